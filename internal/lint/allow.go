@@ -6,6 +6,7 @@ package lint
 var edges = map[string][]string{
 	// L0
 	"internal/assert": {},
+	"internal/clock":  {},
 	"internal/lint":   {},
 
 	// L1: bytes and schemas, no I/O
@@ -119,4 +120,20 @@ var pure = []string{
 }
 
 // wallClock lists the packages that may read the time. Everyone else is handed it, in milliseconds.
-var wallClock = []string{"cmd/sluice", "cmd/sluice/cli/admin", "cmd/sluice/cli/record", "cmd/sluice/cli/wait", "cmd/sluice/cli/reset", "cmd/sluice/cli/doctor", "broker", "broker/server", "broker/admin", "broker/memnet", "replication/controller", "replication/fetcher", "replication/replica", "broker/coordinator"}
+var wallClock = []string{
+	"broker",
+	"broker/admin",
+	"broker/coordinator",
+	"broker/memnet",
+	"broker/server",
+	"cmd/sluice",
+	"cmd/sluice/cli/admin",
+	"cmd/sluice/cli/doctor",
+	"cmd/sluice/cli/record",
+	"cmd/sluice/cli/reset",
+	"cmd/sluice/cli/wait",
+	"internal/clock",
+	"replication/controller",
+	"replication/fetcher",
+	"replication/replica",
+}
