@@ -96,8 +96,8 @@ func (s *shard[M]) replay(l *loaded[M], b record.Batch) error {
 		case errors.Is(err, machine.ErrUnknownRecord):
 			s.logger.Warn("skipped a record of an unknown type, perhaps of a newer version", zap.Int64("offset", r.Offset), zap.Error(err))
 		case err != nil:
-			// Kafka refuses to load the partition then. All its groups would be out of service for one that is lost either way.
-			s.logger.Error("skipped a record that cannot be read", zap.Int64("offset", r.Offset), zap.Error(err))
+			// Skipping it would restore an older state, such as a transaction that has since ended.
+			return fmt.Errorf("record at offset %d: %w", r.Offset, err)
 		default:
 			l.machine.Replay(r.Offset, producer, parsed)
 		}
@@ -125,6 +125,7 @@ func (s *shard[M]) finishLoad(l loaded[M], nowMs int64) {
 	switch {
 	case l.err == nil:
 		s.state, s.machine, s.next = stateActive, l.machine, l.next
+		s.loadBackoffMs = 0
 		s.rt.countLoad(l.took)
 		if l.records > 0 {
 			s.logger.Info("loaded the coordinator's state", zap.Int("records", l.records), zap.Duration("took", l.took))
@@ -134,12 +135,20 @@ func (s *shard[M]) finishLoad(l loaded[M], nowMs int64) {
 		s.state = stateFailed
 		s.logger.Info("the partition has moved while the coordinator's state was loaded", zap.Error(l.err))
 	default:
-		s.state = stateFailed
-		s.logger.Error("cannot load the coordinator's state; the partition is out of service", zap.Error(l.err))
+		s.retryLoad(l.err, nowMs)
 	}
 	waited := s.deferred
 	s.deferred = nil
 	for i := range waited {
 		s.handle(&waited[i], nowMs)
 	}
+}
+
+// retryLoad schedules another load, since the replica may be repaired in the meantime. The shard
+// stays in stateLoading: requests get COORDINATOR_LOAD_IN_PROGRESS and SubmitAll operations wait.
+func (s *shard[M]) retryLoad(cause error, nowMs int64) {
+	s.loadBackoffMs = min(max(2*s.loadBackoffMs, minLoadBackoffMs), maxLoadBackoffMs)
+	s.loadAtMs = nowMs + s.loadBackoffMs
+	s.logger.Error("failed to load coordinator state; the partition is unavailable until a retry succeeds",
+		zap.Error(fmt.Errorf("%s-%d: %w", s.rt.options.Topic, s.partition, cause)), zap.Int64("retry_ms", s.loadBackoffMs))
 }

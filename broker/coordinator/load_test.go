@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/record"
@@ -41,7 +45,7 @@ func TestRuntime_Loading(t *testing.T) {
 	})
 }
 
-// Records that mean nothing or are damaged are skipped; transactions take effect with their markers.
+// Records of unknown types are skipped; transactions take effect with their markers.
 func TestRuntime_LoadsWhatItCanRead(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fixture) {
 		write := func(options record.BuilderOptions, records ...record.Record) {
@@ -57,7 +61,7 @@ func TestRuntime_LoadsWhatItCanRead(t *testing.T) {
 		plain := record.BuilderOptions{ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
 		key := func(kind byte) []byte { return []byte{0, kind} }
 		write(plain, record.Record{Key: key(1), Value: []byte("a")}, record.Record{Key: key(9), Value: []byte("unknown")},
-			record.Record{Key: key(2), Value: []byte("damaged")}, record.Record{Key: key(1)})
+			record.Record{Key: key(1)})
 		for id, commit := range map[record.ProducerID]bool{7: true, 8: false} {
 			txn := record.BuilderOptions{ProducerID: id, ProducerEpoch: 1, BaseSequence: 0, Transactional: true}
 			write(txn, record.Record{Key: key(1), Value: fmt.Appendf(nil, "of %d", id)})
@@ -99,6 +103,57 @@ func TestRuntime_LoadsALogThatEndsWithAGap(t *testing.T) {
 			f.wantValues(values...)
 			f.want(f.add("c"), nil)
 			f.wantValues(append(values, "c")...)
+		})
+	}
+}
+
+// damagedLog returns another batch in place of its contents until it is repaired.
+type damagedLog struct {
+	*testLog
+	damaged  record.Batch
+	repaired atomic.Bool
+}
+
+func (l *damagedLog) Read(offset int64, maxBytes int) ([]byte, error) {
+	if l.repaired.Load() {
+		return l.testLog.Read(offset, maxBytes)
+	}
+	return l.damaged, nil
+}
+
+func TestRuntime_DamageFailsTheLoadUntilRepaired(t *testing.T) {
+	unparsable, err := newBuilder(0).Add(record.Record{Key: []byte{0, 1}, Value: []byte("old")},
+		record.Record{Key: []byte{0, 2}, Value: []byte("new")}).Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	corrupt := slices.Clone(unparsable)
+	corrupt[len(corrupt)-2] ^= 1
+	for want, damaged := range map[string]record.Batch{
+		"__consumer_offsets-0: batch at offset 0: record at offset 1": unparsable,
+		"__consumer_offsets-0: batch at offset 0: checksum":           corrupt,
+	} {
+		inBubble(t, func(t *testing.T, f *fixture) {
+			core, logs := observer.New(zap.ErrorLevel)
+			f.options.Log = zap.New(core)
+			f.Load(0, 1, f.log)
+			f.want(f.add("old", "new"), nil)
+
+			log := &damagedLog{testLog: f.log, damaged: damaged}
+			f.Load(0, 2, log)
+			synctest.Wait()
+			f.SubmitAll("all", func(*list, int64) (machine.Effects, error) { return machine.Effects{Records: records("deferred")}, nil })
+			f.wantAfter(f.add("refused"), time.Minute, kerr.CoordinatorLoadInProgress)
+			if n := logs.Len(); n < 2 || n > 10 {
+				t.Fatalf("%d failed loads in a minute, want retries with backoff", n)
+			}
+			if got := fmt.Sprint(logs.All()[0].ContextMap()["error"]); !strings.HasPrefix(got, want) {
+				t.Errorf("error %q, want %q", got, want)
+			}
+
+			log.repaired.Store(true)
+			f.wantAfter(f.add("refused"), maxLoadBackoffMs*time.Millisecond, kerr.CoordinatorLoadInProgress)
+			f.wantValues("old", "new", "deferred")
 		})
 	}
 }

@@ -92,6 +92,12 @@ const (
 	reloadMostMs  = 1_000
 )
 
+// Exponential backoff between attempts to load a log that is corrupt or unreadable.
+const (
+	minLoadBackoffMs = 500
+	maxLoadBackoffMs = 30_000
+)
+
 // maxDriftMs is how far the wall clock may be from the monotonic one before timers are moved. On a laptop that wakes up, members of groups
 // must not be thrown out for the hours that nobody was awake.
 const maxDriftMs = 1000

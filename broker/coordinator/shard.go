@@ -58,7 +58,7 @@ type shardState uint8
 const (
 	stateLoading shardState = iota
 	stateActive
-	stateFailed // loading failed: not the coordinator, until a later epoch
+	stateFailed // leadership moved during the load: not the coordinator, until a later epoch
 	stateClosed
 )
 
@@ -81,7 +81,7 @@ type shard[M Machine] struct {
 	closed        chan struct{} // closed when the shard has done its last
 
 	state    shardState
-	loadAtMs int64 // when a log that failed a write is read again; 0: it is being read, or need not be
+	loadAtMs int64 // when the log is reloaded after a failed write or load; 0: it is being read, or need not be
 	reloadMs int64 // how long the next one that fails waits for that
 	refuses  bool  // the log takes no records for now, and that has been said
 	machine  M
@@ -92,6 +92,8 @@ type shard[M Machine] struct {
 	token    machine.Token                      // the last one given out
 	deferred []event[M]                         // until loaded
 	unwatch  func()
+
+	loadBackoffMs int64 // delay after the last failed load; 0 once a load has succeeded
 
 	timer   *time.Timer
 	fired   atomic.Bool // the timer has, since it was set
