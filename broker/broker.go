@@ -1,5 +1,9 @@
-// Package broker puts one broker together: it opens the storage, the cluster's metadata, the partitions, the coordinators and the listeners
-// from the bottom up, and closes them from the top down. `sluice serve`, tests and programs that embed a broker all call Start.
+// Package broker runs Sluice inside a Go program. Start runs one node and StartCluster runs
+// several; `sluice serve` uses the same calls. The methods of Broker and Cluster are safe for
+// concurrent use.
+//
+// The package is also the composition root. It opens storage, the metadata quorum, replicas,
+// coordinators and listeners in that order, and closes them in reverse.
 package broker
 
 import (
@@ -7,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -18,42 +23,49 @@ import (
 	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/lifecycle"
+	"sluice/broker/internal/listener"
+	"sluice/broker/internal/liveconfig"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
+	"sluice/internal/clock"
 	"sluice/replication/controller"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 	"sluice/storage/logdir"
+	"sluice/storage/vfs"
 )
 
 // Broker is one running node: a broker, a controller, or both (process.roles).
 type Broker struct {
 	config   Config
-	started  *config.Broker
-	settings *settings
+	static   *config.Broker
+	settings *liveconfig.Settings
 	log      *zap.Logger
-	secured  secured
+	tls      listener.TLS
+	clock    clock.Clock
+	fs       vfs.FS
 
 	dirs       logdir.Dirs
 	clusterID  string
-	controller *controller.Controller // of every node: those without the controller role follow its log
-	channel    *channel
+	controller *controller.Controller // an observer on nodes without the controller role
+	channel    *lifecycle.Channel
 	metrics    *metrics.Broker
 	admin      *admin.Server
-	peers      front // the controller's listeners; its server is nil where there are none
-	*role            // what a broker has; nil for a controller only
+	peers      listenerGroup // controller listeners; server is nil if there are none
+	*role                    // nil on a controller-only node
 
-	cluster        atomic.Pointer[Cluster] // that this is a node of; nil for one by itself, and until all of its nodes have started
+	cluster        atomic.Pointer[Cluster] // set once StartCluster has started every node
 	ready          atomic.Bool
-	opening        atomic.Pointer[replica.Opening] // how far the logs have been opened at start
-	cancel         context.CancelFunc              // ends what runs in the background
+	opening        atomic.Pointer[replica.Opening] // progress of log recovery
+	cancel         context.CancelFunc              // stops background goroutines
 	running        sync.WaitGroup
-	closers        []func() error // what Start has opened, to be closed in reverse order
+	closers        []func() error // run in reverse order
 	stopped        sync.Once
 	servingStopped sync.Once
 
-	applied struct { // the metadata that this node follows
+	applied struct { // the last applied metadata
 		sync.Mutex
 		image *metadata.Image
 	}
@@ -67,8 +79,8 @@ type Broker struct {
 
 // role is the part of a node that serves clients and holds partitions.
 type role struct {
-	clients      front
-	registration *registration
+	clients      listenerGroup
+	registration *lifecycle.Broker
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
 	groups       *groups
@@ -77,29 +89,29 @@ type role struct {
 	waiting      *delayed.Purgatory
 }
 
-// A front is a server with the handlers behind it.
-type front struct {
+// A listenerGroup is the server and handlers of either the client or the controller listeners.
+type listenerGroup struct {
 	server   *server.Server
 	handlers *dispatcher
 }
 
-// Start runs a node and returns when clients can produce to it, or, for a controller only, when it takes part in the quorum. ctx bounds only the start. The error is a sentence for the person who
-// started it: an address in use, a directory locked by another broker, a setting out of range.
+// Start runs a node. It returns when clients can produce or, on a controller-only node, when the
+// node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
 func Start(ctx context.Context, c Config) (*Broker, error) {
 	if c.Log == nil {
 		c.Log = zap.NewNop()
 	}
 	began := time.Now()
-	started, err := c.load()
+	static, err := c.load()
 	if err != nil {
 		return nil, err
 	}
-	if err := checkServed(started); err != nil {
+	if err := checkServed(static); err != nil {
 		return nil, err
 	}
-	b := &Broker{config: c, started: started, settings: newSettings(started, c.Log), log: c.Log}
+	b := &Broker{config: c, static: static, settings: liveconfig.New(static, c.Log), log: c.Log, clock: clock.OrSystem(c.clock)}
 	b.failure.happened = make(chan struct{})
-	if err := b.openSSL(); err != nil {
+	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
 		return nil, err
 	}
 	if err := b.open(ctx); err != nil {
@@ -111,22 +123,22 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	return b, nil
 }
 
-// apply is the one subscriber of the metadata: settings first, as the others read them.
+// apply applies a metadata delta. Settings go first because the other components read them.
 func (b *Broker) apply(d *metadata.Delta) {
 	b.applied.Lock()
 	defer b.applied.Unlock()
 	b.applied.image = d.Next
-	brokerChanged := b.settings.apply(d)
+	brokerChanged := b.settings.Apply(d)
 	if brokerChanged {
-		for _, f := range b.fronts() {
-			f.server.SetLimits(serverLimits(b.settings.broker.Load()))
+		for _, f := range b.listenerGroups() {
+			f.server.SetLimits(listener.Limits(b.settings.Broker()))
 		}
 	}
 	if b.role == nil {
 		return
 	}
 	if brokerChanged {
-		b.registration.beatNow() // cordoned.log.dirs may have changed
+		b.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
 	b.replicas.Apply(d)
 	b.followReplicas(d)
@@ -137,14 +149,15 @@ func (b *Broker) apply(d *metadata.Delta) {
 	b.waiting.Changed(delayed.Metadata)
 }
 
-// followReplicas lets those work on the replicas who need them to be there: fetchers on those that follow, coordinators on those that lead.
+// followReplicas applies a delta to the components that need open replicas: fetchers and
+// coordinators.
 func (b *Broker) followReplicas(d *metadata.Delta) {
 	b.fetchers.Apply(d)
 	b.groups.apply(d)
 	b.transactions.leads.apply(d)
 }
 
-// followOpened does for replicas that could not be created at their time, as the disk was full, what has been left undone then.
+// followOpened calls followReplicas for replicas whose creation was delayed by a full disk.
 func (b *Broker) followOpened(opened []metadata.TopicChange) {
 	b.applied.Lock()
 	defer b.applied.Unlock()
@@ -157,7 +170,7 @@ func (b *Broker) followOpened(opened []metadata.TopicChange) {
 	b.followReplicas(d)
 }
 
-// goRun runs a part in the background. A part that ends with an error ends the broker.
+// goRun runs a component in the background. An error from it fails the broker.
 func (b *Broker) goRun(ctx context.Context, name string, run func(context.Context) error) {
 	b.running.Go(func() {
 		if err := run(ctx); err != nil && ctx.Err() == nil {
@@ -177,16 +190,17 @@ func (b *Broker) fail(err error) {
 
 func (b *Broker) directoryFailed(dir string, err error, online int) {
 	b.log.Error("log directory is offline", zap.String("dir", dir), zap.Error(err), zap.Int("online", online))
-	b.registration.beatNow()
+	b.registration.HeartbeatNow()
 	if online == 0 {
 		b.fail(fmt.Errorf("no log directory is left: %w", err))
 	}
 }
 
-// Failed is closed when the broker cannot go on: the metadata log or the last log directory has failed. Err then says why.
+// Failed is closed on a fatal error, such as the loss of the metadata log or the last log
+// directory.
 func (b *Broker) Failed() <-chan struct{} { return b.failure.happened }
 
-// Err is why the broker cannot go on, nil while it can.
+// Err returns the fatal error, or nil if there is none.
 func (b *Broker) Err() error {
 	select {
 	case <-b.failure.happened:
@@ -196,8 +210,9 @@ func (b *Broker) Err() error {
 	}
 }
 
-// Stop ends the broker: no new connections, what is in flight is answered, leaderships are handed back, logs are flushed and closed, and the
-// directories marked as left cleanly. When ctx ends first, what is in flight is cut off; the rest is still done.
+// Stop shuts the node down: it hands over leadership, completes in-flight requests, flushes and
+// closes the logs, and marks the shutdown as clean. If ctx ends first, Stop aborts in-flight
+// requests and still performs the other steps.
 func (b *Broker) Stop(ctx context.Context) error {
 	err := b.stopServing(ctx)
 	b.stopped.Do(func() {
@@ -208,13 +223,13 @@ func (b *Broker) Stop(ctx context.Context) error {
 	return err
 }
 
-// stopServing is the part of Stop for which the cluster's controllers are needed.
+// stopServing is the part of Stop that needs an active controller.
 func (b *Broker) stopServing(ctx context.Context) error {
 	var err error
 	b.servingStopped.Do(func() {
 		b.ready.Store(false)
 		if b.role != nil {
-			err = b.role.stop(ctx, b.Err() == nil, b.controller.Image())
+			err = b.role.stop(ctx, b.nodeID(), b.Err() == nil, b.controller.Image())
 		}
 	})
 	return err
@@ -225,7 +240,7 @@ func (b *Broker) stopBackground() {
 	b.running.Wait()
 }
 
-// close closes what Start has opened, the last first.
+// close closes the components in reverse order of opening.
 func (b *Broker) close() error {
 	var err error
 	for i := len(b.closers) - 1; i >= 0; i-- {
@@ -239,16 +254,16 @@ func (b *Broker) close() error {
 func (b *Broker) ClusterID() string { return b.clusterID }
 
 // NodeID is this node's id in the cluster.
-func (b *Broker) NodeID() int32 { return b.started.NodeID }
+func (b *Broker) NodeID() int32 { return b.static.NodeID }
 
-// Address is where clients reach the first listener, HOST:PORT; empty for a controller only.
+// Address returns the HOST:PORT of the first client listener, or "" on a controller-only node.
 func (b *Broker) Address() string { return b.address(false) }
 
-// ControllerAddress is where the first controller listener is reached, HOST:PORT; empty where there is none.
+// ControllerAddress returns the HOST:PORT of the first controller listener, or "" if there is none.
 func (b *Broker) ControllerAddress() string { return b.address(true) }
 
 func (b *Broker) address(controller bool) string {
-	for _, l := range b.started.Listeners {
+	for _, l := range b.static.Listeners {
 		if addrs := b.bound(l.Name); l.Controller == controller && len(addrs) > 0 {
 			_, port, _ := net.SplitHostPort(addrs[0].String())
 			host := l.Host
@@ -261,7 +276,7 @@ func (b *Broker) address(controller bool) string {
 	return ""
 }
 
-// AdminAddress is where metrics and health are served, HOST:PORT; empty when nowhere.
+// AdminAddress returns the HOST:PORT of the admin HTTP server, or "" if it is off.
 func (b *Broker) AdminAddress() string {
 	if b.admin == nil {
 		return ""
@@ -273,21 +288,20 @@ func (b *Broker) AdminAddress() string {
 	return address
 }
 
-// fronts are the servers of the node's roles.
-func (b *Broker) fronts() []front {
-	var fronts []front
+func (b *Broker) listenerGroups() []listenerGroup {
+	var listenerGroups []listenerGroup
 	if b.peers.server != nil {
-		fronts = append(fronts, b.peers)
+		listenerGroups = append(listenerGroups, b.peers)
 	}
 	if b.role != nil {
-		fronts = append(fronts, b.clients)
+		listenerGroups = append(listenerGroups, b.clients)
 	}
-	return fronts
+	return listenerGroups
 }
 
-// bound are the addresses that a listener is bound to.
+// bound returns the bound addresses of a listener.
 func (b *Broker) bound(listener string) []net.Addr {
-	for _, f := range b.fronts() {
+	for _, f := range b.listenerGroups() {
 		if addrs := f.server.Addrs(listener); len(addrs) > 0 {
 			return addrs
 		}
@@ -295,26 +309,26 @@ func (b *Broker) bound(listener string) []net.Addr {
 	return nil
 }
 
-// advertised are the listeners that clients are told of, with the ports that were bound where the configuration leaves them to the system.
+// advertised returns the advertised listeners with their bound ports.
 func (b *Broker) advertised() []config.Listener {
-	var listeners []config.Listener
-	for _, l := range b.started.AdvertisedListeners {
-		listeners = append(listeners, b.withBoundPort(l))
+	return b.withBoundPorts(b.static.AdvertisedListeners)
+}
+
+// withBoundPorts returns a copy of listeners in which port 0 is replaced by the bound port.
+func (b *Broker) withBoundPorts(listeners []config.Listener) []config.Listener {
+	listeners = slices.Clone(listeners)
+	for i, l := range listeners {
+		if addrs := b.bound(l.Name); l.Port == 0 && len(addrs) > 0 {
+			if _, port, err := net.SplitHostPort(addrs[0].String()); err == nil {
+				listeners[i].Port, _ = strconv.Atoi(port)
+			}
+		}
 	}
 	return listeners
 }
 
-// withBoundPort fills in the port that the system has chosen for a listener.
-func (b *Broker) withBoundPort(l config.Listener) config.Listener {
-	if addrs := b.bound(l.Name); l.Port == 0 && len(addrs) > 0 {
-		if _, port, err := net.SplitHostPort(addrs[0].String()); err == nil {
-			l.Port, _ = strconv.Atoi(port)
-		}
-	}
-	return l
-}
-
-// recoveryProgress keeps how far the logs have been opened for Ready, and logs it, a line every second at most.
+// recoveryProgress returns a callback that records progress for Ready and logs it at most once a
+// second.
 func (b *Broker) recoveryProgress() func(replica.Opening) {
 	var mu sync.Mutex
 	last := time.Now()

@@ -22,22 +22,23 @@ import (
 	"sluice/storage/vfs"
 )
 
-// MaxClusterNodes bounds a cluster within one process: it is for development, and each node is a whole broker.
+// MaxClusterNodes is the largest cluster that StartCluster runs.
 const MaxClusterNodes = 9
 
 // Cluster is several nodes in this process, each a broker and a controller, that make up one Kafka cluster.
 type Cluster struct {
 	nodes    []*Broker
-	failed   chan struct{} // closed when a node cannot go on
+	failed   chan struct{} // closed when a node fails
 	once     sync.Once
 	stopping chan struct{} // closed by Stop
 	stopped  sync.Once
 }
 
-// StartCluster runs nodes 1 to n in this process, for development: a cluster with all that goes with it (elections, replicas, leaders that move)
-// without any set-up. c is the configuration of each, in the dev profile. Each node keeps its data in a directory of its own, node1 and so on,
-// and listens for clients on the port after that of the node before; port 0 takes free ones. Topics have three replicas, or as many as there
-// are nodes, unless the configuration says otherwise. It returns when clients can produce to every node.
+// StartCluster runs nodes 1 to n in this process and returns when clients can produce to all of
+// them. c applies to every node and must select the dev profile.
+//
+// The nodes use the subdirectories node1, node2, … of the data directory, and consecutive ports;
+// port 0 selects free ones. The default replication factor is min(n, 3).
 func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	switch {
 	case n < 1 || n > MaxClusterNodes:
@@ -58,7 +59,7 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	defer cancel()
 	var all sync.WaitGroup
 	for i := range configs {
-		all.Go(func() { // together: none is ready before a majority runs
+		all.Go(func() { // concurrently: no node is ready before a majority runs
 			if cluster.nodes[i], failures[i] = Start(starting, configs[i]); failures[i] != nil {
 				cancel()
 			}
@@ -67,13 +68,13 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	all.Wait()
 	if err := errors.Join(failures...); err != nil {
 		for i := range configs {
-			for _, l := range configs[i].bound { // of a node that did not come so far
+			for _, l := range configs[i].bound { // still open if the node failed early
 				_ = l.Close()
 			}
 		}
 		stopped, cancelStop := context.WithCancel(context.Background())
 		cancelStop()
-		_ = cluster.Stop(stopped) // why it did not start is the news
+		_ = cluster.Stop(stopped) // the start error is the one to report
 		return nil, cmp.Or(firstCause(failures), err)
 	}
 	for _, b := range cluster.nodes {
@@ -89,7 +90,7 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	return cluster, nil
 }
 
-// firstCause is the failure that made the other nodes give up.
+// firstCause returns the error that cancelled the other nodes.
 func firstCause(failures []error) error {
 	for _, err := range failures {
 		if err != nil && !errors.Is(err, context.Canceled) {
@@ -99,7 +100,8 @@ func firstCause(failures []error) error {
 	return nil
 }
 
-// ofCluster makes the configurations of n nodes out of one. The addresses of controllers are bound here, as each node has to know all of them.
+// ofCluster derives the configurations of n nodes. It binds the controller listeners, because each
+// node needs all of their addresses.
 func (c Config) ofCluster(n int) ([]Config, error) {
 	if err := c.checkShared(); err != nil {
 		return nil, err
@@ -139,7 +141,7 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 			"transaction.state.log.replication.factor": replicas, "transaction.state.log.min.isr": inSync,
 			"share.coordinator.state.topic.replication.factor": replicas, "share.coordinator.state.topic.min.isr": inSync,
 			"listeners": "CONTROLLER://" + address,
-			// In one process nothing is lost on the way: a start need not wait a second for an election, nor a stop two for a heartbeat.
+			// Loopback is reliable, so shorter timeouts safely speed up start and stop.
 			"controller.quorum.election.timeout.ms": "200", "broker.heartbeat.interval.ms": "300",
 		}
 		node.Overrides = maps.Clone(c.Overrides)
@@ -155,7 +157,7 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 	return configs, nil
 }
 
-// checkShared refuses settings that would give all nodes of a cluster the same place, wherever they come from.
+// checkShared rejects settings that would give all nodes the same directory or address.
 func (c Config) checkShared() error {
 	given := config.Sources{Overrides: c.Overrides, Env: config.FromEnv(c.Environment), File: c.Properties}
 	for _, one := range []struct{ key, instead string }{
@@ -190,7 +192,8 @@ func (c Config) clusterIDOf(n int) (string, error) {
 	return id.String(), err
 }
 
-// nodeDir has no name that a partition's folder could have: a single node may keep its data beside it.
+// nodeDir returns the data directory of node i+1. Its name is not a valid partition directory name,
+// so a single node can use the parent directory.
 func nodeDir(dir string, i int) string {
 	if dir == "" {
 		return ""
@@ -198,7 +201,7 @@ func nodeDir(dir string, i int) string {
 	return filepath.Join(dir, "node"+strconv.Itoa(i+1))
 }
 
-// nextAddress is the address with a port that is i higher; unchanged where there is none, or the system chooses it.
+// nextAddress adds i to the port of address, unless the port is missing or 0.
 func nextAddress(address string, i int) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -211,10 +214,10 @@ func nextAddress(address string, i int) string {
 	return net.JoinHostPort(host, strconv.FormatUint(n+uint64(i), 10))
 }
 
-// Nodes are the nodes by id. A node can be stopped by itself, to see what its absence does.
+// Nodes returns the nodes in order of id. Each can be stopped individually.
 func (c *Cluster) Nodes() []*Broker { return slices.Clone(c.nodes) }
 
-// Addresses are where clients reach the nodes, HOST:PORT.
+// Addresses returns the client HOST:PORT of each node.
 func (c *Cluster) Addresses() []string {
 	addresses := make([]string, len(c.nodes))
 	for i, b := range c.nodes {
@@ -223,10 +226,10 @@ func (c *Cluster) Addresses() []string {
 	return addresses
 }
 
-// Failed is closed when a node cannot go on. Err then says why.
+// Failed is closed when any node has a fatal error.
 func (c *Cluster) Failed() <-chan struct{} { return c.failed }
 
-// Err is why nodes cannot go on, nil while all can.
+// Err returns the fatal errors of all nodes, or nil.
 func (c *Cluster) Err() error {
 	var err error
 	for i, b := range c.nodes {
@@ -237,8 +240,7 @@ func (c *Cluster) Err() error {
 	return err
 }
 
-// Stop ends the nodes: one after the other stops to serve clients and hands its leaderships to those that are left, which they can while all of
-// the quorum still runs; then the rest ends.
+// Stop shuts down the brokers one at a time while the quorum still runs, then closes all nodes.
 func (c *Cluster) Stop(ctx context.Context) error {
 	c.stopped.Do(func() { close(c.stopping) })
 	var err error
@@ -258,7 +260,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	return errors.Join(err, errors.Join(failures...))
 }
 
-// ActiveController is the node that the others take for the active controller; nil while there is none.
+// ActiveController returns the active controller, or nil if there is none.
 func (c *Cluster) ActiveController() *Broker {
 	for _, b := range c.nodes {
 		if b.controller.Active() {

@@ -12,17 +12,20 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/kraft"
 	"sluice/broker/memnet"
+	"sluice/internal/clock"
 	"sluice/storage/vfs"
 )
 
-// Config says how to run one broker. The zero value with Dev and Ephemeral set is a broker in memory on localhost:9092.
+// Config configures one node. With only Dev and Ephemeral set, it describes an in-memory broker on
+// localhost:9092.
 //
-// A setting is taken from the first of these that has it: Overrides (and Listen and DataDir, which stand for listeners and log.dirs),
-// Environment, Properties, the dev profile, Kafka's default.
+// In order of precedence, settings come from Overrides (including Listen and DataDir), Environment,
+// Properties, the dev profile and Kafka's defaults.
 type Config struct {
-	// Dev selects the profile of a laptop: one node that formats an empty data directory by itself, internal topics with one replica, no
-	// rebalance delay. Without it Kafka's defaults hold, and the directories must have been formatted.
+	// Dev selects the dev profile (docs/PROFILES.md), which also formats an empty data directory.
+	// Without it Kafka's defaults apply and the directories must be formatted.
 	Dev bool
 	// Properties are the settings of a server.properties.
 	Properties map[string]string
@@ -33,35 +36,38 @@ type Config struct {
 
 	// DataDir replaces log.dirs when it is not empty.
 	DataDir string
-	// DefaultDataDir is the dev profile's log.dirs: it holds where nothing else names a directory.
+	// DefaultDataDir is the dev profile's log.dirs, used if no other source sets a directory.
 	DefaultDataDir string
-	// ClusterID is the id of the cluster that is made in an empty data directory, in the dev profile or in memory. Empty: a new one.
+	// ClusterID is used when an empty data directory is formatted at start. Empty generates one.
 	ClusterID string
 	// Ephemeral keeps everything in memory. Nothing is read from or written to a disk.
 	Ephemeral bool
-	// Listen, HOST:PORT, replaces the listeners for clients by one for plaintext. Port 0 takes a free one.
+	// Listen (HOST:PORT) replaces the client listeners with one plaintext listener. Port 0 selects
+	// a free port.
 	Listen string
-	// PublishedPort is the port of the container's host under which the first listener for clients is published, where it is not the same as
-	// inside. Clients that come through the container's gateway are told localhost and this port, unless advertised.listeners is set. 0: the
-	// same, and the gateway counts only where a container is recognised.
+	// PublishedPort is the host port on which a container publishes the first client listener.
+	// Unless advertised.listeners is set, clients that connect through it are given localhost and
+	// this port. 0 means the listener's own port, and applies only inside a detected container.
 	PublishedPort int
-	// Admin is where metrics and health are served, HOST:PORT. Empty or "off": nowhere.
+	// Admin is the HOST:PORT of the admin HTTP server. Empty or "off" disables it.
 	Admin string
 
-	// Network, when it is not nil, is where the broker listens instead of on the system's interfaces: a listener needs a host that clients
-	// dial, such as localhost. With Ephemeral set nothing of the system is used, and the broker runs on the fake time of testing/synctest.
+	// Network, if set, replaces the system's network; listeners then need an explicit host such as
+	// localhost. Together with Ephemeral it lets the broker run inside a testing/synctest bubble.
 	Network *memnet.Network
 
-	// Version is what the broker calls itself.
+	// Version is reported in the log, in metrics and on /version.
 	Version string
-	// Log gets few lines at info level, and no payloads. May be nil.
+	// Log receives the broker's log, which never includes record contents. May be nil.
 	Log *zap.Logger
-	// LogLevel, when it is what Log obeys, can be seen and set by clients as the logger "root" of the resource BROKER_LOGGER. May be nil.
+	// LogLevel is the level of Log. If set, clients can read and alter it as the logger "root" of
+	// the BROKER_LOGGER resource.
 	LogLevel *zap.AtomicLevel
 
-	profile map[string]string       // what a node of a Cluster has instead of the dev profile's settings
-	bound   map[string]net.Listener // addresses that are taken already, by what they are written as
-	disk    vfs.FS                  // instead of the system's, in tests
+	profile map[string]string       // overrides of the dev profile for a node of a Cluster
+	bound   map[string]net.Listener // listeners bound in advance, by configured address
+	disk    vfs.FS                  // replaces the system's file system
+	clock   clock.Clock             // replaces the system clock
 }
 
 // listen binds an address of the network that the broker is on.
@@ -75,7 +81,7 @@ func (c Config) listen(address string) (net.Listener, error) {
 	return net.Listen("tcp", address)
 }
 
-// dial is how other nodes on that network are reached; nil: over TCP.
+// dial returns the dialer of the broker's network; nil means TCP.
 func (c Config) dial() func(ctx context.Context, network, address string) (net.Conn, error) {
 	if c.Network != nil {
 		return c.Network.DialContext
@@ -129,7 +135,7 @@ func (c Config) load() (*config.Broker, error) {
 	return loaded, err
 }
 
-// setting is what the strongest source that has the key says; empty if none has it.
+// setting returns the value of key from the source with the highest precedence, or "".
 func setting(sources config.Sources, key string) string {
 	for _, source := range []map[string]string{sources.Overrides, sources.Env, sources.File, sources.Profile} {
 		if value, ok := source[key]; ok {
@@ -139,7 +145,7 @@ func setting(sources config.Sources, key string) string {
 	return ""
 }
 
-// clientListener is the listeners setting that has Listen in place of what the other sources give for clients.
+// clientListener returns the value of listeners with the client listeners replaced by Listen.
 func (c Config) clientListener(sources config.Sources) string {
 	find := func(key string) string { return setting(sources, key) }
 	listeners := []string{"PLAINTEXT://" + c.Listen}
@@ -153,7 +159,7 @@ func (c Config) clientListener(sources config.Sources) string {
 	return strings.Join(listeners, ",")
 }
 
-// checkServed refuses what this program does not do yet, so that nobody believes in a cluster that is none.
+// checkServed rejects unsupported security protocols, so that no listener is open by mistake.
 func checkServed(c *config.Broker) error {
 	refuse := func(listener string, protocol config.SecurityProtocol) error {
 		if protocol == config.SASLPlaintext || protocol == config.SASLSSL {
@@ -166,5 +172,5 @@ func checkServed(c *config.Broker) error {
 			return err
 		}
 	}
-	return refuse(controllerListener(c), c.ControllerSecurityProtocol)
+	return refuse(kraft.Listener(c), c.ControllerSecurityProtocol)
 }

@@ -6,6 +6,7 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/liveconfig"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -17,24 +18,24 @@ type groups struct {
 	log   *zap.Logger
 }
 
-func newGroups(s *settings, replicas *replica.Set, nowMs func() int64, log *zap.Logger) *groups {
+func newGroups(s *liveconfig.Settings, replicas *replica.Set, nowMs func() int64, log *zap.Logger) *groups {
 	machineConfig := func() *group.Config {
-		b := s.broker.Load()
+		b := s.Broker()
 		return &group.Config{
 			InitialRebalanceDelayMs: int32(b.GroupInitialRebalanceDelayMs),
 			MaxSize:                 b.GroupMaxSize,
 			OffsetMetadataMaxSize:   b.OffsetMetadataMaxBytes,
 			OffsetsRetentionMs:      b.OffsetsRetentionMinutes * 60_000,
 			OffsetsRetentionCheckMs: b.OffsetsRetentionCheckIntervalMs,
-			MaxBatchBytes:           s.topic(group.Topic).api.MaxMessageBytes,
+			MaxBatchBytes:           s.Topic(group.Topic).MaxMessageBytes,
 		}
 	}
 	runtime := coordinator.New(coordinator.Options[*group.Machine]{
 		Topic:          group.Topic,
 		New:            func(int32) *group.Machine { return group.New(machineConfig) },
 		NowMs:          nowMs,
-		WriteTimeoutMs: func() int64 { return s.broker.Load().OffsetsCommitTimeoutMs },
-		LoadBytes:      s.started.OffsetsLoadBufferSize,
+		WriteTimeoutMs: func() int64 { return s.Broker().OffsetsCommitTimeoutMs },
+		LoadBytes:      s.Static().OffsetsLoadBufferSize,
 		Log:            log,
 	})
 	return &groups{Runtime: runtime, leads: newLeadership(group.Topic, runtime, s, replicas, log), log: log}

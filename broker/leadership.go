@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/api"
 	"sluice/broker/coordinator"
+	"sluice/broker/internal/liveconfig"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -26,13 +27,13 @@ type leadership struct {
 	topic    string
 	runtime  loader
 	nodeID   metadata.BrokerID
-	settings *settings
+	settings *liveconfig.Settings
 	replicas *replica.Set
 	log      *zap.Logger
 }
 
-func newLeadership(topic string, runtime loader, s *settings, replicas *replica.Set, log *zap.Logger) *leadership {
-	return &leadership{topic: topic, runtime: runtime, nodeID: metadata.BrokerID(s.started.NodeID), settings: s, replicas: replicas, log: log}
+func newLeadership(topic string, runtime loader, s *liveconfig.Settings, replicas *replica.Set, log *zap.Logger) *leadership {
+	return &leadership{topic: topic, runtime: runtime, nodeID: metadata.BrokerID(s.Static().NodeID), settings: s, replicas: replicas, log: log}
 }
 
 // apply loads and unloads partitions as their leadership comes and goes.
@@ -71,7 +72,7 @@ func (l *leadership) follow(t *metadata.Topic, index int32) {
 		l.log.Error("cannot coordinate", zap.String("topic", t.Name), zap.Int32("partition", index), zap.Error(err))
 		return
 	}
-	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{replica: r, epoch: p.LeaderEpoch, maxBatchBytes: func() int { return l.settings.topic(l.topic).api.MaxMessageBytes }})
+	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{replica: r, epoch: p.LeaderEpoch, maxBatchBytes: func() int { return l.settings.Topic(l.topic).MaxMessageBytes }})
 }
 
 // coordinatorLog is a replica as a coordinator writes and reads it, under the leadership for which it was loaded.

@@ -7,12 +7,21 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/advertise"
+	"sluice/broker/internal/datadir"
+	"sluice/broker/internal/feature"
+	"sluice/broker/internal/inspect"
+	"sluice/broker/internal/kraft"
+	"sluice/broker/internal/lifecycle"
+	"sluice/broker/internal/listener"
+	"sluice/broker/internal/liveconfig"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/protocol/uuid"
@@ -20,82 +29,86 @@ import (
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 	"sluice/replication/transport"
+	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
 
-// open starts the parts from the bottom up: storage, addresses, the metadata quorum, and with the role of a broker its partitions, its
-// membership in the cluster, and at last the listeners for clients.
+// open starts the components in dependency order: storage, sockets, the metadata quorum and, on a
+// broker, registration, replicas and client listeners.
 func (b *Broker) open(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
-	fsys := cmp.Or(b.config.disk, vfs.OS())
+	b.fs = cmp.Or(b.config.disk, vfs.OS())
 	if b.config.Ephemeral {
-		fsys = vfs.NewEphemeral()
+		b.fs = vfs.NewEphemeral()
 	}
-	dirs, metadataDir, err := openDirs(b.config, b.started, fsys)
+	dirs, metadataDir, err := datadir.Open(b.fs, b.static, datadir.Options{
+		AutoFormat: b.config.Dev || b.config.Ephemeral, Ephemeral: b.config.Ephemeral,
+		ClusterID: b.config.ClusterID, Log: b.log,
+	})
 	if err != nil {
 		return err
 	}
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
-	b.closers = append(b.closers, dirs.Close) // those that the replicas have closed by then are left out
+	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
 	b.metrics = metrics.New(b.config.Version)
 	if err := b.bind(); err != nil {
 		return err
 	}
-	if err := b.openAdmin(); err != nil { // it tells how far the recovery is
+	if err := b.openAdmin(); err != nil { // early, so that /ready reports recovery progress
 		return err
 	}
-	if err := b.openQuorum(background, fsys, metadataDir); err != nil {
+	if err := b.openQuorum(background, metadataDir); err != nil {
 		return err
 	}
 	if b.role == nil {
 		b.controller.Subscribe(b.apply)
 		return nil
 	}
-	b.waiting = delayed.New()
-	b.openPartitions(fsys)
-	if err := b.registration.register(ctx, b.started, b.reachedAt(), b.clusterID, cryptorand.Reader); err != nil {
+	b.waiting = delayed.NewWithClock(b.clock)
+	b.openPartitions()
+	endpoints := advertise.BrokerEndpoints(b.static, b.advertised())
+	if err := b.registration.Register(ctx, b.static, endpoints, b.clusterID, cryptorand.Reader); err != nil {
 		return err
 	}
-	// The logs are opened only now that the metadata is known up to this broker's own registration: what is on the disk and not in older metadata
-	// would be taken for left-overs, and set aside.
+	// Open the logs only now that the metadata includes this broker's registration. With older
+	// metadata, newer partitions on disk would be marked as strays.
 	b.controller.Subscribe(b.apply)
-	if err := b.registration.unfence(ctx); err != nil {
+	if err := b.registration.Unfence(ctx); err != nil {
 		return err
 	}
-	b.goRun(background, "broker heartbeats", b.registration.run)
+	b.goRun(background, "broker heartbeats", b.registration.Run)
 	b.goRun(background, "log maintenance", b.replicas.Run)
 	return b.serveClients()
 }
 
-func nowMs() int64 { return time.Now().UnixMilli() }
-
-// monotonicMs is a clock that starts at the present time and goes on evenly when the machine's clock is set.
+// monotonicMs returns a clock that starts at the current time and ignores later adjustments.
 func monotonicMs() func() int64 {
 	start := time.Now()
 	return func() int64 { return start.UnixMilli() + time.Since(start).Milliseconds() }
 }
 
-func (b *Broker) nodeID() metadata.BrokerID { return metadata.BrokerID(b.started.NodeID) }
+func (b *Broker) nodeID() metadata.BrokerID { return metadata.BrokerID(b.static.NodeID) }
 
-// bind tries the addresses before anything is recovered, so that a second node finds out at once. Where that takes a while, clients are refused until they
-// can be served: they turn to another node then, and would wait for an answer here.
+// bind binds the listeners before recovery, so that an address conflict fails fast. If the start
+// may be slow it releases the client ports again: a refused client tries another node, whereas an
+// accepted one would wait.
 func (b *Broker) bind() error {
-	clients, controllers := listenerConfigs(b.started, b.config.Network != nil)
-	b.secured.serve(clients)
-	b.secured.serve(controllers)
+	clients, controllers := listener.Configs(b.static, b.config.Network != nil)
+	b.tls.Secure(clients)
+	b.tls.Secure(controllers)
 	var err error
 	if len(controllers) > 0 {
-		if b.peers, err = b.bindFront(controllers); err != nil {
+		if b.peers, err = b.bindGroup(controllers); err != nil {
 			return err
 		}
 	}
-	if b.started.IsBroker {
-		f, err := b.bindFront(clients)
+	if b.static.IsBroker {
+		f, err := b.bindGroup(clients)
 		if err != nil {
 			return err
 		}
-		if !startsAtOnce(b.started, b.dirs) {
+		if !startsImmediately(b.static, b.dirs) {
 			f.server.Release()
 		}
 		b.role = &role{clients: f}
@@ -103,17 +116,17 @@ func (b *Broker) bind() error {
 	return nil
 }
 
-func (b *Broker) bindFront(listeners []server.ListenerConfig) (front, error) {
-	f := front{handlers: &dispatcher{}}
-	f.server = server.New(server.Options{Dispatcher: f.handlers, Listeners: listeners, Listen: b.config.listen, Limits: serverLimits(b.started), Log: b.log, Observer: b.metrics})
+func (b *Broker) bindGroup(listeners []server.ListenerConfig) (listenerGroup, error) {
+	f := listenerGroup{handlers: &dispatcher{}}
+	f.server = server.New(server.Options{Dispatcher: f.handlers, Listeners: listeners, Listen: b.config.listen, Limits: listener.Limits(b.static), Log: b.log, Observer: b.metrics})
 	if err := f.listen(); err != nil {
-		return front{}, err
+		return listenerGroup{}, err
 	}
-	b.closers = append(b.closers, f.cutOff)
+	b.closers = append(b.closers, f.closeConnections)
 	return f, nil
 }
 
-func (f front) listen() error {
+func (f listenerGroup) listen() error {
 	err := f.server.Listen()
 	if errors.As(err, new(*server.AddressInUse)) {
 		return fmt.Errorf("%w: stop that one, or choose another address by --listen HOST:PORT or the setting listeners", err)
@@ -121,8 +134,8 @@ func (f front) listen() error {
 	return err
 }
 
-// cutOff ends the connections that are left.
-func (f front) cutOff() error {
+// closeConnections closes the remaining connections without draining them.
+func (f listenerGroup) closeConnections() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err := f.server.Shutdown(ctx); !errors.Is(err, context.Canceled) {
@@ -131,134 +144,118 @@ func (f front) cutOff() error {
 	return nil
 }
 
-// openQuorum reads the metadata log and, with the role of a controller, takes part in the quorum: its listeners accept from here on.
-func (b *Broker) openQuorum(background context.Context, fsys vfs.FS, metadataDir string) error {
-	directory, err := directoryID(fsys, metadataDir)
+// openQuorum loads the metadata log. A controller also joins the quorum and starts serving.
+func (b *Broker) openQuorum(background context.Context, metadataDir string) error {
+	directory, err := datadir.MetadataID(b.fs, metadataDir)
 	if err != nil {
 		return err
 	}
-	voters, bootstrapServers := quorumMembers(b.started)
-	b.controller, err = controller.Open(controller.Options{
-		FS: fsys, Dir: metadataDir, DirectoryID: directory,
-		Controller: b.started.IsController, Voters: voters, BootstrapServers: bootstrapServers, AutoJoin: b.started.ControllerQuorumAutoJoin,
-		Listener: controllerListener(b.started), Listeners: b.voterEndpoints(), Timing: quorumTiming(b.started), Snapshots: snapshotPolicy(b.started),
-		Machine: metadata.Settings{
-			ClusterID:                 b.clusterID,
-			NodeID:                    b.nodeID(),
-			DefaultReplicationFactor:  b.started.DefaultReplicationFactor,
-			DefaultPartitions:         b.started.NumPartitions,
-			MinInSyncReplicas:         int32(b.started.MinInsyncReplicas),
-			UncleanLeaderElection:     b.started.UncleanLeaderElectionEnable,
-			SessionTimeoutMs:          b.started.BrokerSessionTimeoutMs,
-			LeaderBalanceIntervalMs:   leaderBalanceInterval(b.started),
-			UncleanElectionIntervalMs: b.started.UncleanLeaderElectionIntervalMs,
-			Features:                  features,
-			Configs:                   b.started.Validator(),
-		},
-		ProbeAfterMs: b.started.BrokerHeartbeatIntervalMs + b.started.BrokerHeartbeatIntervalMs/8, // an overdue heartbeat, with some time to get through
-		SegmentBytes: b.started.MetadataLogSegmentBytes, SegmentMs: b.started.MetadataLogSegmentMs,
-		Dial: b.dialer(controllerListener(b.started)), Random: cryptorand.Reader, NowMs: nowMs, MonotonicMs: monotonicMs(), Log: b.log,
-	})
+	endpoints := advertise.ControllerEndpoints(b.withBoundPorts(b.static.Listeners))
+	o := kraft.Options(b.static, b.clusterID, endpoints)
+	o.FS, o.Dir, o.DirectoryID = b.fs, metadataDir, directory
+	o.Dial, o.Random, o.Log = b.dialer(o.Listener), cryptorand.Reader, b.log
+	o.NowMs, o.MonotonicMs = b.clock.NowMs, monotonicMs()
+	b.controller, err = controller.Open(o)
 	if err != nil {
 		return err
 	}
 	b.closers = append(b.closers, b.controller.Close)
-	remote := transport.New(b.transportOptions(fmt.Sprint(b.started.NodeID), controllerListener(b.started)))
+	remote := transport.New(b.transportOptions(fmt.Sprint(b.static.NodeID), kraft.Listener(b.static)))
 	b.closers = append(b.closers, remote.Close)
-	b.channel = &channel{
-		nodeID: b.started.NodeID, quorum: b.controller, remote: remote,
-		attemptTimeout: time.Duration(b.started.ControllerSocketTimeoutMs) * time.Millisecond, log: b.log,
+	b.channel = &lifecycle.Channel{
+		NodeID: b.static.NodeID, Quorum: b.controller, Remote: remote,
+		AttemptTimeout: time.Duration(b.static.ControllerSocketTimeoutMs) * time.Millisecond, Log: b.log,
 	}
-	if b.started.IsController {
+	var handlers *api.Handlers
+	if b.static.IsController {
 		deps := b.sharedDeps()
 		deps.Kind, deps.Quorum = api.ControllerListener, clusterController{b.controller}
-		b.channel.local = api.New(deps)
+		handlers = api.New(deps)
+		b.channel.Local = handlers.Call
 	}
 	b.goRun(background, "the metadata log", b.controller.Run)
 	if b.peers.server != nil {
-		b.peers.handlers.Handlers = b.channel.local
+		b.peers.handlers.Handlers = handlers
 		b.peers.server.Serve()
-		r, err := newControllerRegistration(b.nodeID(), b.controllerEndpoints(), b.channel, b.log, cryptorand.Reader)
+		r, err := lifecycle.NewController(b.nodeID(), endpoints, b.channel, b.log, cryptorand.Reader)
 		if err != nil {
 			return err
 		}
-		b.controller.Subscribe(r.follow)
-		b.goRun(background, "the registration of the controller", r.run)
+		b.controller.Subscribe(r.Apply)
+		b.goRun(background, "the registration of the controller", r.Run)
 	}
 	return nil
 }
 
-// leaderBalanceInterval is how often, in milliseconds, leadership goes back to preferred replicas; 0: never.
-func leaderBalanceInterval(c *config.Broker) int64 {
-	if !c.AutoLeaderRebalanceEnable {
-		return 0
-	}
-	return c.LeaderImbalanceCheckIntervalSeconds * 1000
-}
-
-// sharedDeps is what the handlers of brokers and of controllers have in common.
+// sharedDeps returns the dependencies common to broker and controller handlers.
 func (b *Broker) sharedDeps() api.Deps {
 	return api.Deps{
-		NodeID: b.nodeID(), Log: b.log, NowMs: nowMs,
-		Config:      b.settings.broker.Load,
-		TopicConfig: func(topic string) *config.Topic { return b.settings.topic(topic).api },
+		NodeID: b.nodeID(), Log: b.log, NowMs: b.clock.NowMs,
+		Config:      b.settings.Broker,
+		TopicConfig: b.settings.Topic,
 		Metrics:     b.metrics,
 		Controller:  clusterController{b.controller}, KRaftVersion: b.controller.KRaftVersion,
-		Features:  metadata.Served(features),
-		LogLevels: newLogLevels(b.config.LogLevel),
+		Features:  feature.Served(),
+		LogLevels: liveconfig.NewLogLevels(b.config.LogLevel),
 	}
 }
 
-// openPartitions makes what holds the partitions of this broker and coordinates over them. The logs are opened when the metadata says which
-// there are.
-func (b *Broker) openPartitions(fsys vfs.FS) {
-	b.registration = newRegistration(b.started, b.channel, b.controller.Image, b.controller.AppliedOffset, func() []uuid.UUID { return b.replicas.CordonedDirectories() }, b.dirs, b.log)
+// openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
+// the logs.
+func (b *Broker) openPartitions() {
+	b.registration = lifecycle.NewBroker(b.static, b.channel, b.controller.Image, b.controller.AppliedOffset, func() []uuid.UUID { return b.replicas.CordonedDirectories() }, b.dirs, b.log)
 	b.replicas = replica.NewSet(replica.Options{
-		NodeID: b.nodeID(), FS: fsys, Dirs: b.dirs, Log: b.log, NowMs: nowMs,
-		BrokerEpoch:       b.registration.brokerEpoch,
+		NodeID: b.nodeID(), FS: b.fs, Dirs: b.dirs, Log: b.log, NowMs: b.clock.NowMs,
+		BrokerEpoch:       b.registration.Epoch,
 		Controller:        isrController{b.channel},
 		AssignDirectories: isrController{b.channel}.assignDirectories,
-		Broker:            b.settings.replicaBroker,
-		Topic:             func(topic string) *replica.TopicConfig { return b.settings.topic(topic).replica },
+		Broker:            b.settings.ReplicaBroker,
+		Topic:             b.settings.ReplicaTopic,
 		Changed:           func(serial uint64) { b.waiting.Changed(delayed.Key(serial)) },
 		Progress:          b.recoveryProgress(),
 		Opened:            b.followOpened,
 		Failed:            b.directoryFailed,
 	})
 	b.closers = append(b.closers, b.replicas.Close)
-	b.fetchers = b.newFetchers(nowMs)
+	b.fetchers = b.newFetchers()
 	b.closers = append(b.closers, func() error {
 		b.fetchers.Close()
 		return nil
 	})
-	b.groups = newGroups(b.settings, b.replicas, nowMs, b.log)
+	b.groups = newGroups(b.settings, b.replicas, b.clock.NowMs, b.log)
 	b.closers = append(b.closers, b.groups.close)
 	b.transactions = newTransactions(b.settings, b.replicas, &api.MarkerWriter{
 		NodeID: b.nodeID(), Peers: b.newPeers("transaction-markers"),
-		Replicas: replicaTable{b.replicas}, Groups: b.groups, Waiting: b.waiting, Image: b.controller.Image, NowMs: nowMs, Log: b.log,
-	}, nowMs, b.log)
+		Replicas: replicaTable{b.replicas}, Groups: b.groups, Waiting: b.waiting, Image: b.controller.Image, NowMs: b.clock.NowMs, Log: b.log,
+	}, b.clock.NowMs, b.log)
 	b.closers = append(b.closers, b.transactions.close)
 }
 
-// serveClients lets clients in.
+// serveClients creates the client handlers and starts accepting connections.
 func (b *Broker) serveClients() error {
 	deps := b.sharedDeps()
 	deps.Channel = b.channel
 	deps.Peers = b.newPeers("transaction-partitions")
 	deps.Replicas = replicaTable{b.replicas}
 	deps.Waiting = b.waiting
-	deps.Sessions = fetchsession.New(b.started.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
-	deps.Listeners = newAdvertiser(b.advertised(), b.config.PublishedPort)
+	deps.Sessions = fetchsession.New(b.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
+	deps.Listeners = advertise.NewResolver(b.advertised(), b.config.PublishedPort)
 	deps.Deleted = &b.deleted
 	deps.Groups, deps.Transactions = b.groups, b.transactions
-	deps.CheckSSL = b.secured.check
+	deps.CheckSSL = b.tls.Check
 	b.clients.handlers.Handlers = api.New(deps)
 	b.transactions.handlers.Store(b.clients.handlers.Handlers)
 	b.closers = append(b.closers, func() error {
 		b.waiting.Close()
 		return nil
 	})
-	b.metrics.SetState(b.metricsState())
+	node := &inspect.Node{
+		ID: b.nodeID(), Ready: b.Ready, Config: b.settings.Broker, Image: b.controller.Image,
+		Replicas: b.replicas, Fetchers: b.fetchers,
+		Groups: b.groups.Runtime, Transactions: b.transactions.Runtime,
+		Clock: b.clock, Log: b.log,
+	}
+	b.metrics.SetState(node.Metrics())
 	if err := b.clients.listen(); err != nil {
 		return err
 	}
@@ -266,18 +263,18 @@ func (b *Broker) serveClients() error {
 	return nil
 }
 
-// stop ends what clients see. Where other brokers can take over, leaderships are handed back first: who writes to this broker goes on
-// elsewhere. Otherwise what is in flight is answered first.
-func (r *role) stop(ctx context.Context, healthy bool, image *metadata.Image) error {
+// stop stops serving clients. If other brokers are live it hands over leadership first, so that
+// producers continue there. Otherwise it completes in-flight requests first.
+func (r *role) stop(ctx context.Context, self metadata.BrokerID, healthy bool, image *metadata.Image) error {
 	var err error
 	leave := func() {
 		if healthy {
-			err = errors.Join(err, r.registration.leave(ctx))
+			err = errors.Join(err, r.registration.Leave(ctx))
 		}
 	}
 	others := false
 	for b := range image.Brokers() {
-		others = others || b.ID != r.registration.nodeID && !b.Fenced
+		others = others || b.ID != self && !b.Fenced
 	}
 	if others {
 		leave()
@@ -286,10 +283,21 @@ func (r *role) stop(ctx context.Context, healthy bool, image *metadata.Image) er
 	if r.clients.handlers.Handlers != nil {
 		r.clients.handlers.Stop()
 	}
-	// Members that wait for others learn that they must look for another coordinator.
+	// Closing the coordinators sends NOT_COORDINATOR to members waiting in a rebalance.
 	err = errors.Join(err, r.transactions.close(), r.groups.close(), r.clients.server.Shutdown(ctx))
 	if !others {
 		leave()
 	}
 	return err
 }
+
+// startsImmediately reports whether the start waits for neither other nodes nor log recovery. Early
+// clients are then served sooner from the accept queue than after a reconnect.
+func startsImmediately(c *config.Broker, dirs logdir.Dirs) bool {
+	voters, _ := kraft.Members(c)
+	return len(voters) == 1 && voters[0].ID == c.NodeID &&
+		!slices.ContainsFunc(dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() && len(d.Partitions()) > 0 })
+}
+
+// dispatcher lets a server bind before its handlers exist. Handlers is set before Serve is called.
+type dispatcher struct{ *api.Handlers }

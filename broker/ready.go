@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 )
 
-// Ready is nil while a produce would succeed, else it says what is missing: the start is not over, the controller has fenced this broker, or
-// a log directory is offline or full.
+// Ready returns nil if a produce request would succeed. Otherwise it returns the reason: the node
+// is starting, stopping or fenced, or a log directory is offline or full.
 func (b *Broker) Ready() error {
 	if err := b.serving(); err != nil || b.role == nil {
 		return err
@@ -26,7 +26,7 @@ func (b *Broker) Ready() error {
 	return nil
 }
 
-// serving is nil while clients are answered and partitions led.
+// serving returns nil while the node is started and unfenced.
 func (b *Broker) serving() error {
 	switch {
 	case b.Err() != nil:
@@ -36,17 +36,17 @@ func (b *Broker) serving() error {
 			return fmt.Errorf("the broker is starting: %d of %d logs are open, %d unflushed segments were scanned", o.Opened, o.Logs, o.SegmentsScanned)
 		}
 		return errors.New("the broker is starting or stopping")
-	case b.role != nil && !b.registration.unfenced.Load():
+	case b.role != nil && !b.registration.Unfenced():
 		return errors.New("the broker is fenced")
 	}
 	return nil
 }
 
-// announce says in one line what a person wants to know at the start.
+// announce logs the ready line.
 func (b *Broker) announce(took time.Duration) {
 	data := "memory"
 	if !b.config.Ephemeral {
-		data = strings.Join(b.started.LogDirs, ",")
+		data = strings.Join(b.static.LogDirs, ",")
 	}
 	var fields []zap.Field
 	if address := b.Address(); address != "" {
@@ -55,7 +55,7 @@ func (b *Broker) announce(took time.Duration) {
 	if address := b.ControllerAddress(); address != "" {
 		fields = append(fields, zap.String("controller", address))
 	}
-	fields = append(fields, zap.String("data", data), zap.String("durability", b.settings.durability(b.config.Ephemeral)))
+	fields = append(fields, zap.String("data", data), zap.String("durability", b.settings.Durability(b.config.Ephemeral)))
 	if address := b.AdminAddress(); address != "" {
 		fields = append(fields, zap.String("admin", "http://"+address))
 	}

@@ -57,7 +57,7 @@ func (b *Broker) awaitMetadata(ctx context.Context, offset int64) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(catchUpInterval):
+		case <-time.After(10 * time.Millisecond):
 		}
 	}
 	return nil

@@ -149,7 +149,7 @@ func TestStartsAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		dirs = open(disk)
-		if got := startsAtOnce(&config.Broker{NodeID: 1, ControllerQuorumVoters: test.voters}, dirs); got != test.want {
+		if got := startsImmediately(&config.Broker{NodeID: 1, ControllerQuorumVoters: test.voters}, dirs); got != test.want {
 			t.Errorf("%s: %t", test.name, got)
 		}
 		if err := dirs.Close(); err != nil {

@@ -9,6 +9,8 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/feature"
+	"sluice/broker/internal/liveconfig"
 	"sluice/internal/assert"
 	"sluice/protocol/record"
 	"sluice/replication/replica"
@@ -23,15 +25,15 @@ type transactions struct {
 	log      *zap.Logger
 }
 
-func newTransactions(s *settings, replicas *replica.Set, markers *api.MarkerWriter, nowMs func() int64, log *zap.Logger) *transactions {
+func newTransactions(s *liveconfig.Settings, replicas *replica.Set, markers *api.MarkerWriter, nowMs func() int64, log *zap.Logger) *transactions {
 	t := &transactions{markers: markers, log: log}
 	machineConfig := func() *txn.Config {
-		b := s.broker.Load()
+		b := s.Broker()
 		return &txn.Config{
 			MaxTimeoutMs:        b.TransactionMaxTimeoutMs,
 			IDExpirationMs:      b.TransactionalIDExpirationMs,
 			IDExpirationCheckMs: b.TransactionalIDExpirationIntervalMs,
-			TransactionVersion:  markers.Image().FeatureLevel(featureTransactionVersion),
+			TransactionVersion:  markers.Image().FeatureLevel(feature.TransactionVersion),
 		}
 	}
 	t.Runtime = coordinator.New(coordinator.Options[*txn.Machine]{
@@ -40,7 +42,7 @@ func newTransactions(s *settings, replicas *replica.Set, markers *api.MarkerWrit
 		Outside:        t.carryOut,
 		NowMs:          nowMs,
 		WriteTimeoutMs: func() int64 { return api.CommitTimeout.Milliseconds() }, // clients and other brokers give up after 30 s
-		LoadBytes:      s.started.TransactionStateLogLoadBufferSize,
+		LoadBytes:      s.Static().TransactionStateLogLoadBufferSize,
 		BaseSequence:   record.NoSequence,
 		Inline:         true,
 		Log:            log,

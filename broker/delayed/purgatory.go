@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/clock"
 )
 
 // Key names one thing that can change. Keys are never used twice.
@@ -96,9 +98,12 @@ type ticket struct {
 }
 
 // New returns an empty purgatory.
-func New() *Purgatory {
+func New() *Purgatory { return NewWithClock(clock.System()) }
+
+// NewWithClock returns an empty purgatory whose timeouts follow c.
+func NewWithClock(c clock.Clock) *Purgatory {
 	return &Purgatory{
-		after: func(wait time.Duration, f func()) Timer { return time.AfterFunc(wait, f) },
+		after: func(wait time.Duration, f func()) Timer { return c.AfterFunc(wait, f) },
 		start: func(f func()) { go f() },
 	}
 }

@@ -46,7 +46,7 @@ var edges = map[string][]string{
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
 	"broker/config":       {"internal/assert", "protocol/compress", "protocol/record", "replication/metadata"}, // metadata: the ConfigValidator interface and its plain structs
-	"broker/delayed":      {"internal/assert"},
+	"broker/delayed":      {"internal/assert", "internal/clock"},
 	"broker/fetchsession": {"internal/assert", "protocol/uuid"},
 	"broker/metrics":      {"broker/server"}, // it implements server.Observer
 	"broker/admin":        {},
@@ -58,8 +58,16 @@ var edges = map[string][]string{
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/fetchsession", "broker/metrics", "broker/server",
 	},
 
-	// L5: the composition root, the only place where concrete types meet
-	"broker": {"..."},
+	// L5: the composition root and the node services that it wires
+	"broker":                     {"..."},
+	"broker/internal/advertise":  {"broker/api", "broker/config"},
+	"broker/internal/datadir":    {"broker/config", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/vfs"},
+	"broker/internal/feature":    {"replication/metadata"},
+	"broker/internal/inspect":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn", "broker/metrics", "internal/clock", "replication/fetcher", "replication/metadata", "replication/replica", "storage/producer"},
+	"broker/internal/kraft":      {"broker/config", "broker/internal/advertise", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/controller", "replication/metadata", "replication/quorum", "replication/transport"},
+	"broker/internal/lifecycle":  {"broker/api", "broker/config", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/metadata", "replication/transport", "storage/checkpoint", "storage/logdir"},
+	"broker/internal/listener":   {"broker/config", "broker/internal/kraft", "broker/server", "broker/ssl", "storage/vfs"},
+	"broker/internal/liveconfig": {"broker/api", "broker/config", "broker/internal/datadir", "replication/fetcher", "replication/metadata", "replication/pull", "replication/replica", "storage/compact", "storage/partlog"},
 
 	// L6: the command line
 	"cmd/sluice":      {"..."},
@@ -100,6 +108,11 @@ var modules = map[string][]string{
 	"broker/ssl":                 {"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "go.uber.org/zap", "software.sslmate.com/src/go-pkcs12"},
 	"broker/api":                 {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker":                     {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"broker/internal/datadir":    {"go.uber.org/zap"},
+	"broker/internal/inspect":    {"go.uber.org/zap"},
+	"broker/internal/lifecycle":  {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/listener":   {"go.uber.org/zap"},
+	"broker/internal/liveconfig": {"go.uber.org/zap"},
 	"cmd/sluice/dump":            {"github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice":                 {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go", "go.uber.org/zap", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys"},
 	"cmd/sluice/cli/exit":        {"github.com/spf13/cobra"},
@@ -123,6 +136,9 @@ var pure = []string{
 var wallClock = []string{
 	"broker",
 	"broker/admin",
+	"broker/internal/advertise",
+	"broker/internal/datadir",
+	"broker/internal/lifecycle",
 	"broker/coordinator",
 	"broker/memnet",
 	"broker/server",

@@ -28,7 +28,7 @@ import (
 )
 
 // broker is what a node has with the role of one: its replicas, what keeps them up with their leaders, and the handlers of requests. How it joins
-// the cluster and leaves it is what broker/registration.go does, without the waiting.
+// the cluster and leaves it is what broker/internal/lifecycle does, without the waiting.
 type broker struct {
 	*node
 	set         *replica.Set

@@ -1,4 +1,6 @@
-package broker
+// Package feature is the table of feature levels (KIP-584) that this build supports. The table is
+// immutable.
+package feature
 
 import (
 	"fmt"
@@ -9,26 +11,32 @@ import (
 	"sluice/replication/metadata"
 )
 
-// featureTransactionVersion is the feature of transactions: 1 writes their state in a flexible format, with 2 each has a producer epoch of its
-// own (KIP-890).
-const featureTransactionVersion = "transaction.version"
+// TransactionVersion names the transaction feature. Level 1 writes transaction state in a flexible
+// format; level 2 bumps the producer epoch for every transaction (KIP-890).
+const TransactionVersion = "transaction.version"
 
-// features is the table of feature levels, those of Apache Kafka 4.4. What promises more than is served is marked as unserved: a directory in
-// which Kafka has finalized it is taken over and handed back with that level, but no client is told of it (docs/decisions/0003).
-var features = []metadata.Feature{
+// supported lists the features of Apache Kafka 4.4. An unserved feature keeps the level that Kafka
+// finalized in a directory, but is not advertised to clients (docs/decisions/0003).
+var supported = []metadata.Feature{
 	{Name: metadata.FeatureMetadataVersion, Min: metadata.MinMetadataVersion, Max: metadata.LatestMetadataVersion, Bootstrap: metadata.LatestMetadataVersion},
 	{Name: metadata.FeatureKRaftVersion, Min: 0, Max: 1},
 	{Name: metadata.FeatureELR, Min: 0, Max: 1, Bootstrap: 1, NeedsMetadataVersion: metadata.LevelELR},
 	{Name: "group.version", Min: 0, Max: 1, Unserved: true},
 	{Name: "share.version", Min: 0, Max: 2, Unserved: true},
 	{Name: "streams.version", Min: 0, Max: 1, Unserved: true},
-	{Name: featureTransactionVersion, Min: 0, Max: 2, Bootstrap: 2},
+	{Name: TransactionVersion, Min: 0, Max: 2, Bootstrap: 2},
 }
 
-// beginningWith is the table of features for a new cluster, which begins with the levels of a release, nil for this one, but for the features that are given
-// one by one. What is not served stays off.
-func beginningWith(release, given map[string]int16) ([]metadata.Feature, error) {
-	table := slices.Clone(features)
+// Table returns every known feature, including the unserved ones.
+func Table() []metadata.Feature { return slices.Clone(supported) }
+
+// Served returns the features that this node advertises.
+func Served() []metadata.Feature { return metadata.Served(supported) }
+
+// Bootstrap returns the table with the initial levels of a new cluster: those of release (nil for
+// this one), overridden by given. Unserved features stay at level 0.
+func Bootstrap(release, given map[string]int16) ([]metadata.Feature, error) {
+	table := Table()
 	var names []string
 	for i, f := range table {
 		names = append(names, f.Name)

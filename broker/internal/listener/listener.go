@@ -1,20 +1,20 @@
-package broker
+// Package listener derives the server's listeners, connection limits and TLS from a node's
+// configuration. A TLS value is not modified after OpenTLS and is safe for concurrent use.
+package listener
 
 import (
 	"net"
-	"slices"
 	"strconv"
 	"time"
 
-	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/server"
-	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
 
-// listenerConfigs are the listeners for clients and those for controllers. On a network in memory each has one address, as it is written.
-func listenerConfigs(c *config.Broker, inMemory bool) (clients, controllers []server.ListenerConfig) {
+// Configs returns the client and controller listeners. On an in-memory network, addresses are used
+// as written.
+func Configs(c *config.Broker, inMemory bool) (clients, controllers []server.ListenerConfig) {
 	for _, l := range c.Listeners {
 		open := server.ListenerConfig{
 			Name: l.Name, Addresses: []string{net.JoinHostPort(l.Host, strconv.Itoa(l.Port))},
@@ -35,8 +35,8 @@ func listenerConfigs(c *config.Broker, inMemory bool) (clients, controllers []se
 	return clients, controllers
 }
 
-// loopbackAddresses are what a listener on localhost binds: both loopback addresses, whatever the hosts file says, as clients try one or the
-// other.
+// loopbackAddresses returns the IPv4 and IPv6 loopback addresses. A localhost listener binds both,
+// regardless of the hosts file, because clients may try either.
 func loopbackAddresses(port int) []string {
 	p := strconv.Itoa(port)
 	addresses := []string{net.JoinHostPort("127.0.0.1", p)}
@@ -44,14 +44,6 @@ func loopbackAddresses(port int) []string {
 		addresses = append(addresses, net.JoinHostPort("::1", p))
 	}
 	return addresses
-}
-
-// startsAtOnce reports whether a start has nothing to wait for, neither other nodes nor the recovery of logs. Who connects in these milliseconds is
-// answered after them, sooner than if it was refused and came again.
-func startsAtOnce(c *config.Broker, dirs logdir.Dirs) bool {
-	voters, _ := quorumMembers(c)
-	return len(voters) == 1 && voters[0].ID == c.NodeID &&
-		!slices.ContainsFunc(dirs, func(d *logdir.Dir) bool { return !d.CleanShutdown() && len(d.Partitions()) > 0 })
 }
 
 func hasIPv6Loopback() bool {
@@ -67,7 +59,8 @@ func hasIPv6Loopback() bool {
 	return false
 }
 
-func serverLimits(c *config.Broker) server.Limits {
+// Limits returns the connection and request limits.
+func Limits(c *config.Broker) server.Limits {
 	idle := time.Duration(c.ConnectionsMaxIdleMs) * time.Millisecond
 	if c.ConnectionsMaxIdleMs < 0 {
 		idle = time.Duration(config.LongestWaitMs) * time.Millisecond
@@ -88,13 +81,11 @@ func serverLimits(c *config.Broker) server.Limits {
 	}
 }
 
-// noneIfZero is a bound of the configuration as the server has it, where 0 means no bound.
+// noneIfZero converts Kafka's limit 0 (no connections) to the server's -1; there, 0 means
+// unlimited.
 func noneIfZero(bound int) int {
 	if bound == 0 {
 		return -1
 	}
 	return bound
 }
-
-// dispatcher stands in for the handlers while listeners are bound before the handlers can be made. The server serves only afterwards.
-type dispatcher struct{ *api.Handlers }

@@ -1,4 +1,4 @@
-package broker
+package advertise
 
 import (
 	"os"
@@ -7,8 +7,7 @@ import (
 	"sluice/broker/config"
 )
 
-// TestReachedAt says where other nodes are told that this one listens for clients, by how the quorum is configured.
-func TestReachedAt(t *testing.T) {
+func TestBrokerEndpoints(t *testing.T) {
 	machine, err := os.Hostname()
 	if err != nil {
 		t.Skip(err)
@@ -39,7 +38,7 @@ func TestReachedAt(t *testing.T) {
 			if test.controller != nil {
 				c.Listeners = append(c.Listeners, *test.controller)
 			}
-			listeners := (&Broker{started: c}).reachedAt()
+			listeners := BrokerEndpoints(c, c.AdvertisedListeners)
 			for i, want := range []string{test.want, test.want, "set.example"} {
 				if got := listeners[i].Host; got != want {
 					t.Errorf("%s: %s, want %s", listeners[i].Name, got, want)

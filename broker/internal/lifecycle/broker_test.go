@@ -1,4 +1,4 @@
-package broker
+package lifecycle
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func TestRegistration_PreviousBrokerEpoch(t *testing.T) {
 				t.Fatal(err)
 			}
 			fs.SetInject(errorfs.FailWhen(func(_ errorfs.Op, path string) bool { return test.broken != "" && strings.HasPrefix(path, test.broken) }, syscall.EIO))
-			r := &registration{dirs: open()}
+			r := &Broker{dirs: open()}
 			request, err := r.request(&config.Broker{}, nil, "c", rand.Reader)
 			if err != nil {
 				t.Fatal(err)
@@ -87,8 +87,8 @@ func TestRegistration_Leave(t *testing.T) {
 		controller := &activeController{answer: func(r *kmsg.BrokerHeartbeatRequest) (*kmsg.BrokerHeartbeatResponse, error) {
 			return &kmsg.BrokerHeartbeatResponse{ShouldShutdown: r.WantShutdown}, nil
 		}}
-		r := newRegistration(&config.Broker{BrokerSessionTimeoutMs: 9000, ControlledShutdownEnable: enabled}, controller, nil, func() int64 { return 0 }, noneCordoned, nil, zap.NewNop())
-		if err := r.leave(t.Context()); err != nil || (controller.heartbeats == 1) != enabled {
+		r := NewBroker(&config.Broker{BrokerSessionTimeoutMs: 9000, ControlledShutdownEnable: enabled}, controller, nil, func() int64 { return 0 }, noneCordoned, nil, zap.NewNop())
+		if err := r.Leave(t.Context()); err != nil || (controller.heartbeats == 1) != enabled {
 			t.Errorf("enabled %t: %d heartbeats, %v", enabled, controller.heartbeats, err)
 		}
 	}
@@ -116,13 +116,13 @@ func TestRegistration_DirectoryFailure(t *testing.T) {
 					told = r.OfflineLogDirs
 					return &kmsg.BrokerHeartbeatResponse{}, nil
 				}}
-				r := newRegistration(&config.Broker{BrokerHeartbeatIntervalMs: 2000, BrokerSessionTimeoutMs: 9000, LogDirFailureTimeoutMs: 30_000},
+				r := NewBroker(&config.Broker{BrokerHeartbeatIntervalMs: 2000, BrokerSessionTimeoutMs: 9000, LogDirFailureTimeoutMs: 30_000},
 					controller, nil, func() int64 { return 0 }, noneCordoned, dirs, zap.NewNop())
 				dirs[1].Fail(syscall.EIO)
-				r.beatNow()
+				r.HeartbeatNow()
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 				defer cancel()
-				err = r.run(ctx)
+				err = r.Run(ctx)
 				if took := time.Since(begin); (err != nil) != test.ends || test.ends && (took < 30*time.Second || took > 33*time.Second) {
 					t.Errorf("ended after %s with %v", took, err)
 				}

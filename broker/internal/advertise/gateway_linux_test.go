@@ -1,4 +1,4 @@
-package broker
+package advertise
 
 import (
 	"net/netip"

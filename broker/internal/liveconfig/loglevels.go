@@ -1,4 +1,4 @@
-package broker
+package liveconfig
 
 import (
 	"go.uber.org/zap"
@@ -7,7 +7,7 @@ import (
 	"sluice/broker/api"
 )
 
-// logLevels shows the one level of the program's log as the logger that Kafka calls root.
+// logLevels exposes the process's single log level as Kafka's root logger.
 type logLevels struct {
 	level      *zap.AtomicLevel
 	configured zapcore.Level
@@ -15,14 +15,15 @@ type logLevels struct {
 
 const rootLogger = "root"
 
-func newLogLevels(level *zap.AtomicLevel) api.LogLevels {
+// NewLogLevels returns the BROKER_LOGGER resource for level, or nil if level is nil.
+func NewLogLevels(level *zap.AtomicLevel) api.LogLevels {
 	if level == nil {
 		return nil
 	}
 	return &logLevels{level: level, configured: level.Level()}
 }
 
-// kafkaLevels pairs Kafka's names with the level that logs the same; the first of two names is the one that is shown.
+// kafkaLevels maps Kafka's level names to zap's. Levels reports the first name that matches.
 var kafkaLevels = []struct {
 	name  string
 	level zapcore.Level

@@ -1,4 +1,4 @@
-package broker
+package advertise
 
 import (
 	"bufio"
@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// defaultGateways are the addresses that default routes of this network namespace lead to. None, when the tables cannot be read: then nothing
-// is taken for a published port.
+// defaultGateways returns the next hops of this network namespace's default routes, or none if the
+// routing tables are unreadable.
 func defaultGateways() []netip.Addr {
-	v4, _ := os.ReadFile("/proc/net/route") // absent in a kernel without that protocol, and then so are routes
+	v4, _ := os.ReadFile("/proc/net/route") // missing if the kernel lacks the protocol
 	v6, _ := os.ReadFile("/proc/net/ipv6_route")
 	return append(gatewaysV4(v4), gatewaysV6(v6)...)
 }
@@ -22,8 +22,8 @@ func defaultGateways() []netip.Addr {
 // routeGateway is the flag RTF_GATEWAY of a route.
 const routeGateway = 0x2
 
-// gatewaysV4 reads /proc/net/route. Its columns are: interface, destination, gateway, flags and more; addresses are hexadecimal numbers in the
-// order of bytes of the machine.
+// gatewaysV4 parses /proc/net/route. Its first columns are interface, destination, gateway and
+// flags; addresses are hexadecimal, in native byte order.
 func gatewaysV4(table []byte) []netip.Addr {
 	var found []netip.Addr
 	for lines := bufio.NewScanner(bytes.NewReader(table)); lines.Scan(); {

@@ -1,4 +1,7 @@
-package broker
+// Package advertise decides which addresses a node gives to clients and registers in the cluster
+// metadata. A configured host is always used unchanged; only wildcard listeners are resolved. A
+// Resolver is safe for concurrent use.
+package advertise
 
 import (
 	"net"
@@ -11,32 +14,32 @@ import (
 	"sluice/broker/config"
 )
 
-// advertiser tells clients where to reach this broker. Where the configuration says it (advertised.listeners, or a listener that is bound to
-// one host) that is the answer. Else it is worked out for each connection, so that a broker on a laptop, in a container, or both at once,
-// needs nothing configured:
+// Resolver chooses the address of this broker for each connection, so that it works on a laptop and
+// in a container without advertised.listeners. For a wildcard listener the first match wins:
 //
-//   - who named the broker in a TLS handshake is told that name;
-//   - who came over the loopback interface is told localhost;
-//   - who came through a port that a container engine publishes on its host is told that port of localhost;
-//   - everybody else, such as another container, is told the address of this machine or container that he has reached.
-type advertiser struct {
+//  1. A client that sent a TLS server name gets that name.
+//  2. A client on the loopback interface gets localhost.
+//  3. A client that came through a published container port gets localhost and that port.
+//  4. Any other client gets the local address of its connection.
+type Resolver struct {
 	listeners map[string]config.Listener // by name
 	published published
-	gateways  func() []netip.Addr // where this network namespace's default routes lead
+	gateways  func() []netip.Addr // next hops of the default routes
 }
 
-// published says how ports of this broker are reached from outside a container. A container engine that publishes a port (Docker's proxy and
-// Docker Desktop, Podman, anything that rewrites source addresses) makes connections come from the container's gateway.
+// published describes a container's published ports. Engines that rewrite source addresses make
+// connections to those ports appear to come from the container's gateway.
 type published struct {
 	active   bool   // a connection from the gateway came through a published port
-	listener string // the listener whose outside port is Port; the others' are the same outside and inside
-	port     int    // 0: the same outside and inside
+	listener string // the listener that port applies to
+	port     int    // the host's port; 0 if it equals the container's
 }
 
-var _ api.Listeners = (*advertiser)(nil)
+var _ api.Listeners = (*Resolver)(nil)
 
-func newAdvertiser(listeners []config.Listener, publishedPort int) *advertiser {
-	a := &advertiser{listeners: map[string]config.Listener{}, gateways: cachedGateways()}
+// NewResolver returns a resolver for the advertised listeners. publishedPort applies to the first.
+func NewResolver(listeners []config.Listener, publishedPort int) *Resolver {
+	a := &Resolver{listeners: map[string]config.Listener{}, gateways: cachedGateways()}
 	for _, l := range listeners {
 		a.listeners[l.Name] = l
 	}
@@ -48,7 +51,7 @@ func newAdvertiser(listeners []config.Listener, publishedPort int) *advertiser {
 }
 
 // Advertised implements api.Listeners.
-func (a *advertiser) Advertised(from api.Arrival) (host string, port int32, ok bool) {
+func (a *Resolver) Advertised(from api.Arrival) (host string, port int32, ok bool) {
 	l, known := a.listeners[from.Listener]
 	if !known {
 		return "", 0, false
@@ -72,7 +75,7 @@ func (a *advertiser) Advertised(from api.Arrival) (host string, port int32, ok b
 	return local.String(), port, true
 }
 
-func (a *advertiser) isGateway(remote netip.Addr) bool {
+func (a *Resolver) isGateway(remote netip.Addr) bool {
 	for _, gateway := range a.gateways() {
 		if gateway == remote {
 			return true
@@ -81,7 +84,7 @@ func (a *advertiser) isGateway(remote netip.Addr) bool {
 	return false
 }
 
-// ipOf is the address without a zone, which means something only on the machine that it was seen on.
+// ipOf returns the IP address without its zone, which is meaningless on another machine.
 func ipOf(addr net.Addr) (ip netip.Addr, isTCP bool) {
 	tcp, isTCP := addr.(*net.TCPAddr)
 	if !isTCP {
@@ -94,7 +97,7 @@ func ipOf(addr net.Addr) (ip netip.Addr, isTCP bool) {
 // hostNameBytesMax is the length of the longest DNS name, as text.
 const hostNameBytesMax = 253
 
-// isHostName keeps what only a hostile client sends out of answers: the name of a TLS handshake may be any bytes.
+// isHostName validates a TLS server name, which may hold arbitrary bytes, before it is echoed.
 func isHostName(name string) bool {
 	if name == "" || len(name) > hostNameBytesMax {
 		return false
@@ -109,8 +112,8 @@ func isHostName(name string) bool {
 	return true
 }
 
-// inContainer reports whether this process runs in a container whose ports may be published: the engines leave one of these signs, and our
-// image has the last. In Kubernetes nothing is published that way, and a pod's own address is the one that serves everybody.
+// inContainer reports whether the process runs in a container whose ports may be published.
+// Kubernetes is excluded: a pod's own address is reachable by its clients.
 func inContainer(getenv func(string) string, stat func(string) (os.FileInfo, error)) bool {
 	if getenv("KUBERNETES_SERVICE_HOST") != "" {
 		return false
@@ -123,11 +126,10 @@ func inContainer(getenv func(string) string, stat func(string) (os.FileInfo, err
 	return getenv("container") != ""
 }
 
-// gatewaysKept is how long the gateways of the routing table are taken to stay the same: a container may be joined to another network while
-// it runs.
-const gatewaysKept = 2 * time.Second
+// gatewayTTL is how long gateways are cached. A running container can join another network.
+const gatewayTTL = 2 * time.Second
 
-// cachedGateways reads the routing table again once in a while, when it is asked.
+// cachedGateways returns a function that rereads the routing table at most once per gatewayTTL.
 func cachedGateways() func() []netip.Addr {
 	var mu sync.Mutex
 	var known []netip.Addr
@@ -135,7 +137,7 @@ func cachedGateways() func() []netip.Addr {
 	return func() []netip.Addr {
 		mu.Lock()
 		defer mu.Unlock()
-		if now := time.Now(); readAt.IsZero() || now.Sub(readAt) > gatewaysKept {
+		if now := time.Now(); readAt.IsZero() || now.Sub(readAt) > gatewayTTL {
 			known, readAt = defaultGateways(), now
 		}
 		return known

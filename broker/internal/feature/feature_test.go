@@ -1,13 +1,11 @@
-package broker
+package feature
 
 import (
 	"strings"
 	"testing"
 )
 
-// TestBeginningWith: a new cluster begins with the levels of this release or of another one, but for those that are given one by one; a level that cannot be
-// is refused.
-func TestBeginningWith(t *testing.T) {
+func TestBootstrap(t *testing.T) {
 	older := map[string]int16{"metadata.version": 21, "transaction.version": 0, "group.version": 1}
 	for _, c := range []struct {
 		name           string
@@ -25,7 +23,7 @@ func TestBeginningWith(t *testing.T) {
 		{name: "not served", given: map[string]int16{"share.version": 1}, refused: "not served yet"},
 		{name: "needs another", release: older, given: map[string]int16{"eligible.leader.replicas.version": 1}, refused: "needs metadata.version 23"},
 	} {
-		table, err := beginningWith(c.release, c.given)
+		table, err := Bootstrap(c.release, c.given)
 		if c.refused != "" {
 			if err == nil || !strings.Contains(err.Error(), c.refused) {
 				t.Errorf("%s: %v, want it refused: %s", c.name, err, c.refused)

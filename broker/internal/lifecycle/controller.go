@@ -1,4 +1,4 @@
-package broker
+package lifecycle
 
 import (
 	"context"
@@ -11,33 +11,35 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/feature"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
-// controllerRegistration keeps this controller registered with the active one (KIP-919), which is where brokers and tools learn the addresses of
-// the controllers and which features they support.
-type controllerRegistration struct {
+// Controller keeps this controller registered with the active controller (KIP-919). Brokers and
+// tools read controller endpoints and supported features from that registration.
+type Controller struct {
 	nodeID      metadata.BrokerID
 	incarnation uuid.UUID
 	endpoints   []config.Listener
-	controller  requester
+	controller  Requester
 	log         *zap.Logger
 
-	missing atomic.Bool   // the cluster's metadata does not have this incarnation
-	changed chan struct{} // holds a token when missing has been set
+	missing atomic.Bool   // the metadata lacks this incarnation
+	changed chan struct{} // signalled when missing becomes true
 }
 
-func newControllerRegistration(id metadata.BrokerID, endpoints []config.Listener, controller requester, log *zap.Logger, random io.Reader) (*controllerRegistration, error) {
+// NewController returns an unregistered controller with a new incarnation id.
+func NewController(id metadata.BrokerID, endpoints []config.Listener, controller Requester, log *zap.Logger, random io.Reader) (*Controller, error) {
 	incarnation, err := uuid.New(random)
 	if err != nil {
 		return nil, err
 	}
-	return &controllerRegistration{nodeID: id, incarnation: incarnation, endpoints: endpoints, controller: controller, log: log, changed: make(chan struct{}, 1)}, nil
+	return &Controller{nodeID: id, incarnation: incarnation, endpoints: endpoints, controller: controller, log: log, changed: make(chan struct{}, 1)}, nil
 }
 
-// follow sees whether the metadata has this controller.
-func (r *controllerRegistration) follow(d *metadata.Delta) {
+// Apply triggers a registration if the new metadata lacks this incarnation.
+func (r *Controller) Apply(d *metadata.Delta) {
 	if d.Next.FeatureLevel(metadata.FeatureMetadataVersion) < metadata.LevelControllerRegistration {
 		return
 	}
@@ -52,11 +54,11 @@ func (r *controllerRegistration) follow(d *metadata.Delta) {
 	}
 }
 
-// registrationRetry is how long it is waited after a registration has failed.
+// registrationRetry is the delay after a failed registration.
 const registrationRetry = time.Second
 
-// run registers when it is needed, until ctx ends.
-func (r *controllerRegistration) run(ctx context.Context) error {
+// Run registers the controller whenever needed, until ctx ends.
+func (r *Controller) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -65,7 +67,7 @@ func (r *controllerRegistration) run(ctx context.Context) error {
 		}
 		for r.missing.Load() && ctx.Err() == nil {
 			if err := r.register(ctx); err == nil {
-				break // the metadata will have it in a moment
+				break // Apply clears missing
 			} else if ctx.Err() == nil {
 				r.log.Warn("cannot register this controller", zap.Error(err))
 			}
@@ -77,7 +79,7 @@ func (r *controllerRegistration) run(ctx context.Context) error {
 	}
 }
 
-func (r *controllerRegistration) register(ctx context.Context) error {
+func (r *Controller) register(ctx context.Context) error {
 	req := kmsg.NewPtrControllerRegistrationRequest()
 	req.ControllerID, req.IncarnationID = int32(r.nodeID), r.incarnation
 	for _, l := range r.endpoints {
@@ -85,7 +87,7 @@ func (r *controllerRegistration) register(ctx context.Context) error {
 		e.Name, e.Host, e.Port, e.SecurityProtocol = l.Name, l.Host, uint16(l.Port), l.SecurityProtocol.ID()
 		req.Listeners = append(req.Listeners, e)
 	}
-	for _, f := range metadata.Served(features) {
+	for _, f := range feature.Served() {
 		supported := kmsg.NewControllerRegistrationRequestFeature()
 		supported.Name, supported.MinSupportedVersion, supported.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, supported)
@@ -95,20 +97,4 @@ func (r *controllerRegistration) register(ctx context.Context) error {
 		return err
 	}
 	return kerr.ErrorForCode(reply.(*kmsg.ControllerRegistrationResponse).ErrorCode)
-}
-
-// controllerEndpoints are the addresses of this node's controller listeners, with the ports that were bound.
-func (b *Broker) controllerEndpoints() []config.Listener {
-	return controllerEndpoints(b.started, b.withBoundPort)
-}
-
-func controllerEndpoints(c *config.Broker, bound func(config.Listener) config.Listener) []config.Listener {
-	var endpoints []config.Listener
-	for _, l := range c.Listeners {
-		if !l.Controller {
-			continue
-		}
-		endpoints = append(endpoints, withHostName(bound(l)))
-	}
-	return endpoints
 }

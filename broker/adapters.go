@@ -1,0 +1,186 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/broker/api"
+	"sluice/broker/internal/lifecycle"
+	"sluice/broker/ssl"
+	"sluice/protocol/uuid"
+	"sluice/replication/controller"
+	"sluice/replication/fetcher"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+	"sluice/replication/pull"
+	"sluice/replication/replica"
+	"sluice/replication/transport"
+)
+
+// isrController sends the replica set's requests to the active controller.
+type isrController struct{ channel lifecycle.Requester }
+
+var _ replica.Controller = isrController{}
+
+func (c isrController) AlterPartition(ctx context.Context, request *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
+	response, err := c.channel.Request(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return response.(*kmsg.AlterPartitionResponse), nil
+}
+
+func (c isrController) assignDirectories(ctx context.Context, request *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error) {
+	response, err := c.channel.Request(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return response.(*kmsg.AssignReplicasToDirsResponse), nil
+}
+
+func (b *Broker) newFetchers() *fetcher.Set {
+	return fetcher.New(fetcher.Options{
+		NodeID:      metadata.BrokerID(b.static.NodeID),
+		Replicas:    followers{b},
+		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(b.registration.Epoch()) },
+		Address:     b.brokerAddress,
+		Dial:        func(clientID string) fetcher.Client { return transport.New(b.fetchOptions(clientID)) },
+		Settings:    b.settings.Fetcher,
+		Throttle:    &b.replicas.FollowerThrottle,
+		NowMs:       b.clock.NowMs,
+		Log:         b.log.Named("fetcher"),
+	})
+}
+
+// transportOptions returns the options for connecting to the named listener of other nodes.
+func (b *Broker) transportOptions(clientID, listener string) transport.Options {
+	return transport.Options{
+		ClientID: clientID, Dial: b.dialer(listener), Log: b.log,
+		ConnectTimeout:    time.Duration(b.static.SocketConnectionSetupTimeoutMs) * time.Millisecond,
+		ConnectTimeoutMax: time.Duration(b.static.SocketConnectionSetupTimeoutMaxMs) * time.Millisecond,
+	}
+}
+
+// dialer returns the dialer for other nodes' listeners of the given name; nil means plain TCP.
+func (b *Broker) dialer(listener string) ssl.Dialer { return b.tls.Dialer(listener, b.config.dial()) }
+
+// fetchOptions returns the transport options of replica fetchers. Only the protocol limits the
+// response size, because a batch is never split and its limit is a topic config.
+func (b *Broker) fetchOptions(clientID string) transport.Options {
+	o := b.transportOptions(clientID, b.static.InterBrokerListenerName)
+	o.MaxResponseBytes = math.MaxInt32
+	return o
+}
+
+// brokerAddress returns a broker's registered inter-broker endpoint.
+func (b *Broker) brokerAddress(id metadata.BrokerID) (transport.Node, bool) {
+	broker, ok := b.controller.Image().Broker(id)
+	if !ok {
+		return transport.Node{}, false
+	}
+	at, ok := broker.Endpoints[b.static.InterBrokerListenerName]
+	return transport.Node{ID: int32(id), Host: at.Host, Port: int(at.Port)}, ok
+}
+
+// followers adapts the replica set to fetcher.Replicas.
+type followers struct{ *Broker }
+
+var _ fetcher.Replicas = followers{}
+
+// Log returns the local replica of a partition, or nil if it is missing or offline.
+func (f followers) Log(topic uuid.UUID, index int32) pull.Log {
+	r, err := f.replicas.GetByID(topic, index)
+	if err != nil {
+		f.log.Debug("a partition is not followed", zap.Stringer("topic_id", topic), zap.Int32("partition", index), zap.Error(err))
+		return nil
+	}
+	return r
+}
+
+// InSync reports whether this broker is in the partition's ISR.
+func (f followers) InSync(topic uuid.UUID, index int32) bool {
+	t, ok := f.controller.Image().TopicByID(topic)
+	return ok && int(index) < len(t.Partitions) && slices.Contains(t.Partitions[index].ISR, metadata.BrokerID(f.static.NodeID))
+}
+
+// Throttled reports whether the follower throttle applies to the partition.
+func (f followers) Throttled(topic string, index int32) bool {
+	return f.settings.ReplicaTopic(topic).ThrottledFollowers.Has(index, f.static.NodeID)
+}
+
+// peers sends requests to other brokers. Each component has its own connections, because a slow
+// response delays all later ones on the same connection.
+type peers struct {
+	client  *transport.Client
+	address func(metadata.BrokerID) (transport.Node, bool)
+}
+
+var _ api.Peers = peers{}
+
+func (b *Broker) newPeers(use string) peers {
+	client := transport.New(b.transportOptions(fmt.Sprintf("broker-%d-%s", b.static.NodeID, use), b.static.InterBrokerListenerName))
+	b.closers = append(b.closers, client.Close)
+	return peers{client: client, address: b.brokerAddress}
+}
+
+// Request implements api.Peers.
+func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
+	node, ok := p.address(to)
+	if !ok {
+		return nil, fmt.Errorf("broker %d is not registered with an address for other brokers", to)
+	}
+	return p.client.Request(ctx, node, request)
+}
+
+// clusterController adapts the controller to api.Controller, mapping its errors to Kafka's.
+type clusterController struct{ *controller.Controller }
+
+var _ api.Controller = clusterController{}
+
+// Do runs op on the controller machine and returns after its records are committed and Image shows them.
+func (c clusterController) Do(ctx context.Context, op metadata.Op) (kmsg.Response, error) {
+	response, err := c.Controller.Do(ctx, op)
+	return response, controllerError(err)
+}
+
+// Serve implements api.Quorum.
+func (c clusterController) Serve(ctx context.Context, request kmsg.Request, listener string) (kmsg.Response, error) {
+	response, err := c.Controller.Serve(ctx, request, listener)
+	if errors.Is(err, controller.ErrNotController) {
+		return nil, kerr.BrokerNotAvailable // shutting down; the peer tries another voter
+	}
+	return response, controllerError(err)
+}
+
+func controllerError(err error) error {
+	var fault *controller.Fault
+	switch {
+	case errors.Is(err, controller.ErrNotController):
+		return kerr.NotController
+	case errors.As(err, &fault):
+		return kerr.KafkaStorageError
+	}
+	return err
+}
+
+// replicaTable adapts the replica set to api.Replicas.
+type replicaTable struct{ *replica.Set }
+
+var _ api.Replicas = replicaTable{}
+
+// Get returns the replica of a partition.
+func (t replicaTable) Get(topic string, index int32) (api.Replica, error) {
+	r, err := t.Set.Get(topic, index)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"sluice/broker/admin"
+	"sluice/broker/server"
+)
+
+// kafkaRelease is the release of Apache Kafka whose protocol, configs and formats these are.
+const kafkaRelease = "4.4"
+
+// openAdmin serves metrics and health, unless it is turned off.
+func (b *Broker) openAdmin() error {
+	if b.config.Admin == "" || b.config.Admin == "off" {
+		return nil
+	}
+	listener, err := b.config.listen(b.config.Admin)
+	switch {
+	case server.IsAddressInUse(err):
+		return fmt.Errorf("the admin address %s is in use by another program: stop that one, choose another address by --admin HOST:PORT, or none by --admin off", b.config.Admin)
+	case err != nil:
+		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
+	}
+	b.admin = admin.New(admin.Options{
+		Listener: listener, Metrics: b.metrics.Handler(), Ready: b.Ready, Log: b.log,
+		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
+	})
+	b.closers = append(b.closers, func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		return b.admin.Shutdown(ctx)
+	})
+	b.admin.Handle("POST /reset", http.HandlerFunc(b.serveReset))
+	b.admin.Serve()
+	return nil
+}

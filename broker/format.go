@@ -1,0 +1,38 @@
+package broker
+
+import (
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/datadir"
+	"sluice/storage/vfs"
+)
+
+// Formatting holds the options of Format.
+type Formatting struct {
+	ClusterID       string
+	IgnoreFormatted bool // skip formatted directories instead of failing
+	// Levels are the initial feature levels; nil selects this release's. kraft.version follows from
+	// the voters.
+	Levels map[string]int16
+	// Features overrides individual levels.
+	Features map[string]int16
+	// A controller without static voters needs exactly one of the following (KIP-853).
+	Standalone           bool   // this node is the only initial voter
+	InitialControllers   string // comma-separated ID@HOST:PORT:DIRECTORY-ID
+	NoInitialControllers bool   // this node joins an existing quorum
+}
+
+// Format formats the configured directories and returns those that it wrote.
+func Format(c Config, f Formatting) ([]string, error) {
+	if c.Log == nil {
+		c.Log = zap.NewNop()
+	}
+	loaded, err := c.load()
+	if err != nil {
+		return nil, err
+	}
+	if err := checkServed(loaded); err != nil {
+		return nil, err
+	}
+	return datadir.Format(vfs.OS(), loaded, datadir.Formatting(f))
+}

@@ -1,0 +1,122 @@
+// Package datadir formats and opens a node's log directories and its metadata directory. It never
+// overwrites a formatted directory. Its functions run before the node starts any goroutine; a file
+// lock excludes other processes.
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/kraft"
+	"sluice/protocol/uuid"
+	"sluice/storage/checkpoint"
+	"sluice/storage/logdir"
+	"sluice/storage/vfs"
+)
+
+// memoryDir is an ephemeral broker's log directory in its in-memory file system.
+const memoryDir = "/sluice"
+
+// directories returns the configured log directories and metadata directory as storage paths.
+func directories(c *config.Broker, ephemeral bool) (dirs []string, metadataDir string) {
+	if ephemeral {
+		return []string{memoryDir}, memoryDir
+	}
+	return Paths(c.LogDirs), Paths([]string{c.MetadataLogDir})[0]
+}
+
+// Paths converts configured directories to the absolute, slash-separated paths that storage uses.
+func Paths(dirs []string) []string {
+	paths := make([]string, len(dirs))
+	for i, dir := range dirs {
+		if absolute, err := filepath.Abs(dir); err == nil {
+			dir = absolute
+		}
+		paths[i] = filepath.ToSlash(dir)
+	}
+	return paths
+}
+
+func withMetadataDir(dirs []string, metadataDir string) []string {
+	if slices.Contains(dirs, metadataDir) {
+		return dirs
+	}
+	return append(slices.Clone(dirs), metadataDir)
+}
+
+// Options configures Open.
+type Options struct {
+	AutoFormat bool   // format the directories if they are all empty
+	Ephemeral  bool   // ignore the configured paths: the file system is in memory
+	ClusterID  string // for AutoFormat; empty generates one
+	Log        *zap.Logger
+}
+
+// Open opens and locks the log directories.
+func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, metadataDir string, err error) {
+	dirs, metadataDir := directories(loaded, o.Ephemeral)
+	if o.AutoFormat {
+		if err := formatEmpty(fsys, withMetadataDir(dirs, metadataDir), metadataDir, loaded, o.ClusterID); err != nil {
+			return nil, "", advise(err)
+		}
+	}
+	opened, err = logdir.OpenAll(fsys, dirs, logdir.Options{NodeID: loaded.NodeID, Create: o.AutoFormat})
+	if err != nil {
+		if errors.Is(err, logdir.ErrNotFormatted) {
+			err = fmt.Errorf("%w: %s", err, howToFormat(fsys, withMetadataDir(dirs, metadataDir), loaded))
+		}
+		return nil, "", advise(err)
+	}
+	if id := opened[0].ClusterID(); o.ClusterID != "" && o.ClusterID != id {
+		o.Log.Warn("the data directory belongs to another cluster than the one asked for, and stays what it is", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
+	}
+	for _, d := range opened {
+		for _, w := range d.Warnings() {
+			o.Log.Warn("log directory", zap.String("dir", d.Path()), zap.Error(w))
+		}
+		if err := d.Failure(); err != nil {
+			o.Log.Error("log directory is offline", zap.String("dir", d.Path()), zap.Error(err))
+		}
+	}
+	return opened, metadataDir, nil
+}
+
+// advise appends the operator's next step to a directory error.
+func advise(err error) error {
+	switch {
+	case errors.Is(err, vfs.ErrLocked):
+		return fmt.Errorf("%w; stop that one, or give this one a directory of its own (--data DIR, or log.dirs)", err)
+	case errors.Is(err, fs.ErrPermission):
+		return fmt.Errorf("%w; let the user who runs the broker write there, or choose another directory (--data DIR, or log.dirs)", err)
+	}
+	return err
+}
+
+// howToFormat returns advice for an unformatted directory, with the command for this configuration.
+func howToFormat(fsys vfs.FS, dirs []string, c *config.Broker) string {
+	start := ""
+	if c.IsController && !kraft.Static(c) {
+		start = " --standalone"
+	}
+	for _, dir := range dirs {
+		if m, err := checkpoint.ReadMetaProperties(fsys, dir); err == nil {
+			return fmt.Sprintf("if it had data, bring that back (is its volume mounted?); if it is new, run `sluice format --config FILE --cluster-id %s%s --ignore-formatted`", m.ClusterID, start)
+		}
+	}
+	return fmt.Sprintf("run `sluice format --config FILE --cluster-id \"$(sluice random-uuid)\"%s` once", start)
+}
+
+// MetadataID returns the id of the metadata directory, which identifies a voter (KIP-853).
+func MetadataID(fsys vfs.FS, metadataDir string) (uuid.UUID, error) {
+	meta, err := checkpoint.ReadMetaProperties(fsys, metadataDir)
+	if err != nil {
+		return uuid.Zero, fmt.Errorf("metadata log directory: %w", err)
+	}
+	return meta.DirectoryID, nil
+}

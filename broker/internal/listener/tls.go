@@ -1,0 +1,72 @@
+package listener
+
+import (
+	"fmt"
+	"net"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/kraft"
+	"sluice/broker/server"
+	"sluice/broker/ssl"
+)
+
+// TLS holds, by listener name, the certificates of the listeners that this node serves or dials.
+type TLS map[string]*ssl.Source
+
+// OpenTLS loads the certificates. current returns the effective configuration, so that dynamic
+// configs can replace them.
+func OpenTLS(current func() *config.Broker, nowMs func() int64, log *zap.Logger) (TLS, error) {
+	c, s := current(), TLS{}
+	open := func(name string, served bool) error {
+		use := ssl.Use{Listener: name, Served: served, Brokers: c.IsBroker && name == c.InterBrokerListenerName}
+		source, err := ssl.NewSource(use, func() config.SSLSettings { return current().SSL(name) }, nowMs, log)
+		s[name] = source
+		return err
+	}
+	for _, l := range c.Listeners {
+		if l.SecurityProtocol == config.SSL {
+			if err := open(l.Name, true); err != nil {
+				return nil, err
+			}
+		}
+	}
+	controllers := strings.ToUpper(kraft.Listener(c))
+	if s[controllers] == nil && c.ControllerSecurityProtocol == config.SSL {
+		return s, open(controllers, false)
+	}
+	return s, nil
+}
+
+// Secure sets the TLS configuration of each listener that has one.
+func (s TLS) Secure(listeners []server.ListenerConfig) {
+	for i := range listeners {
+		if source := s[listeners[i].Name]; source != nil {
+			listeners[i].TLS = source.Server()
+		}
+	}
+}
+
+// Dialer wraps dial in the TLS of the named listener, if any. A nil dialer means plain TCP.
+func (s TLS) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
+	source := s[strings.ToUpper(listener)]
+	if source == nil {
+		return dial
+	}
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	return source.Dialer(dial)
+}
+
+// Check validates the certificates of a proposed dynamic configuration.
+func (s TLS) Check(next *config.Broker) error {
+	for name, source := range s {
+		if err := source.Check(next.SSL(name)); err != nil {
+			return fmt.Errorf("Validation of dynamic config update of SSLFactory failed: listener %s: %w", name, err)
+		}
+	}
+	return nil
+}
