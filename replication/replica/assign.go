@@ -62,7 +62,7 @@ func (s *Set) wanted(r *Replica) uuid.UUID {
 	if m := r.move.Load(); m != nil && s.assignments.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if s.passedOn(r) {
+	if s.passedOn(r) || r.yields() {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()
