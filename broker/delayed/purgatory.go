@@ -1,8 +1,9 @@
-// Package delayed parks operations until what they wait for has happened or time is up: a Fetch that found too few bytes, an acks=all
-// Produce whose records are not committed yet, a DeleteRecords that waits for the followers. Kafka calls such a place a purgatory.
+// Package delayed is Kafka's purgatory: it parks operations, such as a Fetch below min bytes or an
+// acks=all Produce, until their condition holds or they time out.
 //
-// Whoever changes something that operations may wait for calls Changed, in its own goroutine, and the first of the operations finish right
-// there: nothing polls, and nobody is woken. Changed costs one atomic load as long as nobody waits.
+// Nothing polls. The goroutine that changes state calls Changed and completes the first few ready
+// operations inline; with no waiters that costs one atomic load. Each operation finishes exactly
+// once. A Purgatory is safe for concurrent use.
 package delayed
 
 import (
@@ -18,10 +19,10 @@ import (
 // Key names one thing that can change. Keys are never used twice.
 type Key uint64
 
-// AnyKey is handed to Ready when nothing in particular has changed: look at everything.
+// AnyKey is passed to Ready when any of the watched keys may have changed.
 const AnyKey Key = 0
 
-// Metadata changes whenever this node has acted on something new in the cluster's metadata.
+// Metadata changes whenever this node applies a metadata delta.
 const Metadata Key = math.MaxUint64
 
 // Outcome says why an operation finishes.
@@ -32,25 +33,26 @@ const (
 	Satisfied Outcome = iota
 	// Expired: the time to wait is over.
 	Expired
-	// Cancelled: the context has ended or the purgatory is closed; there may be nobody left to answer.
+	// Cancelled: the context ended or the purgatory was closed.
 	Cancelled
 )
 
-// Operation is what waits.
+// Operation is a delayed operation.
 type Operation interface {
-	// Ready reports whether the operation can finish now that key has changed. Calls for one operation never overlap, nor does Finish with
-	// them. It must not block.
+	// Ready reports whether the operation can finish now that key has changed. Calls for one
+	// operation never overlap, nor does Finish with them. It must not block.
 	Ready(key Key) bool
-	// Finish ends the operation. It is called once, with no lock held, in the goroutine that caused it or, where one change ends many, in one of its own.
+	// Finish is called exactly once, with no lock held, on an unspecified goroutine.
 	Finish(o Outcome)
 }
 
 const shardCount = 64 // a power of two
 
-// finishedAtOnce is how many operations one change finishes in its own goroutine: who writes a record should not have to answer a hundred readers first.
-const finishedAtOnce = 4
+// maxInlineFinishes limits the operations that one change completes on the caller's goroutine, so
+// that a producer does not wait for many fetch responses.
+const maxInlineFinishes = 4
 
-// A Timer is one that runs; stopping it may come too late.
+// A Timer is a pending timeout. It may still fire after Stop.
 type Timer interface{ Stop() bool }
 
 // Purgatory holds parked operations by the keys that they watch.
@@ -62,7 +64,8 @@ type Purgatory struct {
 	closed atomic.Bool
 }
 
-// shard holds the watches of some keys. Watches of one key form a ring without a head: the map points at any of them.
+// shard holds the watches of some keys. Watches of one key form a ring without a head: the map
+// points at any of them.
 type shard struct {
 	waiting atomic.Int64 // number of watches in the map; read without the lock
 	mu      struct {
@@ -86,14 +89,15 @@ type ticket struct {
 	watches   []watch
 	timer     Timer
 	detach    func() bool // from the context
-	// turn makes sure that one goroutine at a time asks the operation. Others, and the same one further up its stack, leave a note for it.
+	// turn serializes calls to Ready. A concurrent or reentrant caller sets again instead of
+	// waiting.
 	turn struct {
 		sync.Mutex
-		asking bool
-		again  bool    // ask once more: something has changed since
-		over   bool    // time is up, or the operation is cancelled
-		why    Outcome // if over
-		done   bool
+		checking bool
+		again    bool    // a key changed during Ready
+		over     bool    // time is up, or the operation is cancelled
+		why      Outcome // if over
+		done     bool
 	}
 }
 
@@ -108,18 +112,19 @@ func NewWithClock(c clock.Clock) *Purgatory {
 	}
 }
 
-// NewWithTimers is New for one who has a time of its own, and no goroutines: after runs f when that has passed, and must not do so before it returns.
+// NewWithTimers returns a purgatory for simulation, which starts no goroutines. after schedules f
+// and must not call it before returning.
 func NewWithTimers(after func(wait time.Duration, f func()) Timer) *Purgatory {
 	return &Purgatory{after: after, start: func(f func()) { f() }}
 }
 
-// Park makes op wait for a change of one of the keys that makes it ready, for the time to pass, or for ctx to end. The operation may
-// finish before Park returns, and does so when there is no time to wait. What changed before Park is not missed: Ready(AnyKey) is asked once after the keys
-// are watched.
+// Park delays op until a change of one of keys makes it ready, wait elapses or ctx ends. It calls
+// Ready(AnyKey) after watching the keys, so no earlier change is missed. The operation may finish
+// before Park returns, and always does if wait is not positive.
 func (p *Purgatory) Park(ctx context.Context, op Operation, keys []Key, wait time.Duration) {
 	t := &ticket{purgatory: p, operation: op, watches: make([]watch, len(keys))}
 	p.parked.Add(1)
-	t.turn.asking = true // nobody finishes the operation before it is set up
+	t.turn.checking = true // prevent completion during setup
 	for i, key := range keys {
 		t.watches[i] = watch{key: key, ticket: t}
 		p.shard(key).add(&t.watches[i])
@@ -132,7 +137,7 @@ func (p *Purgatory) Park(ctx context.Context, op Operation, keys []Key, wait tim
 	case wait <= 0:
 		t.end(Expired)
 	}
-	if o, over := t.ask(AnyKey); over {
+	if o, over := t.check(AnyKey); over {
 		t.leave(o)
 	}
 }
@@ -147,7 +152,7 @@ func (p *Purgatory) Changed(key Key) {
 	p.try(s.tickets(key, room[:0]), key)
 }
 
-// try asks operations, and finishes those that are ready.
+// try finishes the operations that are ready.
 func (p *Purgatory) try(tickets []*ticket, key Key) {
 	finished := 0
 	for _, t := range tickets {
@@ -155,7 +160,7 @@ func (p *Purgatory) try(tickets []*ticket, key Key) {
 		if !over {
 			continue
 		}
-		if finished++; finished > finishedAtOnce {
+		if finished++; finished > maxInlineFinishes {
 			p.start(func() { t.leave(o) })
 		} else {
 			t.leave(o)
@@ -163,7 +168,7 @@ func (p *Purgatory) try(tickets []*ticket, key Key) {
 	}
 }
 
-// Recheck asks every operation anew: something has changed that is no key's. An operation parked later is asked anyway.
+// Recheck calls Ready on every parked operation, after a change that has no key.
 func (p *Purgatory) Recheck() {
 	for i := range p.shards {
 		p.try(p.shards[i].all(), AnyKey)
@@ -185,21 +190,23 @@ func (p *Purgatory) Close() {
 
 func (p *Purgatory) shard(key Key) *shard { return &p.shards[key%shardCount] }
 
-// try asks the operation, or has it asked again by whoever does right now. Where it is over, the caller has to call leave.
+// try checks the operation, or flags it for the goroutine that is checking it. If over is true, the
+// caller must call leave.
 func (t *ticket) try(key Key) (o Outcome, over bool) {
 	t.turn.Lock()
-	if t.turn.done || t.turn.asking {
+	if t.turn.done || t.turn.checking {
 		t.turn.again = true
 		t.turn.Unlock()
 		return 0, false
 	}
-	t.turn.asking = true
+	t.turn.checking = true
 	t.turn.Unlock()
-	return t.ask(key)
+	return t.check(key)
 }
 
-// ask runs with turn.asking set, by one goroutine. Where the operation is over, the caller has to call leave.
-func (t *ticket) ask(key Key) (o Outcome, over bool) {
+// check calls Ready until no change is pending. The caller has set turn.checking and must call
+// leave if over is true.
+func (t *ticket) check(key Key) (o Outcome, over bool) {
 	for {
 		ready := t.operation.Ready(key)
 		t.turn.Lock()
@@ -213,7 +220,7 @@ func (t *ticket) ask(key Key) (o Outcome, over bool) {
 			return outcome, true
 		}
 		if !t.turn.again {
-			t.turn.asking = false
+			t.turn.checking = false
 			t.turn.Unlock()
 			return 0, false
 		}
@@ -231,7 +238,7 @@ func (t *ticket) end(why Outcome) {
 		return
 	}
 	t.turn.over, t.turn.why = true, why
-	if t.turn.asking { // whoever asks will see it
+	if t.turn.checking { // check will see over
 		t.turn.Unlock()
 		return
 	}
@@ -240,7 +247,7 @@ func (t *ticket) end(why Outcome) {
 	t.leave(why)
 }
 
-// leave is reached once for each ticket, by whoever set turn.done.
+// leave unwatches and finishes the operation. The goroutine that set turn.done calls it.
 func (t *ticket) leave(o Outcome) {
 	for i := range t.watches {
 		t.purgatory.shard(t.watches[i].key).remove(&t.watches[i])
@@ -260,7 +267,7 @@ func (s *shard) add(w *watch) {
 	if at := s.mu.watches[w.key]; at == nil {
 		w.prev, w.next = w, w
 		s.mu.watches[w.key] = w
-	} else { // behind the others, so that they are tried in the order in which they came
+	} else { // append, to keep arrival order
 		w.prev, w.next = at.prev, at
 		at.prev.next = w
 		at.prev = w

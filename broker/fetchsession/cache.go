@@ -1,5 +1,8 @@
-// Package fetchsession remembers what each fetcher asks for, so that a Fetch needs to name only what changed and its answer only what is
-// new (KIP-227). Its limits, and the choice of whom to drop when it is full, are Apache Kafka's.
+// Package fetchsession implements incremental fetch sessions (KIP-227), with Kafka's eviction
+// rules.
+//
+// A Cache is safe for concurrent use. Only the latest request of a session may use its partitions;
+// a newer request fences an older one that is still waiting.
 package fetchsession
 
 import (
@@ -17,22 +20,24 @@ var (
 	ErrTopicIDs     = errors.New("the fetch session names its topics the other way: by id or by name")
 )
 
-// Epochs of a request with a fixed meaning. A session counts from 1 up and, at the largest number, starts at 1 again.
+// Epochs of a request with a fixed meaning. A session counts from 1 up and, at the largest number,
+// starts at 1 again.
 const (
-	// InitialEpoch asks for everything that the request names, and for a new session.
+	// InitialEpoch requests a full fetch and a new session.
 	InitialEpoch int32 = 0
-	// FinalEpoch asks for everything that the request names, and for no session. If one is named, it ends.
+	// FinalEpoch requests a full fetch without a session, and closes the named session, if any.
 	FinalEpoch int32 = -1
 )
 
 // NoSession is the id that stands for none.
 const NoSession int32 = 0
 
-// minEvictionMs is how long a session is safe: from use, against anybody; from its creation, against those who ask with no better claim.
+// minEvictionMs is the idle time after which any session can be evicted, and the age after which a
+// larger session can evict it.
 const minEvictionMs = 120_000
 
-// maxPartitions bounds what all sessions remember together, some 200 bytes each. One more is not taken into a session: its fetcher goes on with
-// full requests. Apache Kafka has no such bound.
+// maxPartitions limits the partitions cached by all sessions, at about 200 bytes each. Beyond it,
+// clients fall back to full fetches. Kafka has no such limit.
 const maxPartitions = 1 << 20
 
 // Cache holds the sessions of a broker. Its methods may be called from any goroutine.
@@ -54,8 +59,8 @@ type Stats struct {
 	Evictions            int64 // since start
 }
 
-// New returns a cache for at most slots sessions. randomID supplies session ids; they should be hard to guess. Ids that are taken, or
-// not above 0, are drawn again.
+// New returns a cache for at most slots sessions. randomID supplies session ids; they should be
+// hard to guess. Ids that are taken, or not above 0, are drawn again.
 func New(slots int, randomID func() int32) *Cache {
 	c := &Cache{slots: slots, randomID: randomID}
 	c.mu.sessions = make(map[int32]*session)
@@ -69,16 +74,15 @@ func (c *Cache) Stats() Stats {
 	return Stats{Sessions: len(c.mu.sessions), Partitions: c.mu.partitions, Evictions: c.mu.evictions}
 }
 
-// session is what one fetcher asks for. The cache's fields are guarded by the cache's lock, the others by the session's own. Where both
-// are held, the session's was taken first.
+// session is the cached state of one fetcher. Lock order: session.state, then Cache.mu.
 type session struct {
 	id         int32
 	privileged bool // of a follower
 	topicIDs   bool
 	createdMs  int64
-	epoch      atomic.Int32 // that the newest request has brought; changes with the session's lock held
+	epoch      atomic.Int32 // next expected epoch; written under state
 
-	// The cache's.
+	// Guarded by Cache.mu.
 	at         *list.Element
 	lastUsedMs int64
 	size       int  // partitions when used last
@@ -120,14 +124,14 @@ func (c *Cache) removeLocked(s *session) {
 	c.mu.partitions -= s.size
 }
 
-// touch notes that s, with so many partitions now, is used.
+// touch records a use of s and its current number of partitions.
 func (c *Cache) touch(s *session, size int, nowMs int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.sessions[s.id] != s { // evicted meanwhile
 		return
 	}
-	if c.mu.partitions+size-s.size > maxPartitions { // its next request is told that the session is gone
+	if c.mu.partitions+size-s.size > maxPartitions { // the next request gets ErrNotFound
 		c.removeLocked(s)
 		return
 	}
@@ -141,7 +145,8 @@ func (c *Cache) touchLocked(s *session, size int, nowMs int64) {
 	s.old = nowMs-s.createdMs > minEvictionMs
 }
 
-// add makes room for s, gives it an id and takes it in. It returns NoSession when there is no room.
+// add assigns s an id and caches it, evicting if necessary. It returns NoSession if the cache is
+// full.
 func (c *Cache) add(s *session, size int, nowMs int64) int32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,9 +166,11 @@ func (c *Cache) add(s *session, size int, nowMs int64) int32 {
 	return s.id
 }
 
-// evictLocked drops one session in favour of a new one: the longest unused, if it has not been used for minEvictionMs; else, among those
-// that the newcomer may displace, the one with the weakest claim, if that is weaker than the newcomer's. Followers have a stronger
-// claim than consumers, and more partitions than fewer. A follower may displace any consumer, and anyone old; a consumer only the old.
+// evictLocked tries to evict one session in favour of a new one:
+//
+//  1. Evict the least recently used session if it has been idle for minEvictionMs.
+//  2. Otherwise consider sessions older than minEvictionMs and, for a follower, all consumer
+//     sessions. Evict the lowest-ranked one if it ranks below the new session.
 func (c *Cache) evictLocked(privileged bool, size int, nowMs int64) bool {
 	oldest := c.mu.used.Front()
 	if oldest == nil { // no slots at all
@@ -186,7 +193,8 @@ func (c *Cache) evictLocked(privileged bool, size int, nowMs int64) bool {
 	return true
 }
 
-// weaker reports whether the claim of s is weaker than the one described; ids break ties.
+// weaker reports whether s ranks below the described session. Followers outrank consumers, then
+// more partitions outrank fewer; ids break ties.
 func (s *session) weaker(privileged bool, size int, id int32) bool {
 	if s.privileged != privileged {
 		return privileged

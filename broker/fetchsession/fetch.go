@@ -14,35 +14,35 @@ type Partition struct {
 	Key Key // as in the request
 	// Topic is the topic's name; with topic ids it is empty until it has been resolved.
 	Topic string
-	// What the fetcher asks for: see the Fetch request.
+	// Fields of the Fetch request.
 	FetchOffset      int64
 	LogStartOffset   int64 // of a follower's log
 	MaxBytes         int32
 	LeaderEpoch      int32 // -1: not checked
 	LastFetchedEpoch int32 // -1: not checked
-	// Handle is the caller's, to keep what it has looked up for this partition from one fetch to the next.
+	// Handle lets the caller cache a lookup between fetches.
 	Handle any
 
-	// What the fetcher was told last.
+	// Values in the last response.
 	highWatermark  int64
 	logStartOffset int64
-	served         bool // had records in the answer that is being made
+	served         bool // has records in the current response
 }
 
-// Request is what a Fetch request says about its session.
+// Request holds the session fields of a Fetch request.
 type Request struct {
 	SessionID, Epoch int32
 	TopicIDs         bool // the request names topics by id
 	Follower         bool
-	Partitions       []*Partition // as in the request, each with Key and what is asked for
+	Partitions       []*Partition // in request order
 	Forget           []Key
 }
 
-// Fetch is one Fetch request on its way through its session.
+// Fetch is the session context of one Fetch request.
 type Fetch struct {
 	cache      *Cache
 	session    *session     // nil for a full fetch
-	epoch      int32        // that the session has while this request is its newest
+	epoch      int32        // the session's epoch until a newer request arrives
 	partitions []*Partition // of a full fetch
 	starts     bool         // a full fetch that asks for a session
 	topicIDs   bool
@@ -50,8 +50,8 @@ type Fetch struct {
 	moved      bool // some partition had records
 }
 
-// Begin finds or leaves the session that q names and takes its changes over. The error is ErrNotFound, ErrInvalidEpoch or ErrTopicIDs; the
-// answer then holds nothing but its code.
+// Begin applies q to its session. It returns ErrNotFound, ErrInvalidEpoch or ErrTopicIDs, each a
+// top-level error of the response.
 func (c *Cache) Begin(q Request, nowMs int64) (*Fetch, error) {
 	if q.Epoch == InitialEpoch || q.Epoch == FinalEpoch {
 		if q.SessionID != NoSession {
@@ -82,11 +82,11 @@ func (c *Cache) Begin(q Request, nowMs int64) (*Fetch, error) {
 	return f, nil
 }
 
-// full is a fetch of what the request names and nothing else. A partition that is named twice keeps its first place, and is asked for as it is
-// named last.
+// full returns a full fetch. A duplicate partition keeps its first position and its last
+// parameters.
 func (c *Cache) full(q Request, create bool) *Fetch {
 	f := &Fetch{cache: c, partitions: q.Partitions, starts: create, topicIDs: q.TopicIDs, follower: q.Follower}
-	if !namedTwice(q.Partitions) {
+	if !mayHaveDuplicates(q.Partitions) {
 		return f
 	}
 	index := make(map[Key]*Partition, len(q.Partitions))
@@ -102,9 +102,8 @@ func (c *Cache) full(q Request, create bool) *Fetch {
 	return f
 }
 
-// namedTwice says whether some partition may be named more than once. With few partitions, as most have that fetch without a session, it is
-// found out without an allocation.
-func namedTwice(partitions []*Partition) bool {
+// mayHaveDuplicates checks short lists without allocating, and returns true for long ones.
+func mayHaveDuplicates(partitions []*Partition) bool {
 	const few = 16
 	if len(partitions) > few {
 		return true
@@ -119,13 +118,13 @@ func namedTwice(partitions []*Partition) bool {
 	return false
 }
 
-// update takes over what the request adds, changes and forgets.
+// update applies the request's added, changed and forgotten partitions.
 func (s *session) update(q Request) {
 	for _, p := range q.Partitions {
 		if known := s.state.index[p.Key]; known != nil {
 			known.FetchOffset, known.LogStartOffset, known.MaxBytes = p.FetchOffset, p.LogStartOffset, p.MaxBytes
 			known.LeaderEpoch, known.LastFetchedEpoch = p.LeaderEpoch, p.LastFetchedEpoch
-			if s.privileged { // it may have left aside what it was told, as a follower does that has to truncate
+			if s.privileged { // a truncating follower discards the high watermark, so resend it
 				known.highWatermark = -1
 			}
 			continue
@@ -153,12 +152,12 @@ func (s *session) update(q Request) {
 	}
 	clear(s.state.partitions[len(kept):])
 	s.state.partitions = kept
-	if len(kept) < cap(kept)/4 { // neither slices nor maps become smaller by themselves
+	if len(kept) < cap(kept)/4 { // release the excess capacity
 		s.keep(kept)
 	}
 }
 
-// keep makes partitions those of the session.
+// keep replaces the session's partitions.
 func (s *session) keep(partitions []*Partition) {
 	s.state.partitions, s.state.index = copied(partitions), make(map[Key]*Partition, len(partitions))
 	for _, p := range s.state.partitions {
@@ -166,8 +165,8 @@ func (s *session) keep(partitions []*Partition) {
 	}
 }
 
-// copied is for partitions that outlast their request: there they share one piece of memory with all else that it names, which would last as long, and
-// is not counted.
+// copied copies partitions that outlive their request, so that they do not pin its shared
+// allocation.
 func copied(partitions []*Partition) []*Partition {
 	all := make([]*Partition, len(partitions))
 	for i, p := range partitions {
@@ -177,14 +176,14 @@ func copied(partitions []*Partition) []*Partition {
 	return all
 }
 
-// Enter begins to use the fetch's partitions; Leave or Finish ends it, and must follow before anything waits. It returns false when a newer
-// request has taken the session over while this one waited: the answer then is INVALID_FETCH_SESSION_EPOCH with SessionID, and neither
-// Leave nor Finish is called.
+// Enter locks the fetch's partitions; the caller must call Leave or Finish before waiting. It
+// returns false, holding no lock, if a newer request has fenced this one; the response is then
+// INVALID_FETCH_SESSION_EPOCH.
 func (f *Fetch) Enter() bool {
 	if f.session == nil {
 		return true
 	}
-	// The lock is not waited for in vain: the newer request that has it may be what ends this one, in the same goroutine.
+	// Check before locking: the newer request may hold the lock further up this goroutine's stack.
 	if f.session.epoch.Load() != f.epoch {
 		return false
 	}
@@ -196,11 +195,11 @@ func (f *Fetch) Enter() bool {
 	return true
 }
 
-// Leave ends the use of the partitions without an answer: the fetch waits.
+// Leave unlocks the partitions without responding, before the fetch is delayed.
 func (f *Fetch) Leave() {
 	if f.session != nil {
 		f.session.state.Unlock()
-	} else if len(f.partitions) < cap(f.partitions) { // some were named twice
+	} else if len(f.partitions) < cap(f.partitions) { // duplicates were removed
 		f.partitions = copied(f.partitions)
 	}
 }
@@ -213,7 +212,7 @@ func (f *Fetch) Partitions() []*Partition {
 	return f.partitions
 }
 
-// SessionID is the session that the answer names: the one that the request belongs to, and after Finish the one that was made for it.
+// SessionID returns the session id for the response. A new session has one only after Finish.
 func (f *Fetch) SessionID() int32 {
 	if f.session != nil {
 		return f.session.id
@@ -221,7 +220,7 @@ func (f *Fetch) SessionID() int32 {
 	return NoSession
 }
 
-// Answer is what a partition's part of the answer says, as far as it matters here.
+// Answer summarizes one partition's response.
 type Answer struct {
 	HighWatermark, LogStartOffset int64 // -1 when not known
 	HasRecords                    bool
@@ -229,21 +228,22 @@ type Answer struct {
 	HasHint                       bool // a preferred replica or a diverging epoch
 }
 
-// Tell notes what the fetcher is told about p and reports whether the answer must mention p at all: always in a full fetch, in an
-// incremental one only what is new.
+// Tell records the response for p and reports whether to include it: always in a full fetch, and
+// only on a change in an incremental one.
 func (f *Fetch) Tell(p *Partition, a Answer) bool {
 	news := f.session == nil || a.HasRecords || a.HasError || a.HasHint || a.HighWatermark != p.highWatermark || a.LogStartOffset != p.logStartOffset
 	p.highWatermark, p.logStartOffset = a.HighWatermark, a.LogStartOffset
 	if a.HasError && f.session != nil {
-		p.highWatermark = -1 // so that the recovery is told
+		p.highWatermark = -1 // report the partition again when the error clears
 	}
 	p.served = a.HasRecords
 	f.moved = f.moved || a.HasRecords
 	return news
 }
 
-// Finish ends the fetch with an answer and returns the session id to put into it. Partitions that had records go to the end of the
-// line, so that others get their turn when the answer's size is limited. A full fetch that asks for it becomes a session, if there is room.
+// Finish completes the fetch and returns the response's session id, creating a session if one was
+// requested and fits. Partitions that returned records move to the end, so that a size limit cannot
+// starve the others.
 func (f *Fetch) Finish(nowMs int64) int32 {
 	if f.session == nil {
 		if f.starts {

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// streamBytes is what one direction of a connection holds until it is read; a writer waits beyond it.
+// streamBytes is the buffer size of each direction. Writers block when it is full.
 const streamBytes = 64 << 10
 
 // stream is one direction of a connection.
 type stream struct {
 	mu      sync.Mutex
 	held    []byte
-	ended   bool          // the writing end is closed: what is held can be read, and then no more comes
+	ended   bool          // the writing end is closed; held can still be read
 	broken  bool          // the reading end is closed
-	changed chan struct{} // closed and made anew with each change of the above
+	changed chan struct{} // closed and replaced on every change
 }
 
 func newStream() *stream { return &stream{changed: make(chan struct{})} }
@@ -29,7 +29,7 @@ func (s *stream) changedLocked() {
 	s.changed = make(chan struct{})
 }
 
-// read waits until there is something, or the end.
+// read blocks until there is data, EOF or an error.
 func (s *stream) read(b []byte, d *deadline) (int, error) {
 	for {
 		s.mu.Lock()
@@ -57,7 +57,7 @@ func (s *stream) read(b []byte, d *deadline) (int, error) {
 	}
 }
 
-// write waits until all of b is held.
+// write blocks until all of b is buffered.
 func (s *stream) write(b []byte, d *deadline) (written int, err error) {
 	for {
 		s.mu.Lock()
@@ -103,12 +103,12 @@ func (s *stream) breakOff() bool {
 	return !was
 }
 
-// deadline is the time until which one kind of operation may wait.
+// deadline is a read or write deadline.
 type deadline struct {
 	mu      sync.Mutex
 	timer   *time.Timer
 	at      time.Time     // zero for none
-	changed chan struct{} // closed when it has passed, or is set anew
+	changed chan struct{} // closed when the deadline passes or is reset
 }
 
 func newDeadline() *deadline { return &deadline{changed: make(chan struct{})} }
@@ -190,7 +190,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return n, c.fault("write", err)
 }
 
-// CloseWrite ends what this end sends; it can go on reading.
+// CloseWrite shuts down the writing side of the connection.
 func (c *conn) CloseWrite() error {
 	c.out.end()
 	return nil
@@ -202,7 +202,7 @@ func (c *conn) Close() error {
 	if !c.in.breakOff() {
 		return c.fault("close", net.ErrClosed)
 	}
-	c.readBy.set(time.Time{}) // no timer stays
+	c.readBy.set(time.Time{}) // stop the timers
 	c.sentBy.set(time.Time{})
 	return nil
 }

@@ -1,5 +1,6 @@
-// Package memnet is a network in memory: brokers listen on it and clients dial into it, and no port of the system is used. Its connections
-// block on channels only, so that broker and clients can run on the fake time of testing/synctest.
+// Package memnet is an in-memory network for embedded brokers and their clients. Connections block
+// only on channels, so they work inside a testing/synctest bubble. All types are safe for
+// concurrent use.
 package memnet
 
 import (
@@ -12,20 +13,20 @@ import (
 	"syscall"
 )
 
-// Network is a network of its own. Hosts are there by being listened on; their names mean what the test likes. The zero value is an empty one.
+// Network is an isolated network with arbitrary host names. The zero value is ready to use.
 type Network struct {
 	mu        sync.Mutex
 	listeners map[string]*listener // by HOST:PORT
-	ports     int                  // given out where port 0 was asked for, or to a dialling end
+	ports     int                  // number of ephemeral ports allocated
 }
 
-// firstPort is the first that is given out.
+// firstPort is the lowest ephemeral port.
 const firstPort = 49152
 
 // backlog is how many connections wait to be accepted; further ones are refused.
 const backlog = 1024
 
-// Listen takes an address, HOST:PORT. Port 0 is a free one. Nothing stands for every host.
+// Listen listens on HOST:PORT. Port 0 selects a free port. Wildcard hosts are not supported.
 func (n *Network) Listen(address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -55,7 +56,7 @@ func (n *Network) nextPortLocked() int {
 	return firstPort + (n.ports-1)%(1<<16-firstPort)
 }
 
-// DialContext connects to an address that is listened on, as a net.Dialer does: network is not looked at.
+// DialContext has the signature of net.Dialer.DialContext and ignores the network argument.
 func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "mem", Addr: addr(address), Err: err}
@@ -85,7 +86,7 @@ type listener struct {
 // Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	select {
-	case <-l.closed: // first, as there may be both
+	case <-l.closed: // takes priority over pending connections
 		return nil, &net.OpError{Op: "accept", Net: "mem", Addr: l.address, Err: net.ErrClosed}
 	default:
 	}
@@ -97,7 +98,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. Who has dialled and was not accepted finds the connection closed.
+// Close implements net.Listener. It also closes connections that were not yet accepted.
 func (l *listener) Close() error {
 	l.network.mu.Lock()
 	defer l.network.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package frame knows what surrounds the bodies of Kafka requests and responses: the four-byte length of a frame, the request header in
-// versions 0 to 2, the response header in versions 0 and 1, and the exception that ApiVersions makes. It is pure: no I/O, no state.
+// Package frame encodes and parses Kafka's framing: the length prefix, request headers v0 to v2 and
+// response headers v0 and v1. It has no state and does no I/O.
 package frame
 
 import (
@@ -10,7 +10,7 @@ import (
 // LengthBytes is the size of the big-endian length in front of each frame. The length does not count itself.
 const LengthBytes = 4
 
-// BadLength says that a frame announces a length that no well-meaning peer sends.
+// BadLength reports a negative or oversized frame length.
 type BadLength struct {
 	Length int32
 	Max    int // inclusive
@@ -20,8 +20,8 @@ func (b *BadLength) Error() string {
 	return fmt.Sprintf("frame of length %d: must be between 0 and %d", b.Length, b.Max)
 }
 
-// Length reads the length at the front of b, which holds at least LengthBytes bytes, and checks it against max (bytes, inclusive).
-// The error is a *BadLength.
+// Length reads the length at the front of b, which holds at least LengthBytes bytes, and checks it
+// against max (bytes, inclusive). The error is a *BadLength.
 func Length(b []byte, max int) (int, error) {
 	length := int32(binary.BigEndian.Uint32(b))
 	if length < 0 || int(length) > max {
@@ -30,7 +30,8 @@ func Length(b []byte, max int) (int, error) {
 	return int(length), nil
 }
 
-// PutLength fills in the first LengthBytes bytes of b, a whole frame that is at most 2 GiB long, and returns b.
+// PutLength fills in the first LengthBytes bytes of b, a whole frame that is at most 2 GiB long,
+// and returns b.
 func PutLength(b []byte) []byte {
 	binary.BigEndian.PutUint32(b, uint32(len(b)-LengthBytes))
 	return b

@@ -15,7 +15,7 @@ type RequestHeader struct {
 	ClientID      *string // nil when the client sent null, or when the header has no such field (version 0)
 }
 
-// Malformed says that bytes from a peer do not form a header.
+// Malformed reports an invalid header.
 type Malformed struct{ Reason string }
 
 func (m *Malformed) Error() string { return "malformed header: " + m.Reason }
@@ -26,8 +26,8 @@ const maxTags = 1024
 // neverFlexible is the firstFlexible of a key whose requests have no flexible version, or that is unknown.
 const neverFlexible = int16(1<<15 - 1)
 
-// firstFlexible[key] is the first version of the request that uses flexible encoding, and with it header version 2: 0 for all newer APIs. kmsg can
-// say it of a request, but to make one of each would link the code of every API into the program, served or not.
+// firstFlexible[key] is the first flexible version of an API; it is 0 for the keys not listed.
+// Asking kmsg instead would link the code of every API into the binary.
 var firstFlexible = [kmsg.MaxKey + 1]int16{
 	9, 12, 6, 9, 4, 2, 6, 3, 8, 6, // from key 0
 	3, 6, 4, 4, 4, 5, 3, neverFlexible, 3, 5, // from key 10
@@ -37,8 +37,9 @@ var firstFlexible = [kmsg.MaxKey + 1]int16{
 	0, 0, 0, 1, 1, 0, 0, 0, 0, 0, // from key 50
 }
 
-// Flexible reports whether requests and responses of this key and version use flexible encoding (compact lengths, tagged fields).
-// A version beyond those known is taken to be flexible when the newest known one is.
+// Flexible reports whether requests and responses of this key and version use flexible encoding
+// (compact lengths, tagged fields). A version beyond those known is taken to be flexible when the
+// newest known one is.
 func Flexible(key, version int16) bool {
 	return key >= 0 && int(key) < len(firstFlexible) && version >= firstFlexible[key]
 }
@@ -54,8 +55,8 @@ func RequestHeaderVersion(key, version int16) int16 {
 	return 1
 }
 
-// ResponseHeaderVersion is the version of the header before a response. ApiVersions responses always have version 0, so that a client
-// can read them before it knows what the broker speaks.
+// ResponseHeaderVersion is the version of the header before a response. ApiVersions responses
+// always have version 0, so that a client can read them before it knows what the broker speaks.
 func ResponseHeaderVersion(key, version int16) int16 {
 	if key != int16(kmsg.ApiVersions) && Flexible(key, version) {
 		return 1
@@ -92,8 +93,8 @@ func AppendRequestHeader(dst []byte, h RequestHeader) []byte {
 	return dst
 }
 
-// ParseRequestHeader reads the header at the front of a frame; body is what follows it and aliases b. A client id equal to the one before,
-// which may be nil, is not copied anew. Tagged fields of the header are skipped. Every error is a *Malformed.
+// ParseRequestHeader parses the header at the start of a frame, skipping tagged fields; body
+// aliases b. If the client id equals *before, that string is reused. Every error is a *Malformed.
 func ParseRequestHeader(b []byte, before *string) (h RequestHeader, body []byte, err error) {
 	if len(b) < 8 {
 		return h, nil, &Malformed{fmt.Sprintf("%d bytes, need at least 8", len(b))}
@@ -130,8 +131,8 @@ func ParseRequestHeader(b []byte, before *string) (h RequestHeader, body []byte,
 	return h, b, nil
 }
 
-// ParseResponseHeader reads the header at the front of the frame that answers a request of that key and version; body is what follows it
-// and aliases b. Every error is a *Malformed.
+// ParseResponseHeader parses the response header for the given API key and version; body aliases b.
+// Every error is a *Malformed.
 func ParseResponseHeader(b []byte, key, version int16) (correlationID int32, body []byte, err error) {
 	if len(b) < 4 {
 		return 0, nil, &Malformed{fmt.Sprintf("%d bytes, need at least 4", len(b))}

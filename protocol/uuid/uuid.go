@@ -1,4 +1,5 @@
-// Package uuid holds the 128-bit ids that Kafka gives to topics, log directories, broker incarnations and voters.
+// Package uuid holds the 128-bit ids that Kafka gives to topics, log directories, broker
+// incarnations and voters.
 //
 // Kafka prints them as URL-safe base64 without padding (22 characters), not in the RFC 4122 form.
 package uuid
@@ -14,14 +15,16 @@ import (
 // UUID is one id, in the byte order of the wire (most significant byte first).
 type UUID [16]byte
 
-// Zero is the absent id. In a list of log directories it marks a replica that is still to be migrated (MIGRATING).
+// Zero is the absent id. In a list of log directories it marks a replica that is still to be
+// migrated (MIGRATING).
 var Zero UUID
 
-// MetadataTopic is the topic id of __cluster_metadata. As a log directory the same bits mean "not assigned yet".
+// MetadataTopic is the topic id of __cluster_metadata. As a log directory the same bits mean "not
+// assigned yet".
 var MetadataTopic = UUID{15: 1}
 
-// reservedBelow is the count of ids, from zero upwards, that are never generated: the first hundred are kept for
-// fixed meanings, such as MetadataTopic's.
+// reservedBelow is the count of ids, from zero upwards, that are never generated: the first hundred
+// are kept for fixed meanings, such as MetadataTopic's.
 const reservedBelow = 100
 
 // encodedBytes is the length of the text form.
@@ -30,7 +33,8 @@ const encodedBytes = 22
 // IsZero says whether u is the absent id.
 func (u UUID) IsZero() bool { return u == Zero }
 
-// IsReserved says whether u lies in the range that carries fixed meanings: such an id is never a generated one.
+// IsReserved says whether u lies in the range that carries fixed meanings: such an id is never a
+// generated one.
 func (u UUID) IsReserved() bool {
 	return bytes.Equal(u[:15], Zero[:15]) && u[15] < reservedBelow
 }
@@ -69,9 +73,10 @@ func Parse(s string) (UUID, error) {
 	return u, nil
 }
 
-// New draws a random (version 4) id from random, which in production is crypto/rand.Reader. Ids with a reserved
-// meaning are drawn again, and so are those whose text has a '-' in it: a leading one would look like an option on a
-// command line, and ids without any can be marked with a double click.
+// New draws a random (version 4) id from random, which in production is crypto/rand.Reader. Ids
+// with a reserved meaning are drawn again, and so are those whose text has a '-' in it: a leading
+// one would look like an option on a command line, and ids without any can be marked with a double
+// click.
 func New(random io.Reader) (UUID, error) {
 	for {
 		var u UUID

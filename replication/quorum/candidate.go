@@ -1,6 +1,6 @@
 package quorum
 
-// candidate has begun a new epoch, voted for itself, and asks the others for their votes.
+// candidate has started a new epoch, voted for itself and requested the other votes.
 type candidate struct {
 	tally    tally
 	deadline int64
@@ -30,7 +30,7 @@ func (*candidate) kind() Role { return Candidate }
 
 func (d *candidate) deadlineMs(c *Core) int64 { return c.electionDeadlineMs(d.tally, d.deadline) }
 
-// tick: a lost election is waited out, so that its losers do not try again in lockstep.
+// tick waits out a lost election, so that the losers do not retry in lockstep.
 func (d *candidate) tick(c *Core) {
 	if c.nowMs >= d.deadline {
 		c.becomeProspective()
@@ -39,7 +39,7 @@ func (d *candidate) tick(c *Core) {
 	c.askForVotes(d.tally, false)
 }
 
-// grants: a candidate's own vote is given, but it may say that it would vote for another in the next epoch.
+// grants allows only pre-votes: a candidate has already voted for itself in this epoch.
 func (d *candidate) grants(_ *Core, _ ReplicaKey, logUpToDate, preVote bool) bool {
 	return preVote && logUpToDate
 }

@@ -6,7 +6,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// A Description is what a leader knows of the quorum.
+// A Description is the leader's view of the quorum.
 type Description struct {
 	LeaderID      NodeID
 	Epoch         record.LeaderEpoch
@@ -16,7 +16,7 @@ type Description struct {
 	VoterSet      VoterSet
 }
 
-// A ReplicaView is what a leader knows of one replica. Unknown figures are -1.
+// A ReplicaView is the leader's view of one replica. Unknown values are -1.
 type ReplicaView struct {
 	Key               ReplicaKey
 	LogEndOffset      int64
@@ -25,7 +25,7 @@ type ReplicaView struct {
 	AcknowledgedEpoch bool
 }
 
-// Describe returns what the leader knows; false from any other replica.
+// Describe returns the leader's view, or false if this replica is not the leader.
 func (c *Core) Describe() (Description, bool) {
 	l, ok := c.role.(*leader)
 	if !ok {

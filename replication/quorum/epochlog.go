@@ -13,14 +13,14 @@ type EpochStart struct {
 	StartOffset int64
 }
 
-// A SnapshotID names a snapshot: the end of the log that it stands for, exclusive, and the epoch of the last record before that end. The one
-// at offset 0 holds what a new cluster begins with, and never leaves its node.
+// A SnapshotID identifies a snapshot by its end offset (exclusive) and the epoch of its last
+// record. The snapshot at offset 0 is the bootstrap snapshot, which is never replicated.
 type SnapshotID struct {
 	EndOffset int64
 	Epoch     record.LeaderEpoch
 }
 
-// An epochLog is what the core knows of the log: where it and each epoch begins, where it ends, and which snapshots there are.
+// An epochLog is the core's model of the log: its bounds, epoch boundaries and snapshots.
 type epochLog struct {
 	start     int64
 	before    record.LeaderEpoch // of the last record before start
@@ -83,7 +83,7 @@ func (l *epochLog) truncate(offset int64) {
 	l.end = min(l.end, offset)
 }
 
-// deleteBefore makes the log begin with a snapshot that is stored.
+// deleteBefore advances the log start offset to a stored snapshot.
 func (l *epochLog) deleteBefore(id SnapshotID) {
 	l.snapshots = slices.DeleteFunc(l.snapshots, func(s SnapshotID) bool { return s.EndOffset < id.EndOffset })
 	if id.EndOffset <= l.start {
@@ -98,7 +98,8 @@ func (l *epochLog) restartAt(id SnapshotID) {
 	*l = epochLog{start: id.EndOffset, before: id.Epoch, end: id.EndOffset, snapshots: []SnapshotID{id}}
 }
 
-// upToDate reports whether a log that ends with that epoch and offset is at least as long as this one.
+// upToDate reports whether a log with that last epoch and end offset is at least as recent as this
+// one.
 func (l *epochLog) upToDate(lastEpoch record.LeaderEpoch, end int64) bool {
 	if lastEpoch != l.lastEpoch() {
 		return lastEpoch > l.lastEpoch()
@@ -106,13 +107,13 @@ func (l *epochLog) upToDate(lastEpoch record.LeaderEpoch, end int64) bool {
 	return end >= l.end
 }
 
-// A position is how a follower's log stands to this one.
+// A position relates a follower's log to this one. The zero value means that it is a prefix.
 type position struct {
-	snapshot  *SnapshotID // too far behind: this is what it has to begin with
-	diverging *EpochEnd   // it has other records: where the last epoch that both have ends
+	snapshot  *SnapshotID // the follower must fetch this snapshot
+	diverging *EpochEnd   // the follower diverges; end of the last common epoch
 }
 
-// locate judges a fetch from offset after a record of the given epoch, by the rules of Kafka's log.
+// locate validates a fetch offset and last fetched epoch against this log, by Kafka's rules.
 func (l *epochLog) locate(offset int64, epoch record.LeaderEpoch) position {
 	latest := l.latestSnapshot()
 	switch {

@@ -2,10 +2,10 @@ package quorum
 
 import "fmt"
 
-// ErrorCode is why a request was not served: one of Kafka's codes.
+// ErrorCode is a Kafka error code.
 type ErrorCode int16
 
-// The codes that the quorum's requests are answered with.
+// Error codes of quorum responses.
 const (
 	NoError               ErrorCode = 0
 	NotLeaderOrFollower   ErrorCode = 6

@@ -8,19 +8,20 @@ import (
 	"sluice/protocol/record"
 )
 
-// follower fetches from the leader of its epoch. A voter whose fetches go unanswered for too long stands for election; an observer goes on.
+// follower fetches from the leader of its epoch. After the fetch timeout a voter starts an
+// election; an observer keeps fetching.
 type follower struct {
 	deadline    int64
-	fetched     bool           // the leader has answered a fetch in this epoch
-	left        bool           // the leader has resigned: what it has answered before that may still arrive, and changes nothing
-	voterMs     int64          // when to look whether the voters say of this replica what is true
-	told        bool           // with kraft.version 0: the leader knows how this replica describes itself
-	snapshot    *snapshotFetch // under way; instead of fetching records
-	handedOver  bool           // the last piece of it is with the driver
-	badSnapshot int64          // when to try again after one that could not be used
+	fetched     bool           // a fetch succeeded in this epoch
+	left        bool           // the leader resigned; late responses do not extend deadline
+	voterMs     int64          // next check of this replica's entry in the voter set
+	reported    bool           // kraft.version 0: the leader acknowledged UpdateVoter
+	snapshot    *snapshotFetch // set while fetching a snapshot instead of records
+	installing  bool           // the driver is installing the snapshot
+	badSnapshot int64          // retry time after an unusable snapshot
 }
 
-// snapshotFetch is how much of a snapshot is there.
+// snapshotFetch is the progress of a snapshot download.
 type snapshotFetch struct {
 	id       SnapshotID
 	position int64
@@ -39,7 +40,7 @@ func (c *Core) becomeFollower(epoch record.LeaderEpoch, leaderID NodeID, endpoin
 	f.fetch(c)
 }
 
-// enter makes an epoch and its leader known; the present role ends.
+// enter records an epoch and its leader, and ends the current role.
 func (c *Core) enter(epoch record.LeaderEpoch, leaderID NodeID, endpoints []record.VoterEndpoint) {
 	if epoch > c.epoch {
 		c.epoch, c.voted = epoch, NoReplica
@@ -48,10 +49,11 @@ func (c *Core) enter(epoch record.LeaderEpoch, leaderID NodeID, endpoints []reco
 	c.leave()
 }
 
-// fetch asks for more once all that was received is durable, for the request itself says so to the leader. When the leader does not answer,
-// others may know a newer one.
+// fetch sends the next request once all received records are durable, because the fetch offset
+// acknowledges them. If the leader does not respond, it tries the bootstrap servers, which may know
+// a newer leader.
 func (f *follower) fetch(c *Core) {
-	if c.persistedEnd < c.log.end || f.handedOver || c.nowMs < f.badSnapshot {
+	if c.persistedEnd < c.log.end || f.installing || c.nowMs < f.badSnapshot {
 		return
 	}
 	leader, ok := c.leaderDestination()
@@ -64,7 +66,7 @@ func (f *follower) fetch(c *Core) {
 	case !ok || p != nil && p.requestID == 0 && c.nowMs < p.retryMs:
 		c.fetchFromBootstrap()
 	case overdue && c.fetchFromBootstrap() || c.busy():
-	case c.nowMs >= f.voterMs && f.tellVoter(c, leader):
+	case c.nowMs >= f.voterMs && f.syncVoter(c, leader):
 	case f.snapshot != nil:
 		c.request(leader, FetchSnapshotRequest{Replica: c.own, Epoch: c.epoch, Snapshot: f.snapshot.id, Position: f.snapshot.position, MaxBytes: c.config.FetchSnapshotMaxBytes})
 	default:
@@ -72,31 +74,31 @@ func (f *follower) fetch(c *Core) {
 	}
 }
 
-// tellVoter sends what keeps this replica's entry among the voters true, if anything.
-func (f *follower) tellVoter(c *Core, leader destination) (sent bool) {
+// syncVoter sends UpdateVoter, RemoveVoter or AddVoter if this replica's entry is out of date.
+func (f *follower) syncVoter(c *Core, leader destination) (sent bool) {
 	f.voterMs = c.nowMs + c.config.FetchTimeoutMs
 	voters := c.Voters()
 	switch old, found := voters.find(c.config.ID); {
-	case c.IsVoter() && (c.KRaftVersion() == 0 && !f.told || c.KRaftVersion() > 0 && voters.needsUpdate(c.ownVoter())):
+	case c.IsVoter() && (c.KRaftVersion() == 0 && !f.reported || c.KRaftVersion() > 0 && voters.needsUpdate(c.ownVoter())):
 		return c.request(leader, UpdateVoterRequest{Epoch: c.epoch, Voter: c.ownVoter()})
 	case c.IsVoter() || c.KRaftVersion() == 0 || !c.config.AutoJoin || len(c.config.Endpoints) == 0:
 		return false
-	case found: // under an older directory
+	case found: // registered with a previous directory id
 		return c.request(leader, RemoveVoterRequest{Voter: KeyOf(old)})
 	}
 	return c.request(leader, AddVoterRequest{Voter: c.ownVoter(), TimeoutMs: int32(c.config.RequestTimeoutMs)})
 }
 
-// voterUpdated takes note of the leader's answer to an UpdateVoterRequest.
+// voterUpdated handles a successful UpdateVoter response.
 func (c *Core) voterUpdated() {
 	if f, ok := c.role.(*follower); ok {
-		f.told = true
-		f.answered(c)
+		f.reported = true
+		f.resetFetchTimeout(c)
 	}
 }
 
-// answered puts off the election that a silent leader brings about.
-func (f *follower) answered(c *Core) {
+// resetFetchTimeout postpones the election after a response from the leader.
+func (f *follower) resetFetchTimeout(c *Core) {
 	if f.left {
 		return
 	}
@@ -108,11 +110,11 @@ func (*follower) kind() Role { return Follower }
 
 func (f *follower) deadlineMs(c *Core) int64 {
 	at := int64(math.MaxInt64)
-	if c.stands() {
+	if c.electable() {
 		at = f.deadline
 	}
 	switch {
-	case c.persistedEnd < c.log.end || f.handedOver:
+	case c.persistedEnd < c.log.end || f.installing:
 		return at
 	case c.nowMs < f.badSnapshot:
 		return min(at, f.badSnapshot)
@@ -120,7 +122,7 @@ func (f *follower) deadlineMs(c *Core) int64 {
 	return min(at, c.nextFetchMs())
 }
 
-// nextFetchMs is when the request in flight is overdue, or when one may be sent again.
+// nextFetchMs returns when the in-flight request times out, or when the next one may be sent.
 func (c *Core) nextFetchMs() int64 {
 	if at, busy := c.overdueMs(); busy {
 		return at
@@ -129,19 +131,20 @@ func (c *Core) nextFetchMs() int64 {
 }
 
 func (f *follower) tick(c *Core) {
-	if c.nowMs >= f.deadline && c.stands() {
+	if c.nowMs >= f.deadline && c.electable() {
 		c.becomeProspective()
 		return
 	}
 	f.fetch(c)
 }
 
-// grants: a follower that has not reached its leader yet may tell another that it would vote for it.
+// grants allows a pre-vote only while the follower has not reached its leader.
 func (f *follower) grants(_ *Core, _ ReplicaKey, logUpToDate, preVote bool) bool {
 	return preVote && !f.fetched && logUpToDate
 }
 
-// fetchResponse appends what the leader sent, cuts the log where it parts from the leader's, or turns to a snapshot.
+// fetchResponse appends the fetched batches, truncates a diverging log or starts a snapshot
+// download.
 func (c *Core) fetchResponse(m FetchResponse) error {
 	f, ok := c.role.(*follower)
 	if !ok {
@@ -153,26 +156,26 @@ func (c *Core) fetchResponse(m FetchResponse) error {
 			return err
 		}
 	case m.Snapshot != nil:
-		if err := f.turnTo(c, *m.Snapshot); err != nil {
+		if err := f.startSnapshot(c, *m.Snapshot); err != nil {
 			return err
 		}
 	default:
 		for _, b := range m.Batches {
-			if err := c.continues(b); err != nil {
-				return fmt.Errorf("leader %d of epoch %d sent a batch that cannot be: %w", c.leaderID, c.epoch, err)
+			if err := c.validateNext(b); err != nil {
+				return fmt.Errorf("leader %d of epoch %d sent an invalid batch: %w", c.leaderID, c.epoch, err)
 			}
 			c.append(b)
 		}
 		if m.HighWatermark > c.highWatermark {
-			// The leader may know of more than this log has.
+			// The leader's high watermark may be beyond the local log end.
 			c.highWatermark = max(c.highWatermark, min(m.HighWatermark, c.log.end))
 		}
 	}
-	f.answered(c)
+	f.resetFetchTimeout(c)
 	return nil
 }
 
-// truncate cuts the log to what it has in common with the leader's.
+// truncate truncates the log to its common prefix with the leader's.
 func (c *Core) truncate(d EpochEnd) error {
 	offset := d.EndOffset
 	if epoch, end := c.log.endOffsetFor(d.Epoch); epoch == d.Epoch {
@@ -181,7 +184,7 @@ func (c *Core) truncate(d EpochEnd) error {
 		offset = end
 	}
 	if d.EndOffset < c.highWatermark || offset < max(c.highWatermark, c.log.start) {
-		return fmt.Errorf("leader %d of epoch %d parts from this log at offset %d, below the high watermark %d", c.leaderID, c.epoch, min(offset, d.EndOffset), c.highWatermark)
+		return fmt.Errorf("leader %d of epoch %d diverges from this log at offset %d, below the high watermark %d", c.leaderID, c.epoch, min(offset, d.EndOffset), c.highWatermark)
 	}
 	c.log.truncate(offset)
 	c.states.truncate(offset)
@@ -190,8 +193,8 @@ func (c *Core) truncate(d EpochEnd) error {
 	return nil
 }
 
-// continues says why a batch is not the next of the log, or not of an epoch that the leader can have.
-func (c *Core) continues(b Batch) error {
+// validateNext checks that b starts at the log end and has a possible epoch.
+func (c *Core) validateNext(b Batch) error {
 	if b.Count <= 0 || b.BaseOffset != c.log.end || b.Epoch < c.log.lastEpoch() || b.Epoch > c.epoch {
 		return fmt.Errorf("%d records at offset %d of epoch %d; the log ends at %d in epoch %d", b.Count, b.BaseOffset, b.Epoch, c.log.end, c.log.lastEpoch())
 	}

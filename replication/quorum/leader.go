@@ -9,27 +9,28 @@ import (
 	"sluice/protocol/record"
 )
 
-// leader appends, serves fetches, and moves the high watermark to what a majority of voters has made durable.
+// leader appends records, serves fetches and advances the high watermark to the offset that a
+// majority of voters has persisted.
 type leader struct {
 	epochStart int64                    // offset of the epoch's leader change record
-	committed  bool                     // a record of this epoch is, so that the high watermark is known in it
+	committed  bool                     // a record of this epoch is committed
 	voters     map[NodeID]*progress     // the other voters
-	observers  map[ReplicaKey]*progress // whoever else fetches
+	observers  map[ReplicaKey]*progress // non-voters that fetch
 	waiting    []waitingFetch           // in the order of arrival
-	fetched    map[NodeID]bool          // voters heard from since the quorum was last seen alive
-	quorumMs   int64                    // when the leader gives up unless a majority fetches before
-	beginMs    int64                    // when to remind voters that do not fetch
-	change     *voterChange             // of the voters, under way
-	described  VoterSet                 // with kraft.version 0: the voters as they have described themselves, for the upgrade to 1
+	fetched    map[NodeID]bool          // voters that fetched since the last resetCheckQuorum
+	quorumMs   int64                    // the leader resigns unless a majority fetches by then
+	beginMs    int64                    // when to resend BeginQuorumEpoch
+	change     *voterChange             // the voter change in progress
+	described  VoterSet                 // kraft.version 0: UpdateVoter data, for the upgrade to 1
 }
 
-// progress is what is known of one other replica. Times are -1 while unknown.
+// progress is the replication state of another replica. Times are -1 while unknown.
 type progress struct {
 	key          ReplicaKey
-	end          int64 // durable there up to here, exclusive; -1 unknown
+	end          int64 // durable log end offset; -1 if unknown
 	fetchedMs    int64 // of the last fetch
 	leaderEnd    int64 // end of the leader's log at that time
-	caughtUpMs   int64 // when it last had all that the leader had
+	caughtUpMs   int64 // when it was last caught up
 	acknowledged bool
 }
 
@@ -37,14 +38,14 @@ func newProgress(key ReplicaKey) *progress {
 	return &progress{key: key, end: -1, fetchedMs: -1, leaderEnd: -1, caughtUpMs: -1}
 }
 
-// A waitingFetch is held back until there is something to answer.
+// A waitingFetch is delayed until there are new records or a new high watermark.
 type waitingFetch struct {
 	token      Token
 	request    FetchRequest
 	deadlineMs int64
 }
 
-// Bounds of what fetchers can make a leader remember.
+// Limits on the state that fetchers can create on the leader.
 const (
 	maxWaitingFetches = 4096
 	maxObservers      = 4096
@@ -72,8 +73,8 @@ func (c *Core) becomeLeader(granting []NodeID) {
 	l.tick(c)
 }
 
-// startOfEpoch is what a leader writes first. One with voters in the log adds them when they have never been in the log itself, but for the
-// snapshot that the cluster was made with, or when its own entry is out of date.
+// startOfEpoch returns the first control records of an epoch. With dynamic voters they include the
+// voter set if it exists only in the bootstrap snapshot or the leader's entry is stale.
 func (l *leader) startOfEpoch(c *Core, granting []NodeID) []record.Control {
 	change := record.LeaderChange{LeaderID: int32(c.config.ID)}
 	for _, id := range c.Voters().IDs() {
@@ -89,13 +90,13 @@ func (l *leader) startOfEpoch(c *Core, granting []NodeID) []record.Control {
 	return controls
 }
 
-// checkQuorumMs is how long a leader believes in a majority that it does not hear from.
+// checkQuorumMs is how long a leader stays in office without fetches from a majority.
 func (c *Core) checkQuorumMs() int64 { return c.config.FetchTimeoutMs * 3 / 2 }
 
 func (l *leader) append(c *Core, b Batch) (baseOffset int64) {
 	b.Epoch, b.BaseOffset = c.epoch, c.log.end
 	c.append(b)
-	l.answerWaiting(c)
+	l.completeWaiting(c)
 	return b.BaseOffset
 }
 
@@ -104,8 +105,9 @@ func (l *leader) appendControls(c *Core, controls ...record.Control) (lastOffset
 	return l.append(c, Batch{Count: count, Controls: controls}) + count - 1
 }
 
-// advance moves the high watermark. A record counts as committed only once one of the leader's own epoch is, for a majority that has an
-// older record may still lose it to a leader with a later epoch.
+// advance moves the high watermark to the highest offset that a majority has persisted, but only
+// once that includes a record of this epoch. Until then a later leader could still overwrite older
+// records, even those on a majority.
 func (l *leader) advance(c *Core) {
 	ends := make([]int64, 0, len(c.Voters()))
 	for _, id := range c.Voters().IDs() {
@@ -119,12 +121,12 @@ func (l *leader) advance(c *Core) {
 	if end := ends[len(ends)/2]; end > l.epochStart && (end > c.highWatermark || !l.committed) {
 		l.committed = true
 		c.highWatermark = max(c.highWatermark, end)
-		l.answerWaiting(c)
+		l.completeWaiting(c)
 		l.votersCommitted(c)
 	}
 }
 
-// knownHighWatermark is what followers are told: a leader knows of its high watermark once a record of its epoch is committed.
+// knownHighWatermark returns the high watermark, or -1 until a record of this epoch is committed.
 func (l *leader) knownHighWatermark(c *Core) int64 {
 	if !l.committed {
 		return -1
@@ -151,7 +153,7 @@ func (l *leader) deadlineMs(c *Core) int64 {
 }
 
 func (l *leader) tick(c *Core) {
-	if len(l.voters) > 0 { // a quorum of one has no one to lose
+	if len(l.voters) > 0 { // a single voter is always a majority
 		if c.nowMs >= l.quorumMs {
 			l.resign(c)
 			return
@@ -170,7 +172,7 @@ func (l *leader) tick(c *Core) {
 	l.expireChange(c)
 }
 
-// beginEpoch reminds the voters that have not fetched of late.
+// beginEpoch sends BeginQuorumEpoch to voters that have not fetched recently.
 func (l *leader) beginEpoch(c *Core) {
 	interval := c.config.FetchTimeoutMs / 2
 	for _, id := range sortedKeys(l.voters) {
@@ -183,7 +185,7 @@ func (l *leader) beginEpoch(c *Core) {
 	l.beginMs = c.nowMs + interval
 }
 
-// resign ends leadership and tells the voters who should succeed: whoever has most of the log.
+// resign ends leadership and proposes successors in descending order of log end offset.
 func (l *leader) resign(c *Core) {
 	followers := make([]*progress, 0, len(l.voters))
 	for _, id := range sortedKeys(l.voters) {
@@ -200,7 +202,7 @@ func (l *leader) resign(c *Core) {
 	next.tick(c)
 }
 
-// progressOf returns what is known of a replica that fetches; nil for one that is not remembered.
+// progressOf returns the state of a fetching replica, or nil if it is not tracked.
 func (l *leader) progressOf(c *Core, key ReplicaKey) *progress {
 	if p := l.voters[key.ID]; p != nil && p.key.matches(key) {
 		return p
@@ -216,7 +218,7 @@ func (l *leader) progressOf(c *Core, key ReplicaKey) *progress {
 	return p
 }
 
-// heardFrom puts off the leader's giving up once a majority has been heard from.
+// heardFrom records contact with a voter and resets the check-quorum timer on reaching a majority.
 func (l *leader) heardFrom(c *Core, key ReplicaKey) {
 	p := l.voters[key.ID]
 	if p == nil || !p.key.matches(key) {
@@ -228,20 +230,19 @@ func (l *leader) heardFrom(c *Core, key ReplicaKey) {
 		majority--
 	}
 	if len(l.fetched) >= majority {
-		l.believe(c)
+		l.resetCheckQuorum(c)
 	}
 }
 
-// believe gives a majority the time to fetch again.
-func (l *leader) believe(c *Core) {
+func (l *leader) resetCheckQuorum(c *Core) {
 	clear(l.fetched)
 	l.quorumMs = c.nowMs + c.checkQuorumMs()
 }
 
-// votersChanged follows the newest set of voters, which counts as soon as it is in the log. It is given the time to fetch that every majority has: a leader
-// that was alone until now has heard from nobody for long.
+// votersChanged adopts the latest voter set, which takes effect as soon as it is in the log. It
+// resets the check-quorum timer, which does not run while the leader is the only voter.
 func (l *leader) votersChanged(c *Core) {
-	l.believe(c)
+	l.resetCheckQuorum(c)
 	before := l.voters
 	l.voters = map[NodeID]*progress{}
 	for _, v := range c.Voters() {

@@ -7,9 +7,10 @@ import (
 	"sluice/protocol/record"
 )
 
-// A voterChange adds or removes a voter. There is one at a time, so that the majorities before and after overlap.
+// A voterChange adds or removes a voter. There is one at a time, so that the majorities before and
+// after overlap.
 type voterChange struct {
-	voter      record.Voter // to be added; for a removal only what goes with the reply
+	voter      record.Voter // the voter to add; unused for a removal
 	adds       bool
 	ack        bool // the reply waits until the new set is committed
 	token      Token
@@ -21,7 +22,8 @@ func (c *Core) refuseChange(token Token, e ErrorCode, format string, args ...any
 	c.reply(token, VoterChangeResponse{Error: e, Message: fmt.Sprintf(format, args...)})
 }
 
-// changeable checks that a change of the voters can begin, and returns the committed set to begin with. A refusal has been sent otherwise.
+// changeable returns the committed voter set if a change may start. Otherwise it sends the error
+// response.
 func (l *leader) changeable(c *Core, token Token, verb string) (VoterSet, bool) {
 	l.expireChange(c)
 	offset, inLog := c.states.lastVotersOffset()
@@ -42,7 +44,11 @@ func (l *leader) changeable(c *Core, token Token, verb string) (VoterSet, bool) 
 	return nil, false
 }
 
-// addVoter begins by asking the replica what it supports.
+// addVoter starts adding a voter (KIP-853):
+//
+//  1. Request the replica's supported kraft.version range.
+//  2. If it is compatible and caught up, append the new voter set (supportedVersions).
+//  3. Finish when that record is committed (votersCommitted).
 func (c *Core) addVoter(token Token, m AddVoterRequest) {
 	key := KeyOf(m.Voter)
 	l, e := c.leaderOnly(c.epoch)
@@ -74,7 +80,7 @@ func (c *Core) addVoter(token Token, m AddVoterRequest) {
 	l.change = &voterChange{voter: m.Voter, adds: true, ack: m.AckWhenCommitted, token: token, offset: -1, deadlineMs: c.nowMs + c.config.RequestTimeoutMs}
 }
 
-// supportedVersions goes on with the voter to be added.
+// supportedVersions is step 2 of addVoter.
 func (c *Core) supportedVersions(from NodeID, m SupportedVersionsResponse) {
 	l, ok := c.role.(*leader)
 	if !ok || l.change == nil || !l.change.adds || l.change.offset >= 0 || NodeID(l.change.voter.ID) != from {
@@ -99,7 +105,7 @@ func (c *Core) supportedVersions(from NodeID, m SupportedVersionsResponse) {
 	}
 }
 
-// unreachable ends what waits for an answer of that replica.
+// unreachable aborts an addVoter that is waiting for the given replica.
 func (l *leader) unreachable(c *Core, to NodeID) {
 	if l.change != nil && l.change.adds {
 		c.supportedVersions(to, SupportedVersionsResponse{Error: BrokerNotAvailable})
@@ -128,16 +134,16 @@ func (c *Core) removeVoter(token Token, m RemoveVoterRequest) {
 	}
 	l.change = &voterChange{ack: true, token: token, offset: -1, deadlineMs: c.nowMs + c.config.RequestTimeoutMs}
 	l.change.offset = l.appendControls(c, record.Voters{Voters: voters.without(m.Voter.ID)})
-	l.advance(c) // fewer may be enough for what is in the log already
+	l.advance(c) // the smaller majority may commit existing records
 }
 
-// votersCommitted ends a change whose set of voters is committed. A leader that is not in it goes, whoever has removed it: the change may have
-// been given up as overdue, or have come from the leader before it.
+// votersCommitted finishes a change whose voter set is committed. A removed leader resigns even
+// without a pending change: the request may have timed out or gone to a previous leader.
 func (l *leader) votersCommitted(c *Core) {
 	if l.change != nil && l.change.offset >= 0 && c.highWatermark > l.change.offset {
 		l.finishChange(c, NoError, "")
 	}
-	if !c.stands() {
+	if !c.electable() {
 		l.resign(c)
 	}
 }
@@ -148,7 +154,7 @@ func (l *leader) expireChange(c *Core) {
 	}
 }
 
-// finishChange answers the change that is under way, if that has not been done yet.
+// finishChange ends the pending change and responds to it, unless it was acknowledged early.
 func (l *leader) finishChange(c *Core, e ErrorCode, message string) {
 	change := l.change
 	l.change = nil
@@ -157,7 +163,7 @@ func (l *leader) finishChange(c *Core, e ErrorCode, message string) {
 	}
 }
 
-// updateVoter takes note of how a voter describes itself now.
+// updateVoter records a voter's current endpoints and supported versions.
 func (c *Core) updateVoter(m UpdateVoterRequest) ErrorCode {
 	if m.Foreign {
 		return InconsistentClusterID
@@ -202,7 +208,8 @@ var (
 	ErrKRaftUpgradingSoon = errors.New("the voters have not described themselves to this leader yet")
 )
 
-// UpgradeKRaftVersion puts the voters into the log (KIP-1022, feature kraft.version). With validateOnly nothing changes.
+// UpgradeKRaftVersion puts the voters into the log (KIP-1022, feature kraft.version). With
+// validateOnly nothing changes.
 func (c *Core) UpgradeKRaftVersion(version int16, validateOnly bool) error {
 	l, ok := c.role.(*leader)
 	switch {

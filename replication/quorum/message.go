@@ -2,37 +2,37 @@ package quorum
 
 import "sluice/protocol/record"
 
-// A Message is what replicas and clients of the quorum send each other: the content of Kafka's requests and responses.
+// A Message is the content of a quorum request or response, independent of its wire version.
 type Message interface{ isMessage() }
 
 // VoteRequest asks for a vote in Epoch, or with PreVote whether one would be given in the epoch after.
 type VoteRequest struct {
 	Epoch     record.LeaderEpoch
 	Candidate ReplicaKey
-	Voter     ReplicaKey         // whom the candidate believes to ask; NoReplica when it does not say
+	Voter     ReplicaKey         // the intended receiver, or NoReplica
 	LastEpoch record.LeaderEpoch // of the last record in the candidate's log
 	EndOffset int64              // of the candidate's log
 	PreVote   bool
 }
 
-// VoteResponse answers a VoteRequest. Like all responses it tells the epoch and leader that the sender knows.
+// VoteResponse is the response to a VoteRequest.
 type VoteResponse struct {
 	Known
 	Granted bool
 }
 
-// BeginQuorumEpochRequest makes a leader known.
+// BeginQuorumEpochRequest announces a new leader.
 type BeginQuorumEpochRequest struct {
 	Epoch     record.LeaderEpoch
 	LeaderID  NodeID
-	Endpoints []record.VoterEndpoint // of the leader; empty when they are to be looked up among the voters
-	Voter     ReplicaKey             // whom the leader believes to tell; NoReplica when it does not say
+	Endpoints []record.VoterEndpoint // the leader's; if empty, those in the voter set apply
+	Voter     ReplicaKey             // the intended receiver, or NoReplica
 }
 
 // BeginQuorumEpochResponse acknowledges it.
 type BeginQuorumEpochResponse struct{ Known }
 
-// EndQuorumEpochRequest tells that LeaderID no longer leads. Successors begins with who should stand first.
+// EndQuorumEpochRequest announces that LeaderID resigned. Successors is in order of preference.
 type EndQuorumEpochRequest struct {
 	Epoch      record.LeaderEpoch
 	LeaderID   NodeID
@@ -43,7 +43,7 @@ type EndQuorumEpochRequest struct {
 // EndQuorumEpochResponse acknowledges it.
 type EndQuorumEpochResponse struct{ Known }
 
-// FetchRequest asks for records from Offset on and thereby says that all before it are durable at the sender.
+// FetchRequest requests records from Offset and acknowledges that all earlier ones are durable.
 type FetchRequest struct {
 	Replica          ReplicaKey
 	Epoch            record.LeaderEpoch // current leader epoch
@@ -54,14 +54,14 @@ type FetchRequest struct {
 	MaxBytes         int32
 }
 
-// FetchResponse answers a FetchRequest with batches, with where the logs part, or with the snapshot to begin with.
+// FetchResponse carries batches, a diverging epoch or a snapshot id.
 type FetchResponse struct {
 	Known
 	HighWatermark  int64 // exclusive, -1 unknown
 	LogStartOffset int64
 	// Diverging, when not nil, is the end of the last epoch that both logs may have in common.
 	Diverging *EpochEnd
-	// Snapshot, when not nil, is what to fetch instead, for the log has no more of what was asked for.
+	// Snapshot, if set, must be fetched instead, because the requested records were deleted.
 	Snapshot *SnapshotID
 	// ReadFrom is the offset from which the driver fills Batches up to MaxBytes, -1 for none.
 	ReadFrom int64
@@ -78,38 +78,38 @@ type FetchSnapshotRequest struct {
 	MaxBytes int32
 }
 
-// FetchSnapshotResponse answers a FetchSnapshotRequest. The driver of a leader fills Size and Bytes from the file, or sets Error to
-// SnapshotNotFound or PositionOutOfRange; it has to do so when Error is NoError.
+// FetchSnapshotResponse carries a part of a snapshot. If Error is NoError, the leader's driver must
+// fill Size and Bytes from the file, or set Error to SnapshotNotFound or PositionOutOfRange.
 type FetchSnapshotResponse struct {
 	Known
 	Snapshot SnapshotID
 	Size     int64 // of the whole snapshot
 	Position int64 // of Bytes in it
-	MaxBytes int32 // how many are wanted at most
+	MaxBytes int32 // limit for Bytes
 	Bytes    []byte
 }
 
-// UpdateVoterRequest tells the leader how a voter describes itself now.
+// UpdateVoterRequest reports a voter's current endpoints and supported versions.
 type UpdateVoterRequest struct {
-	Foreign bool // it is meant for another cluster
+	Foreign bool // the cluster id does not match
 	Epoch   record.LeaderEpoch
 	Voter   record.Voter
 }
 
-// UpdateVoterResponse answers it.
+// UpdateVoterResponse is the response to an UpdateVoterRequest.
 type UpdateVoterResponse struct{ Known }
 
 // AddVoterRequest asks the leader to make a replica a voter.
 type AddVoterRequest struct {
-	Voter            record.Voter // its range of versions is asked for, not taken from here
+	Voter            record.Voter // the version range is ignored; the leader queries it
 	TimeoutMs        int32
-	AckWhenCommitted bool // answer once the new set of voters is committed, not once it is in the leader's log
+	AckWhenCommitted bool // respond after the commit rather than after the append
 }
 
 // RemoveVoterRequest asks the leader to drop a voter.
 type RemoveVoterRequest struct{ Voter ReplicaKey }
 
-// VoterChangeResponse answers an AddVoterRequest or a RemoveVoterRequest.
+// VoterChangeResponse is the response to an AddVoterRequest or a RemoveVoterRequest.
 type VoterChangeResponse struct {
 	Error   ErrorCode
 	Message string // empty for the usual text of the code
@@ -118,7 +118,8 @@ type VoterChangeResponse struct {
 // SupportedVersionsRequest asks a replica which levels of kraft.version it knows: Kafka's ApiVersions.
 type SupportedVersionsRequest struct{}
 
-// SupportedVersionsResponse answers it. Min and Max are inclusive; Max is -1 when the replica does not know the feature.
+// SupportedVersionsResponse is the inclusive kraft.version range. Max is -1 if the feature is
+// unknown.
 type SupportedVersionsResponse struct {
 	Error    ErrorCode
 	Min, Max int16
@@ -130,7 +131,8 @@ type EpochEnd struct {
 	EndOffset int64
 }
 
-// Known is the head of each response within the quorum. Endpoints are the leader's; empty when it or they are unknown to the sender.
+// Known is the common part of responses: the sender's view of the epoch, the leader and the
+// leader's endpoints, which are empty if unknown.
 type Known struct {
 	Epoch     record.LeaderEpoch
 	LeaderID  NodeID

@@ -2,10 +2,11 @@ package quorum
 
 import "math"
 
-// A peer is another replica as far as requests to it go. Replicas and bootstrap servers have one request in flight each.
+// A peer is the request state of a replica or bootstrap server. Each has at most one request in
+// flight.
 type peer struct {
 	requestID uint64 // in flight; 0 for none
-	retryMs   int64  // when the next one may be sent: the one in flight is overdue then, or the failed one far enough in the past
+	retryMs   int64  // the request's timeout, or the end of the retry backoff
 }
 
 // A destination is a replica to send to.
@@ -25,7 +26,8 @@ func (c *Core) leaderDestination() (destination, bool) {
 	return destination{c.leaderID, address}, ok
 }
 
-// bootstrap returns who may know the leader, or a newer one. Servers that are known by address only have ids below NoNode.
+// bootstrap returns the nodes to query for the current leader. Servers known only by address get
+// ids below NoNode.
 func (c *Core) bootstrap() (all []destination) {
 	own, _ := EndpointOf(c.config.Endpoints, c.config.Listener)
 	leader, found := c.leaderDestination()
@@ -45,7 +47,7 @@ func (c *Core) bootstrap() (all []destination) {
 	return all
 }
 
-// request sends m unless a request to that peer is in flight or has failed a moment ago.
+// request sends m unless the peer has a request in flight or is in retry backoff.
 func (c *Core) request(to destination, m Message) (sent bool) {
 	p := c.peers[to.id]
 	if p == nil {
@@ -60,8 +62,8 @@ func (c *Core) request(to destination, m Message) (sent bool) {
 	return true
 }
 
-// answered takes note of the end of a request and reports whether it was still waited for.
-func (c *Core) answered(from NodeID, id uint64) bool {
+// complete marks a request as finished and reports whether it was still pending.
+func (c *Core) complete(from NodeID, id uint64) bool {
 	p := c.peers[from]
 	if p == nil || p.requestID != id {
 		return false
@@ -70,7 +72,7 @@ func (c *Core) answered(from NodeID, id uint64) bool {
 	return true
 }
 
-// backOff keeps from sending to a peer for a moment.
+// backOff starts the retry backoff of a peer.
 func (c *Core) backOff(from NodeID) {
 	c.peers[from] = &peer{retryMs: c.nowMs + c.config.RetryBackoffMs}
 }
@@ -83,7 +85,7 @@ func (c *Core) retryMs(to NodeID) int64 {
 	return c.nowMs
 }
 
-// inFlight reports whether a request to a peer is neither answered nor overdue.
+// inFlight reports whether a request to the peer is pending and has not timed out.
 func (c *Core) inFlight(to NodeID) bool {
 	p := c.peers[to]
 	return p != nil && p.requestID != 0 && c.nowMs < p.retryMs
@@ -95,7 +97,7 @@ func (c *Core) busy() bool {
 	return busy
 }
 
-// fetchFromBootstrap asks one of those who may know the leader, if nothing else is in flight.
+// fetchFromBootstrap sends a fetch to a random bootstrap node, unless a request is in flight.
 func (c *Core) fetchFromBootstrap() (sent bool) {
 	all := c.bootstrap()
 	if len(all) == 0 || c.busy() {
@@ -122,7 +124,7 @@ func (c *Core) nextBootstrapMs() int64 {
 	return at
 }
 
-// overdueMs is when the first of the requests in flight is overdue.
+// overdueMs returns the earliest timeout of the in-flight requests.
 func (c *Core) overdueMs() (at int64, busy bool) {
 	at = math.MaxInt64
 	for id, p := range c.peers {

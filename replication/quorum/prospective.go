@@ -2,14 +2,15 @@ package quorum
 
 import "sluice/internal/assert"
 
-// prospective asks the voters whether they would vote for it, without disturbing an epoch that others may be content with (KIP-996).
+// prospective collects pre-votes without bumping the epoch, so that a partitioned voter cannot
+// disrupt a healthy leader (KIP-996).
 type prospective struct {
 	tally    tally
 	deadline int64
 }
 
 func (c *Core) becomeProspective() {
-	assert.That(c.stands(), "observer %d cannot stand for election", c.config.ID)
+	assert.That(c.electable(), "observer %d cannot stand for election", c.config.ID)
 	assert.That(c.role.kind() != Leader && c.role.kind() != Prospective, "%s cannot become prospective", c.role.kind())
 	c.leave()
 	p := &prospective{newTally(c.Voters(), c.own), c.nowMs + c.electionTimeoutMs()}
@@ -59,7 +60,7 @@ func (p *prospective) tick(c *Core) {
 	c.askForVotes(p.tally, true)
 }
 
-// fail goes back to the leader that the epoch has, if it is known.
+// fail returns to following the epoch's leader, or becomes unattached if there is none.
 func (p *prospective) fail(c *Core) {
 	if c.leaderID != NoNode && c.leaderID != c.config.ID && len(c.leaderEndpoints) > 0 {
 		c.becomeFollower(c.epoch, c.leaderID, c.leaderEndpoints)

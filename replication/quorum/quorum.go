@@ -1,9 +1,15 @@
-// Package quorum is KRaft (KIP-595, KIP-630, KIP-853, KIP-996) as a pure core: elections by votes in epochs, replication by followers that
-// fetch, snapshots for those that are too far behind, voters that are records of the log, and a high watermark that says what is committed.
-// It reads no clock, draws no randomness of its own, and does no I/O: events go in by Request, Response, Failed, Tick and a few more, and
-// Ready says what has to be persisted, appended and sent, in an order that keeps the promises of the protocol.
+// Package quorum implements KRaft as a deterministic core: elections, pull-based replication,
+// snapshots, dynamic voters and pre-vote (KIP-595, KIP-630, KIP-853, KIP-996).
 //
-// Terms are Kafka's. Offsets named "end" and high watermarks are exclusive.
+// A Core has no clock, randomness or I/O of its own and is not safe for concurrent use. The driver
+// feeds it events (Request, Response, Failed, Tick, Persisted), then carries out Ready in field
+// order. That order maintains these invariants:
+//
+//   - A vote or a claim of leadership is durable before any message reveals it.
+//   - An epoch has at most one leader, and a restarted leader never resumes its epoch.
+//   - A record below the high watermark is durable on a majority and is never truncated.
+//
+// End offsets and high watermarks are exclusive.
 package quorum
 
 import (
@@ -14,40 +20,44 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// Config is what a core is told once.
+// Config is the static configuration of a Core.
 type Config struct {
 	ID          NodeID
 	DirectoryID uuid.UUID // of the metadata log directory
-	// Voters are the static ones (controller.quorum.voters). They count as long as the log has no voters in it.
+	// Voters are the static voters (controller.quorum.voters), used while the log has no voter set.
 	Voters VoterSet
-	// Bootstrap is where to ask for the leader when it is unknown (controller.quorum.bootstrap.servers); empty for the voters.
+	// Bootstrap is controller.quorum.bootstrap.servers. If empty, the voters are queried for the
+	// leader.
 	Bootstrap []Address
 	// Endpoints are this replica's own controller listeners, empty on one that can never be a voter.
 	Endpoints []record.VoterEndpoint
-	// Listener is the name of the listener by which replicas reach each other, the first of controller.listener.names.
+	// Listener is the name of the listener by which replicas reach each other, the first of
+	// controller.listener.names.
 	Listener string
 	// AutoJoin makes an observer that can be a voter ask to become one (controller.quorum.auto.join.enable).
 	AutoJoin bool
 
-	ElectionTimeoutMs     int64               // controller.quorum.election.timeout.ms; the actual one is drawn from [n, 2n)
+	ElectionTimeoutMs     int64               // randomized to [n, 2n)
 	FetchTimeoutMs        int64               // controller.quorum.fetch.timeout.ms
 	BackoffMaxMs          int64               // controller.quorum.election.backoff.max.ms
-	RequestTimeoutMs      int64               // controller.quorum.request.timeout.ms: when an unanswered request is sent again
-	RetryBackoffMs        int64               // controller.quorum.retry.backoff.ms: when a failed request is sent again
+	RequestTimeoutMs      int64               // controller.quorum.request.timeout.ms
+	RetryBackoffMs        int64               // controller.quorum.retry.backoff.ms
 	FetchMaxBytes         int32               // controller.quorum.fetch.max.bytes
 	FetchSnapshotMaxBytes int32               // controller.quorum.fetch.snapshot.max.bytes
-	FetchMaxWaitMs        int32               // how long a leader may hold back an empty answer to a fetch
+	FetchMaxWaitMs        int32               // how long the leader may delay an empty response
 	Random                func(n int64) int64 // uniform in [0, n)
 }
 
-// MaxKRaftVersion is the highest level of the feature kraft.version that this core knows: 1, voters in the log.
+// MaxKRaftVersion is the highest level of the feature kraft.version that this core knows: 1, voters
+// in the log.
 const MaxKRaftVersion = 1
 
-// HardState is what must be on disk before a message that depends on it is sent: the file quorum-state.
+// HardState is the content of the quorum-state file. It must be durable before any message that
+// depends on it is sent.
 type HardState struct {
 	Epoch    record.LeaderEpoch
 	LeaderID NodeID     // known leader of Epoch
-	Voted    ReplicaKey // whom this replica voted for in Epoch; NoReplica for none
+	Voted    ReplicaKey // this replica's vote in Epoch, or NoReplica
 }
 
 // LogState describes the log as found at start; all of it counts as durable.
@@ -55,7 +65,7 @@ type LogState struct {
 	StartOffset int64
 	EndOffset   int64
 	Epochs      []EpochStart // ascending; of the records from StartOffset on
-	Snapshots   []SnapshotID // that are stored, ascending; the bootstrap snapshot, at offset 0, counts
+	Snapshots   []SnapshotID // ascending, including the bootstrap snapshot
 	Voters      []VotersAt   // sets of voters in the newest snapshot and in the log, ascending
 	Versions    []VersionAt  // levels of kraft.version there, ascending
 }
@@ -76,15 +86,15 @@ type Core struct {
 	highWatermark   int64 // -1 while unknown
 	persistedEnd    int64 // the log is durable up to here
 
-	peers     map[NodeID]*peer
-	requestID uint64
-	ready     Ready
-	saved     savedState
-	told      Leadership
-	toldHW    int64
+	peers      map[NodeID]*peer
+	requestID  uint64
+	ready      Ready
+	saved      savedState
+	reported   Leadership
+	reportedHW int64
 }
 
-// savedState is what the file quorum-state says.
+// savedState is the state last handed to the driver to persist.
 type savedState struct {
 	HardState
 	kraftVersion int16
@@ -117,43 +127,43 @@ func (r Role) String() string {
 	return [...]string{"unattached", "prospective", "candidate", "leader", "follower", "resigned"}[r]
 }
 
-// New returns a core in the role that Kafka gives a restarted replica. A quorum of one is its own leader when New returns; what that takes
-// to persist is in the first Ready.
+// New returns a core in the role that Kafka gives a restarted replica. A single voter is leader on
+// return; the first Ready holds the state to persist.
 func New(config Config, state HardState, log LogState, nowMs int64) (*Core, error) {
 	c := &Core{
 		config: config, own: ReplicaKey{config.ID, config.DirectoryID}, log: newEpochLog(log), nowMs: nowMs,
 		states: history{static: config.Voters, voters: log.Voters, versions: log.Versions},
 		epoch:  state.Epoch, leaderID: state.LeaderID, voted: state.Voted,
-		persistedEnd: log.EndOffset, peers: map[NodeID]*peer{}, toldHW: -1,
+		persistedEnd: log.EndOffset, peers: map[NodeID]*peer{}, reportedHW: -1,
 	}
 	c.saved = savedState{state, c.KRaftVersion()}
 	c.ready = newReady()
-	c.told = Leadership{Role: Unattached, Epoch: -1, LeaderID: NoNode}
+	c.reported = Leadership{Role: Unattached, Epoch: -1, LeaderID: NoNode}
 	if len(c.Voters()) == 0 && len(config.Bootstrap) == 0 {
 		return nil, errors.New("the quorum has no voters, and there is no bootstrap server to ask for them")
 	}
 	if latest := c.log.latestSnapshot(); latest.EndOffset > log.EndOffset || log.StartOffset > 0 && latest.EndOffset < log.StartOffset {
-		return nil, fmt.Errorf("the log from offset %d to %d does not go on from the newest snapshot, of offset %d", log.StartOffset, log.EndOffset, latest.EndOffset)
+		return nil, fmt.Errorf("the log from offset %d to %d is not contiguous with the latest snapshot at offset %d", log.StartOffset, log.EndOffset, latest.EndOffset)
 	}
-	// What a snapshot holds was committed when it was made.
+	// A snapshot holds only committed records.
 	if c.highWatermark = c.log.latestSnapshot().EndOffset; c.highWatermark == 0 {
 		c.highWatermark = -1
 	}
 	switch endpoints := c.Voters().endpoints(state.LeaderID); {
 	case state.Epoch < c.log.lastEpoch():
-		// The file is behind the log, as when it was lost: no vote of that epoch is remembered.
+		// quorum-state is stale or was lost, so no vote is known for the log's epoch.
 		c.epoch, c.leaderID, c.voted = c.log.lastEpoch(), NoNode, NoReplica
 		c.role = newUnattached(c)
 	case state.LeaderID == config.ID:
 		// A leader that restarts cannot lead the same epoch again: it may have lost what it appended last.
 		c.leaderEndpoints = config.Endpoints
 		c.role = newResigned(c, c.otherVoters())
-	case state.Voted.ID == config.ID && state.Voted.matches(c.own) && c.stands():
+	case state.Voted.ID == config.ID && state.Voted.matches(c.own) && c.electable():
 		c.role = newCandidate(c)
 	case len(endpoints) > 0:
 		c.leaderEndpoints = endpoints
 		c.role = newFollower(c)
-	default: // a leader outside the voters is known by id, but where it is is not
+	default: // no leader, or one outside the voter set with no known address
 		c.role = newUnattached(c)
 	}
 	if c.Voters().only(c.own) && c.role.kind() != Candidate {
@@ -164,10 +174,10 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 	return c, nil
 }
 
-// Tick lets time pass. nowMs never goes back; an earlier value counts as the latest seen.
+// Tick advances the core's time. A value earlier than a previous one is ignored.
 func (c *Core) Tick(nowMs int64) {
 	c.nowMs = max(c.nowMs, nowMs)
-	for range 4 { // a role that ends may be followed by one that has to act at once
+	for range 4 { // the next role may have an expired deadline too
 		kind := c.role.kind()
 		c.role.tick(c)
 		if c.role.kind() == kind {
@@ -191,13 +201,14 @@ func (c *Core) LeaderID() NodeID { return c.leaderID }
 // LeaderEndpoints is where the leader listens; empty when it is unknown. It must not be changed.
 func (c *Core) LeaderEndpoints() []record.VoterEndpoint { return c.leaderEndpoints }
 
-// HighWatermark is the end of what is known to be committed, exclusive; -1 while unknown.
+// HighWatermark returns the end offset of the committed records, or -1 if unknown.
 func (c *Core) HighWatermark() int64 { return c.highWatermark }
 
-// EndOffset is the end of the log including what Ready has not handed out yet.
+// EndOffset returns the log end offset, including appends that Ready has not returned yet.
 func (c *Core) EndOffset() int64 { return c.log.end }
 
-// Voters is the newest set of voters in the log, committed or not, as KIP-853 wants it. It must not be changed.
+// Voters returns the latest voter set in the log, committed or not (KIP-853). The caller must not
+// modify it.
 func (c *Core) Voters() VoterSet { return c.states.lastVoters() }
 
 // KRaftVersion is the newest level of kraft.version in the log, committed or not.
@@ -206,17 +217,19 @@ func (c *Core) KRaftVersion() int16 { return c.states.lastVersion() }
 // IsVoter reports whether this replica is one of Voters.
 func (c *Core) IsVoter() bool { return c.Voters().has(c.own) }
 
-// stands reports whether this replica takes part in elections. One that has been removed from the voters does so until it knows that to be
-// committed: without the end of its log, which the others may not have yet, they cannot elect anyone. Kafka's does not, and its quorum stays
-// without a leader.
-func (c *Core) stands() bool { return c.states.mayDecide(c.own, c.highWatermark) }
+// electable reports whether this replica takes part in elections. A removed voter does so until it
+// knows that its removal is committed, because the others may need the end of its log to elect a
+// leader. Kafka's replica withdraws immediately, which can leave the quorum leaderless.
+func (c *Core) electable() bool { return c.states.mayDecide(c.own, c.highWatermark) }
 
-// StateAt returns kraft.version and, from version 1 on, the voters as of the end of the log up to endOffset, for a snapshot of it.
+// StateAt returns kraft.version and, from version 1 on, the voters as of the end of the log up to
+// endOffset, for a snapshot of it.
 func (c *Core) StateAt(endOffset int64) (kraftVersion int16, voters VoterSet) {
 	return c.states.at(endOffset - 1)
 }
 
-// Saved is the content of the file quorum-state that belongs to the last Ready, and the level of kraft.version that decides its format.
+// Saved is the content of the file quorum-state that belongs to the last Ready, and the level of
+// kraft.version that decides its format.
 func (c *Core) Saved() (state HardState, kraftVersion int16) {
 	return c.saved.HardState, c.saved.kraftVersion
 }

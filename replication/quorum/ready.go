@@ -2,24 +2,27 @@ package quorum
 
 import "sluice/protocol/record"
 
-// Ready is the work that the core has decided on. The driver does it in the order of the fields, and calls Persisted when the log is
-// durable up to a new end.
+// Ready is the core's pending output. The driver processes the fields in order and calls Persisted
+// when appended records are durable.
 type Ready struct {
-	// State, when not nil, has to be durable before any of Messages and Replies is sent: they carry votes and claims of leadership.
+	// State, when not nil, has to be durable before any of Messages and Replies is sent: they carry
+	// votes and claims of leadership.
 	State *HardState
-	// Snapshot, when not nil, is a piece of a snapshot to be stored. After the last piece the driver calls SnapshotInstalled or SnapshotFailed.
+	// Snapshot, when not nil, is a piece of a snapshot to be stored. After the last piece the
+	// driver calls SnapshotInstalled or SnapshotFailed.
 	Snapshot *SnapshotPiece
-	// TruncateTo, when not negative, is where the log has to be cut before anything is appended.
+	// TruncateTo, if not negative, is the offset to truncate the log to before appending.
 	TruncateTo int64
 	// Append has to be appended in this order.
 	Append []Batch
-	// Messages are requests to other replicas. Each is answered by Response or Failed.
+	// Messages are requests to other replicas. The driver calls Response or Failed for each.
 	Messages []Envelope
-	// Replies answer what Request was given. A FetchResponse with ReadFrom set has to be given the batches from there on.
+	// Replies are responses to inbound requests. The driver adds batches to a FetchResponse with
+	// ReadFrom set.
 	Replies []Reply
 	// Leadership, when not nil, has changed.
 	Leadership *Leadership
-	// HighWatermark is the end of what is committed, exclusive, when HighWatermarkMoved.
+	// HighWatermark is valid if HighWatermarkMoved.
 	HighWatermark      int64
 	HighWatermarkMoved bool
 }
@@ -32,61 +35,61 @@ func (r *Ready) Empty() bool {
 		r.Leadership == nil && !r.HighWatermarkMoved
 }
 
-// An Envelope is a request on its way out.
+// An Envelope is an outbound request.
 type Envelope struct {
 	To      NodeID // below NoNode for a bootstrap server, whose id is unknown
 	Address Address
-	ID      uint64 // to be given back with the response
+	ID      uint64 // passed to Response or Failed
 	Message Message
 }
 
-// A Token stands for a request that came in, until it is answered.
+// A Token identifies an inbound request until its response is sent.
 type Token uint64
 
-// A Reply is the answer to a request that came in.
+// A Reply is the response to an inbound request.
 type Reply struct {
 	Token   Token
 	Message Message
 }
 
-// Leadership says who leads and what this replica is.
+// Leadership is this replica's role and its view of the leader.
 type Leadership struct {
 	Role     Role
 	Epoch    record.LeaderEpoch
 	LeaderID NodeID
 }
 
-// A Batch is a number of records with consecutive offsets in one epoch: either control records, all of which are in Controls, or records of
-// the quorum's user.
+// A Batch is a run of consecutive records in one epoch: either control records, listed in Controls,
+// or data records.
 type Batch struct {
 	BaseOffset int64
 	Count      int64
 	Epoch      record.LeaderEpoch
 	Controls   []record.Control
-	Payload    any // what Propose was given, or what the driver read
+	Payload    any // opaque data from Propose or from the driver
 }
 
 // A SnapshotPiece is a part of a snapshot that comes from the leader.
 type SnapshotPiece struct {
 	ID       SnapshotID
-	Position int64 // where Bytes belong in the file; 0 begins it anew
+	Position int64 // file position of Bytes; 0 restarts the file
 	Bytes    []byte
 	Last     bool
 }
 
-// Ready takes the work decided on since the last call.
+// Ready returns and clears the output accumulated since the last call.
 func (c *Core) Ready() Ready {
 	r := c.ready
 	if now := (savedState{HardState{c.epoch, c.leaderID, c.voted}, c.KRaftVersion()}); now != c.saved {
 		c.saved = now
 		r.State = &now.HardState
 	}
-	if now := c.leadership(); now != c.told {
-		c.told = now
+	if now := c.leadership(); now != c.reported {
+		c.reported = now
 		r.Leadership = &now
 	}
-	if c.highWatermark != c.toldHW {
-		c.toldHW = c.highWatermark
+	if c.highWatermark != c.reportedHW {
+		c.reportedHW = c.highWatermark
 		r.HighWatermark, r.HighWatermarkMoved = c.highWatermark, true
 	}
 	c.ready = newReady()
@@ -99,7 +102,7 @@ func (c *Core) reply(to Token, m Message) {
 	c.ready.Replies = append(c.ready.Replies, Reply{to, m})
 }
 
-// append adds a batch to the log, of which it is the next.
+// append adds a batch at the log end.
 func (c *Core) append(b Batch) {
 	c.log.append(b.Epoch, b.Count)
 	c.ready.Append = append(c.ready.Append, b)

@@ -1,6 +1,7 @@
 package quorum
 
-// resigned was the leader of this epoch and will not be again. It tells the voters, and goes on in the next epoch when its time is up.
+// resigned is a former leader of this epoch. It sends EndQuorumEpoch to the voters and moves to the
+// next epoch after the election timeout.
 type resigned struct {
 	successors []ReplicaKey
 	pending    map[NodeID]bool // voters that have not acknowledged
@@ -17,8 +18,9 @@ func newResigned(c *Core, successors []ReplicaKey) *resigned {
 	return r
 }
 
-// otherVoters are the successors that a leader names which has been started again: it does not know who has most of the log, and the votes will tell.
-// Without a name they would all wait for controller.quorum.election.backoff.max.ms.
+// otherVoters returns the successors that a restarted leader proposes, in id order because it has
+// no replication state. With no successors, all voters would wait for
+// controller.quorum.election.backoff.max.ms.
 func (c *Core) otherVoters() (others []ReplicaKey) {
 	for _, v := range c.Voters() {
 		if key := KeyOf(v); !key.matches(c.own) {
@@ -54,12 +56,13 @@ func (r *resigned) tick(c *Core) {
 	}
 }
 
-// grants: it may tell another that it would vote for it in the next epoch.
+// grants allows only pre-votes.
 func (r *resigned) grants(_ *Core, _ ReplicaKey, logUpToDate, preVote bool) bool {
 	return preVote && logUpToDate
 }
 
-// ResignationKnown reports that this replica does not lead, and that all voters know of it.
+// ResignationKnown reports whether this replica is not the leader and has no unacknowledged
+// resignation.
 func (c *Core) ResignationKnown() bool {
 	switch r := c.role.(type) {
 	case *leader:

@@ -2,7 +2,7 @@ package quorum
 
 import "slices"
 
-// serveFetch answers a follower, at once or when there is something to answer.
+// serveFetch responds to a fetch, or delays it until there is something new.
 func (c *Core) serveFetch(token Token, m FetchRequest) {
 	refuse := func(e ErrorCode) {
 		c.reply(token, FetchResponse{Known: c.known(e), HighWatermark: -1, LogStartOffset: c.log.start, ReadFrom: -1})
@@ -26,7 +26,7 @@ func (c *Core) serveFetch(token Token, m FetchRequest) {
 	l.noteFetch(c, m)
 	w := waitingFetch{token, m, c.nowMs + int64(m.MaxWaitMs)}
 	switch {
-	case l.answer(c, w):
+	case l.tryComplete(c, w):
 	case m.MaxWaitMs == 0 || len(l.waiting) >= maxWaitingFetches:
 		c.reply(token, l.emptyFetchResponse(c))
 	default:
@@ -38,13 +38,13 @@ func (l *leader) emptyFetchResponse(c *Core) FetchResponse {
 	return FetchResponse{Known: c.known(NoError), HighWatermark: l.knownHighWatermark(c), LogStartOffset: c.log.start, ReadFrom: -1}
 }
 
-// noteFetch takes a fetch as word of how far the replica is.
+// noteFetch updates a replica's progress from its fetch offset.
 func (l *leader) noteFetch(c *Core, m FetchRequest) {
 	p := l.progressOf(c, m.Replica)
 	if p == nil {
 		return
 	}
-	// An offset beyond the log cannot be: locate would have found that the logs part.
+	// locate has already rejected offsets beyond the log end.
 	if m.Offset >= c.log.end {
 		p.caughtUpMs = max(p.caughtUpMs, c.nowMs)
 	} else if p.leaderEnd > 0 && m.Offset >= p.leaderEnd {
@@ -57,8 +57,8 @@ func (l *leader) noteFetch(c *Core, m FetchRequest) {
 	}
 }
 
-// answer responds when there are records or a high watermark that the follower does not know.
-func (l *leader) answer(c *Core, w waitingFetch) bool {
+// tryComplete responds if there are new records or a new high watermark.
+func (l *leader) tryComplete(c *Core, w waitingFetch) bool {
 	r := l.emptyFetchResponse(c)
 	if w.request.Offset < c.log.end {
 		r.ReadFrom, r.MaxBytes = w.request.Offset, w.request.MaxBytes
@@ -69,11 +69,11 @@ func (l *leader) answer(c *Core, w waitingFetch) bool {
 	return true
 }
 
-func (l *leader) answerWaiting(c *Core) {
-	l.waiting = slices.DeleteFunc(l.waiting, func(w waitingFetch) bool { return l.answer(c, w) })
+func (l *leader) completeWaiting(c *Core) {
+	l.waiting = slices.DeleteFunc(l.waiting, func(w waitingFetch) bool { return l.tryComplete(c, w) })
 }
 
-// stepDown refuses what waits for a leader that this replica no longer is.
+// stepDown fails delayed fetches and the pending voter change with NOT_LEADER_OR_FOLLOWER.
 func (l *leader) stepDown(c *Core) {
 	for _, w := range l.waiting {
 		c.reply(w.token, FetchResponse{Known: c.known(NotLeaderOrFollower), HighWatermark: -1, LogStartOffset: c.log.start, ReadFrom: -1})
@@ -82,7 +82,7 @@ func (l *leader) stepDown(c *Core) {
 	l.finishChange(c, NotLeaderOrFollower, "")
 }
 
-// serveSnapshot lets the driver answer with a part of a snapshot.
+// serveSnapshot validates the request. The driver adds the snapshot's bytes.
 func (c *Core) serveSnapshot(m FetchSnapshotRequest) FetchSnapshotResponse {
 	r := FetchSnapshotResponse{Snapshot: m.Snapshot, Position: m.Position, MaxBytes: m.MaxBytes}
 	l, e := c.leaderOnly(m.Epoch)
@@ -98,22 +98,24 @@ func (c *Core) serveSnapshot(m FetchSnapshotRequest) FetchSnapshotResponse {
 	return r
 }
 
-// SnapshotTaken tells that there is a new snapshot, of what is committed.
+// SnapshotTaken records a new local snapshot of committed records.
 func (c *Core) SnapshotTaken(id SnapshotID) {
 	c.log.snapshots = append(c.log.snapshots, id)
 	c.states.forget(id.EndOffset)
 }
 
-// SnapshotsDeleted tells that the log begins with a snapshot now, and that all snapshots before it are gone.
+// SnapshotsDeleted records that the snapshots and records before first were deleted.
 func (c *Core) SnapshotsDeleted(first SnapshotID) { c.log.deleteBefore(first) }
 
 // LogStartOffset is where the log begins, inclusive.
 func (c *Core) LogStartOffset() int64 { return c.log.start }
 
-// LatestSnapshot is the newest snapshot, the zero id when there is none but the one that the cluster was made with.
+// LatestSnapshot returns the newest snapshot, or the zero id if there is only the bootstrap
+// snapshot.
 func (c *Core) LatestSnapshot() SnapshotID { return c.log.latestSnapshot() }
 
-// EpochAt is the epoch of the last record before endOffset, which must lie between the start and the end of the log.
+// EpochAt is the epoch of the last record before endOffset, which must lie between the start and
+// the end of the log.
 func (c *Core) EpochAt(endOffset int64) SnapshotID {
 	id := SnapshotID{endOffset, c.log.before}
 	for _, s := range c.log.starts {
@@ -124,7 +126,7 @@ func (c *Core) EpochAt(endOffset int64) SnapshotID {
 	return id
 }
 
-// Followed reports whether anyone else reads this leader's log.
+// Followed reports whether this replica is a leader with other voters or observers.
 func (c *Core) Followed() bool {
 	l, ok := c.role.(*leader)
 	if !ok {
@@ -134,7 +136,8 @@ func (c *Core) Followed() bool {
 	return len(l.voters)+len(l.observers) > 0
 }
 
-// CommittedInEpoch reports whether this leader has committed a record of its epoch, and with it all that was there before.
+// CommittedInEpoch reports whether this leader has committed a record of its epoch, and with it all
+// that was there before.
 func (c *Core) CommittedInEpoch() bool {
 	l, ok := c.role.(*leader)
 	return ok && l.committed

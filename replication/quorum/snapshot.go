@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// turnTo begins to fetch a snapshot, because the leader's log has no more of what comes next.
-func (f *follower) turnTo(c *Core, id SnapshotID) error {
+// startSnapshot starts fetching a snapshot, because the leader has deleted the next records.
+func (f *follower) startSnapshot(c *Core, id SnapshotID) error {
 	switch {
 	case id.EndOffset <= 0 || id.Epoch < 0 || id.Epoch > c.epoch:
 		return fmt.Errorf("leader %d of epoch %d names a snapshot at offset %d of epoch %d", c.leaderID, c.epoch, id.EndOffset, id.Epoch)
@@ -17,11 +17,11 @@ func (f *follower) turnTo(c *Core, id SnapshotID) error {
 	return nil
 }
 
-// snapshotGone is the leader's word that it has not got the snapshot any more: the next fetch will name another.
+// snapshotGone handles SNAPSHOT_NOT_FOUND. The next fetch response names a newer snapshot.
 func (c *Core) snapshotGone() {
 	if f, ok := c.role.(*follower); ok {
 		f.snapshot = nil
-		f.answered(c)
+		f.resetFetchTimeout(c)
 	}
 }
 
@@ -37,30 +37,30 @@ func (c *Core) snapshotResponse(m FetchSnapshotResponse) error {
 		f.snapshot = nil
 		return fmt.Errorf("leader %d of epoch %d sent %d bytes at %d of %d of snapshot %v; wanted was position %d of %v", c.leaderID, c.epoch, len(m.Bytes), m.Position, m.Size, m.Snapshot, s.position, s.id)
 	}
-	f.answered(c)
-	f.handedOver = end == m.Size
-	c.ready.Snapshot = &SnapshotPiece{ID: s.id, Position: s.position, Bytes: m.Bytes, Last: f.handedOver}
+	f.resetFetchTimeout(c)
+	f.installing = end == m.Size
+	c.ready.Snapshot = &SnapshotPiece{ID: s.id, Position: s.position, Bytes: m.Bytes, Last: f.installing}
 	s.position = end
 	return nil
 }
 
-// SnapshotInstalled tells that a fetched snapshot is whole, valid and durable, and that the log begins anew at its end. Voters and versions
-// are what it says of them.
+// SnapshotInstalled records that a fetched snapshot is valid and durable and that the log restarts
+// at its end offset. voters and versions come from its control records.
 func (c *Core) SnapshotInstalled(id SnapshotID, voters []VotersAt, versions []VersionAt) {
 	c.log.restartAt(id)
 	c.states.voters, c.states.versions = voters, versions
 	c.persistedEnd = id.EndOffset
 	c.highWatermark = max(c.highWatermark, id.EndOffset)
 	if f, ok := c.role.(*follower); ok {
-		f.snapshot, f.handedOver = nil, false
+		f.snapshot, f.installing = nil, false
 		f.fetch(c)
 	}
 }
 
-// SnapshotFailed tells that a fetched snapshot turned out not to be usable. Another attempt is made later.
+// SnapshotFailed records that a fetched snapshot was unusable. The follower retries later.
 func (c *Core) SnapshotFailed() {
 	if f, ok := c.role.(*follower); ok {
-		f.snapshot, f.handedOver = nil, false
+		f.snapshot, f.installing = nil, false
 		f.badSnapshot = c.nowMs + c.config.FetchTimeoutMs/2
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"sluice/protocol/record"
 )
 
-// ErrNotLeader is what a proposal to a replica that does not lead gets.
+// ErrNotLeader is returned for operations that need the leader.
 var ErrNotLeader = errors.New("not the leader of the quorum")
 
-// Propose appends count records to the log of the leader of that epoch and returns the offset of the first. They are committed once the high
-// watermark has passed them.
+// Propose appends count records to the log of the leader of that epoch and returns the offset of
+// the first. They are committed once the high watermark has passed them.
 func (c *Core) Propose(epoch record.LeaderEpoch, count int64, payload any) (baseOffset int64, err error) {
 	assert.That(count > 0, "proposal of %d records", count)
 	l, ok := c.role.(*leader)
@@ -22,7 +22,7 @@ func (c *Core) Propose(epoch record.LeaderEpoch, count int64, payload any) (base
 	return l.append(c, Batch{Count: count, Payload: payload}), nil
 }
 
-// Persisted tells that the log is durable up to end, exclusive.
+// Persisted records that the log is durable up to end, exclusive.
 func (c *Core) Persisted(end int64) {
 	assert.That(end <= c.log.end, "persisted up to %d of a log that ends at %d", end, c.log.end)
 	c.persistedEnd = max(c.persistedEnd, end)
@@ -41,8 +41,8 @@ func (c *Core) Resign() {
 	}
 }
 
-// Request takes a request from another replica or a client; a Reply with its token follows, at once or later. What does not make sense is
-// refused; no request is trusted to be well-formed.
+// Request validates and handles an inbound request. A Reply with the same token follows in this or
+// a later Ready.
 func (c *Core) Request(token Token, m Message) {
 	switch m := m.(type) {
 	case VoteRequest:
@@ -66,15 +66,15 @@ func (c *Core) Request(token Token, m Message) {
 	}
 }
 
-// Response takes the answer to the request with that id. An error says what was wrong with it; the core has dealt with that.
+// Response handles the response to request id. An error is for logging; the core has recovered.
 func (c *Core) Response(from NodeID, id uint64, m Message) error {
-	if !c.answered(from, id) {
-		return nil // overdue, or of a role that has ended
+	if !c.complete(from, id) {
+		return nil // timed out, or sent by a previous role
 	}
 	before := c.leadership()
 	err := c.response(from, m)
 	if refused := c.leadership() == before && refusal(m) != NoError; (refused || err != nil) && c.peers[from] == nil {
-		c.backOff(from) // nothing is new: the same request would get the same answer
+		c.backOff(from) // an immediate retry would fail the same way
 	}
 	if f, ok := c.role.(*follower); ok {
 		f.fetch(c)
@@ -108,12 +108,12 @@ func (c *Core) response(from NodeID, m Message) error {
 	switch m := m.(type) {
 	case VoteResponse:
 		if m.Error == UnsupportedVersion && c.role.kind() == Prospective {
-			c.becomeCandidate() // a voter that has never heard of pre-votes
+			c.becomeCandidate() // the voter does not support pre-vote
 			return nil
 		}
 		return c.checked(m.Known, func() error { c.voteResponse(from, m); return nil })
 	case BeginQuorumEpochResponse:
-		return c.checked(m.Known, func() error { return nil }) // it shows in the fetches that follow
+		return c.checked(m.Known, func() error { return nil }) // the voter's next fetch acknowledges it
 	case EndQuorumEpochResponse:
 		return c.checked(m.Known, func() error {
 			if r, ok := c.role.(*resigned); ok {
@@ -134,9 +134,9 @@ func (c *Core) response(from NodeID, m Message) error {
 			m.Error = NoError
 		}
 		return c.checked(m.Known, func() error { c.voterUpdated(); return nil })
-	case VoterChangeResponse: // to this replica's wish to join
+	case VoterChangeResponse: // to an auto-join request
 		if m.Error != NoError && m.Error != RequestTimedOut && m.Error != DuplicateVoter && m.Error != VoterNotFound {
-			return fmt.Errorf("the leader does not let this replica join: %s %s", m.Error, m.Message)
+			return fmt.Errorf("auto-join rejected by the leader: %s %s", m.Error, m.Message)
 		}
 		return nil
 	case SupportedVersionsResponse:
@@ -146,9 +146,9 @@ func (c *Core) response(from NodeID, m Message) error {
 	return fmt.Errorf("unknown response %T", m)
 }
 
-// Failed tells that a request got no answer.
+// Failed records that a request got no response.
 func (c *Core) Failed(to NodeID, id uint64) {
-	if !c.answered(to, id) {
+	if !c.complete(to, id) {
 		return
 	}
 	c.backOff(to)
@@ -187,7 +187,8 @@ func (c *Core) vote(m VoteRequest) VoteResponse {
 	return VoteResponse{Known: c.known(NoError), Granted: granted}
 }
 
-// voterRequest checks a request that one voter sends to another. Who is a voter may be news that has not arrived here yet.
+// voterRequest validates a request between voters. It does not check membership, because the local
+// voter set may be stale.
 func (c *Core) voterRequest(from NodeID, epoch record.LeaderEpoch) ErrorCode {
 	switch {
 	case epoch < c.epoch:
@@ -223,15 +224,15 @@ func (c *Core) end(m EndQuorumEpochRequest) ErrorCode {
 	}
 	if f, ok := c.role.(*follower); ok && c.leaderID == m.LeaderID {
 		f.deadline = c.nowMs + c.successionBackoffMs(m.Successors)
-		f.left, f.fetched = true, false // nothing to lose any more: the first to stand gets this replica's pre-vote, which in Kafka waits for a time-out
+		f.left, f.fetched = true, false // grant pre-votes now; Kafka waits for the fetch timeout
 	}
 	return NoError
 }
 
-// follow takes note of the leader of an epoch that is not below the present one.
+// follow adopts the leader of the current or a later epoch.
 func (c *Core) follow(leaderID NodeID, epoch record.LeaderEpoch, endpoints []record.VoterEndpoint) ErrorCode {
 	if epoch == c.epoch && c.leaderID != NoNode && leaderID != NoNode && c.leaderID != leaderID {
-		return InvalidRequest // two leaders in one epoch: one of them is lying
+		return InvalidRequest // two leaders in one epoch
 	}
 	if _, reachable := EndpointOf(endpoints, c.config.Listener); !reachable && leaderID != NoNode {
 		endpoints = c.Voters().endpoints(leaderID)
@@ -244,7 +245,7 @@ func (c *Core) follow(leaderID NodeID, epoch record.LeaderEpoch, endpoints []rec
 	case epoch > c.epoch && leaderID == NoNode:
 		c.becomeUnattached(epoch, NoNode)
 	case leaderID == NoNode:
-	case len(endpoints) == 0: // nobody knows where it is
+	case len(endpoints) == 0: // the leader's address is unknown
 		if epoch > c.epoch {
 			c.becomeUnattached(epoch, NoNode)
 		}
@@ -254,10 +255,11 @@ func (c *Core) follow(leaderID NodeID, epoch record.LeaderEpoch, endpoints []rec
 	return NoError
 }
 
-// checked does what the responses within the quorum have in common, then handle if the response belongs to the present epoch.
+// checked applies the leader and epoch in a response, then calls handle if the response is a
+// success in the current epoch.
 func (c *Core) checked(k Known, handle func() error) error {
 	switch {
-	case k.Epoch < 0 && k.Error != NoError: // refused as a whole
+	case k.Epoch < 0 && k.Error != NoError: // a top-level error
 		return fmt.Errorf("a request was refused: %s", k.Error)
 	case k.Epoch < c.epoch || k.Error == UnknownLeaderEpoch:
 		return nil
@@ -267,19 +269,20 @@ func (c *Core) checked(k Known, handle func() error) error {
 		}
 		return nil
 	case k.Error == InvalidVoterKey:
-		return nil // the voter has another disk; it will say so itself
+		return nil // the voter's directory id changed; it will report that
 	case k.Error != NoError:
 		return fmt.Errorf("a request in epoch %d was refused: %s", c.epoch, k.Error)
 	case k.LeaderID != NoNode && c.leaderID == NoNode && k.LeaderID != c.config.ID:
 		if e := c.follow(k.LeaderID, k.Epoch, k.Endpoints); e != NoError {
 			return fmt.Errorf("leader %d of epoch %d: %s", k.LeaderID, k.Epoch, e)
 		}
-		return nil // what is asked of a leader is on its way, and brings what this answer has
+		return nil // the fetch just sent to the leader supersedes this response
 	}
 	return handle()
 }
 
-// successionBackoffMs spreads the voters after a leader's farewell: the preferred one stands at once, each further one later.
+// successionBackoffMs staggers elections after a resignation: the first successor starts
+// immediately and the others back off exponentially.
 func (c *Core) successionBackoffMs(successors []ReplicaKey) int64 {
 	position := len(successors)
 	for i, key := range successors {

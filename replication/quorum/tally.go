@@ -3,10 +3,10 @@ package quorum
 // A tally counts the votes of one election.
 type tally struct {
 	voters  VoterSet
-	granted map[NodeID]bool // absent: not answered yet
+	granted map[NodeID]bool // no entry until the voter responds
 }
 
-// newTally begins with the own vote of who stands, if it has one: its id may be another disk's by now.
+// newTally counts the candidate's own vote, if it is a voter with this directory id.
 func newTally(v VoterSet, own ReplicaKey) tally {
 	t := tally{v, map[NodeID]bool{}}
 	if v.has(own) {
@@ -33,7 +33,7 @@ func (t tally) count(answer bool) (n int) {
 func (t tally) won() bool  { return t.count(true) >= t.voters.majority() }
 func (t tally) lost() bool { return len(t.voters)-t.count(false) < t.voters.majority() }
 
-// granting returns those who said yes, ascending.
+// granting returns the voters that granted their vote, ascending.
 func (t tally) granting() (ids []NodeID) {
 	for _, id := range t.voters.IDs() {
 		if t.granted[id] {

@@ -7,16 +7,17 @@ import (
 	"sluice/protocol/record"
 )
 
-// unattached is a replica that knows no leader of its epoch, or knows one that it cannot reach. A voter stands for election when its time is up.
+// unattached is a replica with no reachable leader. A voter starts an election at the deadline.
 type unattached struct{ deadline int64 }
 
 func newUnattached(c *Core) *unattached { return &unattached{c.nowMs + c.electionTimeoutMs()} }
 
-// becomeUnattached enters a new epoch, or leaves a lost pre-vote for the same one.
+// becomeUnattached enters a new epoch, or stays in the current one after a lost pre-vote.
 func (c *Core) becomeUnattached(epoch record.LeaderEpoch, leaderID NodeID) {
 	assert.That(epoch > c.epoch || epoch == c.epoch && c.role.kind() == Prospective, "%s in epoch %d cannot become unattached in epoch %d", c.role.kind(), c.epoch, epoch)
 	next := newUnattached(c)
-	// A voter that was waiting already keeps its deadline: others' elections must not put off its own for ever.
+	// Keep a running deadline, so that other candidates cannot postpone this voter's election
+	// forever.
 	switch r := c.role.(type) {
 	case *unattached:
 		next.deadline = r.deadline
@@ -31,7 +32,7 @@ func (c *Core) becomeUnattached(epoch record.LeaderEpoch, leaderID NodeID) {
 	c.role = next
 }
 
-// leave ends the present role's dealings with its peers.
+// leave ends the current role and forgets its in-flight requests.
 func (c *Core) leave() {
 	if l, ok := c.role.(*leader); ok {
 		l.stepDown(c)
@@ -43,15 +44,15 @@ func (*unattached) kind() Role { return Unattached }
 
 func (u *unattached) deadlineMs(c *Core) int64 {
 	at := int64(math.MaxInt64)
-	if c.stands() {
+	if c.electable() {
 		at = u.deadline
 	}
 	return min(at, c.nextBootstrapMs())
 }
 
-// tick asks whoever may know the leader: a fetch is answered with its id.
+// tick looks for the leader by fetching from bootstrap nodes, whose responses name it.
 func (u *unattached) tick(c *Core) {
-	if c.nowMs >= u.deadline && c.stands() {
+	if c.nowMs >= u.deadline && c.electable() {
 		c.becomeProspective()
 		return
 	}

@@ -15,7 +15,7 @@ type NodeID int32
 // NoNode stands for no leader.
 const NoNode NodeID = -1
 
-// A ReplicaKey tells replicas apart that have the same id but not the same disk (KIP-853).
+// A ReplicaKey identifies a replica by node id and metadata directory id (KIP-853).
 type ReplicaKey struct {
 	ID          NodeID
 	DirectoryID uuid.UUID // zero when it is not known
@@ -33,7 +33,7 @@ func (k ReplicaKey) String() string {
 	return fmt.Sprintf("ReplicaKey(id=%d, directoryId=%s)", k.ID, directory)
 }
 
-// matches reports whether other is the replica meant by k: one without a directory means all that have the id.
+// matches reports whether k identifies other. A zero directory id in k matches any.
 func (k ReplicaKey) matches(other ReplicaKey) bool {
 	return k.ID == other.ID && (k.DirectoryID.IsZero() || k.DirectoryID == other.DirectoryID)
 }
@@ -54,10 +54,10 @@ type Address struct {
 	Port uint16
 }
 
-// A VoterSet is the members whose majority decides, ascending by id and with no id twice. It is never changed in place.
+// A VoterSet is an immutable list of voters, sorted by their unique ids.
 type VoterSet []record.Voter
 
-// NewVoterSet sorts voters. The error tells of an id that occurs twice.
+// NewVoterSet sorts voters and rejects duplicate ids.
 func NewVoterSet(voters []record.Voter) (VoterSet, error) {
 	v := slices.Clone(voters)
 	slices.SortFunc(v, func(a, b record.Voter) int { return int(a.ID) - int(b.ID) })
@@ -77,7 +77,7 @@ func (v VoterSet) find(id NodeID) (record.Voter, bool) {
 	return v[i], true
 }
 
-// has reports whether key is a voter. A voter whose directory is not known, as static ones are, may be in any.
+// has reports whether key is a voter. Static voters match any directory id.
 func (v VoterSet) has(key ReplicaKey) bool {
 	voter, found := v.find(key.ID)
 	return found && KeyOf(voter).matches(key)
@@ -119,7 +119,7 @@ func (v VoterSet) without(id NodeID) VoterSet {
 	return slices.DeleteFunc(slices.Clone(v), func(old record.Voter) bool { return NodeID(old.ID) == id })
 }
 
-// needsUpdate reports whether voter is in the set, but not as it describes itself.
+// needsUpdate reports whether the set has an outdated entry for voter.
 func (v VoterSet) needsUpdate(voter record.Voter) bool {
 	old, found := v.find(NodeID(voter.ID))
 	return found && KeyOf(old).matches(KeyOf(voter)) && !sameVoter(old, voter)
@@ -141,7 +141,7 @@ func sameEndpoints(a, b []record.VoterEndpoint) bool {
 	return true
 }
 
-// EndpointOf returns the address of the listener of that name. Names of listeners do not tell upper from lower case.
+// EndpointOf returns the address of the named listener, ignoring case.
 func EndpointOf(endpoints []record.VoterEndpoint, listener string) (Address, bool) {
 	for _, e := range endpoints {
 		if strings.EqualFold(e.Name, listener) {
@@ -163,7 +163,8 @@ type VersionAt struct {
 	KRaftVersion int16
 }
 
-// A history is what the control records of the log say, so that a truncation brings back what was before.
+// A history holds the voter sets and kraft.version levels by offset, so that truncation can restore
+// earlier ones.
 type history struct {
 	static   VoterSet
 	voters   []VotersAt  // ascending
@@ -177,7 +178,7 @@ func (h *history) lastVoters() VoterSet {
 	return h.voters[len(h.voters)-1].Voters
 }
 
-// mayDecide reports whether a replica is a voter in the newest set that is known to be committed, or in a later one: any of them may be in force.
+// mayDecide reports whether a replica is in the last committed voter set or any later one.
 func (h *history) mayDecide(key ReplicaKey, highWatermark int64) bool {
 	if len(h.voters) == 0 {
 		return h.static.has(key)
@@ -193,7 +194,8 @@ func (h *history) mayDecide(key ReplicaKey, highWatermark int64) bool {
 	return false
 }
 
-// lastVotersOffset is the offset of the newest set of voters; there is none while only static voters are known.
+// lastVotersOffset is the offset of the newest set of voters; there is none while only static
+// voters are known.
 func (h *history) lastVotersOffset() (offset int64, found bool) {
 	if len(h.voters) == 0 {
 		return 0, false
@@ -225,7 +227,7 @@ func (h *history) at(offset int64) (version int16, voters VoterSet) {
 	return version, voters
 }
 
-// append takes note of the control records of a batch and reports whether there is a new set of voters. A log never has a set without voters.
+// append records a batch's control records and reports whether the voter set changed.
 func (h *history) append(b Batch) (changed bool) {
 	for i, control := range b.Controls {
 		offset := b.BaseOffset + int64(i)
@@ -242,13 +244,13 @@ func (h *history) append(b Batch) (changed bool) {
 	return changed
 }
 
-// truncate forgets what came at or after end.
+// truncate drops the entries at or after end.
 func (h *history) truncate(end int64) {
 	h.voters = slices.DeleteFunc(slices.Clone(h.voters), func(v VotersAt) bool { return v.Offset >= end })
 	h.versions = slices.DeleteFunc(slices.Clone(h.versions), func(v VersionAt) bool { return v.Offset >= end })
 }
 
-// forget drops what a snapshot at start has made superfluous.
+// forget drops the entries superseded before start.
 func (h *history) forget(start int64) {
 	for len(h.voters) > 1 && h.voters[1].Offset < start {
 		h.voters = h.voters[1:]
@@ -258,7 +260,7 @@ func (h *history) forget(start int64) {
 	}
 }
 
-// checkControls says why control records that a leader sent cannot be.
+// checkControls validates control records received from the leader.
 func checkControls(controls []record.Control) error {
 	for _, control := range controls {
 		switch r := control.(type) {
@@ -269,7 +271,7 @@ func checkControls(controls []record.Control) error {
 		case record.Voters:
 			set, err := NewVoterSet(r.Voters)
 			if err == nil && len(set) == 0 {
-				err = fmt.Errorf("a set of voters without any")
+				err = fmt.Errorf("empty voter set")
 			}
 			if err != nil {
 				return err

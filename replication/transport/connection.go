@@ -17,17 +17,17 @@ import (
 	"sluice/protocol/frame"
 )
 
-// A connection is one connection to one node, from the attempt to open it to its end. It is never opened again.
+// A connection is a single-use connection to one node. A broken one is replaced, not reopened.
 type connection struct {
 	client   *Client
 	node     Node
 	ready    chan struct{} // closed once requests can be sent
-	broken   chan struct{} // closed when the connection is of no use any more
+	broken   chan struct{} // closed when the connection fails
 	versions map[int16]versions
-	writing  chan struct{}   // holds a token while somebody writes; also orders inFlight
-	last     int32           // correlation id given last, with that token
-	inFlight chan *call      // sent and not answered, in the order of sending
-	reader   *bufio.Reader   // of the one goroutine that runs the connection
+	writing  chan struct{}   // write lock; also orders inFlight
+	last     int32           // last correlation id; guarded by writing
+	inFlight chan *call      // calls awaiting a response, in send order
+	reader   *bufio.Reader   // used only by run
 	state    connectionState // guarded by itself
 }
 
@@ -37,10 +37,10 @@ type connectionState struct {
 	err error    // why it is broken
 }
 
-// versions is what a node knows of one API, inclusive.
+// versions is a node's supported range for one API, inclusive.
 type versions struct{ min, max int16 }
 
-// A call is one request that waits for its answer.
+// A call is a request awaiting its response.
 type call struct {
 	key, version  int16
 	correlationID int32
@@ -56,7 +56,7 @@ func newConnection(c *Client, to Node) *connection {
 	}
 }
 
-// run opens the connection and reads answers until it breaks.
+// run opens the connection and reads responses until it fails.
 func (c *connection) run() {
 	defer c.client.forget(c)
 	err := c.connect()
@@ -64,13 +64,13 @@ func (c *connection) run() {
 	if err == nil {
 		close(c.ready)
 		for err == nil {
-			err = c.readAnswer()
+			err = c.readResponse()
 		}
 	}
 	c.abandon(err)
 }
 
-// abandon ends the connection for the reason given; the first reason counts.
+// abandon closes the connection and keeps the first reason given.
 func (c *connection) abandon(reason error) {
 	c.state.Lock()
 	first := c.state.err == nil
@@ -81,7 +81,7 @@ func (c *connection) abandon(reason error) {
 	opened := c.state.net
 	c.state.Unlock()
 	if opened != nil {
-		_ = opened.Close() // whatever it says, the connection is not used again
+		_ = opened.Close()
 	}
 	if first && !errors.Is(reason, ErrClosed) {
 		c.client.options.Log.Debug("connection ended", zap.Stringer("node", c.node), zap.Error(reason))
@@ -103,7 +103,7 @@ func (c *connection) unreachable() error {
 	return &Unreachable{c.node, c.state.err}
 }
 
-// connect dials and learns which versions the node speaks.
+// connect dials the node and requests its API versions.
 func (c *connection) connect() error {
 	ctx, cancel := context.WithTimeout(c.client.ctx, c.client.connectTimeout(c.node.ID))
 	defer cancel()
@@ -111,16 +111,16 @@ func (c *connection) connect() error {
 	if err != nil {
 		return err
 	}
-	if isItself(opened) {
+	if isSelfConnect(opened) {
 		inner := opened
 		if encrypted, ok := opened.(*tls.Conn); ok {
 			inner = encrypted.NetConn()
 		}
 		if c, ok := inner.(*net.TCPConn); ok {
-			_ = c.SetLinger(0) // else the system remembers the connection, and keeps the port, for a minute
+			_ = c.SetLinger(0) // avoid TIME_WAIT, which would hold the port
 		}
 		_ = opened.Close()
-		return errItself
+		return errSelfConnect
 	}
 	c.state.Lock()
 	c.state.net = opened
@@ -131,40 +131,40 @@ func (c *connection) connect() error {
 		return err
 	}
 	c.reader = bufio.NewReader(opened)
-	stop := context.AfterFunc(ctx, func() { c.abandon(fmt.Errorf("no answer to the first request: %w", ctx.Err())) })
+	stop := context.AfterFunc(ctx, func() { c.abandon(fmt.Errorf("connection setup timed out: %w", ctx.Err())) })
 	defer stop()
 	return c.learnVersions(opened)
 }
 
-// errItself says that nobody listens, although a connection came about.
-var errItself = errors.New("connection refused: it would be connected to itself")
+// errSelfConnect rejects a TCP self-connection.
+var errSelfConnect = errors.New("connection refused: it would be connected to itself")
 
-// isItself tells a connection that has met itself: dialing a port of this host on which nobody listens, the system may take that very port as
-// the near end. It would keep the node from listening there that is being waited for.
-func isItself(conn net.Conn) bool {
+// isSelfConnect detects a TCP self-connection. When nothing listens on a local port, the kernel may
+// pick that port as the source, which would keep the awaited node from binding it.
+func isSelfConnect(conn net.Conn) bool {
 	near, ok := conn.LocalAddr().(*net.TCPAddr)
 	far, alsoTCP := conn.RemoteAddr().(*net.TCPAddr)
 	return ok && alsoTCP && near.Port == far.Port && near.IP.Equal(far.IP)
 }
 
-// apiVersionsVersion is one that every node of a KRaft cluster answers.
+// apiVersionsVersion is supported by every KRaft node.
 const apiVersionsVersion = 3
 
 func (c *connection) learnVersions(opened net.Conn) error {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
 	req.SetVersion(apiVersionsVersion)
-	ask := newCall(req, 0)
-	if _, err := opened.Write(c.encode(req, ask)); err != nil {
+	pending := newCall(req, 0)
+	if _, err := opened.Write(c.encode(req, pending)); err != nil {
 		return err
 	}
-	c.inFlight <- ask
-	if err := c.readAnswer(); err != nil {
+	c.inFlight <- pending
+	if err := c.readResponse(); err != nil {
 		return err
 	}
-	resp := ask.response.(*kmsg.ApiVersionsResponse)
+	resp := pending.response.(*kmsg.ApiVersionsResponse)
 	if resp.ErrorCode != 0 {
-		return fmt.Errorf("ApiVersions was answered with error code %d", resp.ErrorCode)
+		return fmt.Errorf("ApiVersions failed with error code %d", resp.ErrorCode)
 	}
 	c.versions = make(map[int16]versions, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {
@@ -179,10 +179,10 @@ func newCall(req kmsg.Request, correlationID int32) *call {
 	return &call{key: req.Key(), version: req.GetVersion(), correlationID: correlationID, response: resp, done: make(chan struct{})}
 }
 
-func (c *connection) encode(req kmsg.Request, ask *call) []byte {
+func (c *connection) encode(req kmsg.Request, pending *call) []byte {
 	clientID := c.client.options.ClientID
 	b := make([]byte, frame.LengthBytes, 256)
-	b = frame.AppendRequestHeader(b, frame.RequestHeader{Key: ask.key, Version: ask.version, CorrelationID: ask.correlationID, ClientID: &clientID})
+	b = frame.AppendRequestHeader(b, frame.RequestHeader{Key: pending.key, Version: pending.version, CorrelationID: pending.correlationID, ClientID: &clientID})
 	b = req.AppendTo(b)
 	return frame.PutLength(b)
 }
@@ -211,23 +211,23 @@ func (c *connection) request(ctx context.Context, req kmsg.Request, minVersion i
 	if err := c.negotiate(req, minVersion); err != nil {
 		return nil, err
 	}
-	ask, err := c.write(ctx, req)
+	pending, err := c.write(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	select {
-	case <-ask.done:
-		return ask.response, nil
+	case <-pending.done:
+		return pending.response, nil
 	case <-c.broken:
 	case <-ctx.Done():
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			c.abandon(fmt.Errorf("%s was not answered in time", kmsg.NameForKey(ask.key)))
+			c.abandon(fmt.Errorf("%s request timed out", kmsg.NameForKey(pending.key)))
 		}
 		return nil, ctx.Err()
 	}
 	select {
-	case <-ask.done: // answered just before
-		return ask.response, nil
+	case <-pending.done: // the response arrived before the failure
+		return pending.response, nil
 	default:
 		return nil, c.unreachable()
 	}
@@ -247,10 +247,10 @@ func (c *connection) write(ctx context.Context, req kmsg.Request) (*call, error)
 		return nil, ctx.Err()
 	}
 	c.last++
-	ask := newCall(req, c.last)
-	bytes := c.encode(req, ask)
+	pending := newCall(req, c.last)
+	bytes := c.encode(req, pending)
 	select {
-	case c.inFlight <- ask: // first, so that the answer meets it
+	case c.inFlight <- pending: // before the write, so that the reader finds it
 	case <-c.broken:
 		return nil, c.unreachable()
 	case <-ctx.Done():
@@ -266,11 +266,11 @@ func (c *connection) write(ctx context.Context, req kmsg.Request) (*call, error)
 		}
 		return nil, c.unreachable()
 	}
-	return ask, nil
+	return pending, nil
 }
 
-// readAnswer reads one frame and hands it to the call that it answers, which is the oldest.
-func (c *connection) readAnswer() error {
+// readResponse reads one response and completes the oldest call.
+func (c *connection) readResponse() error {
 	var length [frame.LengthBytes]byte
 	if _, err := io.ReadFull(c.reader, length[:]); err != nil {
 		return err
@@ -283,22 +283,22 @@ func (c *connection) readAnswer() error {
 	if _, err := io.ReadFull(c.reader, body); err != nil {
 		return err
 	}
-	var ask *call
+	var pending *call
 	select {
-	case ask = <-c.inFlight:
+	case pending = <-c.inFlight:
 	default:
-		return errors.New("an answer to no request")
+		return errors.New("unexpected response: no request in flight")
 	}
-	correlationID, body, err := frame.ParseResponseHeader(body, ask.key, ask.version)
+	correlationID, body, err := frame.ParseResponseHeader(body, pending.key, pending.version)
 	if err != nil {
 		return err
 	}
-	if correlationID != ask.correlationID {
-		return fmt.Errorf("an answer with correlation id %d where that of %d is due", correlationID, ask.correlationID)
+	if correlationID != pending.correlationID {
+		return fmt.Errorf("response has correlation id %d, want %d", correlationID, pending.correlationID)
 	}
-	if err := ask.response.ReadFrom(body); err != nil {
-		return fmt.Errorf("the answer to %s in version %d: %w", kmsg.NameForKey(ask.key), ask.version, err)
+	if err := pending.response.ReadFrom(body); err != nil {
+		return fmt.Errorf("decode %s v%d response: %w", kmsg.NameForKey(pending.key), pending.version, err)
 	}
-	close(ask.done)
+	close(pending.done)
 	return nil
 }

@@ -1,8 +1,9 @@
-// Package transport sends requests to the other nodes of the cluster. It knows Kafka's framing and no single API: who asks what, and what an
-// answer means, is its users' business, and so is when to try again.
+// Package transport sends requests to other nodes of the cluster. It handles framing and version
+// negotiation; callers interpret responses and decide on retries.
 //
-// A Client has one connection to each node and sends requests on it without waiting for the answers to those before. A node answers the
-// requests of a connection in their order, so that whatever can wait long at the other side (a Fetch) belongs on a Client of its own.
+// A Client pipelines requests over one connection per node, each with one reader goroutine.
+// Responses arrive in request order, so requests that can wait long, such as Fetch, need their own
+// Client.
 package transport
 
 import (
@@ -30,27 +31,28 @@ func (n Node) Address() string { return net.JoinHostPort(n.Host, strconv.Itoa(n.
 
 func (n Node) String() string { return fmt.Sprintf("node %d at %s", n.ID, n.Address()) }
 
-// Options say how to reach nodes. The zero value of each field but Log has a default.
+// Options configures a Client. Only Log is required.
 type Options struct {
 	ClientID         string
 	Dial             func(ctx context.Context, network, address string) (net.Conn, error) // a net.Dialer's
-	MaxResponseBytes int                                                                  // inclusive; a longer answer breaks the connection
-	// ConnectTimeout is for dialing and the first exchange on a connection. It doubles with each failure to reach a node, up to ConnectTimeoutMax.
+	MaxResponseBytes int                                                                  // a larger response closes the connection
+	// ConnectTimeout is for dialing and the first exchange on a connection. It doubles with each
+	// failure to reach a node, up to ConnectTimeoutMax.
 	ConnectTimeout, ConnectTimeoutMax time.Duration
 	Log                               *zap.Logger
 }
 
-// Defaults of Options, and the bound of what is under way on one connection.
+// Defaults of Options, and the limit on in-flight requests per connection.
 const (
 	defaultMaxResponseBytes = 100 << 20
 	defaultConnectTimeout   = 10 * time.Second // socket.connection.setup.timeout.ms
 	maxInFlight             = 256
 )
 
-// ErrClosed is what requests of a closed Client get.
+// ErrClosed is returned after Close.
 var ErrClosed = errors.New("the client is closed")
 
-// Unreachable says that a request has no answer: there was no connection, or it broke. The other side may or may not have worked on it.
+// Unreachable reports a failed or broken connection. The node may still have processed the request.
 type Unreachable struct {
 	Node Node
 	Err  error
@@ -61,11 +63,11 @@ func (u *Unreachable) Error() string { return fmt.Sprintf("%s: %v", u.Node, u.Er
 // Unwrap returns the cause.
 func (u *Unreachable) Unwrap() error { return u.Err }
 
-// Unsupported says that there is no version of a request that both sides know. Nothing was sent.
+// Unsupported reports that the two sides share no version of a request. Nothing was sent.
 type Unsupported struct {
 	Node     Node
 	Key      int16
-	Min, Max int16 // what the node knows; -1 for none
+	Min, Max int16 // the node's supported range; -1 for none
 }
 
 func (u *Unsupported) Error() string {
@@ -82,7 +84,7 @@ type Client struct {
 	open struct {
 		sync.Mutex
 		connections map[int32]*connection
-		failures    map[int32]int // to open a connection to a node, since there was one
+		failures    map[int32]int // consecutive connection failures
 		closed      bool
 	}
 }
@@ -104,18 +106,16 @@ func New(o Options) *Client {
 	return c
 }
 
-// Request sends req to a node and returns its answer. It is the newest version that both sides know which is sent, and req's own version, when
-// that is not 0, is the newest that the caller wants. The request must not be used before Request has returned; the response is the
-// caller's.
+// Request sends req in the highest version that both sides support and returns the response. A
+// nonzero version in req is an upper limit. The caller must not use req until Request returns.
 //
-// The error is an *Unreachable, an *Unsupported, or ctx's. When ctx's deadline passes on a request that has been sent, the connection is
-// closed, for its other side may never answer, and other requests that wait on it fail as well.
+// The error is an *Unreachable, an *Unsupported or ctx's. If ctx's deadline passes after the
+// request was sent, the connection is closed and its other in-flight requests fail too.
 func (c *Client) Request(ctx context.Context, to Node, req kmsg.Request) (kmsg.Response, error) {
 	return c.RequestAtLeast(ctx, to, req, 0)
 }
 
-// RequestAtLeast is Request for one that makes no sense below a version: a node that does not know it gets nothing, and the error is an
-// *Unsupported.
+// RequestAtLeast is like Request, but fails with *Unsupported if the node lacks minVersion.
 func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, minVersion int16) (kmsg.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, 
 	return connection.request(ctx, req, minVersion)
 }
 
-// connection returns the open connection to a node, or begins one. A node that has moved is left behind at its old address.
+// connection returns the connection to a node, replacing it if it is broken or the address changed.
 func (c *Client) connection(to Node) (*connection, error) {
 	c.open.Lock()
 	defer c.open.Unlock()
@@ -167,7 +167,7 @@ func (c *Client) connectTimeout(node int32) time.Duration {
 	return timeout
 }
 
-// connected notes how an attempt to reach a node has ended.
+// connected records the result of a connection attempt.
 func (c *Client) connected(node int32, err error) {
 	c.open.Lock()
 	defer c.open.Unlock()
@@ -187,7 +187,8 @@ func (c *Client) forget(gone *connection) {
 	}
 }
 
-// Close breaks all connections and waits until nothing of the client runs any more. Requests under way get an *Unreachable of ErrClosed.
+// Close closes all connections and waits for their goroutines. In-flight requests fail with an
+// *Unreachable that wraps ErrClosed.
 func (c *Client) Close() error {
 	c.open.Lock()
 	c.open.closed = true

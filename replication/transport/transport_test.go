@@ -188,7 +188,7 @@ func TestRequest_BadPeer(t *testing.T) {
 		"too long":          {func(frame.RequestHeader) []byte { return []byte{0, 0, 0x10, 0} }, "frame of length 4096: must be between 0 and 1000"},
 		"negative":          {func(frame.RequestHeader) []byte { return []byte{0xff, 0, 0, 0} }, "frame of length -16777216"},
 		"no header":         {func(frame.RequestHeader) []byte { return []byte{0, 0, 0, 2, 0, 0} }, "malformed header: 2 bytes"},
-		"other correlation": {func(frame.RequestHeader) []byte { return []byte{0, 0, 0, 5, 0, 0, 1, 0, 0} }, "correlation id 256 where that of 1 is due"},
+		"other correlation": {func(frame.RequestHeader) []byte { return []byte{0, 0, 0, 5, 0, 0, 1, 0, 0} }, "correlation id 256, want 1"},
 		"not a response":    {func(h frame.RequestHeader) []byte { return []byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 9} }, "the answer to Metadata in version 9"},
 		"answer to nothing": {func(h frame.RequestHeader) []byte {
 			b := reply(h, kmsg.NewPtrMetadataResponse())
