@@ -77,6 +77,9 @@ func (c *Cleaner) Release() {
 // *partlog.Fault, those of Pace. After an error the log is what it was, or some of its segments have been compacted.
 func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	c.stats = Stats{}
+	if t.Candidate.FirstUncleanableOffset < t.Candidate.FirstDirtyOffset {
+		return t.Candidate.FirstDirtyOffset, c.stats, nil // no dirty segment is cleanable yet
+	}
 	c.in = resize(c.in, max(c.BufferBytes, minBufferBytes))
 	run := t.Log.StartCleaning()
 	segments := run.Segments(t.Candidate.FirstUncleanableOffset)

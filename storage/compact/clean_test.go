@@ -439,3 +439,16 @@ func TestClean_Stopped_LeavesTheLogAsItWas(t *testing.T) {
 	}
 	t.Fatal("never came to the end")
 }
+
+// A full offset map leaves the first dirty offset inside a segment. If that segment is not
+// cleanable afterwards, the dirty range is negative.
+func TestClean_NothingCleanable_ChangesNothing(t *testing.T) {
+	w := newWorld(t, vfs.NewMem())
+	w.chaos(rand.New(rand.NewPCG(1, 1)), 100)
+	w.roll()
+	task := w.task(Candidate{FirstDirtyOffset: 90, FirstUncleanableOffset: 0})
+	to, stats, err := (&Cleaner{Pace: unpaced}).Clean(task)
+	if to != 90 || stats != (Stats{}) || err != nil {
+		t.Errorf("cleaned to %d, %+v, %v; want 90 and no work", to, stats, err)
+	}
+}
