@@ -155,6 +155,7 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	if err := l.giveUp(old); err != nil {
 		return l.failed("delete compacted segments", err)
 	}
+	l.saveManifest()
 	return nil
 }
 

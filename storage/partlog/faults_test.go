@@ -25,9 +25,10 @@ func TestLog_EveryOperationMayFail(t *testing.T) {
 		c.SegmentBytes, c.IndexIntervalBytes, c.RetentionBytes, c.FileDeleteDelayMs = 700, 0, 1500, 0
 		options := Options{FS: fs, Dir: "/t-0", Config: c, Handles: segment.NewHandles(2)}
 		var failedOp errorfs.Op
-		fs.SetInject(func(op errorfs.Op, _ string, k int) error {
+		advisory := false
+		fs.SetInject(func(op errorfs.Op, name string, k int) error {
 			if k == n {
-				failedOp = op
+				failedOp, advisory = op, name == "/t-0/"+ManifestFile
 			}
 			switch {
 			case k != n:
@@ -39,7 +40,7 @@ func TestLog_EveryOperationMayFail(t *testing.T) {
 		})
 		flushed, err := scenario(options)
 		failed := fs.Count() >= n
-		if failed && err == nil && failedOp != errorfs.OpClose { // of files that are read or have been synced
+		if failed && err == nil && !advisory && failedOp != errorfs.OpClose { // of files that are read or have been synced
 			t.Fatalf("operation %d, %s, failed without an error", n, failedOp)
 		}
 		var fault *Fault

@@ -57,6 +57,9 @@ func (l *Log) flushTo(offset int64) error {
 	defer l.mu.Unlock()
 	l.synced(f)
 	l.flushed(offset)
+	if len(f.rolled) > 0 {
+		l.saveManifest()
+	}
 	l.flushesTo = 0
 	l.lastFlushMs.Store(nowMs)
 	return nil

@@ -105,6 +105,9 @@ type Log struct {
 	// The lowest offset that the log was truncated to since Truncated was called, if it was.
 	truncatedTo    int64
 	truncatedSince bool
+
+	manifestSum uint32                    // checksum of the manifest on disk
+	unverified  map[*segment.Segment]bool // left out of the manifest
 }
 
 // doomed is a file, or the files of a segment, that have been renamed and wait for their removal.
@@ -330,6 +333,7 @@ func (l *Log) finish() error {
 		return err
 	}
 	l.flushed(end)
+	l.saveManifest()
 	return nil
 }
 

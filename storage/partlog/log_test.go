@@ -380,7 +380,7 @@ func TestV28_RetentionNeverMovesOffsets(t *testing.T) {
 			t.Fatal(err)
 		}
 		if names, want := listDir(t, fs), []string{
-			"00000000000000000010.index", "00000000000000000010.log", "00000000000000000010.snapshot", "00000000000000000010.timeindex", "leader-epoch-checkpoint",
+			"00000000000000000010.index", "00000000000000000010.log", "00000000000000000010.snapshot", "00000000000000000010.timeindex", "leader-epoch-checkpoint", ManifestFile,
 		}; !slices.Equal(names, want) {
 			t.Errorf("files: %v, want %v", names, want)
 		}

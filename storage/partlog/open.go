@@ -1,7 +1,6 @@
 package partlog
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -48,6 +47,7 @@ func Open(o Options) (*Log, error) {
 		}
 		return nil, &Fault{Op: "open", Path: o.Dir, Err: err}
 	}
+	l.saveManifest()
 	return l, nil
 }
 
@@ -56,6 +56,7 @@ type folder struct {
 	segments  map[int64]segment.Files
 	snapshots []int64
 	epochs    bool // there is a leader-epoch-checkpoint
+	manifest  manifest
 }
 
 // readFolder lists the folder, and removes what is left of an earlier life.
@@ -83,6 +84,10 @@ func (l *Log) readFolder() (folder, error) {
 		}
 		if name == epoch.FileName {
 			f.epochs = true
+			continue
+		}
+		if name == ManifestFile {
+			f.manifest = l.readManifest()
 			continue
 		}
 		offset, suffix, ok := segment.ParseFileName(name)
@@ -144,10 +149,11 @@ func (l *Log) open(o Options) error {
 	}
 	l.epochs = epoch.New(l.fs, l.dir)
 	if f.epochs {
-		if l.epochs, err = epoch.Open(l.fs, l.dir); err != nil {
+		if err := l.readEpochs(); err != nil {
 			return err
 		}
 	}
+	l.manifestSum = f.manifest.sum
 	l.snapshots = producer.NewSnapshots(l.fs, l.dir, f.snapshots)
 	l.start.Store(max(o.LogStartOffset, 0))
 	l.recoveryPoint.Store(max(o.RecoveryPoint, 0))
@@ -176,16 +182,10 @@ func (l *Log) open(o Options) error {
 		l.recoveryPoint.Store(end)
 	}
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), end))
-	if !f.epochs {
-		if err := l.findEpochs(end); err != nil {
-			return err
-		}
-	}
-	if err := l.epochs.TruncateFromEnd(end); err != nil {
+	if err := l.verifyEpochs(f.manifest); err != nil {
 		return err
 	}
-	l.epochs.TruncateFromStart(start)
-	return l.openProducers(o.CleanShutdown, recovered)
+	return l.openProducers(recovered)
 }
 
 // openEmpty begins a log at its start offset. Nothing is written.
@@ -211,29 +211,12 @@ func (l *Log) openSegments(f folder, clean bool) (recovered bool, err error) {
 	if clean {
 		scanFrom = len(segments)
 	}
-	interval := l.config.Load().IndexIntervalBytes
-	for i, s := range segments[:min(scanFrom, len(segments))] {
-		next := int64(math.MaxInt64)
-		if i < last {
-			next = segments[i+1].BaseOffset()
-		}
-		problem, err := s.Check(f.segments[s.BaseOffset()], next)
-		if err != nil {
-			return false, err
-		}
-		if problem != "" {
-			l.report(Recovery{SegmentBase: s.BaseOffset(), Repaired: problem + ", rebuilt"})
-			rebuilt, err := l.rebuilt(s)
-			if err != nil {
-				return false, err
-			}
-			s.Close()
-			s, segments[i] = rebuilt, rebuilt // nobody reads yet
-		}
-		if i < last {
-			continue
-		}
-		rest, err := s.LoadEnd(interval)
+	if err := l.verifyIndexes(f, scanFrom); err != nil {
+		return false, err
+	}
+	if clean {
+		s := l.last()
+		rest, err := s.LoadEnd(l.config.Load().IndexIntervalBytes)
 		if err != nil {
 			return false, err
 		}
@@ -305,33 +288,8 @@ func (l *Log) recoverFrom(i int) error {
 	return l.syncDir()
 }
 
-// findEpochs makes the list of leader epochs from the batches, for a log that has lost the file: without it followers and consumers cannot find out
-// where their logs part from this one. What comes after a batch that cannot be read is left out.
-func (l *Log) findEpochs(end int64) error {
-	if l.epochs.ForOffset(l.list()[0].BaseOffset()) != record.NoLeaderEpoch {
-		return nil // the recovery has seen all batches
-	}
-	l.epochs = epoch.New(l.fs, l.dir)
-	for _, s := range l.list() {
-		err := s.Visit(s.BaseOffset(), func(header record.Batch) (bool, error) {
-			e := header.LeaderEpoch()
-			if e > l.epochs.LatestEpoch() {
-				l.epochs.Assign(e, header.BaseOffset())
-			}
-			return e != record.NoLeaderEpoch, nil
-		})
-		if corrupt := (*record.Corrupt)(nil); errors.As(err, &corrupt) {
-			break
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return l.epochs.Save(end)
-}
-
 // openProducers makes the state of the producers, unless the recovery has.
-func (l *Log) openProducers(clean, recovered bool) error {
+func (l *Log) openProducers(recovered bool) error {
 	end := l.end.Load()
 	if recovered {
 		l.producers.SetEndOffset(end)
@@ -339,11 +297,6 @@ func (l *Log) openProducers(clean, recovered bool) error {
 	}
 	if err := l.removeStraySnapshots(); err != nil {
 		return err
-	}
-	if _, ok := l.snapshots.Latest(); !ok && clean {
-		// A log without any snapshot that was closed has had no producer: so says Kafka, and reading all of it would take long.
-		l.producers.Reset(end)
-		return nil
 	}
 	return l.rebuildProducers(end)
 }

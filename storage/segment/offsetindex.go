@@ -41,6 +41,17 @@ func (x *offsetIndex) lookup(relative int64) (e offsetEntry, found bool, err err
 	return decodeOffsetEntry(buf[:]), true, nil
 }
 
+// atOrAfter finds the first entry at or after a position in the log file.
+func (x *offsetIndex) atOrAfter(position int64) (e offsetEntry, found bool, err error) {
+	var buf [offsetEntryBytes]byte
+	n, err := x.search(positionKey, position-1, false, buf[:])
+	if err != nil || n+1 >= x.entries() {
+		return offsetEntry{}, false, err
+	}
+	e, err = x.entry(n + 1)
+	return e, err == nil && e.position >= position, err
+}
+
 // entry reads one entry.
 func (x *offsetIndex) entry(n int) (offsetEntry, error) {
 	var buf [offsetEntryBytes]byte

@@ -40,7 +40,10 @@ func (s *Segment) FindEnd(offset, enough int64) (position int64, err error) {
 		return 0, err
 	}
 	if found && e.position >= enough {
-		return e.position, nil // it starts with a batch that ends before offset
+		// A wrong entry would let the caller read past the high watermark or last stable offset.
+		if ok, err := s.confirmOffsetEntry(e); ok || err != nil {
+			return e.position, err // it starts with a batch that ends before offset
+		}
 	}
 	_, end, _, err := s.scanTo(offset)
 	return end, err
@@ -109,16 +112,16 @@ func (s *Segment) indexed(offset int64) (offsetEntry, error) {
 	return e, nil
 }
 
-// UpperBound is an offset that all batches up to the position end before (exclusive), found by the index alone. ok is false if the index
-// does not reach that far.
+// UpperBound is an offset that all batches up to the position end before (exclusive), found by the index. ok is false if the index
+// does not reach that far or is wrong.
 func (s *Segment) UpperBound(position int64) (offset int64, ok bool, err error) {
-	var buf [offsetEntryBytes]byte
-	n, err := s.offsets.search(positionKey, position-1, false, buf[:])
-	if err != nil || n+1 >= s.offsets.entries() {
+	e, found, err := s.offsets.atOrAfter(position)
+	if !found {
 		return 0, false, err
 	}
-	e, err := s.offsets.entry(n + 1)
-	return s.baseOffset + e.relative, err == nil, err
+	// A bound that is too low would hide aborted transactions from the consumer.
+	ok, err = s.confirmOffsetEntry(e)
+	return s.baseOffset + e.relative, ok, err
 }
 
 // Found is a record found by its timestamp.
@@ -130,9 +133,17 @@ type Found struct {
 
 // FindTimestamp finds the first record at or after startOffset whose timestamp is timestampMs or later.
 func (s *Segment) FindTimestamp(timestampMs, startOffset int64) (found Found, ok bool, err error) {
-	e, _, err := s.times.lookup(timestampMs)
+	// Start at an earlier timestamp. Among batches with equal timestamps, the log cannot confirm
+	// that an entry points to the first.
+	e, indexed, err := s.times.lookup(max(timestampMs, 0) - 1)
+	if indexed {
+		indexed, err = s.confirmTimeEntry(e)
+	}
 	if err != nil {
 		return Found{}, false, err
+	}
+	if !indexed {
+		e = timeEntry{}
 	}
 	return s.firstSince(timestampMs, startOffset, max(startOffset, s.baseOffset+e.relative))
 }

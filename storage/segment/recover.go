@@ -25,8 +25,10 @@ func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch
 	if err := s.resetIndexes(); err != nil {
 		return 0, err
 	}
-	if err := s.txns.resize(0); err != nil {
-		return 0, err
+	if s.txns.written {
+		if err := s.txns.create(); err != nil {
+			return 0, err
+		}
 	}
 	s.recent.Store(new(recentBatches))
 	f, err := s.log.acquire()

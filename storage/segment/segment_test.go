@@ -103,7 +103,7 @@ func TestIndex_Lookup(t *testing.T) {
 						t.Fatalf("%d entries, %s: time %d gives %+v %v %v", count, when, 5*i+2, e, found, err)
 					}
 				}
-				if bound, ok, err := s.UpperBound(int64(10*i) + 5); i >= 0 && i < count && (err != nil || !ok || bound != 100+int64(3*i+1)) {
+				if bound, ok, err := s.offsets.atOrAfter(int64(10*i) + 5); i >= 0 && i < count && (err != nil || !ok || bound.relative != int64(3*i+1)) {
 					t.Fatalf("%d entries, %s: upper bound of %d is %d %v %v", count, when, 10*i+5, bound, ok, err)
 				}
 			}

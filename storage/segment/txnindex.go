@@ -3,6 +3,7 @@ package segment
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"sync/atomic"
 
 	"sluice/protocol/record"
@@ -26,8 +27,9 @@ type txnIndex struct {
 	entries atomic.Int64 // that are in the file
 
 	// of the writer
-	written  bool // the file exists
-	unsynced bool // it has changed since it was synced
+	written  bool   // the file exists
+	unsynced bool   // it has changed since it was synced
+	sum      uint32 // CRC-32C of the entries
 }
 
 const (
@@ -55,6 +57,13 @@ func decodeTxnEntry(b []byte) (AbortedTxn, error) {
 	}, nil
 }
 
+// addToSum extends the checksum by one entry.
+func (x *txnIndex) addToSum(t AbortedTxn) {
+	var b [txnEntryBytes]byte
+	encodeTxnEntry(b[:], t)
+	x.sum = crc32.Update(x.sum, castagnoli, b[:])
+}
+
 // create makes an empty file.
 func (x *txnIndex) create() error {
 	f, err := x.handle.create()
@@ -64,6 +73,7 @@ func (x *txnIndex) create() error {
 	defer x.handle.release()
 	x.written, x.unsynced = true, true
 	x.entries.Store(0)
+	x.sum = 0
 	return f.Truncate(0)
 }
 
@@ -71,12 +81,14 @@ func (x *txnIndex) create() error {
 func (x *txnIndex) check(base, next int64) (problem string, err error) {
 	const corrupt = "transaction index corrupt"
 	after := base
+	x.sum = 0
 	err = x.each(func(t AbortedTxn) bool {
 		if t.LastOffset < after || t.LastOffset >= next || t.FirstOffset < 0 || t.FirstOffset > t.LastOffset {
 			problem = corrupt
 			return false
 		}
 		after = t.LastOffset + 1
+		x.addToSum(t)
 		return true
 	})
 	if notBatch(err) {
@@ -99,6 +111,7 @@ func (x *txnIndex) append(t AbortedTxn) error {
 		return err
 	}
 	x.entries.Store(n + 1)
+	x.addToSum(t)
 	return nil
 }
 
@@ -137,11 +150,13 @@ func (x *txnIndex) each(f func(AbortedTxn) bool) error {
 // truncateTo removes the entries of markers at offset or later.
 func (x *txnIndex) truncateTo(offset int64) error {
 	keep := int64(0)
+	x.sum = 0
 	if err := x.each(func(t AbortedTxn) bool {
 		if t.LastOffset >= offset {
 			return false
 		}
 		keep++
+		x.addToSum(t)
 		return true
 	}); err != nil {
 		return err

@@ -1,0 +1,79 @@
+package partlog
+
+import (
+	"errors"
+
+	"sluice/protocol/record"
+	"sluice/storage/checkpoint"
+	"sluice/storage/epoch"
+)
+
+// readEpochs loads the leader epoch checkpoint. It removes an unparsable file, which
+// verifyEpochs then rebuilds.
+func (l *Log) readEpochs() error {
+	epochs, err := epoch.Open(l.fs, l.dir)
+	if corrupt := (*checkpoint.Corrupt)(nil); errors.As(err, &corrupt) {
+		return l.fs.Remove(corrupt.Path)
+	}
+	if err == nil {
+		l.epochs = epochs
+	}
+	return err
+}
+
+// verifyEpochs trims the leader epochs to the log, and rebuilds them if they contradict the
+// batches. With wrong epochs, followers and consumers would truncate at the wrong offset.
+func (l *Log) verifyEpochs(m manifest) error {
+	start, end := l.start.Load(), l.end.Load()
+	if err := l.epochs.TruncateFromEnd(end); err != nil {
+		return err
+	}
+	l.epochs.TruncateFromStart(start)
+	if m.segments != nil && m.epochs == l.epochsFingerprint() {
+		return nil
+	}
+	if match, err := l.epochsMatchBatches(); match || err != nil {
+		return err
+	}
+	found := epoch.New(l.fs, l.dir)
+	for _, s := range l.list() {
+		if _, err := s.Audit(func(b record.Batch) bool {
+			if b.LeaderEpoch() > found.LatestEpoch() {
+				found.Assign(b.LeaderEpoch(), b.BaseOffset())
+			}
+			return true
+		}); err != nil {
+			return err
+		}
+	}
+	found.TruncateFromStart(start)
+	l.epochs = found
+	l.report(Recovery{SegmentBase: l.list()[0].BaseOffset(), Repaired: epoch.FileName + " missing or wrong, rebuilt"})
+	return found.Save(end)
+}
+
+// epochsMatchBatches checks the batches at both ends of the log and on both sides of each epoch
+// boundary. Epochs never decrease, so those batches determine the rest.
+func (l *Log) epochsMatchBatches() (bool, error) {
+	start, segments := l.start.Load(), l.list()
+	probes := []int64{start, l.end.Load() - 1}
+	for _, e := range l.epochs.Entries() {
+		probes = append(probes, e.StartOffset-1, e.StartOffset)
+	}
+	match := true
+	for _, offset := range probes {
+		offset = max(offset, start)
+		for i, found := max(floor(segments, offset), 0), false; i < len(segments) && match && !found; i++ {
+			err := segments[i].Visit(offset, func(b record.Batch) (bool, error) {
+				e := b.LeaderEpoch()
+				found = true
+				match = e < 0 || e == l.epochs.ForOffset(max(b.BaseOffset(), start)) && e == l.epochs.ForOffset(b.LastOffset())
+				return false, nil
+			})
+			if err != nil && !errors.As(err, new(*record.Corrupt)) {
+				return false, err
+			}
+		}
+	}
+	return match, nil
+}

@@ -1,0 +1,70 @@
+package segment
+
+import (
+	"errors"
+	"io"
+	"math"
+
+	"sluice/protocol/record"
+	"sluice/storage/vfs"
+)
+
+// ScanValid calls visit for each batch of a log file from position on, as long as the checksums
+// match and the offsets ascend from minOffset. It returns the position where it stopped, which is
+// size for an intact file. visit receives at least the batch header.
+func ScanValid(f io.ReaderAt, position, size, minOffset int64, visit func(header record.Batch, at Location) error) (int64, error) {
+	buf := recoverBuffers.Get().(*[recoverBytes]byte)
+	defer recoverBuffers.Put(buf)
+	r := checker{file: f, position: position, limit: size, buf: buf[:], next: minOffset}
+	for {
+		b, at, err := r.batch()
+		if errors.Is(err, errEnd) {
+			return r.position, nil
+		}
+		if err == nil {
+			err = visit(b, at)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}
+
+// Tail describes the bytes of a log file from its first invalid batch on.
+type Tail struct {
+	// Complete means that the file holds as many bytes as the invalid batch declares.
+	Complete bool
+	// NextHeader is the position of the next plausible batch header, or -1. The checksum of that
+	// batch has not been verified.
+	NextHeader int64
+}
+
+// Partial reports whether the tail is no more than an interrupted append leaves.
+func (t Tail) Partial() bool { return !t.Complete && t.NextHeader < 0 }
+
+// InspectTail examines a log file whose batch at position is invalid. nextOffset is the offset
+// after the last valid batch. It reads each byte at most twice.
+func InspectTail(f io.ReaderAt, position, size, nextOffset int64) (Tail, error) {
+	buf := recoverBuffers.Get().(*[recoverBytes]byte)
+	defer recoverBuffers.Put(buf)
+	t := Tail{NextHeader: -1}
+	for start := position; start+record.HeaderBytes <= size; start += recoverBytes - record.HeaderBytes + 1 {
+		window := buf[:min(recoverBytes, size-start)]
+		if err := vfs.ReadFull(f, window, start); err != nil {
+			return t, err
+		}
+		for at := start; len(window) >= record.HeaderBytes; at, window = at+1, window[1:] {
+			b := record.Batch(window)
+			switch bytes := record.SizeOf(b); {
+			case bytes < record.HeaderBytes || bytes > size-at:
+			case at == position:
+				t.Complete = true
+			case b.Magic() == record.CurrentMagic && b.BaseOffset() >= nextOffset && b.BaseOffset()-nextOffset <= math.MaxInt32 &&
+				b.Count() >= 0 && int64(b.Count()) <= int64(b.LastOffsetDelta())+1:
+				t.NextHeader = at
+				return t, nil
+			}
+		}
+	}
+	return t, nil
+}
