@@ -10,13 +10,14 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
-	"sluice/storage/partlog"
 )
 
 // Produce, versions 3 to 13; ApiVersions names 0 as the lowest, as Apache Kafka does, because librdkafka drops compression otherwise.
@@ -42,41 +43,6 @@ import (
 // partition, clients are told to try again; Kafka may answer OPERATION_NOT_ATTEMPTED, at which they give up the transaction.
 //
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
-
-// Replicas are the partitions that this broker holds.
-type Replicas interface {
-	// Get returns the replica of a partition. The error is a *partition.Unknown when there is no such partition, *partition.NotLeader when
-	// this broker has no replica of it, *partition.StorageOffline.
-	Get(topic string, index int32) (Replica, error)
-	// LogDirs describes the log directories and what is in them.
-	LogDirs() []partition.LogDir
-	DirectoryMover // 34_alter_replica_log_dirs.go
-	// SaveLogStartOffsets makes durable where logs start: what DeleteRecords has deleted does not come back after a crash.
-	SaveLogStartOffsets()
-}
-
-// Replica is this broker's copy of one partition: what the handlers, each in its own file, need of it. See package replica for the methods.
-type Replica interface {
-	Serial() uint64 // names the replica as long as the process runs
-	TopicID() uuid.UUID
-	LogStartOffset() int64
-	ReplicaWriter  // here
-	MarkerAppender // markers.go
-	ReplicaReader  // 01_fetch.go
-	OffsetFinder   // 02_list_offsets.go
-	RecordDeleter  // 21_delete_records.go
-	EpochFinder    // 23_offset_for_leader_epoch.go
-	ProducerLister // 61_describe_producers.go
-}
-
-// ReplicaWriter is what Produce needs of a replica.
-type ReplicaWriter interface {
-	Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
-	Committed(appended partition.AppendResult) (bool, error)
-	// OpenTransaction says whether the producer, in that epoch, has a transaction open here. If not, asOf and in are for a record.Verification, and no
-	// batch with a higher sequence than this one (record.NoSequence: none) begins it first. An epoch that is over is an error.
-	OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error)
-}
 
 // adminClient is the client id by which Kafka's own tools may write to internal topics.
 const adminClient = "__admin_client"
@@ -113,15 +79,15 @@ type produceCall struct {
 
 // produceWrite is a validated batch on its way into a partition.
 type produceWrite struct {
-	replica      Replica
+	replica      backend.Replica
 	topic        string
 	batch        record.Batch
 	answer       *kmsg.ProduceResponseTopicPartition
 	traffic      *metrics.Topic
-	verification record.Verification // of a batch of a transaction, as are:
-	joining      *participant        // nil: the transaction's coordinator need not be asked
-	refused      error               // by the coordinator, which has the first word
-	err          error               // what else is wrong
+	verification record.Verification  // of a batch of a transaction, as are:
+	joining      *txnflow.Participant // nil: the transaction's coordinator need not be asked
+	refused      error                // by the coordinator, which has the first word
+	err          error                // what else is wrong
 }
 
 func newProduceResponse(request *kmsg.ProduceRequest) *kmsg.ProduceResponse {
@@ -321,7 +287,7 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 		switch {
 		case acks != partition.AcksAll && acks != 0 && acks != 1:
 			return nil, kerr.InvalidRequiredAcks
-		case isInternalTopic(name) && p.context.ClientID != adminClient:
+		case backend.IsInternalTopic(name) && p.context.ClientID != adminClient:
 			return nil, kerr.InvalidTopicException
 		}
 	}
@@ -386,7 +352,7 @@ func rulesOf(t *config.Topic, c *Context) record.Rules {
 }
 
 // fail puts an error into one partition's answer. replica is nil when there is none.
-func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica Replica, err error) {
+func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backend.Replica, err error) {
 	p.failed = true
 	a.ErrorCode = p.context.code(err)
 	if replica != nil && tellsLogStart(a.ErrorCode) {
@@ -469,13 +435,13 @@ type uncommitted struct {
 }
 
 type committing struct {
-	replica  Replica
+	replica  backend.Replica
 	appended partition.AppendResult
 	answer   *kmsg.ProduceResponseTopicPartition
 	settled  bool
 }
 
-func (p *produceCall) await(replica Replica, appended partition.AppendResult, a *kmsg.ProduceResponseTopicPartition) {
+func (p *produceCall) await(replica backend.Replica, appended partition.AppendResult, a *kmsg.ProduceResponseTopicPartition) {
 	p.waiting = append(p.waiting, committing{replica: replica, appended: appended, answer: a})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/backend"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -40,18 +41,6 @@ import (
 //
 // Where we differ from Apache Kafka: what all sessions remember together is bounded, and beyond it a client gets no session. Without one, a request
 // that names more than a thousand partitions that do not exist is told so at once.
-
-// ReplicaReader is what Fetch needs of a replica.
-type ReplicaReader interface {
-	Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error)
-	// Readable tells how far a waiting reader could read, exclusive, or why it could not.
-	Readable(q partition.ReadQuery) (endOffset int64, err error)
-	AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransaction, error)
-	// HasAborted is false where AbortedTransactions from an offset on has nothing to list, and costs next to nothing.
-	HasAborted(from int64) bool
-	// Followers lists what the leader knows of the other replicas; leads is false where this one does not lead.
-	Followers() (followers []partition.FollowerView, leads bool)
-}
 
 // fetchMetadata serves the followers and observers of the metadata quorum.
 func (h *Handlers) fetchMetadata(c *Context, request *kmsg.FetchRequest) Reply {
@@ -114,7 +103,7 @@ type fetchCall struct {
 // fetchPart is what is known about one partition at one reading.
 type fetchPart struct {
 	partition *fetchsession.Partition
-	replica   Replica // nil if there is none
+	replica   backend.Replica // nil if there is none
 	code      int16
 	result    partition.ReadResult
 	slice     partlog.Slice
@@ -233,7 +222,7 @@ func (p *fetchParts) free() {
 // found is what a session remembers about a partition between fetches.
 type found struct {
 	image   *metadata.Image
-	replica Replica
+	replica backend.Replica
 }
 
 // find looks for the replica of a partition. A topic or partition that does not exist is told when the fetch ends, and does not end it;
@@ -368,7 +357,7 @@ const waitingUnknownMost = 1000
 // watchedPart is one partition of a parked fetch. It is a copy: a newer request may change the session meanwhile.
 type watchedPart struct {
 	serial      delayed.Key
-	replica     Replica
+	replica     backend.Replica
 	fetchOffset int64
 	maxBytes    int64
 	leaderEpoch record.LeaderEpoch

@@ -26,11 +26,6 @@ import (
 //
 // Where we differ from Apache Kafka: nowhere that is known.
 
-// OffsetFinder is what ListOffsets needs of a replica.
-type OffsetFinder interface {
-	ListOffset(partition.OffsetQuery) (partition.TimestampOffset, error)
-}
-
 func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Reply {
 	query := partition.OffsetQuery{Isolation: partition.ReadUncommitted, AnyReplica: request.ReplicaID == debugger}
 	switch {

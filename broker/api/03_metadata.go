@@ -15,18 +15,14 @@ package api
 // named is the active one if it is a broker, there any live broker.
 
 import (
-	"errors"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
-	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
-	"sluice/replication/partition"
 )
 
 func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
@@ -40,7 +36,7 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 	if mayCreate {
 		if missing := h.missingTopics(request); len(missing) > 0 {
 			return c.beside(func() kmsg.Response {
-				h.createMissing(c, missing)
+				h.topicCreator().Create(c, missing, c.ClientID)
 				return h.metadataResponse(c, request)
 			})
 		}
@@ -89,107 +85,20 @@ func asksByID(request *kmsg.MetadataRequest) bool {
 	return false
 }
 
-// missingTopics are the topics that a request names, that could exist and do not. One that another client has just had created may be in the image
-// before this node has its replicas. It is missing, too, or its first record would be refused: the controller answers that it exists when it is served.
+// missingTopics returns the topics of a request that should be created automatically.
 func (h *Handlers) missingTopics(request *kmsg.MetadataRequest) []string {
 	if len(request.Topics) == 0 || asksByID(request) {
 		return nil
 	}
-	image := h.Controller.Image()
+	creator := h.topicCreator()
 	var missing []string
 	for i := range request.Topics {
-		name := request.Topics[i].Topic
-		if name == nil || metadata.ValidateTopicName(*name) != nil {
-			continue
-		}
-		if _, exists := image.Topic(*name); exists && !h.follows(*name) || !exists && !h.Deleted.asked(*name) {
+		if name := request.Topics[i].Topic; name != nil && creator.ShouldCreate(*name) {
 			missing = append(missing, *name)
 		}
 	}
 	return missing
 }
-
-// follows reports whether this node has acted on the creation of a topic.
-func (h *Handlers) follows(topic string) bool {
-	_, err := h.Replicas.Get(topic, 0)
-	var unknown *partition.Unknown
-	return !errors.As(err, &unknown)
-}
-
-// createMissing creates topics with the broker's defaults, or an internal topic as its coordinator wants it. Whatever goes wrong is the
-// log's business: the client learns that there is no such topic, and asks again.
-func (h *Handlers) createMissing(c *Context, names []string) {
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Version = request.MaxVersion()
-	seen := make(map[string]bool, len(names))
-	for _, name := range names {
-		if !seen[name] {
-			seen[name] = true
-			request.Topics = append(request.Topics, newTopic(name, h.Config()))
-		}
-	}
-	response, err := h.ask(c, request)
-	if err != nil {
-		h.Log.Warn("topics were not created automatically", zap.Strings("topics", firstNames(names)), zap.Int("count", len(names)), zap.Error(err))
-		return
-	}
-	var created, there, failed []string
-	var first *kmsg.CreateTopicsResponseTopic
-	topics := response.(*kmsg.CreateTopicsResponse).Topics
-	for i := range topics {
-		switch t := &topics[i]; t.ErrorCode {
-		case 0:
-			created = append(created, t.Topic)
-		case kerr.TopicAlreadyExists.Code: // by another client, at the same moment
-			there = append(there, t.Topic)
-		default:
-			if failed = append(failed, t.Topic); first == nil {
-				first = t
-			}
-		}
-	}
-	// One line for a request, however many topics it names.
-	if created != nil {
-		h.Log.Info("topics created automatically", zap.Strings("topics", firstNames(created)), zap.Int("count", len(created)), zap.String("client", c.ClientID))
-	}
-	if first != nil {
-		h.Log.Warn("topics were not created automatically", zap.Strings("topics", firstNames(failed)), zap.Int("count", len(failed)), zap.String("client", c.ClientID),
-			zap.NamedError("first", kerr.ErrorForCode(first.ErrorCode)), zap.Stringp("reason", first.ErrorMessage))
-	}
-	h.hearOf(c, append(there, created...))
-}
-
-// hearingTimeout is how long a client waits for this node to hear of a topic that the active controller has made. It is a matter of milliseconds.
-const hearingTimeout = time.Second
-
-// hearOf waits until this node has acted on the creation of topics, which may have taken place on another one.
-func (h *Handlers) hearOf(c *Context, topics []string) {
-	w := &hearing{handlers: h, topics: topics, over: make(chan struct{})}
-	h.Waiting.Park(c, w, []delayed.Key{delayed.Metadata}, hearingTimeout)
-	<-w.over
-}
-
-// hearing is a delayed.Operation that ends when this node knows topics.
-type hearing struct {
-	handlers *Handlers
-	topics   []string
-	over     chan struct{}
-}
-
-// Ready implements delayed.Operation.
-func (w *hearing) Ready(delayed.Key) bool {
-	image := w.handlers.Controller.Image()
-	return !slices.ContainsFunc(w.topics, func(name string) bool {
-		_, exists := image.Topic(name)
-		return !exists || !w.handlers.follows(name)
-	})
-}
-
-// Finish implements delayed.Operation.
-func (w *hearing) Finish(delayed.Outcome) { close(w.over) }
-
-// firstNames are as many names as fit a line of the log.
-func firstNames(names []string) []string { return names[:min(len(names), 10)] }
 
 func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	m := metadataAnswer{clusterView: h.clusterView(c), version: request.Version}
@@ -276,13 +185,13 @@ func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
 		if metadata.ValidateTopicName(*name) != nil {
 			code = kerr.InvalidTopicException.Code
 		}
-		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, Topic: name, IsInternal: isInternalTopic(*name), AuthorizedOperations: m.operations})
+		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, Topic: name, IsInternal: backend.IsInternalTopic(*name), AuthorizedOperations: m.operations})
 	}
 }
 
 func (m *metadataAnswer) add(t *metadata.Topic) {
 	out := kmsg.MetadataResponseTopic{
-		Topic: &t.Name, TopicID: t.ID, IsInternal: isInternalTopic(t.Name), AuthorizedOperations: m.operations,
+		Topic: &t.Name, TopicID: t.ID, IsInternal: backend.IsInternalTopic(t.Name), AuthorizedOperations: m.operations,
 		Partitions: make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions)),
 	}
 	for i := range t.Partitions {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/coordinator/group"
 	"sluice/protocol/logrecord"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -140,13 +141,13 @@ func TestMetadata_AutoCreation(t *testing.T) {
 // Internal topics that are asked for get the shape their coordinators want.
 func TestMetadata_CreatesInternalTopicsAsConfigured(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"offsets.topic.num.partitions": "7", "offsets.topic.segment.bytes": "2097152"})
-	request := metadataRequest(12, consumerOffsetsTopic)
+	request := metadataRequest(12, group.Topic)
 	request.AllowAutoTopicCreation = true
 	got := ask[*kmsg.MetadataResponse](serveOn(t, h, "PLAINTEXT")(), request).Topics[0]
 	if got.ErrorCode != 0 || !got.IsInternal || len(got.Partitions) != 7 {
 		t.Errorf("%+v", got)
 	}
-	if c := h.TopicConfig(consumerOffsetsTopic); !c.CleanupPolicyCompact || c.CleanupPolicyDelete || c.SegmentBytes != 2097152 || c.CompressionType != "producer" {
+	if c := h.TopicConfig(group.Topic); !c.CleanupPolicyCompact || c.CleanupPolicyDelete || c.SegmentBytes != 2097152 || c.CompressionType != "producer" {
 		t.Errorf("%+v", c)
 	}
 }

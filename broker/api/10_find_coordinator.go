@@ -1,11 +1,8 @@
 package api
 
 import (
-	"fmt"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
@@ -40,7 +37,9 @@ func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequ
 	if _, exists := h.Controller.Image().Topic(topic); exists || none {
 		return Respond(h.coordinators(c, request, topic, nil))
 	}
-	return c.beside(func() kmsg.Response { return h.coordinators(c, request, topic, h.createCoordinatorTopic(c, topic)) })
+	return c.beside(func() kmsg.Response {
+		return h.coordinators(c, request, topic, h.topicCreator().CreateInternal(c, topic))
+	})
 }
 
 // coordinatorTopic is the topic that holds what a type of coordinators knows; empty for types that are not served.
@@ -52,30 +51,6 @@ func coordinatorTopic(coordinatorType int8) string {
 		return txn.Topic
 	}
 	return ""
-}
-
-// createCoordinatorTopic makes an internal topic. That somebody else has done so meanwhile is as good.
-func (h *Handlers) createCoordinatorTopic(c *Context, name string) error {
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Version = request.MaxVersion()
-	request.Topics = []kmsg.CreateTopicsRequestTopic{newTopic(name, h.Config())}
-	response, err := h.ask(c, request)
-	if err == nil {
-		result := &response.(*kmsg.CreateTopicsResponse).Topics[0]
-		if err = kerr.ErrorForCode(result.ErrorCode); err == nil || result.ErrorCode == kerr.TopicAlreadyExists.Code {
-			return nil
-		}
-		if result.ErrorCode == kerr.InvalidReplicationFactor.Code {
-			h.Log.Warn("cannot create the topic of a coordinator; its replication factor (offsets.topic.replication.factor, transaction.state.log.replication.factor) must not exceed the number of brokers",
-				zap.String("topic", name), zap.Stringp("reason", result.ErrorMessage))
-			return kerr.CoordinatorNotAvailable
-		}
-		if result.ErrorMessage != nil {
-			err = fmt.Errorf("%w: %s", err, *result.ErrorMessage)
-		}
-	}
-	h.Log.Warn("cannot create the topic of a coordinator", zap.String("topic", name), zap.Error(err))
-	return kerr.CoordinatorNotAvailable
 }
 
 // coordinators answers each key with its coordinator, or all with an error.

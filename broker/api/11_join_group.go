@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/codec"
 )
 
 // JoinGroup, versions 0 to 9.
@@ -46,7 +47,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 	if request.InstanceID != nil {
 		named = *request.InstanceID
 	}
-	if request.MemberID == "" && len(named)+len("-")+uuidBytes > maxTextBytes {
+	if request.MemberID == "" && len(named)+len("-")+uuidBytes > codec.MaxStringBytes {
 		return Respond(failed("", kerr.InvalidRequest))
 	}
 	config := h.Config()

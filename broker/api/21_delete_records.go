@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
 	"sluice/protocol/record"
 )
 
@@ -20,13 +21,6 @@ import (
 // deleted records come back.
 //
 // KIPs: 107.
-
-// RecordDeleter is what DeleteRecords needs of a replica.
-type RecordDeleter interface {
-	// DeleteRecords returns the low watermark and the offset that it must reach.
-	DeleteRecords(offset int64) (lowWatermark, wanted int64, err error)
-	LowWatermark() (int64, error)
-}
 
 func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest) Reply {
 	d := &deletion{context: c, response: kmsg.NewPtrDeleteRecordsResponse()}
@@ -92,7 +86,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 	if err != nil {
 		return err
 	}
-	if isInternalTopic(topic) {
+	if backend.IsInternalTopic(topic) {
 		return kerr.InvalidTopicException
 	}
 	low, wanted, err := replica.DeleteRecords(q.Offset)
@@ -117,7 +111,7 @@ type deletion struct {
 }
 
 type deleting struct {
-	replica Replica
+	replica backend.Replica
 	wanted  int64
 	answer  *kmsg.DeleteRecordsResponseTopicPartition
 	settled bool

@@ -16,7 +16,7 @@ import (
 //	4  PRODUCER_FENCED
 //	5  TRANSACTION_ABORTABLE (KIP-890)
 //
-// An idempotent producer gets an id that nobody has had before, with epoch 0. Ids come in blocks from the controller, see producer_ids.go. A
+// An idempotent producer gets an id that nobody has had before, with epoch 0. Ids come in blocks from the controller, see txnflow.ProducerIDs. A
 // transactional one gets what its coordinator has for its transactional id, with an epoch that fences all before.
 //
 // Where we differ from Apache Kafka: when a transaction is open, Kafka answers CONCURRENT_TRANSACTIONS as soon as its abort is decided, we when
@@ -36,11 +36,11 @@ func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDReques
 		}
 		return h.initTransactional(c, request)
 	}
-	if id, ok := h.producerIDs.take(); ok {
+	if id, ok := h.ProducerIDs.Take(); ok {
 		return Respond(initProducerIDOf(machine.Producer{ID: id}))
 	}
 	reply, complete := c.Pending()
-	h.producerIDs.await(func(id record.ProducerID, err error) {
+	h.ProducerIDs.Await(func(id record.ProducerID, err error) {
 		if err != nil {
 			// Clients try again after this one; it is what Kafka answers when it has no block at hand.
 			complete(initProducerIDError(kerr.CoordinatorLoadInProgress.Code))
@@ -58,7 +58,7 @@ func (h *Handlers) initTransactional(c *Context, request *kmsg.InitProducerIDReq
 		init.Current = &current
 	}
 	reply, complete := c.Pending()
-	h.parkTransaction(init.TransactionalID, func(m *txn.Machine, nowMs int64, t machine.Token, newProducerID record.ProducerID) (machine.Effects, error) {
+	h.txns.Park(init.TransactionalID, func(m *txn.Machine, nowMs int64, t machine.Token, newProducerID record.ProducerID) (machine.Effects, error) {
 		with := init
 		with.NewProducerID = newProducerID
 		return m.InitProducerID(nowMs, with, t)

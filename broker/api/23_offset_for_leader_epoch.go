@@ -20,11 +20,6 @@ import (
 //
 // KIPs: 101, 279, 320.
 
-// EpochFinder is what OffsetForLeaderEpoch needs of a replica.
-type EpochFinder interface {
-	EndOffsetForEpoch(leaderEpoch, epoch record.LeaderEpoch) (partition.EpochEnd, error)
-}
-
 func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeaderEpochRequest) Reply {
 	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	response.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(request.Topics))

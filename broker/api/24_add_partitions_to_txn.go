@@ -7,6 +7,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/backend"
 )
 
 // AddPartitionsToTxn, versions 0 to 5.
@@ -62,7 +63,7 @@ func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToT
 // mayJoin says whether partitions of a topic can be part of a transaction: clients add those of groups with AddOffsetsToTxn, and nobody the
 // logs of other coordinators.
 func mayJoin(topic string, version int16) bool {
-	return !isInternalTopic(topic) || topic == group.Topic && version >= firstAddManyTransactions
+	return !backend.IsInternalTopic(topic) || topic == group.Topic && version >= firstAddManyTransactions
 }
 
 // addOrVerify serves one transaction of the request.
@@ -115,9 +116,9 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 		})
 		done()
 	case asked.VerifyOnly:
-		h.submitTransaction(asked.TransactionalID, func(m *txn.Machine, _ int64) (machine.Effects, error) {
+		h.txns.Submit(asked.TransactionalID, func(m *txn.Machine, _ int64) (machine.Effects, error) {
 			setAll(func(topic string, p *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16 {
-				return code(m.VerifyPartition(asked.TransactionalID, producer, topic, p.Partition))
+				return backend.ErrorCode(m.VerifyPartition(asked.TransactionalID, producer, topic, p.Partition))
 			})
 			return machine.Effects{}, nil
 		}, func(err error) {
@@ -132,7 +133,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 			TransactionalID: asked.TransactionalID, Producer: producer, Partitions: partitions,
 			TransactionVersion: transactionVersionOf(c.Version, firstAddManyTransactions),
 		}
-		h.submitTransaction(asked.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+		h.txns.Submit(asked.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 			return m.AddPartitions(nowMs, add)
 		}, func(err error) {
 			added := c.code(unfenced(err, c.Version >= firstAddFenced))

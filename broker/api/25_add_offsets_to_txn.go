@@ -30,7 +30,7 @@ func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequ
 		Partitions:      []txn.TopicPartitions{{Topic: group.Topic, Partitions: []int32{h.groupPartition(request.Group)}}},
 	}
 	reply, complete := c.Pending()
-	h.submitTransaction(add.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+	h.txns.Submit(add.TransactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 		return m.AddPartitions(nowMs, add)
 	}, func(err error) {
 		response.ErrorCode = c.code(unfenced(err, c.Version >= firstAddFenced))

@@ -47,6 +47,6 @@ func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
 		complete(response)
 	}
 	// A client that does not wait for the answers to its writes means them to be in the transaction.
-	h.lanes.behind(end.Producer.ID, func() { h.parkTransaction(end.TransactionalID, op, done) })
+	h.queues.After(end.Producer.ID, func() { h.txns.Park(end.TransactionalID, op, done) })
 	return reply
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/txnflow"
 )
 
 // WriteTxnMarkers, versions 1 to 2.
@@ -37,11 +39,11 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 		complete(response)
 	})
 	for i, m := range request.Markers {
-		of := &marker{
-			producer:           producerOf(m.ProducerID, m.ProducerEpoch),
-			coordinatorEpoch:   m.CoordinatorEpoch,
-			commit:             m.Committed,
-			transactionVersion: int16(m.TransactionVersion),
+		marker := &txnflow.Marker{
+			Producer:           producerOf(m.ProducerID, m.ProducerEpoch),
+			CoordinatorEpoch:   m.CoordinatorEpoch,
+			Commit:             m.Committed,
+			TransactionVersion: int16(m.TransactionVersion),
 		}
 		for j, t := range m.Topics {
 			for k, p := range t.Partitions {
@@ -52,7 +54,7 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 					all.done()
 					continue
 				}
-				h.markers.write(of, t.Topic, p, func(err error) {
+				h.markers.Write(marker, t.Topic, p, func(err error) {
 					result.ErrorCode = c.code(err)
 					all.done()
 				})

@@ -9,6 +9,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/txnflow"
 	"sluice/protocol/record"
 )
 
@@ -101,16 +103,16 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 	index := h.groupPartition(request.Group)
 	replica, err := h.Replicas.Get(group.Topic, index)
 	if err != nil {
-		done(nil, machine.OperationError(KafkaError(err)))
+		done(nil, machine.OperationError(backend.KafkaError(err)))
 		return
 	}
 	producer := producerOf(request.ProducerID, request.ProducerEpoch)
 	open, asOf, in, err := replica.OpenTransaction(producer.ID, producer.Epoch, record.NoSequence)
 	if err != nil {
-		done(nil, machine.OperationError(KafkaError(err)))
+		done(nil, machine.OperationError(backend.KafkaError(err)))
 		return
 	}
-	v := h.verification(transactionVersionOf(version, firstOffsetsV2), record.NoOffset)
+	v := h.txns.Verification(transactionVersionOf(version, firstOffsetsV2), record.NoOffset)
 	store := func() {
 		var committed *kmsg.TxnOffsetCommitResponse
 		h.submitGroup(request.Group, func(m *group.Machine, nowMs int64) (effects machine.Effects, err error) {
@@ -123,9 +125,9 @@ func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCom
 		return
 	}
 	v.AsOf, v.LeaderEpoch = asOf, in
-	ask := &participant{topic: group.Topic, partition: index}
-	h.join(request.TransactionalID, producer, participants{ask}, v.TransactionVersion, func(err error) {
-		if err = cmp.Or(err, ask.err); err != nil {
+	joining := &txnflow.Participant{Topic: group.Topic, Partition: index}
+	h.txns.Join(request.TransactionalID, producer, txnflow.Participants{joining}, v.TransactionVersion, func(err error) {
+		if err = cmp.Or(err, joining.Err); err != nil {
 			done(nil, machine.OperationError(joinError(err, version >= firstOffsetsAbortable)))
 			return
 		}

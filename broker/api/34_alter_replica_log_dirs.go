@@ -25,12 +25,6 @@ import (
 //
 // KIPs: 113, 858.
 
-// DirectoryMover is what AlterReplicaLogDirs needs of the replicas.
-type DirectoryMover interface {
-	// MoveReplica starts to move a replica to the log directory of that path.
-	MoveReplica(topic string, index int32, path string) error
-}
-
 func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLogDirsRequest) Reply {
 	order, wanted := directoriesAsked(request)
 	response := kmsg.NewPtrAlterReplicaLogDirsResponse()

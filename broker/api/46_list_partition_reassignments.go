@@ -15,7 +15,7 @@ import (
 )
 
 func (h *Handlers) listPartitionReassignments(c *Context, request *kmsg.ListPartitionReassignmentsRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.ListPartitionReassignments(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.ListPartitionReassignments(request))
 }
 
 func listPartitionReassignmentsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {

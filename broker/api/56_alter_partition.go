@@ -11,5 +11,5 @@ import (
 )
 
 func (h *Handlers) alterPartition(c *Context, request *kmsg.AlterPartitionRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.AlterPartition(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.AlterPartition(request))
 }

@@ -13,5 +13,5 @@ import (
 )
 
 func (h *Handlers) updateFeatures(c *Context, request *kmsg.UpdateFeaturesRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.UpdateFeatures(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.UpdateFeatures(request))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/codec"
 	"sluice/protocol/frame"
 )
 
@@ -24,7 +25,7 @@ func (h *Handlers) envelope(c *Context, request *kmsg.EnvelopeRequest) Reply {
 	}
 	forwarded := row.newRequest()
 	forwarded.SetVersion(inner.Version)
-	if decode(forwarded, body, c.charge) != nil {
+	if codec.DecodeRequest(forwarded, body, c.charge) != nil {
 		return Respond(failed(request, kerr.UnsupportedVersion.Code, nil))
 	}
 	inner.answer = func(r Reply) { c.complete(inner.seal(r)) }
@@ -73,11 +74,11 @@ func (c *Context) seal(r Reply) Reply {
 		envelope.ErrorCode = kerr.UnknownServerError.Code
 		return Respond(envelope)
 	}
-	if HasCode(r.response, kerr.NotController.Code) {
+	if codec.HasCode(r.response, kerr.NotController.Code) {
 		envelope.ErrorCode = kerr.NotController.Code
 		return Respond(envelope)
 	}
 	r.response.SetVersion(c.Version)
-	envelope.ResponseData = appendResponse(frame.AppendResponseHeader(nil, c.Key, c.Version, c.CorrelationID), r.response)
+	envelope.ResponseData = codec.AppendResponse(frame.AppendResponseHeader(nil, c.Key, c.Version, c.CorrelationID), r.response)
 	return Respond(envelope)
 }

@@ -13,11 +13,6 @@ import (
 //
 // Where we differ from Apache Kafka: producers are listed by id; there, in no order.
 
-// ProducerLister is what DescribeProducers needs of a replica.
-type ProducerLister interface {
-	ActiveProducers(nowMs int64) ([]producer.State, error)
-}
-
 func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducersRequest) Reply {
 	image := h.Controller.Image()
 	response := kmsg.NewPtrDescribeProducersResponse()

@@ -14,5 +14,5 @@ import (
 )
 
 func (h *Handlers) brokerRegistration(c *Context, request *kmsg.BrokerRegistrationRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.RegisterBroker(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.RegisterBroker(request))
 }

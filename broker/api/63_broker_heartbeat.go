@@ -14,5 +14,5 @@ import (
 )
 
 func (h *Handlers) brokerHeartbeat(c *Context, request *kmsg.BrokerHeartbeatRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.BrokerHeartbeat(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.BrokerHeartbeat(request))
 }

@@ -11,5 +11,5 @@ import (
 )
 
 func (h *Handlers) unregisterBroker(c *Context, request *kmsg.UnregisterBrokerRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.UnregisterBroker(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.UnregisterBroker(request))
 }

@@ -28,7 +28,7 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 			fail(kerr.InvalidRequest)
 			continue
 		}
-		h.submitTransaction(id, func(m *txn.Machine, _ int64) (machine.Effects, error) {
+		h.txns.Submit(id, func(m *txn.Machine, _ int64) (machine.Effects, error) {
 			*described = m.Describe(id)
 			return machine.Effects{}, nil
 		}, func(err error) {

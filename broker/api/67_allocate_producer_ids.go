@@ -11,5 +11,5 @@ import (
 )
 
 func (h *Handlers) allocateProducerIDs(c *Context, request *kmsg.AllocateProducerIDsRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.AllocateProducerIDs(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.AllocateProducerIDs(request))
 }

@@ -11,5 +11,5 @@ import (
 )
 
 func (h *Handlers) controllerRegistration(c *Context, request *kmsg.ControllerRegistrationRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.ControllerRegistration(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.ControllerRegistration(request))
 }

@@ -14,5 +14,5 @@ import (
 )
 
 func (h *Handlers) assignReplicasToDirs(c *Context, request *kmsg.AssignReplicasToDirsRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.AssignReplicasToDirs(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.AssignReplicasToDirs(request))
 }

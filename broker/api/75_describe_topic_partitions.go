@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/backend"
 	"sluice/replication/metadata"
 )
 
@@ -81,7 +82,7 @@ func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 		return false
 	}
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, isInternalTopic(name), topicOperations
+	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, backend.IsInternalTopic(name), topicOperations
 	if t == nil {
 		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		if metadata.ValidateTopicName(name) != nil {

@@ -11,5 +11,5 @@ import (
 )
 
 func (h *Handlers) unregisterController(c *Context, request *kmsg.UnregisterControllerRequest) Reply {
-	return h.change(c, request, unhurriedMs, metadata.UnregisterController(request))
+	return h.change(c, request, defaultTimeoutMs, metadata.UnregisterController(request))
 }

@@ -13,14 +13,6 @@ import (
 	"sluice/replication/metadata"
 )
 
-// LogLevels lets clients see and set how much is logged.
-type LogLevels interface {
-	// Levels are the loggers and their levels: FATAL, ERROR, WARN, INFO, DEBUG or TRACE.
-	Levels() map[string]string
-	// Set changes a logger's level; an empty level goes back to the configured one.
-	Set(logger, level string)
-}
-
 // Both requests that alter configs are answered in two steps, as in Apache Kafka. The broker that takes the request refuses what only it
 // can judge: the shape of the request, and the dynamic configs of a broker, which must fit that broker's own settings. What is left goes
 // to the controller in one operation.

@@ -47,7 +47,7 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.In
 		return Respond(answer(nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
 	}
 	return c.beside(func() kmsg.Response {
-		response, err := h.do(c, unhurriedMs, metadata.IncrementalAlterConfigs(&left))
+		response, err := h.do(c, defaultTimeoutMs, metadata.IncrementalAlterConfigs(&left))
 		if err != nil {
 			return answer(nil, err)
 		}
@@ -81,7 +81,7 @@ func (h *Handlers) alterConfigsOfCluster(c *Context, request *kmsg.AlterConfigsR
 		return Respond(answer(nil, nil))
 	}
 	return c.beside(func() kmsg.Response {
-		response, err := h.do(c, unhurriedMs, metadata.AlterConfigs(&left))
+		response, err := h.do(c, defaultTimeoutMs, metadata.AlterConfigs(&left))
 		if err != nil {
 			return answer(nil, err)
 		}

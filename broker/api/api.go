@@ -1,10 +1,19 @@
-// Package api holds one handler per Kafka API, the table that lists them, and the mapping from the errors of lower layers to Kafka's
-// codes. A handler validates, asks one domain function per item, and fills the response in request order; it owns no storage, takes no
-// locks and reads no config by its string key.
+// Package api holds one handler per Kafka API, the table that lists them, and the pipeline that
+// takes every request to its handler. A handler validates the request, calls the interfaces of
+// package backend, and fills in the response in request order.
+//
+// Invariants: the table is the only list of served APIs and versions. Handlers own no storage
+// and read no config by its string key.
+//
+// Concurrency: Handlers is safe for concurrent use. A handler starts on the caller's goroutine,
+// normally a connection's reader, where it may take locks and do disk I/O. To wait for a commit,
+// a timer or another node, it returns a pending Reply and completes it from any goroutine. A
+// mutex serializes the construction of very large responses.
+//
+// Programs that embed Sluice should use package broker instead.
 package api
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 
@@ -14,86 +23,115 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
+	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )
 
-// Deps is what the handlers stand on. The interfaces are declared in the file of the handlers that use them; the root package wires
-// the concrete types. A field a handler needs and does not find here is added here.
+// Deps holds the dependencies of the handlers. Package broker supplies the concrete types.
 type Deps struct {
-	Kind        ListenerKind // whom these handlers answer
+	Kind        ListenerKind // selects the APIs to serve; 0 means BrokerListener
 	NodeID      metadata.BrokerID
 	Log         *zap.Logger
-	NowMs       func() int64                     // wall clock in milliseconds since 1970
-	Config      func() *config.Broker            // the snapshot in force
-	TopicConfig func(topic string) *config.Topic // the snapshot in force, broker defaults included
+	NowMs       func() int64                     // wall clock in Unix milliseconds
+	Config      func() *config.Broker            // current snapshot
+	TopicConfig func(topic string) *config.Topic // current snapshot, including broker defaults
 	Metrics     *metrics.Broker
 
-	Controller   Controller
-	KRaftVersion func() int16        // 18_api_versions.go: the finalized level of kraft.version; nil: 0
-	Quorum       Quorum              // quorum.go; of handlers of controllers
-	Channel      Channel             // forward.go; nil: the controller of this process is asked without a detour
-	Features     []metadata.Feature  // what this build can run
-	Peers        Peers               // peers.go; nil where there are no other brokers
-	Replicas     Replicas            // 00_produce.go
-	Waiting      *delayed.Purgatory  // 00_produce.go, 01_fetch.go, 21_delete_records.go
-	Sessions     *fetchsession.Cache // 01_fetch.go
-	Listeners    Listeners           // 03_metadata.go
-	Deleted      *DeletedTopics      // 03_metadata.go
-	Groups       Groups              // 08_offset_commit.go
-	Transactions Transactions        // transactions.go
-	LogLevels    LogLevels           // alterconfigs.go; nil: log levels cannot be seen or set
+	Controller   backend.Controller
+	KRaftVersion func() int16       // finalized kraft.version; nil means 0
+	Quorum       backend.Quorum     // controller listeners only
+	Channel      backend.Channel    // nil: use Controller directly and never forward
+	Features     []metadata.Feature // supported by this build
+	Peers        backend.Peers      // nil if there are no other brokers
+	Replicas     backend.Replicas
+	Waiting      *delayed.Purgatory
+	Sessions     *fetchsession.Cache
+	Listeners    backend.Listeners
+	Deleted      *autocreate.DeletedTopics // optional
+	Groups       backend.Groups
+	Transactions backend.Transactions
+	LogLevels    backend.LogLevels // nil: clients cannot read or set log levels
 
-	CheckSSL func(next *config.Broker) error // alterconfigs.go: says why certificates that a change names cannot be used; nil where there are none
-}
-
-// Controller is the cluster's truth: the newest image, and the way to change it.
-type Controller interface {
-	// Image is the newest metadata that this node knows; what it makes of it may take a moment longer. It is immutable.
-	Image() *metadata.Image
-	// Do runs op on the controller machine and returns after its records are committed and Image shows them.
-	Do(ctx context.Context, op metadata.Op) (kmsg.Response, error)
+	// CheckSSL validates the certificates that a config change names. It may be nil.
+	CheckSSL func(next *config.Broker) error
+	// ProducerIDs is shared with the transaction coordinator. If nil, New creates one.
+	ProducerIDs *txnflow.ProducerIDs
+	// Clock schedules timers. If nil, New uses the system clock.
+	Clock clock.Clock
 }
 
 // Handlers has one method per API, in the file NN_name.go.
 type Handlers struct {
 	Deps
-	table index
-	// controllerTable is what Call and Envelope serve.
-	controllerTable index
-	largeAnswer     sync.Mutex                    // held while an answer with many parts is made
-	responseBytes   [kmsg.MaxKey + 1]atomic.Int32 // size of the last response by key: a good guess for the next
-	producerIDs     *producerIDs                  // 22_init_producer_id.go
-	markers         *MarkerWriter                 // 27_write_txn_markers.go
-	lanes           lanes                         // produce_transactional.go
+	table           index
+	controllerTable index                         // serves Call and Envelope
+	largeAnswer     sync.Mutex                    // held while building a response with many parts
+	responseBytes   [kmsg.MaxKey + 1]atomic.Int32 // last response size per key, to size the next buffer
+	txns            *txnflow.Router
+	markers         *txnflow.MarkerWriter
+	queues          txnflow.ProducerQueues
 	stopping        atomic.Bool
 }
 
-// New makes the handlers of table.go over deps.
+// New returns the handlers for the listener kind in deps.
 func New(deps Deps) *Handlers {
 	if deps.Log == nil {
 		deps.Log = zap.NewNop()
 	}
 	if deps.Deleted == nil {
-		deps.Deleted = new(DeletedTopics)
+		deps.Deleted = new(autocreate.DeletedTopics)
 	}
 	if deps.Kind == 0 {
 		deps.Kind = BrokerListener
 	}
+	deps.Clock = clock.OrSystem(deps.Clock)
 	h := &Handlers{Deps: deps, table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener)}
-	h.producerIDs = &producerIDs{deps: &h.Deps, ask: h.channel}
-	h.markers = &MarkerWriter{NodeID: h.NodeID, Replicas: h.Replicas, Groups: h.Groups, Transactions: h.Transactions, Waiting: h.Waiting, Image: func() *metadata.Image { return h.Controller.Image() }, NowMs: h.NowMs, Log: h.Log}
+	h.initTransactions()
 	return h
 }
 
-// Stop answers every Fetch that waits for data with what there is, and makes no further one wait. The broker stops: it finishes what is in
-// flight, and nobody shall have to wait for what will not come.
+// initTransactions connects the handlers to package txnflow. It passes closures because callers
+// may assign the exported fields of h between New and the first request.
+func (h *Handlers) initTransactions() {
+	image := func() *metadata.Image { return h.Controller.Image() }
+	if h.ProducerIDs == nil {
+		h.ProducerIDs = &txnflow.ProducerIDs{
+			NodeID: h.NodeID, Image: image, Channel: backend.ChannelFunc(h.channel), Log: h.Log,
+		}
+	}
+	h.markers = &txnflow.MarkerWriter{
+		NodeID: h.NodeID, Replicas: h.Replicas, Groups: h.Groups, Transactions: h.Transactions,
+		Waiting: h.Waiting, Image: image, NowMs: h.NowMs, Log: h.Log,
+	}
+	h.txns = &txnflow.Router{
+		NodeID: h.NodeID, Image: image, ProducerIDs: h.ProducerIDs, Clock: h.Clock,
+		Config:     func() *config.Broker { return h.Config() },
+		Local:      func() backend.Transactions { return h.Transactions },
+		Peers:      func() backend.Peers { return h.Peers },
+		NowMs:      func() int64 { return h.NowMs() },
+		JoinFailed: func(topic string) { h.traffic(topic).VerificationFailed() },
+	}
+}
+
+func (h *Handlers) topicCreator() autocreate.Creator {
+	return autocreate.Creator{
+		Config: h.Config, Controller: h.Controller, Channel: backend.ChannelFunc(h.channel),
+		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.Log,
+	}
+}
+
+// Stop completes every waiting Fetch with the data available and keeps later ones from waiting, so
+// that shutdown can drain the requests in flight.
 func (h *Handlers) Stop() {
 	h.stopping.Store(true)
 	h.Waiting.Recheck()
 }
 
-// traffic is the recorder of a topic; nil, which records nothing, for a name that is no topic's.
+// traffic returns a topic's metrics, or nil, which records nothing, if the topic does not exist.
 func (h *Handlers) traffic(topic string) *metrics.Topic {
 	if t := h.Metrics.Topic(topic); t != nil {
 		return t

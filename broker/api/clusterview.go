@@ -1,26 +1,9 @@
 package api
 
 import (
-	"net"
-
-	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/backend"
 	"sluice/replication/metadata"
 )
-
-// Listeners knows under which address this node is reached.
-type Listeners interface {
-	// Advertised is the host and port to tell a client; false when the listener that it came through is not for clients. With
-	// advertised.listeners set it is fixed, else it is worked out from the way that the client came.
-	Advertised(a Arrival) (host string, port int32, ok bool)
-}
-
-// Arrival is the way that a client has come.
-type Arrival struct {
-	Listener      string // name
-	Local, Remote net.Addr
-	ServerName    string // that the client asked for in its TLS handshake; empty without
-}
 
 // clusterView is the cluster at one image as the clients of one connection see it.
 type clusterView struct {
@@ -34,7 +17,7 @@ type clusterView struct {
 
 func (h *Handlers) clusterView(c *Context) clusterView {
 	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener}
-	a := Arrival{Listener: c.Listener, Local: c.LocalAddr, Remote: c.RemoteAddr}
+	a := backend.Arrival{Listener: c.Listener, Local: c.LocalAddr, Remote: c.RemoteAddr}
 	if c.Request != nil {
 		a.ServerName = c.Request.Conn.ServerName()
 	}
@@ -102,14 +85,3 @@ const (
 	topicOperations    int32 = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11 // read, write, create, delete, alter, describe, describe configs, alter configs
 	clusterOperations  int32 = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12       // create, alter, describe, cluster action, describe configs, alter configs, idempotent write
 )
-
-// Topics that brokers keep their own state in.
-const (
-	consumerOffsetsTopic  = group.Topic
-	transactionStateTopic = txn.Topic
-	shareStateTopic       = "__share_group_state"
-)
-
-func isInternalTopic(name string) bool {
-	return name == consumerOffsetsTopic || name == transactionStateTopic || name == shareStateTopic
-}

@@ -4,6 +4,10 @@ import (
 	"context"
 	"net"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/backend"
 	"sluice/broker/server"
 )
 
@@ -44,4 +48,24 @@ func (c *Context) release() {
 	if c.Request != nil {
 		c.Request.Release()
 	}
+}
+
+// code is backend.ErrorCode, and logs an unmapped error.
+func (c *Context) code(err error) int16 {
+	c.logUnmapped(err)
+	return backend.ErrorCode(err)
+}
+
+// errorFor is backend.ErrorCodeAndMessage, and logs an unmapped error.
+func (c *Context) errorFor(err error) (int16, *string) {
+	c.logUnmapped(err)
+	return backend.ErrorCodeAndMessage(err)
+}
+
+func (c *Context) logUnmapped(err error) {
+	if err == nil || c.handlers == nil || backend.IsMapped(err) {
+		return
+	}
+	c.handlers.Log.Error("unexpected error while serving a request", zap.Error(err),
+		zap.String("api", kmsg.NameForKey(c.Key)), zap.Int16("version", c.Version), zap.String("client", c.ClientID))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/codec"
 	"sluice/broker/server"
 	"sluice/protocol/frame"
 )
@@ -28,7 +29,7 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	}
 	request := row.newRequest()
 	request.SetVersion(c.Version)
-	if err := decode(request, r.Body, r.Charge); err != nil {
+	if err := codec.DecodeRequest(request, r.Body, r.Charge); err != nil {
 		return server.Hangup(fmt.Sprintf("malformed %s request, version %d: %v", row.name, c.Version, err))
 	}
 	c.row = row
@@ -121,7 +122,7 @@ func (c *Context) encode(response kmsg.Response) server.Response {
 	response.SetVersion(c.Version)
 	last := &c.handlers.responseBytes[c.Key] // encoded for a key that has a row
 	head := c.header(max(int(last.Load()), leastResponseBytes))
-	head.B = appendResponse(head.B, response)
+	head.B = codec.AppendResponse(head.B, response)
 	last.Store(int32(len(head.B)))
 	out := server.Response{Head: head}
 	if throttled, ok := response.(kmsg.ThrottleResponse); ok {
@@ -144,7 +145,7 @@ func (c *Context) account(response kmsg.Response, throttleMs int32) {
 	}
 	failed := int16(0) // the first error
 	if response != nil {
-		eachCode(response, func(code int16) {
+		codec.EachCode(response, func(code int16) {
 			metrics.Errored(c.Key, code, 1)
 			if failed == 0 {
 				failed = code

@@ -6,10 +6,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
-	"reflect"
 	"runtime"
 	"strings"
 	"testing"
@@ -22,6 +20,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/internal/codec"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/protocol/frame"
@@ -278,7 +277,7 @@ func TestDispatch_Hangups(t *testing.T) {
 		{kmsg.ControlledShutdown, 1, nil, "unknown API key 7"},
 		{kmsg.Produce, 2, nil, "Produce version 2, which is not served (3 to 13 are)"},
 		{kmsg.Metadata, 99, []byte{0}, "Metadata version 99, which is not served (0 to 13 are)"},
-		{kmsg.Metadata, 1, []byte{0, 0}, "malformed Metadata request, version 1: it ends early, holds an impossible length, or null where none may be"},
+		{kmsg.Metadata, 1, []byte{0, 0}, "malformed Metadata request, version 1: truncated body, invalid length, or null in a non-nullable field"},
 	} {
 		conn, err := net.Dial("tcp", s.Addrs("PLAINTEXT")[0].String())
 		if err != nil {
@@ -320,49 +319,6 @@ type dispatcherFunc func(*server.Request) server.Reply
 
 func (f dispatcherFunc) Dispatch(r *server.Request) server.Reply { return f(r) }
 
-// V33: whatever a body claims to hold, decoding it allocates no more than the bound. Tried with every request in every version, and bodies
-// that are empty elements all over, counts that cannot be, and noise.
-func TestV33_DecodingIsBounded(t *testing.T) {
-	r := capture(t)
-	random := rand.New(rand.NewPCG(3, 4))
-	bodies := map[string][]byte{
-		"zeros":        make([]byte, 256<<10),
-		"ones":         bytes.Repeat([]byte{1}, 256<<10),
-		"twos":         bytes.Repeat([]byte{2}, 256<<10),
-		"huge count":   append([]byte{0x7f, 0xff, 0xff, 0xff}, make([]byte, 60)...),
-		"huge compact": append([]byte{0xff, 0xff, 0xff, 0xff, 0x0f}, make([]byte, 60)...),
-		"exact count":  append([]byte{0, 3, 0xff, 0xfc}, make([]byte, 256<<10-4)...),
-		"noise":        noise(random, 64<<10),
-	}
-	var before, after runtime.MemStats
-	eachRequestVersion(func(request kmsg.Request, name string) {
-		for kind, body := range bodies {
-			if len(body) > 1000 && request.GetVersion() != 0 && request.GetVersion() != request.MaxVersion() {
-				continue // the large ones take time
-			}
-			r.Body = body
-			fresh := kmsg.RequestForKey(request.Key())
-			fresh.SetVersion(request.GetVersion())
-			layoutOf(fresh)
-			runtime.ReadMemStats(&before)
-			decode(fresh, r.Body, r.Charge)
-			runtime.ReadMemStats(&after)
-			// kmsg's maps for tagged fields grow by doubling, which allocates about twice what is kept.
-			if spent, bound := int(after.TotalAlloc-before.TotalAlloc), 2*(decodedBase+decodedPerByte*len(body)); spent > bound {
-				t.Errorf("%s, %s: decoding %d bytes allocated %d", name, kind, len(body), spent)
-			}
-		}
-	})
-}
-
-func noise(random *rand.Rand, n int) []byte {
-	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(random.Uint32())
-	}
-	return b
-}
-
 // V33: a million tagged fields are refused rather than turned into a map.
 func TestV33_MillionTaggedFields(t *testing.T) {
 	body := apiVersionsBody(3, nil)
@@ -381,51 +337,6 @@ func TestV33_MillionTaggedFields(t *testing.T) {
 	runtime.ReadMemStats(&m)
 	if m.HeapInuse > 100<<20 {
 		t.Errorf("%d bytes in use", m.HeapInuse)
-	}
-}
-
-// A large honest request is decoded as ever.
-func TestDecode_LargeHonestRequest(t *testing.T) {
-	r := capture(t)
-	request := kmsg.NewPtrOffsetCommitRequest()
-	request.SetVersion(9)
-	for i := range 50 {
-		topic := kmsg.NewOffsetCommitRequestTopic()
-		topic.Topic = fmt.Sprint("topic-", i)
-		for p := range int32(1000) {
-			partition := kmsg.NewOffsetCommitRequestTopicPartition()
-			partition.Partition, partition.Offset = p, int64(p)
-			topic.Partitions = append(topic.Partitions, partition)
-		}
-		request.Topics = append(request.Topics, topic)
-	}
-	r.Body = request.AppendTo(nil)
-	got := kmsg.NewPtrOffsetCommitRequest()
-	got.SetVersion(9)
-	if err := decode(got, r.Body, r.Charge); err != nil {
-		t.Fatal(err)
-	}
-	if !reflect.DeepEqual(got.Topics[49].Partitions[999], request.Topics[49].Partitions[999]) {
-		t.Error("decoded something else")
-	}
-}
-
-// Error codes are found wherever a response has them.
-func TestEachCode(t *testing.T) {
-	response := kmsg.NewPtrDescribeConfigsResponse()
-	response.Resources = []kmsg.DescribeConfigsResponseResource{{ErrorCode: 3}, {ErrorCode: 0}}
-	top := kmsg.NewPtrFetchResponse()
-	top.ErrorCode = 70
-	top.Topics = []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{{ErrorCode: 1}, {}}}}
-	for _, test := range []struct {
-		response kmsg.Response
-		want     []int16
-	}{{response, []int16{3, 0}}, {top, []int16{70, 1, 0}}, {kmsg.NewPtrApiVersionsResponse(), []int16{0}}} {
-		var got []int16
-		eachCode(test.response, func(code int16) { got = append(got, code) })
-		if diff := cmp.Diff(test.want, got); diff != "" {
-			t.Errorf("%T: %s", test.response, diff)
-		}
 	}
 }
 
@@ -461,7 +372,7 @@ func FuzzDispatch(f *testing.F) {
 		runtime.ReadMemStats(&before)
 		h.Dispatch(&fresh)
 		runtime.ReadMemStats(&after)
-		if spent := int(after.TotalAlloc - before.TotalAlloc); spent > 2*(decodedBase+decodedPerByte*len(body)) {
+		if spent := int(after.TotalAlloc - before.TotalAlloc); spent > 2*codec.MemoryLimit(len(body)) {
 			t.Errorf("%d bytes allocated for %d", spent, len(body))
 		}
 	})

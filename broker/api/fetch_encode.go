@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/backend"
 	"sluice/broker/server"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -17,7 +18,7 @@ import (
 // sessionError is the answer to a request whose session is not there, or not as it thinks.
 func (f *fetchCall) sessionError(err error, sessionID int32) Reply {
 	response := kmsg.NewPtrFetchResponse()
-	response.ErrorCode = code(err)
+	response.ErrorCode = backend.ErrorCode(err)
 	response.SessionID = sessionID
 	return Respond(response)
 }

@@ -16,13 +16,6 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Channel takes requests to the active controller, wherever it runs.
-type Channel interface {
-	// Request returns the active controller's answer. Where nobody is the active controller, or somebody else than was thought, it tries again until
-	// ctx ends. The version of the request is the newest that the caller wants, 0 for the newest that there is; what was sent is left in it.
-	Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error)
-}
-
 // forwardTimeout is how long it is tried to bring a client's request to the active controller, as in Apache Kafka.
 const forwardTimeout = 60 * time.Second
 
@@ -35,14 +28,6 @@ func (h *Handlers) channel(ctx context.Context, request kmsg.Request) (kmsg.Resp
 		return h.Call(ctx, request)
 	}
 	return h.Channel.Request(ctx, request)
-}
-
-// ask has the active controller do what this broker wants itself, for a client that waits for it.
-func (h *Handlers) ask(c *Context, request kmsg.Request) (kmsg.Response, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), time.Duration(h.Config().RequestTimeoutMs)*time.Millisecond)
-	defer cancel()
-	response, err := h.channel(ctx, request)
-	return response, inTime(err)
 }
 
 // inTime is a passed deadline in Kafka's terms: without a message.

@@ -3,23 +3,10 @@ package api
 import (
 	"sync/atomic"
 
-	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/uuid"
 )
-
-// Groups runs operations on the machines of the group coordinator, one for each partition of __consumer_offsets that this node leads.
-type Groups interface {
-	// Submit runs op and calls done once what it wrote is committed; see coordinator.Runtime.
-	Submit(partition int32, op func(m *group.Machine, nowMs int64) (machine.Effects, error), done func(error))
-	// Park is Submit for a request that a later operation may answer, under the token given to op.
-	Park(partition int32, op func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error), done func(response any, err error))
-	// EndTransaction appends the end marker of a transaction with offsets, and applies it.
-	EndTransaction(partition int32, e coordinator.EndTransaction, done func(error))
-	// Partitions are the partitions of which this node is the coordinator, ascending.
-	Partitions() []int32
-}
 
 // groupPartition is the partition of __consumer_offsets that holds a group. Before the topic exists it is where the group will be.
 func (h *Handlers) groupPartition(groupID string) int32 {

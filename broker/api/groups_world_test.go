@@ -17,6 +17,7 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
 	"sluice/broker/server"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -159,7 +160,7 @@ func (l *committedLog) committed(appended partlog.AppendInfo, err error) (int64,
 	for _, f := range l.watchers {
 		f(l.LogEndOffset())
 	}
-	return appended.LastOffset, KafkaError(err)
+	return appended.LastOffset, backend.KafkaError(err)
 }
 
 func (l *committedLog) Read(offset int64, maxBytes int) ([]byte, error) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/codec"
 )
 
 // A member id is made of the client id, which may be as long as a text can be. The member that would have one that is longer is refused, and not
@@ -21,7 +23,7 @@ func TestJoinGroup_LongNames(t *testing.T) {
 		for _, test := range []struct {
 			bytes int
 			want  *kerr.Error
-		}{{maxTextBytes - 37, nil}, {maxTextBytes - 36, kerr.InvalidRequest}, {maxTextBytes, kerr.InvalidRequest}} {
+		}{{codec.MaxStringBytes - 37, nil}, {codec.MaxStringBytes - 36, kerr.InvalidRequest}, {codec.MaxStringBytes, kerr.InvalidRequest}} {
 			name, clientID := strings.Repeat("n", test.bytes), "client"
 			join := kmsg.NewPtrJoinGroupRequest()
 			join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = "g", "consumer", 10_000, 10_000
@@ -39,7 +41,7 @@ func TestJoinGroup_LongNames(t *testing.T) {
 			}
 			describe := kmsg.NewPtrDescribeGroupsRequest()
 			describe.Groups = []string{"g"}
-			if got := client.send(describe)().(*kmsg.DescribeGroupsResponse).Groups[0]; len(got.Members) > 1 || len(got.Members) == 1 && len(got.Members[0].MemberID) != maxTextBytes {
+			if got := client.send(describe)().(*kmsg.DescribeGroupsResponse).Groups[0]; len(got.Members) > 1 || len(got.Members) == 1 && len(got.Members[0].MemberID) != codec.MaxStringBytes {
 				t.Errorf("after a name of %d bytes, static: %v: %d members", test.bytes, static, len(got.Members))
 			}
 			if test.want == nil {
@@ -48,28 +50,6 @@ func TestJoinGroup_LongNames(t *testing.T) {
 				if left := client.send(leave)().(*kmsg.LeaveGroupResponse); left.ErrorCode != 0 {
 					t.Fatalf("leave: error %d", left.ErrorCode)
 				}
-			}
-		}
-	}
-}
-
-// A message that quotes a long value does not garble the answer, in any version.
-func TestAppendResponse_LongMessage(t *testing.T) {
-	for version := range kmsg.NewPtrIncrementalAlterConfigsResponse().MaxVersion() + 1 {
-		for _, quoted := range []string{"short", strings.Repeat("é", maxTextBytes)} {
-			message := "Invalid value " + quoted
-			sent := kmsg.NewPtrIncrementalAlterConfigsResponse()
-			sent.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{ErrorCode: 40, ErrorMessage: &message, ResourceName: "t"}, {ResourceName: "u"}}
-			sent.SetVersion(version)
-			got := kmsg.NewPtrIncrementalAlterConfigsResponse()
-			got.SetVersion(version)
-			if err := got.ReadFrom(appendResponse([]byte("head"), sent)[len("head"):]); err != nil {
-				t.Fatalf("version %d: %v", version, err)
-			}
-			first := got.Resources[0]
-			if first.ErrorCode != 40 || first.ResourceName != "t" || first.ErrorMessage == nil || !strings.HasPrefix(message, *first.ErrorMessage) ||
-				len(*first.ErrorMessage) < min(len(message), maxTextBytes-1) || got.Resources[1].ResourceName != "u" {
-				t.Errorf("version %d: %d, %q, message of %d bytes", version, first.ErrorCode, first.ResourceName, len(*first.ErrorMessage))
 			}
 		}
 	}

@@ -3,11 +3,12 @@ package api
 import (
 	"cmp"
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/txnflow"
 	"sluice/protocol/record"
 )
 
@@ -42,12 +43,12 @@ func (p *produceCall) transactional() Reply {
 	h := p.handlers
 	producer := writerOf(p.held[0].batch)
 	version := transactionVersionOf(p.context.Version, firstProduceV2)
-	var asks participants
+	var joining txnflow.Participants
 	blocks := false
 	for i := range p.held {
 		w := &p.held[i]
-		w.verification = h.verification(version, record.NoOffset)
-		if isInternalTopic(w.topic) {
+		w.verification = h.txns.Verification(version, record.NoOffset)
+		if backend.IsInternalTopic(w.topic) {
 			w.err = cmp.Or(w.err, error(kerr.InvalidTopicException))
 			if version >= record.TransactionsV2 {
 				continue
@@ -59,12 +60,12 @@ func (p *produceCall) transactional() Reply {
 			w.refused = err
 		case !open && w.verification.Required:
 			w.verification.AsOf, w.verification.LeaderEpoch = asOf, in
-			w.joining = &participant{topic: w.topic, partition: w.answer.Partition}
-			asks = append(asks, w.joining)
+			w.joining = &txnflow.Participant{Topic: w.topic, Partition: w.answer.Partition}
+			joining = append(joining, w.joining)
 		}
 		blocks = blocks || w.replica.FlushesFirst()
 	}
-	if len(asks) == 0 && !h.lanes.busy(producer.ID) {
+	if len(joining) == 0 && !h.queues.Busy(producer.ID) {
 		p.writeHeld()
 		if p.waits() {
 			return p.park()
@@ -72,9 +73,9 @@ func (p *produceCall) transactional() Reply {
 		return p.reply()
 	}
 	reply, complete := p.context.PendingReply()
-	turn := h.lanes.enter(producer.ID, blocks)
+	slot := h.queues.Reserve(producer.ID, blocks)
 	joined := func(err error) {
-		h.lanes.goOn(turn, func() {
+		h.queues.Run(slot, func() {
 			p.heed(err)
 			p.writeHeld()
 			if p.waits() {
@@ -85,10 +86,10 @@ func (p *produceCall) transactional() Reply {
 			complete(p.reply())
 		})
 	}
-	if len(asks) == 0 {
+	if len(joining) == 0 {
 		joined(nil) // it waits for earlier writes only
 	} else {
-		h.joinPatiently(*p.request.TransactionID, producer, asks, version, joined)
+		h.txns.JoinWithRetry(*p.request.TransactionID, producer, joining, version, joined)
 	}
 	return reply
 }
@@ -97,7 +98,7 @@ func (p *produceCall) transactional() Reply {
 func (p *produceCall) heed(err error) {
 	for i := range p.held {
 		if w := &p.held[i]; w.joining != nil {
-			w.refused = p.joinError(cmp.Or(err, w.joining.err))
+			w.refused = p.joinError(cmp.Or(err, w.joining.Err))
 		}
 	}
 }
@@ -140,21 +141,4 @@ func (p *produceCall) joinError(err error) error {
 		}
 	}
 	return err
-}
-
-// joinPatiently is join that tries again for a while when the producer's last transaction still ends, as it must not know of that in version 2.
-func (h *Handlers) joinPatiently(transactionalID string, p machine.Producer, asks participants, transactionVersion int16, done func(error)) {
-	cfg := h.Config()
-	giveUpMs := h.NowMs() + cfg.AddPartitionsToTxnRetryBackoffMaxMs
-	var try func()
-	try = func() {
-		h.join(transactionalID, p, asks, transactionVersion, func(err error) {
-			if transactionVersion >= record.TransactionsV2 && errors.Is(err, kerr.ConcurrentTransactions) && h.NowMs() < giveUpMs {
-				time.AfterFunc(time.Duration(cfg.AddPartitionsToTxnRetryBackoffMs)*time.Millisecond, try)
-				return
-			}
-			done(err)
-		})
-	}
-	try()
 }

@@ -1,4 +1,4 @@
-package api
+package autocreate
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"sluice/broker/config"
 )
 
-// TestNewTopic_Shape: a topic that is made on demand has the shape that the broker sets; what it does not set is the controller's to say (-1).
+// A setting that the broker does not set explicitly is left to the controller (-1).
 func TestNewTopic_Shape(t *testing.T) {
 	for _, c := range []struct {
 		settings   map[string]string

@@ -1,4 +1,4 @@
-package api
+package backend
 
 import (
 	"errors"
@@ -17,8 +17,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// elsewhere are the exported errors of lower layers that no handler gets to see, with the reason; by package they are exempt as a whole.
-var elsewhere = map[string]string{
+// exempt lists the errors, or whole packages, that never reach a handler, with the reason.
+var exempt = map[string]string{
 	"frame":      "the server closes the connection before a request is dispatched",
 	"checkpoint": "read and written at start, stop and in the background",
 	"logdir":     "partitions of a failed directory answer partition.StorageOffline",
@@ -41,25 +41,25 @@ var elsewhere = map[string]string{
 	"controller.Fault":            "KAFKA_STORAGE_ERROR",
 }
 
-// Every exported error of the layers below is mapped to a code in errors.go, or is named in elsewhere with the reason why not.
+// Every exported error of the layers below is mapped to a code in errors.go, or is named in exempt with the reason why not.
 func TestErrors_EveryErrorOfLowerLayersIsMapped(t *testing.T) {
 	mapped := selectors(t, "errors.go")
 	used := map[string]bool{}
 	for _, layer := range []string{"protocol", "storage", "replication"} {
-		for _, name := range exportedErrors(t, filepath.Join("..", "..", layer)) {
+		for _, name := range exportedErrors(t, filepath.Join("..", "..", "..", layer)) {
 			pkg, _, _ := strings.Cut(name, ".")
 			switch {
 			case mapped[name]:
-			case elsewhere[name] != "":
+			case exempt[name] != "":
 				used[name] = true
-			case elsewhere[pkg] != "":
+			case exempt[pkg] != "":
 				used[pkg] = true
 			default:
 				t.Errorf("%s has no row in errors.go", name)
 			}
 		}
 	}
-	for name := range elsewhere {
+	for name := range exempt {
 		if !used[name] {
 			t.Logf("%s is exempt, and is not there or is mapped", name)
 		}
@@ -128,7 +128,8 @@ func exportedErrors(t *testing.T, root string) (names []string) {
 	return names
 }
 
-// Wrapped errors are found, Kafka's own stand for themselves, and what the table does not know does not reach the client's eyes.
+// Wrapped errors match, Kafka errors map to themselves, and the text of an unmapped error is
+// hidden.
 func TestErrorFor(t *testing.T) {
 	rejected := &metadata.Error{Code: kerr.TopicAlreadyExists.Code, Message: "Topic 'x' already exists."}
 	for _, test := range []struct {
@@ -143,21 +144,13 @@ func TestErrorFor(t *testing.T) {
 		{fmt.Errorf("asking: %w", kerr.NotCoordinator), 16, kerr.NotCoordinator.Description},
 		{errors.New("open /secret/path: permission denied"), -1, kerr.UnknownServerError.Description},
 	} {
-		gotCode, got := errorFor(test.err)
+		gotCode, got := ErrorCodeAndMessage(test.err)
 		message := ""
 		if got != nil {
 			message = *got
 		}
-		if gotCode != test.code || message != test.message || code(test.err) != test.code {
+		if gotCode != test.code || message != test.message || ErrorCode(test.err) != test.code {
 			t.Errorf("%v: code %d, message %q; want %d, %q", test.err, gotCode, message, test.code, test.message)
 		}
-	}
-}
-
-// One request can name a hundred thousand partitions that do not exist: the table is not searched for each of them.
-func TestCode_OfKafkasOwnErrorsIsCheap(t *testing.T) {
-	c := &Context{handlers: &Handlers{}}
-	if allocations := testing.AllocsPerRun(10, func() { c.code(kerr.UnknownTopicOrPartition) }); allocations > 5 {
-		t.Errorf("%v allocations", allocations)
 	}
 }

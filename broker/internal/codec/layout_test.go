@@ -1,4 +1,4 @@
-package api
+package codec
 
 import (
 	"bytes"
@@ -63,8 +63,7 @@ func fill(v reflect.Value, random *rand.Rand) {
 	}
 }
 
-// A learned layout leads exactly to the end of whatever kmsg encodes, in every version of every request, and what it adds up is about
-// what decoding allocates.
+// A derived layout consumes exactly what kmsg encodes, in every version of every request.
 func TestLayout_FollowsTheEncoder(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	eachRequestVersion(func(request kmsg.Request, name string) {
@@ -73,17 +72,17 @@ func TestLayout_FollowsTheEncoder(t *testing.T) {
 			body := request.AppendTo(nil)
 			w := walker{b: body, limit: 1 << 30}
 			w.walk(layoutOf(request))
-			if w.bad || len(w.b) > 0 {
-				t.Errorf("%s: bad %v, %d of %d bytes left", name, w.bad, len(w.b), len(body))
+			if w.malformed || len(w.b) > 0 {
+				t.Errorf("%s: bad %v, %d of %d bytes left", name, w.malformed, len(w.b), len(body))
 				return
 			}
 		}
 	})
 }
 
-// A text of one byte more than Kafka reads is refused wherever it stands, in every version of every request that could say so.
+// A string one byte over the limit is rejected in every field of every flexible request.
 func TestDecode_LongText(t *testing.T) {
-	longest := strings.Repeat("x", maxTextBytes)
+	longest := strings.Repeat("x", MaxStringBytes)
 	charge := func(int) bool { return true }
 	found := 0
 	eachRequestVersion(func(request kmsg.Request, name string) {
@@ -96,20 +95,20 @@ func TestDecode_LongText(t *testing.T) {
 				defer text.value.SetString("")
 				into := kmsg.RequestForKey(request.Key())
 				into.SetVersion(request.GetVersion())
-				return decode(into, request.AppendTo(nil), charge) != nil
+				return DecodeRequest(into, request.AppendTo(nil), charge) != nil
 			}
 			text.value.SetString(longest)
-			present := len(request.AppendTo(nil)) > maxTextBytes
+			present := len(request.AppendTo(nil)) > MaxStringBytes
 			if !present || text.name == ".ClusterID" && (request.Key() == int16(kmsg.Fetch) || request.Key() == int16(kmsg.FetchSnapshot)) {
 				text.value.SetString("")
 				continue // the version has no such field, or as a tagged one
 			}
 			found++
 			if refused(longest) {
-				t.Errorf("%s: %s of %d bytes is refused", name, text.name, maxTextBytes)
+				t.Errorf("%s: %s of %d bytes is refused", name, text.name, MaxStringBytes)
 			}
 			if !refused(longest + "x") {
-				t.Errorf("%s: %s of %d bytes is taken", name, text.name, maxTextBytes+1)
+				t.Errorf("%s: %s of %d bytes is taken", name, text.name, MaxStringBytes+1)
 			}
 		}
 	})
@@ -147,7 +146,7 @@ func texts(v reflect.Value, name string) (found []textField) {
 	return found
 }
 
-// Whatever the bytes, the walk ends within its limits and refuses no more than kmsg does, but for null where none may be and long texts.
+// The walker terminates and accepts whatever kmsg does, except invalid nulls and long strings.
 func FuzzLayout(f *testing.F) {
 	eachRequestVersion(func(request kmsg.Request, _ string) {
 		if request.GetVersion() == request.MaxVersion() {
@@ -157,14 +156,14 @@ func FuzzLayout(f *testing.F) {
 	f.Add(int16(3), int16(12), []byte{0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		request := kmsg.RequestForKey(key)
-		if request == nil || version < 0 || version > request.MaxVersion() || len(body) > maxTextBytes {
+		if request == nil || version < 0 || version > request.MaxVersion() || len(body) > MaxStringBytes {
 			return
 		}
 		request.SetVersion(version)
 		w := walker{b: body, limit: 1 << 20}
 		w.walk(layoutOf(request))
 		// What kmsg read null as is empty when it is encoded again.
-		if w.bad && request.ReadFrom(body) == nil && bytes.HasPrefix(body, request.AppendTo(nil)) {
+		if w.malformed && request.ReadFrom(body) == nil && bytes.HasPrefix(body, request.AppendTo(nil)) {
 			t.Errorf("kmsg decodes what the layout of %s v%d calls bad", kmsg.NameForKey(key), version)
 		}
 	})

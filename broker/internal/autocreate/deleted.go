@@ -1,4 +1,4 @@
-package api
+package autocreate
 
 import (
 	"sync"
@@ -6,17 +6,18 @@ import (
 	"sluice/replication/metadata"
 )
 
-// DeletedTopics are the names of topics that have been deleted, and that nobody has asked about since. Whoever asks first is told that there is no such topic,
-// and makes none by asking: clients that wait for a deletion ask with the permission to create topics, as it is their default, and would wait for ever.
+// DeletedTopics holds the deleted topics that no client has requested since. The first Metadata
+// request for one reports it missing instead of recreating it: clients that poll for a deletion
+// allow auto-creation by default and would otherwise wait forever. The zero value is ready to use.
 type DeletedTopics struct {
 	mu    sync.Mutex
 	names map[string]struct{}
 }
 
-// maxDeletedTopics bounds what is kept of topics that nobody ever asks about.
+// maxDeletedTopics limits the set, which is emptied when it would overflow.
 const maxDeletedTopics = 10_000
 
-// Add notes topics that are gone.
+// Add records deleted topics.
 func (d *DeletedTopics) Add(topics []*metadata.Topic) {
 	if len(topics) == 0 {
 		return
@@ -31,15 +32,15 @@ func (d *DeletedTopics) Add(topics []*metadata.Topic) {
 	}
 }
 
-// Clear forgets all: the next client to ask for one of them has it made.
+// Clear empties the set, so the next request for any of the topics recreates it.
 func (d *DeletedTopics) Clear() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.names = nil
 }
 
-// asked reports whether the name is that of a deleted topic, for the first one to ask.
-func (d *DeletedTopics) asked(name string) bool {
+// take removes name and reports whether it was present.
+func (d *DeletedTopics) take(name string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_, deleted := d.names[name]

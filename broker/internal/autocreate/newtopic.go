@@ -1,4 +1,4 @@
-package api
+package autocreate
 
 import (
 	"strconv"
@@ -6,10 +6,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/backend"
 )
 
-// newTopic is the request to create a topic that somebody has used before it exists: with the defaults of this broker, or of the controller (-1) where this
-// broker was not told any, or an internal topic with the shape and configs that its coordinator wants.
+// newTopic returns the CreateTopics entry for a topic. An internal topic gets its coordinator's
+// settings. Any other gets this broker's explicit defaults, or -1 for the controller's.
 func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name
@@ -19,19 +22,19 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		t.Configs = append(t.Configs, c)
 	}
 	switch name {
-	case consumerOffsetsTopic:
+	case group.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.OffsetsTopicNumPartitions, b.OffsetsTopicReplicationFactor
 		set("compression.type", "producer")
 		set("cleanup.policy", "compact")
 		set("segment.bytes", strconv.Itoa(b.OffsetsTopicSegmentBytes))
-	case transactionStateTopic:
+	case txn.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.TransactionStateLogNumPartitions, b.TransactionStateLogReplicationFactor
 		set("compression.type", "uncompressed")
 		set("cleanup.policy", "compact")
 		set("min.insync.replicas", strconv.Itoa(b.TransactionStateLogMinISR))
 		set("segment.bytes", strconv.Itoa(b.TransactionStateLogSegmentBytes))
 		set("unclean.leader.election.enable", "false")
-	case shareStateTopic:
+	case backend.ShareStateTopic:
 		t.NumPartitions, t.ReplicationFactor = b.ShareCoordinatorStateTopicNumPartitions, b.ShareCoordinatorStateTopicReplicationFactor
 		set("compression.type", "producer")
 		set("cleanup.policy", "delete")

@@ -14,8 +14,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// unhurriedMs is for operations to which neither the request nor Apache Kafka gives a time: longer than anybody waits for the answer.
-const unhurriedMs = 60_000
+// defaultTimeoutMs applies to operations for which neither the request nor Kafka sets a timeout.
+const defaultTimeoutMs = 60_000
 
 // change answers a request with what the controller makes of it. The operation waits for the disk and for other controllers.
 func (h *Handlers) change(c *Context, request kmsg.Request, timeoutMs int64, op metadata.Op) Reply {

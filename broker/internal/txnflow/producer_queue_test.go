@@ -1,4 +1,4 @@
-package api
+package txnflow
 
 import (
 	"fmt"
@@ -8,27 +8,26 @@ import (
 	"testing"
 )
 
-// Writes are done in the order in which they came, one at a time, in whatever order they get ready and whoever runs them; an empty lane is
-// forgotten.
-func TestLanes(t *testing.T) {
+// Writes run one at a time in arrival order, in whatever order they become ready.
+func TestProducerQueues(t *testing.T) {
 	const writes = 1000
 	for _, blocks := range []func(i int) bool{
 		func(int) bool { return false }, func(int) bool { return true }, func(i int) bool { return i%3 == 0 },
 	} {
-		var l lanes
+		var qs ProducerQueues
 		var mu sync.Mutex
 		var order []int
 		var done sync.WaitGroup
-		turns := make([]*turn, writes)
-		for i := range turns {
-			turns[i] = l.enter(7, blocks(i))
+		slots := make([]*Slot, writes)
+		for i := range slots {
+			slots[i] = qs.Reserve(7, blocks(i))
 		}
-		if !l.busy(7) || l.busy(8) {
-			t.Fatal("busy")
+		if !qs.Busy(7) || qs.Busy(8) {
+			t.Fatal("Busy")
 		}
 		done.Add(writes)
 		for _, i := range rand.Perm(writes) {
-			go l.goOn(turns[i], func() {
+			go qs.Run(slots[i], func() {
 				defer done.Done()
 				if !mu.TryLock() {
 					t.Error("two writes at a time")
@@ -46,23 +45,23 @@ func TestLanes(t *testing.T) {
 }
 
 // A write that waits for nothing does not overtake one that still waits for the coordinator.
-func TestLanes_NoOvertaking(t *testing.T) {
-	var l lanes
+func TestProducerQueues_NoOvertaking(t *testing.T) {
+	var qs ProducerQueues
 	var order []string
 	write := func(name string) func() { return func() { order = append(order, name) } }
-	first, second, third := l.enter(1, false), l.enter(1, false), l.enter(1, false)
-	l.goOn(second, write("second"))
+	first, second, third := qs.Reserve(1, false), qs.Reserve(1, false), qs.Reserve(1, false)
+	qs.Run(second, write("second"))
 	if len(order) != 0 {
 		t.Fatalf("%v has overtaken", order)
 	}
-	l.goOn(first, func() {
-		l.goOn(third, write("third")) // within another one: it comes after that
+	qs.Run(first, func() {
+		qs.Run(third, write("third")) // within another one: it comes after that
 		order = append(order, "first")
 	})
 	if fmt.Sprint(order) != "[first second third]" {
 		t.Errorf("%v", order)
 	}
-	if l.busy(1) || len(l.of) != 0 {
-		t.Error("the lane is still there")
+	if qs.Busy(1) || len(qs.byProducer) != 0 {
+		t.Error("the queue is still there")
 	}
 }

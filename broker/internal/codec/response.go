@@ -1,4 +1,4 @@
-package api
+package codec
 
 import (
 	"reflect"
@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A codePlan says where a response type has error codes: its own ErrorCode, with a message perhaps, and those of its elements.
+// codePlan locates the error codes and messages in a response struct and its nested structs.
 type codePlan struct {
 	own     int // index of the field ErrorCode; -1 for none
 	message int // index of ErrorMessage; -1 for none
@@ -55,12 +55,12 @@ func planCodes(t reflect.Type) *codePlan {
 // HasCode reports whether the error code is anywhere in a response.
 func HasCode(response kmsg.Response, code int16) bool {
 	found := false
-	eachCode(response, func(c int16) { found = found || c == code })
+	EachCode(response, func(c int16) { found = found || c == code })
 	return found
 }
 
-// eachCode calls f for every error code in a response, successes included.
-func eachCode(response kmsg.Response, f func(code int16)) {
+// EachCode calls f for every error code in a response, successes included.
+func EachCode(response kmsg.Response, f func(code int16)) {
 	eachResult(response, func(p *codePlan, v reflect.Value) { f(int16(v.Field(p.own).Int())) })
 }
 
@@ -70,11 +70,12 @@ func eachResult(response kmsg.Response, f func(p *codePlan, v reflect.Value)) {
 	planCodes(v.Type()).walk(v, f)
 }
 
-// appendResponse encodes a response. Messages that quote what the client has sent can be longer than a text may be, which would garble the whole
-// answer: they are cut. (Apache Kafka answers UNKNOWN_SERVER_ERROR in their place.)
-func appendResponse(dst []byte, response kmsg.Response) []byte {
+// AppendResponse appends the encoded response to dst. An error message that quotes client input can
+// exceed MaxStringBytes and corrupt the encoding, so it is truncated, in response too. Kafka
+// returns UNKNOWN_SERVER_ERROR in that case.
+func AppendResponse(dst []byte, response kmsg.Response) []byte {
 	encoded := response.AppendTo(dst)
-	if len(encoded)-len(dst) <= maxTextBytes {
+	if len(encoded)-len(dst) <= MaxStringBytes {
 		return encoded
 	}
 	cut := false
@@ -82,8 +83,8 @@ func appendResponse(dst []byte, response kmsg.Response) []byte {
 		if p.message < 0 {
 			return
 		}
-		if message, _ := v.Field(p.message).Interface().(*string); message != nil && len(*message) > maxTextBytes {
-			short := strings.ToValidUTF8((*message)[:maxTextBytes], "")
+		if message, _ := v.Field(p.message).Interface().(*string); message != nil && len(*message) > MaxStringBytes {
+			short := strings.ToValidUTF8((*message)[:MaxStringBytes], "")
 			v.Field(p.message).Set(reflect.ValueOf(&short))
 			cut = true
 		}

@@ -1,12 +1,10 @@
-package api
+package backend
 
 import (
 	"context"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"sluice/broker/fetchsession"
 	"sluice/protocol/record"
@@ -16,8 +14,8 @@ import (
 	"sluice/storage/producer"
 )
 
-// errorRows is THE mapping from errors of the lower layers to Kafka's codes. The first row that matches anywhere in the chain of wrapped
-// errors wins.
+// errorRows maps errors of the lower layers to Kafka error codes. The first row that matches any
+// error in the wrap chain wins.
 var errorRows = []errorRow{
 	// is(partlog.ErrX, kerr.Y),                               a sentinel
 	// as[*partlog.OffsetOutOfRange](kerr.OffsetOutOfRange),   a type
@@ -60,11 +58,11 @@ var errorRows = []errorRow{
 	is(fetchsession.ErrInvalidEpoch, kerr.InvalidFetchSessionEpoch),
 	is(fetchsession.ErrTopicIDs, kerr.FetchSessionTopicIDError),
 	is(context.DeadlineExceeded, kerr.RequestTimedOut),
-	is(context.Canceled, kerr.RequestTimedOut), // the client is gone, or the broker stops: nobody is to hear of it as a fault
-	pickSaying(func(e *metadata.Error) (*kerr.Error, string) { return kerr.TypedErrorForCode(e.Code), e.Message }),
+	is(context.Canceled, kerr.RequestTimedOut), // client disconnect or shutdown, not a fault
+	pickWithMessage(func(e *metadata.Error) (*kerr.Error, string) { return kerr.TypedErrorForCode(e.Code), e.Message }),
 }
 
-// invalidRecords maps what the validation of a client's batch found.
+// invalidRecords maps a batch validation failure.
 func invalidRecords(e *record.Invalid) *kerr.Error {
 	switch e.Kind {
 	case record.KindCorrupt:
@@ -83,17 +81,15 @@ func invalidRecords(e *record.Invalid) *kerr.Error {
 }
 
 type errorRow struct {
-	// match returns nil when the row is not about err.
+	// match returns nil if the row does not apply to err.
 	match func(err error) *kerr.Error
-	// message is what the client is told, when it is not the error's own text.
+	// message overrides the error's text in responses; may be nil.
 	message func(err error) string
-	// about is a sentinel error, or an errorType; errors_test.go compares it with what the lower layers export.
-	about any
 }
 
 // is maps a sentinel.
 func is(sentinel error, code *kerr.Error) errorRow {
-	return errorRow{about: sentinel, match: func(err error) *kerr.Error {
+	return errorRow{match: func(err error) *kerr.Error {
 		if errors.Is(err, sentinel) {
 			return code
 		}
@@ -108,7 +104,7 @@ func as[E error](code *kerr.Error) errorRow {
 
 // pick maps an error type by its fields.
 func pick[E error](decide func(E) *kerr.Error) errorRow {
-	return errorRow{about: errorType[E]{}, match: func(err error) *kerr.Error {
+	return errorRow{match: func(err error) *kerr.Error {
 		var e E
 		if errors.As(err, &e) {
 			return decide(e)
@@ -117,8 +113,8 @@ func pick[E error](decide func(E) *kerr.Error) errorRow {
 	}}
 }
 
-// pickSaying is pick with a message of its own; an empty one leaves the message out.
-func pickSaying[E error](decide func(E) (code *kerr.Error, message string)) errorRow {
+// pickWithMessage is pick with a custom message. An empty message is omitted from the response.
+func pickWithMessage[E error](decide func(E) (code *kerr.Error, message string)) errorRow {
 	row := pick(func(e E) *kerr.Error {
 		code, _ := decide(e)
 		return code
@@ -132,10 +128,8 @@ func pickSaying[E error](decide func(E) (code *kerr.Error, message string)) erro
 	return row
 }
 
-// errorType stands for the type E in a row.
-type errorType[E error] struct{}
-
-// lookup finds the row for err. Kafka's own errors have none, and are not looked for: a request can be refused for a hundred thousand partitions.
+// lookup finds the row for err. It skips the search for a Kafka error, because one request can fail
+// for a hundred thousand partitions.
 func lookup(err error) (code *kerr.Error, row *errorRow) {
 	if _, own := err.(*kerr.Error); own {
 		return nil, nil
@@ -148,16 +142,15 @@ func lookup(err error) (code *kerr.Error, row *errorRow) {
 	return nil, nil
 }
 
-// code is the Kafka code of err: 0 for nil, that of an error of kerr, UNKNOWN_SERVER_ERROR when the table does not know it. Where a
-// Context is at hand its method of the same name is better, as it logs what the table does not know.
-func code(err error) int16 {
-	code, _ := errorFor(err)
+// ErrorCode returns the Kafka error code for err: 0 for nil, UNKNOWN_SERVER_ERROR if unmapped.
+func ErrorCode(err error) int16 {
+	code, _ := ErrorCodeAndMessage(err)
 	return code
 }
 
-// errorFor is code with the message that goes beside it in responses that have one: what the error itself says, nil for no error or no
-// message. The text of an error that the table does not know stays in the log.
-func errorFor(err error) (int16, *string) {
+// ErrorCodeAndMessage is ErrorCode plus the response's error message, which may be nil. An unmapped
+// error gets a generic message, because its text may contain local details.
+func ErrorCodeAndMessage(err error) (int16, *string) {
 	if err == nil {
 		return 0, nil
 	}
@@ -179,30 +172,13 @@ func errorFor(err error) (int16, *string) {
 	return code.Code, &message
 }
 
-// code is the function of the same name, and logs an error that the table does not know.
-func (c *Context) code(err error) int16 {
-	c.logUnknown(err)
-	return code(err)
+// IsMapped reports whether err is a Kafka error or has a row in the error table.
+func IsMapped(err error) bool {
+	_, row := lookup(err)
+	return row != nil || errors.As(err, new(*kerr.Error))
 }
 
-// errorFor is the function of the same name, and logs an error that the table does not know.
-func (c *Context) errorFor(err error) (int16, *string) {
-	c.logUnknown(err)
-	return errorFor(err)
-}
-
-func (c *Context) logUnknown(err error) {
-	if err == nil || c.handlers == nil {
-		return
-	}
-	if _, row := lookup(err); row != nil || errors.As(err, new(*kerr.Error)) {
-		return
-	}
-	c.handlers.Log.Error("unexpected error while serving a request", zap.Error(err), zap.String("api", kmsg.NameForKey(c.Key)),
-		zap.Int16("version", c.Version), zap.String("client", c.ClientID))
-}
-
-// KafkaError is the error of Kafka's protocol that stands for err, nil for nil.
+// KafkaError returns the Kafka error that the table maps err to, or err itself if it has no row.
 func KafkaError(err error) error {
 	if err == nil {
 		return nil

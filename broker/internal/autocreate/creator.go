@@ -1,0 +1,169 @@
+// Package autocreate creates topics on first use: those named in a Metadata request, and the
+// internal topics of coordinators.
+//
+// Invariants: only the active controller creates a topic, and losing a race to create one counts
+// as success. A creation continues if its client disconnects. The first request for a deleted
+// topic does not recreate it.
+//
+// Concurrency: all methods are safe for concurrent use. Create and CreateInternal wait for the
+// controller, so they must not run on a connection's reader goroutine.
+package autocreate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+)
+
+const (
+	// applyTimeout limits the wait for this node to apply a creation, which takes milliseconds.
+	applyTimeout = time.Second
+	// maxLoggedNames limits the topic names in one log line.
+	maxLoggedNames = 10
+)
+
+// Creator creates topics through the active controller. It has no state of its own.
+type Creator struct {
+	Config     func() *config.Broker
+	Controller backend.Controller
+	Channel    backend.Channel
+	Replicas   backend.Replicas
+	Waiting    *delayed.Purgatory
+	Deleted    *DeletedTopics
+	Log        *zap.Logger
+}
+
+// ShouldCreate reports whether a request for the topic should go through Create. That includes a
+// topic that is in the metadata but not yet applied locally, whose first Produce would fail. For
+// a topic in Deleted it returns false once.
+func (c Creator) ShouldCreate(name string) bool {
+	if metadata.ValidateTopicName(name) != nil {
+		return false
+	}
+	if _, exists := c.Controller.Image().Topic(name); exists {
+		return !c.applied(name)
+	}
+	return !c.Deleted.take(name)
+}
+
+// applied reports whether this node's replica set knows the topic.
+func (c Creator) applied(topic string) bool {
+	_, err := c.Replicas.Get(topic, 0)
+	_, unknown := errors.AsType[*partition.Unknown](err)
+	return !unknown
+}
+
+// Create creates topics and waits until this node has applied them. It only logs failures: the
+// client sees an unknown topic and retries.
+func (c Creator) Create(ctx context.Context, names []string, clientID string) {
+	results, err := c.request(ctx, names)
+	if err != nil {
+		c.logFor(names, clientID).Warn("automatic topic creation failed", zap.Error(err))
+		return
+	}
+	var created, existing, failed []string
+	var firstFailure *kmsg.CreateTopicsResponseTopic
+	for i := range results {
+		switch t := &results[i]; t.ErrorCode {
+		case 0:
+			created = append(created, t.Topic)
+		case kerr.TopicAlreadyExists.Code:
+			existing = append(existing, t.Topic)
+		default:
+			failed = append(failed, t.Topic)
+			firstFailure = cmp.Or(firstFailure, t)
+		}
+	}
+	if created != nil {
+		c.logFor(created, clientID).Info("topics created automatically")
+	}
+	if firstFailure != nil {
+		c.logFor(failed, clientID).Warn("automatic topic creation failed",
+			zap.NamedError("first", kerr.ErrorForCode(firstFailure.ErrorCode)),
+			zap.Stringp("reason", firstFailure.ErrorMessage))
+	}
+	wait := &applyWait{creator: c, topics: append(existing, created...), done: make(chan struct{})}
+	c.Waiting.Park(ctx, wait, []delayed.Key{delayed.Metadata}, applyTimeout)
+	<-wait.done
+}
+
+func (c Creator) logFor(topics []string, clientID string) *zap.Logger {
+	return c.Log.With(zap.Strings("topics", topics[:min(len(topics), maxLoggedNames)]),
+		zap.Int("count", len(topics)), zap.String("client", clientID))
+}
+
+// CreateInternal creates a coordinator's topic. On failure it logs the cause and returns
+// COORDINATOR_NOT_AVAILABLE.
+func (c Creator) CreateInternal(ctx context.Context, name string) error {
+	message := "failed to create internal topic"
+	results, err := c.request(ctx, []string{name})
+	if err == nil {
+		result := &results[0]
+		switch result.ErrorCode {
+		case 0, kerr.TopicAlreadyExists.Code:
+			return nil
+		case kerr.InvalidReplicationFactor.Code:
+			message += "; its replication factor (offsets.topic.replication.factor, " +
+				"transaction.state.log.replication.factor) must not exceed the number of brokers"
+		}
+		if err = kerr.ErrorForCode(result.ErrorCode); result.ErrorMessage != nil {
+			err = fmt.Errorf("%w: %s", err, *result.ErrorMessage)
+		}
+	}
+	c.Log.Warn(message, zap.String("topic", name), zap.Error(err))
+	return kerr.CoordinatorNotAvailable
+}
+
+// request sends one CreateTopics request. It ignores the cancellation of ctx.
+func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopicsResponseTopic, error) {
+	cfg := c.Config()
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Version = request.MaxVersion()
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		if !seen[name] {
+			seen[name] = true
+			request.Topics = append(request.Topics, newTopic(name, cfg))
+		}
+	}
+	timeout := time.Duration(cfg.RequestTimeoutMs) * time.Millisecond
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	response, err := c.Channel.Request(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return response.(*kmsg.CreateTopicsResponse).Topics, nil
+}
+
+// applyWait is a delayed.Operation that completes once this node has applied the topics.
+type applyWait struct {
+	creator Creator
+	topics  []string
+	done    chan struct{}
+}
+
+// Ready implements delayed.Operation.
+func (w *applyWait) Ready(delayed.Key) bool {
+	image := w.creator.Controller.Image()
+	return !slices.ContainsFunc(w.topics, func(name string) bool {
+		_, exists := image.Topic(name)
+		return !exists || !w.creator.applied(name)
+	})
+}
+
+// Finish implements delayed.Operation.
+func (w *applyWait) Finish(delayed.Outcome) { close(w.done) }

@@ -1,0 +1,94 @@
+package backend
+
+import (
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
+	"sluice/replication/partition"
+	"sluice/storage/partlog"
+	"sluice/storage/producer"
+)
+
+// Replicas is the set of replicas on this broker.
+type Replicas interface {
+	// Get returns a partition's local replica. It fails with *partition.Unknown if the partition does
+	// not exist, *partition.NotLeader if this broker has no replica, or *partition.StorageOffline.
+	Get(topic string, index int32) (Replica, error)
+	// LogDirs describes the log directories and their replicas.
+	LogDirs() []partition.LogDir
+	DirectoryMover
+	// SaveLogStartOffsets checkpoints the log start offsets, so that deleted records do not reappear
+	// after a crash.
+	SaveLogStartOffsets()
+}
+
+// DirectoryMover serves AlterReplicaLogDirs.
+type DirectoryMover interface {
+	// MoveReplica starts moving a replica to the log directory at path.
+	MoveReplica(topic string, index int32, path string) error
+}
+
+// Replica is this broker's copy of one partition. Package replica documents the methods in full.
+type Replica interface {
+	Serial() uint64 // identifies the replica for the life of the process
+	TopicID() uuid.UUID
+	LogStartOffset() int64
+	ReplicaWriter
+	MarkerAppender
+	ReplicaReader
+	OffsetFinder
+	RecordDeleter
+	EpochFinder
+	ProducerLister
+}
+
+// ReplicaWriter serves Produce.
+type ReplicaWriter interface {
+	Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
+	Committed(appended partition.AppendResult) (bool, error)
+	// OpenTransaction reports whether the producer has an open transaction at this epoch. If not,
+	// asOf and in belong in a record.Verification, and no batch above sequence (which may be
+	// record.NoSequence) can start the transaction first. A stale epoch is an error.
+	OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error)
+}
+
+// MarkerAppender serves WriteTxnMarkers.
+type MarkerAppender interface {
+	// AppendMarker appends a commit or abort marker.
+	AppendMarker(b record.Batch, q partition.AppendQuery, transactionVersion int16, nowMs int64) (partition.AppendResult, error)
+	// FlushesFirst reports whether an append blocks on a disk flush.
+	FlushesFirst() bool
+}
+
+// ReplicaReader serves Fetch.
+type ReplicaReader interface {
+	Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error)
+	// Readable returns the exclusive offset up to which q could read.
+	Readable(q partition.ReadQuery) (endOffset int64, err error)
+	AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransaction, error)
+	// HasAborted is a cheap check: false means that AbortedTransactions would return nothing.
+	HasAborted(from int64) bool
+	// Followers returns the leader's view of the other replicas. leads is false on a follower.
+	Followers() (followers []partition.FollowerView, leads bool)
+}
+
+// OffsetFinder serves ListOffsets.
+type OffsetFinder interface {
+	ListOffset(partition.OffsetQuery) (partition.TimestampOffset, error)
+}
+
+// RecordDeleter serves DeleteRecords.
+type RecordDeleter interface {
+	// DeleteRecords returns the low watermark and the offset that it must reach.
+	DeleteRecords(offset int64) (lowWatermark, wanted int64, err error)
+	LowWatermark() (int64, error)
+}
+
+// EpochFinder serves OffsetForLeaderEpoch.
+type EpochFinder interface {
+	EndOffsetForEpoch(leaderEpoch, epoch record.LeaderEpoch) (partition.EpochEnd, error)
+}
+
+// ProducerLister serves DescribeProducers.
+type ProducerLister interface {
+	ActiveProducers(nowMs int64) ([]producer.State, error)
+}

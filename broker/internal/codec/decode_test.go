@@ -1,0 +1,110 @@
+package codec
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Null is an error where the schema has none, and a value where it has one. Compact and old encodings, lists, texts and bytes.
+func TestDecode_Null(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		request kmsg.Request
+		version int16
+		body    []byte
+		ok      bool
+	}{
+		{"topics of DeleteTopics", kmsg.NewPtrDeleteTopicsRequest(), 1, []byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1}, false},
+		{"topics of DeleteTopics, compact", kmsg.NewPtrDeleteTopicsRequest(), 4, []byte{0, 0, 0, 0, 1, 0}, false},
+		{"topics of Metadata 0", kmsg.NewPtrMetadataRequest(), 0, []byte{0xff, 0xff, 0xff, 0xff}, false},
+		{"topics of Metadata 1", kmsg.NewPtrMetadataRequest(), 1, []byte{0xff, 0xff, 0xff, 0xff}, true},
+		{"topics of Metadata 9", kmsg.NewPtrMetadataRequest(), 9, []byte{0, 1, 0, 0, 0}, true},
+		{"name in Metadata 9", kmsg.NewPtrMetadataRequest(), 9, []byte{2, 0, 0, 1, 0, 0, 0}, false},
+		{"name in Metadata 12", kmsg.NewPtrMetadataRequest(), 12, append(append([]byte{2}, make([]byte, 16)...), 0, 0, 1, 0, 0), true},
+		{"group of Heartbeat", kmsg.NewPtrHeartbeatRequest(), 0, []byte{0xff, 0xff, 0, 0, 0, 1, 0, 1, 'm'}, false},
+		{"instance of Heartbeat", kmsg.NewPtrHeartbeatRequest(), 3, []byte{0, 1, 'g', 0, 0, 0, 1, 0, 1, 'm', 0xff, 0xff}, true},
+		{"transactional id of Produce", kmsg.NewPtrProduceRequest(), 3, []byte{0xff, 0xff, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0}, true},
+		{"topics of Produce", kmsg.NewPtrProduceRequest(), 3, []byte{0xff, 0xff, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff}, false},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			test.request.SetVersion(test.version)
+			if err := DecodeRequest(test.request, test.body, nil); (err == nil) != test.ok {
+				t.Errorf("error %v, want one: %v", err, !test.ok)
+			}
+		})
+	}
+}
+
+func unlimited(int) bool { return true }
+
+// V33: whatever a body claims to hold, decoding it allocates no more than the bound. Tried with every request in every version, and bodies
+// that are empty elements all over, counts that cannot be, and noise.
+func TestV33_DecodingIsBounded(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	bodies := map[string][]byte{
+		"zeros":        make([]byte, 256<<10),
+		"ones":         bytes.Repeat([]byte{1}, 256<<10),
+		"twos":         bytes.Repeat([]byte{2}, 256<<10),
+		"huge count":   append([]byte{0x7f, 0xff, 0xff, 0xff}, make([]byte, 60)...),
+		"huge compact": append([]byte{0xff, 0xff, 0xff, 0xff, 0x0f}, make([]byte, 60)...),
+		"exact count":  append([]byte{0, 3, 0xff, 0xfc}, make([]byte, 256<<10-4)...),
+		"noise":        noise(random, 64<<10),
+	}
+	var before, after runtime.MemStats
+	eachRequestVersion(func(request kmsg.Request, name string) {
+		for kind, body := range bodies {
+			if len(body) > 1000 && request.GetVersion() != 0 && request.GetVersion() != request.MaxVersion() {
+				continue // the large ones take time
+			}
+			fresh := kmsg.RequestForKey(request.Key())
+			fresh.SetVersion(request.GetVersion())
+			layoutOf(fresh)
+			runtime.ReadMemStats(&before)
+			DecodeRequest(fresh, body, unlimited)
+			runtime.ReadMemStats(&after)
+			// kmsg's maps for tagged fields grow by doubling, which allocates about twice what is kept.
+			if spent, bound := int(after.TotalAlloc-before.TotalAlloc), 2*(decodedBase+decodedPerByte*len(body)); spent > bound {
+				t.Errorf("%s, %s: decoding %d bytes allocated %d", name, kind, len(body), spent)
+			}
+		}
+	})
+}
+
+func noise(random *rand.Rand, n int) []byte {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(random.Uint32())
+	}
+	return b
+}
+
+// A large honest request is decoded as ever.
+func TestDecode_LargeHonestRequest(t *testing.T) {
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.SetVersion(9)
+	for i := range 50 {
+		topic := kmsg.NewOffsetCommitRequestTopic()
+		topic.Topic = fmt.Sprint("topic-", i)
+		for p := range int32(1000) {
+			partition := kmsg.NewOffsetCommitRequestTopicPartition()
+			partition.Partition, partition.Offset = p, int64(p)
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	body := request.AppendTo(nil)
+	got := kmsg.NewPtrOffsetCommitRequest()
+	got.SetVersion(9)
+	if err := DecodeRequest(got, body, unlimited); err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(got.Topics[49].Partitions[999], request.Topics[49].Partitions[999]) {
+		t.Error("decoded something else")
+	}
+}

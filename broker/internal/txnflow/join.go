@@ -1,0 +1,112 @@
+package txnflow
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/coordinator/txn"
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+)
+
+// Verification returns the check that the log must apply to a transactional batch. It is mandatory
+// in transaction version 2, where the broker adds the partitions, and configurable before.
+func (r *Router) Verification(transactionVersion int16, asOf int64) record.Verification {
+	return record.Verification{
+		Required: transactionVersion >= record.TransactionsV2 || r.Config().TransactionPartitionVerification, AsOf: asOf, TransactionVersion: transactionVersion,
+	}
+}
+
+// Join adds partitions to a version 2 transaction, or verifies that they belong to an older one. An
+// error passed to done applies to all partitions; otherwise each has its result in Err.
+func (r *Router) Join(transactionalID string, p machine.Producer, partitions Participants, transactionVersion int16, done func(error)) {
+	if transactionalID == "" {
+		done(kerr.InvalidRequest)
+		return
+	}
+	joined := func(err error) {
+		for _, a := range partitions {
+			if err != nil || a.Err != nil {
+				r.JoinFailed(a.Topic)
+			}
+		}
+		done(err)
+	}
+	if coordinator, remote := r.remoteCoordinator(transactionalID); remote {
+		go func() { joined(r.joinRemote(coordinator, transactionalID, p, partitions, transactionVersion)) }()
+		return
+	}
+	r.Submit(transactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
+		if transactionVersion < record.TransactionsV2 {
+			for _, a := range partitions {
+				a.Err = m.VerifyPartition(transactionalID, p, a.Topic, a.Partition)
+			}
+			return machine.Effects{}, nil
+		}
+		return m.AddPartitions(nowMs, txn.AddRequest{TransactionalID: transactionalID, Producer: p, Partitions: partitions.byTopic(), TransactionVersion: transactionVersion})
+	}, joined)
+}
+
+// remoteCoordinator returns the coordinator of a transactional ID if it is another broker.
+func (r *Router) remoteCoordinator(transactionalID string) (metadata.BrokerID, bool) {
+	if r.Peers() == nil {
+		return metadata.NoBroker, false
+	}
+	return remoteLeader(r.Image(), r.NodeID, txn.Topic, r.partitionFor(transactionalID))
+}
+
+// joinRemote sends AddPartitionsToTxn to a remote coordinator and waits for the response.
+func (r *Router) joinRemote(coordinator metadata.BrokerID, transactionalID string, p machine.Producer, partitions Participants, transactionVersion int16) error {
+	request := kmsg.NewPtrAddPartitionsToTxnRequest()
+	one := kmsg.NewAddPartitionsToTxnRequestTransaction()
+	one.TransactionalID, one.ProducerID, one.ProducerEpoch, one.VerifyOnly = transactionalID, int64(p.ID), int16(p.Epoch), transactionVersion < record.TransactionsV2
+	for _, t := range partitions.byTopic() {
+		one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	request.Transactions = append(request.Transactions, one)
+	response, ok := requestPeer[*kmsg.AddPartitionsToTxnResponse](r.Peers(), coordinator, request)
+	switch {
+	case !ok:
+		return kerr.CoordinatorNotAvailable
+	case response.ErrorCode != 0:
+		return kerr.ErrorForCode(response.ErrorCode)
+	}
+	setResult := partitions.expectResults(kerr.CoordinatorNotAvailable)
+	for _, t := range response.Transactions {
+		for _, topic := range t.Topics {
+			for _, partition := range topic.Partitions {
+				err := kerr.ErrorForCode(partition.ErrorCode)
+				if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.OperationNotAttempted) {
+					err = kerr.CoordinatorNotAvailable // the partitions exist, so the coordinator's metadata is stale
+				}
+				setResult(topic.Topic, partition.Partition, err)
+			}
+		}
+	}
+	if transactionVersion < record.TransactionsV2 {
+		return nil
+	}
+	return partitions.takeError() // adding is all or nothing
+}
+
+// JoinWithRetry is Join with bounded retries while the producer's previous transaction is still
+// completing, which version 2 hides from the client.
+func (r *Router) JoinWithRetry(transactionalID string, p machine.Producer, partitions Participants, transactionVersion int16, done func(error)) {
+	cfg := r.Config()
+	deadlineMs := r.NowMs() + cfg.AddPartitionsToTxnRetryBackoffMaxMs
+	var try func()
+	try = func() {
+		r.Join(transactionalID, p, partitions, transactionVersion, func(err error) {
+			if transactionVersion >= record.TransactionsV2 && errors.Is(err, kerr.ConcurrentTransactions) && r.NowMs() < deadlineMs {
+				r.Clock.AfterFunc(time.Duration(cfg.AddPartitionsToTxnRetryBackoffMs)*time.Millisecond, try)
+				return
+			}
+			done(err)
+		})
+	}
+	try()
+}

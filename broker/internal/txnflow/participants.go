@@ -1,0 +1,56 @@
+package txnflow
+
+import (
+	"cmp"
+
+	"sluice/broker/coordinator/txn"
+)
+
+// Participant is a partition of a transaction and the result of an operation on it.
+type Participant struct {
+	Topic     string
+	Partition int32
+	Err       error
+}
+
+// Participants is a list in which the partitions of a topic are adjacent.
+type Participants []*Participant
+
+// byTopic groups the partitions as requests list them.
+func (all Participants) byTopic() (topics []txn.TopicPartitions) {
+	for _, p := range all {
+		if n := len(topics); n == 0 || topics[n-1].Topic != p.Topic {
+			topics = append(topics, txn.TopicPartitions{Topic: p.Topic})
+		}
+		last := &topics[len(topics)-1]
+		last.Partitions = append(last.Partitions, p.Partition)
+	}
+	return topics
+}
+
+// takeError clears all errors and returns the first.
+func (all Participants) takeError() (first error) {
+	for _, p := range all {
+		first, p.Err = cmp.Or(first, p.Err), nil
+	}
+	return first
+}
+
+// expectResults fails every participant with err and returns a function that records the actual
+// result of one. A partition that a response omits therefore keeps err.
+func (all Participants) expectResults(err error) (setResult func(topic string, partition int32, err error)) {
+	type key struct {
+		topic     string
+		partition int32
+	}
+	waiting := make(map[key]*Participant, len(all))
+	for _, p := range all {
+		p.Err = err
+		waiting[key{p.Topic, p.Partition}] = p
+	}
+	return func(topic string, partition int32, err error) {
+		if p := waiting[key{topic, partition}]; p != nil {
+			p.Err = err
+		}
+	}
+}
