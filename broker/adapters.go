@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/api"
+	"sluice/broker/internal/backend"
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/ssl"
 	"sluice/protocol/uuid"
@@ -123,7 +123,7 @@ type peers struct {
 	address func(metadata.BrokerID) (transport.Node, bool)
 }
 
-var _ api.Peers = peers{}
+var _ backend.Peers = peers{}
 
 func (b *Broker) newPeers(use string) peers {
 	client := transport.New(b.transportOptions(fmt.Sprintf("broker-%d-%s", b.static.NodeID, use), b.static.InterBrokerListenerName))
@@ -131,7 +131,7 @@ func (b *Broker) newPeers(use string) peers {
 	return peers{client: client, address: b.brokerAddress}
 }
 
-// Request implements api.Peers.
+// Request implements backend.Peers.
 func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
 	node, ok := p.address(to)
 	if !ok {
@@ -140,10 +140,10 @@ func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.R
 	return p.client.Request(ctx, node, request)
 }
 
-// clusterController adapts the controller to api.Controller, mapping its errors to Kafka's.
+// clusterController adapts the controller to backend.Controller, mapping its errors to Kafka's.
 type clusterController struct{ *controller.Controller }
 
-var _ api.Controller = clusterController{}
+var _ backend.Controller = clusterController{}
 
 // Do runs op on the controller machine and returns after its records are committed and Image shows them.
 func (c clusterController) Do(ctx context.Context, op metadata.Op) (kmsg.Response, error) {
@@ -151,7 +151,7 @@ func (c clusterController) Do(ctx context.Context, op metadata.Op) (kmsg.Respons
 	return response, controllerError(err)
 }
 
-// Serve implements api.Quorum.
+// Serve implements backend.Quorum.
 func (c clusterController) Serve(ctx context.Context, request kmsg.Request, listener string) (kmsg.Response, error) {
 	response, err := c.Controller.Serve(ctx, request, listener)
 	if errors.Is(err, controller.ErrNotController) {
@@ -171,13 +171,13 @@ func controllerError(err error) error {
 	return err
 }
 
-// replicaTable adapts the replica set to api.Replicas.
+// replicaTable adapts the replica set to backend.Replicas.
 type replicaTable struct{ *replica.Set }
 
-var _ api.Replicas = replicaTable{}
+var _ backend.Replicas = replicaTable{}
 
 // Get returns the replica of a partition.
-func (t replicaTable) Get(topic string, index int32) (api.Replica, error) {
+func (t replicaTable) Get(topic string, index int32) (backend.Replica, error) {
 	r, err := t.Set.Get(topic, index)
 	if err != nil {
 		return nil, err

@@ -20,12 +20,14 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/admin"
-	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/coordhost"
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
+	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/internal/clock"
@@ -83,9 +85,10 @@ type role struct {
 	registration *lifecycle.Broker
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
-	groups       *groups
-	transactions *transactions
-	deleted      api.DeletedTopics
+	groups       *coordhost.Groups
+	transactions *coordhost.Transactions
+	producerIDs  *txnflow.ProducerIDs
+	deleted      autocreate.DeletedTopics
 	waiting      *delayed.Purgatory
 }
 
@@ -153,8 +156,8 @@ func (b *Broker) apply(d *metadata.Delta) {
 // coordinators.
 func (b *Broker) followReplicas(d *metadata.Delta) {
 	b.fetchers.Apply(d)
-	b.groups.apply(d)
-	b.transactions.leads.apply(d)
+	b.groups.Apply(d)
+	b.transactions.Apply(d)
 }
 
 // followOpened calls followReplicas for replicas whose creation was delayed by a full disk.

@@ -15,6 +15,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/advertise"
+	"sluice/broker/internal/coordhost"
 	"sluice/broker/internal/datadir"
 	"sluice/broker/internal/feature"
 	"sluice/broker/internal/inspect"
@@ -22,6 +23,7 @@ import (
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
+	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/protocol/uuid"
@@ -190,7 +192,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 // sharedDeps returns the dependencies common to broker and controller handlers.
 func (b *Broker) sharedDeps() api.Deps {
 	return api.Deps{
-		NodeID: b.nodeID(), Log: b.log, NowMs: b.clock.NowMs,
+		NodeID: b.nodeID(), Log: b.log, NowMs: b.clock.NowMs, Clock: b.clock,
 		Config:      b.settings.Broker,
 		TopicConfig: b.settings.Topic,
 		Metrics:     b.metrics,
@@ -222,13 +224,27 @@ func (b *Broker) openPartitions() {
 		b.fetchers.Close()
 		return nil
 	})
-	b.groups = newGroups(b.settings, b.replicas, b.clock.NowMs, b.log)
-	b.closers = append(b.closers, b.groups.close)
-	b.transactions = newTransactions(b.settings, b.replicas, &api.MarkerWriter{
-		NodeID: b.nodeID(), Peers: b.newPeers("transaction-markers"),
-		Replicas: replicaTable{b.replicas}, Groups: b.groups, Waiting: b.waiting, Image: b.controller.Image, NowMs: b.clock.NowMs, Log: b.log,
-	}, b.clock.NowMs, b.log)
-	b.closers = append(b.closers, b.transactions.close)
+	b.openCoordinators()
+}
+
+// openCoordinators creates the coordinators in dependency order: the marker writer needs the
+// group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
+func (b *Broker) openCoordinators() {
+	node := coordhost.Node{Settings: b.settings, Replicas: b.replicas, Image: b.controller.Image, Clock: b.clock, Log: b.log}
+	b.groups = coordhost.NewGroups(node)
+	b.producerIDs = &txnflow.ProducerIDs{NodeID: b.nodeID(), Image: node.Image, Channel: b.channel, Log: b.log}
+	markers := &txnflow.MarkerWriter{
+		NodeID: b.nodeID(), Peers: b.newPeers("transaction-markers"), Replicas: replicaTable{b.replicas},
+		Groups: b.groups, Waiting: b.waiting, Image: node.Image, NowMs: b.clock.NowMs, Log: b.log,
+	}
+	b.transactions = coordhost.NewTransactions(node, markers, b.producerIDs)
+	b.closers = append(b.closers, b.closeCoordinators)
+}
+
+func (r *role) closeCoordinators() error {
+	r.transactions.Close()
+	r.groups.Close()
+	return nil
 }
 
 // serveClients creates the client handlers and starts accepting connections.
@@ -241,10 +257,9 @@ func (b *Broker) serveClients() error {
 	deps.Sessions = fetchsession.New(b.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
 	deps.Listeners = advertise.NewResolver(b.advertised(), b.config.PublishedPort)
 	deps.Deleted = &b.deleted
-	deps.Groups, deps.Transactions = b.groups, b.transactions
+	deps.Groups, deps.Transactions, deps.ProducerIDs = b.groups, b.transactions, b.producerIDs
 	deps.CheckSSL = b.tls.Check
 	b.clients.handlers.Handlers = api.New(deps)
-	b.transactions.handlers.Store(b.clients.handlers.Handlers)
 	b.closers = append(b.closers, func() error {
 		b.waiting.Close()
 		return nil
@@ -284,7 +299,7 @@ func (r *role) stop(ctx context.Context, self metadata.BrokerID, healthy bool, i
 		r.clients.handlers.Stop()
 	}
 	// Closing the coordinators sends NOT_COORDINATOR to members waiting in a rebalance.
-	err = errors.Join(err, r.transactions.close(), r.groups.close(), r.clients.server.Shutdown(ctx))
+	err = errors.Join(err, r.closeCoordinators(), r.clients.server.Shutdown(ctx))
 	if !others {
 		leave()
 	}

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/broker/api"
 	"sluice/broker/config"
+	"sluice/broker/internal/backend"
 )
 
 // Resolver chooses the address of this broker for each connection, so that it works on a laptop and
@@ -35,7 +35,7 @@ type published struct {
 	port     int    // the host's port; 0 if it equals the container's
 }
 
-var _ api.Listeners = (*Resolver)(nil)
+var _ backend.Listeners = (*Resolver)(nil)
 
 // NewResolver returns a resolver for the advertised listeners. publishedPort applies to the first.
 func NewResolver(listeners []config.Listener, publishedPort int) *Resolver {
@@ -50,8 +50,8 @@ func NewResolver(listeners []config.Listener, publishedPort int) *Resolver {
 	return a
 }
 
-// Advertised implements api.Listeners.
-func (a *Resolver) Advertised(from api.Arrival) (host string, port int32, ok bool) {
+// Advertised implements backend.Listeners.
+func (a *Resolver) Advertised(from backend.Arrival) (host string, port int32, ok bool) {
 	l, known := a.listeners[from.Listener]
 	if !known {
 		return "", 0, false

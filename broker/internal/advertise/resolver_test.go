@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/broker/api"
 	"sluice/broker/config"
+	"sluice/broker/internal/backend"
 )
 
 // TestAdvertised says what a client is told, by the way that it came.
@@ -64,7 +64,7 @@ func TestAdvertised(t *testing.T) {
 			return []netip.Addr{netip.MustParseAddr("172.18.0.1"), netip.MustParseAddr("fe80::1")}
 		}}
 		got := "none"
-		if host, port, ok := a.Advertised(api.Arrival{Listener: test.listener, Local: tcpAddr(t, test.local), Remote: tcpAddr(t, test.remote), ServerName: test.serverName}); ok {
+		if host, port, ok := a.Advertised(backend.Arrival{Listener: test.listener, Local: tcpAddr(t, test.local), Remote: tcpAddr(t, test.remote), ServerName: test.serverName}); ok {
 			got = net.JoinHostPort(host, strconv.Itoa(int(port)))
 		}
 		if got != test.want {
@@ -72,7 +72,7 @@ func TestAdvertised(t *testing.T) {
 		}
 	}
 	a := &Resolver{listeners: listeners}
-	if host, port, ok := a.Advertised(api.Arrival{Listener: "PLAINTEXT", Local: pipeAddr{}, Remote: pipeAddr{}}); !ok || host != "localhost" || port != 9092 {
+	if host, port, ok := a.Advertised(backend.Arrival{Listener: "PLAINTEXT", Local: pipeAddr{}, Remote: pipeAddr{}}); !ok || host != "localhost" || port != 9092 {
 		t.Errorf("over a network in memory: %s:%d, %t", host, port, ok)
 	}
 }

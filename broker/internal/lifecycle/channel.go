@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/api"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/codec"
 	"sluice/protocol/record"
 	"sluice/replication/transport"
 )
@@ -25,7 +26,7 @@ type Channel struct {
 	Log            *zap.Logger
 }
 
-var _ api.Channel = (*Channel)(nil)
+var _ backend.Channel = (*Channel)(nil)
 
 // A LeaderFinder reports the active controller.
 type LeaderFinder interface {
@@ -37,14 +38,14 @@ const (
 	leaderInterval = 200 * time.Millisecond // how often a pending request checks for a new leader
 )
 
-// Request implements api.Channel.
+// Request implements backend.Channel.
 func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	wanted := request.GetVersion()
 	for {
 		request.SetVersion(wanted)
 		response, err := c.attempt(ctx, request)
 		switch {
-		case err == nil && !api.HasCode(response, kerr.NotController.Code):
+		case err == nil && !codec.HasCode(response, kerr.NotController.Code):
 			return response, nil
 		case ctx.Err() != nil:
 			return nil, ctx.Err()

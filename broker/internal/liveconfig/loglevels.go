@@ -4,7 +4,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"sluice/broker/api"
+	"sluice/broker/internal/backend"
 )
 
 // logLevels exposes the process's single log level as Kafka's root logger.
@@ -16,7 +16,7 @@ type logLevels struct {
 const rootLogger = "root"
 
 // NewLogLevels returns the BROKER_LOGGER resource for level, or nil if level is nil.
-func NewLogLevels(level *zap.AtomicLevel) api.LogLevels {
+func NewLogLevels(level *zap.AtomicLevel) backend.LogLevels {
 	if level == nil {
 		return nil
 	}

@@ -1,49 +1,45 @@
-package broker
+package coordhost
 
 import (
-	"go.uber.org/zap"
-
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/liveconfig"
 	"sluice/replication/metadata"
-	"sluice/replication/replica"
 )
 
-// groups is the group coordinator of this node.
-type groups struct {
+// Groups is the group coordinator of this node.
+type Groups struct {
 	*coordinator.Runtime[*group.Machine]
-	leads *leadership
-	log   *zap.Logger
+	leadership *leadership
 }
 
-func newGroups(s *liveconfig.Settings, replicas *replica.Set, nowMs func() int64, log *zap.Logger) *groups {
+// NewGroups returns a group coordinator with no partitions loaded.
+func NewGroups(n Node) *Groups {
 	machineConfig := func() *group.Config {
-		b := s.Broker()
+		b := n.Settings.Broker()
 		return &group.Config{
 			InitialRebalanceDelayMs: int32(b.GroupInitialRebalanceDelayMs),
 			MaxSize:                 b.GroupMaxSize,
 			OffsetMetadataMaxSize:   b.OffsetMetadataMaxBytes,
 			OffsetsRetentionMs:      b.OffsetsRetentionMinutes * 60_000,
 			OffsetsRetentionCheckMs: b.OffsetsRetentionCheckIntervalMs,
-			MaxBatchBytes:           s.Topic(group.Topic).MaxMessageBytes,
+			MaxBatchBytes:           n.Settings.Topic(group.Topic).MaxMessageBytes,
 		}
 	}
 	runtime := coordinator.New(coordinator.Options[*group.Machine]{
 		Topic:          group.Topic,
 		New:            func(int32) *group.Machine { return group.New(machineConfig) },
-		NowMs:          nowMs,
-		WriteTimeoutMs: func() int64 { return s.Broker().OffsetsCommitTimeoutMs },
-		LoadBytes:      s.Static().OffsetsLoadBufferSize,
-		Log:            log,
+		NowMs:          n.Clock.NowMs,
+		WriteTimeoutMs: func() int64 { return n.Settings.Broker().OffsetsCommitTimeoutMs },
+		LoadBytes:      n.Settings.Static().OffsetsLoadBufferSize,
+		Log:            n.Log,
 	})
-	return &groups{Runtime: runtime, leads: newLeadership(group.Topic, runtime, s, replicas, log), log: log}
+	return &Groups{Runtime: runtime, leadership: &leadership{Node: n, topic: group.Topic, runtime: runtime}}
 }
 
-// apply loads and unloads partitions as their leadership comes and goes, and forgets the offsets of deleted topics.
-func (g *groups) apply(d *metadata.Delta) {
-	g.leads.apply(d)
+// Apply follows leadership changes and removes the offsets of deleted topics.
+func (g *Groups) Apply(d *metadata.Delta) {
+	g.leadership.apply(d)
 	var deleted []group.DeletedTopic
 	for _, t := range d.TopicsDeleted {
 		if t.Name != group.Topic {
@@ -55,9 +51,4 @@ func (g *groups) apply(d *metadata.Delta) {
 			return m.TopicsDeleted(nowMs, deleted), nil
 		})
 	}
-}
-
-func (g *groups) close() error {
-	g.Close()
-	return nil
 }
