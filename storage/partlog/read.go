@@ -19,12 +19,16 @@ type Slice struct {
 
 	segment *segment.Segment // to be released
 	bound   int64            // the offset before which all of the segment is
+
+	log         *Log
+	truncations int64 // log.truncations before the slice was located
+	hold        hold
 }
 
 // Close gives the file back. A Slice must be closed once, when its bytes have been sent; closing an empty one does nothing.
 func (s *Slice) Close() {
 	if s.segment != nil {
-		s.segment.ReleaseLog()
+		s.release()
 		s.segment, s.File = nil, nil
 	}
 }
@@ -37,6 +41,9 @@ func (l *Log) Read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 		truncations := l.truncations.Load()
 		s, err := l.read(fetchOffset, maxBytes, atLeastOne, upTo)
 		if err == nil {
+			if s.segment != nil {
+				s.log, s.truncations = l, truncations
+			}
 			return s, nil
 		}
 		if err = l.readFailed("read", err, truncations, fetchOffset); err != nil {

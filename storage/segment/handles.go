@@ -16,14 +16,23 @@ type Handles struct {
 	limit int
 	swaps atomic.Int64 // counts calls of Swap
 
+	maxPins int64
+	pins    atomic.Int64 // see Segment.PinLog; each pin raises the limit by one
+	count   atomic.Int64 // len(open), readable without mu
+
 	// mu may be taken while a handle's is held; then whoever holds it never waits for that of a handle.
 	mu   sync.Mutex
 	open []*handle
 	hand int
 }
 
-// NewHandles keeps at most limit files open, at least one.
-func NewHandles(limit int) *Handles { return &Handles{limit: max(limit, 1)} }
+// NewHandles keeps at most limit files open, at least one, plus the process's budget of pinned files.
+func NewHandles(limit int) *Handles { return NewHandlesWithPins(limit, vfs.FilesOfResponses()) }
+
+// NewHandlesWithPins is NewHandles with an explicit budget for Segment.PinLog.
+func NewHandlesWithPins(limit, pins int) *Handles {
+	return &Handles{limit: max(limit, 1), maxPins: int64(pins)}
+}
 
 // Open is the number of files that are open.
 func (p *Handles) Open() int {
@@ -41,8 +50,25 @@ func (p *Handles) opened(h *handle) {
 	}
 	p.open = append(p.open, h)
 	h.slot = len(p.open)
+	p.count.Add(1)
+	p.evictLocked(p.capacity())
+}
+
+func (p *Handles) capacity() int { return p.limit + int(p.pins.Load()) }
+
+// evict closes idle files until at most keep files are open.
+func (p *Handles) evict(keep int) {
+	if int(p.count.Load()) <= keep {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.evictLocked(keep)
+}
+
+func (p *Handles) evictLocked(keep int) {
 	// Two turns: the first one only takes marks away.
-	for steps := 2 * len(p.open); len(p.open) > p.limit && steps > 0; steps-- {
+	for steps := 2 * len(p.open); len(p.open) > keep && steps > 0; steps-- {
 		if p.hand >= len(p.open) {
 			p.hand = 0
 		}
@@ -75,6 +101,7 @@ func (p *Handles) removeLocked(h *handle) {
 	p.open[last] = nil
 	p.open = p.open[:last]
 	h.slot = 0
+	p.count.Add(-1)
 }
 
 // handle is one file of a segment, open or closed.
@@ -139,6 +166,10 @@ func (h *handle) openSlow(flag int) (vfs.File, error) {
 		return f, nil
 	}
 	f, err := h.owner.fs.OpenFile(h.owner.path(h.kind), flag, 0o644)
+	if cache := h.owner.handles; vfs.OutOfDescriptors(err) {
+		cache.evict(cache.Open() - 1) // trade an idle file for this one
+		f, err = h.owner.fs.OpenFile(h.owner.path(h.kind), flag, 0o644)
+	}
 	if err != nil {
 		h.mu.Unlock()
 		return nil, err

@@ -4,20 +4,31 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"syscall"
 )
 
-// What the files that this process may have open are for. Of those that are left over a few are open for a moment, and more while many logs are read.
+// The process's descriptor limit is divided between the open-file cache, fetch responses and
+// connections. The remainder covers listeners, the admin port, connections to other nodes, the
+// metadata reserve and files that are open for one operation.
 const (
-	filesOfLogsMost = 2048
-	filesLeftMost   = 1024
+	maxCachedFiles = 2048
+	maxOtherFiles  = 1024
 )
 
 // FilesOfLogs is how many files logs may keep open between uses.
-func FilesOfLogs() int { return min(filesOfLogsMost, MaxOpenFiles()/4) }
+func FilesOfLogs() int { return min(maxCachedFiles, MaxOpenFiles()/4) }
 
-// FilesOfConnections is how many connections there may be, so that logs never want for a file because of them.
+// FilesOfResponses is how many files unsent fetch responses may keep open.
+func FilesOfResponses() int { return MaxOpenFiles() / 16 }
+
+// FilesOfConnections is how many connections a server may accept without starving the logs.
 func FilesOfConnections() int {
-	return MaxOpenFiles() - FilesOfLogs() - min(filesLeftMost, MaxOpenFiles()/8)
+	return MaxOpenFiles() - FilesOfLogs() - FilesOfResponses() - min(maxOtherFiles, MaxOpenFiles()/8)
+}
+
+// OutOfDescriptors reports whether err means that the process or the system has too many open files.
+func OutOfDescriptors(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
 // Passing tells trouble that passes from a device that has failed: a disk or a quota is full, or too many files are open in the process or in

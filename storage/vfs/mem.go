@@ -26,6 +26,7 @@ type Mem struct {
 	nowMs   func() int64
 	// ephemeral file systems have no durable image: nothing holds what was removed or overwritten.
 	ephemeral bool
+	quota     *quota // nil without a capacity
 }
 
 // node is a file or a directory.
@@ -127,8 +128,12 @@ func (m *Mem) set(s slot, n *node) {
 
 func (m *Mem) change(c nameChange) {
 	now := m.nowMs()
+	for _, n := range c.nodes {
+		m.quota.ref(n) // before any unref, so that a rename does not free the file
+	}
 	for i := range c.count {
 		s := c.slots[i]
+		m.quota.unref(s.dir.entries[s.name])
 		put(s.dir.entries, s.name, c.nodes[i])
 		s.dir.modMs = now
 	}
@@ -180,7 +185,9 @@ func (m *Mem) openFile(name string, flag int, perm fs.FileMode) (*memFile, error
 	}
 	access := flag & (os.O_RDONLY | os.O_WRONLY | os.O_RDWR)
 	f := &memFile{fs: m, node: n, name: name, readable: access != os.O_WRONLY, writable: access != os.O_RDONLY}
+	m.quota.ref(n)
 	if flag&os.O_TRUNC != 0 && f.writable {
+		m.quota.resize(name, n.content.size, 0)
 		n.content.truncate(0)
 		n.modMs = m.nowMs()
 	}
@@ -377,6 +384,7 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	}
 	m.gate.Lock()
 	defer m.gate.Unlock()
+	m.quota.unref(f.node) // the lock does not keep the file open
 	if f.node.locked {
 		return nil, pathError("lock", name, ErrLocked)
 	}
@@ -400,10 +408,13 @@ func (l *memLock) Close() error {
 	return nil
 }
 
-// Usage implements FS: memory has no size of its own, so both are unknown.
+// Usage implements FS: both results are unknown unless the file system is from NewBounded.
 func (m *Mem) Usage(dir string) (totalBytes, freeBytes int64, err error) {
 	if _, err := m.Stat(dir); err != nil {
 		return -1, -1, fmt.Errorf("usage: %w", err)
+	}
+	if q := m.quota; q != nil {
+		return q.capacity, max(0, q.capacity-q.used.Load()), nil
 	}
 	return -1, -1, nil
 }

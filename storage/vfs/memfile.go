@@ -28,6 +28,7 @@ type content struct {
 	size       int64
 	slots      []pageSlot // pages beyond the slice are zero
 	generation uint64
+	refs       int // names and open files; counted only under a quota
 
 	// tracked is false in an ephemeral file system; then there is no durable image.
 	tracked     bool
@@ -187,8 +188,8 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// change runs a change of the bytes under the locks.
-func (f *memFile) change(op string, valid bool, do func(c *content)) error {
+// change runs a change of the bytes under the locks. newSize maps the file's size to its size afterwards.
+func (f *memFile) change(op string, valid bool, newSize func(int64) int64, do func(c *content)) error {
 	f.fs.gate.RLock()
 	defer f.fs.gate.RUnlock()
 	switch {
@@ -203,20 +204,24 @@ func (f *memFile) change(op string, valid bool, do func(c *content)) error {
 	c := f.node.content
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !f.fs.quota.resize(f.name, c.size, newSize(c.size)) {
+		return f.fail(op, syscall.ENOSPC)
+	}
 	do(c)
 	f.node.modMs = now
 	return nil
 }
 
 func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.change("write", off >= 0, func(c *content) { c.writeAt(p, off) }); err != nil {
+	grown := func(size int64) int64 { return max(size, off+int64(len(p))) }
+	if err := f.change("write", off >= 0, grown, func(c *content) { c.writeAt(p, off) }); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
 func (f *memFile) Truncate(size int64) error {
-	return f.change("truncate", size >= 0, func(c *content) { c.truncate(size) })
+	return f.change("truncate", size >= 0, func(int64) int64 { return size }, func(c *content) { c.truncate(size) })
 }
 
 func (f *memFile) Reserve(int64, int64) bool { return false }
@@ -250,5 +255,8 @@ func (f *memFile) Close() error {
 	if f.closed.Swap(true) {
 		return f.fail("close", fs.ErrClosed)
 	}
+	f.fs.gate.RLock()
+	defer f.fs.gate.RUnlock()
+	f.fs.quota.unref(f.node)
 	return nil
 }

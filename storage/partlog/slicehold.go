@@ -1,0 +1,67 @@
+package partlog
+
+import (
+	"fmt"
+	"io"
+
+	"sluice/storage/segment"
+)
+
+// hold is how a Slice holds its segment's file.
+type hold uint8
+
+const (
+	holdBriefly hold = iota // as Read returns it: open, outside any budget
+	holdPinned              // open, within the budget for pins
+	holdNothing             // reopened for each read
+)
+
+// Keep prepares the slice to be held for an unbounded time, or together with many others, as in a
+// fetch response. Afterwards the caller reads it through Source, not File.
+//
+// While the descriptor budget lasts, the file stays open and can be sent with sendfile. Beyond the
+// budget the slice holds no descriptor, and reading it fails if the segment is removed first.
+func (s *Slice) Keep() {
+	switch {
+	case s.segment == nil || s.hold != holdBriefly:
+	case s.segment.PinLog():
+		s.hold = holdPinned
+	default:
+		s.segment.ReleaseLog()
+		s.hold, s.File = holdNothing, nil
+	}
+}
+
+// Source is the file in which the slice starts at Position. It is valid until Close.
+func (s *Slice) Source() io.ReaderAt {
+	if s.hold == holdNothing {
+		return &reopeningReader{log: s.log, segment: s.segment, truncations: s.truncations}
+	}
+	return s.File
+}
+
+func (s *Slice) release() {
+	switch s.hold {
+	case holdBriefly:
+		s.segment.ReleaseLog()
+	case holdPinned:
+		s.segment.UnpinLog()
+	case holdNothing:
+	}
+}
+
+// reopeningReader reads a segment through the open-file cache.
+type reopeningReader struct {
+	log         *Log
+	segment     *segment.Segment
+	truncations int64
+}
+
+func (r *reopeningReader) ReadAt(b []byte, position int64) (int, error) {
+	n, err := r.segment.ReadLogAt(b, position)
+	// After a truncation, a later segment with the same base offset can take the ".deleted" name.
+	if r.segment.Deleted() && r.log.truncations.Load() != r.truncations {
+		return 0, fmt.Errorf("segment %d of %s was replaced", r.segment.BaseOffset(), r.log.dir)
+	}
+	return n, err
+}

@@ -1,0 +1,35 @@
+package segment
+
+import "io/fs"
+
+// PinLog asks to keep the file from AcquireLog open for an unbounded time. If it returns true, the
+// caller calls UnpinLog instead of ReleaseLog. If it returns false, the budget for pins is used up:
+// the caller should release the file and use ReadLogAt.
+func (s *Segment) PinLog() bool {
+	if s.handles.pins.Add(1) > s.handles.maxPins {
+		s.handles.pins.Add(-1)
+		return false
+	}
+	return true
+}
+
+// UnpinLog releases a pinned log file.
+func (s *Segment) UnpinLog() {
+	s.log.release()
+	s.handles.pins.Add(-1)
+	s.handles.evict(s.handles.capacity())
+}
+
+// ReadLogAt reads from the log file and holds a descriptor only during the call. After Close it
+// returns fs.ErrClosed, because the path may belong to another file by then.
+func (s *Segment) ReadLogAt(b []byte, position int64) (int, error) {
+	f, err := s.log.acquire()
+	if err != nil {
+		return 0, err
+	}
+	defer s.log.release()
+	if s.log.doomed.Load() {
+		return 0, &fs.PathError{Op: "read", Path: f.Name(), Err: fs.ErrClosed}
+	}
+	return f.ReadAt(b, position)
+}
