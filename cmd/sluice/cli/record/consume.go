@@ -40,7 +40,8 @@ func NewConsumeCommand() *cobra.Command {
 		Use:   "consume TOPIC...",
 		Short: "Read records of topics",
 		Long: `Read records of topics and print them, until Ctrl-C, --max, or with --until-end until what was there at the start has been
-read. Without --from, new records are read; with --until-end all of them.
+read. Without --from, new records are read; with --until-end all of them. --until-end exits 0 only if it has reached
+the end; it exits 3 after --timeout without progress.
 
 POSITION is ` + connect.PositionHelp + `
 
@@ -224,9 +225,6 @@ const pollTime = 200 * time.Millisecond
 // warnAfter is how long a consumer with an unreachable broker is silent about it.
 const warnAfter = 3 * time.Second
 
-// idleEnd is how long --until-end waits for a record that should come and does not: compaction can take away the last ones before the end.
-const idleEnd = 10 * time.Second
-
 // consumeLoop prints records until there is a reason to stop.
 func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o consumeFlags, remaining *remaining, topicsRead *identity, format func([]byte, *kgo.Record) ([]byte, error)) error {
 	out, shown := cmd.OutOrStdout(), newProgress(cmd.ErrOrStderr(), cmd.OutOrStdout())
@@ -234,7 +232,16 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 	var printed int64
 	var buffer []byte
 	lastHeard, warned := time.Now(), false
-	for ctx.Err() == nil && !remaining.done() && (o.max == 0 || printed < o.max) {
+	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), committed: o.committed}
+	end.progressed()
+	var incomplete error
+	for incomplete == nil && !remaining.done() && (o.max == 0 || printed < o.max) {
+		if ctx.Err() != nil {
+			if o.untilEnd {
+				incomplete = remaining.incomplete(errors.New("interrupted"))
+			}
+			break
+		}
 		polling, cancel := context.WithTimeout(ctx, pollTime)
 		fetches := c.PollRecords(polling, pollMax(o.max, printed))
 		cancel()
@@ -252,15 +259,15 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			warned = true
 			fmt.Fprintln(cmd.ErrOrStderr(), "sluice: still trying:", problem) //nolint:errcheck // a warning
 		}
-		if o.untilEnd && time.Since(lastHeard) > idleEnd && c.Unreachable() == "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "sluice: no record came for %v; those before the end are taken to be compacted away\n", idleEnd) //nolint:errcheck // a warning
-			break
-		}
 		buffer = buffer[:0]
 		var marks []*kgo.Record
 		for records := fetches.RecordIter(); !records.Done(); {
 			r := records.Next()
-			if wanted := remaining.read(r); !wanted || r.Attrs.IsControl() || o.max > 0 && printed == o.max {
+			if wanted := remaining.read(r); !wanted || o.max > 0 && printed == o.max {
+				continue
+			}
+			marks = append(marks, r) // transaction markers too, or the group would keep a lag of one
+			if r.Attrs.IsControl() {
 				continue
 			}
 			var err error
@@ -269,7 +276,6 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			}
 			printed++
 			shown.add(1, recordBytes(r.Key, r.Value))
-			marks = append(marks, r)
 		}
 		if _, err := out.Write(buffer); err != nil {
 			if errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) {
@@ -279,14 +285,24 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		}
 		c.MarkCommitRecords(marks...)
 		c.AllowRebalance()
+		if len(marks) > 0 {
+			end.progressed() // after the write: a slow reader of the output is not a stall
+		} else if o.untilEnd {
+			incomplete = end.idle(ctx)
+		}
 	}
-	if o.group == "" {
+	return errors.Join(incomplete, commitPrinted(ctx, c, o.group))
+}
+
+// commitPrinted commits the offsets of the printed records, if there is a group.
+func commitPrinted(ctx context.Context, c *connect.Client, group string) error {
+	if group == "" {
 		return nil
 	}
 	committing, cancel := c.Bound(context.WithoutCancel(ctx))
 	defer cancel()
 	if err := c.CommitMarkedOffsets(committing); err != nil {
-		return c.Refused("commit the offsets of the group "+o.group, err, "")
+		return c.Refused("commit the offsets of the group "+group, err, "")
 	}
 	return nil
 }

@@ -43,6 +43,8 @@ func identify(ctx context.Context, c *connect.Client, topics []string) (*identit
 	return i, nil
 }
 
+func (i *identity) names() []string { return slices.Sorted(maps.Keys(i.ids)) }
+
 // watch is an error when a topic is gone. It believes only a second answer: a broker that has just started may not know all topics yet.
 func (i *identity) watch(ctx context.Context, c *connect.Client) error {
 	if time.Since(i.asked) < identityEvery {
@@ -59,12 +61,12 @@ func (i *identity) watch(ctx context.Context, c *connect.Client) error {
 func (i *identity) gone(ctx context.Context, c *connect.Client) error {
 	asking, cancel := context.WithTimeout(ctx, identityEvery)
 	defer cancel()
-	found, err := c.Admin.ListTopics(asking, slices.Collect(maps.Keys(i.ids))...)
+	found, err := c.Admin.ListTopics(asking, i.names()...)
 	i.asked = time.Now()
 	if err != nil {
 		return nil //nolint:nilerr // as above
 	}
-	for _, name := range slices.Sorted(maps.Keys(i.ids)) {
+	for _, name := range i.names() {
 		switch topic, ok := found[name]; {
 		case !ok || errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
 			return exit.With(exit.NotFound, fmt.Errorf("the topic %s was deleted", name))

@@ -231,7 +231,9 @@ func measureConsume(ctx context.Context, stderr io.Writer, c *connect.Client, to
 	shown := newProgress(stderr, nil)
 	defer shown.clear()
 	lastHeard := time.Now()
-	for ctx.Err() == nil && !remaining.done() && (records == 0 || shown.records < records) && time.Since(lastHeard) < idleEnd {
+	end := &endWatch{client: c, remaining: remaining, topics: []string{topic}}
+	end.progressed()
+	for ctx.Err() == nil && !remaining.done() && (records == 0 || shown.records < records) {
 		polling, cancel := context.WithTimeout(ctx, pollTime)
 		fetches := c.PollRecords(polling, pollMax(records, shown.records))
 		cancel()
@@ -241,6 +243,7 @@ func measureConsume(ctx context.Context, stderr io.Writer, c *connect.Client, to
 		if problem := c.Unreachable(); problem != "" && time.Since(lastHeard) > warnAfter { // what is left out would be measured as time
 			return nil, exit.With(exit.Unreachable, errors.New(problem))
 		}
+		before := shown.records
 		for iterator := fetches.RecordIter(); !iterator.Done(); {
 			r := iterator.Next()
 			if !remaining.read(r) || r.Attrs.IsControl() {
@@ -251,6 +254,11 @@ func measureConsume(ctx context.Context, stderr io.Writer, c *connect.Client, to
 			}
 			shown.add(1, recordBytes(r.Key, r.Value))
 			lastHeard = time.Now()
+		}
+		if shown.records > before {
+			end.progressed()
+		} else if err := end.idle(ctx); err != nil {
+			return nil, err
 		}
 	}
 	m.finish(shown)

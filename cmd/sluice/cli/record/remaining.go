@@ -1,7 +1,10 @@
 package record
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,6 +66,46 @@ func (r *remaining) done() bool {
 		}
 	}
 	return true
+}
+
+// unreadRange is the offsets of a partition that are still to be read; end is exclusive.
+type unreadRange struct {
+	place
+	next, end int64
+}
+
+// unread lists the unfinished partitions in order.
+func (r *remaining) unread() []unreadRange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var ranges []unreadRange
+	for at, end := range r.ends {
+		if r.next[at] < end && (!r.group || r.mine[at]) {
+			ranges = append(ranges, unreadRange{at, r.next[at], end})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b unreadRange) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
+	})
+	return ranges
+}
+
+// skip advances a partition over offsets that hold no records.
+func (r *remaining) skip(at place, next int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.next[at] = max(r.next[at], next)
+}
+
+// incomplete is the error for stopping before the end.
+func (r *remaining) incomplete(reason error) error {
+	unread := r.unread()
+	if len(unread) == 0 {
+		return fmt.Errorf("the output is incomplete: the group has not assigned partitions: %w", reason)
+	}
+	u := unread[0]
+	return fmt.Errorf("the output is incomplete: %d of %d partitions were not read to the end (%s-%d stopped at offset %d of %d): %w",
+		len(unread), len(r.ends), u.topic, u.partition, u.next, u.end, reason)
 }
 
 // joining reports whether the group has not yet said which partitions are this member's: no record can come before.

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
+	"sluice/cmd/sluice/cli/exit"
+)
+
+type writeFunc func([]byte) (int, error)
+
+func (f writeFunc) Write(b []byte) (int, error) { return f(b) }
+
+// stallingBroker is a broker behind a proxy that can swallow its responses.
+type stallingBroker struct {
+	*broker.Broker
+	t       *testing.T
+	address string
+	stalled atomic.Bool
+}
+
+func startStallingBroker(t *testing.T) *stallingBroker {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &stallingBroker{t: t, address: l.Addr().String()}
+	b.Broker, err = broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Overrides: map[string]string{
+		"advertised.listeners": "PLAINTEXT://" + b.address, "fetch.max.bytes": "1024",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = l.Close(), b.Stop(context.Background()) })
+	target := b.Address()
+	go func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			go b.proxy(client, target)
+		}
+	}()
+	return b
+}
+
+func (b *stallingBroker) proxy(client net.Conn, target string) {
+	defer client.Close()
+	server, err := net.Dial("tcp", target)
+	if err != nil {
+		return
+	}
+	go func() {
+		defer server.Close()
+		_, _ = io.Copy(server, client)
+	}()
+	_, _ = io.Copy(writeFunc(func(p []byte) (int, error) {
+		if b.stalled.Load() {
+			return len(p), nil
+		}
+		return client.Write(p)
+	}), server)
+}
+
+// produce writes one batch for each value to topic t, in an open transaction if id is not empty.
+func (b *stallingBroker) produce(id string, values ...string) *kgo.Client {
+	options := []kgo.Opt{kgo.SeedBrokers(b.address), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(kgo.NoCompression())}
+	if id != "" {
+		options = append(options, kgo.TransactionalID(id))
+	}
+	c, err := kgo.NewClient(append(options, kgo.DisableClientMetrics())...)
+	b.check(err)
+	b.t.Cleanup(c.Close)
+	if id != "" {
+		b.check(c.BeginTransaction())
+	}
+	for _, v := range values {
+		b.check(c.ProduceSync(b.t.Context(), kgo.StringRecord(v)).FirstErr())
+	}
+	return c
+}
+
+func (b *stallingBroker) check(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *stallingBroker) consume(ctx context.Context, out io.Writer, args ...string) error {
+	cmd := newRootCommand()
+	cmd.SetArgs(append([]string{"consume", "t", "--until-end", "-b", b.address}, args...))
+	cmd.SetOut(out)
+	cmd.SetErr(io.Discard)
+	return cmd.ExecuteContext(ctx)
+}
+
+func TestConsumeUntilEnd_FailsBeforeTheEnd(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault func(b *stallingBroker, interrupt func())
+		code  int
+	}{
+		"the broker stalls": {func(b *stallingBroker, _ func()) { b.stalled.Store(true) }, exit.Unreachable},
+		"the broker stops":  {func(b *stallingBroker, _ func()) { _ = b.Stop(context.Background()) }, exit.Unreachable},
+		"a signal arrives":  {func(_ *stallingBroker, interrupt func()) { interrupt() }, exit.Failed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := startStallingBroker(t)
+			for i := range 10 { // one fetch each
+				b.produce("", fmt.Sprintf("%1024d", i))
+			}
+			ctx, interrupt := context.WithCancel(t.Context())
+			defer interrupt()
+			err := b.consume(ctx, writeFunc(func(p []byte) (int, error) {
+				if len(p) > 0 {
+					test.fault(b, interrupt)
+				}
+				return len(p), nil
+			}), "--timeout", "3s")
+			if exit.Code(err) != test.code || !strings.Contains(err.Error(), "t-0 stopped at offset") {
+				t.Fatalf("exit code %d: %v", exit.Code(err), err)
+			}
+		})
+	}
+}
+
+func TestConsumeUntilEnd_LastOffsetsHoldNoRecords(t *testing.T) {
+	b := startStallingBroker(t)
+	b.produce("", "visible")
+	aborted := b.produce("a", "aborted")
+	b.produce("b", "open") // the last stable offset stays before the abort marker
+	b.check(aborted.EndTransaction(t.Context(), kgo.TryAbort))
+	var out bytes.Buffer
+	if err := b.consume(t.Context(), &out, "--read-committed"); err != nil || out.String() != "visible\n" {
+		t.Fatalf("printed %q: %v", &out, err)
+	}
+}
+
+func TestConsume_CommitsPastTransactionMarkers(t *testing.T) {
+	b := startStallingBroker(t)
+	c := b.produce("till", "paid")
+	b.check(c.EndTransaction(t.Context(), kgo.TryCommit))
+	b.check(b.consume(t.Context(), io.Discard, "--group", "audit"))
+	offsets, err := kadm.NewClient(c).FetchOffsets(t.Context(), "audit")
+	if at := offsets["t"][0].At; err != nil || at != 2 {
+		t.Fatalf("committed offset %d, want 2: %v", at, err)
+	}
+}
