@@ -66,6 +66,7 @@ type Controller struct {
 	core       *quorum.Core
 	machine    *metadata.Machine
 	partition  *partlog.Log
+	mark       committedMark
 	dir        string // of the partition
 	leading    quorum.Leadership
 	active     *activity // nil while this node is not the active controller
@@ -363,10 +364,12 @@ func (c *Controller) closeOnce() error {
 	c.network.Close()
 	c.working.Wait()
 	if c.failure.Load() != nil {
-		return c.partition.Close() // what the log holds is uncertain: nothing more is written to it
+		return c.closeLog() // what the log holds is uncertain: nothing more is written to it
 	}
 	c.core.Resign()
-	return errors.Join(c.advance(), c.partition.Close())
+	return errors.Join(c.advance(), c.closeLog())
 }
+
+func (c *Controller) closeLog() error { return errors.Join(c.partition.Close(), c.mark.close()) }
 
 var _ io.Closer = (*Controller)(nil)

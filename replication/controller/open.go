@@ -21,6 +21,7 @@ import (
 	"sluice/replication/quorum"
 	"sluice/storage/checkpoint"
 	"sluice/storage/partlog"
+	"sluice/storage/vfs"
 )
 
 // partitionDir is the folder of the metadata log in the metadata log directory.
@@ -56,7 +57,7 @@ func Open(o Options) (*Controller, error) {
 		c.network.Close()
 		c.working.Wait()
 		if c.partition != nil {
-			err = errors.Join(err, c.partition.Close())
+			err = errors.Join(err, c.closeLog())
 		}
 		return nil, fmt.Errorf("metadata log %s: %w", c.dir, err)
 	}
@@ -74,6 +75,9 @@ func (c *Controller) open() error {
 	}
 	c.options.Machine.KRaft = kraft{c}
 	c.machine = metadata.NewMachine(c.options.Machine)
+	if err := c.verify(); err != nil {
+		return err
+	}
 	if err := makeDurableDir(fsys, c.dir); err != nil {
 		return err
 	}
@@ -98,8 +102,13 @@ func (c *Controller) open() error {
 	if err := c.scan(&state); err != nil {
 		return err
 	}
-	if c.options.Controller && c.bootstrap == nil && state.EndOffset == 0 {
+	// A member whose log was discarded as damaged gets the bootstrap records from the leader.
+	rejoins := hard.Epoch > 0 && !c.soleVoter()
+	if c.options.Controller && c.bootstrap == nil && state.EndOffset == 0 && !rejoins {
 		return errNoBootstrap
+	}
+	if err := c.mark.open(fsys, c.dir); err != nil {
+		return err
 	}
 	if c.core, err = quorum.New(config, hard, state, c.options.MonotonicMs()); err != nil {
 		return err
@@ -191,23 +200,26 @@ func (c *Controller) continues(from quorum.SnapshotID) bool {
 
 func (c *Controller) progress(r partlog.Recovery) {
 	if r.TruncatedBytes > 0 || r.SegmentsDropped > 0 || r.Repaired != "" {
-		c.log.Warn("metadata log repaired", zap.Int64("segment", r.SegmentBase), zap.Int64("truncatedBytes", r.TruncatedBytes),
-			zap.Int("segmentsDropped", r.SegmentsDropped), zap.String("repaired", r.Repaired))
+		c.log.Warn("metadata log repaired", zap.Int64("segment", r.SegmentBase), zap.Int64("truncated_bytes", r.TruncatedBytes),
+			zap.Int("segments_dropped", r.SegmentsDropped), zap.String("repaired", r.Repaired))
 	}
 }
 
 // identify checks or writes partition.metadata.
 func (c *Controller) identify() error {
-	id, err := checkpoint.ReadPartitionMetadata(c.options.FS, c.dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	err := checkTopicID(c.options.FS, c.dir)
+	if errors.Is(err, fs.ErrNotExist) {
 		return checkpoint.WritePartitionMetadata(c.options.FS, c.dir, topicID)
-	case err != nil:
-		return err
-	case id != topicID:
-		return fmt.Errorf("%s has topic id %s, not that of the metadata topic, %s", checkpoint.PartitionMetadataFile, id, topicID)
 	}
-	return nil
+	return err
+}
+
+func checkTopicID(fsys vfs.FS, dir string) error {
+	id, err := checkpoint.ReadPartitionMetadata(fsys, dir)
+	if err == nil && id != topicID {
+		return fmt.Errorf("%s/%s has topic id %s, not that of the metadata topic, %s", dir, checkpoint.PartitionMetadataFile, id, topicID)
+	}
+	return err
 }
 
 // loadSnapshots feeds the newest snapshot to the machine, and finds out where the log begins. What was left half done is cleared away.

@@ -98,6 +98,7 @@ func (c *Controller) tell(message string, fields ...zap.Field) {
 
 // committed takes note of the high watermark.
 func (c *Controller) committed(highWatermark int64) error {
+	c.mark.advance(min(highWatermark, c.partition.RecoveryPoint()))
 	if c.active != nil {
 		c.active.committed(c)
 		return c.snapshots.consider(c)

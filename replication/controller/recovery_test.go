@@ -318,6 +318,7 @@ func TestOpen_SnapshotOfALaterLeader(t *testing.T) {
 	}
 	oldEnd := c.Image().Offset() + 1
 	stop()
+	write(t, old, committedFile, string(encodeCommitted(0)))
 	format(t, later)
 	for range 2 { // each start is an epoch
 		_, stop = start(t, options(t, later))

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"math"
@@ -55,8 +56,8 @@ func InspectTail(f io.ReaderAt, position, size, nextOffset int64) (Tail, error) 
 		}
 		for at := start; len(window) >= record.HeaderBytes; at, window = at+1, window[1:] {
 			b := record.Batch(window)
-			switch bytes := record.SizeOf(b); {
-			case bytes < record.HeaderBytes || bytes > size-at:
+			switch n := record.SizeOf(b); {
+			case n < record.HeaderBytes || n > size-at:
 			case at == position:
 				t.Complete = true
 			case b.Magic() == record.CurrentMagic && b.BaseOffset() >= nextOffset && b.BaseOffset()-nextOffset <= math.MaxInt32 &&
@@ -67,4 +68,29 @@ func InspectTail(f io.ReaderAt, position, size, nextOffset int64) (Tail, error) 
 		}
 	}
 	return t, nil
+}
+
+// Torn reports whether a crash during an append explains the invalid bytes at position: they
+// end early, or a sector among them was never written and reads as zeros.
+func (t Tail) Torn(f io.ReaderAt, position, size int64) (bool, error) {
+	const sectorBytes = 512
+	if t.Partial() {
+		return true, nil
+	}
+	if t.NextHeader >= 0 {
+		// The next header may begin in the lost sector, as its first bytes are zeros anyway.
+		size = (t.NextHeader + 8) / sectorBytes * sectorBytes
+	}
+	var sector, zeros [sectorBytes]byte
+	for position < size {
+		n := min(sectorBytes-position%sectorBytes, size-position)
+		if err := vfs.ReadFull(f, sector[:n], position); err != nil {
+			return false, err
+		}
+		if bytes.Equal(sector[:n], zeros[:n]) {
+			return true, nil
+		}
+		position += n
+	}
+	return false, nil
 }
