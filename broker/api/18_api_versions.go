@@ -19,9 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/replication/metadata"
-
 	"sluice/broker/server"
+	"sluice/replication/metadata"
 )
 
 func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Reply {
@@ -30,7 +29,9 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return Respond(response)
 	}
-	c.Request.Conn.SetClientSoftware(server.ClientSoftware{Name: request.ClientSoftwareName, Version: request.ClientSoftwareVersion})
+	if c.Request != nil {
+		c.Request.Conn.SetClientSoftware(server.ClientSoftware{Name: request.ClientSoftwareName, Version: request.ClientSoftwareVersion})
+	}
 	image := h.Controller.Image()
 	if request.ClusterID != nil && (*request.ClusterID != image.ClusterID() || request.NodeID != int32(h.NodeID)) {
 		response.ErrorCode = kerr.RebootstrapRequired.Code

@@ -1,11 +1,13 @@
 package api
 
-// Envelope (key 58): a client's request that a broker brings to the active controller, with the client's name and address (KIP-590).
+// Envelope (key 58): a client's request that a broker forwards to the active controller, with the
+// client's principal and address (KIP-590).
 //
-// Version 0, for controllers only. The answer is the answer to the request inside, header and all; NOT_CONTROLLER anywhere in it becomes
-// the envelope's own error, for the broker to look for the controller elsewhere.
+// Version 0, on controller listeners. The response wraps the inner response, header included.
+// NOT_CONTROLLER anywhere inside becomes the envelope's error, so that the broker retries.
 //
-// As Apache Kafka: UNSUPPORTED_VERSION when the request inside cannot be read or its version is not served, INVALID_REQUEST when it is none that may be forwarded.
+// As in Kafka, an inner request that is malformed or has an unsupported version gets
+// UNSUPPORTED_VERSION, and one that may not be forwarded gets INVALID_REQUEST.
 
 import (
 	"net"
@@ -18,59 +20,59 @@ import (
 )
 
 func (h *Handlers) envelope(c *Context, request *kmsg.EnvelopeRequest) Reply {
-	inner := *c
-	row, body, code := inner.open(request)
+	inner := &Context{
+		Context: c.Context, Listener: c.Listener, LocalAddr: c.LocalAddr, NowMs: c.NowMs,
+		Request: c.Request, handlers: h, origin: originForwarded,
+	}
+	body, code := inner.open(request)
 	if code != nil {
 		return Respond(failed(request, code.Code, nil))
 	}
-	forwarded := row.newRequest()
-	forwarded.SetVersion(inner.Version)
-	if codec.DecodeRequest(forwarded, body, c.charge) != nil {
-		return Respond(failed(request, kerr.UnsupportedVersion.Code, nil))
-	}
-	inner.answer = func(r Reply) { c.complete(inner.seal(r)) }
-	reply := row.call(h, &inner, forwarded)
+	inner.sink = func(r Reply) { c.complete(c.guard(func() Reply { return inner.seal(r) })) }
+	reply := h.invokeEncoded(inner, body)
 	if reply.kind == replyPending {
 		return reply
 	}
 	return inner.seal(reply)
 }
 
-// open makes c the context of the request inside an envelope.
-func (c *Context) open(request *kmsg.EnvelopeRequest) (*row, []byte, *kerr.Error) {
+// open fills in c from an envelope and returns the inner request's body.
+func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
 	var err error
 	if c.Principal, err = parsePrincipal(request.RequestPrincipal); err != nil {
-		return nil, nil, kerr.PrincipalDeserializationFailure
+		return nil, kerr.PrincipalDeserializationFailure
 	}
 	if n := len(request.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {
-		return nil, nil, kerr.InvalidRequest
+		return nil, kerr.InvalidRequest
 	}
 	c.RemoteAddr = &net.TCPAddr{IP: net.IP(request.ClientHostAddress)}
 	header, body, err := frame.ParseRequestHeader(request.RequestData, nil)
 	if err != nil {
-		return nil, nil, kerr.UnsupportedVersion
+		return nil, kerr.UnsupportedVersion
 	}
-	c.Key, c.Version, c.CorrelationID, c.ClientID = header.Key, header.Version, header.CorrelationID, ""
+	c.Key, c.Version, c.CorrelationID = header.Key, header.Version, header.CorrelationID
 	if header.ClientID != nil {
 		c.ClientID = *header.ClientID
 	}
-	c.ClientSoftwareName, c.ClientSoftwareVersion = "", ""
 	c.row = c.handlers.controllerTable.find(c.Key)
 	switch {
 	case c.Key < 0 || c.Key > kmsg.MaxKey:
-		return nil, nil, kerr.UnsupportedVersion
+		return nil, kerr.UnsupportedVersion
 	case c.row == nil || !c.row.fromEnvelope:
-		return nil, nil, kerr.InvalidRequest
-	case c.Version < c.row.min || c.Version > c.row.max:
-		return nil, nil, kerr.UnsupportedVersion
+		return nil, kerr.InvalidRequest
 	}
-	return c.row, body, nil
+	return body, nil
 }
 
-// seal puts the answer to the request inside into the envelope's.
+// seal wraps the inner request's reply in an Envelope response.
 func (c *Context) seal(r Reply) Reply {
 	envelope := kmsg.NewPtrEnvelopeResponse()
+	if r.kind == replyUnreadable {
+		envelope.ErrorCode = kerr.UnsupportedVersion.Code
+		return Respond(envelope)
+	}
 	if r.kind != replyRespond {
+		r.discard()
 		envelope.ErrorCode = kerr.UnknownServerError.Code
 		return Respond(envelope)
 	}

@@ -67,6 +67,7 @@ type Deps struct {
 // Handlers has one method per API, in the file NN_name.go.
 type Handlers struct {
 	Deps
+	stages          []stage
 	table           index
 	controllerTable index                         // serves Call and Envelope
 	largeAnswer     sync.Mutex                    // held while building a response with many parts
@@ -89,7 +90,10 @@ func New(deps Deps) *Handlers {
 		deps.Kind = BrokerListener
 	}
 	deps.Clock = clock.OrSystem(deps.Clock)
-	h := &Handlers{Deps: deps, table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener)}
+	h := &Handlers{
+		Deps: deps, stages: stages,
+		table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener),
+	}
 	h.initTransactions()
 	return h
 }

@@ -8,75 +8,82 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Call answers a request of this process as a controller listener answers one from the network, but for the way over the wire. A version of 0 is
-// the newest; what was taken is left in the request.
+// Call runs an in-process request against the controller APIs and waits for the response. Version
+// 0 selects the latest version, which Call stores in the request.
 func (h *Handlers) Call(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
-	later := make(chan Reply, 1)
-	c, err := h.within(ctx, h.controllerTable, request, func(r Reply) {
-		select {
-		case later <- r:
-		default: // it has been answered before
-		}
-	})
+	c, err := h.internalContext(ctx, h.controllerTable, request)
 	if err != nil {
 		return nil, fmt.Errorf("controllers: %w", err)
 	}
-	reply := c.row.call(h, c, request)
+	return h.invokeAndWait(c, request)
+}
+
+// callFor is Call on behalf of a client, whose identity the request keeps.
+func (h *Handlers) callFor(client *Context, request kmsg.Request) (kmsg.Response, error) {
+	c, err := h.internalContext(context.WithoutCancel(client), h.controllerTable, request)
+	if err != nil {
+		return nil, err
+	}
+	c.origin, c.Principal = originForwarded, client.Principal
+	c.RemoteAddr, c.ClientID = client.RemoteAddr, client.ClientID
+	return h.invokeAndWait(c, request)
+}
+
+func (h *Handlers) invokeAndWait(c *Context, request kmsg.Request) (kmsg.Response, error) {
+	later := make(chan Reply, 1)
+	c.sink = func(r Reply) { later <- r }
+	reply := h.invoke(c, inbound{request: request})
 	if reply.kind == replyPending {
 		select {
 		case reply = <-later:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		case <-c.Done():
+			return nil, c.Err()
 		}
 	}
 	if reply.kind != replyRespond {
-		return nil, fmt.Errorf("%s was not answered: %s", c.row.name, reply.reason)
+		reply.discard()
+		return nil, fmt.Errorf("no response to %s: %s", c.row.name, reply.reason)
 	}
 	reply.response.SetVersion(c.Version)
 	return reply.response, nil
 }
 
-// Answer answers a request that has come to a broker's listener without a connection, to one who does not wait: answered gets the body of the answer
-// as it would go over the network, at once or later, in the goroutine that brings it about.
+// Answer runs an in-process request against this listener's APIs without waiting or forwarding.
+// answered receives the encoded response body, inline or on the goroutine that completes it.
 func (h *Handlers) Answer(ctx context.Context, request kmsg.Request, answered func(body []byte, err error)) {
-	finish := func(r Reply) { answered(r.body(request.GetVersion())) }
-	c, err := h.within(ctx, h.table, request, finish)
+	c, err := h.internalContext(ctx, h.table, request)
 	if err != nil {
 		answered(nil, err)
 		return
 	}
-	if reply := c.row.call(h, c, request); reply.kind != replyPending {
-		finish(reply)
+	c.sink = func(r Reply) { answered(r.body(c.Version)) }
+	if reply := h.invoke(c, inbound{request: request}); reply.kind != replyPending {
+		c.sink(reply)
 	}
 }
 
-// within is the context of a request that has no connection.
-func (h *Handlers) within(ctx context.Context, table index, request kmsg.Request, answer func(Reply)) (*Context, error) {
+func (h *Handlers) internalContext(ctx context.Context, table index, request kmsg.Request) (*Context, error) {
 	row := table.find(request.Key())
 	if row == nil {
-		return nil, fmt.Errorf("%s is not served", kmsg.NameForKey(request.Key()))
+		return nil, fmt.Errorf("unsupported API %s", kmsg.NameForKey(request.Key()))
 	}
 	if request.GetVersion() == 0 {
 		request.SetVersion(row.max)
 	}
-	if v := request.GetVersion(); v < row.min || v > row.max {
-		return nil, fmt.Errorf("%s version %d is not served (%d to %d are)", row.name, v, row.min, row.max)
-	}
 	return &Context{
-		Context: ctx, Principal: Anonymous, Key: row.key, Version: request.GetVersion(), NowMs: h.NowMs(), handlers: h, row: row, answer: answer,
+		Context: ctx, Principal: internalPrincipal, Key: row.key, Version: request.GetVersion(),
+		NowMs: h.NowMs(), handlers: h, row: row, origin: originInternal,
 	}, nil
 }
 
-// body is what a reply has after its header.
+// body encodes a reply without the response header.
 func (r Reply) body(version int16) ([]byte, error) {
 	switch r.kind {
 	case replyRespond:
 		r.response.SetVersion(version)
 		return r.response.AppendTo(nil), nil
 	case replyRaw:
-		if r.raw.Done != nil {
-			defer r.raw.Done()
-		}
+		defer r.discard()
 		var body []byte
 		for _, s := range r.raw.segments {
 			if body = append(body, s.Bytes...); s.Source == nil {
@@ -92,5 +99,5 @@ func (r Reply) body(version int16) ([]byte, error) {
 	case replyNone:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("the connection ends: %s", r.reason)
+	return nil, fmt.Errorf("request dropped: %s", r.reason)
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -11,39 +12,46 @@ import (
 	"sluice/broker/server"
 )
 
-// Context says who asked, when and how, for one request. As a context.Context it ends with the connection. A handler may keep it beyond
-// its return.
+// Context describes one request. As a context.Context it ends with the connection. A handler may
+// keep it after returning.
 type Context struct {
 	context.Context
 	Listener              string // name of the listener that accepted the connection
 	LocalAddr, RemoteAddr net.Addr
 	Principal             Principal
 	ClientID              string // empty when the client sent none
-	ClientSoftwareName    string // as told by ApiVersions 3 and up on this connection; empty until then
+	ClientSoftwareName    string // from ApiVersions 3 or later on this connection; empty until then
 	ClientSoftwareVersion string
 	Key, Version          int16
 	CorrelationID         int32
-	NowMs                 int64           // wall clock when the request was taken up, milliseconds since 1970
-	Request               *server.Request // nil for a request of this process itself
+	NowMs                 int64           // start of handling, in Unix milliseconds
+	Request               *server.Request // nil for an in-process request
 
-	handlers *Handlers
-	row      *row
-	answer   func(Reply) // takes a Reply that comes later, where it is not the client's connection that waits for it; may be nil
+	handlers  *Handlers
+	row       *row
+	sink      func(Reply) // receives an asynchronous reply; nil sends it to the connection
+	origin    origin
+	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it
+	completed atomic.Bool // complete has been called
 }
 
-// Principal is who asks, as Kafka names users.
+// Principal is the identity behind a request.
 type Principal struct {
 	Type, Name         string
 	TokenAuthenticated bool // by a delegation token
 }
 
-// Anonymous is whoever has not shown who they are.
+// Anonymous is the principal of an unauthenticated client.
 var Anonymous = Principal{Type: "User", Name: "ANONYMOUS"}
+
+// internalPrincipal identifies in-process requests. An Envelope can name any principal, so a stage
+// that grants privileges must check for originInternal, not for this value.
+var internalPrincipal = Principal{Type: "Node", Name: "INTERNAL"}
 
 // charge counts memory that the request holds; see server.Request.Charge.
 func (c *Context) charge(n int) bool { return c.Request == nil || c.Request.Charge(n) }
 
-// release says that nobody uses the request's bytes any more; see server.Request.Release.
+// release frees the request's frame buffer early; see server.Request.Release.
 func (c *Context) release() {
 	if c.Request != nil {
 		c.Request.Release()

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"runtime/debug"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"sluice/replication/metadata"
 )
@@ -17,7 +15,7 @@ import (
 // defaultTimeoutMs applies to operations for which neither the request nor Kafka sets a timeout.
 const defaultTimeoutMs = 60_000
 
-// change answers a request with what the controller makes of it. The operation waits for the disk and for other controllers.
+// change runs a controller operation asynchronously and responds with its result.
 func (h *Handlers) change(c *Context, request kmsg.Request, timeoutMs int64, op metadata.Op) Reply {
 	return c.beside(func() kmsg.Response {
 		response, err := h.do(c, timeoutMs, op)
@@ -28,13 +26,13 @@ func (h *Handlers) change(c *Context, request kmsg.Request, timeoutMs int64, op 
 	})
 }
 
-// failed answers a request that has failed as a whole.
+// failed returns the response to a request that failed as a whole.
 func (c *Context) failed(request kmsg.Request, err error) kmsg.Response {
 	code, message := c.errorFor(err)
 	return c.row.failed(request, code, message)
 }
 
-// failed is the answer with an error of its own, and a message if it has a place for one.
+// failed builds an error response for an API whose response has a top-level error code.
 func failed(request kmsg.Request, code int16, message *string) kmsg.Response {
 	response := request.ResponseKind()
 	v := reflect.ValueOf(response).Elem()
@@ -45,28 +43,20 @@ func failed(request kmsg.Request, code int16, message *string) kmsg.Response {
 	return response
 }
 
-// beside answers with what work returns, which runs beside the connection's reader. A fault in it ends this connection and no other, as one in
-// a handler does.
+// beside runs work on a new goroutine and responds with its result. A panic in work closes only
+// this connection.
 func (c *Context) beside(work func() kmsg.Response) Reply {
 	return c.besideReply(func() Reply { return Respond(work()) })
 }
 
-// besideReply is beside for answers that may be another kind of Reply.
+// besideReply is beside for any kind of Reply.
 func (c *Context) besideReply(work func() Reply) Reply {
-	go func() {
-		defer func() {
-			if fault := recover(); fault != nil {
-				c.handlers.Log.Error("panic while serving a request", zap.Any("panic", fault), zap.Int16("api", c.Key),
-					zap.Int16("version", c.Version), zap.ByteString("stack", debug.Stack()))
-				c.complete(Hangup("internal error"))
-			}
-		}()
-		c.complete(work())
-	}()
-	return Reply{kind: replyPending}
+	go func() { c.complete(c.guard(work)) }()
+	return pendingReply
 }
 
-// do runs a controller operation for at most the given time. It goes on when the connection ends: a client that asks again finds it done.
+// do runs a controller operation with a timeout. The operation continues if the client disconnects,
+// so a retry finds it done.
 func (h *Handlers) do(c *Context, timeoutMs int64, op metadata.Op) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), time.Duration(max(timeoutMs, 0))*time.Millisecond)
 	defer cancel()

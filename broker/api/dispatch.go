@@ -2,38 +2,22 @@ package api
 
 import (
 	"fmt"
-	"runtime/debug"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"sluice/broker/internal/codec"
 	"sluice/broker/server"
 	"sluice/protocol/frame"
 )
 
-// Dispatch finds the row of a request, decodes it and calls its handler. A key or version without a row, and a body that cannot be
-// decoded, end the connection, as in Apache Kafka; bytes after the body are ignored, also as there.
+// Dispatch runs a request from a connection through the pipeline. As in Kafka, an unknown key, an
+// unsupported version or a malformed body closes the connection.
 func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	c := h.newContext(r)
-	row := h.table.find(c.Key)
-	if row == nil {
+	if c.row == nil {
 		return server.Hangup(fmt.Sprintf("unknown API key %d", c.Key))
 	}
-	if c.Version < row.min || c.Version > row.max {
-		if c.Key == int16(kmsg.ApiVersions) {
-			c.Version = 0
-			return server.Now(c.encode(unsupportedApiVersions(row)))
-		}
-		return server.Hangup(fmt.Sprintf("%s version %d, which is not served (%d to %d are)", row.name, c.Version, row.min, row.max))
-	}
-	request := row.newRequest()
-	request.SetVersion(c.Version)
-	if err := codec.DecodeRequest(request, r.Body, r.Charge); err != nil {
-		return server.Hangup(fmt.Sprintf("malformed %s request, version %d: %v", row.name, c.Version, err))
-	}
-	c.row = row
-	reply := h.serve(c, request)
+	reply := h.invokeEncoded(c, r.Body)
 	switch reply.kind {
 	case replyRespond:
 		return server.Now(c.encode(reply.response))
@@ -44,15 +28,7 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	case replyNone:
 		return server.None()
 	}
-	return server.Hangup(c.hangupReason(reply.reason))
-}
-
-// serve answers here, or at the active controller.
-func (h *Handlers) serve(c *Context, request kmsg.Request) Reply {
-	if c.row.forward && h.Channel != nil {
-		return h.forward(c, request)
-	}
-	return c.row.call(h, c, request)
+	return server.Hangup(c.hangupReason(reply))
 }
 
 func (h *Handlers) newContext(r *server.Request) *Context {
@@ -71,6 +47,8 @@ func (h *Handlers) newContext(r *server.Request) *Context {
 		NowMs:                 h.NowMs(),
 		Request:               r,
 		handlers:              h,
+		row:                   h.table.find(r.Header.Key),
+		origin:                originNetwork,
 	}
 	if r.Header.ClientID != nil {
 		c.ClientID = *r.Header.ClientID
@@ -78,18 +56,12 @@ func (h *Handlers) newContext(r *server.Request) *Context {
 	return c
 }
 
-// complete answers a pending request.
-func (c *Context) complete(r Reply) {
-	if c.answer != nil {
-		c.answer(r)
-		return
-	}
+// send writes an asynchronous reply to the connection. Like guard, it contains a panic.
+func (c *Context) send(r Reply) {
 	pending := c.Request.Pending()
 	defer func() {
-		// The caller is a coordinator, a timer, another client's request: a fault in encoding this answer is not theirs.
 		if fault := recover(); fault != nil {
-			c.handlers.Log.Error("panic while answering a request", zap.Any("panic", fault), zap.Int16("api", c.Key),
-				zap.Int16("version", c.Version), zap.ByteString("stack", debug.Stack()))
+			c.logPanic(fault)
 			pending.Hangup("internal error")
 		}
 	}()
@@ -101,16 +73,19 @@ func (c *Context) complete(r Reply) {
 	case replyNone:
 		pending.Omit()
 	default:
-		pending.Hangup(c.hangupReason(r.reason))
+		pending.Hangup(c.hangupReason(r))
 	}
 }
 
-func (c *Context) hangupReason(reason string) string {
-	return fmt.Sprintf("%s version %d: %s", kmsg.NameForKey(c.Key), c.Version, reason)
+func (c *Context) hangupReason(r Reply) string {
+	if r.kind == replyUnreadable {
+		return r.reason
+	}
+	return fmt.Sprintf("%s version %d: %s", kmsg.NameForKey(c.Key), c.Version, r.reason)
 }
 
-// leastResponseBytes is the smallest first size of the buffer that a response is encoded into.
-const leastResponseBytes = 512
+// minResponseBytes is the minimum initial size of a response buffer.
+const minResponseBytes = 512
 
 func (c *Context) header(size int) *server.Buffer {
 	head := server.NewBuffer(size)
@@ -120,41 +95,14 @@ func (c *Context) header(size int) *server.Buffer {
 
 func (c *Context) encode(response kmsg.Response) server.Response {
 	response.SetVersion(c.Version)
-	last := &c.handlers.responseBytes[c.Key] // encoded for a key that has a row
-	head := c.header(max(int(last.Load()), leastResponseBytes))
+	last := &c.handlers.responseBytes[c.Key] // the key has a row, so it is in range
+	head := c.header(max(int(last.Load()), minResponseBytes))
 	head.B = codec.AppendResponse(head.B, response)
 	last.Store(int32(len(head.B)))
-	out := server.Response{Head: head}
-	if throttled, ok := response.(kmsg.ThrottleResponse); ok {
-		out.ThrottleMs, _ = throttled.Throttle() // versions that say "before the answer" are muted after it too, as by Kafka since 2.0
-	}
-	c.account(response, out.ThrottleMs)
-	return out
+	// Like Kafka since 2.0, mute the connection after the response in every version.
+	return server.Response{Head: head, ThrottleMs: Respond(response).throttleMs()}
 }
 
 func (c *Context) encodeRaw(raw *rawBody) server.Response {
-	c.account(raw.Response, raw.ThrottleMs)
 	return server.Response{Head: c.header(0), Segments: raw.segments, ThrottleMs: raw.ThrottleMs, Done: raw.Done}
-}
-
-// account counts the errors of a response, which may be nil, and writes the request log.
-func (c *Context) account(response kmsg.Response, throttleMs int32) {
-	metrics := c.handlers.Metrics
-	if throttleMs > 0 {
-		metrics.Throttled(c.Key, throttleMs)
-	}
-	failed := int16(0) // the first error
-	if response != nil {
-		codec.EachCode(response, func(code int16) {
-			metrics.Errored(c.Key, code, 1)
-			if failed == 0 {
-				failed = code
-			}
-		})
-	}
-	if entry := c.handlers.Log.Check(zap.DebugLevel, "request"); entry != nil {
-		entry.Write(zap.String("api", kmsg.NameForKey(c.Key)), zap.Int16("version", c.Version), zap.Int32("correlation", c.CorrelationID),
-			zap.String("client", c.ClientID), zap.String("listener", c.Listener), zap.Stringer("remote", c.RemoteAddr),
-			zap.Int16("error", failed), zap.Int32("throttleMs", throttleMs), zap.Int64("ms", c.handlers.NowMs()-c.NowMs))
-	}
 }

@@ -275,8 +275,8 @@ func TestDispatch_Hangups(t *testing.T) {
 		{999, 0, nil, "unknown API key 999"},
 		{-5, 0, nil, "unknown API key -5"},
 		{kmsg.ControlledShutdown, 1, nil, "unknown API key 7"},
-		{kmsg.Produce, 2, nil, "Produce version 2, which is not served (3 to 13 are)"},
-		{kmsg.Metadata, 99, []byte{0}, "Metadata version 99, which is not served (0 to 13 are)"},
+		{kmsg.Produce, 2, nil, "unsupported Produce version 2 (supported: 3 to 13)"},
+		{kmsg.Metadata, 99, []byte{0}, "unsupported Metadata version 99 (supported: 0 to 13)"},
 		{kmsg.Metadata, 1, []byte{0, 0}, "malformed Metadata request, version 1: truncated body, invalid length, or null in a non-nullable field"},
 	} {
 		conn, err := net.Dial("tcp", s.Addrs("PLAINTEXT")[0].String())

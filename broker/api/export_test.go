@@ -9,7 +9,8 @@ import (
 // Serve calls a handler without a connection, for benchmarks. The request must be one that is answered at once.
 func (h *Handlers) Serve(request kmsg.Request) Reply {
 	c := &Context{Context: context.Background(), Key: request.Key(), Version: request.GetVersion(), NowMs: h.NowMs(), handlers: h}
-	return h.table.find(c.Key).call(h, c, request)
+	c.row, c.origin = h.table.find(c.Key), originInternal
+	return h.invoke(c, inbound{request: request})
 }
 
 // Finish does what the server does after an answer has been written, and returns the number of bytes of files in it.

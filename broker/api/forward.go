@@ -16,13 +16,14 @@ import (
 	"sluice/replication/metadata"
 )
 
-// forwardTimeout is how long it is tried to bring a client's request to the active controller, as in Apache Kafka.
+// forwardTimeout limits the retries of a forwarded request, as in Kafka.
 const forwardTimeout = 60 * time.Second
 
-// errNotTaken says that the active controller serves no such request in the version of the client, as can be while a cluster is upgraded.
-var errNotTaken = errors.New("the active controller does not serve this version")
+// errControllerVersion means that the active controller does not support the client's request
+// version, which can happen during an upgrade.
+var errControllerVersion = errors.New("the active controller does not serve this version")
 
-// channel takes a request of this node to the active controller.
+// channel sends this node's own request to the active controller.
 func (h *Handlers) channel(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	if h.Channel == nil {
 		return h.Call(ctx, request)
@@ -30,54 +31,54 @@ func (h *Handlers) channel(ctx context.Context, request kmsg.Request) (kmsg.Resp
 	return h.Channel.Request(ctx, request)
 }
 
-// inTime is a passed deadline in Kafka's terms: without a message.
-func inTime(err error) error {
+// mapTimeout maps an expired deadline to REQUEST_TIMED_OUT without a message, as in Kafka.
+func mapTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return &metadata.Error{Code: kerr.RequestTimedOut.Code}
 	}
 	return err
 }
 
-// forward answers a client with what the active controller says to its request.
-func (h *Handlers) forward(c *Context, request kmsg.Request) Reply {
+// forward sends a client's request to the active controller and relays the response.
+func (h *Handlers) forward(c *Context, in inbound) Reply {
 	return c.besideReply(func() Reply {
-		response, err := h.inEnvelope(c, request, c.Request.Body)
+		response, err := h.inEnvelope(c, in.request, in.body)
 		switch {
-		case errors.Is(err, errNotTaken):
-			return Hangup(err.Error()) // the client connects anew and asks what is served
+		case errors.Is(err, errControllerVersion):
+			return Hangup(err.Error()) // the client reconnects and renegotiates versions
 		case err != nil:
-			return Respond(c.failed(request, err))
+			return Respond(c.failed(in.request, err))
 		}
 		return Respond(response)
 	})
 }
 
-// pass is forward for what this broker leaves of a client's request to the active controller.
+// pass forwards the part of a client's request that this broker cannot serve, and waits.
 func (h *Handlers) pass(c *Context, request kmsg.Request) (kmsg.Response, error) {
 	if h.Channel == nil {
-		return h.Call(context.WithoutCancel(c), request)
+		return h.callFor(c, request)
 	}
 	return h.inEnvelope(c, request, request.AppendTo(nil))
 }
 
-// inEnvelope brings a request to the active controller in the name of the client.
+// inEnvelope sends a request to the active controller on behalf of the client.
 func (h *Handlers) inEnvelope(c *Context, request kmsg.Request, body []byte) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), forwardTimeout)
 	defer cancel()
-	answer, err := h.Channel.Request(ctx, c.envelope(body))
+	untyped, err := h.Channel.Request(ctx, c.envelope(body))
 	if err != nil {
-		return nil, inTime(err)
+		return nil, mapTimeout(err)
 	}
-	envelope, ok := answer.(*kmsg.EnvelopeResponse)
+	envelope, ok := untyped.(*kmsg.EnvelopeResponse)
 	if !ok {
-		return nil, fmt.Errorf("the controller answered an envelope with %T", answer)
+		return nil, fmt.Errorf("unexpected response type %T for Envelope", untyped)
 	}
 	switch envelope.ErrorCode {
 	case 0:
 	case kerr.UnsupportedVersion.Code:
-		return nil, errNotTaken
+		return nil, errControllerVersion
 	default:
-		h.Log.Warn("a forwarded request was refused", zap.String("api", kmsg.NameForKey(c.Key)), zap.Error(kerr.ErrorForCode(envelope.ErrorCode)))
+		h.Log.Warn("controller rejected forwarded request", zap.String("api", kmsg.NameForKey(c.Key)), zap.Error(kerr.ErrorForCode(envelope.ErrorCode)))
 		return nil, &metadata.Error{Code: kerr.UnknownServerError.Code}
 	}
 	response := request.ResponseKind()
@@ -86,12 +87,12 @@ func (h *Handlers) inEnvelope(c *Context, request kmsg.Request, body []byte) (km
 		err = response.ReadFrom(rest)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the answer in an envelope: %w", err)
+		return nil, fmt.Errorf("decoding the forwarded response: %w", err)
 	}
 	return response, nil
 }
 
-// envelope is the client's request as it goes to the active controller.
+// envelope wraps a request body with the client's header, principal and address.
 func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 	envelope := kmsg.NewPtrEnvelopeRequest()
 	header := frame.RequestHeader{Key: c.Key, Version: c.Version, CorrelationID: c.CorrelationID, ClientID: &c.ClientID}
@@ -101,7 +102,7 @@ func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 	return envelope
 }
 
-// addressBytes are the 4 or 16 bytes of an IP address; those of 0.0.0.0 where there is none.
+// addressBytes returns the 4 or 16 bytes of an IP address, or 0.0.0.0 if a has none.
 func addressBytes(a net.Addr) []byte {
 	if a != nil {
 		if at, err := netip.ParseAddrPort(a.String()); err == nil {

@@ -1,12 +1,16 @@
 package api
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/codec"
 	"sluice/broker/server"
 )
 
-// Reply is what a handler makes of a request: an answer now, a promise, nothing, or the end of the connection.
+// Reply is the outcome of a request: a response, the promise of one, no response, or a closed
+// connection.
 type Reply struct {
 	kind     replyKind
 	response kmsg.Response
@@ -17,20 +21,28 @@ type Reply struct {
 type replyKind uint8
 
 const (
-	replyHangup replyKind = iota // the zero Reply: a forgotten answer must not leave a client waiting
+	replyHangup replyKind = iota // the zero Reply: a forgotten response must not leave a client waiting
 	replyRespond
 	replyRaw
 	replyPending
 	replyNone
+	replyUnreadable // unsupported version or malformed body; each origin reports it differently
 )
 
-// Respond answers with a message, in the version of the request.
+// pendingReply promises a final reply later.
+var pendingReply = Reply{kind: replyPending}
+
+func unreadable(format string, args ...any) Reply {
+	return Reply{kind: replyUnreadable, reason: fmt.Sprintf(format, args...)}
+}
+
+// Respond sends a response, in the request's version.
 func Respond(r kmsg.Response) Reply { return Reply{kind: replyRespond, response: r} }
 
 // NoReply sends nothing, as for Produce with acks=0.
 func NoReply() Reply { return Reply{kind: replyNone} }
 
-// Hangup closes the connection once the answers before this request are written. The reason goes to the log.
+// Hangup closes the connection once the earlier responses are written, and logs the reason.
 func Hangup(reason string) Reply { return Reply{kind: replyHangup, reason: reason} }
 
 // RawOptions describe a body given to Raw.
@@ -45,20 +57,49 @@ type rawBody struct {
 	RawOptions
 }
 
-// Raw answers with a body that the handler has encoded, file ranges among it. The segments begin after the response header, which is put
-// in front here.
+// Raw sends a body that the handler has encoded, which may include file ranges. The segments
+// exclude the response header.
 func Raw(segments []server.Segment, o RawOptions) Reply {
 	return Reply{kind: replyRaw, raw: &rawBody{segments, o}}
 }
 
-// Pending promises an answer: the handler returns the Reply, and complete is called later, once, from any goroutine; it does not block.
-// A second call, and a call when the connection is gone, do nothing.
+// Pending promises a response. The handler returns reply and calls complete later, from any
+// goroutine. complete does not block, and ignores a second call or a closed connection.
 func (c *Context) Pending() (reply Reply, complete func(kmsg.Response)) {
 	reply, completeReply := c.PendingReply()
 	return reply, func(r kmsg.Response) { completeReply(Respond(r)) }
 }
 
-// PendingReply is Pending for answers that are Raw, NoReply or Hangup.
+// PendingReply is Pending for Raw, NoReply and Hangup.
 func (c *Context) PendingReply() (reply Reply, complete func(Reply)) {
-	return Reply{kind: replyPending}, c.complete
+	return pendingReply, c.complete
+}
+
+// eachCode calls f for every error code in the response, if there is one.
+func (r Reply) eachCode(f func(code int16)) {
+	response := r.response
+	if r.raw != nil {
+		response = r.raw.Response
+	}
+	if response != nil {
+		codec.EachCode(response, f)
+	}
+}
+
+// throttleMs returns the response's throttle time, or 0.
+func (r Reply) throttleMs() (ms int32) {
+	if r.raw != nil {
+		return r.raw.ThrottleMs
+	}
+	if throttled, ok := r.response.(kmsg.ThrottleResponse); ok {
+		ms, _ = throttled.Throttle()
+	}
+	return ms
+}
+
+// discard releases the files and buffers of a reply that will not reach a connection.
+func (r Reply) discard() {
+	if r.raw != nil && r.raw.Done != nil {
+		r.raw.Done()
+	}
 }

@@ -1,0 +1,141 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+)
+
+// stages is the request pipeline. Every request passes down this list to its handler, and its
+// reply passes back up, whether the handler returns it or completes it later. A concern that
+// applies to all APIs belongs here, as one stage.
+var stages = []stage{
+	{origins: originNetwork, onReply: logRequest},
+	{origins: originNetwork, onReply: countResponse},
+	{origins: anyOrigin, onRequest: checkVersion},
+	{origins: anyOrigin, onRequest: decodeBody},
+	{origins: originNetwork, onRequest: forwardToController},
+}
+
+// origin is how a request reached this node. The values are bits, so they also form sets.
+type origin uint8
+
+const (
+	// originNetwork is a request read from a connection.
+	originNetwork origin = 1 << iota
+	// originForwarded is a client's request that a broker passed to the controller. The Envelope
+	// around it goes through the pipeline first, as a request of its own.
+	originForwarded
+	// originInternal is a request that this process makes on its own behalf.
+	originInternal
+
+	anyOrigin = originNetwork | originForwarded | originInternal
+)
+
+// A stage is one step of the pipeline. Either hook may be nil. Per-request state belongs in
+// Context, so that passing through a stage allocates nothing.
+type stage struct {
+	origins origin // requests of other origins skip the stage
+
+	// onRequest runs on the goroutine that received the request. If it returns handled, the later
+	// stages and the handler are skipped and reply goes to the earlier stages. Any Reply is
+	// allowed: an error response, a Hangup or a pending one.
+	//
+	// To delay a request, block until a timer fires or c is done. That stalls only the request's
+	// connection, and keeps later requests on it from taking effect first.
+	onRequest func(c *Context, in inbound) (reply Reply, handled bool)
+
+	// onReply sees the final reply once, on any goroutine, and must not block. It returns the reply
+	// to pass on, and must discard a reply that it replaces. To delay the reply, it returns
+	// pendingReply and calls rest.resume later.
+	onReply func(c *Context, reply Reply, rest replyPath) Reply
+}
+
+// inbound is a request on its way to the handler. It aliases the connection's frame buffer, which
+// the handler may release, so a stage must copy whatever it needs in onReply.
+type inbound struct {
+	request kmsg.Request // if encoded is set, empty until decodeBody has run
+	body    []byte
+	encoded bool // the request arrived as body
+}
+
+// invoke runs a request through the pipeline. If it returns a pending Reply, the final one goes
+// to c.deliver, possibly before invoke returns.
+func (h *Handlers) invoke(c *Context, in inbound) Reply {
+	reply := h.descend(c, in)
+	return replyPath{c, c.passed}.ascend(reply)
+}
+
+// invokeEncoded is invoke for a request in wire format.
+func (h *Handlers) invokeEncoded(c *Context, body []byte) Reply {
+	return h.invoke(c, inbound{request: c.row.newRequest(), body: body, encoded: true})
+}
+
+func (h *Handlers) descend(c *Context, in inbound) Reply {
+	for _, s := range h.stages {
+		if s.onRequest != nil && s.origins&c.origin != 0 {
+			if reply, handled := s.onRequest(c, in); handled {
+				return reply
+			}
+		}
+		c.passed++
+	}
+	return c.row.call(h, c, in.request)
+}
+
+// complete supplies the reply to a pending request. Only the first call counts.
+func (c *Context) complete(reply Reply) {
+	if c.completed.Swap(true) {
+		reply.discard()
+		return
+	}
+	replyPath{c, c.passed}.resume(reply)
+}
+
+// replyPath is the stages that a reply has yet to pass: the first remaining ones, in reverse.
+type replyPath struct {
+	c         *Context
+	remaining uint8
+}
+
+func (p replyPath) ascend(reply Reply) Reply {
+	for p.remaining > 0 && reply.kind != replyPending {
+		p.remaining--
+		if s := &p.c.handlers.stages[p.remaining]; s.onReply != nil && s.origins&p.c.origin != 0 {
+			reply = s.onReply(p.c, reply, p)
+		}
+	}
+	return reply
+}
+
+// resume passes an asynchronous reply through the remaining stages and delivers it.
+func (p replyPath) resume(reply Reply) {
+	if reply = p.c.guard(func() Reply { return p.ascend(reply) }); reply.kind != replyPending {
+		p.c.deliver(reply)
+	}
+}
+
+// deliver hands an asynchronous reply to the request's origin.
+func (c *Context) deliver(reply Reply) {
+	if c.sink != nil {
+		c.sink(reply)
+		return
+	}
+	c.send(reply)
+}
+
+// guard turns a panic in f into a Hangup. Asynchronous work runs on the goroutine of a
+// coordinator, a timer or another client, which must survive a bug in serving this request.
+func (c *Context) guard(f func() Reply) (reply Reply) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			c.logPanic(fault)
+			reply = Hangup("internal error")
+		}
+	}()
+	return f()
+}
+
+func (c *Context) logPanic(fault any) {
+	c.handlers.Log.Error("panic while serving a request", zap.Any("panic", fault),
+		zap.Int16("api", c.Key), zap.Int16("version", c.Version), zap.Stack("stack"))
+}
