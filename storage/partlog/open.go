@@ -53,10 +53,11 @@ func Open(o Options) (*Log, error) {
 
 // folder is what the partition's folder holds.
 type folder struct {
-	segments  map[int64]segment.Files
-	snapshots []int64
-	epochs    bool // there is a leader-epoch-checkpoint
-	manifest  manifest
+	segments   map[int64]segment.Files
+	snapshots  []int64
+	epochs     bool // there is a leader-epoch-checkpoint
+	manifest   manifest
+	quarantine bool // there is a QuarantineFile
 }
 
 // readFolder lists the folder, and removes what is left of an earlier life.
@@ -86,6 +87,7 @@ func (l *Log) readFolder() (folder, error) {
 			f.epochs = true
 			continue
 		}
+		f.quarantine = f.quarantine || name == QuarantineFile
 		if name == ManifestFile {
 			f.manifest = l.readManifest()
 			continue
@@ -184,6 +186,9 @@ func (l *Log) open(o Options) error {
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), end))
 	if err := l.verifyEpochs(f.manifest); err != nil {
 		return err
+	}
+	if f.quarantine {
+		l.loadQuarantine()
 	}
 	return l.openProducers(recovered)
 }

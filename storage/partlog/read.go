@@ -111,7 +111,7 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 				return Slice{}, err
 			}
 		}
-		if s.Bytes = min(most, size-at.Position); s.Bytes <= 0 {
+		if s.Bytes = min(most, from.IntactUntil(at.Position, size)-at.Position); s.Bytes <= 0 {
 			s.Bytes = 0
 			return s, nil
 		}

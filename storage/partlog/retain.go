@@ -181,22 +181,13 @@ func (l *Log) removeDoomed(all bool) error {
 
 // tidy mends damaged indexes, and spills those of a log that is not written to.
 func (l *Log) tidy() error {
-	for i, s := range l.list() {
+	for _, s := range l.list() {
 		if !s.Suspect() {
 			continue
 		}
-		rebuilt, err := l.rebuilt(s)
-		if err != nil {
+		if err := l.replaceRebuilt(s); err != nil {
 			return err
 		}
-		segments := slices.Clone(l.list())
-		segments[i] = rebuilt
-		l.publish(segments)
-		if at := slices.Index(l.rolled, s); at >= 0 {
-			l.rolled = slices.Clone(l.rolled)
-			l.rolled[at] = rebuilt
-		}
-		s.Close()
 	}
 	if l.busy {
 		l.busy = false
@@ -207,5 +198,22 @@ func (l *Log) tidy() error {
 			return err
 		}
 	}
+	return nil
+}
+
+// replaceRebuilt rebuilds the indexes of s and publishes the result in its place.
+func (l *Log) replaceRebuilt(s *segment.Segment) error {
+	rebuilt, err := l.rebuilt(s)
+	if err != nil {
+		return err
+	}
+	segments := slices.Clone(l.list())
+	segments[slices.Index(segments, s)] = rebuilt
+	l.publish(segments)
+	if at := slices.Index(l.rolled, s); at >= 0 {
+		l.rolled = slices.Clone(l.rolled)
+		l.rolled[at] = rebuilt
+	}
+	s.Close()
 	return nil
 }

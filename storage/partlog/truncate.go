@@ -20,6 +20,10 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
+	offset, err := l.truncationPoint(offset)
+	if err != nil {
+		return err
+	}
 	l.noteTruncation(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
@@ -49,6 +53,10 @@ func (l *Log) truncateTo(offset int64) error {
 	l.rolled = slices.DeleteFunc(l.rolled, func(s *segment.Segment) bool { return s == active })
 	if err := active.TruncateTo(offset, l.config.Load().IndexIntervalBytes); err != nil {
 		return err
+	}
+	if len(active.Quarantined()) > 0 {
+		active.Quarantine(nil)
+		_ = l.saveQuarantine() // the scrubber drops stale entries
 	}
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), active.NextOffset()))
 	if err := l.epochs.TruncateFromEnd(offset); err != nil {

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"errors"
+	"math"
 
 	"sluice/protocol/record"
 	"sluice/storage/vfs"
@@ -15,12 +16,20 @@ func (s *Segment) ReleaseLog() { s.log.release() }
 
 // Find locates the first batch that ends after offset, the one that holds it if there is one. ok is false if the segment has none.
 func (s *Segment) Find(offset int64) (at Location, ok bool, err error) {
+	if err := s.CheckOffsets(offset, offset); err != nil {
+		return Location{}, false, err
+	}
 	if r := s.recent.Load(); r != nil {
 		if at, ok := r.find(offset); ok {
 			return at, true, nil
 		}
 	}
-	at, _, ok, err = s.scanTo(offset)
+	size := s.size.Load()
+	at, end, ok, err := s.scanTo(offset)
+	if err == nil && !ok && end < size {
+		// Without an error, the reader would skip the rest of the segment.
+		err = &record.Corrupt{Reason: FileName(s.baseOffset, LogSuffix) + ": incomplete batch", Position: int(end)}
+	}
 	return at, ok, err
 }
 
@@ -51,9 +60,9 @@ func (s *Segment) FindEnd(offset, enough int64) (position int64, err error) {
 
 // scanTo finds with the index and then batch by batch the first batch that ends after offset, and the position where those end that do not.
 func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err error) {
-	size := s.size.Load() // first: what comes later is not wanted
-	if size == 0 {
-		return Location{}, 0, false, nil
+	from, size := s.intactRun(offset, s.size.Load()) // first: what comes later is not wanted
+	if size <= from {
+		return Location{}, size, false, nil
 	}
 	start, err := s.indexed(offset)
 	if err != nil {
@@ -64,9 +73,9 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 		return Location{}, 0, false, err
 	}
 	defer s.log.release()
-	sc := newScanner(f, start.position, size)
+	sc := newScanner(f, max(start.position, from), size)
 	defer sc.free()
-	if start.position > 0 {
+	if start.position > from {
 		_, first, err := sc.next()
 		if err != nil && !notBatch(err) {
 			return Location{}, 0, false, err
@@ -74,7 +83,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 		if err != nil || first.NextOffset != s.baseOffset+start.relative+1 {
 			// The index does not fit the log: go through the whole of it and let the writer know.
 			s.suspect.Store(true)
-			sc.position = 0
+			sc.position = from
 		} else if first.NextOffset > offset {
 			return first, first.Position, true, nil
 		}
@@ -173,6 +182,11 @@ func (s *Segment) firstSince(timestampMs, startOffset, batchOffset int64) (found
 		}
 		return !ok, err
 	})
+	if err == nil && ok {
+		err = s.CheckOffsets(batchOffset, found.Offset)
+	} else if err == nil {
+		err = s.CheckOffsets(batchOffset, math.MaxInt64)
+	}
 	return found, ok, err
 }
 

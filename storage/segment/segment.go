@@ -49,6 +49,8 @@ type Segment struct {
 	rebuilding atomic.Bool  // the index files have names for work in progress
 	suspect    atomic.Bool  // a reader found that an index does not fit the log, or makes no sense
 
+	quarantined atomic.Pointer[[]Damage]
+
 	// The largest timestamp and the last offset of the first batch that has it. Of a loaded segment it is read from the time index when
 	// first wanted.
 	maxKnown       atomic.Bool
@@ -440,7 +442,8 @@ func (s *Segment) Created() bool { return s.created }
 func (s *Segment) Deleted() bool { return s.deleted.Load() }
 
 // Suspect says whether a reader found that an index does not fit the log, or makes no sense. Rebuilt makes it good.
-func (s *Segment) Suspect() bool { return s.suspect.Load() }
+// It is false during a quarantine: indexes cannot be rebuilt from damaged batches.
+func (s *Segment) Suspect() bool { return s.suspect.Load() && len(s.Quarantined()) == 0 }
 
 // each calls f for each file that exists.
 func (s *Segment) each(f func(h *handle) error) error {

@@ -1,0 +1,39 @@
+package batchscan
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+
+	"sluice/protocol/record"
+)
+
+// RestoreHeader rewrites the fields outside the CRC in b, the bytes of d. It reports whether that
+// restored the batch: the CRC matches and the batch fills d's offset range exactly.
+func RestoreHeader(b record.Batch, d Damage, epoch record.LeaderEpoch) bool {
+	if len(b) < record.HeaderBytes {
+		return false
+	}
+	setFraming(b, d.FirstOffset, epoch)
+	return b.ValidCRC() && (b.NextOffset() == d.EndOffset || d.EndOffset == UnknownEnd)
+}
+
+// Placeholder returns a batch without records at offset, like those that compaction leaves. At the
+// end of a segment it shows that the gap before it is deliberate.
+func Placeholder(offset int64, epoch record.LeaderEpoch) record.Batch {
+	// Both timestamps, the producer id, its epoch and the sequence are -1.
+	const baseTimestampAt, countAt = 27, 57
+	b := make(record.Batch, record.HeaderBytes)
+	for i := baseTimestampAt; i < countAt; i++ {
+		b[i] = 0xff
+	}
+	setFraming(b, offset, epoch)
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], castagnoli))
+	return b
+}
+
+func setFraming(b record.Batch, baseOffset int64, epoch record.LeaderEpoch) {
+	b.SetBaseOffset(baseOffset)
+	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-epochAt))
+	b.SetLeaderEpoch(epoch)
+	b[magicAt] = record.CurrentMagic
+}

@@ -1,0 +1,122 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"sluice/storage/segment"
+)
+
+const (
+	firstRetryMs = 250
+	maxRetryMs   = 60_000
+	// handoverMs keeps a repaired replica resigned until the controller has moved leadership. The
+	// new leader epoch restarts followers that stopped fetching at the damage.
+	handoverMs = 2000
+
+	logEveryAttempts = 10
+	maxLoggedRanges  = 10 // per segment
+)
+
+var errDamaged = errors.New("the log has a damaged segment")
+
+// incident tracks a replica from the discovery of damage until it is electable again.
+type incident struct {
+	replica  Replica
+	dueMs    int64
+	attempts int
+}
+
+// resumeIncidents picks up the quarantines that logs loaded from disk.
+func (s *Scrubber) resumeIncidents() {
+	for _, r := range s.options.Replicas() {
+		if len(r.Log().Quarantined()) > 0 {
+			s.openIncident(r)
+		}
+	}
+}
+
+func (s *Scrubber) openIncident(r Replica) {
+	if !slices.ContainsFunc(s.incidents, func(in *incident) bool { return in.replica == r }) {
+		s.incidents = append(s.incidents, &incident{replica: r, dueMs: s.nowMs()})
+	}
+	s.publishDamage()
+}
+
+func (s *Scrubber) stepIncidents(ctx context.Context) {
+	if len(s.incidents) == 0 {
+		return
+	}
+	s.incidents = slices.DeleteFunc(s.incidents, func(in *incident) bool {
+		return in.replica.Gone() != nil || s.nowMs() >= in.dueMs && s.attempt(ctx, in)
+	})
+	s.publishDamage()
+}
+
+// attempt tries to repair a replica. It reports whether the incident is over.
+func (s *Scrubber) attempt(ctx context.Context, in *incident) (over bool) {
+	r := in.replica
+	if len(r.Log().Quarantined()) == 0 {
+		r.Reinstate()
+		return true
+	}
+	peers := s.peersOf(r)
+	if len(peers) > 0 {
+		r.Resign(errDamaged)
+	}
+	for _, damaged := range r.Log().Quarantined() {
+		file := damaged.LogPath()
+		// A quarantine loaded from disk may be stale, so the first attempt inspects again.
+		err := s.repair(ctx, r, peers, damaged.BaseOffset(), in.attempts == 0)
+		if err == nil {
+			s.logger(r).Info("repaired segment", zap.String("file", file))
+			s.updateStats(func(stats *Stats) { stats.Repairs++ })
+		} else if in.attempts%logEveryAttempts == 0 && ctx.Err() == nil && r.Gone() == nil {
+			s.logUnrepaired(r, damaged, err)
+		}
+	}
+	if len(r.Log().Quarantined()) == 0 {
+		in.attempts, in.dueMs = 0, s.nowMs()+handoverMs
+	} else {
+		in.dueMs = s.nowMs() + min(int64(firstRetryMs)<<min(in.attempts, 10), maxRetryMs)
+		in.attempts++
+	}
+	return false
+}
+
+func (s *Scrubber) logUnrepaired(r Replica, damaged *segment.Segment, err error) {
+	damage := damaged.Quarantined()
+	for _, d := range damage[:min(len(damage), maxLoggedRanges)] {
+		s.logger(r).Error("cannot repair damaged range; retrying. If no replica has a copy, "+
+			"stop the broker and restore the file or run `sluice repair` on its directory",
+			append(damageFields(damaged, d), zap.Error(err))...)
+	}
+}
+
+func damageFields(s *segment.Segment, d segment.Damage) []zap.Field {
+	return []zap.Field{
+		zap.String("file", s.LogPath()), zap.Int64("first_offset", d.FirstOffset), zap.Int64("last_offset", d.EndOffset-1),
+		zap.Int64("position", d.Position), zap.Int64("bytes", d.Bytes()), zap.String("reason", d.Reason),
+	}
+}
+
+func (s *Scrubber) publishDamage() {
+	var files []DamagedFile
+	for _, in := range s.incidents {
+		for _, damaged := range in.replica.Log().Quarantined() {
+			f := DamagedFile{Topic: in.replica.Topic(), Partition: in.replica.Index(), File: damaged.LogPath()}
+			for i, d := range damaged.Quarantined() {
+				if i == 0 {
+					f.FirstOffset = d.FirstOffset
+				}
+				f.LastOffset = d.EndOffset - 1
+				f.Offsets += d.EndOffset - d.FirstOffset
+			}
+			files = append(files, f)
+		}
+	}
+	s.updateStats(func(stats *Stats) { stats.Damaged = files })
+}
