@@ -128,6 +128,7 @@ var brokerSections = []section{
 	{"Quotas", quotaRows},
 	{"Metrics", metricsRows},
 	{"Tiered storage", remoteRows},
+	{"Sluice only", sluiceRows},
 }
 
 // table is all rows of one kind of resource, by name.

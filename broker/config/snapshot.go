@@ -23,6 +23,14 @@ type Broker struct {
 	// Whether this node was told, or has Kafka's default.
 	NumPartitionsSet, DefaultReplicationFactorSet bool
 
+	// Access.
+	AuthorizerClassName string
+
+	// Sluice only; the keys have the prefix "sluice.".
+	AdminUnrestricted bool
+	AdminTrustedHosts []string
+	EphemeralMaxBytes int64
+
 	// Network.
 	Listeners                    []Listener // every listener, controller ones too
 	AdvertisedListeners          []Listener // of the broker role; those derived from listeners when advertised.listeners is unset

@@ -1,0 +1,12 @@
+package config
+
+// sluiceRows are the configs that Apache Kafka does not have. They are Internal, so DescribeConfigs
+// lists them only when they are set.
+var sluiceRows = []Row{
+	{Name: "sluice.admin.unrestricted", Type: Boolean, Default: "false", Internal: true,
+		Doc: "Lets any caller of the admin port do what an anonymous Kafka client may not, such as reset a broker that requires authentication."},
+	{Name: "sluice.admin.trusted.hosts", Type: List, Valid: AnyList, Internal: true,
+		Doc: "Host names under which a browser may use the admin port, besides localhost, IP addresses and the advertised hosts."},
+	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
+		Doc: "The bytes that an in-memory node (--ephemeral) stores before it behaves like a full disk; if unset, a quarter of the available memory."},
+}
