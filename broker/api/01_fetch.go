@@ -32,7 +32,8 @@ import (
 //	17  replica directory id (KIP-853)
 //	18  high watermark of the asker (KIP-1166)
 //
-// The answer is a list of encoded bytes and file ranges: records are not copied. It comes at once when enough bytes are there, something
+// The answer is a list of encoded bytes and file ranges: records are not copied while the descriptor budget lasts
+// (partlog.Slice.Keep). It comes at once when enough bytes are there, something
 // failed, or the request does not want to wait; else the request is parked, and finishes in the goroutine of whoever moves the high
 // watermark of one of its partitions.
 //
@@ -305,6 +306,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	}
 	f.failed = f.failed || part.result.Diverging != nil
 	f.bytes += part.slice.Bytes
+	part.slice.Keep()
 }
 
 // abortedIn lists the aborted transactions that touch the batches of a part. The end of these is looked up only where there is something to

@@ -142,7 +142,7 @@ func (b *fetchBody) reply() Reply {
 	at := 0
 	for _, c := range b.cuts {
 		segments = append(segments, server.Segment{Bytes: b.buffer.B[at:c.at]},
-			server.Segment{Source: c.slice.File, Offset: c.slice.Position, Length: c.slice.Bytes})
+			server.Segment{Source: c.slice.Source(), Offset: c.slice.Position, Length: c.slice.Bytes})
 		at = c.at
 	}
 	segments = append(segments, server.Segment{Bytes: b.buffer.B[at:]})
