@@ -16,6 +16,7 @@ package api
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -62,6 +63,9 @@ type Deps struct {
 	ProducerIDs *txnflow.ProducerIDs
 	// Clock schedules timers. If nil, New uses the system clock.
 	Clock clock.Clock
+
+	// Uptime is how long the node has been serving clients. May be nil.
+	Uptime func() time.Duration
 }
 
 // Handlers has one method per API, in the file NN_name.go.
@@ -124,7 +128,7 @@ func (h *Handlers) initTransactions() {
 func (h *Handlers) topicCreator() autocreate.Creator {
 	return autocreate.Creator{
 		Config: h.Config, Controller: h.Controller, Channel: backend.ChannelFunc(h.channel),
-		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.Log,
+		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.Log, Uptime: h.Uptime,
 	}
 }
 

@@ -12,7 +12,7 @@ var devProfile = []struct{ key, value, why string }{
 	{"process.roles", "broker,controller", "the node is its own controller"},
 	{"listeners", "PLAINTEXT://localhost:9092", "clients of this machine only, over IPv4 and IPv6; no port for controllers"},
 
-	{"offsets.topic.replication.factor", "1", "one node holds one replica"},
+	{"offsets.topic.replication.factor", "1", "a minimum: see below"},
 	{"transaction.state.log.replication.factor", "1", "likewise"},
 	{"transaction.state.log.min.isr", "1", "likewise"},
 	{"share.coordinator.state.topic.replication.factor", "1", "likewise"},
@@ -45,17 +45,33 @@ func DevProfile() map[string]string {
 	return settings
 }
 
+// KafkaProfile returns the settings that Kafka requires but has no default for.
+func KafkaProfile() map[string]string {
+	return map[string]string{"node.id": "1", "process.roles": "broker,controller"}
+}
+
+// FromProfile reports whether a static config has its value from the profile, not from the operator.
+func (b *Broker) FromProfile(key string) bool { return b.layers.origin[key] == sourceProfile }
+
 // WriteProfiles writes docs/PROFILES.md: how the dev profile differs from Kafka's defaults.
 func WriteProfiles(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprint(out, `# Profiles
 
-There are two sets of defaults. This page is made from the table in `+"`broker/config`"+`; do not edit it.
+A profile is a set of defaults. This page is generated from `+"`broker/config`"+`; do not edit it.
 
-- `+"`sluice`"+` **without** `+"`--config`"+` runs the **dev profile**: one node for a laptop, a container or a test suite.
-- `+"`sluice serve --config server.properties`"+` has **Kafka's defaults**, as in [CONFIG.md](CONFIG.md), for whatever the file does not set.
+| started with | defaults | empty data directory | reset |
+|---|---|---|---|
+| neither of the below | the dev profile, for a laptop or a test suite | formatted at start | allowed ([ADMIN.md](ADMIN.md)) |
+| `+"`--profile kafka`"+` or `+"`SLUICE_PROFILE=kafka`"+` | Kafka's ([CONFIG.md](CONFIG.md)) | formatted at start | refused |
+| `+"`--config server.properties`"+` | Kafka's | needs `+"`sluice format`"+` | refused |
 
-In both, `+"`--set`"+`, other flags and `+"`KAFKA_*`"+` variables win over what is below, one by one: setting one never takes away another.
+Flags and `+"`KAFKA_*`"+` variables override single settings and leave the others alone. Without a file, the data
+directory defaults to the one that `+"`sluice serve --help`"+` names, and the node is node 1 with both roles.
+
+Kafka's defaults listen on all interfaces and need three brokers for groups and transactions.
+[examples/sluice.service](../examples/sluice.service) has the settings for a single node. A node that runs the
+dev profile with controllers in other processes logs a warning at start.
 
 ## Settings of the dev profile
 
@@ -72,11 +88,14 @@ In both, `+"`--set`"+`, other flags and `+"`KAFKA_*`"+` variables win over what 
 	fmt.Fprint(out, `
 Consumers of classic groups bring their own session timeout, 45 s in most clients: `+"`session.timeout.ms`"+` of the client shortens it.
 
-## What else the dev profile does
+## Internal topics in the dev profile
 
-- **The data directory** is the user's own (`+"`sluice serve --help`"+` names it) unless `+"`--data`"+` or `+"`log.dirs`"+` names one, and an empty one is formatted
-  at the start. With a properties file it must have been formatted by `+"`sluice format`"+`, as Kafka wants it.
-- **`+"`sluice reset`"+`**, `+"`POST /reset`"+` on the admin port and `+"`Broker.Reset`"+` empty the broker. With a properties file they are refused.
+Unless their replication factor is set, internal topics get one replica per registered broker, up to three.
+With three replicas the transaction log requires two in the ISR. For the first 15 s after it is ready, a node with
+both roles waits for as many brokers as there are static voters before it creates them.
+
+Topics do not grow with the cluster. In any profile, a broker logs a warning for an internal topic that has fewer
+than three replicas and could have more. The fix is `+"`sluice cluster reassign start TOPIC --replicas 3`"+`.
 
 ## What both have in common, unlike Kafka
 

@@ -44,6 +44,7 @@ type Creator struct {
 	Waiting    *delayed.Purgatory
 	Deleted    *DeletedTopics
 	Log        *zap.Logger
+	Uptime     func() time.Duration // since the node began to serve clients; may be nil
 }
 
 // ShouldCreate reports whether a request for the topic should go through Create. That includes a
@@ -129,7 +130,7 @@ func (c Creator) CreateInternal(ctx context.Context, name string) error {
 
 // request sends one CreateTopics request. It ignores the cancellation of ctx.
 func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopicsResponseTopic, error) {
-	cfg := c.Config()
+	cfg := scaled(c.Config(), c.expectedBrokers())
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Version = request.MaxVersion()
 	seen := make(map[string]bool, len(names))
