@@ -33,6 +33,10 @@ type Options struct {
 	Ready   func() error
 	Version Version
 	Log     *zap.Logger
+	// Middleware wraps all routes. May be nil.
+	Middleware func(http.Handler) http.Handler
+	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
+	MaxConnections int
 }
 
 // Version says what runs.
@@ -67,6 +71,12 @@ func New(o Options) *Server {
 		MaxHeaderBytes:    headerBytes,
 		ErrorLog:          zap.NewStdLog(s.log),
 	}
+	if o.Middleware != nil {
+		s.http.Handler = o.Middleware(s.http.Handler)
+	}
+	if o.MaxConnections > 0 {
+		s.http.ConnState = limitConnections(o.MaxConnections)
+	}
 	if o.Version.Go == "" {
 		o.Version.Go = runtime.Version()
 	}
@@ -88,6 +98,20 @@ func New(o Options) *Server {
 		s.mux.Handle("GET /metrics", o.Metrics)
 	}
 	return s
+}
+
+func limitConnections(limit int) func(net.Conn, http.ConnState) {
+	var open atomic.Int64
+	return func(conn net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			if open.Add(1) > int64(limit) {
+				_ = conn.Close()
+			}
+		case http.StateClosed, http.StateHijacked:
+			open.Add(-1)
+		}
+	}
 }
 
 // Handle mounts a further handler, before Serve: the console and the control API.
