@@ -375,7 +375,7 @@ func (d *Dir) Failure() error {
 	return d.mu.failure
 }
 
-// Fail takes the directory offline. The first reason stays; later ones are ignored. The lock is kept until Close.
+// Fail takes the directory offline. The first reason stays; later ones are ignored. The lock is kept until Unlock or Close.
 func (d *Dir) Fail(reason error) {
 	d.mu.Lock()
 	first := d.mu.failure == nil && !d.mu.closed
@@ -434,10 +434,19 @@ func (d *Dir) Close() error {
 	if closed {
 		return &fs.PathError{Op: "close", Path: d.path, Err: fs.ErrClosed}
 	}
-	if d.lock == nil { // offline from the start
+	return d.Unlock()
+}
+
+// Unlock releases the lock ahead of Close. It is for a directory that has failed.
+func (d *Dir) Unlock() error {
+	d.mu.Lock()
+	lock := d.lock
+	d.lock = nil
+	d.mu.Unlock()
+	if lock == nil { // already unlocked, or offline from the start
 		return nil
 	}
-	return d.lock.Close()
+	return lock.Close()
 }
 
 // sortedPartitions orders keys so that nothing depends on the order of a map.

@@ -45,7 +45,7 @@ func Format(fsys vfs.FS, loaded *config.Broker, f Formatting) ([]string, error) 
 		case !formatted:
 			unformatted = append(unformatted, dir)
 		case !f.IgnoreFormatted:
-			return nil, fmt.Errorf("log directory %s is already formatted; --ignore-formatted leaves it as it is and formats the others", dir)
+			return nil, alreadyFormattedError(fsys, loaded, dir)
 		}
 	}
 	o.Dirs, o.MetadataDir = withMetadataDir(dirs, metadataDir), metadataDir
@@ -112,6 +112,9 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 		return err
 	}
 	if clusterID == "" {
+		if kraft.HasPeers(c) {
+			return errNeedsClusterID
+		}
 		id, err := uuid.New(rand.Reader)
 		if err != nil {
 			return err

@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/kraft"
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
@@ -73,6 +72,9 @@ func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, me
 		}
 		return nil, "", advise(err)
 	}
+	if err := checkMetadataLog(fsys, loaded, opened, o); err != nil {
+		return nil, "", errors.Join(err, opened.Close())
+	}
 	if id := opened[0].ClusterID(); o.ClusterID != "" && o.ClusterID != id {
 		o.Log.Warn("the data directory belongs to another cluster than the one asked for, and stays what it is", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
 	}
@@ -98,18 +100,15 @@ func advise(err error) error {
 	return err
 }
 
-// howToFormat returns advice for an unformatted directory, with the command for this configuration.
-func howToFormat(fsys vfs.FS, dirs []string, c *config.Broker) string {
-	start := ""
-	if c.IsController && !kraft.Static(c) {
-		start = " --standalone"
-	}
-	for _, dir := range dirs {
-		if m, err := checkpoint.ReadMetaProperties(fsys, dir); err == nil {
-			return fmt.Sprintf("if it had data, bring that back (is its volume mounted?); if it is new, run `sluice format --config FILE --cluster-id %s%s --ignore-formatted`", m.ClusterID, start)
+// ReleaseFailed closes the lock file of a failed log directory, so that its volume can be
+// unmounted. The metadata directory stays locked, because the node still writes to it.
+func ReleaseFailed(c *config.Broker, opened logdir.Dirs, failed string) {
+	_, metadataDir := directories(c, false)
+	for _, d := range opened {
+		if d.Path() == failed && failed != metadataDir {
+			_ = d.Unlock() // closing a file on a failed disk may fail too
 		}
 	}
-	return fmt.Sprintf("run `sluice format --config FILE --cluster-id \"$(sluice random-uuid)\"%s` once", start)
 }
 
 // MetadataID returns the id of the metadata directory, which identifies a voter (KIP-853).

@@ -36,6 +36,12 @@ func Static(c *config.Broker) bool {
 	return len(c.ControllerQuorumVoters) > 0 || len(c.ControllerQuorumBootstrapServers) == 0
 }
 
+// HasPeers reports whether the configuration proves that another node is a controller. A single
+// bootstrap server proves nothing: it may be this node.
+func HasPeers(c *config.Broker) bool {
+	return !c.IsController || len(c.ControllerQuorumVoters) > 1 || len(c.ControllerQuorumBootstrapServers) > 1
+}
+
 // Options returns the controller options that follow from the configuration. endpoints are this
 // node's controller listeners. The caller adds storage, network, time and logging.
 func Options(c *config.Broker, clusterID string, endpoints []config.Listener) controller.Options {
