@@ -29,6 +29,8 @@ func TestParseProperties(t *testing.T) {
 		"unicode":                 {`a=\u00e4\u20AC\ud83d\ude00`, map[string]string{"a": "ä€😀"}},
 		"half a surrogate pair":   {`a=\ud83dx`, map[string]string{"a": "\uFFFDx"}},
 		"UTF-8":                   {"a=ä", map[string]string{"a": "ä"}},
+		"BOM":                     {"\ufeffa=1", map[string]string{"a": "1"}},
+		"UTF-16":                  {"\xff\xfea\x00=\x00\xe4\x00\r\x00\n\x00", map[string]string{"a": "ä"}},
 		"Latin-1":                 {"a=\xe4", map[string]string{"a": "ä"}},
 		"the last one counts":     {"a=1\na=2", map[string]string{"a": "2"}},
 		"nothing":                 {" \n\t\n#\n", map[string]string{}},
@@ -67,7 +69,7 @@ func FuzzParseProperties(f *testing.F) {
 			return
 		}
 		escape := func(s string) string {
-			return strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\f", `\f`, " ", `\ `, "=", `\=`, ":", `\:`, "#", `\#`, "!", `\!`).Replace(s)
+			return strings.NewReplacer("\x00", `\u0000`, "\ufeff", `\ufeff`, `\`, `\\`, "\n", `\n`, "\r", `\r`, "\t", `\t`, "\f", `\f`, " ", `\ `, "=", `\=`, ":", `\:`, "#", `\#`, "!", `\!`).Replace(s)
 		}
 		var again strings.Builder
 		for key, value := range first {

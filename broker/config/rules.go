@@ -17,7 +17,11 @@ func (b *Broker) checkNode(problem problemFunc) {
 	} else if b.NodeID != v.int32("broker.id") {
 		problem("broker.id", "must be the same as node.id (%d), whose old name it is", b.NodeID)
 	}
-	if len(b.ProcessRoles) == 0 {
+	if len(b.ProcessRoles) == 0 && b.layers.static["zookeeper.connect"] != "" {
+		problem("process.roles", "must be set: these settings are for a ZooKeeper broker, and ZooKeeper is not used. "+
+			"For a single node, add process.roles=broker,controller. For a cluster, also add controller.listener.names=CONTROLLER, "+
+			"controller.quorum.voters=ID@HOST:9093,... and CONTROLLER://:9093 to listeners")
+	} else if len(b.ProcessRoles) == 0 {
 		problem("process.roles", "must be set: broker, controller, or broker,controller")
 	}
 	voters, err := parseVoters(v.list("controller.quorum.voters"))

@@ -14,6 +14,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"sluice/broker/config"
+	"sluice/internal/textfile"
 )
 
 // typePEM is the type of a store that holds text; the others are files of Java.
@@ -43,7 +44,7 @@ func keyStore(s config.KeyStore) ([]tls.Certificate, error) {
 	case s.Location == "":
 		return nil, nil
 	}
-	content, err := readStore(s.Location)
+	content, err := readStore(s.Location, s.Type)
 	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore.location: %w", err)
 	}
@@ -88,7 +89,7 @@ func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 	default:
 		at = "ssl.truststore.location=" + s.Location
 		var content []byte
-		if content, err = readStore(s.Location); err != nil {
+		if content, err = readStore(s.Location, s.Type); err != nil {
 			return nil, fmt.Errorf("ssl.truststore.location: %w", err)
 		}
 		switch {
@@ -120,7 +121,7 @@ func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 const maxStoreBytes = 16 << 20
 
 // readStore reads a file that a client may have named: it may be anything.
-func readStore(path string) ([]byte, error) {
+func readStore(path, storeType string) ([]byte, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -129,6 +130,8 @@ func readStore(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s is no regular file", path)
 	case info.Size() > maxStoreBytes:
 		return nil, fmt.Errorf("%s has more than %d bytes", path, maxStoreBytes)
+	case storeType == typePEM:
+		return textfile.ReadFile(path, maxStoreBytes)
 	}
 	return os.ReadFile(path)
 }

@@ -64,6 +64,7 @@ Exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reach
 	root.AddCommand(newClientCommands()...)
 	root.AddCommand(newDocsCommand(), newVersionCommand())
 	addGenerated(root)
+	acceptKafkaSpellings(root)
 	root.SetUsageFunc(usage)
 	root.SetFlagErrorFunc(exit.Flags)
 	return root

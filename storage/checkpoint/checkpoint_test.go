@@ -173,7 +173,7 @@ func TestParseMetaProperties(t *testing.T) {
 		{"version=1\nnode.id=x\ncluster.id=c", MetaProperties{}, `f: node.id "x" is not a number of at least 0`},
 		{"version=1\nnode.id=-1\ncluster.id=c", MetaProperties{}, `f: node.id "-1" is not a number of at least 0`},
 		{"version=1\nnode.id=1\ncluster.id=c\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ", MetaProperties{}, "f: directory.id AAAAAAAAAAAAAAAAAAAAAQ is reserved"},
-		{"version=1\nnode.id=1\ncluster.id=\\u12", MetaProperties{}, `f: line 3: \u12 is not \u and four hexadecimal digits`},
+		{"version=1\nnode.id=1\ncluster.id=\\u12", MetaProperties{}, `f: line 3: \u must be followed by four hexadecimal digits`},
 	} {
 		got, err := ParseMetaProperties("f", []byte(test.content))
 		text := ""

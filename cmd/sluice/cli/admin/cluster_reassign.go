@@ -3,11 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -124,46 +122,6 @@ A throttle is a number of bytes a second that each broker copies at most. "wait"
 type placementKey struct {
 	topic     string
 	partition int32
-}
-
-// readPlan reads a file of Kafka's reassign-partitions tool. Without a name there is nothing in it.
-func readPlan(name string) (r reassignment, err error) {
-	r.Version = 1
-	if name == "" {
-		return r, nil
-	}
-	content, err := os.ReadFile(name)
-	if err != nil {
-		return r, fmt.Errorf("cannot read the plan: %w", err)
-	}
-	var plan struct {
-		Version    int
-		Partitions []struct {
-			placement
-			LogDirs []string `json:"log_dirs"`
-		}
-	}
-	if err := json.Unmarshal(content, &plan); err != nil {
-		return r, fmt.Errorf("%s is no plan: %w", name, err)
-	}
-	if plan.Version != 1 || plan.Partitions == nil {
-		return r, fmt.Errorf(`%s is no plan: want {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2,3]}]}`, name)
-	}
-	seen := map[placementKey]bool{}
-	for _, p := range plan.Partitions {
-		key := placementKey{p.Topic, p.Partition}
-		switch {
-		case len(p.Replicas) == 0:
-			return r, fmt.Errorf("%s gives %s, partition %d, no replicas", name, p.Topic, p.Partition)
-		case slices.ContainsFunc(p.LogDirs, func(dir string) bool { return dir != "any" }):
-			return r, fmt.Errorf("%s names log directories, which this command does not choose: take log_dirs out", name)
-		case seen[key]:
-			return r, fmt.Errorf("%s has %s, partition %d, twice", name, p.Topic, p.Partition)
-		}
-		seen[key] = true
-		r.Partitions = append(r.Partitions, placement{Topic: p.Topic, Partition: p.Partition, Replicas: p.Replicas})
-	}
-	return r, nil
 }
 
 // selectPartitions is all partitions of topics; all there are where no topic is named.

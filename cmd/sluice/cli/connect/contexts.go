@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/broker/config"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/properties"
 )
 
 // Contexts are named connections from a file of the person's own. The file is in properties form, NAME.KEY=VALUE, as a broker's settings are:
@@ -77,8 +77,11 @@ func ReadContexts() (Contexts, error) {
 		return c, fmt.Errorf("cannot read the contexts: %w", err)
 	}
 	defer func() { _ = file.Close() }() // only read
-	if c.properties, err = config.ParseProperties(file); err != nil {
+	if c.properties, err = properties.Read(file); err != nil {
 		return c, fmt.Errorf("%s: %w", c.Path, err)
+	}
+	for key, value := range c.properties {
+		c.properties[key] = strings.TrimSpace(value)
 	}
 	c.Current = c.properties["current"]
 	delete(c.properties, "current")

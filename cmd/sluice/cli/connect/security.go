@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -12,7 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/textfile"
 )
+
+// maxCredentialBytes limits a certificate, key or password file.
+const maxCredentialBytes = 16 << 20
 
 // check refuses settings that do not go together, before anything is connected.
 func (s Security) check() error {
@@ -38,7 +41,7 @@ func (s Security) TLSConfig() (*tls.Config, error) {
 	}
 	c := &tls.Config{ServerName: s.ServerName, InsecureSkipVerify: s.Insecure} //nolint:gosec // only when the person asked for it by --tls-insecure
 	if s.CA != "" {
-		pem, err := os.ReadFile(s.CA)
+		pem, err := textfile.ReadFile(s.CA, maxCredentialBytes)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the certificates to trust: %w", err)
 		}
@@ -48,13 +51,25 @@ func (s Security) TLSConfig() (*tls.Config, error) {
 		}
 	}
 	if s.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(s.Cert, s.Key)
+		pair, err := s.keyPair()
 		if err != nil {
 			return nil, fmt.Errorf("cannot load the certificate %s with the key %s: %w", s.Cert, s.Key, err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
+}
+
+func (s Security) keyPair() (tls.Certificate, error) {
+	cert, err := textfile.ReadFile(s.Cert, maxCredentialBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadFile(s.Key, maxCredentialBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // mechanism is nil without a login.
@@ -64,7 +79,7 @@ func (s Security) mechanism() (sasl.Mechanism, error) {
 	}
 	password := s.Password
 	if s.PasswordFile != "" {
-		content, err := os.ReadFile(s.PasswordFile)
+		content, err := textfile.ReadFile(s.PasswordFile, maxCredentialBytes)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the password: %w", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/strictjson"
+	"sluice/internal/textfile"
 )
 
 // lineBytesMax bounds one record of the input, in bytes.
@@ -61,6 +62,7 @@ type inputOptions struct {
 	layout        string // of kgo.NewRecordReader; empty for lines
 	separator     string // between key and value of a line; empty: lines are values
 	tombstones    bool   // an empty value is null
+	raw           bool   // do not decode the input as text
 }
 
 func (o inputOptions) check() error {
@@ -76,8 +78,18 @@ func (o inputOptions) check() error {
 	return nil
 }
 
+// isText reports whether the input is lines of text. A layout with sizes, or one that spells out a
+// carriage return or other bytes, describes the input exactly.
+func (o inputOptions) isText() bool {
+	exact := strings.Contains(o.layout, `\r`) || strings.Contains(o.layout, `\x`) || strings.Contains(o.layout, "\r")
+	return !o.raw && (o.layout == "" || isLine(o.layout) && !exact)
+}
+
 // open starts to read.
 func (o inputOptions) open(r io.Reader) (source, error) {
+	if o.isText() {
+		r = textfile.NewReader(r)
+	}
 	if o.layout != "" {
 		reader, err := kgo.NewRecordReader(r, o.layout)
 		if err != nil {
@@ -109,7 +121,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	lines.Split(splitLine)
 	number := 0
 	return func() (*kgo.Record, error) {
-		for lines.Scan() {
+		for lines.Scan() && lines.Err() == nil { // after a read error, Scan yields the partial line
 			number++
 			line := lines.Bytes()
 			if o.json && len(bytes.TrimSpace(line)) == 0 {
@@ -153,14 +165,9 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 		if !utf8.Valid(line) { // encoding/json would put U+FFFD there
 			return nil, errors.New("not a record in JSON: it is not UTF-8; bytes that are no text go into keyBase64 and valueBase64")
 		}
-		d := json.NewDecoder(bytes.NewReader(line))
-		d.DisallowUnknownFields() // a misspelt field would be a record without its key
-		var j jsonRecord
-		if err := d.Decode(&j); err != nil {
+		var j jsonInput
+		if err := strictjson.Unmarshal(line, &j); err != nil {
 			return nil, fmt.Errorf("not a record in JSON: %w", err)
-		}
-		if d.More() {
-			return nil, errors.New("not a record in JSON: something follows the object")
 		}
 		return j.record(o.keepPartition)
 	}

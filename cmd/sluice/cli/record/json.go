@@ -3,8 +3,6 @@ package record
 
 import (
 	"encoding/json"
-	"fmt"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -68,52 +66,4 @@ func valueOrBytes(b []byte) (**string, []byte) {
 		return nil, b
 	}
 	return &text, nil
-}
-
-func bytesOf(what string, text *string, b []byte) ([]byte, error) {
-	switch {
-	case text != nil && b != nil:
-		return nil, fmt.Errorf("both %s and %sBase64 are given", what, what)
-	case text != nil:
-		return []byte(*text), nil
-	}
-	return b, nil
-}
-
-func textOf(value **string) *string {
-	if value == nil {
-		return nil
-	}
-	return *value
-}
-
-// record is what a line of JSON says. Topic and offset are left out: they are where the record came from.
-func (j *jsonRecord) record(keepPartition bool) (*kgo.Record, error) {
-	r := &kgo.Record{Partition: -1}
-	var err error
-	if r.Key, err = bytesOf("key", j.Key, j.KeyBase64); err != nil {
-		return nil, err
-	}
-	if r.Value, err = bytesOf("value", textOf(j.Value), j.ValueBase64); err != nil {
-		return nil, err
-	}
-	for _, h := range j.Headers {
-		value, err := bytesOf("value", textOf(h.Value), h.ValueBase64)
-		if err != nil {
-			return nil, fmt.Errorf("header %s: %w", h.Key, err)
-		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
-	}
-	if j.Timestamp != "" {
-		if r.Timestamp, err = time.Parse(time.RFC3339Nano, j.Timestamp); err != nil {
-			return nil, fmt.Errorf("timestamp %q: want RFC 3339, as 2026-01-31T15:04:05Z", j.Timestamp)
-		}
-	}
-	if keepPartition && j.Partition != nil {
-		if *j.Partition < 0 {
-			return nil, fmt.Errorf("partition %d: want 0 or more", *j.Partition)
-		}
-		r.Partition = *j.Partition
-	}
-	return r, nil
 }

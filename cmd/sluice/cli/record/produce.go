@@ -77,8 +77,11 @@ func NewProduceCommand() *cobra.Command {
 		Long: `Write records to a topic: each VALUE, or each line of the standard input. The command succeeds when the broker has
 acknowledged all of them. A topic that does not exist is created if the broker allows it (auto.create.topics.enable).
 
+Lines end with LF or CRLF. A byte order mark is dropped, and UTF-16 is converted to UTF-8; --raw turns this off.
+
 With --input json each line is an object as "consume -o json" prints it: key, value (or keyBase64, valueBase64), headers
-and timestamp are taken; topic and offset are not; partition only with --keep-partition.
+and timestamp are taken; topic and offset are not; partition only with --keep-partition. A key or value that is not
+a string is written as JSON text. A timestamp is RFC 3339 or milliseconds since 1970.
 
 With --format the input is split by a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d timestamp, and %K, %V, %H
 sizes before what they are the sizes of. Everything else, as \t and \n, stands for itself.`,
@@ -165,6 +168,7 @@ sizes before what they are the sizes of. Everything else, as \t and \n, stands f
 	flags.StringVarP(&in.separator, "key-separator", "K", "", "the key of each line ends at the first `TEXT`")
 	flags.StringVarP(&in.layout, "format", "f", "", "split the input by this `LAYOUT`")
 	flags.BoolVarP(&in.tombstones, "tombstones", "Z", false, "an empty value is null, which deletes its key from a compacted topic")
+	flags.BoolVar(&in.raw, "raw", false, "keep the input byte-exact: only LF ends a line, and nothing is decoded")
 	flags.BoolVar(&in.keepPartition, "keep-partition", false, "write each record to the partition that its JSON names")
 	p.add(cmd)
 	format.AddFlag(cmd)

@@ -1,0 +1,64 @@
+package textfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+func encodeUTF16(order binary.AppendByteOrder, text string) (encoded []byte) {
+	for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {
+		encoded = order.AppendUint16(encoded, unit)
+	}
+	return encoded
+}
+
+// Every encoding of a text decodes to the same bytes, however the input is chunked.
+func FuzzNewReader(f *testing.F) {
+	for _, seed := range []string{"", "a", "tea\r\nk\u00e4se 😀\r\n", "a\rb\r\r\n\r", "\xff\xfe\x00\xd8", strings.Repeat("x", 64<<10-1) + "\r\ny"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		_, _ = io.Copy(io.Discard, NewReader(strings.NewReader(text))) // must not panic
+		if !utf8.ValidString(text) || strings.HasPrefix(text, "\ufeff") || strings.HasPrefix(text, "\x00") {
+			return
+		}
+		for name, encoded := range map[string][]byte{
+			"UTF-8": []byte(text), "UTF-8 with BOM": []byte("\ufeff" + text),
+			"UTF-16LE": encodeUTF16(binary.LittleEndian, text), "UTF-16BE": encodeUTF16(binary.BigEndian, text),
+		} {
+			got, err := io.ReadAll(NewReader(iotest.OneByteReader(bytes.NewReader(encoded))))
+			if want := strings.ReplaceAll(text, "\r\n", "\n"); err != nil || string(got) != want {
+				t.Errorf("%s: got %.40q, %v; want %.40q", name, got, err, want)
+			}
+		}
+	})
+}
+
+func TestReadAll_NamesTheCause(t *testing.T) {
+	for content, want := range map[string]string{
+		"a\x00=\x00":                    "UTF-16 without a byte order mark",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
+		"\xff\xfea\x00b":                "not valid UTF-16",
+		"\xff\xfe\x3d\xd8":              "not valid UTF-16",
+		"\xfe\xff\xd8\x3d\x00a":         "not valid UTF-16",
+		"123456789":                     "the limit is 8 bytes",
+	} {
+		if _, err := ReadAll(strings.NewReader(content), 8); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", content, err, want)
+		}
+	}
+}
+
+func TestNewReader_DoesNotReadPastALine(t *testing.T) {
+	later := strings.NewReader("later")
+	n, err := NewReader(io.MultiReader(strings.NewReader("a\n"), later)).Read(make([]byte, 16))
+	if n != 2 || err != nil || later.Len() != len("later") {
+		t.Errorf("read %d bytes, %v; %d bytes left", n, err, later.Len())
+	}
+}
