@@ -16,6 +16,7 @@ type Sources struct {
 	Env       map[string]string // as FromEnv returns it
 	File      map[string]string // as ParseProperties returns it
 	Profile   map[string]string // as DevProfile returns it
+	Environ   []string          // "NAME=value" pairs for the environment config provider
 }
 
 // Names of sources in warnings and errors.
@@ -95,6 +96,8 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 			}
 		}
 	}
+	unresolved, unresolvedSecrets := l.resolveProviders(sources.Environ)
+	warnings, errs = append(warnings, unresolved...), append(errs, unresolvedSecrets...)
 	for _, pair := range [][2]string{{"node.id", "broker.id"}, {"broker.id", "node.id"}} {
 		text, given := l.static[pair[0]]
 		if _, has := l.static[pair[1]]; given && !has {
