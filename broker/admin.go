@@ -3,8 +3,11 @@ package broker
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"time"
+
+	"go.uber.org/zap"
 
 	"sluice/broker/admin"
 	"sluice/broker/server"
@@ -19,6 +22,13 @@ func (b *Broker) openAdmin() error {
 		return nil
 	}
 	listener, err := b.config.listen(b.config.Admin)
+	if server.IsAddressInUse(err) && b.config.AdminFallback {
+		host, _, _ := net.SplitHostPort(b.config.Admin) // listen has parsed it
+		if listener, err = b.config.listen(net.JoinHostPort(host, "0")); err == nil {
+			b.log.Warn("admin port in use; using a free port, which `sluice reset` needs as --admin",
+				zap.String("in_use", b.config.Admin), zap.Stringer("admin", listener.Addr()))
+		}
+	}
 	switch {
 	case server.IsAddressInUse(err):
 		return fmt.Errorf("the admin address %s is in use by another program: stop that one, choose another address by --admin HOST:PORT, or none by --admin off", b.config.Admin)

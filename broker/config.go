@@ -51,6 +51,8 @@ type Config struct {
 	PublishedPort int
 	// Admin is the HOST:PORT of the admin HTTP server. Empty or "off" disables it.
 	Admin string
+	// AdminFallback selects a free port, instead of failing, when the port of Admin is in use.
+	AdminFallback bool
 
 	// Network, if set, replaces the system's network; listeners then need an explicit host such as
 	// localhost. Together with Ephemeral it lets the broker run inside a testing/synctest bubble.
@@ -91,7 +93,7 @@ func (c Config) dial() func(ctx context.Context, network, address string) (net.C
 
 // load merges the sources and checks them. Warnings go to the log.
 func (c Config) load() (*config.Broker, error) {
-	sources := config.Sources{Overrides: maps.Clone(c.Overrides), Flags: map[string]string{}, Env: config.FromEnv(c.Environment), File: c.Properties}
+	sources := config.Sources{Overrides: maps.Clone(c.Overrides), Flags: map[string]string{}, Env: config.FromEnv(c.Environment), File: c.Properties, Environ: c.Environment}
 	if sources.Overrides == nil {
 		sources.Overrides = map[string]string{}
 	}

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"regexp"
 	"strings"
 )
@@ -25,16 +26,22 @@ var advertisedHost = regexp.MustCompile(`://(\[[^\]]*\]|[^:,]*):`)
 
 // FromEnv maps the KAFKA_ variables among environ ("NAME=value") to keys as the apache/kafka image does: KAFKA_NODE_ID is node.id;
 // two underscores stand for one, three for a dash. As there, listeners is made of advertised.listeners when only that is given.
+// Bitnami's KAFKA_CFG_X counts as KAFKA_X, and wins over it.
 func FromEnv(environ []string) map[string]string {
-	values := make(map[string]string)
+	values, bitnami := make(map[string]string), make(map[string]string)
 	for _, variable := range environ {
 		name, text, ok := strings.Cut(variable, "=")
 		rest, ours := strings.CutPrefix(name, "KAFKA_")
 		if !ok || !ours || rest == "" || notConfigs[name] {
 			continue
 		}
-		values[envKey(rest)] = text
+		if key, ok := strings.CutPrefix(rest, "CFG_"); ok {
+			bitnami[envKey(key)] = text
+		} else {
+			values[envKey(rest)] = text
+		}
 	}
+	maps.Copy(values, bitnami)
 	if advertised := values["advertised.listeners"]; advertised != "" && values["listeners"] == "" && values["process.roles"] != "controller" {
 		values["listeners"] = advertisedHost.ReplaceAllString(advertised, "://0.0.0.0:")
 	}

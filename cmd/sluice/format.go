@@ -8,15 +8,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/properties"
 	"sluice/protocol/uuid"
 )
 
 func newFormatCommand() *cobra.Command {
 	var file, release string
 	var set, given []string
+	var image bool
 	var f broker.Formatting
 	cmd := &cobra.Command{
 		Use:   "format --config FILE --cluster-id ID",
@@ -47,14 +48,19 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 			if level, ok := f.Features[connect.MetadataVersion]; ok && release == "" {
 				f.Levels = connect.ReleaseLevels(connect.ReleaseAt(level))
 			}
-			properties, err := os.Open(file)
-			if err != nil {
-				return fmt.Errorf("cannot read the properties file: %w", err)
-			}
-			defer properties.Close()
 			c := broker.Config{Environment: os.Environ()}
-			if c.Properties, err = config.ParseProperties(properties); err != nil {
-				return fmt.Errorf("%s: %w", file, err)
+			if c.Properties, err = properties.ReadFile(file); err != nil {
+				return err
+			}
+			if image {
+				settings, err := readImageSettings(cmd.Context())
+				if err != nil {
+					return err
+				}
+				c.Environment = settings.Environ
+				if settings.Formatted && f.IgnoreFormatted {
+					return nil // start scripts pass a new random id on every restart
+				}
 			}
 			if c.Overrides, err = parseSettings(set); err != nil {
 				return err
@@ -82,6 +88,7 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 	flags.BoolVarP(&f.Standalone, "standalone", "s", false, "this controller is the only voter that the quorum begins with")
 	flags.StringVarP(&f.InitialControllers, "initial-controllers", "I", "", "the `VOTERS` that the quorum begins with: ID@HOST:PORT:DIRECTORY-ID, comma-separated")
 	flags.BoolVarP(&f.NoInitialControllers, "no-initial-controllers", "N", false, "this controller joins a quorum that there is")
+	addImageFlag(flags, &image)
 	return cmd
 }
 

@@ -20,8 +20,8 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"sluice/broker"
-	"sluice/broker/config"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/properties"
 )
 
 // stopTimeout bounds how long SIGTERM waits for what is in flight. With what comes after it, it is below the ten seconds after which Docker
@@ -42,12 +42,14 @@ type serveFlags struct {
 	clusterID string
 	kafkaLog  bool
 	withStdin bool
+	image     bool
+	adminSet  bool // --admin was given
 }
 
 func newServeCommand() *cobra.Command {
 	var f serveFlags
 	cmd := &cobra.Command{
-		Use:   "serve",
+		Use:   "serve [FILE]",
 		Short: "Run the broker (what sluice does without a command)",
 		Long: `Run the broker until SIGTERM or Ctrl-C; a second one leaves at once.
 
@@ -63,10 +65,17 @@ the environment over the file, and the file over the profile.`,
   sluice serve --set num.partitions=3 --set auto.create.topics.enable=false
   sluice serve --nodes 3
   sluice serve --config server.properties`,
-		Args:          exit.Args(cobra.NoArgs),
+		Args:          exit.Args(cobra.MaximumNArgs(1)),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				if f.config != "" || args[0] == "" {
+					return exit.Usagef("name one properties file, as an argument or with --config")
+				}
+				f.config = args[0]
+			}
+			f.adminSet = cmd.Flag("admin").Changed
 			if flag := cmd.Flag("data"); flag.Changed && f.data == "" {
 				return exit.Usagef("--data is empty: name a directory, or leave it out")
 			}
@@ -89,6 +98,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
 	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print the lines that programs wait for in the log of Apache Kafka")
 	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input ends, as it does with the program that holds its other end")
+	addImageFlag(flags, &f.image)
 	return cmd
 }
 
@@ -101,7 +111,7 @@ func serve(ctx context.Context, f serveFlags) error {
 	if err := coarsenTimers(); err != nil {
 		log.Debug("the Go runtime will take more CPU than it need", zap.Error(err))
 	}
-	c, err := f.brokerConfig(log)
+	c, image, err := f.configure(ctx, log)
 	if err != nil {
 		return err
 	}
@@ -117,6 +127,7 @@ func serve(ctx context.Context, f serveFlags) error {
 		}
 		return err
 	}
+	finishImageStart(asked, b.Nodes()[0], image, log)
 	tell := func(state string) {
 		if err := tellSupervisor(state); err != nil {
 			log.Warn("the supervisor was not told", zap.Error(err))
@@ -230,6 +241,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		Version:     programVersion(),
 		Log:         log,
 	}
+	c.AdminFallback = c.Dev && !f.adminSet
 	var err error
 	if c.Overrides, err = parseSettings(f.set); err != nil {
 		return c, err
@@ -262,13 +274,8 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		c.PublishedPort = int(port)
 	}
 	if f.config != "" {
-		file, err := os.Open(f.config)
-		if err != nil {
-			return c, fmt.Errorf("cannot read the properties file: %w", err)
-		}
-		defer file.Close()
-		if c.Properties, err = config.ParseProperties(file); err != nil {
-			return c, fmt.Errorf("%s: %w", f.config, err)
+		if c.Properties, err = properties.ReadFile(f.config); err != nil {
+			return c, err
 		}
 	}
 	if c.Dev && !f.ephemeral {

@@ -5,9 +5,12 @@ package lint
 // so that a new package or a new edge is a line in this table, to be read in review. docs/ARCHITECTURE.md draws the layers.
 var edges = map[string][]string{
 	// L0
-	"internal/assert": {},
-	"internal/clock":  {},
-	"internal/lint":   {},
+	"internal/assert":     {},
+	"internal/textfile":   {},
+	"internal/strictjson": {},
+	"internal/properties": {"internal/textfile"},
+	"internal/clock":      {},
+	"internal/lint":       {},
 
 	// L1: bytes and schemas, no I/O
 	"protocol/uuid":      {},
@@ -19,7 +22,7 @@ var edges = map[string][]string{
 	// L2: three islands; none imports another
 	"storage/vfs":         {"internal/assert"},
 	"storage/vfs/errorfs": {"storage/vfs"},
-	"storage/checkpoint":  {"internal/assert", "protocol/uuid", "storage/vfs"},
+	"storage/checkpoint":  {"internal/assert", "protocol/uuid", "storage/vfs", "internal/properties"},
 	"storage/epoch":       {"internal/assert", "protocol/record", "storage/checkpoint", "storage/vfs"},
 	"storage/segment":     {"internal/assert", "protocol/record", "storage/vfs"},
 	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: how files of a log are named
@@ -45,13 +48,13 @@ var edges = map[string][]string{
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
-	"broker/config":       {"internal/assert", "protocol/compress", "protocol/record", "replication/metadata"}, // metadata: the ConfigValidator interface and its plain structs
+	"broker/config":       {"internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":      {"internal/assert", "internal/clock"},
 	"broker/fetchsession": {"internal/assert", "protocol/uuid"},
 	"broker/metrics":      {"broker/server"}, // it implements server.Observer
 	"broker/admin":        {},
 	"broker/memnet":       {},
-	"broker/ssl":          {"broker/config"},
+	"broker/ssl":          {"broker/config", "internal/textfile"},
 	"broker/coordinator":  {"internal/assert", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
 	"broker/api": {
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/txnflow", "internal/clock",
@@ -76,14 +79,15 @@ var edges = map[string][]string{
 	"broker/internal/txnflow":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "internal/clock", "protocol/record", "replication/metadata", "replication/partition"},
 
 	// L6: the command line
-	"cmd/sluice":      {"..."},
-	"cmd/sluice/dump": {"protocol/...", "storage/..."},
+	"cmd/sluice":                   {"..."},
+	"cmd/sluice/dump":              {"protocol/...", "storage/..."},
+	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/textfile"},
 	// The commands that talk to any cluster know of this broker only how it reads properties files.
 	"cmd/sluice/cli/exit":      {},
 	"cmd/sluice/cli/output":    {"cmd/sluice/cli/exit"},
-	"cmd/sluice/cli/connect":   {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "broker/config"},
-	"cmd/sluice/cli/admin":     {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect"},
-	"cmd/sluice/cli/record":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin"}, // admin: completes names of topics
+	"cmd/sluice/cli/connect":   {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/properties", "internal/textfile"},
+	"cmd/sluice/cli/admin":     {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
+	"cmd/sluice/cli/record":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
 	"cmd/sluice/cli/adminport": {"cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/wait":      {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":     {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},

@@ -1,0 +1,43 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Topic describes a topic for CreateTopic.
+type Topic struct {
+	Name       string
+	Partitions int32 // 0 selects num.partitions
+	Replicas   int16 // 0 selects default.replication.factor
+	Configs    map[string]string
+}
+
+// CreateTopic creates a topic without a client connection. If the controller refuses, the error
+// wraps a *kerr.Error, such as kerr.TopicAlreadyExists.
+func (b *Broker) CreateTopic(ctx context.Context, t Topic) error {
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = t.Name, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1)
+	for name, value := range t.Configs {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = append(request.Topics, topic)
+	response, err := request.RequestWith(ctx, b.channel)
+	if err != nil {
+		return fmt.Errorf("create topic %s: %w", t.Name, err)
+	}
+	for _, result := range response.Topics {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+			if result.ErrorMessage != nil {
+				err = fmt.Errorf("%s (%w)", *result.ErrorMessage, err)
+			}
+			return fmt.Errorf("create topic %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}

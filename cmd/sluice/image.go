@@ -1,0 +1,112 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"sluice/broker"
+	"sluice/cmd/sluice/internal/imageenv"
+)
+
+const (
+	imageCommandTimeout = time.Minute      // for one *_COMMAND variable
+	createTopicsTimeout = 10 * time.Minute // for enough brokers to join
+	createTopicsBackoff = 500 * time.Millisecond
+)
+
+// addImageFlag defines the flag that the image's scripts pass. Outside a container, variables such
+// as NODE_ID and paths such as /kafka must not affect the broker.
+func addImageFlag(flags *pflag.FlagSet, enabled *bool) {
+	flags.BoolVar(enabled, "image", false, "apply the conventions of Kafka's container images")
+	flags.Lookup("image").Hidden = true
+}
+
+func readImageSettings(ctx context.Context) (imageenv.Settings, error) {
+	return imageenv.Translate(imageenv.Container{Environ: os.Environ(), FS: os.DirFS("/"), Shell: func(command string) (string, error) {
+		ctx, cancel := context.WithTimeout(ctx, imageCommandTimeout)
+		defer cancel()
+		shell := exec.CommandContext(ctx, "bash", "-c", command)
+		shell.Stderr, shell.WaitDelay = os.Stderr, time.Second
+		output, err := shell.Output()
+		return string(output), err
+	}})
+}
+
+// configure returns the broker's configuration. With --image it adds the container's settings, and
+// formats the log directories where the broker would not do so itself.
+func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Config, image imageenv.Settings, err error) {
+	if !f.image {
+		c, err = f.brokerConfig(log)
+		return c, image, err
+	}
+	if image, err = readImageSettings(ctx); err != nil {
+		return c, image, err
+	}
+	for _, warning := range image.Warnings {
+		log.Warn("container settings", zap.String("problem", warning))
+	}
+	f.config = cmp.Or(f.config, image.ConfigFile)
+	if c, err = f.brokerConfig(log); err != nil {
+		return c, image, err
+	}
+	c.Environment, c.ClusterID = image.Environ, cmp.Or(c.ClusterID, image.ClusterID)
+	if !c.Ephemeral && (f.config != "" || image.InitialControllers != "") {
+		quiet := c
+		quiet.Log = nil // the start logs the same warnings
+		_, err = broker.Format(quiet, broker.Formatting{
+			ClusterID: c.ClusterID, IgnoreFormatted: true,
+			Standalone: image.Standalone, InitialControllers: image.InitialControllers, NoInitialControllers: image.Formatted,
+		})
+	}
+	return c, image, err
+}
+
+// finishImageStart creates the container's topics before the ready lines are printed. Topics that
+// need more brokers are retried in the background, as those brokers may be waiting for this one.
+func finishImageStart(ctx context.Context, b *broker.Broker, image imageenv.Settings, log *zap.Logger) {
+	if pending := createTopics(ctx, b, image.Topics, log); len(pending) > 0 {
+		log.Warn("KAFKA_CREATE_TOPICS: waiting for more brokers", zap.Any("topics", pending))
+		go retryTopics(ctx, b, pending, log)
+	}
+	if image.ZooKeeper { // Testcontainers waits for this line in ZooKeeper mode
+		fmt.Printf("[KafkaServer id=%d] started (kafka.server.KafkaServer)\n", b.NodeID())
+	}
+}
+
+func retryTopics(ctx context.Context, b *broker.Broker, pending []imageenv.Topic, log *zap.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, createTopicsTimeout)
+	defer cancel()
+	for len(pending) > 0 {
+		select {
+		case <-ctx.Done():
+			log.Error("KAFKA_CREATE_TOPICS: too few brokers joined", zap.Any("topics", pending))
+			return
+		case <-time.After(createTopicsBackoff):
+			pending = createTopics(ctx, b, pending, log)
+		}
+	}
+}
+
+// createTopics returns the topics to retry.
+func createTopics(ctx context.Context, b *broker.Broker, topics []imageenv.Topic, log *zap.Logger) []imageenv.Topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(topic imageenv.Topic) bool {
+		err := b.CreateTopic(ctx, broker.Topic(topic))
+		if errors.Is(err, kerr.InvalidReplicationFactor) || kerr.IsRetriable(err) {
+			return false
+		}
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			log.Error("KAFKA_CREATE_TOPICS: failed to create a topic", zap.Error(err))
+		}
+		return true
+	})
+}

@@ -1,0 +1,165 @@
+package imageenv
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sluice/broker/config"
+)
+
+type pairs = map[string]string
+
+func translate(files pairs, environ ...string) (Settings, error) {
+	root := fstest.MapFS{}
+	for name, content := range files {
+		root[name[1:]] = &fstest.MapFile{Data: []byte(content)}
+	}
+	return Translate(Container{Environ: environ, FS: root, Shell: func(command string) (string, error) {
+		if command == "hostname" {
+			return "box\n", nil
+		}
+		return "", errors.New("exit status 127")
+	}})
+}
+
+func mount(dir string) pairs { return pairs{"/proc/self/mounts": "/dev/sda " + dir + " ext4 rw 0 0\n"} }
+
+const bitnamiTLS = "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092,MY_TLS://:9093 KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,MY_TLS:SSL "
+
+// Each translation must also be a valid broker configuration without unknown keys.
+func TestTranslate(t *testing.T) {
+	for name, test := range map[string]struct {
+		env         string
+		files, want pairs
+		warning     string
+	}{
+		"defaults and service links": {
+			env:  "PORT=80 KAFKA_LISTENERS= KAFKA_PORT=tcp://127.0.0.1:1 KAFKA_SERVICE_HOST=a KAFKA_PORT_9092_TCP_ADDR=a",
+			want: pairs{"listeners": "PLAINTEXT://:9092", "log.dirs": defaultLogDir},
+		},
+		"trailing comma": {env: "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1,", want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1"}},
+		"confluent-local": {
+			env:  "KAFKA_LISTENERS=PLAINTEXT://:29092,CONTROLLER://:29093,PLAINTEXT_HOST://:9092",
+			want: pairs{"controller.listener.names": "CONTROLLER"},
+		},
+		"secret files": {
+			env:   "KAFKA_LISTENERS=PLAINTEXT://:1,SSL://:2 KAFKA_SSL_TRUSTSTORE_FILENAME=ca.p12 KAFKA_SSL_TRUSTSTORE_CREDENTIALS=pass",
+			files: pairs{"/etc/kafka/secrets/pass": "\ufeffsecret\r\n"},
+			want:  pairs{"ssl.truststore.location": "/etc/kafka/secrets/ca.p12", "ssl.truststore.password": "secret", "ssl.client.auth": ""},
+		},
+		"unused TLS": {env: "KAFKA_SSL_KEYSTORE_FILENAME=a", warning: "no listener uses it"},
+		"bitnami": {
+			env: "KAFKA_CFG_NODE_ID=0 KAFKA_CFG_NUM_PARTITIONS=3 KAFKA_NUM_PARTITIONS=2 KAFKA_ENABLE_KRAFT=yes", files: mount("/bitnami"),
+			want: pairs{"node.id": "0", "num.partitions": "3", "log.dirs": "/bitnami/kafka/data"},
+		},
+		"existing data wins over a mount": {
+			files: pairs{"/proc/self/mounts": "a /bitnami b", defaultLogDir + "/meta.properties": ""}, want: pairs{"log.dirs": defaultLogDir},
+		},
+		"bitnami JKS": {
+			env:   bitnamiTLS + "KAFKA_CERTIFICATE_PASSWORD_FILE=/pass KAFKA_CFG_LISTENER_NAME_MY_TLS_SSL_ENABLED_PROTOCOLS=TLSv1.3",
+			files: pairs{"/pass": "secret\n", "/bitnami/kafka/config/certs/kafka.keystore.jks": ""},
+			want: pairs{
+				"ssl.client.auth": "required", "ssl.keystore.password": "secret", "listener.name.my_tls.ssl.enabled.protocols": "TLSv1.3",
+				"ssl.keystore.location":   "/bitnami/kafka/config/certs/kafka.keystore.jks",
+				"ssl.truststore.location": "/opt/bitnami/kafka/config/certs/kafka.truststore.jks",
+			},
+		},
+		"bitnami PEM": {
+			env:   bitnamiTLS + "KAFKA_TLS_TYPE=PEM KAFKA_TLS_CLIENT_AUTH=none KAFKA_TLS_MY_TLS_CLIENT_AUTH=required KAFKA_MOUNTED_CONF_DIR=/c",
+			files: pairs{"/c/certs/kafka.keystore.key": "key", "/c/certs/kafka.keystore.pem": "chain"},
+			want:  pairs{"ssl.client.auth": "none", "listener.name.my_tls.ssl.client.auth": "required", "ssl.keystore.key": "key", "ssl.keystore.certificate.chain": "chain"},
+		},
+		"bitnami users": {
+			env:  `KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2 KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=x;y"z`,
+			want: pairs{"listener.name.sasl_plaintext.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_a="x" user_b="y\"z";`},
+		},
+		"wurstmeister": {
+			env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=-1 HOSTNAME_COMMAND=hostname KAFKA_ADVERTISED_PORT=19092 HOSTNAME=h", files: mount("/kafka"),
+			want:    pairs{"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://box:19092", "log.dirs": "/kafka/kafka-logs-h"},
+			warning: "runs alone",
+		},
+		"placeholder": {
+			env: "HOSTNAME_COMMAND=hostname KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://_{HOSTNAME_COMMAND}:1", want: pairs{"advertised.listeners": "PLAINTEXT://box:1"},
+		},
+		"ZooKeeper cluster": {env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3", warning: "needs a cluster"},
+		"ZooKeeper cluster, advice followed": {
+			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8",
+			want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1,CONTROLLER://:8"},
+		},
+		"debezium": {
+			env: "NODE_ID=2 NODE_ROLE=combined PORT=1 ADVERTISED_HOST_NAME=b KAFKA_CONTROLLER_QUORUM_VOTERS=2@b:9093", files: mount("/kafka/data"),
+			want: pairs{"listeners": "PLAINTEXT://:1,CONTROLLER://:9093", "advertised.listeners": "PLAINTEXT://b:1", "log.dirs": "/kafka/data/2"},
+		},
+		"defaults do not override a file": {
+			files: pairs{"/bitnami/kafka/config/server.properties": "node.id=5\nlisteners=PLAINTEXT://:5\nlog.dir=/d"},
+			want:  pairs{"node.id": "", "listeners": "", "log.dirs": ""},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, err := translate(test.files, strings.Fields(test.env)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := config.FromEnv(s.Environ)
+			for key, want := range test.want {
+				if got[key] != want {
+					t.Errorf("%s = %q, want %q", key, got[key], want)
+				}
+			}
+			if all := strings.Join(s.Warnings, "\n"); !strings.Contains(all, test.warning) || test.warning == "" && all != "" {
+				t.Errorf("warnings = %q, want %q", all, test.warning)
+			}
+			if _, _, err := config.Load(config.Sources{Overrides: got, Profile: config.DevProfile()}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestTranslate_StopsTheStart(t *testing.T) {
+	for env, want := range (pairs{
+		"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b":              "without a login",
+		"KAFKA_CLIENT_PASSWORDS_FILE=/missing":                       "/missing",
+		"KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a":   "has 1 entries",
+		"KAFKA_LISTENERS=SSL://:1 KAFKA_SSL_KEY_CREDENTIALS=missing": "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/missing",
+		bitnamiTLS + "KAFKA_TLS_TYPO_CLIENT_AUTH=required":           "KAFKA_TLS_TYPO_CLIENT_AUTH",
+		bitnamiTLS + "KAFKA_TLS_TYPE=DER":                            "want JKS or PEM",
+		"CUSTOM_INIT_SCRIPT=true":                                    "not supported",
+		"RACK_COMMAND=missing":                                       "RACK_COMMAND failed",
+		"KAFKA_CREATE_TOPICS=a:x:1":                                  `"a:x:1"`,
+		"KAFKA_LOG_DIRS=/old":                                        "ZooKeeper cluster",
+	}) {
+		if _, err := translate(pairs{"/old/meta.properties": "version=0"}, strings.Fields(env)...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", env, err, want)
+		}
+	}
+}
+
+func TestTranslate_ClusterID(t *testing.T) {
+	for env, want := range (pairs{"CLUSTER_ID=": defaultClusterID, "KAFKA_KRAFT_CLUSTER_ID=given": "given", "KAFKA_LOG_DIRS=/new,/used": "stored"}) {
+		if s, err := translate(pairs{"/used/meta.properties": "version=1\ncluster.id=stored"}, env); err != nil || s.ClusterID != want {
+			t.Errorf("%s: got %q, %v; want %s", env, s.ClusterID, err, want)
+		}
+	}
+}
+
+func TestTranslate_Topics(t *testing.T) {
+	s, err := translate(nil, `KAFKA_CREATE_TOPICS="a:4:2, b:1:1:compact --config=segment.ms=5,c,"`)
+	want := []Topic{{"a", 4, 2, pairs{}}, {"b", 1, 1, pairs{"cleanup.policy": "compact", "segment.ms": "5"}}, {"c", 0, 0, pairs{}}}
+	if diff := cmp.Diff(want, s.Topics); err != nil || diff != "" {
+		t.Error(err, diff)
+	}
+}
+
+func FuzzTranslate(f *testing.F) {
+	f.Add(bitnamiTLS + "KAFKA_CREATE_TOPICS=a:1:1 KAFKA_LOG_DIRS=,")
+	f.Fuzz(func(t *testing.T, env string) {
+		if s, err := translate(nil, strings.Fields(env)...); err == nil && s.ClusterID == "" {
+			t.Error("no cluster id")
+		}
+	})
+}

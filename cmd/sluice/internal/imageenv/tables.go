@@ -1,0 +1,103 @@
+package imageenv
+
+// aliases are variables that stand for a config under another name. The first one set wins.
+var aliases = []struct {
+	variable, key string
+	generic       bool // the name is too common to trust without one of debeziumMarkers
+}{
+	// Debezium
+	{variable: "ZOOKEEPER_CONNECT", key: "zookeeper.connect"},
+	{variable: "NODE_ROLE", key: "process.roles"},
+	{variable: "NODE_ID", key: "node.id"},
+	{variable: "BROKER_ID", key: "node.id"},
+	{variable: "ADVERTISED_HOST_NAME", key: "advertised.host.name"},
+	{variable: "ADVERTISED_PORT", key: "advertised.port"},
+	{variable: "HOST_NAME", key: "host.name", generic: true},
+	{variable: "PORT", key: "port", generic: true},
+}
+
+var debeziumMarkers = []string{"ZOOKEEPER_CONNECT", "NODE_ROLE", "ADVERTISED_HOST_NAME"}
+
+// commands are variables that hold a shell command. Its output becomes the default of target, and
+// replaces _{VARIABLE} in all KAFKA_* variables.
+var commands = []struct{ variable, target string }{
+	// wurstmeister
+	{"HOSTNAME_COMMAND", "HOSTNAME_VALUE"},
+	{"PORT_COMMAND", "PORT_VALUE"},
+	{"RACK_COMMAND", "KAFKA_BROKER_RACK"},
+	{"BROKER_ID_COMMAND", "KAFKA_BROKER_ID"},
+	// Bitnami
+	{"KAFKA_BROKER_ID_COMMAND", "KAFKA_BROKER_ID"},
+	{"KAFKA_NODE_ID_COMMAND", "KAFKA_NODE_ID"},
+	{"KAFKA_CONTROLLER_QUORUM_VOTERS_COMMAND", "KAFKA_CONTROLLER_QUORUM_VOTERS"},
+}
+
+// bitnamiVariables control Bitnami's scripts. Each may be given as NAME_FILE, a file with the value.
+var bitnamiVariables = []string{
+	"KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_INITIAL_CONTROLLERS", "KAFKA_MOUNTED_CONF_DIR",
+	"KAFKA_CERTIFICATE_PASSWORD", "KAFKA_TLS_TYPE", "KAFKA_TLS_CLIENT_AUTH", "KAFKA_TLS_TRUSTSTORE_FILE",
+	"KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS", "KAFKA_CLIENT_LISTENER_NAME",
+	"KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD",
+}
+
+// notConfigs are patterns of further KAFKA_* variables that name no broker config.
+var notConfigs = []string{
+	// Translated by this package.
+	"KAFKA_CREATE_TOPICS*", "KAFKA_*_COMMAND",
+	// Irrelevant without a JVM.
+	"KAFKA_HOME", "KAFKA_DEBUG", "KAFKA_ENABLE_KRAFT",
+	// Injected by Kubernetes and Docker links for a service named kafka.
+	"KAFKA_*SERVICE_HOST", "KAFKA_*SERVICE_PORT*", "KAFKA_*PORT_*_TCP*",
+}
+
+// secretsDir holds the files that secretFiles name.
+const secretsDir = "/etc/kafka/secrets"
+
+// secretFiles are the TLS variables of apache/kafka and Confluent, in the form of config keys.
+var secretFiles = []struct {
+	from, to string
+	content  bool // the config takes the file's content, not its path
+}{
+	{"ssl.keystore.filename", "ssl.keystore.location", false},
+	{"ssl.keystore.credentials", "ssl.keystore.password", true},
+	{"ssl.key.credentials", "ssl.key.password", true},
+	{"ssl.truststore.filename", "ssl.truststore.location", false},
+	{"ssl.truststore.credentials", "ssl.truststore.password", true},
+}
+
+// ConfluentConfigFile is where Confluent's image renders its variables. Ours holds only comments,
+// so a tool that is given this file must translate the environment itself.
+const ConfluentConfigFile = "/etc/kafka/kafka.properties"
+
+const (
+	apacheConfigFile = "/mnt/shared/config/server.properties"
+	bitnamiConfigDir = "/bitnami/kafka/config"
+)
+
+// configFiles are the paths where users mount a server.properties. The first with settings wins.
+var configFiles = []string{
+	apacheConfigFile,
+	bitnamiConfigDir + "/server.properties",
+	"/opt/bitnami/kafka/config/server.properties",
+	"/opt/kafka/config/server.properties", // wurstmeister
+	"/kafka/config/server.properties",     // Debezium
+	ConfluentConfigFile,
+}
+
+const defaultLogDir = "/var/lib/kafka/data"
+
+// volumes maps the mount points of other images to their log directories.
+var volumes = []struct{ mount, logDir string }{
+	{"/bitnami", "/bitnami/kafka/data"},
+	{"/bitnami/kafka", "/bitnami/kafka/data"},
+	{"/bitnami/kafka/data", "/bitnami/kafka/data"},
+	{"/kafka/data", "/kafka/data/{node}"},                    // Debezium
+	{"/kafka", "/kafka/kafka-logs-{host}"},                   // wurstmeister
+	{"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"}, // apache/kafka, confluent-local
+	{kafkaDefaultLogDir, kafkaDefaultLogDir},
+}
+
+const kafkaDefaultLogDir = "/tmp/kafka-logs"
+
+// defaultClusterID is the id that apache/kafka gives every node without CLUSTER_ID.
+const defaultClusterID = "5L6g3nShT-eMCtK--X86sw"

@@ -1,0 +1,81 @@
+package imageenv
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"sluice/broker/config"
+)
+
+// readFileVariables resolves Bitnami's NAME_FILE form.
+func (t *translation) readFileVariables() error {
+	for _, name := range bitnamiVariables {
+		if file := t.vars[name+"_FILE"]; file != "" {
+			value, err := t.readText(file)
+			if err != nil {
+				return fmt.Errorf("%s_FILE: %w", name, err)
+			}
+			t.vars[name] = value
+		}
+		delete(t.vars, name+"_FILE")
+	}
+	return nil
+}
+
+func (t *translation) runCommands() error {
+	for _, c := range commands {
+		if t.vars[c.variable] == "" {
+			continue
+		}
+		output, err := t.container.Shell(t.vars[c.variable])
+		if err != nil {
+			return fmt.Errorf("%s failed: %w", c.variable, err)
+		}
+		output = strings.TrimSpace(output)
+		t.vars[c.target] = cmp.Or(t.vars[c.target], output)
+		for name, value := range t.vars {
+			if isConfig(name, value) {
+				t.vars[name] = strings.ReplaceAll(value, "_{"+c.variable+"}", output)
+			}
+		}
+	}
+	return nil
+}
+
+// collectConfigs fills t.configs from the KAFKA_* variables and their aliases.
+func (t *translation) collectConfigs() error {
+	var environ []string
+	for name, value := range t.vars {
+		if isConfig(name, value) {
+			environ = append(environ, name+"="+value)
+		}
+	}
+	t.configs = config.FromEnv(environ)
+	if t.configs["broker.id"] == "-1" { // asks ZooKeeper to generate an id
+		delete(t.configs, "broker.id")
+	}
+	t.setDefault("node.id", t.get("broker.id"))
+	for _, alias := range aliases {
+		if !alias.generic || t.anySet(debeziumMarkers) {
+			t.setDefault(alias.key, t.vars[alias.variable])
+		}
+	}
+	return nil
+}
+
+func isConfig(name, value string) bool {
+	matches := func(pattern string) bool {
+		matched, _ := path.Match(pattern, name) // the patterns are valid
+		return matched
+	}
+	serviceLink := strings.HasSuffix(name, "_PORT") && strings.HasPrefix(value, "tcp://")
+	return strings.HasPrefix(name, "KAFKA_") && !serviceLink &&
+		!slices.Contains(bitnamiVariables, name) && !slices.ContainsFunc(notConfigs, matches)
+}
+
+func (t *translation) anySet(names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return t.vars[name] != "" })
+}
