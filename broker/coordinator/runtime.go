@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/clock"
 	"sluice/protocol/record"
 )
 
@@ -65,12 +66,13 @@ type Log interface {
 type Options[M Machine] struct {
 	Topic          string                  // name of the internal topic, for logs
 	New            func(partition int32) M // a machine that has seen no record
-	NowMs          func() int64
-	WriteTimeoutMs func() int64 // how long a reply waits for its records to be committed (offsets.commit.timeout.ms)
-	LoadBytes      int          // how much is read at a time when loading (offsets.load.buffer.size)
-	BaseSequence   int32        // in the header of batches: Kafka's coordinators do not agree on it
+	Clock          clock.Clock             // runs the timers; nil means the system clock
+	NowMs          func() int64            // overrides Clock.NowMs if not nil
+	WriteTimeoutMs func() int64            // how long a reply waits for its records to be committed (offsets.commit.timeout.ms)
+	LoadBytes      int                     // how much is read at a time when loading (offsets.load.buffer.size)
+	BaseSequence   int32                   // in the header of batches: Kafka's coordinators do not agree on it
 	// Outside carries out what a machine asks for in Effects.Outside. It is given the leader epoch under which the partition was loaded, must
-	// not block, and reports back by Report, which it may call itself. Nil for machines that ask for nothing.
+	// not block, and reports back by Report, which it may call itself. Nil discards the requests.
 	Outside func(partition int32, epoch record.LeaderEpoch, request any)
 	// Inline runs an operation on an idle partition in the goroutine that submits it, which must not mind an append: a hop less where each
 	// request of a client waits for the one before.
@@ -106,7 +108,6 @@ const maxDriftMs = 1000
 type Runtime[M Machine] struct {
 	options Options[M]
 	loads   chan struct{} // holds a token for each partition that is being loaded
-	started time.Time     // for its monotonic reading
 
 	mu     sync.RWMutex
 	shards map[int32]*shard[M]
@@ -138,7 +139,14 @@ func (rt *Runtime[M]) countLoad(took time.Duration) {
 
 // New returns a runtime without partitions.
 func New[M Machine](o Options[M]) *Runtime[M] {
-	return &Runtime[M]{options: o, loads: make(chan struct{}, maxLoads), started: time.Now(), shards: map[int32]*shard[M]{}}
+	o.Clock = clock.OrSystem(o.Clock)
+	if o.NowMs == nil {
+		o.NowMs = o.Clock.NowMs
+	}
+	if o.Outside == nil {
+		o.Outside = func(int32, record.LeaderEpoch, any) {}
+	}
+	return &Runtime[M]{options: o, loads: make(chan struct{}, maxLoads), shards: map[int32]*shard[M]{}}
 }
 
 // Load makes this node the coordinator of a partition: it reads the log and serves once all is replayed. A partition with an empty log

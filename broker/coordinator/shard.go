@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/clock"
 	"sluice/protocol/record"
 )
 
@@ -95,7 +96,7 @@ type shard[M Machine] struct {
 
 	loadBackoffMs int64 // delay after the last failed load; 0 once a load has succeeded
 
-	timer   *time.Timer
+	timer   clock.Timer
 	fired   atomic.Bool // the timer has, since it was set
 	armedMs int64       // when timer wakes the shard; 0: not set
 	driftMs int64       // of the wall clock from the monotonic one, as the deadlines take it
@@ -123,7 +124,7 @@ func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpo
 // clock reads the wall clock. When it was set, all deadlines move along.
 func (s *shard[M]) clock() (nowMs int64) {
 	nowMs = s.rt.options.NowMs()
-	moved := nowMs - time.Since(s.rt.started).Milliseconds() - s.driftMs
+	moved := nowMs - s.rt.options.Clock.Elapsed().Milliseconds() - s.driftMs
 	if -maxDriftMs <= moved && moved <= maxDriftMs {
 		return nowMs
 	}
@@ -329,7 +330,7 @@ func (s *shard[M]) arm(nowMs int64) {
 	case atMs == 0:
 		s.timer.Stop()
 	case s.timer == nil:
-		s.timer = time.AfterFunc(delay, func() {
+		s.timer = s.rt.options.Clock.AfterFunc(delay, func() {
 			s.fired.Store(true)
 			s.wake()
 		})

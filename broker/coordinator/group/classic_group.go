@@ -13,22 +13,6 @@ import (
 // consumerProtocolType is the protocol type of consumers, whose metadata the coordinator can read.
 const consumerProtocolType = "consumer"
 
-type groupState uint8
-
-const (
-	stateEmpty groupState = iota
-	statePreparingRebalance
-	stateCompletingRebalance
-	stateStable
-)
-
-var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"}
-
-func (s groupState) String() string { return stateNames[s] }
-
-// stateDead is what a group that does not exist is described as.
-const stateDead = "Dead"
-
 // validFrom[s] are the states from which a group moves to s.
 var validFrom = [...][]groupState{
 	stateEmpty:               {statePreparingRebalance},
@@ -78,9 +62,47 @@ func newClassicGroup(id string, nowMs int64) *classicGroup {
 		pendingJoin:  map[string]*timer{},
 		offered:      map[string]int{},
 	}
-	g.join = timer{kind: joinTimer, group: g}
-	g.sync = timer{kind: syncTimer, group: g}
+	g.sync.Value = func(o *op) { o.expirePendingSync(g) }
 	return g
+}
+
+// classic returns the classic group with this id, or nil.
+func (m *Machine) classic(id string) *classicGroup {
+	g, _ := m.groups[id].(*classicGroup)
+	return g
+}
+
+func (g *classicGroup) status() status {
+	return status{kind: typeClassic, state: g.state, protocolType: g.protocolType, members: len(g.members)}
+}
+
+// resume also rebalances a group that exceeds group.max.size, so that it can shrink.
+func (g *classicGroup) resume(o *op) {
+	for _, member := range g.members {
+		o.restartHeartbeat(member, member.sessionTimeoutMs)
+	}
+	if len(g.members) > o.cfg.MaxSize {
+		o.prepareRebalance(g, cause{event: groupTooLarge})
+	}
+}
+
+func (g *classicGroup) allTimers() []*timer {
+	timers := []*timer{&g.join, &g.sync}
+	for _, member := range g.members {
+		timers = append(timers, &member.heartbeat)
+	}
+	for _, id := range sortedKeys(g.pendingJoin) {
+		timers = append(timers, g.pendingJoin[id])
+	}
+	return timers
+}
+
+func (g *classicGroup) heartbeatTimer(m *member) timer {
+	return timer{Value: func(o *op) { o.expireHeartbeat(g, m) }}
+}
+
+func (g *classicGroup) tombstones() []machine.Record {
+	return []machine.Record{&groupMetadataRecord{group: g.id}}
 }
 
 func (g *classicGroup) transitionTo(s groupState, nowMs int64) {
@@ -124,7 +146,7 @@ func (g *classicGroup) add(m *member, protocolType string) {
 	if g.leader == "" {
 		g.leader = m.id
 	}
-	m.heartbeat = timer{kind: heartbeatTimer, group: g, member: m}
+	m.heartbeat = g.heartbeatTimer(m)
 	g.members = append(g.members, m)
 	g.byID[m.id] = m
 	g.count(m, 1)

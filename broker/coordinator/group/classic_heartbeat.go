@@ -10,7 +10,7 @@ import (
 // Heartbeat keeps a member's session alive. The error is what the member is told: kerr.RebalanceInProgress when it has to join again.
 func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Effects, error) {
 	o := m.begin(nowMs)
-	g := m.groups[req.Group]
+	g := m.classic(req.Group)
 	if g == nil {
 		return o.effects, kerr.UnknownMemberID
 	}
@@ -30,7 +30,7 @@ func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Ef
 
 // restartHeartbeat lets a member's session run for timeoutMs from now.
 func (o *op) restartHeartbeat(member *member, timeoutMs int32) {
-	o.timers.schedule(&member.heartbeat, o.nowMs+int64(timeoutMs))
+	o.timers.Schedule(&member.heartbeat, o.nowMs+int64(timeoutMs))
 }
 
 // expireHeartbeat removes a member whose session ran out, unless it waits at a barrier: then it is us who are late.
@@ -41,7 +41,7 @@ func (o *op) expireHeartbeat(g *classicGroup, member *member) {
 	o.removeMember(g, member, kerr.UnknownMemberID)
 	switch g.state {
 	case stateStable, stateCompletingRebalance:
-		o.rebalanceOrCompleteJoin(g)
+		o.rebalanceOrCompleteJoin(g, cause{event: sessionTimedOut, memberID: member.id})
 	case statePreparingRebalance:
 		if g.hasAllMembersJoined() {
 			o.completeJoin(g)

@@ -25,7 +25,7 @@ const firstSkipAssignment = 9
 // *kmsg.JoinGroupResponse, comes as an Answer.
 func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
-	g := m.groups[req.Group]
+	g := m.classic(req.Group)
 	isNewGroup := g == nil
 	if isNewGroup {
 		if req.MemberID != "" {
@@ -93,9 +93,9 @@ func (o *op) joinNew(g *classicGroup, req *JoinRequest, t machine.Token) {
 		o.removePending(g, g.pendingOrder[0])
 		g.pendingOrder = g.pendingOrder[1:]
 	}
-	pending := &timer{kind: pendingMemberTimer, group: g, memberID: id}
+	pending := &timer{Value: func(o *op) { o.expirePendingMember(g, id) }}
 	g.addPending(id, pending)
-	o.timers.schedule(pending, o.nowMs+int64(req.SessionTimeoutMillis))
+	o.timers.Schedule(pending, o.nowMs+int64(req.SessionTimeoutMillis))
 	o.answer(t, joinError(id, kerr.MemberIDRequired))
 }
 
@@ -120,7 +120,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 	switch g.state {
 	case statePreparingRebalance:
 		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g)
+		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
 	case stateCompletingRebalance:
 		if member.offers(req.Protocols) {
 			// The answer to its last JoinGroup got lost.
@@ -128,7 +128,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 			return nil
 		}
 		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g)
+		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
 	case stateStable:
 		if !g.isLeader(member) && member.offers(req.Protocols) {
 			o.answer(t, g.joinResponse(member))
@@ -136,7 +136,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 		}
 		// The leader joins again when it has seen topics change, others when their own subscription did.
 		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g)
+		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
 	default:
 		o.answer(t, joinError(req.MemberID, kerr.UnknownMemberID))
 	}
@@ -163,7 +163,7 @@ func (o *op) addMember(g *classicGroup, req *JoinRequest, id string, t machine.T
 	}
 	g.add(member, req.ProtocolType)
 	o.restartHeartbeat(member, NewMemberJoinTimeoutMs)
-	o.rebalanceOrCompleteJoin(g)
+	o.rebalanceOrCompleteJoin(g, cause{memberJoined, member.id, req.Reason})
 }
 
 // updateMember notes what a member says when it joins again, and has it wait at the join barrier.
@@ -187,13 +187,13 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 	previousLeader := g.leader
 	o.answerJoin(g, old, joinError(old.id, kerr.FencedInstanceID))
 	o.answerSync(old, syncError(kerr.FencedInstanceID))
-	o.timers.cancel(&old.heartbeat)
+	o.timers.Cancel(&old.heartbeat)
 
 	replaced := *old
 	member := &replaced
 	member.id = id
 	member.isNew = false
-	member.heartbeat = timer{kind: heartbeatTimer, group: g, member: member}
+	member.heartbeat = g.heartbeatTimer(member)
 	for i := range g.members {
 		if g.members[i] == old {
 			g.members[i] = member
@@ -213,19 +213,19 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 	switch g.state {
 	case stateStable:
 		if *g.protocol != g.selectProtocol() {
-			o.rebalanceOrCompleteJoin(g)
+			o.rebalanceOrCompleteJoin(g, cause{memberReplaced, member.id, req.Reason})
 			return
 		}
 		record := groupRecord(g, nil)
 		if !o.fits(record) {
-			o.rebalanceOrCompleteJoin(g)
+			o.rebalanceOrCompleteJoin(g, cause{memberReplaced, member.id, req.Reason})
 			return
 		}
 		g.computeSubscribed() // as a coordinator that takes over will; Kafka leaves it until then
 		o.writeLive(record)
 		o.effects.Settled = o.settleStatic(g, member, req.Version, previousLeader)
 	case stateCompletingRebalance:
-		o.prepareRebalance(g)
+		o.prepareRebalance(g, cause{memberReplaced, member.id, req.Reason})
 	default:
 		o.completeJoinIfAllJoined(g)
 	}
@@ -296,14 +296,14 @@ func (o *op) answerJoin(g *classicGroup, member *member, response *kmsg.JoinGrou
 // removePending forgets a member id that was handed out.
 func (o *op) removePending(g *classicGroup, memberID string) {
 	if t := g.pendingJoin[memberID]; t != nil {
-		o.timers.cancel(t)
+		o.timers.Cancel(t)
 		delete(g.pendingJoin, memberID)
 	}
 }
 
 // removeMember takes a member out of the group and lets go of what it waits for.
 func (o *op) removeMember(g *classicGroup, member *member, err error) {
-	o.timers.cancel(&member.heartbeat)
+	o.timers.Cancel(&member.heartbeat)
 	o.answerJoin(g, member, joinError("", err))
 	o.answerSync(member, syncError(err))
 	g.drop(member)

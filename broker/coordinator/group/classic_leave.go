@@ -10,9 +10,9 @@ import (
 // LeaveGroup removes members, each by its member id, or by its instance id alone as an administrator does.
 func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveGroupResponseMember, machine.Effects) {
 	o := m.begin(nowMs)
-	g := m.groups[groupID]
+	g := m.classic(groupID)
 	results := make([]kmsg.LeaveGroupResponseMember, len(leaving))
-	left := false
+	var left *cause
 	for i, l := range leaving {
 		results[i] = kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID}
 		err := error(kerr.UnknownMemberID)
@@ -20,12 +20,14 @@ func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGr
 			err = o.leave(g, l)
 		}
 		results[i].ErrorCode = codeOf(err)
-		left = left || err == nil
+		if err == nil {
+			left = &cause{memberLeft, l.MemberID, l.Reason}
+		}
 	}
-	if left {
+	if left != nil {
 		switch g.state {
 		case stateStable, stateCompletingRebalance:
-			o.rebalanceOrCompleteJoin(g)
+			o.rebalanceOrCompleteJoin(g, *left)
 		case statePreparingRebalance:
 			o.completeJoinIfAllJoined(g)
 		}

@@ -9,21 +9,22 @@ import (
 const leaderlessLeastMs = 100
 
 // rebalanceOrCompleteJoin starts a rebalance, or goes on with the one that gathers members already.
-func (o *op) rebalanceOrCompleteJoin(g *classicGroup) {
+func (o *op) rebalanceOrCompleteJoin(g *classicGroup, why cause) {
 	if g.canRebalance() {
-		o.prepareRebalance(g)
+		o.prepareRebalance(g, why)
 		return
 	}
 	o.completeJoinIfAllJoined(g)
 }
 
 // prepareRebalance opens the join barrier. The first rebalance of an empty group stays open for a while, as members tend to start together.
-func (o *op) prepareRebalance(g *classicGroup) {
+func (o *op) prepareRebalance(g *classicGroup, why cause) {
+	o.reportRebalance(g.id, g.generation+1, why)
 	if g.state == stateCompletingRebalance {
 		o.abandonAssignment(g, kerr.RebalanceInProgress)
 	}
 	g.clearAllPendingSync()
-	o.timers.cancel(&g.sync)
+	o.timers.Cancel(&g.sync)
 
 	initial := g.state == stateEmpty
 	g.transitionTo(statePreparingRebalance, o.nowMs)
@@ -40,16 +41,16 @@ func (o *op) prepareRebalance(g *classicGroup) {
 }
 
 func (o *op) startJoinTimer(g *classicGroup, leastMs int64) {
-	o.timers.cancel(&g.join)
-	g.join.kind = joinTimer
-	o.timers.schedule(&g.join, o.nowMs+max(int64(g.rebalanceTimeoutMs()), leastMs))
+	o.timers.Cancel(&g.join)
+	g.join.Value = func(o *op) { o.completeJoin(g) }
+	o.timers.Schedule(&g.join, o.nowMs+max(int64(g.rebalanceTimeoutMs()), leastMs))
 }
 
 // extendInitialJoin keeps the first barrier open for delayMs; remainingMs is how much longer it may stay open after that.
 func (o *op) extendInitialJoin(g *classicGroup, delayMs, remainingMs int64) {
-	o.timers.cancel(&g.join)
-	g.join.kind, g.join.delayMs, g.join.remainingMs = initialJoinTimer, delayMs, remainingMs
-	o.timers.schedule(&g.join, o.nowMs+delayMs)
+	o.timers.Cancel(&g.join)
+	g.join.Value = func(o *op) { o.extendOrCompleteInitialJoin(g, delayMs, remainingMs) }
+	o.timers.Schedule(&g.join, o.nowMs+delayMs)
 }
 
 // extendOrCompleteInitialJoin closes the first barrier unless a member has come since it was last looked at.
@@ -71,7 +72,7 @@ func (o *op) completeJoinIfAllJoined(g *classicGroup) {
 
 // completeJoin closes the join barrier: who is not back is out, but for static members, and all others get the new generation.
 func (o *op) completeJoin(g *classicGroup) {
-	o.timers.cancel(&g.join)
+	o.timers.Cancel(&g.join)
 	for i := 0; i < len(g.members); {
 		if member := g.members[i]; member.join == 0 && member.instanceID == nil {
 			o.removeMember(g, member, kerr.UnknownMemberID)
@@ -94,5 +95,5 @@ func (o *op) completeJoin(g *classicGroup) {
 		member.isNew = false
 		g.setPendingSync(member)
 	}
-	o.timers.schedule(&g.sync, o.nowMs+int64(g.rebalanceTimeoutMs()))
+	o.timers.Schedule(&g.sync, o.nowMs+int64(g.rebalanceTimeoutMs()))
 }

@@ -11,7 +11,7 @@ import (
 // The response, a *kmsg.SyncGroupResponse, comes as an Answer.
 func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
-	g := m.groups[req.Group]
+	g := m.classic(req.Group)
 	if g == nil || g.state == stateEmpty {
 		o.answer(t, syncError(kerr.UnknownMemberID))
 		return o.effects, nil
@@ -57,7 +57,7 @@ func (g *classicGroup) validateSync(req *kmsg.SyncGroupRequest) error {
 func (o *op) arrivedAtSync(g *classicGroup, member *member) {
 	g.clearPendingSync(member)
 	if g.pendingSync == 0 {
-		o.timers.cancel(&g.sync)
+		o.timers.Cancel(&g.sync)
 	}
 }
 
@@ -72,7 +72,7 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 	record := groupRecord(g, assignment)
 	if !o.fits(record) {
 		o.abandonAssignment(g, kerr.UnknownServerError)
-		o.rebalanceOrCompleteJoin(g)
+		o.rebalanceOrCompleteJoin(g, cause{event: assignmentNotStored})
 		return
 	}
 	o.writeLive(record)
@@ -85,7 +85,7 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 		}
 		if err != nil {
 			o.abandonAssignment(g, machine.OperationError(err))
-			o.rebalanceOrCompleteJoin(g)
+			o.rebalanceOrCompleteJoin(g, cause{event: assignmentNotStored})
 			return o.effects
 		}
 		for _, member := range g.members {
@@ -150,5 +150,5 @@ func (o *op) expirePendingSync(g *classicGroup) {
 		}
 		i++
 	}
-	o.prepareRebalance(g)
+	o.prepareRebalance(g, cause{event: syncTimedOut})
 }

@@ -258,19 +258,19 @@ func TestJoin_PendingMembersAreBounded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := len(h.m.groups["g"].pendingJoin); got != maxPendingMembers {
+	if got := len(h.m.classic("g").pendingJoin); got != maxPendingMembers {
 		t.Errorf("%d pending members", got)
 	}
 	h.wantCode(h.joined(h.join(who{id: first})).ErrorCode, kerr.UnknownMemberID)
-	if h.m.groups["g"].pendingJoin[second] == nil {
+	if h.m.classic("g").pendingJoin[second] == nil {
 		t.Error("the second oldest was forgotten too")
 	}
 	last := h.newID(who{})
-	if h.m.groups["g"].pendingJoin[last] == nil {
+	if h.m.classic("g").pendingJoin[last] == nil {
 		t.Error("the newest is not remembered")
 	}
 	h.sleep(10_000)
-	if got := len(h.m.groups["g"].pendingJoin); got != 0 {
+	if got := len(h.m.classic("g").pendingJoin); got != 0 {
 		t.Errorf("%d pending members after their session time-out", got)
 	}
 }

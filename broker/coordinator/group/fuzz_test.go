@@ -116,7 +116,7 @@ func TestSubscribedTopics(t *testing.T) {
 	}
 	h.apply(e)
 	h.sleep(0)
-	if g := h.m.groups["g"]; g.subscribed != nil || !g.isSubscribedTo("anything") {
+	if g := h.m.classic("g"); g.subscribed != nil || !g.isSubscribedTo("anything") {
 		t.Errorf("subscribed: %v", g.subscribed)
 	}
 }
@@ -144,7 +144,7 @@ func randomOperations(t *testing.T, seed uint64) {
 			topics:    [][]string{{topicA}, {topicB}, {topicA, topicB}}[random.IntN(3)],
 		}
 		generation := int32(random.IntN(3) - 1)
-		if g := h.m.groups["g"]; g != nil {
+		if g := h.m.classic("g"); g != nil {
 			generation = g.generation - int32(random.IntN(8)/7)
 			if len(g.members) > 0 && random.IntN(2) == 0 {
 				w.id = g.members[random.IntN(len(g.members))].id
@@ -198,7 +198,7 @@ func randomOperations(t *testing.T, seed uint64) {
 				h.holdCommits = random.IntN(3) == 0
 			}
 		}
-		if g := h.m.groups["g"]; g != nil {
+		if g := h.m.classic("g"); g != nil {
 			ids = ids[:2]
 			for _, m := range g.members {
 				ids = append(ids, m.id)
@@ -239,7 +239,7 @@ func checkBooks(t *testing.T, g *classicGroup) {
 		for _, p := range m.protocols {
 			offered[p.name]++
 		}
-		if g.byID[m.id] != m || m.heartbeat.index == 0 && !m.hasSatisfiedHeartbeat() {
+		if g.byID[m.id] != m || !m.heartbeat.Scheduled() && !m.hasSatisfiedHeartbeat() {
 			t.Fatalf("member %q is not in the book, or has no session and does not wait", m.id)
 		}
 	}

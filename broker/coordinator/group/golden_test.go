@@ -63,16 +63,16 @@ func TestKafkaRecords(t *testing.T) {
 			continue
 		}
 		// The group that was loaded writes the same record, but for one that never had members: its first record has no more than a time.
-		if value, _ := groupRecord(m.groups[g.group], nil).AppendValue(nil); !bytes.Equal(value, r.Value) {
+		if value, _ := groupRecord(m.classic(g.group), nil).AppendValue(nil); !bytes.Equal(value, r.Value) {
 			t.Errorf("group is written as\n%x, in Kafka\n%x", value, r.Value)
 		}
-		if g := m.groups[g.group]; g.generation == 0 {
+		if g := m.classic(g.group); g.generation == 0 {
 			if value, _ := emptyGroupRecord(g).AppendValue(nil); !bytes.Equal(value, r.Value) {
 				t.Errorf("new group is written as\n%x, in Kafka\n%x", value, r.Value)
 			}
 		}
 	}
-	g := m.groups["gold-g"]
+	g := m.classic("gold-g")
 	if g.state != stateEmpty || g.generation != 3 || g.protocolType != "consumer" {
 		t.Errorf("%+v", g)
 	}

@@ -166,11 +166,12 @@ func (h *harness) checkReplayLaw() {
 	if diff := cmp.Diff(sortedKeys(fresh.groups), sortedKeys(h.m.groups)); diff != "" {
 		h.t.Fatalf("groups after replay (-) are not the live ones (+):\n%s", diff)
 	}
-	for id, g := range h.m.groups {
+	for id := range h.m.groups {
+		g := h.m.classic(id)
 		if g.state != stateEmpty && g.state != stateStable {
 			continue // between two records
 		}
-		if diff := cmp.Diff(atRest(fresh.groups[id]), atRest(g)); diff != "" {
+		if diff := cmp.Diff(atRest(fresh.classic(id)), atRest(g)); diff != "" {
 			h.t.Fatalf("group %q after replay (-) is not the live one (+):\n%s", id, diff)
 		}
 	}

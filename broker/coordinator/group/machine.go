@@ -9,6 +9,7 @@
 package group
 
 import (
+	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
 )
 
@@ -35,21 +36,27 @@ type Config struct {
 // Machine holds the groups and offsets of one partition of __consumer_offsets.
 type Machine struct {
 	config func() *Config
+	env    Environment
 
-	groups  map[string]*classicGroup
+	groups  map[string]group
 	offsets offsetStore
-	timers  timerHeap
+	timers  timerheap.Heap[func(*op)]
 
 	retention timer // the next look for expired offsets
 }
 
 // New returns a machine without groups. config is asked anew by each operation.
-func New(config func() *Config) *Machine {
+// The machine sees no topics, which is enough for classic groups.
+func New(config func() *Config) *Machine { return NewWithEnvironment(config, Environment{}) }
+
+// NewWithEnvironment is New for a machine that sees the cluster.
+func NewWithEnvironment(config func() *Config, env Environment) *Machine {
 	return &Machine{
 		config:    config,
-		groups:    map[string]*classicGroup{},
+		env:       env.withDefaults(),
+		groups:    map[string]group{},
 		offsets:   newOffsetStore(),
-		retention: timer{kind: retentionTimer},
+		retention: timer{Value: (*op).expireOffsets},
 	}
 }
 
@@ -57,11 +64,14 @@ func New(config func() *Config) *Machine {
 type op struct {
 	*Machine
 	cfg     *Config
+	topics  *Topics
 	nowMs   int64
 	effects machine.Effects
 }
 
-func (m *Machine) begin(nowMs int64) *op { return &op{Machine: m, cfg: m.config(), nowMs: nowMs} }
+func (m *Machine) begin(nowMs int64) *op {
+	return &op{Machine: m, cfg: m.config(), topics: m.env.Topics(), nowMs: nowMs}
+}
 
 // answer decides a parked request. A zero token is one that nobody waits for.
 func (o *op) answer(t machine.Token, response any) {
@@ -76,52 +86,32 @@ func (o *op) writeLive(r machine.Record) {
 	o.effects.Live = true
 }
 
-// Loaded starts the timers of what the log held. A group that outgrew group.max.size is made to rebalance, so that it can shrink.
+// Loaded starts the timers of what the log held.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	o := m.begin(nowMs)
 	for _, id := range sortedKeys(m.groups) {
-		g := m.groups[id]
-		for _, member := range g.members {
-			o.restartHeartbeat(member, member.sessionTimeoutMs)
-		}
-		if len(g.members) > o.cfg.MaxSize {
-			o.prepareRebalance(g)
-		}
+		m.groups[id].resume(o)
 	}
-	o.timers.schedule(&m.retention, nowMs+o.cfg.OffsetsRetentionCheckMs)
+	o.timers.Schedule(&m.retention, nowMs+o.cfg.OffsetsRetentionCheckMs)
 	return o.effects
 }
 
 // Deadline is when Expire wants to be called next, in ms since the epoch.
-func (m *Machine) Deadline() (atMs int64, ok bool) { return m.timers.deadline() }
+func (m *Machine) Deadline() (atMs int64, ok bool) { return m.timers.Deadline() }
 
 // Expire runs one timer that is due; false when none is.
 func (m *Machine) Expire(nowMs int64) (machine.Effects, bool) {
-	t := m.timers.popDue(nowMs)
+	t := m.timers.PopDue(nowMs)
 	if t == nil {
 		return machine.Effects{}, false
 	}
 	o := m.begin(nowMs)
-	switch t.kind {
-	case heartbeatTimer:
-		o.expireHeartbeat(t.group, t.member)
-	case pendingMemberTimer:
-		o.expirePendingMember(t.group, t.memberID)
-	case initialJoinTimer:
-		o.extendOrCompleteInitialJoin(t.group, t.delayMs, t.remainingMs)
-	case joinTimer:
-		o.completeJoin(t.group)
-	case syncTimer:
-		o.expirePendingSync(t.group)
-	case retentionTimer:
-		o.expireOffsets()
-		o.timers.schedule(t, nowMs+o.cfg.OffsetsRetentionCheckMs)
-	}
+	t.Value(o)
 	return o.effects, true
 }
 
 // ClockMoved moves all timers by as much as the clock was set. What was committed when stays as it was said.
-func (m *Machine) ClockMoved(byMs int64) { m.timers.shift(byMs) }
+func (m *Machine) ClockMoved(byMs int64) { m.timers.Shift(byMs) }
 
 // removeGroup forgets a group and its timers. Its offsets are removed by records of their own.
 func (m *Machine) removeGroup(id string) {
@@ -129,13 +119,8 @@ func (m *Machine) removeGroup(id string) {
 	if g == nil {
 		return
 	}
-	for _, member := range g.members {
-		m.timers.cancel(&member.heartbeat)
+	for _, t := range g.allTimers() {
+		m.timers.Cancel(t)
 	}
-	for _, t := range g.pendingJoin {
-		m.timers.cancel(t)
-	}
-	m.timers.cancel(&g.join)
-	m.timers.cancel(&g.sync)
 	delete(m.groups, id)
 }

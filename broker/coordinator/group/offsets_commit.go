@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/protocol/uuid"
 )
 
 // firstGroupNotFound is the version of OffsetCommit from which on a commit with a generation to an unknown group says so.
@@ -16,7 +17,11 @@ const firstGroupNotFound = 9
 // carry name and id; that they exist is the caller's to check. The response has the topics and partitions of the request, in order.
 func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, machine.Effects, error) {
 	o := m.begin(nowMs)
-	if err := o.validateCommit(committer{req.Group, req.MemberID, req.InstanceID, req.Generation}, req.Version >= firstGroupNotFound, false); err != nil {
+	fence, err := o.validateCommit(committer{
+		group: req.Group, memberID: req.MemberID, instanceID: req.InstanceID, generation: req.Generation,
+		knowsEpochs: req.Version >= firstGroupNotFound,
+	})
+	if err != nil {
 		return nil, o.effects, err
 	}
 	expiresAtMs := int64(neverExpires)
@@ -34,6 +39,9 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 			if !ok {
 				partitions[j].ErrorCode = kerr.OffsetMetadataTooLarge.Code
 				continue
+			}
+			if err := fence(t.TopicID, p.Partition); err != nil {
+				return nil, machine.Effects{}, err
 			}
 			leaderEpoch, topicID := p.LeaderEpoch, t.TopicID
 			if expiresAtMs != neverExpires {
@@ -70,45 +78,24 @@ func (o *op) metadata(m *string) (string, bool) {
 type committer struct {
 	group, memberID string
 	instanceID      *string
-	generation      int32
+	generation      int32 // or member epoch
+	transactional   bool
+	knowsEpochs     bool // the request version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH
 }
 
-// validateCommit fences commits that do not come from a member of this generation. Those of members keep their sessions alive. In a transaction
-// neither is the state of the group looked at nor has the session to do with it: who does not say of what generation it is is let in.
-func (o *op) validateCommit(c committer, saysNotFound, transactional bool) error {
-	g := o.groups[c.group]
-	if g == nil {
-		switch {
-		case c.generation < 0:
-			return nil // replaying the offsets makes the group
-		case saysNotFound:
-			return kerr.GroupIDNotFound
-		}
-		return kerr.IllegalGeneration
+// validateCommit applies the group's fencing rules. The fence it returns without an error is never nil.
+func (o *op) validateCommit(c committer) (fence partitionFence, err error) {
+	switch g := o.groups[c.group]; {
+	case g != nil:
+		fence, err = g.validateCommit(o, c)
+	case c.generation < 0: // replaying the offsets creates the group
+	case c.knowsEpochs:
+		err = kerr.GroupIDNotFound
+	default:
+		err = kerr.IllegalGeneration
 	}
-	if c.generation < 0 && g.state == stateEmpty {
-		return nil
+	if fence == nil {
+		fence = func(uuid.UUID, int32) error { return nil }
 	}
-	if c.generation < 0 && c.memberID == "" && c.instanceID == nil {
-		if !transactional && g.state != stateEmpty {
-			return kerr.UnknownMemberID
-		}
-	} else {
-		if err := g.validateMember(c.memberID, c.instanceID); err != nil {
-			return err
-		}
-		if c.generation != g.generation {
-			return kerr.IllegalGeneration
-		}
-	}
-	if transactional {
-		return nil
-	}
-	if g.state == stateCompletingRebalance {
-		return kerr.RebalanceInProgress
-	}
-	if member := g.byID[c.memberID]; member != nil {
-		o.restartHeartbeat(member, member.sessionTimeoutMs)
-	}
-	return nil
+	return fence, err
 }

@@ -17,8 +17,8 @@ func (m *Machine) DeleteOffsets(nowMs int64, req *kmsg.OffsetDeleteRequest) (*km
 	if g == nil {
 		return nil, o.effects, kerr.GroupIDNotFound
 	}
-	if g.state != stateEmpty && !g.usesConsumerProtocol() {
-		return nil, o.effects, kerr.NonEmptyGroup // what its members read is not known
+	if err := g.validateOffsetDelete(); err != nil {
+		return nil, o.effects, err
 	}
 	resp := kmsg.NewPtrOffsetDeleteResponse()
 	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
@@ -48,11 +48,11 @@ func (m *Machine) DeleteGroups(nowMs int64, ids []string) ([]kmsg.DeleteGroupsRe
 		switch g := m.groups[id]; {
 		case g == nil:
 			results[i].ErrorCode = kerr.GroupIDNotFound.Code
-		case g.state != stateEmpty:
+		case !isEmpty(g):
 			results[i].ErrorCode = kerr.NonEmptyGroup.Code
 		default:
 			o.forgetAllOffsets(id)
-			o.effects.Records = append(o.effects.Records, &groupMetadataRecord{group: id})
+			o.effects.Records = append(o.effects.Records, g.tombstones()...)
 		}
 	}
 	return results, o.effects

@@ -8,19 +8,20 @@ import (
 
 // expireOffsets forgets offsets that have been kept long enough, and groups of which nothing is left.
 func (o *op) expireOffsets() {
+	o.timers.Schedule(&o.retention, o.nowMs+o.cfg.OffsetsRetentionCheckMs)
 	o.effects.Splittable = true
 	for _, id := range sortedKeys(o.groups) {
 		g := o.groups[id]
-		if o.expireOffsetsOf(g) && g.state == stateEmpty {
-			o.effects.Records = append(o.effects.Records, &groupMetadataRecord{group: id})
+		if o.expireOffsetsOf(id, g) && isEmpty(g) {
+			o.effects.Records = append(o.effects.Records, g.tombstones()...)
 		}
 	}
 }
 
 // expireOffsetsOf forgets expired offsets of one group, and reports whether none is left.
-func (o *op) expireOffsetsOf(g *classicGroup) (none bool) {
-	none = len(o.offsets.open[g.id]) == 0
-	topics := o.offsets.byGroup[g.id]
+func (o *op) expireOffsetsOf(id string, g group) (none bool) {
+	none = len(o.offsets.open[id]) == 0
+	topics := o.offsets.byGroup[id]
 	if len(topics) == 0 {
 		return none
 	}
@@ -39,8 +40,8 @@ func (o *op) expireOffsetsOf(g *classicGroup) (none bool) {
 			if c.expiresAtMs != neverExpires {
 				expired = o.nowMs >= c.expiresAtMs
 			}
-			if expired && !o.offsets.isOpen(g.id, topic, partition) {
-				o.forgetOffset(g.id, topic, partition)
+			if expired && !o.offsets.isOpen(id, topic, partition) {
+				o.forgetOffset(id, topic, partition)
 			} else {
 				none = false
 			}
@@ -49,22 +50,7 @@ func (o *op) expireOffsetsOf(g *classicGroup) (none bool) {
 	return none
 }
 
-// expiry says from when on a group's offsets are kept for the retention time; false while they do not expire.
-func (g *classicGroup) expiry() (sinceMs func(*committedOffset) int64, expires bool) {
-	committedAt := func(c *committedOffset) int64 { return c.committedAtMs }
-	switch {
-	case g.protocolType == "":
-		return committedAt, true // never joined: each offset has its own time
-	case g.state == stateEmpty:
-		if g.stateSinceMs == noStateTimestamp {
-			return committedAt, true
-		}
-		return func(*committedOffset) int64 { return g.stateSinceMs }, true // from when the last member left
-	case g.usesConsumerProtocol() && g.subscribed != nil && g.state == stateStable:
-		return committedAt, true // of topics that are not read any more
-	}
-	return nil, false
-}
+func committedAt(c *committedOffset) int64 { return c.committedAtMs }
 
 func comparePartitions(a, b partitionKey) int {
 	return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))

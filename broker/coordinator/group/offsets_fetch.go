@@ -14,7 +14,11 @@ import (
 func (m *Machine) FetchOffsets(req *kmsg.OffsetFetchRequestGroup, requireStable bool) kmsg.OffsetFetchResponseGroup {
 	resp := kmsg.OffsetFetchResponseGroup{Group: req.Group, Topics: []kmsg.OffsetFetchResponseGroupTopic{}}
 	var offsets byTopic
-	if m.groups[req.Group] != nil {
+	if g := m.groups[req.Group]; g != nil {
+		if err := g.validateOffsetFetch(req.MemberID, req.MemberEpoch); err != nil {
+			resp.ErrorCode = codeOf(err)
+			return resp
+		}
 		offsets = m.offsets.byGroup[req.Group]
 	}
 	describe := func(topic string, partition int32, c *committedOffset) kmsg.OffsetFetchResponseGroupTopicPartition {

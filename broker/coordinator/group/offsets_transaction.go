@@ -15,8 +15,11 @@ const firstTransactionalNotFound = 6
 // is the caller's to check, and so is what v says. The response has the topics and partitions of the request, in order.
 func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCommitRequest, v record.Verification) (*kmsg.TxnOffsetCommitResponse, machine.Effects, error) {
 	o := m.begin(nowMs)
-	from := committer{req.Group, req.MemberID, req.InstanceID, req.Generation}
-	if err := o.validateCommit(from, req.Version >= firstTransactionalNotFound, true); err != nil {
+	fence, err := o.validateCommit(committer{
+		group: req.Group, memberID: req.MemberID, instanceID: req.InstanceID, generation: req.Generation,
+		knowsEpochs: req.Version >= firstTransactionalNotFound, transactional: true,
+	})
+	if err != nil {
 		return nil, o.effects, err
 	}
 	resp := kmsg.NewPtrTxnOffsetCommitResponse()
@@ -29,6 +32,9 @@ func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCom
 			if !ok {
 				partitions[j].ErrorCode = kerr.OffsetMetadataTooLarge.Code
 				continue
+			}
+			if err := fence(t.TopicID, p.Partition); err != nil {
+				return nil, machine.Effects{}, err
 			}
 			o.effects.Records = append(o.effects.Records, &offsetRecord{
 				group: req.Group, topic: t.Topic, partition: p.Partition,

@@ -83,7 +83,7 @@ func TestV21_RestartWithAnotherProtocol(t *testing.T) {
 	if r := h.joined(h.join(who{instance: "b", topics: []string{topicB}})); r.Generation != generation {
 		t.Errorf("%+v", r)
 	}
-	if !h.m.groups["g"].isSubscribedTo(topicA) {
+	if !h.m.classic("g").isSubscribedTo(topicA) {
 		t.Error("no longer subscribed to a topic that a member reads")
 	}
 }

@@ -10,13 +10,14 @@ import (
 type Summary struct {
 	Group, State string
 	Members      int
+	Type         string
 }
 
 // Summaries yields all groups, by id.
 func (m *Machine) Summaries() iter.Seq[Summary] {
 	return func(yield func(Summary) bool) {
 		for _, id := range sortedKeys(m.groups) {
-			if g := m.groups[id]; !yield(Summary{Group: id, State: g.state.String(), Members: len(g.members)}) {
+			if g := m.groups[id].status(); !yield(Summary{Group: id, State: g.state.String(), Members: g.members, Type: g.kind.String()}) {
 				return
 			}
 		}

@@ -74,7 +74,7 @@ func (m *Machine) complete(nowMs int64, t *transaction, c *completion) machine.E
 	if len(c.unmarked) == 0 {
 		return m.finish(nowMs, t)
 	}
-	m.timers.schedule(&t.timer, c.answerAtMs)
+	m.timers.Schedule(&t.timer, c.answerAtMs)
 	return machine.Effects{Outside: []any{m.nextMarkers(t)}}
 }
 
@@ -115,11 +115,11 @@ func (m *Machine) scheduleCompletion(t *transaction) {
 	c := t.completion
 	switch {
 	case c.token != 0 && (c.retryAtMs == 0 || c.answerAtMs < c.retryAtMs):
-		m.timers.schedule(&t.timer, c.answerAtMs)
+		m.timers.Schedule(&t.timer, c.answerAtMs)
 	case c.retryAtMs != 0:
-		m.timers.schedule(&t.timer, c.retryAtMs)
+		m.timers.Schedule(&t.timer, c.retryAtMs)
 	default:
-		m.timers.cancel(&t.timer)
+		m.timers.Cancel(&t.timer)
 	}
 }
 

@@ -135,7 +135,7 @@ const retryAbortMs = 1_000
 // timeOut aborts a transaction that has been open for longer than its producer said.
 func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
 	t.timedOut = true
-	m.timers.schedule(&t.timer, nowMs+retryAbortMs)
+	m.timers.Schedule(&t.timer, nowMs+retryAbortMs)
 	next, err := m.fence(nowMs, t, record.NoProducerID)
 	if err != nil {
 		return machine.Effects{Outside: []any{ProducerIDNeeded{t.id}}}

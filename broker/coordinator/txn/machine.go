@@ -14,6 +14,7 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/broker/coordinator/internal/timerheap"
 	"sluice/broker/coordinator/machine"
 )
 
@@ -32,12 +33,15 @@ type Config struct {
 // epochs of numbers. It comes back with Machine.AbortTimedOut.
 type ProducerIDNeeded struct{ TransactionalID string }
 
+// timer belongs to a transaction or, with a nil Value, to the machine.
+type timer = timerheap.Timer[*transaction]
+
 // Machine holds the transactional ids of one partition of __transaction_state.
 type Machine struct {
 	config func() *Config
 
 	transactions map[string]*transaction
-	timers       timerHeap
+	timers       timerheap.Heap[*transaction]
 	expiry       timer // the next look for transactional ids to forget
 	attempt      uint64
 }
@@ -49,7 +53,7 @@ func New(config func() *Config) *Machine {
 
 // Loaded carries on with transactions that were decided before: their markers are written once more. Those that are open have their timers.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
-	m.timers.schedule(&m.expiry, nowMs+m.config().IDExpirationCheckMs)
+	m.timers.Schedule(&m.expiry, nowMs+m.config().IDExpirationCheckMs)
 	m.attempt = uint64(nowMs) << 20 // so that what an earlier machine of this partition asked for is not taken for an answer to this one
 	var decided []string
 	for _, id := range m.ids() {
@@ -78,27 +82,27 @@ func (m *Machine) resume(nowMs int64, decided []string, err error) machine.Effec
 }
 
 // Deadline is when Expire wants to be called next, in ms since the epoch.
-func (m *Machine) Deadline() (atMs int64, ok bool) { return m.timers.deadline() }
+func (m *Machine) Deadline() (atMs int64, ok bool) { return m.timers.Deadline() }
 
 // Expire runs one timer that is due; false when none is.
 func (m *Machine) Expire(nowMs int64) (machine.Effects, bool) {
-	t := m.timers.popDue(nowMs)
+	t := m.timers.PopDue(nowMs)
 	switch {
 	case t == nil:
 		return machine.Effects{}, false
 	case t == &m.expiry:
 		return m.expireIDs(nowMs), true
-	case t.transaction.completion != nil:
-		return m.carryOn(nowMs, t.transaction), true
-	case t.transaction.status == Ongoing:
-		return m.timeOut(nowMs, t.transaction), true
+	case t.Value.completion != nil:
+		return m.carryOn(nowMs, t.Value), true
+	case t.Value.status == Ongoing:
+		return m.timeOut(nowMs, t.Value), true
 	}
 	return machine.Effects{}, true
 }
 
 // ClockMoved moves all timers by as much as the clock was set.
 func (m *Machine) ClockMoved(byMs int64) {
-	m.timers.shift(byMs)
+	m.timers.Shift(byMs)
 	for _, t := range m.transactions {
 		if t.completion != nil {
 			t.completion.shift(byMs)
@@ -109,7 +113,7 @@ func (m *Machine) ClockMoved(byMs int64) {
 // expireIDs forgets transactional ids that have not been used for long enough.
 func (m *Machine) expireIDs(nowMs int64) machine.Effects {
 	cfg := m.config()
-	m.timers.schedule(&m.expiry, nowMs+cfg.IDExpirationCheckMs)
+	m.timers.Schedule(&m.expiry, nowMs+cfg.IDExpirationCheckMs)
 	var expired []string
 	for id, t := range m.transactions {
 		if t.status.idle() && t.updatedMs <= nowMs-cfg.IDExpirationMs {

@@ -106,14 +106,14 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 	t := m.transactions[logged.id]
 	if logged.state == nil {
 		if t != nil {
-			m.timers.cancel(&t.timer)
+			m.timers.Cancel(&t.timer)
 			delete(m.transactions, logged.id)
 		}
 		return
 	}
 	if t == nil {
 		t = &transaction{id: logged.id}
-		t.timer.transaction = t
+		t.timer.Value = t
 		m.transactions[logged.id] = t
 	}
 	goesOn := t.state != nil && t.status == Ongoing
@@ -121,10 +121,10 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 	t.completion = nil
 	switch {
 	case t.status != Ongoing:
-		m.timers.cancel(&t.timer)
+		m.timers.Cancel(&t.timer)
 		t.timedOut = false
 	case !goesOn: // else the timer is set, and may have moved with the clock since
-		m.timers.schedule(&t.timer, t.startMs+int64(t.timeoutMs)+1)
+		m.timers.Schedule(&t.timer, t.startMs+int64(t.timeoutMs)+1)
 	}
 }
 

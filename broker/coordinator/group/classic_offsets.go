@@ -1,0 +1,59 @@
+package group
+
+import "github.com/twmb/franz-go/pkg/kerr"
+
+// validateCommit fences commits from outside the current generation. A member's commit also renews
+// its session. A transactional commit ignores the group's state and may omit the generation.
+func (g *classicGroup) validateCommit(o *op, c committer) (partitionFence, error) {
+	if c.generation < 0 && g.state == stateEmpty {
+		return nil, nil
+	}
+	if c.generation < 0 && c.memberID == "" && c.instanceID == nil {
+		if !c.transactional && g.state != stateEmpty {
+			return nil, kerr.UnknownMemberID
+		}
+	} else {
+		if err := g.validateMember(c.memberID, c.instanceID); err != nil {
+			return nil, err
+		}
+		if c.generation != g.generation {
+			return nil, kerr.IllegalGeneration
+		}
+	}
+	if c.transactional {
+		return nil, nil
+	}
+	if g.state == stateCompletingRebalance {
+		return nil, kerr.RebalanceInProgress
+	}
+	if member := g.byID[c.memberID]; member != nil {
+		o.restartHeartbeat(member, member.sessionTimeoutMs)
+	}
+	return nil, nil
+}
+
+// validateOffsetFetch accepts every caller: classic groups do not fence reads.
+func (g *classicGroup) validateOffsetFetch(*string, int32) error { return nil }
+
+func (g *classicGroup) validateOffsetDelete() error {
+	if g.state != stateEmpty && !g.usesConsumerProtocol() {
+		return kerr.NonEmptyGroup // the members' subscriptions are unknown
+	}
+	return nil
+}
+
+// expiry says from when on a group's offsets are kept for the retention time; false while they do not expire.
+func (g *classicGroup) expiry() (sinceMs func(*committedOffset) int64, expires bool) {
+	switch {
+	case g.protocolType == "":
+		return committedAt, true // never joined: each offset has its own time
+	case g.state == stateEmpty:
+		if g.stateSinceMs == noStateTimestamp {
+			return committedAt, true
+		}
+		return func(*committedOffset) int64 { return g.stateSinceMs }, true // from when the last member left
+	case g.usesConsumerProtocol() && g.subscribed != nil && g.state == stateStable:
+		return committedAt, true // of topics that are not read any more
+	}
+	return nil, false
+}

@@ -1,0 +1,43 @@
+package group
+
+import (
+	"iter"
+
+	"sluice/protocol/uuid"
+)
+
+// Environment is the machine's view of the cluster. Its functions must not block.
+type Environment struct {
+	// Topics returns the current topics. Each operation calls it once.
+	Topics func() *Topics
+}
+
+// Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.
+type Topics struct {
+	// Version is the metadata offset at which a topic was last created, deleted or expanded.
+	Version int64
+	ByName  func(name string) (TopicLayout, bool)
+	ByID    func(id uuid.UUID) (TopicLayout, bool)
+	Names   iter.Seq[string] // ascending
+}
+
+// TopicLayout is the part of a topic's metadata that assignments depend on.
+type TopicLayout struct {
+	Name       string
+	ID         uuid.UUID
+	Partitions int32
+}
+
+var noTopics = &Topics{
+	ByName: func(string) (TopicLayout, bool) { return TopicLayout{}, false },
+	ByID:   func(uuid.UUID) (TopicLayout, bool) { return TopicLayout{}, false },
+	Names:  func(func(string) bool) {},
+}
+
+// withDefaults fills in the functions that are nil.
+func (e Environment) withDefaults() Environment {
+	if e.Topics == nil {
+		e.Topics = func() *Topics { return noTopics }
+	}
+	return e
+}
