@@ -132,6 +132,9 @@ func (s *shard[M]) stage(e machine.Effects, done func(error), nowMs int64) error
 		err = s.collect(e, nowMs)
 	}
 	if err != nil {
+		if e.Rollback != nil {
+			e.Rollback()
+		}
 		for _, a := range e.Answers {
 			s.answer(a.Token, nil, err)
 		}
@@ -210,7 +213,7 @@ func (s *shard[M]) collect(e machine.Effects, nowMs int64) error {
 			s.batch.builder = newBuilder(s.rt.options.BaseSequence)
 		}
 		s.batch.builder.Add(encoded)
-		if !e.Live {
+		if !e.Live && e.Rollback == nil {
 			s.machine.Replay(s.next, machine.NoProducer, r)
 		}
 		s.next++

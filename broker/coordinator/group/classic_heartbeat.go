@@ -10,6 +10,10 @@ import (
 // Heartbeat keeps a member's session alive. The error is what the member is told: kerr.RebalanceInProgress when it has to join again.
 func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Effects, error) {
 	o := m.begin(nowMs)
+	if g := m.consumer(req.Group); g != nil {
+		err := o.heartbeatAsClassic(g, req)
+		return o.effects, err
+	}
 	g := m.classic(req.Group)
 	if g == nil {
 		return o.effects, kerr.UnknownMemberID

@@ -25,15 +25,24 @@ const firstSkipAssignment = 9
 // *kmsg.JoinGroupResponse, comes as an Answer.
 func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
+	if g := m.consumer(req.Group); g != nil && len(g.members) > 0 {
+		o.answer(t, o.joinAsClassic(g, req))
+		return o.effects, nil
+	}
 	g := m.classic(req.Group)
-	isNewGroup := g == nil
-	if isNewGroup {
+	if g == nil {
 		if req.MemberID != "" {
 			o.answer(t, joinError(req.MemberID, kerr.UnknownMemberID))
 			return o.effects, nil
 		}
 		g = newClassicGroup(req.Group, nowMs)
-		m.groups[req.Group] = g
+		if m.groups[g.id] == nil {
+			m.groups[g.id] = g
+		} else {
+			o.replaceGroup(g.id, g) // an empty group of another type
+		}
+		// From here on the group also exists for a coordinator that takes over.
+		o.writeLive(emptyGroupRecord(g))
 	}
 	var err error
 	switch {
@@ -48,10 +57,6 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 		o.joinNew(g, req, t)
 	default:
 		err = o.joinExisting(g, req, t)
-	}
-	if isNewGroup && len(o.effects.Records) == 0 {
-		// From here on the group exists for a coordinator that takes over, too.
-		o.writeLive(emptyGroupRecord(g))
 	}
 	return o.effects, err
 }

@@ -10,6 +10,10 @@ import (
 // LeaveGroup removes members, each by its member id, or by its instance id alone as an administrator does.
 func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveGroupResponseMember, machine.Effects) {
 	o := m.begin(nowMs)
+	if g := m.consumer(groupID); g != nil {
+		results := o.leaveAsClassic(g, leaving)
+		return results, o.effects
+	}
 	g := m.classic(groupID)
 	results := make([]kmsg.LeaveGroupResponseMember, len(leaving))
 	var left *cause

@@ -36,8 +36,10 @@ type member struct {
 // keepProtocols takes over what a request offers. Of several under one name the first counts.
 func keepProtocols(offered []kmsg.JoinGroupRequestProtocol) []protocol {
 	kept := make([]protocol, 0, len(offered))
+	seen := map[string]bool{}
 	for _, p := range offered {
-		if !slices.ContainsFunc(kept, func(k protocol) bool { return k.name == p.Name }) {
+		if !seen[p.Name] {
+			seen[p.Name] = true
 			kept = append(kept, protocol{name: p.Name, metadata: p.Metadata})
 		}
 	}

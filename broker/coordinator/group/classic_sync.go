@@ -11,6 +11,10 @@ import (
 // The response, a *kmsg.SyncGroupResponse, comes as an Answer.
 func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
+	if g := m.consumer(req.Group); g != nil {
+		o.answer(t, o.syncAsClassic(g, req))
+		return o.effects, nil
+	}
 	g := m.classic(req.Group)
 	if g == nil || g.state == stateEmpty {
 		o.answer(t, syncError(kerr.UnknownMemberID))

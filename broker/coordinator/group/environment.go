@@ -10,6 +10,8 @@ import (
 type Environment struct {
 	// Topics returns the current topics. Each operation calls it once.
 	Topics func() *Topics
+	// Consumer returns the configuration of a consumer group. Nil means Kafka's defaults.
+	Consumer func(groupID string) ConsumerConfig
 }
 
 // Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.
@@ -38,6 +40,9 @@ var noTopics = &Topics{
 func (e Environment) withDefaults() Environment {
 	if e.Topics == nil {
 		e.Topics = func() *Topics { return noTopics }
+	}
+	if e.Consumer == nil {
+		e.Consumer = defaultConsumerConfig
 	}
 	return e
 }

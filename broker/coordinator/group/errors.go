@@ -2,6 +2,9 @@ package group
 
 import (
 	"errors"
+	"fmt"
+	"math"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -15,4 +18,24 @@ func codeOf(err error) int16 {
 		return e.Code
 	}
 	return kerr.UnknownServerError.Code
+}
+
+// requestError is a Kafka error with the message that the response carries.
+type requestError struct {
+	code    *kerr.Error
+	message string
+}
+
+func (e *requestError) Error() string { return e.message }
+func (e *requestError) Unwrap() error { return e.code }
+
+// maxMessageBytes is the longest string in a response. Messages quote strings from the request.
+const maxMessageBytes = math.MaxInt16
+
+func errorf(code *kerr.Error, format string, args ...any) error {
+	message := fmt.Sprintf(format, args...)
+	if len(message) > maxMessageBytes {
+		message = strings.ToValidUTF8(message[:maxMessageBytes], "")
+	}
+	return &requestError{code, message}
 }

@@ -47,9 +47,10 @@ type groupType uint8
 
 const (
 	typeClassic groupType = iota
+	typeConsumer
 )
 
-var typeNames = [...]string{"classic"}
+var typeNames = [...]string{"classic", "consumer"}
 
 func (t groupType) String() string { return typeNames[t] }
 
@@ -61,9 +62,11 @@ const (
 	statePreparingRebalance
 	stateCompletingRebalance
 	stateStable
+	stateAssigning
+	stateReconciling
 )
 
-var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"}
+var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling"}
 
 func (s groupState) String() string { return stateNames[s] }
 
@@ -94,7 +97,13 @@ const (
 	memberReplaced      = "static member replaced"
 	memberLeft          = "member left"
 	sessionTimedOut     = "session timed out"
+	revocationTimedOut  = "revocation timed out"
+	joinTimedOut        = "JoinGroup timed out"
 	syncTimedOut        = "SyncGroup timed out"
+	subscriptionChanged = "subscription changed"
+	assignorChanged     = "assignor changed"
+	topicsChanged       = "subscribed topics changed"
+	regexMatchesChanged = "regex matches changed"
 	assignmentNotStored = "failed to store the assignment"
 	groupTooLarge       = "group exceeds its maximum size"
 )

@@ -29,6 +29,11 @@ type harness struct {
 	// holdCommits keeps records from being committed until commit is called.
 	holdCommits bool
 	held        []machine.Effects
+
+	env           Environment
+	outside       []any
+	logRefuses    bool // operations that can be rolled back are
+	skipReplayLaw bool // the test calls checkReplayLaw itself
 }
 
 type logged struct {
@@ -61,8 +66,20 @@ func newHarness(t *testing.T) *harness {
 	return h
 }
 
+func (h *harness) refuses(e machine.Effects) bool {
+	return h.logRefuses && e.Rollback != nil && len(e.Records) > 0
+}
+
 func (h *harness) apply(e machine.Effects) {
 	h.t.Helper()
+	if h.refuses(e) {
+		e.Rollback()
+		for _, a := range e.Answers {
+			h.answers[a.Token] = kerr.CoordinatorNotAvailable
+		}
+		e = machine.Effects{}
+	}
+	h.outside = append(h.outside, e.Outside...)
 	for _, r := range e.Records {
 		key := r.AppendKey(nil)
 		value, tombstone := r.AppendValue(nil)
@@ -76,7 +93,7 @@ func (h *harness) apply(e machine.Effects) {
 			producer = e.Transaction.Producer
 		}
 		h.log = append(h.log, logged{key: key, value: value, producer: producer})
-		if !e.Live {
+		if !e.Live && e.Rollback == nil {
 			h.m.Replay(int64(len(h.log)-1), producer, r)
 		}
 	}
@@ -85,7 +102,9 @@ func (h *harness) apply(e machine.Effects) {
 	} else {
 		h.committed(e, nil)
 	}
-	h.checkReplayLaw()
+	if !h.skipReplayLaw {
+		h.checkReplayLaw()
+	}
 }
 
 func (h *harness) committed(e machine.Effects, err error) {
@@ -139,7 +158,7 @@ func (h *harness) reload() {
 
 func (h *harness) replayed() *Machine {
 	h.t.Helper()
-	m := New(func() *Config { return h.cfg })
+	m := NewWithEnvironment(func() *Config { return h.cfg }, h.env)
 	for i, l := range h.log {
 		if l.ends {
 			m.ReplayEndTxn(l.producer, l.commit)
@@ -167,8 +186,11 @@ func (h *harness) checkReplayLaw() {
 		h.t.Fatalf("groups after replay (-) are not the live ones (+):\n%s", diff)
 	}
 	for id := range h.m.groups {
+		if diff := cmp.Diff(recordedState(fresh.consumer(id)), recordedState(h.m.consumer(id))); diff != "" {
+			h.t.Fatalf("group %q after replay (-) is not the live one (+):\n%s", id, diff)
+		}
 		g := h.m.classic(id)
-		if g.state != stateEmpty && g.state != stateStable {
+		if g == nil || g.state != stateEmpty && g.state != stateStable {
 			continue // between two records
 		}
 		if diff := cmp.Diff(atRest(fresh.classic(id)), atRest(g)); diff != "" {
@@ -217,6 +239,7 @@ type who struct {
 	kind      string   // "consumer"
 	protocols []string // "range"
 	topics    []string // topic a
+	metadata  []byte   // a subscription to topics
 }
 
 func (w who) request(h *harness) *JoinRequest {
@@ -237,8 +260,11 @@ func (w who) request(h *harness) *JoinRequest {
 	if topics == nil {
 		topics = []string{topicA}
 	}
+	if w.metadata == nil {
+		w.metadata = subscription(topics...)
+	}
 	for _, p := range protocols {
-		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: p, Metadata: subscription(topics...)})
+		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: p, Metadata: w.metadata})
 	}
 	h.uuids++
 	return &JoinRequest{JoinGroupRequest: req, ClientID: or(w.client, "client"), ClientHost: "/127.0.0.1", RandomUUID: fmt.Sprintf("uuid-%d", h.uuids)}

@@ -1,11 +1,14 @@
-// Package group is the group coordinator as a pure machine: the classic group protocol (join and sync barriers, static members, timeouts)
-// and committed offsets, with the states, error codes and records of Apache Kafka 4.4. One Machine holds the groups of one partition of
-// __consumer_offsets.
+// Package group is the group coordinator as a pure state machine, with the states, error codes and
+// records of Apache Kafka 4.4. One Machine holds the groups and committed offsets of one partition
+// of __consumer_offsets. Each group type implements the interface in group.go.
 //
-// Offsets change only when their records are replayed. A classic group is richer than its records: who waits at a barrier, who is about
-// to join, what protocols a member offers besides the chosen one, and all timers live in memory only, as in Kafka, and change as
-// operations run. Its GroupMetadata records are therefore written "live" (machine.Effects.Live): they say what a new coordinator has to
-// start from. In the states Stable and Empty a machine loaded from the log has the same groups as the one that wrote it.
+// State reaches the log in three ways:
+//   - Offsets (offsets_*.go) change only when their records are replayed.
+//   - A classic group (classic_*.go) is richer than its record: barriers, pending members and
+//     unselected protocols live only in memory. Operations change it directly and log snapshots
+//     (machine.Effects.Live). Replay restores it exactly in the states Stable and Empty.
+//   - A consumer group (consumer_*.go) is exactly its records. Operations apply them step by step
+//     and are rolled back if the log refuses them (tentative.go).
 package group
 
 import (
@@ -67,6 +70,7 @@ type op struct {
 	topics  *Topics
 	nowMs   int64
 	effects machine.Effects
+	journal []func() // undoes tentative changes; see tentative.go
 }
 
 func (m *Machine) begin(nowMs int64) *op {
@@ -83,7 +87,7 @@ func (o *op) answer(t machine.Token, response any) {
 // writeLive has a record logged that the machine's state already reflects.
 func (o *op) writeLive(r machine.Record) {
 	o.effects.Records = append(o.effects.Records, r)
-	o.effects.Live = true
+	o.effects.Live = o.effects.Rollback == nil // a conversion between group types is all or nothing
 }
 
 // Loaded starts the timers of what the log held.

@@ -10,8 +10,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// recordOverhead is more than a batch of one record takes beside key and value: its header, and the record's lengths, delta and attributes.
-const recordOverhead = record.HeaderBytes + 32
+// recordOverhead is an upper bound for a record's lengths, deltas and attributes.
+const recordOverhead = 32
 
 // An offsetRecord says what a group has committed for one partition. A nil offset is the tombstone.
 type offsetRecord struct {
@@ -93,10 +93,14 @@ func emptyGroupRecord(g *classicGroup) *groupMetadataRecord {
 	return &groupMetadataRecord{group: g.id, value: &v}
 }
 
-// fits reports whether a record can be appended at all, in a batch of its own.
-func (o *op) fits(r machine.Record) bool {
-	value, _ := r.AppendValue(r.AppendKey(nil))
-	return len(value)+recordOverhead <= o.cfg.MaxBatchBytes
+// fits reports whether the records can be appended in one batch.
+func (o *op) fits(records ...machine.Record) bool {
+	size := record.HeaderBytes
+	for _, r := range records {
+		encoded, _ := r.AppendValue(r.AppendKey(nil))
+		size += len(encoded) + recordOverhead
+	}
+	return size <= o.cfg.MaxBatchBytes
 }
 
 // Parse decodes a record of the log. The result holds no slice of key or value.
@@ -114,6 +118,8 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 			}
 		}
 		return r, nil
+	case k.IsGroupState():
+		return parseStateRecord(key, value)
 	case k.Known():
 		r := &groupMetadataRecord{group: k.Group}
 		if value != nil {

@@ -20,6 +20,8 @@ func (m *Machine) Replay(offset int64, p machine.Producer, r machine.Record) {
 		if r.value != nil {
 			m.groups[r.group] = loadedGroup(r.group, r.value)
 		}
+	case *stateRecord:
+		m.replayConsumer(r)
 	default:
 		assert.That(false, "replay of a %T", r)
 	}

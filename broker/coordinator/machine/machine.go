@@ -3,7 +3,7 @@
 //
 // An operation reads a machine and returns Effects. The runtime then encodes the records, replays them into the machine, appends them to
 // the partition's log and, once they are committed, sends the answers and calls Settled. When an append fails, the runtime drops the
-// machine and loads a new one from the log: nothing is ever rolled back.
+// machine and loads a new one from the log.
 //
 // A log that takes no records for a while, for want of replicas or of space, is asked before anything is replayed. The operation has not
 // happened then. Whoever asked for it is told; what a machine does by itself, it has to do again later. Live records are left out then, and whoever asked is
@@ -61,6 +61,10 @@ type Effects struct {
 	// Live says that the machine's state already is what the records say: they are logged but not replayed. It is for state which is
 	// richer than its records, as a classic group's members are.
 	Live bool
+	// Rollback, when not nil, means that the operation has already applied its records, so they are
+	// not replayed. If the log refuses them or they exceed a batch, the runtime calls Rollback before
+	// any other operation. It excludes Live, Splittable and Transaction.
+	Rollback func()
 	// Transaction, when not nil, makes the records part of it: they are appended in a batch of their own, by its producer, and replayed once
 	// they are in the log. Where the log refuses them, nothing has happened.
 	Transaction *Transaction

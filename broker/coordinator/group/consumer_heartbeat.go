@@ -1,0 +1,144 @@
+package group
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/internal/assignor"
+	"sluice/broker/coordinator/machine"
+)
+
+// ConsumerHeartbeat joins, leaves or stays in a consumer group. The request must have no Refusal.
+func (m *Machine) ConsumerHeartbeat(nowMs int64, req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, machine.Effects) {
+	o := m.begin(nowMs)
+	handle := o.consumerHeartbeat
+	if req.MemberEpoch < joinEpoch {
+		handle = o.consumerLeave
+	}
+	resp, err := handle(req)
+	if err != nil {
+		o.rollback()
+		resp = heartbeatError(err)
+	}
+	return resp, o.effects
+}
+
+func (o *op) consumerHeartbeat(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
+	cfg := new(o.env.Consumer(req.Group))
+	g, err := o.groupForHeartbeat(cfg, req)
+	if err != nil {
+		return nil, err
+	}
+	id := cmp.Or(req.MemberID, req.NewMemberID)
+	if err := o.admit(g, cfg, id, req); err != nil {
+		return nil, err
+	}
+	regexes := len(g.regexes)
+	resubscribed := o.putMember(g, cfg, id, req.applyTo(g.memberRecord(id)))
+	if len(g.regexes) > max(regexes, maxGroupRegexes) {
+		return nil, errorf(kerr.InvalidRegularExpression, "The group already subscribes to %d regular expressions.", regexes)
+	}
+	m := g.members[id]
+	o.updateTarget(g, cfg)
+	reassigned := o.reconcile(g, m, req.Topics, resubscribed)
+	o.renewSession(g, id, cfg.SessionTimeoutMs)
+
+	resp := &kmsg.ConsumerGroupHeartbeatResponse{MemberID: &id, MemberEpoch: m.epoch, HeartbeatIntervalMillis: cfg.HeartbeatIntervalMs}
+	if resubscribed && g.isUnresolved(m.regex()) {
+		resp.HeartbeatIntervalMillis = min(cfg.HeartbeatIntervalMs, regexHeartbeatMs)
+	}
+	if reassigned || req.isFull() {
+		resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
+		for _, t := range groupByTopic(m.assigned.sorted()) {
+			resp.Assignment.Topics = append(resp.Assignment.Topics,
+				kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t.ID, Partitions: t.Partitions})
+		}
+	}
+	return resp, nil
+}
+
+// groupForHeartbeat returns the request's group. A join creates it or converts a classic group.
+func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatRequest) (*consumerGroup, error) {
+	joins := req.MemberEpoch == joinEpoch
+	switch existing := o.groups[req.Group].(type) {
+	case *consumerGroup:
+		return existing, nil
+	case *classicGroup:
+		if !joins {
+			return nil, o.errNoConsumerGroup(req.Group)
+		}
+		if !isEmpty(existing) {
+			return o.upgrade(existing, cfg)
+		}
+	case nil:
+		if !joins {
+			return nil, errorf(kerr.GroupIDNotFound, "Consumer group %s not found.", req.Group)
+		}
+	default:
+		return nil, o.errNoConsumerGroup(req.Group)
+	}
+	g := newConsumerGroup(req.Group)
+	o.replaceGroup(g.id, g)
+	return g, nil
+}
+
+// admit checks that the sender may join, or is a member at a valid epoch. A known member may
+// always join again: it has been fenced, or the response to its join was lost.
+func (o *op) admit(g *consumerGroup, cfg *ConsumerConfig, id string, req *ConsumerHeartbeatRequest) error {
+	if err := g.checkCapacity(cfg, id, req.InstanceID); err != nil {
+		return err
+	}
+	if req.MemberEpoch != joinEpoch {
+		m, err := g.findMember(id, req.InstanceID)
+		if err != nil {
+			return err
+		}
+		return m.checkEpoch(req.MemberEpoch, req.Topics)
+	}
+	switch holder := g.staticMember(req.InstanceID); {
+	case holder == nil:
+	case holder.id != id && holder.Classic == nil && holder.epoch != staticLeaveEpoch:
+		return errorf(kerr.UnreleasedInstanceID,
+			"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
+			id, *req.InstanceID, holder.id)
+	case holder.id != id && g.members[id] != nil:
+		return errorf(kerr.InvalidRequest, "MemberId %s belongs to another member.", id)
+	default:
+		o.succeedStatic(g, holder, id)
+	}
+	return nil
+}
+
+// checkEpoch also accepts the previous epoch, since the last response may have been lost, provided
+// that the member consumes nothing outside its assignment.
+func (m *consumerMember) checkEpoch(epoch int32, owned ownership) error {
+	unassigned := func(p assignor.Partition) bool { return !m.assigned.has(p) }
+	relation := "smaller"
+	switch {
+	case epoch > m.epoch:
+		relation = "greater"
+	case epoch == m.epoch, epoch == m.previousEpoch && !owned.mayInclude(unassigned):
+		return nil
+	}
+	return errorf(kerr.FencedMemberEpoch, "The consumer group member has a %s member epoch (%d) than the one known by the "+
+		"group coordinator (%d). The member must abandon all its partitions and rejoin.", relation, epoch, m.epoch)
+}
+
+func (o *op) consumerLeave(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
+	g := o.consumer(req.Group)
+	if g == nil {
+		return nil, o.errNoConsumerGroup(req.Group)
+	}
+	m, err := g.findMember(req.MemberID, req.InstanceID)
+	if err != nil {
+		return nil, err
+	}
+	if req.MemberEpoch == staticLeaveEpoch {
+		o.suspendStatic(g, m)
+	} else {
+		o.fenceMembers(g, cause{event: memberLeft, memberID: m.id}, m.id)
+	}
+	return &kmsg.ConsumerGroupHeartbeatResponse{MemberID: &req.MemberID, MemberEpoch: req.MemberEpoch}, nil
+}

@@ -1,0 +1,122 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/protocol/logrecord"
+)
+
+func errUpgrade(id, because string) error {
+	return errorf(kerr.GroupIDNotFound, "Cannot upgrade classic group %s to consumer group because %s.", id, because)
+}
+
+// upgrade converts a classic group into a consumer group in which every member keeps its
+// partitions. After an error the caller must roll the operation back.
+func (o *op) upgrade(classic *classicGroup, cfg *ConsumerConfig) (*consumerGroup, error) {
+	switch {
+	case !cfg.Upgrade:
+		return nil, errUpgrade(classic.id, "online upgrade is disabled")
+	case !classic.usesConsumerProtocol():
+		return nil, errUpgrade(classic.id, "the group does not use the consumer embedded protocol")
+	case len(classic.members) > cfg.MaxSize:
+		return nil, errUpgrade(classic.id, "the group size exceeds the consumer group maximum size")
+	}
+	epoch := max(classic.generation, initialGroupEpoch)
+	members, err := o.upgradedMembers(classic, epoch)
+	if err != nil {
+		return nil, err
+	}
+	// Members at a barrier join again. Their sessions restart in case the upgrade is rolled back.
+	for _, m := range classic.members {
+		if m.join != 0 {
+			o.answerJoin(classic, m, joinError(m.id, kerr.RebalanceInProgress))
+			o.restartHeartbeat(m, m.sessionTimeoutMs)
+		}
+		o.releaseSync(classic, m, syncError(kerr.RebalanceInProgress))
+	}
+
+	g := newConsumerGroup(classic.id)
+	o.replaceGroup(g.id, g)
+	for _, m := range members {
+		o.write(g, logrecord.KeyConsumerMember, m.id, &m.ConsumerMember)
+		o.write(g, logrecord.KeyConsumerTargetAssignment, m.id, targetRecord(m.assigned.sorted()))
+		o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, m.record())
+	}
+	// The classic assignment may be incomplete or stale. Omitting the hash forces a new one.
+	o.write(g, logrecord.KeyConsumerGroupEpoch, "", &logrecord.ConsumerGroupEpoch{Epoch: epoch})
+	o.write(g, logrecord.KeyConsumerTargetEpoch, "", &logrecord.TargetEpoch{Epoch: epoch})
+	g.resume(o)
+	return g, nil
+}
+
+func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMember, error) {
+	var members []*consumerMember
+	taken := partitionEpochs{}
+	for _, m := range classic.members {
+		// A member that joined in the current rebalance may not offer the group's last protocol.
+		chosen := slices.IndexFunc(m.protocols, func(p protocol) bool { return classic.protocol != nil && p.name == *classic.protocol })
+		subscription, ok := parseSubscription(m.protocols[max(chosen, 0)].metadata)
+		var assignment kmsg.ConsumerMemberAssignment
+		if !ok || len(m.assignment) > 0 && assignment.ReadFrom(m.assignment) != nil {
+			return nil, errUpgrade(classic.id, "the embedded consumer protocol is malformed")
+		}
+		assigned := o.topics.decodeAssignment(&assignment, epoch)
+		if len(assignment.UserData) > 0 || slices.ContainsFunc(assigned.sorted(), taken.has) {
+			return nil, errUpgrade(classic.id, "an unsupported custom assignor is in use. "+
+				"Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
+		}
+		maps.Copy(taken, assigned)
+		members = append(members, &consumerMember{
+			id: m.id,
+			ConsumerMember: logrecord.ConsumerMember{
+				InstanceID: m.instanceID, RackID: subscription.Rack, ClientID: m.clientID, ClientHost: m.clientHost,
+				Topics: subscription.Topics, Regex: new(""), RebalanceTimeoutMs: m.rebalanceTimeoutMs,
+				Classic: encodeProtocols(m.sessionTimeoutMs, m.protocols),
+			},
+			progress: progress{epoch: epoch, previousEpoch: epoch, assigned: assigned},
+		})
+	}
+	return members, nil
+}
+
+// mayDowngrade reports whether all members are classic and may form a classic group.
+func (o *op) mayDowngrade(g *consumerGroup) bool {
+	size := len(g.members)
+	return g.classicMembers == size && size <= o.cfg.MaxSize && o.env.Consumer(g.id).Downgrade &&
+		slices.Contains(slices.Collect(maps.Values(g.protocols)), size)
+}
+
+// downgrade converts g into a stable classic group in which every member keeps its partitions. It
+// returns nil if g remains a consumer group.
+func (o *op) downgrade(g *consumerGroup) *classicGroup {
+	if !o.mayDowngrade(g) {
+		return nil
+	}
+	classic := newClassicGroup(g.id, o.nowMs)
+	for _, id := range sortedKeys(g.members) {
+		m := g.members[id]
+		classic.add(&member{
+			id: id, instanceID: m.InstanceID, clientID: m.ClientID, clientHost: m.ClientHost,
+			rebalanceTimeoutMs: m.RebalanceTimeoutMs, sessionTimeoutMs: m.Classic.SessionTimeoutMs,
+			protocols: decodeProtocols(m.Classic),
+		}, consumerProtocolType)
+	}
+	classic.state, classic.generation, classic.protocol = stateStable, g.current.Epoch, new(classic.selectProtocol())
+	classic.computeSubscribed()
+	for _, m := range classic.members {
+		m.assignment = o.topics.encodeAssignment(g.members[m.id].held(), m.metadata(*classic.protocol))
+	}
+	record := groupRecord(classic, nil)
+	if !o.fits(slices.Concat(o.effects.Records, g.tombstones(), []machine.Record{record})...) {
+		return nil
+	}
+	o.replaceGroup(g.id, classic)
+	o.writeLive(record)
+	classic.resume(o)
+	return classic
+}

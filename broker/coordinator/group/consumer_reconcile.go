@@ -1,0 +1,120 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/logrecord"
+)
+
+// memberState has the values of logrecord.ConsumerAssignment.State.
+type memberState int8
+
+const (
+	memberStable     memberState = iota // holds its whole target for its epoch
+	memberUnrevoked                     // must revoke partitions before its epoch advances
+	memberUnreleased                    // waits for other members to revoke part of its target
+)
+
+// progress is how far a member has converged to its target. Its maps are never modified.
+type progress struct {
+	epoch, previousEpoch int32
+	state                memberState
+	assigned             partitionEpochs // the partitions that the member was last sent
+	revoking             partitionEpochs // withdrawn, but still the member's until it confirms
+}
+
+func (p progress) equal(q progress) bool {
+	return p.epoch == q.epoch && p.previousEpoch == q.previousEpoch && p.state == q.state &&
+		maps.Equal(p.assigned, q.assigned) && maps.Equal(p.revoking, q.revoking)
+}
+
+// held returns every partition that the member may be consuming, sorted.
+func (p progress) held() []assignor.Partition {
+	held := append(p.assigned.sorted(), p.revoking.sorted()...)
+	slices.SortFunc(held, assignor.Partition.Compare)
+	return held
+}
+
+// ownership is a member's report of the partitions it consumes. Nil means that it sent no report.
+type ownership []kmsg.ConsumerGroupHeartbeatRequestTopic
+
+// mayInclude reports whether the member may own a partition that satisfies f.
+func (owned ownership) mayInclude(f func(assignor.Partition) bool) bool {
+	for _, t := range owned {
+		for _, index := range t.Partitions {
+			if f(assignor.Partition{Topic: t.TopicID, Index: index}) {
+				return true
+			}
+		}
+	}
+	return owned == nil
+}
+
+func (owned ownership) mayOverlap(s partitionEpochs) bool {
+	return len(s) > 0 && owned.mayInclude(s.has)
+}
+
+func (g *consumerGroup) isReconciled(m *consumerMember) bool {
+	return m.state == memberStable && m.epoch == g.target.Epoch
+}
+
+// reconcile moves m one step towards its target and reports whether its assignment changed.
+func (o *op) reconcile(g *consumerGroup, m *consumerMember, owned ownership, resubscribed bool) bool {
+	if !resubscribed && (g.isReconciled(m) || owned.mayOverlap(m.revoking)) {
+		return false
+	}
+	before, next := m.progress, g.nextProgress(m, owned, o.topics)
+	if next.equal(before) {
+		return false
+	}
+	o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, next.record())
+	if revoke := &o.timeoutsOf(g, m.id).revoke; next.state == memberUnrevoked && m.Classic == nil {
+		o.startTimer(revoke, m.RebalanceTimeoutMs)
+	} else {
+		o.stopTimer(revoke)
+	}
+	return !maps.Equal(before.assigned, next.assigned)
+}
+
+// nextProgress revokes before it assigns, and assigns only partitions that no other member holds.
+// That is why a partition never has two owners.
+func (g *consumerGroup) nextProgress(m *consumerMember, owned ownership, topics *Topics) progress {
+	next := progress{epoch: m.epoch, previousEpoch: m.epoch, assigned: partitionEpochs{}, revoking: partitionEpochs{}}
+	wanted := atEpoch(g.targets[m.id], g.target.Epoch)
+	if owned.mayOverlap(m.revoking) {
+		// An earlier revocation is unconfirmed. Only unsubscribed topics are added to it.
+		wanted, next.revoking = maps.Clone(m.assigned), maps.Clone(m.revoking)
+	}
+	// The target may predate the member's subscription.
+	maps.DeleteFunc(wanted, func(p assignor.Partition, _ int32) bool { return !g.subscribes(m, p.Topic, topics) })
+
+	for p, epoch := range m.assigned {
+		if wanted.has(p) {
+			next.assigned[p] = epoch
+		} else {
+			next.revoking[p] = epoch
+		}
+	}
+	if owned.mayOverlap(next.revoking) {
+		next.state = memberUnrevoked
+		return next
+	}
+
+	next.epoch, next.revoking = g.target.Epoch, nil
+	for p, epoch := range wanted {
+		if g.isHeldByAnother(m, p) {
+			next.state = memberUnreleased
+		} else if !next.assigned.has(p) {
+			next.assigned[p] = epoch
+		}
+	}
+	return next
+}
+
+func (g *consumerGroup) isHeldByAnother(m *consumerMember, p assignor.Partition) bool {
+	return g.owners[p] > 0 && !m.assigned.has(p) && !m.revoking.has(p)
+}
