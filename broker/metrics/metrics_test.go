@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"maps"
@@ -72,12 +71,8 @@ func populated() *Broker {
 // gatherer reads the page as Prometheus does.
 func gatherer(b *Broker) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() (families []*dto.MetricFamily, err error) {
-		var page bytes.Buffer
-		if err := b.scrape().write(&page); err != nil {
-			return nil, err
-		}
 		parser := expfmt.NewTextParser(model.LegacyValidation)
-		parsed, err := parser.TextToMetricFamilies(&page)
+		parsed, err := parser.TextToMetricFamilies(scrape(b.Handler()).Body)
 		for _, name := range slices.Sorted(maps.Keys(parsed)) {
 			families = append(families, parsed[name])
 		}
@@ -250,10 +245,8 @@ func BenchmarkTopicProduced(b *testing.B) {
 }
 
 func BenchmarkScrape(b *testing.B) {
-	m := populated()
+	handler := populated().Handler()
 	for b.Loop() {
-		if err := m.scrape().write(io.Discard); err != nil {
-			b.Fatal(err)
-		}
+		scrape(handler)
 	}
 }

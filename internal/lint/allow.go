@@ -113,7 +113,7 @@ var modules = map[string][]string{
 	"broker/server":              {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap", "golang.org/x/sys"},
 	"broker/config":              {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr"},
 	"broker/coordinator":         {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
-	"broker/metrics":             {"github.com/klauspost/compress", "github.com/prometheus/procfs", "k8s.io/kube-state-metrics/v2", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/metrics":             {"github.com/prometheus/client_golang", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/admin":               {"go.uber.org/zap"},
 	"broker/ssl":                 {"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "go.uber.org/zap", "software.sslmate.com/src/go-pkcs12"},
 	"broker/api":                 {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
