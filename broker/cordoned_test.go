@@ -1,9 +1,9 @@
 package broker_test
 
 import (
+	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,12 +27,13 @@ func TestCordonedLogDirs(t *testing.T) {
 	if err != nil || changed[0].Err != nil {
 		t.Fatal(err, changed)
 	}
-	for err := create(); err != nil; err = create() { // the controller hears of it with a heartbeat, which is sent at once
-		if !errors.Is(err, kerr.InvalidReplicationFactor) {
+	until(t, "a heartbeat reports the uncordoned directory", func(context.Context) (bool, error) {
+		err := create()
+		if err != nil && !errors.Is(err, kerr.InvalidReplicationFactor) {
 			t.Fatal(err)
 		}
-		<-time.After(10 * time.Millisecond)
-	}
+		return err == nil, err
+	})
 	dirs, err := admin.DescribeBrokerLogDirs(t.Context(), b.NodeID(), nil)
 	if err != nil || len(dirs[one].Topics["t"]) != 4 || len(dirs[two].Topics["t"]) != 0 {
 		t.Errorf("%+v %v", dirs, err)

@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -140,17 +141,17 @@ func TestStart_WhileALogDirectoryIsAway(t *testing.T) {
 	wantEnds := func(t *testing.T, adm *kadm.Client, want map[int32]int64) {
 		t.Helper()
 		found := map[int32]int64{}
-		for until := time.Now().Add(time.Minute); time.Now().Before(until); <-time.After(10 * time.Millisecond) {
-			listed, _ := adm.ListEndOffsets(t.Context(), "t") // the error is about those without a leader
+		until(t, "end offsets", func(ctx context.Context) (bool, error) {
+			listed, _ := adm.ListEndOffsets(ctx, "t") // the error is about those without a leader
 			clear(found)
 			for i, o := range listed["t"] {
 				found[i] = o.Offset
 			}
-			if maps.Equal(found, want) {
-				return
+			if !maps.Equal(found, want) {
+				return false, fmt.Errorf("got %v, want %v", found, want)
 			}
-		}
-		t.Errorf("ends at %v, want %v", found, want)
+			return true, nil
+		})
 	}
 	for name, goOn := range map[string]func(t *testing.T, a, b string, missing []int32, all map[int32]int64){
 		"it is back": func(t *testing.T, a, b string, _ []int32, all map[int32]int64) {

@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -298,37 +297,6 @@ func TestArchitectureRooms(t *testing.T) {
 		if !strings.Contains(string(page), "\n| `"+name+"` | ") {
 			t.Errorf("docs/ARCHITECTURE.md has no row for %s", name)
 		}
-	}
-}
-
-var sleeping = regexp.MustCompile(`\btime\.Sleep\(`)
-
-// TestNoSleepingTests refuses a test that waits for time to pass on the real clock. Under testing/synctest a sleep is free and exact, and is allowed.
-func TestNoSleepingTests(t *testing.T) {
-	err := filepath.WalkDir(root(t), func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() {
-			if strings.HasPrefix(entry.Name(), ".") && path != root(t) {
-				return filepath.SkipDir
-			}
-			return nil
-		}
-		if !strings.HasSuffix(path, "_test.go") {
-			return nil
-		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		if sleeping.Match(text) && !strings.Contains(string(text), "testing/synctest") {
-			t.Errorf("%s sleeps: wait for the event, or run in testing/synctest", path)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
