@@ -36,8 +36,11 @@ var edges = map[string][]string{
 	"replication/pull":      {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
 
 	"broker/coordinator/machine": {"protocol/record"}, // record: what a log is told about a transaction
-	"broker/coordinator/group":   {"internal/assert", "broker/coordinator/machine", "protocol/logrecord", "protocol/record", "protocol/uuid"},
-	"broker/coordinator/txn":     {"internal/assert", "broker/coordinator/machine", "protocol/logrecord", "protocol/record"},
+	"broker/coordinator/group":   {"internal/assert", "broker/coordinator/internal/...", "broker/coordinator/machine", "protocol/logrecord", "protocol/record", "protocol/uuid"},
+	"broker/coordinator/txn":     {"internal/assert", "broker/coordinator/internal/timerheap", "broker/coordinator/machine", "protocol/logrecord", "protocol/record"},
+
+	"broker/coordinator/internal/assignor":  {"protocol/uuid"},
+	"broker/coordinator/internal/timerheap": {},
 
 	// L3: drivers
 	"replication/transport":  {"protocol/frame"},
@@ -55,7 +58,7 @@ var edges = map[string][]string{
 	"broker/admin":        {},
 	"broker/memnet":       {},
 	"broker/ssl":          {"broker/config", "internal/textfile"},
-	"broker/coordinator":  {"internal/assert", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
+	"broker/coordinator":  {"internal/assert", "internal/clock", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
 	"broker/api": {
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/txnflow", "internal/clock",
 		"internal/assert", "protocol/...", "replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
@@ -75,7 +78,7 @@ var edges = map[string][]string{
 	"broker/internal/autocreate": {"broker/config", "broker/coordinator/group", "broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "replication/metadata", "replication/partition"},
 	"broker/internal/backend":    {"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/fetchsession", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "storage/partlog", "storage/producer"},
 	"broker/internal/codec":      {},
-	"broker/internal/coordhost":  {"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/internal/backend", "broker/internal/feature", "broker/internal/liveconfig", "broker/internal/txnflow", "internal/assert", "internal/clock", "protocol/record", "replication/metadata", "replication/partition", "replication/replica"},
+	"broker/internal/coordhost":  {"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/internal/backend", "broker/internal/feature", "broker/internal/liveconfig", "broker/internal/txnflow", "internal/assert", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "replication/replica"},
 	"broker/internal/txnflow":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "internal/clock", "protocol/record", "replication/metadata", "replication/partition"},
 
 	// L6: the command line
@@ -145,6 +148,7 @@ var pure = []string{
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord",
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull",
 	"broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
+	"broker/coordinator/internal/assignor", "broker/coordinator/internal/timerheap",
 }
 
 // wallClock lists the packages that may read the time. Everyone else is handed it, in milliseconds.
