@@ -12,6 +12,9 @@ import (
 	"sluice/protocol/uuid"
 )
 
+// Feature names the cluster feature whose level 1 enables consumer groups.
+const Feature = "group.version"
+
 // ConsumerConfig is the effective configuration of one consumer group.
 type ConsumerConfig struct {
 	SessionTimeoutMs     int32

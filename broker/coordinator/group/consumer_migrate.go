@@ -56,6 +56,7 @@ func (o *op) upgrade(classic *classicGroup, cfg *ConsumerConfig) (*consumerGroup
 
 func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMember, error) {
 	var members []*consumerMember
+	var reports []ownership
 	taken := partitionEpochs{}
 	for _, m := range classic.members {
 		// A member that joined in the current rebalance may not offer the group's last protocol.
@@ -71,6 +72,7 @@ func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMem
 				"Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
 		}
 		maps.Copy(taken, assigned)
+		reports = append(reports, o.topics.ownership(subscription))
 		members = append(members, &consumerMember{
 			id: m.id,
 			ConsumerMember: logrecord.ConsumerMember{
@@ -80,6 +82,15 @@ func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMem
 			},
 			progress: progress{epoch: epoch, previousEpoch: epoch, assigned: assigned},
 		})
+	}
+	// A cooperative member keeps consuming during a rebalance, when the group may have no assignment
+	// for it. It keeps the partitions that it last reported, unless another member has them.
+	for i, owned := range reports {
+		for p := range owned.all {
+			if !taken.has(p) {
+				members[i].assigned[p], taken[p] = epoch, epoch
+			}
+		}
 	}
 	return members, nil
 }

@@ -265,6 +265,11 @@ func (m *model) settle() {
 		m.sleep(2_000)
 	}
 	m.checkReplayLaw()
+	for _, c := range m.clients {
+		if g := m.m.consumer("g"); g == nil || g.members[c.id] == nil {
+			m.t.Fatalf("client %+v is not a member\n%s", c, recordedState(g))
+		}
+	}
 	m.wantGroup("consumer Stable 5")
 	owners := m.checkOwners()
 	for name, topic := range m.layouts {

@@ -42,13 +42,21 @@ func (p progress) held() []assignor.Partition {
 // ownership is a member's report of the partitions it consumes. Nil means that it sent no report.
 type ownership []kmsg.ConsumerGroupHeartbeatRequestTopic
 
-// mayInclude reports whether the member may own a partition that satisfies f.
-func (owned ownership) mayInclude(f func(assignor.Partition) bool) bool {
+func (owned ownership) all(yield func(assignor.Partition) bool) {
 	for _, t := range owned {
 		for _, index := range t.Partitions {
-			if f(assignor.Partition{Topic: t.TopicID, Index: index}) {
-				return true
+			if !yield(assignor.Partition{Topic: t.TopicID, Index: index}) {
+				return
 			}
+		}
+	}
+}
+
+// mayInclude reports whether the member may own a partition that satisfies f.
+func (owned ownership) mayInclude(f func(assignor.Partition) bool) bool {
+	for p := range owned.all {
+		if f(p) {
+			return true
 		}
 	}
 	return owned == nil

@@ -62,10 +62,13 @@ type regexRefresh struct {
 // which would delay other groups if the machine did it. The driver calls Run on any goroutine and
 // then passes the job to Machine.RegexesResolved.
 type RegexJob struct {
-	group   *consumerGroup // for the machine only
+	group   *consumerGroup // only the machine reads more than its ID
 	topics  *Topics
 	matches map[string][]string // by regex
 }
+
+// Group returns the group's ID.
+func (j *RegexJob) Group() string { return j.group.id }
 
 // Run does the matching. It calls proceed between steps; if that returns false, so does Run, and
 // the job must be discarded.

@@ -247,3 +247,14 @@ func TestConsumer_ClassicMemberTimeouts(t *testing.T) {
 		h.wantCauses(memberJoined, want)
 	}
 }
+
+func TestConsumer_UpgradeDuringACooperativeRebalance(t *testing.T) {
+	h := newConsumerHarness(t)
+	old := h.classicOwner()
+	owned := []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: topicA, Partitions: []int32{0, 1, 2, 3}}}
+	old.metadata = (&kmsg.ConsumerMemberMetadata{Version: 1, Topics: []string{topicA}, OwnedPartitions: owned}).AppendTo(nil)
+	h.join(old)
+	second := h.join(who{old: true}) // restarts the rebalance, which discards the assignments
+	h.beat(onA("x"), "3:")
+	h.wantCode(h.joined(second).ErrorCode, kerr.RebalanceInProgress)
+}

@@ -294,6 +294,9 @@ func (h *harness) join(w who) machine.Token {
 	if err != nil {
 		h.t.Fatalf("JoinGroup: %v", err)
 	}
+	if h.refuses(e) {
+		h.answers[t] = kerr.CoordinatorNotAvailable
+	}
 	h.apply(e)
 	return t
 }
