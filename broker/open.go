@@ -81,6 +81,12 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.goRun(background, "broker heartbeats", b.registration.Run)
 	b.goRun(background, "log maintenance", b.replicas.Run)
+	if b.config.Dev {
+		upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: b.controller.Image, Controller: b.channel, Log: b.log}
+		if !upgrade.Try(ctx) { // before the first client reads the features
+			b.goRun(background, "feature upgrade", upgrade.Run)
+		}
+	}
 	return b.serveClients()
 }
 

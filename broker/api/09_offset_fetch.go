@@ -90,7 +90,7 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 			}
 		case err != nil:
 			fetched = kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: c.code(err)}
-		default:
+		case fetched.ErrorCode == 0:
 			for _, t := range unknown {
 				fetched.Topics = append(fetched.Topics, failedTopic(t, kerr.UnknownTopicID.Code))
 			}

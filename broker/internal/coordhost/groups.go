@@ -1,6 +1,11 @@
 package coordhost
 
 import (
+	"sync"
+	"sync/atomic"
+
+	"go.uber.org/zap"
+
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
@@ -11,6 +16,15 @@ import (
 type Groups struct {
 	*coordinator.Runtime[*group.Machine]
 	leadership *leadership
+	log        *zap.Logger
+	topics     atomic.Pointer[group.Topics] // set before the first partition is loaded
+
+	regexJobs  sync.WaitGroup
+	regexTurns chan struct{} // holds a token for each job that is matching
+	closed     atomic.Bool
+
+	mu         sync.Mutex       // guards rebalances
+	rebalances map[string]int64 // by group type
 }
 
 // NewGroups returns a group coordinator with no partitions loaded.
@@ -26,19 +40,36 @@ func NewGroups(n Node) *Groups {
 			MaxBatchBytes:           n.Settings.Topic(group.Topic).MaxMessageBytes,
 		}
 	}
-	runtime := coordinator.New(coordinator.Options[*group.Machine]{
+	if names, unknown := n.Settings.Static().ConsumerAssignors(); len(unknown) > 0 {
+		n.Log.Warn("ignoring entries of group.consumer.assignors: Java classes cannot be loaded",
+			zap.Strings("ignored", unknown), zap.Strings("effective", names))
+	}
+	g := &Groups{log: n.Log, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
+	env := group.Environment{
+		Topics: g.topics.Load,
+		Consumer: func(id string) group.ConsumerConfig {
+			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
+			return group.ConsumerConfig(n.Settings.Broker().ConsumerGroup(overrides))
+		},
+	}
+	g.Runtime = coordinator.New(coordinator.Options[*group.Machine]{
 		Topic:          group.Topic,
-		New:            func(int32) *group.Machine { return group.New(machineConfig) },
-		NowMs:          n.Clock.NowMs,
+		New:            func(int32) *group.Machine { return group.NewWithEnvironment(machineConfig, env) },
+		Clock:          n.Clock,
+		Outside:        g.outside,
 		WriteTimeoutMs: func() int64 { return n.Settings.Broker().OffsetsCommitTimeoutMs },
 		LoadBytes:      n.Settings.Static().OffsetsLoadBufferSize,
 		Log:            n.Log,
 	})
-	return &Groups{Runtime: runtime, leadership: &leadership{Node: n, topic: group.Topic, runtime: runtime}}
+	g.leadership = &leadership{Node: n, topic: group.Topic, runtime: g.Runtime}
+	return g
 }
 
-// Apply follows leadership changes and removes the offsets of deleted topics.
+// Apply follows topic and leadership changes and removes the offsets of deleted topics.
 func (g *Groups) Apply(d *metadata.Delta) {
+	if changesLayouts(d) {
+		g.topics.Store(topicsOf(d.Next))
+	}
 	g.leadership.apply(d)
 	var deleted []group.DeletedTopic
 	for _, t := range d.TopicsDeleted {
@@ -51,4 +82,11 @@ func (g *Groups) Apply(d *metadata.Delta) {
 			return m.TopicsDeleted(nowMs, deleted), nil
 		})
 	}
+}
+
+// Close unloads every partition and stops the regex jobs.
+func (g *Groups) Close() {
+	g.closed.Store(true)
+	g.Runtime.Close()
+	g.regexJobs.Wait()
 }

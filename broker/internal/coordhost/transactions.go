@@ -38,7 +38,7 @@ func NewTransactions(n Node, markers *txnflow.MarkerWriter, producerIDs *txnflow
 		Topic:          txn.Topic,
 		New:            func(int32) *txn.Machine { return txn.New(machineConfig) },
 		Outside:        t.execute,
-		NowMs:          n.Clock.NowMs,
+		Clock:          n.Clock,
 		WriteTimeoutMs: func() int64 { return txnflow.CommitTimeout.Milliseconds() },
 		LoadBytes:      n.Settings.Static().TransactionStateLogLoadBufferSize,
 		BaseSequence:   record.NoSequence,

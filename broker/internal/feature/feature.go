@@ -33,6 +33,13 @@ func Table() []metadata.Feature { return slices.Clone(supported) }
 // Served returns the features that this node advertises.
 func Served() []metadata.Feature { return metadata.Served(supported) }
 
+// Automatic returns the features that the dev profile enables in an existing cluster. They only
+// add APIs, and a build that does not serve them still opens the directory.
+func Automatic() []metadata.Feature {
+	automatic := []string{"group.version", "share.version", "streams.version"}
+	return slices.DeleteFunc(Served(), func(f metadata.Feature) bool { return !slices.Contains(automatic, f.Name) })
+}
+
 // Bootstrap returns the table with the initial levels of a new cluster: those of release (nil for
 // this one), overridden by given. Unserved features stay at level 0.
 func Bootstrap(release, given map[string]int16) ([]metadata.Feature, error) {

@@ -1,0 +1,72 @@
+package lifecycle
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/replication/metadata"
+)
+
+const (
+	upgradeTimeout = 5 * time.Second // of one attempt
+	upgradeRetry   = 5 * time.Second
+	upgradeOnly    = 1 // the UpdateFeatures type that never lowers a level
+)
+
+// FeatureUpgrade raises features of an existing cluster to the levels of a new one. The active
+// controller refuses a level until every registered node supports it.
+type FeatureUpgrade struct {
+	Features   []metadata.Feature
+	Image      func() *metadata.Image
+	Controller Requester
+	Log        *zap.Logger
+}
+
+// Try requests each missing level once and reports whether none is missing any more.
+func (u *FeatureUpgrade) Try(ctx context.Context) (done bool) {
+	done = true
+	for _, f := range u.Features {
+		if u.Image().FeatureLevel(f.Name) >= f.Bootstrap {
+			continue
+		}
+		log := u.Log.With(zap.String("feature", f.Name), zap.Int16("feature_level", f.Bootstrap))
+		if err := u.request(ctx, f); err != nil {
+			log.Debug("feature upgrade deferred", zap.Error(err))
+			done = false
+		} else {
+			log.Info("upgraded feature")
+		}
+	}
+	return done
+}
+
+// Run retries until the upgrade is done or ctx ends.
+func (u *FeatureUpgrade) Run(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(upgradeRetry):
+		}
+		if u.Try(ctx) {
+			return nil
+		}
+	}
+}
+
+func (u *FeatureUpgrade) request(ctx context.Context, f metadata.Feature) error {
+	ctx, cancel := context.WithTimeout(ctx, upgradeTimeout)
+	defer cancel()
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.Version = 2
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: f.Name, MaxVersionLevel: f.Bootstrap, UpgradeType: upgradeOnly}}
+	resp, err := u.Controller.Request(ctx, req)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.(*kmsg.UpdateFeaturesResponse).ErrorCode)
+}
