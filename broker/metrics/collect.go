@@ -54,6 +54,8 @@ type Replication struct {
 	ISRShrinks, ISRExpands, ISRFailures int64 // since the start
 	FailedPartitions                    int64 // not fetched any more
 	MaxLag                              int64 // records
+	IncompleteReplicas                  int64 // known to lack records
+	CommittedTruncations                int64 // below the high watermark, since the start
 }
 
 // Cleaner is how far the compaction of logs is.
@@ -143,6 +145,8 @@ func (s *State) collect(emit page) {
 	}
 	if s.Replication != nil {
 		r := s.Replication()
+		emit.send(incompleteReplicas, float64(r.IncompleteReplicas))
+		emit.send(committedTruncations, float64(r.CommittedTruncations))
 		emit.send(isrShrinks, float64(r.ISRShrinks))
 		emit.send(isrExpands, float64(r.ISRExpands))
 		emit.send(isrFailures, float64(r.ISRFailures))

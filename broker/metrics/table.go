@@ -53,6 +53,8 @@ const (
 	partitionIsLeader
 	partitionUnderReplicated
 	partitionUnderMinISR
+	incompleteReplicas
+	committedTruncations
 	isrShrinks
 	isrExpands
 	isrFailures
@@ -136,6 +138,10 @@ var table = [rowCount]Row{
 
 	partitionUnderMinISR: {"sluice_partition_under_min_isr", Gauge, "boolean", []string{"partition", "topic"},
 		"1 where this broker leads the partition and its in-sync replicas are fewer than writes with acks=all need.", "kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"},
+	incompleteReplicas: {"sluice_incomplete_replicas", Gauge, "replicas", nil,
+		"Replicas that were found to lack records at start-up and have not been restored. The log names the files.", ""},
+	committedTruncations: {"sluice_truncations_below_high_watermark_total", Counter, "truncations", nil,
+		"Truncations that removed committed records from a replica. The records are kept for sluice.truncated.retention.ms.", ""},
 	isrShrinks: {"sluice_isr_shrinks_total", Counter, "changes", nil,
 		"Changes by which followers that had fallen behind left the in-sync replicas of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
 	isrExpands: {"sluice_isr_expands_total", Counter, "changes", nil,

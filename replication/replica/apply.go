@@ -51,8 +51,11 @@ func (s *Set) enact(p *plan) {
 		s.put(c.topic)
 	}
 	for _, j := range p.jobs {
-		if j.topic.replicas[j.index] != nil { // from here on the checkpoints ask the replica
-			j.dir.forget(logdir.TopicPartition{Topic: j.topic.name, Partition: j.index})
+		if r := j.topic.replicas[j.index]; r != nil { // from here on the checkpoints ask the replica
+			j.dir.forget(r.partition())
+			if err := s.lowerCheckpoints(r); err != nil {
+				s.report(r, "lower checkpoints", err)
+			}
 		}
 	}
 	for _, c := range p.changes {
@@ -268,6 +271,7 @@ func (s *Set) openReplica(j job) (*Replica, error) {
 		s.tellFull(j.dir, syscall.ENOSPC)
 		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
 	}
+	check := j.dir.beginAudit(s.options.FS, tp, held, config)
 	log, err := s.openLog(j.dir, j.topic.name, j.topic.id, j.index, config, found)
 	if err != nil {
 		return nil, s.openFailed(j, tp, err)
@@ -279,9 +283,18 @@ func (s *Set) openReplica(j job) (*Replica, error) {
 	r.writer.state = partition.NewState(s.nodeID(), found.highWatermark, log.LogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(r.writer.state.HighWatermark())
 	r.role.Store(&role{leader: partition.NoBroker, leaderEpoch: record.NoLeaderEpoch, epochStartOffset: record.NoOffset})
-	if !s.started || held {
-		s.resumeMove(r)
+	if s.started && !held {
+		return r, nil
 	}
+	lacks, err := check.afterOpen(log, r.electable())
+	if err == nil {
+		err = r.distrust(lacks)
+	}
+	if err != nil {
+		log.Discard()
+		return nil, s.openFailed(j, tp, err)
+	}
+	s.resumeMove(r)
 	return r, nil
 }
 
@@ -412,19 +425,27 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 		return
 	}
 	state, end := r.writer.state, r.log().LogEndOffset()
-	changed := state.Register(registrationOf(p), end, nowMs)
+	registration, suspect := registrationOf(p), r.suspect.Load()
+	if suspect != nil && registration.Leader == r.set.nodeID() {
+		registration.Leader = partition.NoBroker // withheld until review decides
+	}
+	changed := state.Register(registration, end, nowMs)
 	if changed == partition.Stale {
 		r.writer.Unlock()
 		return
+	}
+	if suspect != nil {
+		suspect.register(p, r.set.options.NodeID, nowMs)
 	}
 	if changed == partition.Leads {
 		r.log().AssignEpochStart(p.LeaderEpoch, end)
 	}
 	r.advanceLocked(r.config.Load(), nowMs)
 	r.role.Store(&role{
-		leader: partition.BrokerID(p.Leader), leaderEpoch: p.LeaderEpoch, epochStartOffset: state.EpochStartOffset(),
+		leader: registration.Leader, leaderEpoch: p.LeaderEpoch, epochStartOffset: state.EpochStartOffset(),
 	})
 	r.writer.Unlock()
+	r.review(nowMs)
 	r.changed()
 }
 

@@ -59,10 +59,13 @@ func (s *Set) wanted(r *Replica) uuid.UUID {
 	if r.Gone() != nil {
 		return r.directory().dir.ID()
 	}
+	if r.yields() {
+		return metadata.DirectoryLost
+	}
 	if m := r.move.Load(); m != nil && s.assignments.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if s.passedOn(r) || r.yields() {
+	if s.passedOn(r) {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()

@@ -48,8 +48,7 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 		s.several(&wait, func() {
 			defer func() { <-room }()
 			r.leave(&partition.NotLeader{LeaderID: partition.NoBroker, LeaderEpoch: r.role.Load().leaderEpoch})
-			closeLog := func(l *partlog.Log, d *directory) {
-				err := l.Close()
+			note := func(err error, d *directory) {
 				if err == nil {
 					return
 				}
@@ -62,9 +61,10 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 					failed[d] = errors.Join(failed[d], fmt.Errorf("close %s-%d: %w", r.topic, r.index, err))
 				}
 			}
-			closeLog(r.log(), r.directory())
+			note(r.saveDoubt(), r.directory())
+			note(r.log().Close(), r.directory())
 			if m := r.move.Load(); m != nil && m.dir.offlineError() == nil {
-				closeLog(m.log, m.dir)
+				note(m.log.Close(), m.dir)
 			}
 		})
 	}

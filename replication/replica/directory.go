@@ -30,6 +30,7 @@ type directory struct {
 		sync.Mutex
 		logs map[logdir.TopicPartition]uuid.UUID
 	}
+	strays   map[logdir.TopicPartition]bool // marked as stray by the first Apply
 	toldFull seldom
 	// leftCopy says that a copy in it was left as it was when the directory of its log failed, and not flushed.
 	leftCopy atomic.Bool
@@ -39,7 +40,7 @@ type directory struct {
 }
 
 func newDirectory(dir *logdir.Dir) *directory {
-	d := &directory{dir: dir, written: map[string]offsets{}}
+	d := &directory{dir: dir, written: map[string]offsets{}, strays: map[logdir.TopicPartition]bool{}}
 	d.unopened.logs = map[logdir.TopicPartition]uuid.UUID{}
 	for _, p := range dir.Partitions() {
 		if p.Kind == logdir.Current {
@@ -205,6 +206,7 @@ func (s *Set) setStraysAside(image *metadata.Image) {
 				break
 			}
 			d.forget(p.TopicPartition)
+			d.strays[p.TopicPartition] = true
 			s.options.Log.Warn("a partition on the disk is not of a topic that exists, or not this broker's: set aside",
 				zap.Stringer("partition", p.TopicPartition), zap.Stringer("topic_id", p.TopicID), zap.String("folder", path))
 		}

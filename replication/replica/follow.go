@@ -13,8 +13,12 @@ import (
 // What a follower does to its log. Each of these is for one leader epoch, and fails once the replica has heard of another: nothing that an
 // old leader has sent gets into a log after that, not even into that of the broker which leads by now.
 
-// Position is where the log is.
+// Position returns the log's offsets. A log that has lost a segment counts as ending at the gap, so
+// the follower fetches from there.
 func (r *Replica) Position() partition.Position {
+	if offset, ok := r.gapOffset(); ok {
+		return r.positionBefore(offset)
+	}
 	log := r.log()
 	return partition.Position{
 		LogStartOffset: log.LogStartOffset(), LogEndOffset: log.LogEndOffset(), HighWatermark: r.HighWatermark(), LastEpoch: log.LatestEpoch(),
@@ -64,6 +68,11 @@ func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs 
 	if err := r.following(f.LeaderEpoch); err != nil {
 		return false, err
 	}
+	if offset, ok := r.gapOffset(); ok {
+		if err := r.truncateLocked(offset); err != nil {
+			return false, err
+		}
+	}
 	if end := r.log().LogEndOffset(); end != f.FetchOffset {
 		return false, &partition.Diverged{FetchOffset: f.FetchOffset, LogEndOffset: end}
 	}
@@ -75,6 +84,9 @@ func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs 
 	log, state := r.log(), r.writer.state
 	moved = state.FollowHighWatermark(f.HighWatermark, log.LogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(state.HighWatermark())
+	if s := r.suspect.Load(); s != nil && log.LogEndOffset() >= f.HighWatermark {
+		s.caughtUp = true
+	}
 	r.LastStableOffset() // as in AppendMarker: nobody may ever read this replica
 	if start := min(f.LogStartOffset, state.HighWatermark()); start > log.LogStartOffset() {
 		if err := log.AdvanceLogStartOffset(start); err != nil {
@@ -113,74 +125,17 @@ func (r *Replica) appendReplicatedLocked(f partition.Fetched, nowMs int64) error
 	return err
 }
 
-// Truncate removes what is not the leader's, from offset on.
-func (r *Replica) Truncate(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error) {
-	return r.truncate(leaderEpoch, func() error {
-		before, highWatermark := r.LogEndOffset(), r.HighWatermark()
-		err := r.log().TruncateTo(offset)
-		if err == nil && offset < before {
-			r.set.options.Log.Info("truncated to where the log agrees with the leader's", zap.String("topic", r.topic), zap.Int32("partition", r.index),
-				zap.Int64("log_end_offset", before), zap.Int64("to", offset), zap.Int64("high_watermark", highWatermark), zap.Int32("leader_epoch", int32(leaderEpoch)))
-		}
-		return r.truncatedLocked(err)
-	})
-}
-
-// StartAt removes everything: the log starts at offset, where the leader's does.
-func (r *Replica) StartAt(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error) {
-	return r.truncate(leaderEpoch, func() error {
-		r.set.options.Log.Info("starts over where the leader's log starts", zap.String("topic", r.topic), zap.Int32("partition", r.index),
-			zap.Int64("log_end_offset", r.LogEndOffset()), zap.Int64("at", offset), zap.Int32("leader_epoch", int32(leaderEpoch)))
-		return r.startAtLocked(offset)
-	})
-}
-
-func (r *Replica) startAtLocked(offset int64) error {
-	return r.truncatedLocked(r.log().TruncateFullyAndStartAt(offset))
-}
-
-func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (partition.Position, error) {
-	r.writer.Lock()
-	err := r.following(leaderEpoch)
-	if err == nil {
-		err = do()
-	}
-	r.writer.Unlock()
-	if err != nil {
-		return partition.Position{}, r.check(err)
-	}
-	r.changed()
-	return r.Position(), nil
-}
-
-// truncatedLocked takes the high watermark along with a truncation, and what the checkpoints on the disk say too much: from a larger recovery point
-// the recovery after a crash would believe records that were never flushed, and what counts as compacted never meets the keys of what is older. err
-// is what has kept the truncation from its end: the log's offsets have changed all the same.
-func (r *Replica) truncatedLocked(err error) error {
-	log := r.log()
-	if m := r.move.Load(); m != nil {
-		m.truncate(log.LogEndOffset())
-	}
-	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
-	r.highWatermark.Store(r.writer.state.HighWatermark())
-	r.lowerCleanedTo(log.LogEndOffset())
-	if err != nil {
-		return err
-	}
-	return r.set.lowerCheckpoints(r)
-}
-
 // lowerCheckpoints writes the checkpoints of the replica's directory that say more of the replica than is so.
 func (s *Set) lowerCheckpoints(r *Replica) error {
 	s.checkpointing.Lock()
 	defer s.checkpointing.Unlock()
 	d, tp := r.directory(), r.partition()
-	for _, name := range []string{recoveryPoints, cleanedOffsets} {
-		written, known := d.written[name][tp]
+	for _, name := range []string{recoveryPoints, cleanedOffsets, highWatermarks, logStartOffsets} {
+		written, known := d.written[name]
 		if !known {
-			written = checkpointed[name].found(d.dir)[tp]
+			written = checkpointed[name].found(d.dir)
 		}
-		if at, _ := checkpointed[name].offset(r, r.log()); written <= max(at, 0) {
+		if at, _ := checkpointed[name].offset(r, r.log()); written[tp] <= max(at, 0) {
 			continue
 		}
 		if err := s.checkpointLocked(name, d); err != nil {

@@ -37,6 +37,7 @@ func (s *Set) Jobs() []Job {
 	}
 	if s.options.Controller != nil {
 		jobs = append(jobs, Job{nil, func() int64 { return max(1, s.options.Broker().ReplicaLagTimeMaxMs/2) }, s.shrinkISRs})
+		jobs = append(jobs, Job{nil, s.suspects.intervalMs, s.suspects.review})
 	}
 	for i := range jobs {
 		if jobs[i].FirstMs == nil {
@@ -94,6 +95,7 @@ func (s *Set) usable() []*Replica {
 
 // retain deletes what topics no longer keep.
 func (s *Set) retain() {
+	moved := false
 	for _, r := range s.usable() {
 		if m := r.move.Load(); m != nil {
 			// What goes wrong the next step of the move finds out: the copy takes nothing more.
@@ -110,9 +112,14 @@ func (s *Set) retain() {
 				zap.Int("segments", deleted), zap.Int64("log_start_offset", r.LogStartOffset()))
 		}
 		if r.LogStartOffset() != before {
+			moved = true
 			r.changed()
 		}
 	}
+	if moved { // or the next start could mistake the deleted segments for lost ones
+		s.SaveLogStartOffsets()
+	}
+	s.expireTruncated()
 }
 
 // makeRoomIntervalMs is the time after which what was deleted is due, but no less than a tenth of a second: without a delay an idle broker would
@@ -178,9 +185,18 @@ var checkpointed = map[string]struct {
 }{
 	recoveryPoints: {func(_ *Replica, l *partlog.Log) (int64, bool) { return l.RecoveryPoint(), true }, (*logdir.Dir).RecoveryPoints, (*logdir.Dir).WriteRecoveryPoints},
 	// Logs that start at 0 are left out: without an entry that is where they start.
-	logStartOffsets: {func(_ *Replica, l *partlog.Log) (int64, bool) { at := l.LogStartOffset(); return at, at > 0 }, (*logdir.Dir).LogStartOffsets, (*logdir.Dir).WriteLogStartOffsets},
+	logStartOffsets: {checkpointedStart, (*logdir.Dir).LogStartOffsets, (*logdir.Dir).WriteLogStartOffsets},
 	highWatermarks:  {func(r *Replica, _ *partlog.Log) (int64, bool) { return r.HighWatermark(), true }, (*logdir.Dir).HighWatermarks, (*logdir.Dir).WriteHighWatermarks},
 	cleanedOffsets:  {func(r *Replica, _ *partlog.Log) (int64, bool) { at := r.cleanedTo.Load(); return at, at >= 0 }, (*logdir.Dir).CleanerOffsets, (*logdir.Dir).WriteCleanerOffsets},
+}
+
+// checkpointedStart does not pass a missing first segment, which a backup may still bring back.
+func checkpointedStart(r *Replica, l *partlog.Log) (int64, bool) {
+	start := l.LogStartOffset()
+	if gap, ok := r.gapOffset(); ok {
+		start = min(start, gap)
+	}
+	return start, start > 0
 }
 
 // offsetsIn collects what a checkpoint has to say of the logs in a directory: those of replicas, which are in it or moving there, and those

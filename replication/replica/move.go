@@ -342,6 +342,9 @@ func (s *Set) step(m *move, buffer *[]byte) (pauseMs int64, ended bool) {
 		s.leaveMove(m)
 		return 0, true
 	}
+	if r.Incomplete() != nil { // the copy would hide the loss
+		return moveAwaitsOthers, false
+	}
 	if wait, err := s.noteCopy(m); err != nil {
 		return s.failedMove(m, err)
 	} else if wait {

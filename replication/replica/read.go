@@ -33,6 +33,9 @@ func (r *Replica) serving(asked record.LeaderEpoch, anyReplica bool) (*role, err
 	if now.gone != nil {
 		return nil, now.gone
 	}
+	if _, gap := r.gapOffset(); gap { // a read would silently skip it
+		return nil, &partition.NotLeader{LeaderID: now.leader, LeaderEpoch: now.leaderEpoch}
+	}
 	return now, partition.CheckEpoch(asked, now.leaderEpoch)
 }
 
@@ -108,6 +111,7 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
 	now, err := r.leading(q.LeaderEpoch)
 	if err != nil {
+		r.noteFollower(q)
 		return partition.ReadResult{}, partlog.Slice{}, err
 	}
 	fetch := *q.Follower

@@ -32,7 +32,8 @@ type Replica struct {
 	highWatermark atomic.Int64 // copy of the state's, for readers
 	cleanedTo     atomic.Int64 // the end (exclusive) of what was compacted, -1 if nothing was; only the cleaner raises it
 	toldDamaged   seldom
-	resigned      atomic.Pointer[error] // the reason passed to Resign
+	suspect       atomic.Pointer[suspect] // nil while the log is trusted
+	resigned      atomic.Pointer[error]   // the reason passed to Resign
 
 	writer struct {
 		sync.Mutex

@@ -36,8 +36,12 @@ func (r *Replica) Resigned() error {
 	return nil
 }
 
-// yields reports whether the replica has resigned and another ISR member can lead in its place.
+// yields reports whether the replica must not be elected: it has stepped down as a suspect, or it
+// has resigned and another ISR member can lead in its place.
 func (r *Replica) yields() bool {
+	if s := r.suspect.Load(); s != nil && s.steppedDown.Load() {
+		return true
+	}
 	if r.Resigned() == nil {
 		return false
 	}
@@ -51,6 +55,17 @@ func (r *Replica) yields() bool {
 		}
 	}
 	return false
+}
+
+// canResign reports whether the controller can be asked to move leadership.
+func (s *Set) canResign() bool {
+	return s.options.Controller != nil && s.options.AssignDirectories != nil && s.image.Load().AssignsDirectories()
+}
+
+// directoryOnline reports whether the metadata places a broker's replica in an online directory.
+func (s *Set) directoryOnline(p *metadata.Partition, id metadata.BrokerID) bool {
+	broker, ok := s.image.Load().Broker(id)
+	return ok && broker.Online(assignedTo(p, id))
 }
 
 // metadata returns the partition's entry in the current image; false if its topic was deleted.

@@ -42,6 +42,7 @@ type BrokerConfig struct {
 	MoveWindowMs                         int64    // alter.log.dirs.replication.quota.window.size.seconds
 	MoveBytes                            int      // replica.fetch.max.bytes: copied at a time
 	CordonedDirs                         []string // cordoned.log.dirs, paths of Options.Dirs
+	TruncatedRetentionMs                 int64    // sluice.truncated.retention.ms; negative: no limit
 }
 
 // TopicConfig are the settings of one topic that its replicas act on. It is not modified once handed over.
@@ -79,8 +80,9 @@ type Options struct {
 	Progress func(Opening)
 	// Background runs work that must not hold up an append. Nil: in a goroutine of its own.
 	Background func(work func())
-	// Opened is told of replicas that there was no space for when Apply was called, and that have been created since: who follows the metadata has
-	// not found them then. It may wait for an Apply. May be nil.
+	// Opened receives replicas that became usable after Apply returned: those created once there was
+	// free space, and elected ones that first compared logs with their peers. It may wait for an
+	// Apply. May be nil.
 	Opened func(opened []metadata.TopicChange)
 	// Failed is told when a log directory has gone offline, and how many are left. May be nil. It must not block.
 	Failed func(dir string, err error, online int)
@@ -118,6 +120,9 @@ type Set struct {
 	isr           isrChanges
 	moves         moves
 	assignments   assignments
+	suspects      suspectList
+	// committedTruncations counts truncations below the high watermark.
+	committedTruncations atomic.Int64
 	// LeaderThrottle is what this broker's leaders send to throttled replicas, FollowerThrottle what its followers fetch of them.
 	LeaderThrottle, FollowerThrottle Throttle
 
@@ -145,6 +150,7 @@ func NewSet(o Options) *Set {
 	s.isr.wake = make(chan struct{}, 1)
 	s.moves.wake = make(chan struct{}, 1)
 	s.assignments.wake = make(chan struct{}, 1)
+	s.suspects.set = s
 	s.readSettings()
 	for _, dir := range o.Dirs {
 		s.dirs = append(s.dirs, newDirectory(dir))

@@ -62,6 +62,8 @@ func (c *changeCounts) of(r *Replica) int64 {
 
 const self = metadata.BrokerID(1)
 
+const truncatedRetentionMs = 60_000
+
 func newWorld(t *testing.T, fs vfs.FS, dirs ...string) *world {
 	t.Helper()
 	if len(dirs) == 0 {
@@ -99,7 +101,8 @@ func (w *world) startWith(image *metadata.Image) {
 		NowMs: func() int64 { return w.nowMs },
 		Broker: func() *BrokerConfig {
 			return &BrokerConfig{RecoveryThreads: 2, ReplicaLagTimeMaxMs: 30_000, ProducerIDExpirationMs: w.expirationMs,
-				MoveRate: w.moveRate, MoveWindows: 11, MoveWindowMs: 1000, MoveBytes: 300, CordonedDirs: w.cordoned}
+				MoveRate: w.moveRate, MoveWindows: 11, MoveWindowMs: 1000, MoveBytes: 300, CordonedDirs: w.cordoned,
+				TruncatedRetentionMs: truncatedRetentionMs}
 		},
 		Topic:   w.config,
 		Changed: w.changed.count,

@@ -17,6 +17,7 @@ type harm struct {
 	disk    func(vfs.FS) vfs.FS
 	replica func(api.Replica) api.Replica // as the handlers see it
 	copy    func(pull.Log) pull.Log       // as the fetchers see it
+	files   bool                          // files of stopped brokers are damaged, which the cluster must survive
 }
 
 // troubles are all that goes wrong, or is only inconvenient. Each is undone after a while.

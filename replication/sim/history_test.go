@@ -135,7 +135,7 @@ func (w *world) look() {
 		}
 		if n.up && n.disk.trouble == [2]trouble{} {
 			for p := range w.partitions {
-				if r := n.broker.local(p); r != nil {
+				if r := n.broker.local(p); r != nil && r.Incomplete() == nil {
 					w.lookAt(n, p, r)
 				}
 			}

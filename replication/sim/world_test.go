@@ -28,6 +28,8 @@ type world struct {
 	readers     []*reader
 	writing     int // producers that have not come to their end
 
+	damaged []string // the kinds of file damage done so far
+
 	tracing bool
 	trace   []string
 }
@@ -142,6 +144,9 @@ const rulePanic = "no panic"
 func newWorld(seed uint64, h harm, tracing bool) *world {
 	w := &world{seed: seed, random: rand.New(rand.NewPCG(seed, 7)), nowMs: startMs, links: links{cut: map[link]bool{}}, harm: h, tracing: tracing}
 	w.scenario = drawScenario(w.random)
+	if h.files {
+		w.allowDamage()
+	}
 	w.note("%+v", w.scenario)
 	w.history, w.coordinator = newHistory(w), newCoordinator(w)
 	return w
@@ -169,6 +174,10 @@ func (w *world) live() {
 	w.startReader(true)
 	w.every(20, w.look)
 	w.after(w.faultPause(), w.fault)
-	w.run(w.nowMs+w.lifeMs, nil)
+	if w.harm.files {
+		w.damageRounds()
+	} else {
+		w.run(w.nowMs+w.lifeMs, nil)
+	}
 	w.finish()
 }

@@ -6,6 +6,7 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // loader is the part of coordinator.Runtime that leadership drives.
@@ -56,6 +57,9 @@ func (l *leadership) follow(t *metadata.Topic, index int32) {
 	if err != nil {
 		l.Log.Error("cannot load coordinator partition: replica unavailable", zap.String("topic", t.Name), zap.Int32("partition", index), zap.Error(err))
 		return
+	}
+	if leader, _ := r.Leader(); leader == partition.NoBroker {
+		return // the replica withholds leadership; replica.Options.Opened reports when it leads
 	}
 	l.runtime.Load(index, p.LeaderEpoch, &coordinatorLog{
 		replica: r, epoch: p.LeaderEpoch,

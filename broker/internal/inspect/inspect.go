@@ -99,10 +99,11 @@ func (n *Node) hasLateTransaction(r *replica.Replica) bool {
 }
 
 func (n *Node) replication() metrics.Replication {
-	c := n.Replicas.ISRChanges()
+	c, losses := n.Replicas.ISRChanges(), n.Replicas.Losses()
 	return metrics.Replication{
 		ISRShrinks: c.Shrinks, ISRExpands: c.Expands, ISRFailures: c.Failures,
 		FailedPartitions: n.Fetchers.Failed(), MaxLag: n.Fetchers.MaxLag(),
+		IncompleteReplicas: int64(losses.IncompleteReplicas), CommittedTruncations: losses.Truncations,
 	}
 }
 

@@ -1,0 +1,126 @@
+// Package recovery decides what a replica does when the controller elects it although its log may
+// lack committed records. It is a deterministic core; package replica drives it.
+//
+// The controller knows nothing about logs, so it elects the last ISR member even if that replica's
+// files are gone. Such a replica withholds leadership: it serves no request, so no follower
+// truncates. The followers' Fetch requests still show where their logs end. The replica compares
+// them with its own, and either starts to lead or hands the partition to the most complete one.
+// A handover goes only to a strictly better log, so handovers end even if every replica is short.
+package recovery
+
+import (
+	"cmp"
+	"slices"
+
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+)
+
+// Doubt is how strong the evidence is that a log lacks committed records.
+type Doubt int8
+
+const (
+	// None means that the log is trusted.
+	None Doubt = iota
+	// Unverified means that the broker stopped uncleanly, so the checkpoints are too old to prove
+	// the log complete. The replica waits for its peers only briefly.
+	Unverified
+	// Short means that records are missing, which a power failure could explain. The replica waits
+	// for all of its peers. If it has none, it leads.
+	Short
+	// Damaged means that flushed records are missing. The replica waits for all of its peers. If it
+	// has none, it waits for the operator.
+	Damaged
+)
+
+// Peer is another replica of the partition.
+type Peer struct {
+	ID       partition.BrokerID
+	Serving  bool // its broker is neither fenced nor shutting down
+	InISR    bool
+	Eligible bool // it is in the ELR, and the controller could elect it now
+	Reported bool // it has fetched in this leader epoch and broker epoch, so Log is valid
+	Log      partition.Position
+}
+
+// View is the input of a decision.
+type View struct {
+	Doubt Doubt
+	// Log is the local log up to its first gap.
+	Log partition.Position
+	// CommittedEnd is the local high watermark. It exceeds Log.LogEndOffset if committed records
+	// follow a gap. A peer that ends before it is not complete either, and is not preferred.
+	CommittedEnd int64
+	Peers        []Peer
+	// WaitedMs is the time since the election, and TimeoutMs the limit for peers to report.
+	WaitedMs, TimeoutMs int64
+}
+
+// Action is the outcome of a decision.
+type Action int8
+
+const (
+	// Wait for more peers to report.
+	Wait Action = iota
+	// Lead with the local log.
+	Lead
+	// Nominate a peer by adding it to the ISR. The next decision is StepDown.
+	Nominate
+	// StepDown so that the controller elects another replica or takes the partition offline.
+	StepDown
+)
+
+// Decide returns the next action of an elected replica, and the peer to nominate.
+func (v View) Decide() (Action, partition.BrokerID) {
+	waiting := v.anyPeer(func(p Peer) bool { return !p.Reported })
+	switch {
+	case v.Blocked(), v.anyPeer(func(p Peer) bool { return p.InISR || p.Eligible }):
+		return StepDown, partition.NoBroker
+	case waiting && v.WaitedMs < v.TimeoutMs:
+		return Wait, partition.NoBroker
+	case waiting && v.Doubt > Unverified:
+		return StepDown, partition.NoBroker
+	}
+	if id := v.best(); id != partition.NoBroker {
+		return Nominate, id
+	}
+	return Lead, partition.NoBroker
+}
+
+// Blocked reports whether the replica needs an absent peer or the operator before it can decide.
+func (v View) Blocked() bool {
+	if len(v.Peers) == 0 {
+		return v.Doubt == Damaged
+	}
+	return v.Doubt > Unverified && v.anyPeer(func(p Peer) bool { return !p.Serving })
+}
+
+func (v View) anyPeer(f func(Peer) bool) bool { return slices.ContainsFunc(v.Peers, f) }
+
+// best returns the peer with the most complete log, or NoBroker if none beats the local log.
+//
+// As in KIP-966, the later last epoch wins, then the longer log: a log that reaches an epoch holds
+// everything committed before that epoch. A log emptied by retention may have no epoch, but its
+// start offset was committed, so logs that end before it rank last.
+func (v View) best() partition.BrokerID {
+	start := v.Log.LogStartOffset
+	for _, p := range v.Peers {
+		if p.Reported {
+			start = max(start, p.Log.LogStartOffset)
+		}
+	}
+	epoch := func(log partition.Position) record.LeaderEpoch {
+		if log.LogEndOffset < start {
+			return record.NoLeaderEpoch
+		}
+		return log.LastEpoch
+	}
+	id, best := partition.NoBroker, v.Log
+	for _, p := range v.Peers {
+		order := cmp.Or(cmp.Compare(epoch(p.Log), epoch(best)), cmp.Compare(p.Log.LogEndOffset, best.LogEndOffset))
+		if p.Reported && p.Log.LogEndOffset >= v.CommittedEnd && order > 0 {
+			id, best = p.ID, p.Log
+		}
+	}
+	return id
+}

@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"errors"
+
+	"go.uber.org/zap"
+
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+)
+
+// Truncate removes the records from offset on, which the leader does not have. If any of them are
+// below the high watermark, they are kept aside for BrokerConfig.TruncatedRetentionMs.
+func (r *Replica) Truncate(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error) {
+	return r.truncate(leaderEpoch, func() error { return r.truncateLocked(offset) })
+}
+
+func (r *Replica) truncateLocked(offset int64) error {
+	gap, hasGap := r.gapOffset()
+	if hasGap {
+		offset = min(offset, gap)
+	}
+	end, highWatermark := r.LogEndOffset(), r.HighWatermark()
+	logger := r.logger().With(zap.Int64("to", offset), zap.Int64("log_end_offset", end),
+		zap.Int64("high_watermark", highWatermark), zap.Int32("leader_epoch", int32(r.role.Load().leaderEpoch)))
+	if max(offset, r.LogStartOffset()) >= highWatermark && !hasGap {
+		err := r.log().TruncateTo(offset)
+		if err == nil && offset < end {
+			logger.Info("truncated log to match the leader")
+		}
+		return r.truncatedLocked(err)
+	}
+	nowMs := r.set.options.NowMs()
+	if err := r.readyLocked(nowMs); err != nil {
+		return err
+	}
+	keptIn := r.directory().dir.TruncatedPath(r.partition(), nowMs)
+	err := r.log().TruncateInto(offset, keptIn)
+	if err == nil {
+		r.set.committedTruncations.Add(1)
+		logger.Error("truncated log below the high watermark; the removed records are kept aside",
+			zap.String("kept_in", keptIn), zap.Int64("kept_for_ms", r.set.options.Broker().TruncatedRetentionMs))
+	}
+	return r.truncatedLocked(err)
+}
+
+// StartAt empties the log and restarts it at offset, the leader's log start offset.
+func (r *Replica) StartAt(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error) {
+	return r.truncate(leaderEpoch, func() error {
+		r.logger().Info("restarting log at the leader's log start offset", zap.Int64("log_end_offset", r.LogEndOffset()),
+			zap.Int64("at", offset), zap.Int32("leader_epoch", int32(leaderEpoch)))
+		if gap, ok := r.gapOffset(); ok { // keep what follows the gap
+			if err := r.truncateLocked(gap); err != nil {
+				return err
+			}
+		}
+		return r.startAtLocked(offset)
+	})
+}
+
+func (r *Replica) startAtLocked(offset int64) error {
+	return r.truncatedLocked(r.log().TruncateFullyAndStartAt(offset))
+}
+
+func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (partition.Position, error) {
+	r.writer.Lock()
+	err := r.following(leaderEpoch)
+	if err == nil {
+		err = do()
+	}
+	r.writer.Unlock()
+	if err != nil {
+		return partition.Position{}, r.check(err)
+	}
+	r.changed()
+	return r.Position(), nil
+}
+
+// truncatedLocked lowers the high watermark and the checkpoints after a truncation. With a stale
+// recovery point, recovery would trust unflushed records; with a stale cleaner offset, new records
+// would count as compacted. err is the truncation's error: the offsets may have changed regardless.
+func (r *Replica) truncatedLocked(err error) error {
+	log := r.log()
+	if m := r.move.Load(); m != nil {
+		m.truncate(log.LogEndOffset())
+	}
+	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
+	r.highWatermark.Store(r.writer.state.HighWatermark())
+	r.lowerCleanedTo(log.LogEndOffset())
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.set.lowerCheckpoints(r), r.closeGapLocked())
+}
+
+// expireTruncated removes the truncated records that have been kept long enough.
+func (s *Set) expireTruncated() {
+	retentionMs := s.options.Broker().TruncatedRetentionMs
+	for _, d := range s.dirs {
+		if retentionMs < 0 || d.offlineError() != nil {
+			continue
+		}
+		removed, err := d.dir.RemoveTruncated(s.options.NowMs() - retentionMs)
+		if len(removed) > 0 {
+			s.options.Log.Info("removed expired truncated records", zap.Strings("paths", removed))
+		}
+		if err != nil {
+			s.options.Log.Warn("failed to remove truncated records; will retry", zap.String("dir", d.Path()), zap.Error(err))
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/protocol/logrecord"
+	"sluice/protocol/record"
+	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
+	"sluice/storage/vfs/errorfs"
+)
+
+// formerLeader returns a follower in epoch 1 with 20 committed records in several segments.
+func formerLeader(t *testing.T, fs vfs.FS) (*world, *Replica) {
+	w := newWorld(t, fs)
+	w.configs["t"] = moving()
+	p := partitionRecord(topicID(1), 0, 1, 2)
+	p.ISR = []int32{1}
+	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, p)
+	r := w.get("t", 0)
+	for i := range 20 {
+		w.append(r, fmt.Sprint(i))
+	}
+	c := logrecord.NewPartitionChangeRecord()
+	c.TopicID, c.PartitionID, c.Leader, c.ISR = topicID(1), 0, 2, []int32{2}
+	w.apply(c)
+	return w, r
+}
+
+// storedOffsets returns the distinct offsets in the partition directories whose names end in suffix.
+func storedOffsets(t *testing.T, fs vfs.FS, suffix string) (offsets []int64) {
+	dirs, err := fs.ReadDir("/d1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range dirs {
+		files, _ := fs.ReadDir("/d1/" + dir.Name())
+		for _, f := range files {
+			if !strings.HasSuffix(dir.Name(), suffix) || !strings.HasSuffix(f.Name(), ".log") {
+				continue
+			}
+			content, _ := checkpoint.ReadFile(fs, "/d1/"+dir.Name()+"/"+f.Name(), 1<<20)
+			for b, rest, err := record.Split(content); err == nil; b, rest, err = record.Split(rest) {
+				offsets = append(offsets, b.BaseOffset())
+			}
+		}
+	}
+	slices.Sort(offsets)
+	return slices.Compact(offsets)
+}
+
+func TestTruncate_BelowHighWatermark_KeepsRecords(t *testing.T) {
+	for to := range int64(21) {
+		w, r := formerLeader(t, vfs.NewMem())
+		if _, err := r.Truncate(1, to); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := w.set.Losses().Truncations, min(20-to, 1); got != want {
+			t.Errorf("to %d: counted %d truncations, want %d", to, got, want)
+		}
+		w.restart()
+		w.nowMs += truncatedRetentionMs - 1
+		w.set.expireTruncated()
+		if kept := storedOffsets(t, w.fs, "-stray"); len(kept) != int(20-to) || to < 20 && kept[0] != to {
+			t.Errorf("to %d: kept %v", to, kept)
+		}
+		w.nowMs++
+		w.set.expireTruncated()
+		if left := storedOffsets(t, w.fs, ""); len(left) != int(to) {
+			t.Errorf("to %d: %v are left after the retention time", to, left)
+		}
+	}
+}
+
+func TestTruncate_BelowHighWatermark_CrashAnywhere(t *testing.T) {
+	mem := vfs.NewMem()
+	fs := errorfs.Wrap(mem, nil)
+	_, r := formerLeader(t, fs)
+	fs.SetInject(func(op errorfs.Op, path string, _ int) error {
+		if left := storedOffsets(t, mem.CrashClone(vfs.CrashConfig{}), ""); len(left) != 20 {
+			t.Errorf("a power failure before %v of %s leaves %v", op, path, left)
+		}
+		return nil
+	})
+	if at, err := r.Truncate(1, 3); err != nil || at.LogEndOffset != 3 {
+		t.Fatal(at, err)
+	}
+}

@@ -1,0 +1,224 @@
+package sim
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+	"sluice/storage/checkpoint"
+)
+
+var damageSeedsFlag = flag.Int("damage-seeds", 30, "how many seeds TestDamage plays")
+
+// TestDamage stops brokers, damages one replica's files, and checks the same rules as TestCluster.
+func TestDamage(t *testing.T) {
+	if *seedFlag != 0 {
+		explain(t, *seedFlag, harm{files: true})
+		return
+	}
+	done := map[string]int{}
+	for seed := *firstFlag; seed < *firstFlag+uint64(*damageSeedsFlag); seed++ {
+		w, broken := play(seed, harm{files: true}, false)
+		if broken != nil {
+			t.Errorf("seed %d, %v\nto see the run: go test ./replication/sim -run TestDamage -seed %d -v", seed, broken, seed)
+		}
+		for _, kind := range w.damaged {
+			done[kind]++
+		}
+	}
+	t.Log(done)
+	if len(done) < len(damageKinds) {
+		t.Errorf("only %d of %d kinds of damage were done", len(done), len(damageKinds))
+	}
+}
+
+var damageKinds = []string{"deleted", "emptied", "truncated", "flipped", "older copy", "segment deleted", "directory deleted"}
+
+// allowDamage restricts the scenario so that the damaged replica is the only one to lose records.
+func (w *world) allowDamage() {
+	w.replicas, w.minInSync, w.flushed = 3, 1+w.random.IntN(2), true
+	harmless := []string{
+		"a link is cut in one direction", "a node is alone", "the network loses much", "a node is slow",
+		"a clock is set", "a leader is elected", "another topic comes or goes", "records are deleted",
+	}
+	for i, trouble := range troubles {
+		if !slices.Contains(harmless, trouble.name) {
+			w.weights[i] = 0
+		}
+	}
+}
+
+// damageRounds damages a replica, waits until it has recovered, and repeats that.
+func (w *world) damageRounds() {
+	for range 2 {
+		w.pass(200, 1000)
+		p := w.random.IntN(w.partitions)
+		if !w.run(w.nowMs+10_000, func() bool { return w.fullISR(p) }) {
+			return
+		}
+		w.damageRound(p)
+	}
+	w.pass(0, 2000)
+}
+
+func (w *world) pass(minMs, maxMs int64) { w.run(w.nowMs+w.between(minMs, maxMs), nil) }
+
+// fullISR reports whether all replicas of p are in the ISR in their brokers' current lives.
+func (w *world) fullISR(p int) bool {
+	t, _ := w.metadata().Topic(topicName)
+	isr := t.Partitions[p].ISR
+	return len(isr) == w.replicas && !slices.ContainsFunc(isr, func(id metadata.BrokerID) bool {
+		n := w.nodes[id-1]
+		return !w.isWell(n) || n.broker.local(p) == nil || n.broker.local(p).Incomplete() != nil
+	})
+}
+
+// damageRound stops some or all replicas of p. The last to stop, which the controller trusts most,
+// is the victim.
+func (w *world) damageRound(p int) {
+	t, _ := w.metadata().Topic(topicName)
+	var nodes []*node
+	var logs []*replica.Replica
+	for _, i := range w.random.Perm(w.replicas) {
+		n := w.nodes[t.Partitions[p].Replicas[i]-1]
+		nodes, logs = append(nodes, n), append(logs, n.broker.local(p))
+	}
+	victim, clean := nodes[0], w.chance(0.5)
+	older := victim.filesOf(p)
+	w.pass(100, 600)
+	if w.chance(0.25) {
+		nodes = nodes[:1]
+	}
+	for _, n := range slices.Backward(nodes) {
+		n.halt(clean)
+	}
+	if hasSurvivor(logs[0], logs[1:]) {
+		victim.damageFile(p, older, clean)
+	}
+	for _, i := range w.random.Perm(len(nodes)) {
+		nodes[i].start()
+		w.pass(0, 1500)
+		if victim.up && w.chance(0.25) {
+			victim.halt(w.chance(0.5))
+			victim.start()
+		}
+	}
+}
+
+// hasSurvivor reports whether another replica has all that the victim knows to be committed. With
+// min.insync.replicas=1 there may be none.
+func hasSurvivor(victim *replica.Replica, others []*replica.Replica) bool {
+	v := victim.Position()
+	return slices.ContainsFunc(others, func(r *replica.Replica) bool {
+		at := r.Position()
+		return at.HighWatermark >= v.HighWatermark || at.LastEpoch == v.LastEpoch && at.LogEndOffset >= v.HighWatermark
+	})
+}
+
+// halt stops or kills a node and leaves it down. It writes the checkpoints before a kill: a loss
+// beyond them is found only if the peers return promptly, which these scenarios do not ensure.
+func (n *node) halt(clean bool) {
+	if clean {
+		n.turn(n.life, func() { n.stop(1 << 40) })
+		n.run(n.world.nowMs+60_000, func() bool { return !n.up })
+		return
+	}
+	if n.broker.opened {
+		for _, job := range n.broker.set.Jobs() {
+			job.Do()
+		}
+	}
+	n.crash(false)
+}
+
+// filesOf returns the contents of the files of partition p, by path.
+func (n *node) filesOf(p int) map[string][]byte {
+	files := map[string][]byte{}
+	for _, root := range n.paths() {
+		dir := fmt.Sprintf("%s/%s-%d", root, topicName, p)
+		entries, _ := n.disk.ReadDir(dir) // only one root has it
+		for _, e := range entries {
+			name := path.Join(dir, e.Name())
+			content, err := checkpoint.ReadFile(n.disk.Mem, name, checkpoint.MaxBytes)
+			n.mustDamage(err)
+			files[name] = content
+		}
+	}
+	return files
+}
+
+func (n *node) mustDamage(err error) {
+	if err != nil {
+		n.fail("files can be damaged", "node %d: %v", n.id, err)
+	}
+}
+
+// damageFile does one random kind of damage to partition p on a stopped node.
+func (n *node) damageFile(p int, older map[string][]byte, clean bool) {
+	files := n.filesOf(p)
+	kind := damageKinds[n.random.IntN(len(damageKinds))]
+	logsOnly := n.chance(0.7) || kind == "segment deleted"
+	// Recovery reads only the last segment, after a kill. Other flips are the scrubber's to find.
+	lastOnly := kind == "flipped" && !clean && logsOnly
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool {
+		isLog := strings.HasSuffix(name, ".log")
+		if kind == "flipped" {
+			return len(files[name]) == 0 || isLog != lastOnly
+		}
+		return len(files[name]) == 0 || isLog != logsOnly || kind == "older copy" && slices.Equal(older[name], files[name])
+	})
+	if len(names) == 0 {
+		return
+	}
+	name := names[n.random.IntN(len(names))]
+	if lastOnly {
+		name = names[len(names)-1]
+	}
+	n.note("damage on node %d: %s: %s", n.id, name, kind)
+	n.damaged = append(n.damaged, kind)
+	content, at := files[name], n.random.IntN(len(files[name]))
+	switch kind {
+	case "deleted":
+		n.mustDamage(n.disk.Remove(name))
+		return
+	case "directory deleted":
+		n.mustDamage(n.disk.RemoveAll(path.Dir(name)))
+		return
+	case "segment deleted":
+		for _, suffix := range []string{".log", ".index", ".timeindex", ".txnindex", ".snapshot"} {
+			n.mustDamage(n.disk.RemoveAll(strings.TrimSuffix(name, ".log") + suffix))
+		}
+		return
+	case "emptied":
+		content = nil
+	case "truncated":
+		content = content[:at]
+	case "older copy":
+		content = older[name]
+	case "flipped":
+		if lastOnly {
+			at = endOfBatch(content, at) - 1 // the CRC does not cover the first header fields
+		}
+		content[at] ^= 0xff
+	}
+	n.mustDamage(checkpoint.WriteFile(n.disk.Mem, name, content))
+}
+
+// endOfBatch returns the end of the batch that contains position.
+func endOfBatch(segment []byte, position int) (end int) {
+	for end <= position {
+		b, _, err := record.Split(segment[end:])
+		if err != nil {
+			return len(segment)
+		}
+		end += len(b)
+	}
+	return end
+}

@@ -1,0 +1,58 @@
+package logdir
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Records that a replica truncated below its high watermark are kept in a directory named
+// TOPIC-PARTITION.truncatedMS-stray, where MS is the Unix time in milliseconds. To Kafka it is a
+// stray partition, which it neither serves nor deletes.
+const truncatedTag = ".truncated"
+
+// TruncatedPath returns an unused path for the records that a partition truncates at nowMs.
+func (d *Dir) TruncatedPath(tp TopicPartition, nowMs int64) string {
+	for ; ; nowMs++ {
+		tail := "-" + strconv.Itoa(int(tp.Partition)) + truncatedTag + strconv.FormatInt(nowMs, 10) + suffixes[Stray]
+		name := d.file(tp.Topic[:min(len(tp.Topic), maxNameBytes-len(tail))] + tail)
+		if _, err := d.fs.Stat(name); err != nil {
+			return name
+		}
+	}
+}
+
+// RemoveTruncated removes the directories named by TruncatedPath at or before limitMs, and returns
+// their paths. It leaves other stray directories alone.
+func (d *Dir) RemoveTruncated(limitMs int64) (removed []string, err error) {
+	entries, err := d.fs.ReadDir(d.path)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		stem, stray := strings.CutSuffix(e.Name(), suffixes[Stray])
+		at := strings.LastIndex(stem, truncatedTag)
+		if !stray || at < 0 {
+			continue
+		}
+		if ms, err := strconv.ParseInt(stem[at+len(truncatedTag):], 10, 64); err != nil || ms > limitMs {
+			continue
+		}
+		if err := d.fs.RemoveAll(d.file(e.Name())); err != nil {
+			return removed, err
+		}
+		removed = append(removed, d.file(e.Name()))
+	}
+	return removed, nil
+}
+
+// AwaitsRemoval reports whether a deleted directory of the partition is still on disk.
+func (d *Dir) AwaitsRemoval(tp TopicPartition) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, deleted := range d.mu.deleted {
+		if named, _, err := ParseDirName(deleted.name); err == nil && named == tp {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,94 @@
+package partlog
+
+import (
+	"errors"
+	"math"
+	"path"
+	"strings"
+
+	"sluice/protocol/record"
+	"sluice/storage/epoch"
+	"sluice/storage/segment"
+	"sluice/storage/vfs"
+)
+
+// Gap is a range of offsets, From inclusive and To exclusive, that a log should hold and does not.
+type Gap struct {
+	File     string // the segment that is missing or too short
+	From, To int64
+}
+
+// MissingHead returns the offsets before the first segment in dir that both the checkpointed log
+// start offset and the leader epoch checkpoint still cover, or nil. After an unclean stop both can
+// lag behind retention. Call it before Open, which removes the traces of retention.
+func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil {
+		return nil // Open reports it
+	}
+	for _, entry := range entries { // sorted by offset
+		base, suffix, ok := segment.ParseFileName(entry.Name())
+		if !ok || !strings.HasPrefix(suffix, segment.LogSuffix) {
+			continue
+		}
+		if base <= logStartOffset || suffix != segment.LogSuffix {
+			return nil // complete, or interrupted in a deletion or compaction
+		}
+		epochs, err := epoch.Open(fsys, dir)
+		if err != nil || len(epochs.Entries()) == 0 {
+			return nil
+		}
+		return gapBetween(dir, max(logStartOffset, epochs.Entries()[0].StartOffset), base)
+	}
+	return nil
+}
+
+// FirstGap returns the first gap between two segments that ends after offset, or nil. It reads the
+// last batch headers of each closed segment. Compaction also leaves gaps, so the caller passes an
+// offset past the compacted range. A segment with unreadable headers is left to the scrubber.
+func (l *Log) FirstGap(offset int64) (*Gap, error) {
+	segments := l.list()
+	for i, s := range segments[:len(segments)-1] {
+		next := segments[i+1].BaseOffset()
+		if next <= max(offset, l.start.Load()) {
+			continue
+		}
+		end, err := endBefore(s, next)
+		if errors.As(err, new(*record.Corrupt)) {
+			continue
+		}
+		if err != nil {
+			return nil, &Fault{Op: "read", Path: l.dir, Err: err}
+		}
+		if gap := gapBetween(l.dir, end, next); gap != nil {
+			return gap, nil
+		}
+	}
+	return nil, nil
+}
+
+// endBefore returns the offset after the last batch of s, or next if s reaches it.
+func endBefore(s *segment.Segment, next int64) (int64, error) {
+	if _, reaches, err := s.Find(next - 1); reaches || err != nil {
+		return next, err
+	}
+	end := s.BaseOffset()
+	err := s.Visit(end, func(header record.Batch) (bool, error) {
+		end = header.NextOffset()
+		return true, nil
+	})
+	return end, err
+}
+
+// gapBetween returns nil for an empty range, and for one so wide that makeRoom leaves it on purpose.
+func gapBetween(dir string, from, to int64) *Gap {
+	if from >= to || to-from > math.MaxInt32 {
+		return nil
+	}
+	return &Gap{File: path.Join(dir, segment.FileName(from, segment.LogSuffix)), From: from, To: to}
+}
+
+// ActiveFile returns the path of the active segment's log file, which need not exist yet.
+func (l *Log) ActiveFile() string {
+	return path.Join(l.dir, segment.FileName(l.last().BaseOffset(), segment.LogSuffix))
+}

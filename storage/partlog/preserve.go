@@ -1,0 +1,102 @@
+package partlog
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path"
+	"slices"
+
+	"sluice/protocol/record"
+	"sluice/storage/segment"
+)
+
+// TruncateInto is TruncateTo, but keeps the removed batches as segment files in dir, which it
+// creates on the log's file system. Whole segments are renamed, so it needs free space only for the
+// tail of the segment that contains offset. A crash leaves each batch in the log, in dir, or in both.
+func (l *Log) TruncateInto(offset int64, dir string) error {
+	l.flushing.Lock()
+	defer l.flushing.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.writable(); err != nil {
+		return err
+	}
+	if offset < 0 {
+		return l.outOfRange(offset)
+	}
+	l.noteTruncation(offset)
+	l.truncations.Add(1)
+	defer l.truncations.Add(1)
+	err := l.preserve(offset, dir)
+	if err == nil {
+		err = l.truncateTo(offset)
+	}
+	if err != nil {
+		return l.failed("truncate", err)
+	}
+	return nil
+}
+
+// preserve copies or moves the batches from offset on to dir. The copy comes first, so that a full
+// disk leaves the log unchanged.
+func (l *Log) preserve(offset int64, dir string) error {
+	if offset >= l.end.Load() {
+		return nil
+	}
+	if err := l.fs.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	if err := l.fs.SyncDir(path.Dir(dir)); err != nil {
+		return err
+	}
+	segments := l.list()
+	cut := floor(segments, offset)
+	if cut >= 0 {
+		if err := l.copyTail(segments[cut], offset, dir); err != nil {
+			_ = l.fs.Remove(dir) // only succeeds if it is empty
+			return err
+		}
+	}
+	for _, s := range slices.Backward(segments[cut+1:]) { // newest first: a crash leaves no gap
+		if !s.Created() {
+			continue
+		}
+		if err := s.MoveOut(dir); err != nil {
+			return err
+		}
+		if err := errors.Join(l.fs.SyncDir(dir), l.syncDir()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyTail writes the batches of s that end after offset to a new segment file in dir.
+func (l *Log) copyTail(s *segment.Segment, offset int64, dir string) error {
+	at, found, err := s.Find(offset)
+	if errors.As(err, new(*record.Corrupt)) {
+		at, found, err = segment.Location{BaseOffset: s.BaseOffset()}, true, nil // keep all of it
+	}
+	if !found || err != nil {
+		return err
+	}
+	source, err := s.AcquireLog()
+	if err != nil {
+		return err
+	}
+	defer s.ReleaseLog()
+	name := path.Join(dir, segment.FileName(at.BaseOffset, segment.LogSuffix))
+	target, err := l.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.NewOffsetWriter(target, 0), io.NewSectionReader(source, at.Position, s.Size()-at.Position))
+	if err == nil {
+		err = target.Sync()
+	}
+	if err = errors.Join(err, target.Close()); err != nil {
+		return errors.Join(err, l.fs.Remove(name))
+	}
+	return l.fs.SyncDir(dir)
+}
