@@ -189,12 +189,12 @@ func TestRequest_BadPeer(t *testing.T) {
 		"negative":          {func(frame.RequestHeader) []byte { return []byte{0xff, 0, 0, 0} }, "frame of length -16777216"},
 		"no header":         {func(frame.RequestHeader) []byte { return []byte{0, 0, 0, 2, 0, 0} }, "malformed header: 2 bytes"},
 		"other correlation": {func(frame.RequestHeader) []byte { return []byte{0, 0, 0, 5, 0, 0, 1, 0, 0} }, "correlation id 256, want 1"},
-		"not a response":    {func(h frame.RequestHeader) []byte { return []byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 9} }, "the answer to Metadata in version 9"},
+		"not a response":    {func(h frame.RequestHeader) []byte { return []byte{0, 0, 0, 6, 0, 0, 0, 1, 0, 9} }, "decode Metadata v9 response"},
 		"answer to nothing": {func(h frame.RequestHeader) []byte {
 			b := reply(h, kmsg.NewPtrMetadataResponse())
 			return append(b, b...)
 		}, ""},
-		"versions not there": {nil, "no answer to the first request"},
+		"versions not there": {nil, "connection setup timed out"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := &peer{answer: func(h frame.RequestHeader, body []byte) []byte {
