@@ -30,10 +30,11 @@ var edges = map[string][]string{
 	"storage/compact":     {"protocol/record", "storage/partlog", "storage/producer", "storage/segment", "storage/vfs"},
 	"storage/logdir":      {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
 
-	"replication/quorum":    {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/metadata":  {"internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
-	"replication/partition": {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/pull":      {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
+	"replication/quorum":            {"internal/assert", "protocol/record", "protocol/uuid"},
+	"replication/metadata":          {"internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
+	"replication/partition":         {"internal/assert", "protocol/record", "protocol/uuid"},
+	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
+	"replication/internal/recovery": {"protocol/record", "replication/partition"},
 
 	"broker/coordinator/machine": {"protocol/record"}, // record: what a log is told about a transaction
 	"broker/coordinator/group":   {"internal/assert", "broker/coordinator/internal/...", "broker/coordinator/machine", "protocol/logrecord", "protocol/record", "protocol/uuid"},
@@ -47,7 +48,7 @@ var edges = map[string][]string{
 	"replication/controller": {"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport", "storage/..."},
 	"replication/fetcher":    {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
 	"replication/sim":        {},
-	"replication/replica":    {"internal/assert", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
+	"replication/replica":    {"internal/assert", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
@@ -146,7 +147,7 @@ var modules = map[string][]string{
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
 var pure = []string{
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord",
-	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull",
+	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",
 	"broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/timerheap",
 }
