@@ -36,6 +36,8 @@ type Layout struct {
 	// Format gives what the format command of a node (from 1) gets besides the id of the cluster and the configuration. nil: a dynamic quorum begins
 	// with all controllers.
 	Format func(id int) []string
+	// Binary formats and runs the nodes; empty for the broker under test.
+	Binary string
 }
 
 // Host is where a node of a cluster runs.
@@ -164,14 +166,14 @@ func (l Layout) format(id int, config string) []string {
 func newNode(t testing.TB, l Layout, id int) *Process {
 	t.Helper()
 	dir, host := t.TempDir(), l.Hosts[id-1]
-	p := &Process{t: t, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: fmt.Sprintf("%s:%d", host.IP, clusterAdminPort)}
+	p := &Process{t: t, Binary: l.Binary, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: fmt.Sprintf("%s:%d", host.IP, clusterAdminPort)}
 	if host.is("broker") {
 		p.Address = host.Broker()
 	}
 	if err := os.WriteFile(p.Config, []byte(l.properties(id, p.DataDir)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if out, code := Run(t, nil, append([]string{"format"}, l.format(id, p.Config)...)...); code != 0 {
+	if out, code := runBinary(t, cmp.Or(l.Binary, Binary(t)), nil, append([]string{"format"}, l.format(id, p.Config)...)...); code != 0 {
 		t.Fatalf("format node %d: exit code %d\n%s", id, code, out)
 	}
 	p.Args = []string{"--config", p.Config, "--admin", p.Admin}

@@ -3,6 +3,7 @@ package sluicetest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ type Process struct {
 	Args, Env []string
 	// Under is a program, with arguments, that runs the broker in its place, as `ip netns exec NAME` does; empty for none.
 	Under []string
+	// Binary is the program that the next Launch starts; empty for the broker under test.
+	Binary string
 
 	t    testing.TB
 	cmd  *exec.Cmd
@@ -102,7 +105,7 @@ func (p *Process) listenArgs(args []string) []string {
 // Launch starts the process without waiting for it to be ready.
 func (p *Process) Launch() {
 	p.t.Helper()
-	line := slices.Concat(p.Under, []string{Binary(p.t), "serve"}, p.Args)
+	line := slices.Concat(p.Under, []string{cmp.Or(p.Binary, Binary(p.t)), "serve"}, p.Args)
 	p.cmd = exec.Command(line[0], line[1:]...)
 	p.cmd.Env = append(os.Environ(), p.Env...)
 	p.out = &tail{limit: 64 << 10}
@@ -223,9 +226,14 @@ func (p *Process) Output() string { return p.out.String() }
 // Run runs the program with arguments to its end, and returns what it printed and its exit code. It fails the test if that takes a minute.
 func Run(t testing.TB, env []string, args ...string) (output string, code int) {
 	t.Helper()
+	return runBinary(t, Binary(t), env, args...)
+}
+
+func runBinary(t testing.TB, binary string, env []string, args ...string) (output string, code int) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, Binary(t), args...)
+	cmd := exec.CommandContext(ctx, binary, args...)
 	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()
 	var exited *exec.ExitError

@@ -1,0 +1,118 @@
+package upgrade
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// state is the set of facts that clients can observe about a cluster's stored data.
+type state map[string]bool
+
+func (s state) add(format string, args ...any) { s[fmt.Sprintf(format, args...)] = true }
+
+func (s state) diff(after state) error {
+	var errs []error
+	missing := func(label string, from, in state) {
+		for _, fact := range slices.Sorted(maps.Keys(from)) {
+			if !in[fact] {
+				errs = append(errs, fmt.Errorf("%s: %s", label, fact))
+			}
+		}
+	}
+	missing("lost", s, after)
+	missing("appeared", after, s)
+	return errors.Join(errs...)
+}
+
+// state fails until every replica is in the ISR.
+func (c *cluster) state(ctx context.Context) (state, error) {
+	metadata, err := c.admin.Metadata(ctx)
+	if err := errors.Join(err, metadata.Topics.Error()); err != nil {
+		return nil, err
+	}
+	s := state{}
+	s.add("cluster %s", metadata.Cluster)
+	for _, topic := range metadata.Topics {
+		for _, p := range topic.Partitions {
+			if len(p.ISR) != len(p.Replicas) {
+				return nil, fmt.Errorf("%s-%d has ISR %v, replicas %v", p.Topic, p.Partition, p.ISR, p.Replicas)
+			}
+			s.add("%s-%d: topic ID %s, replicas %v", p.Topic, p.Partition, topic.ID, p.Replicas)
+		}
+	}
+	metadata.Topics.FilterInternal()
+	return s, errors.Join(c.addConfigs(ctx, s, metadata.Topics.Names()), c.addLogs(ctx, s),
+		c.addProducers(ctx, s, metadata.Topics.TopicsSet()), c.addGroups(ctx, s))
+}
+
+// addConfigs adds the stored configs. Defaults may change between releases.
+func (c *cluster) addConfigs(ctx context.Context, s state, topics []string) error {
+	resources, err := c.admin.DescribeTopicConfigs(ctx, topics...)
+	for _, r := range resources {
+		err = errors.Join(err, r.Err)
+		for _, config := range r.Configs {
+			if config.Source == kmsg.ConfigSourceDynamicTopicConfig || config.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
+				s.add("%s: %s=%s from %v", r.Name, config.Key, config.MaybeValue(), config.Source)
+			}
+		}
+	}
+	return err
+}
+
+func (c *cluster) addLogs(ctx context.Context, s state) error {
+	var errs []error
+	list := func(name string, request func(context.Context, ...string) (kadm.ListedOffsets, error)) kadm.ListedOffsets {
+		offsets, err := request(ctx)
+		errs = append(errs, err, offsets.Error())
+		offsets.Each(func(o kadm.ListedOffset) { s.add("%s-%d: %s %d", o.Topic, o.Partition, name, o.Offset) })
+		return offsets
+	}
+	list("log start offset", c.admin.ListStartOffsets)
+	list("last stable offset", c.admin.ListCommittedOffsets)
+	list("offset of the largest timestamp", c.admin.ListMaxTimestampOffsets)
+	list("high watermark", c.admin.ListEndOffsets).Each(func(end kadm.ListedOffset) {
+		records, err := c.read(ctx, end, kgo.ReadUncommitted())
+		errs = append(errs, err)
+		for _, r := range records {
+			s.add("%s-%d@%d: key %q, value %x (null %t), headers %q, time %d, attributes %v, producer %d/%d, epoch %d",
+				r.Topic, r.Partition, r.Offset, r.Key, sha256.Sum256(r.Value), r.Value == nil, r.Headers,
+				r.Timestamp.UnixMilli(), r.Attrs, r.ProducerID, r.ProducerEpoch, r.LeaderEpoch)
+		}
+	})
+	return errors.Join(errs...)
+}
+
+func (c *cluster) addProducers(ctx context.Context, s state, partitions kadm.TopicsSet) error {
+	producers, err := c.admin.DescribeProducers(ctx, partitions)
+	producers.EachPartition(func(p kadm.DescribedProducersPartition) { err = errors.Join(err, p.Err) })
+	producers.EachProducer(func(p kadm.DescribedProducer) {
+		s.add("%s-%d: producer %d/%d, sequence %d, transaction start %d",
+			p.Topic, p.Partition, p.ProducerID, p.ProducerEpoch, p.LastSequence, p.CurrentTxnStartOffset)
+	})
+	transactions, txnErr := c.admin.DescribeTransactions(ctx)
+	for _, t := range transactions {
+		err = errors.Join(err, t.Err)
+		s.add("transaction %s: %s, producer %d/%d, timeout %d, partitions %v",
+			t.TxnID, t.State, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, t.Topics)
+	}
+	return errors.Join(err, txnErr)
+}
+
+func (c *cluster) addGroups(ctx context.Context, s state) error {
+	groups, err := c.admin.ListGroups(ctx)
+	for _, g := range groups {
+		s.add("group %s: protocol type %q", g.Group, g.ProtocolType)
+		offsets, fetchErr := c.admin.FetchOffsets(ctx, g.Group)
+		err = errors.Join(err, fetchErr, offsets.Error())
+		offsets.Each(func(o kadm.OffsetResponse) { s.add("group %s: %+v", g.Group, o.Offset) })
+	}
+	return err
+}
