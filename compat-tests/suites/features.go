@@ -8,12 +8,12 @@ var features = []struct {
 	pattern *regexp.Regexp
 }{
 	{"TLS and SASL", feature(`sasl|scram|oauth|ssl|tls|mtls|authenticat`)},
-	{"ACLs", feature(`acl|authoriz`)},
-	{"share groups", feature(`share.?(group|consumer|fetch|ack)|share_|regexshare`)},
-	{"KIP-848 groups", feature(`848|consumer.?group.?heartbeat|next.?gen`)},
+	{"ACLs", feature(`acl|authoriz(er|ation)`)},
+	{"share groups", feature(`share.?(group|consumer|fetch|ack)|regexshare`)},
+	{"KIP-848 groups", feature(`848|consumer.?group.?heartbeat|next.?gen|groupProtocol=consumer|AsyncConsumer|NewConsumerGroupProtocol`)},
 	{"transactions", feature(`txn|transact|eos|exactly.?once|fenc`)},
 	{"idempotence", feature(`idempot|producer.?id|sequence`)},
-	{"quotas", feature(`quota|throttl`)},
+	{"quotas", feature(`quota`)},
 	{"partition moves and elections", feature(`elect|reassign|leader`)},
 	{"groups and offsets", feature(`group|rebalance|assign|commit|member|subscri|heartbeat|balanc|coordinator`)},
 	{"admin", feature(`admin|topic|config|describe|create|delete|partition|metadata|cluster|broker`)},

@@ -9,14 +9,20 @@ const module = `module() { # MODULE@VERSION FOLDER
 }
 `
 
+const kgoSetup = `cd src/pkg/kgo; export KGO_SEEDS=$BOOTSTRAP KGO_TEST_RF=1 KGO_TEST_RECORDS=50000 KGO_LOG_LEVEL=none
+`
+
+const kafkaGoSetup = `cd src; export KAFKA_VERSION=4.0.0 KAFKA_SKIP_NETTEST=1
+`
+
 var goSuites = []suite{
 	{
 		name: "kgo", client: "franz-go kgo", version: "v1.22.3", source: "the Go module", core: true, budget: 10 * time.Minute, brokers: 1,
 		install: module + `module github.com/twmb/franz-go@v1.22.3 src; cd src/pkg/kgo; go test -c -o ../../../kgo.test .`,
 		// KGO_TEST_RECORDS: a tenth of what they do by default, for two cores.
-		run: `cd src/pkg/kgo; export KGO_SEEDS=$BOOTSTRAP KGO_TEST_RF=1 KGO_TEST_RECORDS=50000 KGO_LOG_LEVEL=none
-go tool test2json -t -p kgo ../../../kgo.test -test.v=test2json -test.timeout 590s`,
+		run:   kgoSetup + `go tool test2json -t -p kgo ../../../kgo.test -test.v=test2json -test.timeout 590s`,
 		parse: goTests,
+		audit: kgoAudit,
 	},
 	{
 		name: "kafka-go", client: "segmentio/kafka-go", version: "v0.4.51", source: "the Go module", budget: 10 * time.Minute, brokers: 1,
@@ -37,14 +43,14 @@ go tool test2json -t -p kgo ../../../kgo.test -test.v=test2json -test.timeout 59
 		install: module + `module github.com/segmentio/kafka-go@v0.4.51 src; cd src; export GOFLAGS=-mod=mod
 for package in . ./sasl ./topics; do go test -c -o "../$(basename "$(realpath $package)").test" $package; done`,
 		// TestReaderConsumerGroup panics against Apache Kafka too, which takes all later tests with it; its own comment calls it brittle.
-		run: `cd src; export KAFKA_VERSION=4.0.0 KAFKA_SKIP_NETTEST=1
-if [ "$SERVER" = kafka ]; then
+		run: kafkaGoSetup + `if [ "$SERVER" = kafka ]; then
   for n in 256 512; do "$TOOL" tool configs --bootstrap-server "$BOOTSTRAP" --alter --entity-type users --entity-name adminscram$n --add-config SCRAM-SHA-$n=[password=admin-secret-$n]; done
 fi
 for package in . ./sasl ./topics; do
   (cd $package; go tool test2json -t -p "$(basename "$PWD")" "$OUT/../../$(basename "$PWD").test" -test.v=test2json -test.timeout 500s -test.skip 'TestReaderConsumerGroup$') || true
 done`,
 		parse: goTests,
+		audit: kafkaGoAudit,
 	},
 	{
 		name: "sarama", client: "Sarama", version: "v1.61.1", source: "the Go module", budget: 40 * time.Minute, ownBrokers: true,
@@ -56,5 +62,6 @@ GOBIN=$PWD/.. go install github.com/Shopify/toxiproxy/v2/cmd/server@v2.5.0`,
 tests=$(grep -hoE '^func Test[A-Za-z0-9_]+' $(grep -ln 'go:build functional' src/*_test.go) | sed 's/func //' | paste -sd'|')
 cd src; go tool test2json -t -p sarama ../sarama.test -test.v=test2json -test.timeout 2390s -test.run "^($tests)$"`,
 		parse: goTests,
+		audit: saramaAudit,
 	},
 }

@@ -15,9 +15,11 @@ func kafkaOwn(name, client string, budget time.Duration) suite {
 		name: "kafka-" + name, client: client, version: "4.3.1", source: "its test jars", budget: budget, ownBrokers: true,
 		install: `OWN_TESTS_HOME=$PWD/.. "$HERE/../kafka-own/run" install`,
 		run: `export OWN_TESTS_HOME=$PWD/.. COMPAT_BROKER=$SERVER
+[ "$SERVER" != none ] || export JOBS=1
 mapfile -t classes < <("$HERE/../kafka-own/run" classes ` + name + `)
 "$HERE/../kafka-own/run" test "$OUT" "${classes[@]}"`,
 		parse: classTests,
+		audit: junitAudit,
 	}
 }
 
@@ -30,10 +32,11 @@ var kafkaSuites = []suite{
 	kafkaOwn("streams", "Kafka Streams' tests", 60*time.Minute),
 	kafkaOwn("streams-more", "Kafka Streams' other tests", 120*time.Minute),
 	{
-		name: "kafka-programs", client: "Apache Kafka's system-test programs", version: "4.3.1", source: "its jars", budget: 15 * time.Minute, brokers: 1,
+		name: "kafka-programs", client: "Apache Kafka's system-test programs", version: "4.3.1", own: true, source: "kafka-own/programs", budget: 15 * time.Minute, brokers: 1,
 		install: `OWN_TESTS_HOME=$PWD/.. "$HERE/../kafka-own/run" install`,
 		run:     `OWN_TESTS_HOME=$PWD/.. "$HERE/../kafka-own/programs" "$BOOTSTRAP" "$OUT"`,
 		parse:   lines,
+		audit:   scriptAudit,
 	},
 }
 

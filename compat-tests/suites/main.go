@@ -1,8 +1,10 @@
 // Suites runs the clients' own test suites against the built broker and against Apache Kafka, and compares them test by test.
 //
 //	suites list                     the suites, one a line
+//	suites install NAME...          fetch and compile suites without running them
 //	suites run [flags] NAME...      run suites; all and core stand for lists of them
-//	suites report                   write docs/COMPATIBILITY.md from baselines/ and results/
+//	suites audit NAME...            run suites with no broker and record the outcomes in audits/
+//	suites report                   write docs/COMPATIBILITY.md from baselines/, results/ and audits/
 //
 // A suite passes when each test that passes against Apache Kafka (baselines/NAME.txt) passes against Sluice, or stands in waiting/waiting.txt under
 // what it waits for. When one does not, the suite runs once more: a test that passes then is shown as one that does not always pass.
@@ -10,6 +12,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -49,12 +52,16 @@ func command(ctx context.Context, args []string) error {
 		return nil
 	case "run":
 		return runCommand(ctx, here, args[1:])
+	case "install":
+		return forEach(args[1:], func(s *suite) error { return install(ctx, here, s) })
+	case "audit":
+		return forEach(args[1:], func(s *suite) error { return audit(ctx, here, s) })
 	case "inside": // what run starts in a namespace of its own
 		return inside(ctx, here, args[1:])
 	case "report":
 		return writeReport(here)
 	}
-	return fmt.Errorf("want list, run or report, not %q", verb)
+	return fmt.Errorf("want list, install, run, audit or report, not %q", verb)
 }
 
 // folder is this package's folder, from wherever in the repository the command runs.
@@ -79,6 +86,9 @@ func runCommand(ctx context.Context, here string, args []string) error {
 	resume := flags.Bool("resume", false, "go on with a run of Apache Kafka's own tests that was interrupted or has spent its time")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	if *server == noBroker {
+		return errors.New("use `suites audit` to run with no broker")
 	}
 	chosen, left, err := choose(flags.Args())
 	if err != nil {
@@ -115,6 +125,17 @@ func runCommand(ctx context.Context, here string, args []string) error {
 		return fmt.Errorf("failed: %s", strings.Join(bad, ", "))
 	}
 	return nil
+}
+
+// forEach calls do for each named suite and continues after a failure.
+func forEach(names []string, do func(*suite) error) error {
+	chosen, _, err := choose(names)
+	for _, s := range chosen {
+		if failure := do(s); failure != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", s.name, failure))
+		}
+	}
+	return err
 }
 
 // choose turns names into suites, and says which of the table were left.

@@ -108,7 +108,7 @@ func isolated(ctx context.Context, here string, s *suite, server string, p part)
 	return readResult(out)
 }
 
-var serverNames = map[string]string{"sluice": "Sluice", "kafka": "Apache Kafka 4.4.0"}
+var serverNames = map[string]string{"sluice": "Sluice", "kafka": "Apache Kafka 4.4.0", noBroker: "no broker"}
 
 func startServer(s *suite, server, here, work string) (stop func() error, err error) {
 	if server == "kafka" {
@@ -155,7 +155,7 @@ func inside(ctx context.Context, here string, args []string) error {
 	}
 	r.server = name
 	stop := func() error { return nil }
-	if !s.ownBrokers {
+	if !s.ownBrokers && *server != noBroker {
 		if stop, err = startServer(s, *server, here, work); stop != nil {
 			defer func() { _ = stop() }()
 		}
@@ -182,14 +182,26 @@ func inside(ctx context.Context, here string, args []string) error {
 // runTests runs the suite's script within its budget and fills in the tests. What the script printed stays in the folder for whoever looks into a
 // failure.
 func (r *result) runTests(ctx context.Context, s *suite, server, here, dir, work, only string) error {
-	ctx, cancel := context.WithTimeout(ctx, s.budget)
+	budget := s.budget
+	if server == noBroker {
+		budget = auditBudget
+	}
+	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	log := filepath.Join(work, "output.log")
 	env := []string{"NEEDS=" + filepath.Join(filepath.Dir(dir), s.needs), "SERVER=" + server, "BOOTSTRAP=" + bootstrap, "HERE=" + here, "OUT=" + filepath.Join(work, "out"),
 		"TOOL=" + filepath.Join(here, "..", "reference", "kafka"), "ONLY=" + only}
+	if server == noBroker {
+		env = append(env, s.audit.env())
+		if s.audit.single != "" {
+			var err error
+			r.tests, err = runSingly(ctx, s, dir, work, only, env)
+			return err
+		}
+	}
 	err := bash(ctx, s.run, dir, log, env)
 	if ctx.Err() != nil {
-		fmt.Printf("the suite's budget of %v is spent; what it has not run counts as not run\n", s.budget)
+		fmt.Printf("the suite's budget of %v is spent; what it has not run counts as not run\n", budget)
 	}
 	output, openErr := os.Open(log)
 	if openErr != nil {
@@ -247,7 +259,7 @@ func commit(here string) string {
 
 // modified lists the files that differ from the commit, but for those that a run writes.
 func modified(here string) (string, error) {
-	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!/docs/COMPATIBILITY.md")
+	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!audits", ":!/docs/COMPATIBILITY.md")
 }
 
 func git(dir string, args ...string) (string, error) {

@@ -12,7 +12,9 @@ type suite struct {
 	name string
 	// client and version are what the matrix calls it; source says where its tests come from.
 	client, version, source string
-	// core suites run in .ci/run, the others are left to `make compat-all`.
+	// own marks a suite written for this project; its source is a path below compat-tests.
+	own bool
+	// core suites run in `make compat-core`, the others are left to `make compat-all`.
 	core bool
 	// budget is how long the tests may take; what has not ended by then is ended, and counts as not run. Installing is not in it.
 	budget time.Duration
@@ -34,6 +36,8 @@ type suite struct {
 	run string
 	// parse reads the outcome of each test from what run printed and left in the folder.
 	parse func(output io.Reader, dir string) (map[string]string, error)
+	// audit describes how to run the suite with no broker.
+	audit auditPlan
 }
 
 // What suites with tests of ACLs need: an authorizer that lets everybody do what no ACL is about.

@@ -6,7 +6,7 @@ b=${BOOTSTRAP:?}
 ok() { # NAME GOT WANTED
   if [ "$2" = "$3" ]; then echo "ok $1"; else echo "not ok $1 # wanted $3, got $2"; fi
 }
-k() { timeout 60 kcat -b "$b" "$@"; }
+k() { timeout "${AUDIT_TIMEOUT:-60}" kcat -b "$b" "$@"; }
 
 for codec in none gzip snappy lz4 zstd; do
   t=kcat-$codec-$RANDOM$RANDOM

@@ -3,7 +3,8 @@ import { randomBytes } from 'node:crypto'
 import assert from 'node:assert/strict'
 
 export const bootstrap = process.env.BOOTSTRAP
-export const limit = { timeout: 90_000 }
+export const auditing = process.env.SERVER === 'none'
+export const limit = { timeout: 1000 * (process.env.AUDIT_TIMEOUT ?? 90) }
 
 export const unique = what => `${what}-${randomBytes(6).toString('hex')}`
 

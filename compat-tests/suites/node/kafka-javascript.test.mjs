@@ -2,13 +2,13 @@
 import { after, before, describe, test } from 'node:test'
 import assert from 'node:assert/strict'
 import confluent from '@confluentinc/kafka-javascript'
-import { bootstrap, limit, unique, until } from './broker.mjs'
+import { auditing, bootstrap, limit, unique, until } from './broker.mjs'
 
 const { KafkaJS: { Kafka, CompressionTypes, PartitionAssigners, logLevel, ErrorCodes, ConsumerGroupStates } } = confluent
 const kafka = new Kafka({ kafkaJS: { brokers: [bootstrap], logLevel: logLevel.NOTHING } })
 const admin = kafka.admin()
-before(() => admin.connect())
-after(() => admin.disconnect())
+before(() => auditing || admin.connect())
+after(() => auditing || admin.disconnect())
 
 async function topic(numPartitions = 1, configEntries = []) {
   const name = unique('confluent')

@@ -2,7 +2,7 @@
 import { after, before, describe, test } from 'node:test'
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
-import { bootstrap, limit, unique, until } from './broker.mjs'
+import { auditing, bootstrap, limit, unique, until } from './broker.mjs'
 
 const {
   Kafka, CompressionTypes, ConfigResourceTypes, ConfigSource, AclResourceTypes, AclOperationTypes, AclPermissionTypes, ResourcePatternTypes,
@@ -10,8 +10,8 @@ const {
 } = kafkajs
 const kafka = new Kafka({ clientId: 'suite', brokers: [bootstrap], logLevel: logLevel.NOTHING, retry: { initialRetryTime: 100, retries: 8 } })
 const admin = kafka.admin()
-before(() => admin.connect())
-after(() => admin.disconnect())
+before(() => auditing || admin.connect())
+after(() => auditing || admin.disconnect())
 
 async function topic(numPartitions = 1, configEntries = []) {
   const name = unique('kafkajs')

@@ -22,9 +22,12 @@ var needs string
 // ofKafka are the suites that needs.txt is about.
 var ofKafka = []string{"kafka-requests", "kafka-clients", "kafka-tools", "kafka-scala", "kafka-streams", "kafka-streams-more"}
 
+// Decided marks a test that fails because Sluice differs from Kafka by design.
+const Decided = "decided"
+
 // Beyond are the things that tests wait for and that no API's absence shows.
 var Beyond = map[string]string{
-	"decided":   "nothing: it passes only because Apache Kafka is slower, or is about a decision of ours (README, how it differs)",
+	Decided:     "nothing: it passes only because Apache Kafka is slower, or is about a decision of ours (README, how it differs)",
 	"TLS":       "TLS",
 	"observers": "what a test looks at beside the protocol: JMX, log files, another process",
 }
@@ -37,6 +40,8 @@ type Entry struct {
 	Suite, Tests string
 	// Pattern is what a line of needs.txt has in place of the name: for the tests of every suite of Apache Kafka's own.
 	Pattern *regexp.Regexp
+	// Comment is the comment on the line above the entry, if any.
+	Comment string
 	// File and Line are where it stands.
 	File string
 	Line int
@@ -95,7 +100,8 @@ func parse(text string) ([]Entry, error) {
 		names[kmsg.NameForKey(key)] = true
 	}
 	var entries []Entry
-	for i, line := range strings.Split(text, "\n") {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
@@ -108,6 +114,9 @@ func parse(text string) ([]Entry, error) {
 		}
 		rest := strings.TrimSpace(strings.TrimPrefix(line, fields[0]))
 		e := Entry{For: fields[0], Suite: fields[1], Tests: strings.TrimSpace(strings.TrimPrefix(rest, fields[1])), File: "waiting.txt", Line: i + 1}
+		if i > 0 && strings.HasPrefix(lines[i-1], "# ") {
+			e.Comment = lines[i-1][2:]
+		}
 		if slices.ContainsFunc(entries, func(o Entry) bool { return o.Covers(e.Suite, e.Tests) }) {
 			return nil, fmt.Errorf("waiting.txt:%d: %s %s is covered by a line above", i+1, e.Suite, e.Tests)
 		}

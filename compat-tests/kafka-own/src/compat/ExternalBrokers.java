@@ -122,6 +122,7 @@ public final class ExternalBrokers {
         }
         brokers.start(configs.size(), common, own);
         started = true;
+        if (Audit.ACTIVE) return;
         Wait.until(60, "the cluster never had " + brokers.count() + " brokers", () -> stands.registered().size() >= brokers.count());
     }
 

@@ -30,6 +30,8 @@ public final class Results implements TestExecutionListener {
     private static final String FILE = System.getProperty("compat.results");
     private static final String ENDED = System.getProperty("compat.ended");
     private static final long STILL = TimeUnit.MINUTES.toNanos(6);
+    /** An audit abandons tests midway, and their clients keep reconnecting until the JVM ends. */
+    private static final int MAX_LEAKED_THREADS = 100;
 
     private final Map<String, Long> began = new ConcurrentHashMap<>();
     private final Map<String, TestIdentifier> open = new ConcurrentHashMap<>();
@@ -67,7 +69,7 @@ public final class Results implements TestExecutionListener {
         finished(t, r);
         if (t.getSource().orElse(null) instanceof ClassSource s) {
             append(ENDED, s.getClassName() + "\n");
-            if (stray) Runtime.getRuntime().halt(AGAIN);
+            if (stray || Audit.ACTIVE && Thread.activeCount() > MAX_LEAKED_THREADS) Runtime.getRuntime().halt(AGAIN);
         }
     }
 
@@ -80,7 +82,7 @@ public final class Results implements TestExecutionListener {
             case ABORTED -> write(t, "skip", said(e));
             case FAILED -> {
                 Throwable why = aborted(e);
-                write(t, why != null ? "skip" : "fail", said(why != null ? why : e));
+                write(t, why != null || Audit.inconclusive(e) ? "skip" : "fail", said(why != null ? why : e));
             }
         }
     }

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"sluice/compat-tests/suites/waiting"
+)
+
+func TestOnlyAuditedPassesCount(t *testing.T) {
+	k := kept{
+		kafka: &result{tests: map[string]string{}},
+		ours:  &result{suite: "s", tests: map[string]string{}},
+		audit: &result{tests: map[string]string{"Class Class": failed}},
+	}
+	for name, o := range map[string]struct{ kafka, ours, audit string }{
+		"integration":      {passed, passed, failed},
+		"Class afterSetup": {passed, passed, ""},
+		"unit":             {passed, passed, passed},
+		"emptied":          {passed, passed, empty},
+		"unreached":        {passed, passed, ""},
+		"skipped in audit": {passed, passed, skipped},
+		"unsupported":      {passed, skipped, failed},
+		"by design":        {passed, failed, passed},
+		"sometimes":        {passed, flaky, failed},
+		"regression":       {passed, failed, passed},
+		"no baseline":      {failed, passed, failed},
+	} {
+		k.kafka.tests[name], k.ours.tests[name], k.audit.tests[name] = o.kafka, o.ours, o.audit
+	}
+	entries := []waiting.Entry{
+		{For: "CreateACLs", Suite: "s", Tests: "unsupported"}, {For: waiting.Decided, Suite: "s", Tests: "by design"},
+	}
+	d := newReportData()
+	d.addSuite(&suite{}, k, entries)
+	k.audit = nil
+	d.addSuite(&suite{own: true}, k, entries)
+
+	want := tally{Pass: 2, Expected: 1, Deliberate: 1, Flaky: 1, Fail: 1, Brokerless: 1, Empty: 1, Unaudited: 2}
+	if d.Upstream.tally != want {
+		t.Errorf("audited suite: got %+v, want %+v", d.Upstream.tally, want)
+	}
+	want = tally{Expected: 1, Deliberate: 1, Flaky: 1, Fail: 1, Unaudited: 6}
+	if d.Own.tally != want {
+		t.Errorf("suite without an audit: got %+v, want %+v", d.Own.tally, want)
+	}
+}
+
+func TestFeatureOf(t *testing.T) {
+	for test, want := range map[string]string{
+		"TestConsumer test_two_members_share_and_one_takes_over[range]": "groups and offsets",
+		"0171_share_consumer_consume":                                   "share groups",
+		"TestConsumeRegexShareSkipsInternal":                            "share groups",
+		"PlaintextAdminIntegrationTest testAuthorizedOperations":        "admin",
+		"AuthorizerIntegrationTest testCommitWithNoAccess":              "ACLs",
+		"ReassignPartitionsCommandTest testThrottledReassignment":       "partition moves and elections",
+		"PlaintextConsumerTest testAsyncConsumerSeek":                   "KIP-848 groups",
+	} {
+		if got := features[featureOf(test)].name; got != want {
+			t.Errorf("%s: got %q, want %q", test, got, want)
+		}
+	}
+}
+
+func TestRunSingly(t *testing.T) {
+	s := &suite{parse: lines, audit: auditPlan{single: `case $TEST in
+  mixed/unit) echo "ok mixed"; echo "ok mixed/unit" ;;
+  mixed) echo "not ok mixed"; echo "ok mixed/ordered" ;;
+  mixed/ordered | setup/child) echo "not ok ${TEST%/*}"; exit 1 ;;
+esac`}}
+	dir := t.TempDir()
+	only := filepath.Join(dir, "only")
+	if err := os.WriteFile(only, []byte("mixed\nmixed/ordered\nmixed/unit\nsetup/child\nunreached\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	got, err := runSingly(t.Context(), s, dir, dir, only, nil)
+	want := map[string]string{"mixed": failed, "mixed/ordered": passed, "mixed/unit": passed, "setup/child": failed}
+	if err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
