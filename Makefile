@@ -1,40 +1,49 @@
-# Every target runs on a fresh machine with Go; those under "clients" install what they need first.
+# Building and `make test` need only Go. The compatibility tests install their clients on first use.
+# docs/CONTRIBUTING.md describes the test tiers.
 export GOTOOLCHAIN := $(shell awk '/^toolchain/ { print $$2 }' go.mod)
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
-# Functions begin at every 16 bytes, not 32: 160 KB less.
-LDFLAGS := -s -w -funcalign=16 -X main.version=$(VERSION)
+LDFLAGS := -s -w -X main.version=$(VERSION)
 # The admin port speaks HTTP/1.1.
 TAGS := nethttpomithttp2
+# Builds, tests and linters use one set of flags, so each package compiles once.
+export GOFLAGS := -trimpath -tags=$(TAGS) $(GOFLAGS)
+export CGO_ENABLED := 0
+
+# The release whose API and data every later revision must support.
+RELEASE := 960d8cc
+RELEASE_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/sluice/release-$(RELEASE)
+# Outside the main module, only code added after this revision is linted.
+LINT_BASE := 960d8cc
 
 .PHONY: help
 help: ## list the targets
-	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
+	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 22
 
-# ---- the two that a newcomer needs
+# ---- getting started
 
 .PHONY: run
 run: build ## build the broker and start it on localhost:9092
 	bin/sluice
 
 .PHONY: test
-test: ## format, vet and every unit test (under three minutes)
-	@unformatted=$$(gofmt -l cmd broker protocol storage replication internal compat-tests); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
+test: ## check formatting, vet and run the unit tests
+	@unformatted=$$(gofmt -l cmd broker protocol storage replication internal compat-tests tools); [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
 	go test ./...
 
 # ---- building
 
 .PHONY: build
-build: ## build bin/sluice, static
-	CGO_ENABLED=0 go build -tags $(TAGS) -trimpath -ldflags '$(LDFLAGS)' -o bin/sluice ./cmd/sluice
+build: ## build the static binary bin/sluice
+	go build -ldflags '$(LDFLAGS)' -o bin/sluice ./cmd/sluice
 
 .PHONY: cross
-cross: ## compile for every system that a release serves
+cross: ## compile for every supported platform
 	@for target in linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64; do \
-	  echo "$$target"; CGO_ENABLED=0 GOOS=$${target%/*} GOARCH=$${target#*/} go build -tags $(TAGS) -trimpath -o /dev/null ./cmd/sluice || exit 1; done
+	  echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go build -o /dev/null ./cmd/sluice || exit 1; done
 
 .PHONY: docs
-docs: ## write the pages of docs/ that come from tables anew from their tables
+docs: ## regenerate the reference pages in docs/
 	go run ./cmd/sluice docs apis > docs/APIS.md
 	go run ./cmd/sluice docs config > docs/CONFIG.md
 	go run ./cmd/sluice docs profiles > docs/PROFILES.md
@@ -43,45 +52,99 @@ docs: ## write the pages of docs/ that come from tables anew from their tables
 # ---- checking
 
 .PHONY: check
-check: test lint ## what to run before a commit
+check: test lint ## run test and lint; use it before a commit
+
+bin/golangci-lint: tools/golangci-lint/go.mod tools/golangci-lint/go.sum
+	go -C tools/golangci-lint build -ldflags=-s -o ../../$@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+	@touch $@
 
 .PHONY: lint
-lint: ## static analysis with the list of .golangci.yml
-	cd tools/golangci-lint && go build -o ../../bin/golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+lint: bin/golangci-lint ## run golangci-lint on the main module
 	bin/golangci-lint run ./...
 
+.PHONY: lint-new
+lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell, Python and JavaScript
+	cd compat-tests && ../bin/golangci-lint run --new-from-rev $(LINT_BASE) ./...
+	cd tools/apidiff && ../../bin/golangci-lint run ./...
+	tools/lint-scripts/run $(LINT_BASE)
+
+.PHONY: docs-check
+docs-check: docs ## check that the generated pages are current
+	git diff --exit-code -- docs/APIS.md docs/CONFIG.md docs/METRICS.md docs/PROFILES.md
+	go -C compat-tests test ./suites/...
+
+$(RELEASE_DIR):
+	rm -rf $@.tmp && mkdir -p $@.tmp
+	git archive -o $@.tmp/source.tar $(RELEASE)
+	cd $@.tmp && tar xf source.tar && rm source.tar
+	mv $@.tmp $@
+
+.PHONY: release-source
+release-source: $(RELEASE_DIR) ## extract the last release from git history and download its modules
+	go -C $(RELEASE_DIR) list -deps ./... > /dev/null
+
+.PHONY: apidiff
+apidiff: release-source ## check that the exported Go API is compatible with the last release
+	go -C tools/apidiff test .
+	go -C tools/apidiff run . $(RELEASE_DIR) $(CURDIR)
+
 .PHONY: race
-race: ## every unit test under the race detector
-	go test -race -timeout 30m ./...
+race: ## run all unit tests with the race detector
+	CGO_ENABLED=1 go test -race -timeout 30m ./...
+
+CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
+.PHONY: race-concurrent
+race-concurrent: ## run the race detector, with -short, on the packages that import sync or context
+	CGO_ENABLED=1 go test -race -short -vet=off -timeout 15m $(CONCURRENT)
 
 FUZZTIME ?= 10s
 .PHONY: fuzz
-fuzz: ## each fuzz target for FUZZTIME (10s)
+fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@go list ./... | while read -r package; do \
 	  go test -list '^Fuzz' "$$package" | grep '^Fuzz' | while read -r target; do \
 	    echo "$$package $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" || exit 1; done || exit 1; done
 
 .PHONY: bench
-bench: ## benchmarks of the hot paths
+bench: ## benchmark the hot paths
 	go test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: sizes
-sizes: ## the longest files and the widest packages, to be read before a change is called done
+sizes: ## list the longest files and the packages with the most exports
 	@echo "longest files"; git ls-files '*.go' | grep -v _test.go | xargs wc -l | grep -v ' total$$' | sort -rn | head -15
 	@echo "exported names"; for d in $$(go list -f '{{.Dir}}' ./...); do echo "$$(go doc -short "$$d" 2>/dev/null | wc -l) $${d#$(CURDIR)/}"; done | sort -rn | head -10
 
-# ---- clients, and Apache Kafka beside us
+# ---- real clients and Apache Kafka
 
 COMPAT := cd compat-tests && SLUICE=$(CURDIR)/bin/sluice
 
+# COMMAND:PACKAGE
+SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybox-static shellcheck:shellcheck=0.9.*
+.PHONY: system-packages
+system-packages: ## install the Debian packages that the tests and linters need, if missing (root)
+	@missing=; for pair in $(SYSTEM_PACKAGES); do command -v $${pair%:*} > /dev/null || missing="$$missing $${pair#*:}"; done; \
+	  [ -z "$$missing" ] || { apt-get update -q && apt-get install -y -q $$missing; }
+
+.PHONY: smoke-install
+smoke-install: ## install the smoke test's clients, except those matching SKIP
+	$(COMPAT) go test -count=1 -timeout 40m -v ./clients -run TestInstall $(if $(SKIP),-skip 'TestInstall/($(SKIP))')
+
 .PHONY: smoke
-smoke: build ## start the broker and run real clients of every common library against it
-	$(COMPAT) go test -count=1 -timeout 40m -v ./clients/...
+smoke: build ## run the common client libraries against the broker
+	$(COMPAT) go test -count=1 -timeout 40m -v ./clients/... -skip TestInstall
+
+.PHONY: compat-upgrade
+compat-upgrade: build release-source ## check that data written by the last release opens whole
+	go -C $(RELEASE_DIR) build -ldflags=-s -o bin/sluice ./cmd/sluice
+	$(COMPAT) SLUICE_RELEASE=$(RELEASE_DIR)/bin/sluice go test -count=1 -timeout 15m -parallel 6 -v ./upgrade
+
+.PHONY: compat-interchange
+compat-interchange: build ## exchange data directories with Kafka and read our files with its tools
+	$(COMPAT) go test -count=1 -timeout 30m ./interchange/...
 
 .PHONY: compat
-compat: build ## wire scripts, kill -9 rounds, interchange with Apache Kafka's own tools, our commands against Apache Kafka, addresses in containers, the image, the README; then writes docs/COMPATIBILITY.md and prints its first table
-	$(COMPAT) go test -count=1 -timeout 30m ./wire/... ./durability/... ./interchange/... ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./suites/...
-	@$(MAKE) --no-print-directory compat-report && awk '/^\| client/ { on = 1 } on && /^$$/ { exit } on' docs/COMPATIBILITY.md
+compat: full-wire full-usage compat-interchange ## run full-wire, full-usage and compat-interchange, then print the compatibility summary
+	$(COMPAT) go test -count=1 -timeout 30m ./suites/...
+	@$(MAKE) --no-print-directory compat-report && awk '/^\| / { on = 1 } on && /^$$/ { exit } on' docs/COMPATIBILITY.md
 
 RUN_SUITES := cd compat-tests && go build -o bin/suites ./suites && SLUICE=$(CURDIR)/bin/sluice bin/suites run
 SUITES := $(addprefix compat-,kgo kafka-go sarama kafka-python confluent-kafka aiokafka kcat rdkafka librdkafka kafkajs platformatic kafka-javascript \
@@ -92,94 +155,127 @@ $(SUITES): compat-%: build
 	$(RUN_SUITES) $*
 
 .PHONY: compat-core
-compat-core: build ## clients' own test suites, compared with Apache Kafka test by test: those that .ci/run runs; compat-kgo, compat-kafkajs, … for one
+compat-core: build ## compare the quick client suites with Kafka's baseline; compat-kgo, compat-kafkajs, … run one
 	$(RUN_SUITES) core
 
 .PHONY: compat-all
-compat-all: build ## every client's own test suite; keeps the outcomes and writes docs/COMPATIBILITY.md
+compat-all: build ## run every suite, record the outcomes and regenerate docs/COMPATIBILITY.md (hours)
 	$(RUN_SUITES) -record all; status=$$?; bin/suites report; exit $$status
 
+AUDIT ?= all
+.PHONY: compat-audit
+compat-audit: ## run the suites in AUDIT (all) with no broker, to find tests that prove nothing
+	cd compat-tests && go build -o bin/suites ./suites && bin/suites audit $(AUDIT) && bin/suites report
+
 .PHONY: compat-report
-compat-report: ## write docs/COMPATIBILITY.md from the outcomes that are kept
+compat-report: ## regenerate docs/COMPATIBILITY.md from the recorded outcomes
 	cd compat-tests && go run ./suites report
 
 .PHONY: fixtures
-fixtures: build ## the fixtures for pytest, JUnit 5 and Node, each with its own test
+fixtures: build ## test the pytest, JUnit 5 and Node fixtures
 	SLUICE=$(CURDIR)/bin/sluice compat-tests/fixtures/run
 
 .PHONY: compat-windows
 compat-windows: ## run the Windows build under Wine: retention, compaction, deletion, kill and restart
-	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -tags $(TAGS) -trimpath -ldflags '$(LDFLAGS)' -o bin/sluice-windows-amd64.exe ./cmd/sluice
+	GOOS=windows GOARCH=amd64 go build -ldflags '$(LDFLAGS)' -o bin/sluice-windows-amd64.exe ./cmd/sluice
 	cd compat-tests && SLUICE=$(CURDIR)/bin/sluice-windows-amd64.exe go test -count=1 -timeout 10m -v ./windows
 
 .PHONY: compat-quorum
-compat-quorum: build ## controllers in one metadata quorum with those of Apache Kafka
+compat-quorum: build ## run Sluice and Kafka controllers in one metadata quorum
 	$(COMPAT) go test -count=1 -timeout 30m ./quorum/...
 
 .PHONY: diff
-diff: build ## ask Apache Kafka and the broker the same, field by field; writes compat-tests/pending.md
+diff: build ## compare Sluice's responses with Kafka's, field by field; writes compat-tests/pending.md
 	$(COMPAT) go test -count=1 -timeout 15m -parallel 8 ./diff/... -args -write-pending
 
 SCENARIOS ?=
 .PHONY: diff-cluster
-diff-cluster: build ## the same questions to three nodes of each, and what only several brokers do; SCENARIOS=cluster/ for that alone
+diff-cluster: build ## run the differential test on three nodes; SCENARIOS filters by name
 	$(COMPAT) go test -count=1 -timeout 40m -parallel 8 ./diff -run TestSameAnswers_Cluster -v -args -cluster -only '$(SCENARIOS)'
 
 .PHONY: compat-cluster
-compat-cluster: build ## nodes that are only controllers or only brokers; too few replicas in sync (V31); Apache Kafka's own tools, which print the same as against three of its nodes
+compat-cluster: build ## test separate node roles, min.insync.replicas and Kafka's tools on a cluster
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run 'TestRoles|TestV31|TestKafkaTools'
 
 .PHONY: proof-kill
-proof-kill: build ## fifty kill -9 rounds (CI runs five)
+proof-kill: build ## run 50 rounds of kill -9 and recovery
 	$(COMPAT) go test -count=1 -timeout 60m ./durability/... -rounds 50 -v
 
 ROUNDS ?= 20
 .PHONY: proof-streams
-proof-streams: build ## Kafka Streams and Flink exactly once under ROUNDS (20) kills of the broker and of instances (CI: 2)
+proof-streams: build ## check exactly-once in Kafka Streams and Flink over ROUNDS (20) kills
 	$(COMPAT) go test -count=1 -timeout 60m ./eos -run 'TestStreams|TestFlink' -rounds $(ROUNDS) -v
 
 NODES ?= 3
 OWN_MOUNTS = $(shell unshare --mount true 2>/dev/null && echo --mount)
 .PHONY: proof-nemesis
-proof-nemesis: build ## ROUNDS (20; CI: 3) of kills, pauses, restarts and full disks (root) of a cluster of NODES (3) under writers, readers and changes of its metadata; PARTITIONS=1 cuts its network, too (root)
+proof-nemesis: build ## inject ROUNDS (20) kills, pauses and full disks (root) into NODES (3); PARTITIONS=1 adds network faults (root)
 	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
 	$(COMPAT) go test -count=1 -timeout 120m $(if $(OWN_MOUNTS)$(PARTITIONS),-exec 'unshare $(OWN_MOUNTS) $(if $(PARTITIONS),--net)') ./cluster -run 'TestHistory|TestOrder|TestSequence|TestNemesis' -v \
 	  -args -rounds $(ROUNDS) -nodes $(NODES) $(if $(PARTITIONS),-partitions)
 
 .PHONY: proof-rolling
-proof-rolling: build ## a rolling upgrade, then ROUNDS (20; CI: 1) rolling restarts, which producers and consumers of three languages do not notice
+proof-rolling: build ## run a rolling upgrade and ROUNDS (20) rolling restarts under load
 	$(COMPAT) go test -count=1 -timeout 120m ./cluster -run TestRollingUpgrade -v -args -rounds $(ROUNDS)
 
 SEEDS ?= 10000
 .PHONY: proof-sim
-proof-sim: ## SEEDS (10000; the unit tests: 200) simulated clusters in which everything goes wrong that may, on one core
+proof-sim: ## run SEEDS (10000) cluster simulations on one core
 	GOMAXPROCS=1 go test -count=1 -timeout 0 ./replication/sim -run 'TestCluster$$' -seeds $(SEEDS)
 
 FAILOVERS ?= 3
 .PHONY: proof-failover
-proof-failover: build ## how long a producer stands still when a leader or the active controller is killed, FAILOVERS (3) times each, beside Apache Kafka
+proof-failover: build ## measure producer stalls over FAILOVERS (3) leader and controller kills, compared with Kafka
 	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestFailover -v -args -failovers $(FAILOVERS)
 
 DURATION ?= 10m
 .PHONY: proof-transactions
-proof-transactions: build ## transactions of four clients under kills and pauses for DURATION (10m), their history judged afterwards (CI: 40s)
+proof-transactions: build ## run transactions under faults for DURATION (10m) and check their history
 	$(COMPAT) go test -count=1 ./eos/history && go test -count=1 -timeout 60m ./eos -run TestTransactions -duration $(DURATION) -v
 
 FRAMEWORKS := streams connect mirror spring spark consoles
 .PHONY: compat-frameworks $(addprefix compat-,$(FRAMEWORKS))
-compat-frameworks: build ## small programs of Kafka Streams, Connect, MirrorMaker 2, Spring and Spark, and consoles; compat-streams, compat-connect, … for one
+compat-frameworks: build ## test Streams, Connect, MirrorMaker 2, Spring, Spark and consoles; compat-streams, … run one
 	$(COMPAT) go test -count=1 -timeout 40m ./frameworks -v
 $(addprefix compat-,$(FRAMEWORKS)): compat-%: build
 	$(COMPAT) go test -count=1 -timeout 15m ./frameworks -run '(?i)^Test$*' -v
 
 .PHONY: proof-hostile
-proof-hostile: build ## every damaged request, each byte of every version (CI sends a sample)
+proof-hostile: build ## mutate every byte of every request version
 	$(COMPAT) go test -count=1 -timeout 10m ./wire/... -run 'TestBadInput|TestV33' -hostile -v
 
 .PHONY: perf-local
-perf-local: build perf ## Apache Kafka and the broker as on a laptop: until the first record, memory, until empty again; a table for docs/PERFORMANCE.md
+perf-local: build perf ## measure startup time, memory and reset time, compared with Kafka
 	compat-tests/perf/local.sh
 
 .PHONY: perf
 perf: ## build the load generator, compat-tests/bin/perf
 	cd compat-tests && go build -o bin/perf ./perf
+
+# ---- the tests that .ci/run leaves out; each part runs alone
+
+FULL := $(addprefix full-,unit platforms wire usage cluster eos frameworks suites)
+.PHONY: test-full $(FULL)
+test-full: system-packages ## run every full-* part, continuing after a failure
+	$(MAKE) -k -j1 $(FULL)
+
+full-unit: race ## race detector on all packages, and 2000 runs of each fuzz target
+	$(MAKE) fuzz FUZZTIME=2000x
+
+full-platforms: cross compat-windows ## cross-compilation, and the Windows build under Wine
+
+full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill -9
+	$(COMPAT) go test -count=1 -timeout 30m ./wire/... ./durability/...
+
+full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
+	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/...
+
+full-cluster: compat-cluster compat-quorum diff-cluster ## node roles, mixed quorum, three-node differential test and a rolling restart
+	$(MAKE) proof-rolling ROUNDS=1
+
+full-eos: ## exactly-once processing and transactions under faults
+	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s
+
+full-frameworks: compat-frameworks ## Streams, Connect, MirrorMaker 2, Spring, Spark and consoles
+
+full-suites: compat-core ## the quick client suites
