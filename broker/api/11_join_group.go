@@ -60,7 +60,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 	for i := range request.Protocols {
 		request.Protocols[i].Metadata = bytes.Clone(request.Protocols[i].Metadata)
 	}
-	c.Request.Release() // the answer may take minutes
+	c.release() // the response may take minutes
 	join := &group.JoinRequest{
 		JoinGroupRequest: request,
 		ClientID:         c.ClientID,

@@ -37,7 +37,7 @@ func (h *Handlers) syncGroup(c *Context, request *kmsg.SyncGroupRequest) Reply {
 	for i := range request.GroupAssignment {
 		request.GroupAssignment[i].MemberAssignment = bytes.Clone(request.GroupAssignment[i].MemberAssignment)
 	}
-	c.Request.Release() // the answer may take minutes
+	c.release() // the response may take minutes
 	reply, complete := c.Pending()
 	h.parkGroup(request.Group, func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error) {
 		return m.SyncGroup(nowMs, request, t)

@@ -291,3 +291,18 @@ func TestPipeline_DoesNotAllocate(t *testing.T) {
 		}
 	}
 }
+
+// The handlers that release their frame early also serve in-process requests, which have none.
+func TestAnswer_GroupRequestsNeedNoConnection(t *testing.T) {
+	w := newGroupsWorld(t, nil)
+	for _, request := range []kmsg.Request{
+		&kmsg.JoinGroupRequest{Group: "g", SessionTimeoutMillis: 10_000},
+		&kmsg.SyncGroupRequest{Version: 3, Group: "g"},
+	} {
+		body := entryPoints["Answer"](t, w.Handlers, request)
+		response := request.ResponseKind()
+		if err := response.ReadFrom(body); err != nil || !codec.HasCode(response, kerr.NotCoordinator.Code) {
+			t.Errorf("got %+v, %v; want NOT_COORDINATOR", response, err)
+		}
+	}
+}

@@ -129,7 +129,7 @@ func (c *coordinator) carryOut(m txn.Markers) {
 		for _, p := range t.Partitions {
 			open++
 			c.sendMarker(m, int(p), func(err error) {
-				// What is refused for its epoch has been ended by a later one: broker/api/markers.go sees it the same way.
+				// A later epoch has already ended a fenced transaction, as txnflow.MarkerWriter assumes.
 				if err != nil && !errors.Is(err, kerr.InvalidProducerEpoch) {
 					left = left.With(txn.TopicPartitions{Topic: t.Topic, Partitions: []int32{p}})
 				}
