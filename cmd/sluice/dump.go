@@ -31,7 +31,7 @@ wrong, the place is said and the exit code is 1.
 With --verify whole log directories are checked, each file in itself and against the others: checksums and contents of batches,
 offsets, entries of indexes, leader epochs, producer snapshots, checkpoints, the cluster's metadata. Every fault is printed with its
 place, and the exit code is 1 if there is one. No broker may be running on them. After a crash, faults past the last flush are no loss:
-the next start repairs them.`,
+the next start repairs them. The data directory of "serve --nodes N" stands for the directories of all its nodes.`,
 		Example: `  sluice dump --records data/orders-0/00000000000000000000.log
   sluice dump data/*-checkpoint data/orders-0/*index
   sluice dump --verify data`,
@@ -74,7 +74,7 @@ func verifyDirectories(out, progress io.Writer, dirs []string) error {
 		_, err := fmt.Fprintf(out, format, args...)
 		unprinted = cmp.Or(unprinted, err)
 	}
-	for _, dir := range dirs {
+	for _, dir := range withNodeDirectories(dirs) {
 		last := time.Now()
 		found, err := dump.Verify(vfs.OS(), filepath.ToSlash(dir), dump.VerifyOptions{
 			Fault: func(file string, places []string, more int) {

@@ -27,8 +27,19 @@ func Placeholder(offset int64, epoch record.LeaderEpoch) record.Batch {
 		b[i] = 0xff
 	}
 	setFraming(b, offset, epoch)
-	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], castagnoli))
+	setCRC(b)
 	return b
+}
+
+// ClearTransactional detaches a data batch from its transaction.
+func ClearTransactional(b record.Batch) {
+	const transactionalBit = 0x10
+	b[attributesAt+1] &^= transactionalBit
+	setCRC(b)
+}
+
+func setCRC(b record.Batch) {
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], castagnoli))
 }
 
 func setFraming(b record.Batch, baseOffset int64, epoch record.LeaderEpoch) {

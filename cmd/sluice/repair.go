@@ -1,0 +1,133 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/txn"
+	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/salvage"
+	"sluice/storage/vfs"
+)
+
+const metadataTopic = "__cluster_metadata"
+
+// repairRun is one invocation of `sluice repair`.
+type repairRun struct {
+	apply     bool
+	undecided string
+	out       io.Writer
+	outErr    error // nothing is changed once the report cannot be printed
+}
+
+func newRepairCommand() *cobra.Command {
+	var r repairRun
+	cmd := &cobra.Command{
+		Use:   "repair DIRECTORY...",
+		Short: "Salvage the valid batches of damaged logs",
+		Long: `Salvage the valid batches of damaged partition logs. DIRECTORY is a log directory or one
+partition directory of a stopped broker. Run the command as the user that owns the files.
+
+Use it only if no replica has a healthy copy. A running broker repairs itself from other replicas
+without loss; this command gives up the damaged records.
+
+Without --apply nothing is changed. With it, damaged ranges are removed, all other records keep
+their offsets, and each replaced file is kept as NAME.TIMESTAMP.orig. The exit code is 1 if damage
+remains.`,
+		Example: `  sluice repair data
+  sluice repair --apply data/orders-0`,
+		Args: exit.Args(cobra.MinimumNArgs(1)),
+		RunE: func(cmd *cobra.Command, dirs []string) (err error) {
+			if r.undecided != "" && r.undecided != "drop" && r.undecided != "keep" {
+				return exit.Usagef("--undecided must be drop or keep, not %q", r.undecided)
+			}
+			r.out = cmd.OutOrStdout()
+			for _, dir := range withNodeDirectories(dirs) {
+				err = errors.Join(err, r.directory(dir))
+			}
+			return errors.Join(err, r.outErr)
+		},
+	}
+	cmd.Flags().BoolVar(&r.apply, "apply", false, "rewrite the damaged segments instead of only reporting them")
+	cmd.Flags().StringVar(&r.undecided, "undecided", "", "`drop|keep` the records of transactions whose outcome was lost")
+	return cmd
+}
+
+func (r *repairRun) printf(format string, args ...any) {
+	if r.outErr == nil {
+		_, r.outErr = fmt.Fprintf(r.out, format+"\n", args...)
+	}
+}
+
+func (r *repairRun) directory(dir string) error {
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	logs, lock, err := salvage.Open(vfs.OS(), filepath.ToSlash(absolute))
+	if err != nil {
+		return err
+	}
+	var errs []error
+	intact := 0
+	for _, log := range logs {
+		switch plan, err := salvage.Inspect(log); {
+		case err != nil:
+			errs = append(errs, err)
+		case len(plan.Ranges) == 0:
+			intact++
+		default:
+			r.report(plan)
+			errs = append(errs, r.repair(plan))
+		}
+	}
+	r.printf("%s: %d of %d logs had no damage", dir, intact, len(logs))
+	return errors.Join(append(errs, lock.Close())...)
+}
+
+func (r *repairRun) report(plan *salvage.Plan) {
+	for _, d := range plan.Ranges {
+		outcome := fmt.Sprintf("offsets %d to %d are lost", d.FirstOffset, d.EndOffset-1)
+		if d.Restored != nil {
+			outcome = fmt.Sprintf("offsets %d to %d are recoverable", d.FirstOffset, d.EndOffset-1)
+		} else if d.FirstOffset == d.EndOffset {
+			outcome = "no flushed record is lost"
+		}
+		r.printf("%s: %s (%d bytes at position %d): %s", d.File, d.Reason, d.Bytes(), d.Position, outcome)
+	}
+	for _, t := range plan.Transactions {
+		outcome := "is undecided: its marker may be lost, and the index records no abort"
+		if t.Aborted {
+			outcome = "was aborted: repair removes its records"
+		}
+		r.printf("%s: the transaction of producer %d at offsets %d to %d %s", plan.Dir, t.ProducerID, t.FirstOffset, t.LastOffset, outcome)
+	}
+	if topic := plan.Partition.Topic; topic == group.Topic || topic == txn.Topic {
+		r.printf("%s: a group or transaction whose latest record is lost reverts to its previous state", plan.Dir)
+	}
+}
+
+func (r *repairRun) repair(plan *salvage.Plan) error {
+	switch {
+	case plan.Partition.Topic == metadataTopic:
+		return fmt.Errorf("%s was not changed, because the metadata log allows no gaps: "+
+			"start the node, which either recovers or names the next step", plan.Dir)
+	case plan.Undecided() && r.undecided == "":
+		return fmt.Errorf("%s was not changed: repair it with --apply and either --undecided=drop "+
+			"(may remove committed records) or --undecided=keep (may expose aborted records)", plan.Dir)
+	case !r.apply || r.outErr != nil:
+		return fmt.Errorf("%s was not changed: if no replica has a healthy copy, repair it with --apply", plan.Dir)
+	}
+	o := salvage.Options{KeepUndecided: r.undecided == "keep", NowMs: time.Now().UnixMilli()}
+	if err := plan.Apply(o); err != nil {
+		return fmt.Errorf("repair %s: %w", plan.Dir, err)
+	}
+	r.printf("%s: repaired; the originals are kept as *%s", plan.Dir, o.OriginalSuffix())
+	return nil
+}
