@@ -67,6 +67,12 @@ const (
 	cleanerRead
 	cleanerWritten
 	cleanerRemoved
+	scrubPasses
+	scrubLastPass
+	scrubBytes
+	scrubRepairs
+	damagedSegments
+	damagedOffsets
 	lastStableOffsetLag
 	lateTransactions
 	verificationFailures
@@ -168,6 +174,18 @@ var table = [rowCount]Row{
 	cleanerRemoved: {"sluice_cleaner_removed_records_total", Counter, "records", nil,
 		"Records that compaction has left out.", ""},
 
+	scrubPasses: {"sluice_scrub_passes_total", Counter, "passes", nil,
+		"Completed scrubber passes over all logs.", ""},
+	scrubLastPass: {"sluice_scrub_last_pass_timestamp_seconds", Gauge, "seconds", nil,
+		"When the last scrubber pass ended; 0 before the first.", ""},
+	scrubBytes: {"sluice_scrub_bytes_total", Counter, "bytes", nil,
+		"Log bytes that the scrubber has verified.", ""},
+	scrubRepairs: {"sluice_scrub_repairs_total", Counter, "segments", nil,
+		"Damaged segments that were repaired.", ""},
+	damagedSegments: {"sluice_damaged_segments", Gauge, "segments", nil,
+		"Segments with damage that is not yet repaired.", ""},
+	damagedOffsets: {"sluice_damaged_offsets", Gauge, "offsets", []string{"topic", "partition", "file", "first_offset", "last_offset"},
+		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
 	lastStableOffsetLag: {"sluice_last_stable_offset_lag_records", Gauge, "records", []string{"partition", "topic"},
 		"High watermark minus last stable offset, of partitions that this broker leads: what readers of committed records wait for, as a transaction is open.",
 		"kafka.cluster:type=Partition,name=LastStableOffsetLag"},
