@@ -35,12 +35,14 @@ type Replica interface {
 	TopicID() uuid.UUID
 	Index() int32
 	Log() *partlog.Log
-	// Gone returns an error once the replica is deleted or offline.
+	// Gone returns an error if the replica is deleted, offline or otherwise not to be verified.
 	Gone() error
 	// Peers lists the other live brokers that have a replica, ISR members first.
 	Peers() []metadata.BrokerID
 	// Compacted reports whether compaction may have removed records at or above offset.
 	Compacted(offset int64) bool
+	// GapsAcceptedTo returns the offset below which missing records were given up for good.
+	GapsAcceptedTo() int64
 	// ResetCleaner waits until no compaction runs on the quarantined log, and durably marks the
 	// whole log as not yet compacted.
 	ResetCleaner() error

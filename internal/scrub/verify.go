@@ -120,7 +120,8 @@ func (s *Scrubber) inspect(ctx context.Context, r Replica, e partlog.Extent) err
 func input(r Replica, e partlog.Extent) batchscan.Input {
 	log, base := r.Log(), e.Segment.BaseOffset()
 	return batchscan.Input{
-		Size: e.Size, FirstOffset: base, EndOffset: e.EndOffset, Compacted: r.Compacted(base),
+		Size: e.Size, FirstOffset: base, EndOffset: e.EndOffset,
+		Compacted:   r.Compacted(base) || base < r.GapsAcceptedTo(),
 		EpochAt:     log.EpochForOffset,
 		EpochBefore: log.EpochForOffset(base), EpochAfter: log.EpochForOffset(e.EndOffset - 1),
 	}

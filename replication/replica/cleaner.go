@@ -189,7 +189,7 @@ func (s *Set) dirtiest() (*Replica, compact.Task) {
 	var task compact.Task
 	for _, r := range usable {
 		config := r.config.Load()
-		if !config.Log.Compact || full[r.directory()] || r.move.Load() != nil || c.mu.busy[r] != nil || c.mu.uncleanable[r] != nil {
+		if !config.Log.Compact || r.quarantined() || full[r.directory()] || r.move.Load() != nil || c.mu.busy[r] != nil || c.mu.uncleanable[r] != nil {
 			continue
 		}
 		t, err := s.assess(r, config)
@@ -277,7 +277,8 @@ func (s *Set) notCleaned(ctx context.Context, r *Replica, err error) {
 	switch {
 	case ctx.Err() != nil || r.Gone() != nil:
 	case errors.As(err, &bad):
-		s.options.Log.Error("a log cannot be compacted, and will not be tried again before a restart", about...)
+		s.options.Log.Error("cannot compact log; skipping it until a repair or restart", about...)
+		r.scrubLog()
 		s.cleaner.mu.Lock()
 		defer s.cleaner.mu.Unlock()
 		if s.cleaner.mu.uncleanable == nil {
@@ -306,6 +307,13 @@ func (c *cleaner) done(r *Replica) {
 	delete(c.mu.busy, r)
 }
 
+// retry makes an uncleanable replica eligible again.
+func (c *cleaner) retry(r *Replica) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.mu.uncleanable, r)
+}
+
 // wait returns when a replica that has gone is not being compacted any more, which is soon.
 func (c *cleaner) wait(r *Replica) {
 	c.mu.Lock()
@@ -324,6 +332,9 @@ func (s *Set) pace(ctx context.Context, r *Replica, bytes int) error {
 	for left := s.spend(bytes); ; left -= step {
 		if r.Gone() != nil {
 			return errGone
+		}
+		if r.quarantined() {
+			return partlog.ErrChanged
 		}
 		if left <= 0 {
 			return ctx.Err()

@@ -9,20 +9,21 @@ import (
 	"sluice/protocol/record"
 )
 
-// Bytes that have changed on the disk since they were written are not a broken disk. Whoever reads them is told that they are corrupt; the rest
-// of the log is served, and so is everything else in its directory.
-
-// damaged tells trouble with what is in a log's files from trouble with the disk.
+// damaged reports whether err is about the contents of a log's files rather than a failing disk.
+// Such an error leaves the rest of the log and its directory online.
 func damaged(err error) bool {
 	var bad *record.Corrupt
 	return errors.As(err, &bad)
 }
 
-// tellDamaged logs what is wrong with a replica's files.
+// tellDamaged logs a corrupt read, at a limited rate, and has the scrubber locate new damage.
 func (r *Replica) tellDamaged(err error) {
-	if r.toldDamaged.due(r.set.options.NowMs()) {
-		r.set.options.Log.Error("what a log has on the disk makes no sense at one place: who reads it there is told that it is corrupt",
-			zap.String("topic", r.topic), zap.Int32("partition", r.index), zap.Error(err))
+	if !r.toldDamaged.due(r.set.options.NowMs()) {
+		return
+	}
+	r.logger().Error("corrupt batch in log; reads return CORRUPT_MESSAGE", zap.Error(err))
+	if !r.quarantined() {
+		r.scrubLog()
 	}
 }
 

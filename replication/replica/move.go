@@ -505,6 +505,9 @@ func (s *Set) failedMove(m *move, err error) (pauseMs int64, ended bool) {
 	}
 	s.options.Log.Error("a move to another log directory has failed", zap.String("topic", r.topic), zap.Int32("partition", r.index),
 		zap.String("to", m.dir.Path()), zap.Error(err))
+	if damaged(err) {
+		r.scrubLog()
+	}
 	if errors.As(err, &fault) && !damaged(fault) {
 		if at := s.directoryOf(fault, m.dir); !fault.Passing() || at.dir.Failure() != nil {
 			s.fail(at, fault)

@@ -101,6 +101,7 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 		return result, partlog.Slice{FetchOffset: q.Offset}, nil
 	}
 	slice, err := reread(r, func(l *partlog.Log) (partlog.Slice, error) { return l.Read(q.Offset, q.MaxBytes, q.AtLeastOne, end) })
+	r.scrubRead(q, slice.Bytes, err)
 	if err != nil {
 		return result, partlog.Slice{}, r.check(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/scrub"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -117,6 +118,7 @@ type Set struct {
 
 	checkpointing sync.Mutex // one job at a time writes checkpoints
 	cleaner       cleaner
+	scrubber      *scrub.Scrubber // nil without AttachScrubber
 	isr           isrChanges
 	moves         moves
 	assignments   assignments

@@ -1,0 +1,96 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"sluice/internal/scrub"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+	"sluice/storage/partlog"
+)
+
+// AttachScrubber creates the scrubber for the set's replicas; it sets o.Replicas. Call it before
+// the first Apply. The caller runs the scrubber, and stops it before closing the set.
+func AttachScrubber(s *Set, o scrub.Options) *scrub.Scrubber {
+	o.Replicas = func() (all []scrub.Replica) {
+		for _, r := range s.usable() {
+			all = append(all, scrubbed{r})
+		}
+		return all
+	}
+	s.scrubber = scrub.New(o)
+	return s.scrubber
+}
+
+// scrubRead has the scrubber verify a range whose read failed, or that a lagging follower copies.
+// Such a follower rejects a damaged batch, but the protocol gives it no way to report that.
+func (r *Replica) scrubRead(q partition.ReadQuery, bytes int64, err error) {
+	copying := q.Follower != nil && bytes > 0 && q.Offset < r.HighWatermark()
+	if r.set.scrubber != nil && (copying || err != nil && damaged(err)) {
+		r.set.scrubber.Suspect(scrubbed{r}, q.Offset, bytes)
+	}
+}
+
+// scrubLog has the scrubber verify the whole log ahead of its pass.
+func (r *Replica) scrubLog() {
+	if r.set.scrubber != nil {
+		r.set.scrubber.SuspectLog(scrubbed{r})
+	}
+}
+
+// quarantined reports whether the log has known damage. Such a log must not be compacted.
+func (r *Replica) quarantined() bool { return len(r.log().Quarantined()) > 0 }
+
+// scrubbed implements scrub.Replica.
+type scrubbed struct{ *Replica }
+
+var errRefetching = errors.New("the log has a gap and is being fetched again")
+
+func (r scrubbed) Log() *partlog.Log { return r.log() }
+
+func (r scrubbed) Gone() error {
+	if _, gap := r.gapOffset(); gap {
+		return errRefetching
+	}
+	return r.Replica.Gone()
+}
+
+func (r scrubbed) Peers() (peers []metadata.BrokerID) {
+	p, ok := r.metadata()
+	if !ok {
+		return nil
+	}
+	for _, id := range slices.Concat(p.ISR, p.Replicas) {
+		if id != r.set.options.NodeID && r.set.alive(partition.BrokerID(id)) && !slices.Contains(peers, id) {
+			peers = append(peers, id)
+		}
+	}
+	return peers
+}
+
+func (r scrubbed) Compacted(offset int64) bool {
+	return r.config.Load().Log.Compact || offset < r.cleanedTo.Load()
+}
+
+func (r scrubbed) GapsAcceptedTo() int64 {
+	l, err := readLoss(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
+	if err != nil {
+		return r.LogEndOffset() // unknown: leave gaps to the next pass
+	}
+	return l.AcceptedTo
+}
+
+func (r scrubbed) ResetCleaner() error {
+	r.set.cleaner.wait(r.Replica)
+	if !r.config.Load().Log.Compact {
+		return nil
+	}
+	r.lowerCleanedTo(r.LogStartOffset())
+	return r.set.lowerCheckpoints(r.Replica)
+}
+
+func (r scrubbed) Reinstate() {
+	r.set.cleaner.retry(r.Replica)
+	r.Replica.Reinstate()
+}
