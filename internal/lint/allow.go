@@ -18,13 +18,14 @@ var edges = map[string][]string{
 	"protocol/compress":  {"internal/assert"},
 	"protocol/record":    {"internal/assert", "protocol/compress", "protocol/uuid"},
 	"protocol/logrecord": {"internal/assert", "protocol/record", "protocol/uuid"},
+	"internal/batchscan": {"protocol/record"},
 
 	// L2: three islands; none imports another
 	"storage/vfs":         {"internal/assert"},
 	"storage/vfs/errorfs": {"storage/vfs"},
 	"storage/checkpoint":  {"internal/assert", "protocol/uuid", "storage/vfs", "internal/properties"},
 	"storage/epoch":       {"internal/assert", "protocol/record", "storage/checkpoint", "storage/vfs"},
-	"storage/segment":     {"internal/assert", "protocol/record", "storage/vfs"},
+	"storage/segment":     {"internal/assert", "internal/batchscan", "protocol/record", "storage/vfs"},
 	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: how files of a log are named
 	"storage/partlog":     {"internal/assert", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/producer", "storage/segment", "storage/vfs"},
 	"storage/compact":     {"protocol/record", "storage/partlog", "storage/producer", "storage/segment", "storage/vfs"},
@@ -47,8 +48,10 @@ var edges = map[string][]string{
 	"replication/transport":  {"protocol/frame"},
 	"replication/controller": {"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport", "storage/..."},
 	"replication/fetcher":    {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
+	"internal/salvage":       {"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir", "storage/partlog", "storage/segment", "storage/vfs"},
+	"internal/scrub":         {"internal/batchscan", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "storage/checkpoint", "storage/compact", "storage/partlog", "storage/segment", "storage/vfs"},
 	"replication/sim":        {},
-	"replication/replica":    {"internal/assert", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
+	"replication/replica":    {"internal/assert", "internal/scrub", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
@@ -113,6 +116,7 @@ var modules = map[string][]string{
 	"replication/controller":     {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"replication/pull":           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr"},
 	"replication/fetcher":        {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"internal/scrub":             {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"replication/replica":        {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker/server":              {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap", "golang.org/x/sys"},
 	"broker/config":              {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr"},
@@ -146,7 +150,7 @@ var modules = map[string][]string{
 
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
 var pure = []string{
-	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord",
+	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord", "internal/batchscan",
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",
 	"broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/timerheap",
