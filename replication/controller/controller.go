@@ -262,7 +262,8 @@ func (c *Controller) farewell(timer *time.Timer) error {
 		if c.core.ResignationKnown() || left <= 0 {
 			return nil
 		}
-		timer.Reset(min(c.untilTick(), time.Duration(left)*time.Millisecond))
+		// Only the core ticks here. Other work that is due would make this loop spin.
+		timer.Reset(time.Duration(min(c.core.NextTickMs(), until)-c.options.MonotonicMs()) * time.Millisecond)
 		select {
 		case call := <-c.calls:
 			call()
