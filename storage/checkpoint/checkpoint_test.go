@@ -388,3 +388,21 @@ func BenchmarkAppendOffsets(b *testing.B) {
 		dst = AppendOffsets(dst[:0], offsets)
 	}
 }
+
+func TestLogStartOffsets_NoFlippedBitChangesAnOffset(t *testing.T) {
+	mem, tp := vfs.NewMem(), TopicPartition{"orders", 0}
+	if err := WriteOffsets(mem, LogStartOffsetFile, map[TopicPartition]int64{tp: 120}); err != nil {
+		t.Fatal(err)
+	}
+	content, err := ReadFile(mem, LogStartOffsetFile, MaxBytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bit := range 8 * len(content) {
+		content[bit/8] ^= 1 << (bit % 8)
+		if got, err := ParseOffsets("f", content); err == nil && got[tp] != 120 {
+			t.Errorf("%q parses as %v", content, got)
+		}
+		content[bit/8] ^= 1 << (bit % 8)
+	}
+}

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 
@@ -69,7 +71,20 @@ func ParseOffsets(name string, content []byte) (map[TopicPartition]int64, error)
 	if err != nil {
 		return nil, err
 	}
+	if sum, ok := offsets[checksumEntry]; ok {
+		if delete(offsets, checksumEntry); sum != checksumOf(offsets) {
+			return nil, &Corrupt{Path: name, Reason: "checksum does not match"}
+		}
+	}
 	return offsets, nil
+}
+
+// checksumEntry protects LogStartOffsetFile, where one wrong digit would delete records on every
+// replica. No topic can have this name. Kafka ignores the entry, and drops it on its next write.
+var checksumEntry = TopicPartition{Topic: "#crc32c"}
+
+func checksumOf(offsets map[TopicPartition]int64) int64 {
+	return int64(crc32.Checksum(AppendOffsets(nil, offsets), crc32.MakeTable(crc32.Castagnoli)))
 }
 
 // WriteOffsets replaces an offset checkpoint atomically. Offsets must be at least 0, topic names without white space.
@@ -78,6 +93,10 @@ func WriteOffsets(fsys vfs.FS, name string, offsets map[TopicPartition]int64) er
 		if offset < 0 {
 			return fmt.Errorf("replace %s: offset %d of %s", name, offset, tp)
 		}
+	}
+	if path.Base(name) == LogStartOffsetFile && len(offsets) > 0 {
+		offsets = maps.Clone(offsets)
+		offsets[checksumEntry] = checksumOf(offsets)
 	}
 	return WriteFile(fsys, name, AppendOffsets(nil, offsets))
 }
