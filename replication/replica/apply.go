@@ -303,12 +303,20 @@ func (s *Set) openLog(d *directory, name string, id uuid.UUID, index int32, conf
 	if err != nil {
 		return nil, err
 	}
-	return s.openLogAt(path, id, index, config, found)
+	o := s.logOptions(path, id, index, config, found)
+	o.KeepDir = func() string {
+		return d.dir.TruncatedPath(logdir.TopicPartition{Topic: name, Partition: index}, o.NowMs)
+	}
+	return partlog.Open(o)
 }
 
 // openLogAt opens the log in a folder.
 func (s *Set) openLogAt(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
-	return partlog.Open(partlog.Options{
+	return partlog.Open(s.logOptions(path, id, index, config, found))
+}
+
+func (s *Set) logOptions(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) partlog.Options {
+	return partlog.Options{
 		FS: s.options.FS, Dir: path, Config: &config.Log,
 		LogStartOffset: found.logStartOffset, RecoveryPoint: found.recoveryPoint, CleanedTo: max(found.cleanedTo, 0), CleanShutdown: found.clean,
 		ProducerIDExpirationMs: s.options.Broker().ProducerIDExpirationMs,
@@ -316,7 +324,7 @@ func (s *Set) openLogAt(path string, id uuid.UUID, index int32, config *TopicCon
 		JitterSeed:             jitterSeed(id, index),
 		Progress:               s.recovering,
 		Background:             s.options.Background,
-	})
+	}
 }
 
 // openMissing opens or creates the replicas for which there was no space before.
@@ -387,8 +395,14 @@ func (s *Set) recovering(r partlog.Recovery) {
 		s.opening.scanned.Add(1)
 		s.tellProgress()
 	}
+	if r.KeptIn != "" {
+		s.options.Log.Error("truncated log at a corrupt or missing batch; the removed records are kept aside",
+			zap.String("file", r.File), zap.Int64("truncated_bytes", r.TruncatedBytes),
+			zap.Int("segments_dropped", r.SegmentsDropped), zap.String("kept_in", r.KeptIn))
+		return
+	}
 	if r.TruncatedBytes > 0 || r.Repaired != "" || r.SegmentsDropped > 0 {
-		s.options.Log.Warn("a log was repaired when it was opened", zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase),
+		s.options.Log.Warn("a log was repaired when it was opened", zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase), zap.String("file", r.File),
 			zap.Int64("truncated_bytes", r.TruncatedBytes), zap.Int("segments_dropped", r.SegmentsDropped), zap.String("repaired", r.Repaired))
 		return
 	}

@@ -118,6 +118,9 @@ func (a *audit) afterOpen(log *partlog.Log, electable bool) (loss, error) {
 		unflushed = recovery.Short
 		l.add(recovery.Unverified, "unclean shutdown")
 	}
+	for _, gap := range log.Losses() {
+		l.addGap(recovery.Damaged, &gap)
+	}
 	l.addGap(unflushed, a.head)
 	if !a.compacted {
 		gap, err := log.FirstGap(max(a.checkpoints.cleanedTo, l.AcceptedTo))

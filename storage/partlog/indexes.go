@@ -31,6 +31,9 @@ func (l *Log) verifyIndexes(f folder, n int) error {
 		if err != nil {
 			return err
 		}
+		if i+1 < len(segments) {
+			l.noteShort(s, a, f.manifest, next)
+		}
 		if problem == "" {
 			problem = a.mismatch()
 		}

@@ -45,6 +45,10 @@ type Options struct {
 	JitterSeed             uint64         // makes the jitter of segment.jitter.ms
 	Progress               func(Recovery) // called while unflushed segments are scanned and when something was repaired; may be nil
 
+	// KeepDir names a new directory on the same file system for the batches that recovery removes.
+	// If it is nil, they are deleted.
+	KeepDir func() string
+
 	// SpareBytes is room that the log keeps for itself on the disk, where the system can reserve it: so much can be appended when the disk is full.
 	SpareBytes int64
 
@@ -63,6 +67,8 @@ type Recovery struct {
 	TruncatedBytes  int64  // cut off the end of this segment: torn or corrupt
 	SegmentsDropped int    // after this one, because of the truncation
 	Repaired        string // what else was wrong, as in "offset index missing, rebuilt"; empty if nothing
+	File            string // path of the segment's log file
+	KeptIn          string // directory of the removed batches; empty if only a partial batch was removed
 }
 
 // Log is one partition's log.
@@ -72,6 +78,8 @@ type Log struct {
 	handles      *segment.Handles
 	background   func(func())
 	progress     func(Recovery)
+	keepDir      func() string
+	losses       []Gap // found by Open
 	jitterSeed   uint64
 	spareBytes   int64
 	holesTo      int64 // below it, when the log was opened, a segment need not reach to the next one

@@ -25,6 +25,7 @@ var sharedHandles = sync.OnceValue(func() *segment.Handles { return segment.NewH
 // the log is cut at the first bad batch. The error is a *Fault.
 func Open(o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: o.Dir, handles: o.Handles, background: o.Background, progress: o.Progress, jitterSeed: o.JitterSeed, spareBytes: o.SpareBytes, nowMs: o.NowMs}
+	l.keepDir = o.KeepDir
 	if l.handles == nil {
 		l.handles = sharedHandles()
 	}
@@ -53,6 +54,7 @@ func Open(o Options) (*Log, error) {
 
 // folder is what the partition's folder holds.
 type folder struct {
+	vanished   []int64 // base offsets of indexes whose log file is gone without a trace
 	segments   map[int64]segment.Files
 	snapshots  []int64
 	epochs     bool // there is a leader-epoch-checkpoint
@@ -77,7 +79,7 @@ func (l *Log) readFolder() (folder, error) {
 			return f, err
 		}
 	}
-	var orphans []string
+	var indexes, leftovers []string
 	for _, entry := range names {
 		name := entry.Name()
 		if entry.IsDir() {
@@ -98,9 +100,7 @@ func (l *Log) readFolder() (folder, error) {
 		}
 		switch {
 		case strings.HasSuffix(suffix, segment.DeletedSuffix), strings.HasSuffix(suffix, segment.CleanedSuffix):
-			if err := l.fs.Remove(path.Join(l.dir, name)); err != nil {
-				return f, err
-			}
+			leftovers = append(leftovers, name)
 			continue
 		case suffix == segment.SnapshotSuffix:
 			f.snapshots = append(f.snapshots, offset)
@@ -127,21 +127,36 @@ func (l *Log) readFolder() (folder, error) {
 			continue
 		}
 		if suffix != segment.LogSuffix {
-			orphans = append(orphans, name)
+			indexes = append(indexes, name)
 		}
 		f.segments[offset] = files
 	}
-	for _, name := range orphans {
-		offset, _, _ := segment.ParseFileName(name)
-		if f.segments[offset].Log >= 0 {
-			continue
-		}
-		if err := l.fs.Remove(path.Join(l.dir, name)); err != nil {
-			return f, err
+	var orphans []string
+	for _, name := range indexes {
+		if base, suffix, _ := segment.ParseFileName(name); f.segments[base].Log < 0 {
+			orphans = append(orphans, name)
+			if suffix == segment.OffsetSuffix && !beingDeleted(names, base) {
+				f.vanished = append(f.vanished, base)
+			}
 		}
 	}
 	maps.DeleteFunc(f.segments, func(_ int64, files segment.Files) bool { return files.Log < 0 })
-	return f, nil
+	return f, l.removeLeftovers(orphans, leftovers)
+}
+
+// removeLeftovers durably removes orphaned indexes before the leftovers that explain them.
+func (l *Log) removeLeftovers(orphans, leftovers []string) error {
+	for i, name := range slices.Concat(orphans, leftovers) {
+		if i > 0 && i == len(orphans) {
+			if err := l.syncDir(); err != nil {
+				return err
+			}
+		}
+		if err := l.fs.Remove(path.Join(l.dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (l *Log) open(o Options) error {
@@ -160,6 +175,7 @@ func (l *Log) open(o Options) error {
 	l.start.Store(max(o.LogStartOffset, 0))
 	l.recoveryPoint.Store(max(o.RecoveryPoint, 0))
 	bases := slices.Sorted(maps.Keys(f.segments))
+	l.noteVanished(f.vanished, bases)
 	if len(bases) == 0 {
 		return l.openEmpty()
 	}
@@ -238,7 +254,7 @@ func (l *Log) openSegments(f folder, clean bool) (recovered bool, err error) {
 
 func (l *Log) report(r Recovery) {
 	if l.progress != nil {
-		r.Dir = l.dir
+		r.Dir, r.File = l.dir, l.logPath(r.SegmentBase)
 		l.progress(r)
 	}
 }
@@ -261,26 +277,31 @@ func (l *Log) recoverFrom(i int) error {
 	for ; i < len(segments); i++ {
 		s := segments[i]
 		l.report(Recovery{SegmentBase: s.BaseOffset(), SegmentsLeft: len(segments) - i})
-		cut, err := s.Recover(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
+		r := Recovery{SegmentBase: s.BaseOffset()}
+		cut, err := s.RecoverWith(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
 			l.producers.SetEndOffset(header.NextOffset())
 			return l.learn(header, s)
+		}, func(f vfs.File, position, size int64) error {
+			return l.keepTail(&r, s, f, position, size, segments[i+1:])
 		})
 		if err != nil {
 			return err
 		}
 		l.producers.SetEndOffset(s.NextOffset())
+		r.TruncatedBytes = cut
 		if i == len(segments)-1 {
 			if cut > 0 {
-				l.report(Recovery{SegmentBase: s.BaseOffset(), TruncatedBytes: cut})
+				l.report(r)
 			}
 			break
 		}
 		if gap := segments[i+1].BaseOffset() - s.NextOffset(); cut > 0 || gap < 0 || gap > 0 && gap <= math.MaxInt32 && segments[i+1].BaseOffset() > l.holesTo {
-			l.report(Recovery{SegmentBase: s.BaseOffset(), TruncatedBytes: cut, SegmentsDropped: len(segments) - i - 1})
 			l.publish(slices.Clone(segments[:i+1]))
-			if err := l.discardFromEnd(segments[i+1:]); err != nil {
+			if err := l.dropSegments(&r, segments[i+1:]); err != nil {
 				return err
 			}
+			r.SegmentsDropped = len(segments) - i - 1
+			l.report(r)
 			break
 		}
 		l.producers.SetEndOffset(segments[i+1].BaseOffset())

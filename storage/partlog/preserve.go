@@ -58,7 +58,12 @@ func (l *Log) preserve(offset int64, dir string) error {
 			return err
 		}
 	}
-	for _, s := range slices.Backward(segments[cut+1:]) { // newest first: a crash leaves no gap
+	return l.moveOut(segments[cut+1:], dir)
+}
+
+// moveOut moves the log files of the last segments to dir.
+func (l *Log) moveOut(segments []*segment.Segment, dir string) error {
+	for _, s := range slices.Backward(segments) { // newest first: a crash leaves no gap
 		if !s.Created() {
 			continue
 		}
@@ -86,12 +91,17 @@ func (l *Log) copyTail(s *segment.Segment, offset int64, dir string) error {
 		return err
 	}
 	defer s.ReleaseLog()
-	name := path.Join(dir, segment.FileName(at.BaseOffset, segment.LogSuffix))
+	return l.writeKept(dir, at.BaseOffset, io.NewSectionReader(source, at.Position, s.Size()-at.Position))
+}
+
+// writeKept durably writes a new segment file in dir.
+func (l *Log) writeKept(dir string, base int64, batches io.Reader) error {
+	name := path.Join(dir, segment.FileName(base, segment.LogSuffix))
 	target, err := l.fs.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(io.NewOffsetWriter(target, 0), io.NewSectionReader(source, at.Position, s.Size()-at.Position))
+	_, err = io.Copy(io.NewOffsetWriter(target, 0), batches)
 	if err == nil {
 		err = target.Sync()
 	}

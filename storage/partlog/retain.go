@@ -162,6 +162,12 @@ func (l *Log) keepEnd() error {
 // removeDoomed removes the files whose time has come, or all.
 func (l *Log) removeDoomed(all bool) error {
 	for len(l.doomed) > 0 && (all || l.doomed[0].atMs <= l.nowMs) {
+		if l.renamed {
+			// Otherwise a crash could leave indexes without their log file, which Open takes for a loss.
+			if err := l.syncDir(); err != nil {
+				return err
+			}
+		}
 		d := l.doomed[0]
 		l.doomed[0] = doomed{}
 		l.doomed = l.doomed[1:]

@@ -22,6 +22,11 @@ var recoverBuffers = sync.Pool{New: func() any { return new([recoverBytes]byte) 
 // order; header is all of a control batch and at least the header of others. An error of visit ends the recovery. The result is the number
 // of bytes that were cut off.
 func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch) error) (cut int64, err error) {
+	return s.RecoverWith(indexIntervalBytes, visit, func(vfs.File, int64, int64) error { return nil })
+}
+
+// RecoverWith is Recover, and calls beforeCut before it truncates the file from size to position.
+func (s *Segment) RecoverWith(indexIntervalBytes int, visit func(header record.Batch) error, beforeCut func(f vfs.File, position, size int64) error) (cut int64, err error) {
 	if err := s.resetIndexes(); err != nil {
 		return 0, err
 	}
@@ -44,6 +49,7 @@ func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch
 	defer recoverBuffers.Put(buf)
 	r := checker{file: f, limit: size, buf: buf[:], next: s.baseOffset}
 	for {
+		expected := r.next
 		b, at, err := r.batch()
 		if errors.Is(err, errEnd) {
 			break
@@ -51,8 +57,12 @@ func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch
 		if err != nil {
 			return 0, err
 		}
-		if !s.fits(at.NextOffset - 1) {
-			r.position = at.Position
+		displaced, err := r.displaced(at, expected)
+		if err != nil {
+			return 0, err
+		}
+		if displaced || !s.fits(at.NextOffset-1) {
+			r.position, r.next = at.Position, expected
 			break
 		}
 		if err := s.index(b, at.Position, int(at.Bytes), indexIntervalBytes); err != nil {
@@ -66,6 +76,9 @@ func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch
 	s.nextOffset.Store(r.lastNext(s.baseOffset))
 	s.reservation = s.reservation.found(size)
 	if cut = size - r.position; cut > 0 {
+		if err := beforeCut(f, r.position, size); err != nil {
+			return 0, err
+		}
 		if err := f.Truncate(r.position); err != nil {
 			return 0, err
 		}
@@ -153,6 +166,22 @@ func (c *checker) batch() (record.Batch, Location, error) {
 	c.position += size
 	c.next, c.any = at.NextOffset, true
 	return b, at, nil
+}
+
+// displaced reports whether the batch just read has a wrong base offset, which the checksum does
+// not cover: it leaves a gap after expected, yet the next batch continues as if it had not.
+func (c *checker) displaced(at Location, expected int64) (bool, error) {
+	if at.BaseOffset == expected || c.position+record.HeaderBytes > c.limit {
+		return false, nil
+	}
+	next := record.Batch(c.buf[min(c.position-c.bufStart, int64(c.bufLen)):c.bufLen])
+	if len(next) < record.HeaderBytes {
+		next = make(record.Batch, record.HeaderBytes)
+		if err := vfs.ReadFull(c.file, next, c.position); err != nil {
+			return false, err
+		}
+	}
+	return next.Magic() == record.CurrentMagic && next.BaseOffset() == expected+at.NextOffset-at.BaseOffset, nil
 }
 
 // view is what the buffer holds from the position on.

@@ -1,0 +1,115 @@
+package partlog
+
+import (
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"sluice/protocol/record"
+	"sluice/storage/segment"
+	"sluice/storage/vfs"
+)
+
+// Losses returns the records that Open found missing for a reason that neither a crash nor
+// compaction explains. Open repairs the evidence, so a later Open does not report them again.
+func (l *Log) Losses() []Gap { return l.losses }
+
+func (l *Log) logPath(base int64) string {
+	return path.Join(l.dir, segment.FileName(base, segment.LogSuffix))
+}
+
+func (l *Log) noteLoss(base, from, to int64) {
+	if from = max(from, l.start.Load()); from < to {
+		l.losses = append(l.losses, Gap{File: l.logPath(base), From: from, To: to})
+	}
+}
+
+// noteVanished records the flushed segments whose log file is gone although their indexes are
+// not. bases are the remaining segments; a missing end shows in the caller's checkpoints.
+func (l *Log) noteVanished(vanished, bases []int64) {
+	for _, base := range vanished {
+		if i, _ := slices.BinarySearch(bases, base); i < len(bases) && base < l.recoveryPoint.Load() {
+			l.noteLoss(base, base, bases[i])
+		}
+	}
+}
+
+// beingDeleted reports whether a deletion of the segment's files had begun.
+func beingDeleted(names []fs.DirEntry, base int64) bool {
+	prefix := segment.FileName(base, ".")
+	return slices.ContainsFunc(names, func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), prefix) && strings.HasSuffix(e.Name(), segment.DeletedSuffix)
+	})
+}
+
+// noteShort records a closed segment that has lost its end. A compacted segment may also end
+// before next, and Kafka may have compacted it since the manifest was written, so a loss takes two
+// signs.
+func (l *Log) noteShort(s *segment.Segment, a audit, m manifest, next int64) {
+	shrunk := m.segments[s.BaseOffset()].logBytes > s.Size()
+	indexed := a.indexedLargest
+	indexedPastEnd := indexed.TimestampMs >= 0 && indexed.Offset >= a.NextOffset && indexed.Offset < next
+	if shrunk && a.Incomplete || a.UnreadBytes == 0 && indexedPastEnd && (shrunk || indexed.TimestampMs > a.Largest.TimestampMs) {
+		l.noteLoss(s.BaseOffset(), a.NextOffset, next)
+	}
+}
+
+// keepTail runs before recovery truncates s at position. Unless the tail is only a partial batch,
+// it copies it to the directory r.KeptIn. Valid batches after damage that no crash explains are a
+// loss. following are the segments after s.
+func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, size int64, following []*segment.Segment) error {
+	from := s.NextOffset()
+	tail, err := segment.InspectTail(f, position, size, from)
+	if err != nil || tail.Partial() {
+		return err
+	}
+	torn, err := tail.Torn(f, position, size)
+	if err != nil {
+		return err
+	}
+	switch {
+	case torn:
+	case len(following) > 0:
+		l.noteLoss(s.BaseOffset(), from, following[len(following)-1].BaseOffset())
+	case tail.NextHeader >= 0:
+		to := from
+		if _, err := segment.ScanValid(f, tail.NextHeader, size, from, func(b record.Batch, _ segment.Location) error {
+			to = b.NextOffset()
+			return nil
+		}); err != nil {
+			return err
+		}
+		l.noteLoss(s.BaseOffset(), from, to)
+	}
+	if err := l.makeKeepDir(r); err != nil || r.KeptIn == "" {
+		return err
+	}
+	return l.writeKept(r.KeptIn, from, io.NewSectionReader(f, position, size-position))
+}
+
+// dropSegments removes the segments after the point where recovery has truncated the log, and
+// moves their log files to the directory r.KeptIn.
+func (l *Log) dropSegments(r *Recovery, segments []*segment.Segment) error {
+	if err := l.makeKeepDir(r); err != nil {
+		return err
+	}
+	if r.KeptIn != "" {
+		if err := l.moveOut(segments, r.KeptIn); err != nil {
+			return err
+		}
+	}
+	return l.discardFromEnd(segments)
+}
+
+func (l *Log) makeKeepDir(r *Recovery) error {
+	if l.keepDir == nil || r.KeptIn != "" {
+		return nil
+	}
+	r.KeptIn = l.keepDir()
+	if err := l.fs.MkdirAll(r.KeptIn, 0o755); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(path.Dir(r.KeptIn))
+}

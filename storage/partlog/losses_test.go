@@ -1,0 +1,75 @@
+package partlog
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"sluice/storage/segment"
+	"sluice/storage/vfs"
+)
+
+func TestOpen_DamageBeforeValidBatches_IsALossAndIsKept(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage     func(b []byte) []byte
+		end        int64
+		lost, kept bool
+	}{
+		"flipped value":      {func(b []byte) []byte { b[1100]++; return b }, 1, true, true},
+		"flipped length":     {func(b []byte) []byte { b[1000+9]++; return b }, 1, true, true},
+		"flipped offset":     {func(b []byte) []byte { b[1000+6]++; return b }, 1, true, true},
+		"unwritten sector":   {func(b []byte) []byte { clear(b[1024:1536]); return b }, 1, false, true},
+		"flipped last batch": {func(b []byte) []byte { b[3100]++; return b }, 3, false, true},
+		"partial last batch": {func(b []byte) []byte { return b[:3500] }, 3, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{FS: vfs.NewMem(), Dir: "/t-0", KeepDir: func() string { return "/kept" }}
+			l := mustOpen(t, o)
+			for range 4 {
+				mustAppend(t, l, plain(t, 930, 1), 1) // 1000 bytes
+			}
+			l.Discard()
+			file := segmentPath(0, segment.LogSuffix)
+			damaged := c.damage(readFile(t, o.FS, file))
+			writeFile(t, o.FS, file, damaged)
+			var last Recovery
+			o.Progress = func(r Recovery) { last = r }
+			l = mustOpen(t, o)
+			if l.LogEndOffset() != c.end || (len(l.Losses()) > 0) != c.lost || (last.KeptIn != "") != c.kept || last.File != file {
+				t.Fatalf("end %d, losses %v, report %+v", l.LogEndOffset(), l.Losses(), last)
+			}
+			if c.kept && !bytes.Equal(readFile(t, o.FS, "/kept/"+segment.FileName(c.end, segment.LogSuffix)), damaged[1000*c.end:]) {
+				t.Error("the kept bytes differ from the truncated ones")
+			}
+		})
+	}
+}
+
+func TestOpen_DroppedSegments_AreKept(t *testing.T) {
+	mem, c, _ := threeSegments(t)
+	want := readFile(t, mem, segmentPath(4, segment.LogSuffix))
+	writeFile(t, mem, segmentPath(2, segment.LogSuffix), nil)
+	if err := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: c, KeepDir: func() string { return "/kept" }}).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(readFile(t, mem, "/kept/"+segment.FileName(4, segment.LogSuffix)), want) {
+		t.Error("the kept segment differs")
+	}
+}
+
+func TestOpen_ShortOrMissingSegmentOfACompactedLog_IsALoss(t *testing.T) {
+	batch := len(plain(t, 100, 1))
+	for size, from := range map[int]int64{-1: 2, 0: 2, batch: 3, batch + 70: 3} {
+		mem, c, _ := threeSegments(t)
+		file := segmentPath(2, segment.LogSuffix)
+		if c.Compact = true; size < 0 {
+			removeFile(t, mem, file)
+		} else {
+			writeFile(t, mem, file, readFile(t, mem, file)[:size])
+		}
+		l := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: c, CleanShutdown: true, RecoveryPoint: 6, CleanedTo: 4})
+		if want := []Gap{{file, from, 4}}; !slices.Equal(l.Losses(), want) {
+			t.Errorf("size %d: %v, want %v", size, l.Losses(), want)
+		}
+	}
+}
