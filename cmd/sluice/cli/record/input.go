@@ -124,7 +124,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 		for lines.Scan() && lines.Err() == nil { // after a read error, Scan yields the partial line
 			number++
 			line := lines.Bytes()
-			if o.json && len(bytes.TrimSpace(line)) == 0 {
+			if o.skips(line) {
 				continue
 			}
 			record, err := o.parse(line)
@@ -140,6 +140,11 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 		}
 		return nil, io.EOF
 	}, nil
+}
+
+// skips reports whether line is blank and cannot be a record of this input form.
+func (o inputOptions) skips(line []byte) bool {
+	return len(bytes.TrimSpace(line)) == 0 && (o.json || !bytes.Contains(line, []byte(o.separator)))
 }
 
 // splitLine is bufio.ScanLines, but a carriage return before the newline belongs to the record.
