@@ -109,8 +109,8 @@ func limitCiphers(c *tls.Config, names []string) error {
 	return nil
 }
 
-// to is the configuration for a connection to another node.
-func (c *Context) to(host string) *tls.Config {
+// Client returns the configuration for a connection to host.
+func (c *Context) Client(host string) *tls.Config {
 	to := c.base.Clone()
 	to.ServerName = host
 	to.InsecureSkipVerify = true // VerifyConnection does it, for names that only the subject has, too

@@ -166,6 +166,6 @@ func (s *Source) Dialer(dial Dialer) Dialer {
 		if err != nil {
 			return nil, err
 		}
-		return tls.Client(conn, s.context().to(host)), nil
+		return tls.Client(conn, s.context().Client(host)), nil
 	}
 }

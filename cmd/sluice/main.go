@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/cli/exit"
 	"sluice/cmd/sluice/cli/reset"
+	"sluice/cmd/sluice/internal/kafkatool"
 )
 
 // version is set when a release is built.
@@ -19,12 +20,22 @@ var version string
 
 func main() {
 	cobra.EnableCommandSorting = false // they are listed in the order in which they are needed
-	if err := newRootCommand().ExecuteContext(context.Background()); err != nil {
+	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Sluice: execute}
+	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
+		os.Exit(code)
+	}
+	if err := execute(os.Args[1:]...); err != nil {
 		if !exit.IsSilent(err) {
 			fmt.Fprintln(os.Stderr, "sluice:", err)
 		}
 		os.Exit(exit.Code(err))
 	}
+}
+
+func execute(args ...string) error {
+	root := newRootCommand()
+	root.SetArgs(args)
+	return root.ExecuteContext(context.Background())
 }
 
 func newRootCommand() *cobra.Command {

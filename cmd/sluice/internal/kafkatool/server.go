@@ -1,0 +1,38 @@
+package kafkatool
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"sluice/cmd/sluice/internal/imageenv"
+)
+
+// storage needs no translation: `sluice format` has the flags of Kafka's storage tool.
+func storage(_ context.Context, in *invocation) error {
+	command, err := in.subcommand("format", "random-uuid")
+	if err != nil {
+		return err
+	}
+	return in.runSluice(append([]string{command}, in.args...))
+}
+
+func serverStart(_ context.Context, in *invocation) error {
+	overrides := in.flags.StringArray("override", nil, "a broker config, `KEY=VALUE`")
+	if err := in.parse("server.properties"); err != nil {
+		return err
+	}
+	args := []string{"serve", "--kafka-log-lines", "--config", in.flags.Arg(0)}
+	for _, override := range *overrides {
+		args = append(args, "--set", override)
+	}
+	return in.runSluice(args)
+}
+
+// runSluice runs serve or format, in image mode if the arguments name Confluent's generated file.
+func (in *invocation) runSluice(args []string) error {
+	if slices.ContainsFunc(args, func(arg string) bool { return strings.TrimPrefix(arg, "--config=") == imageenv.ConfluentConfigFile }) {
+		args = append(args, "--image")
+	}
+	return in.Sluice(args...)
+}

@@ -1,0 +1,80 @@
+package commandline
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+// toolSession is a sequence of commands. Text after " < " is standard input, with | for a newline.
+var toolSession = []string{
+	"topics --list",
+	"topics --create --topic orders --partitions 2 --replication-factor 1 --config retention.ms=86400000",
+	"topics --create --topic orders",
+	"topics --create --topic orders --if-not-exists",
+	"topics --create --topic lines --replica-assignment 1",
+	"topics --alter --topic orders --partitions 3",
+	"topics --describe --topic ord.*,lines",
+	"topics --delete --topic missing",
+	"topics --list --no-such-flag",
+	"console-producer --topic lines --reader-property parse.key=true --reader-property parse.headers=true --reader-property null.marker=- < h:1,i:-\ta\t1\r|-\t-\t-|-\tc\t3",
+	"console-consumer --topic lines --group readers --from-beginning --max-messages 2 --formatter-property print.key=true --formatter-property print.offset=true" +
+		" --formatter-property print.partition=true --formatter-property print.headers=true --formatter-property print.timestamp=true",
+	"console-consumer --topic lines --partition 0 --offset 1 --timeout-ms 10000",
+	"consumer-groups --list",
+	"consumer-groups --describe --all-groups",
+	"consumer-groups --describe --group readers --state",
+	"consumer-groups --reset-offsets --group readers --topic lines --to-datetime 2020-01-01T00:00:00.000 --execute",
+	"consumer-groups --reset-offsets --group readers --all-topics --shift-by 1",
+	"consumer-groups --delete --group readers",
+	"configs --alter --entity-type topics --entity-name orders --add-config cleanup.policy=[compact,delete],segment.ms=60000 --delete-config retention.ms",
+	"configs --describe --topic orders",
+	"configs --describe --topic orders --all",
+	"configs --alter --entity-type brokers --entity-default --add-config log.retention.ms=1000000",
+	"configs --describe --entity-type brokers",
+	"topics --delete --topic orders",
+	"topics --list --exclude-internal",
+	"cluster cluster-id",
+	"broker-api-versions",
+}
+
+// TestToolFrontEnds runs the session with Kafka's tools against one broker and with Sluice's front
+// ends against another, and compares standard output and exit codes.
+func TestToolFrontEnds(t *testing.T) {
+	theirs, ours := sluicetest.Start(t), sluicetest.Start(t)
+	for _, line := range toolSession {
+		want, wantCode := runTool(t, "../reference/kafka", "tool "+line, theirs.Address)
+		got, gotCode := runTool(t, sluicetest.Binary(t), "kafka-"+line, ours.Address)
+		if got != want || gotCode != wantCode {
+			t.Errorf("%s\nSluice, exit code %d:\n%s\nKafka, exit code %d:\n%s", line, gotCode, got, wantCode, want)
+		}
+	}
+}
+
+var (
+	// incidental matches ids, times, ports, and the APIs that only Kafka's tool lists.
+	incidental = regexp.MustCompile(`(TopicId: |Cluster ID: |CreateTime:|127\.0\.0\.1:)\S+|.*UNSUPPORTED,?\n`)
+	padding    = regexp.MustCompile(` +`)
+	configList = regexp.MustCompile(`Configs: .*`)
+)
+
+func runTool(t *testing.T, program, line, server string) (stdout string, exitCode int) {
+	t.Helper()
+	line, input, _ := strings.Cut(line, " < ")
+	cmd := exec.CommandContext(t.Context(), program, append(strings.Fields(line), "--bootstrap-server", server)...)
+	cmd.Env = append(os.Environ(), "KAFKA_REF_OPTS=-Xmx256m -XX:TieredStopAtLevel=1")
+	cmd.Stdin = strings.NewReader(strings.ReplaceAll(input, "|", "\n"))
+	out, err := cmd.Output()
+	if cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	stdout = padding.ReplaceAllString(incidental.ReplaceAllString(string(out), "$1"), " ")
+	return configList.ReplaceAllStringFunc(stdout, func(list string) string { // Kafka prints them in hash order
+		return "Configs: " + strings.Join(slices.Sorted(strings.SplitSeq(strings.TrimPrefix(list, "Configs: "), ",")), ",")
+	}), cmd.ProcessState.ExitCode()
+}
