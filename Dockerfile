@@ -1,4 +1,4 @@
-# The image: a drop-in for apache/kafka and apache/kafka-native. One static binary on a base with a shell; image/ has the rest.
+# The container image: one static binary, bash, nc and BusyBox. See docs/CONTAINER.md.
 #   docker buildx build --platform linux/amd64,linux/arm64 -t sluice .
 FROM --platform=$BUILDPLATFORM golang:1.27 AS build
 WORKDIR /src
@@ -9,7 +9,14 @@ ARG TARGETOS TARGETARCH VERSION=devel
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
 RUN image/layout /root-of-image /sluice && mkdir -p /root-of-image/etc/ssl/certs && cp /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs
 
-FROM busybox:1.37-musl
+FROM debian:bookworm-slim AS base
+RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd
+COPY --from=busybox:1.37-musl /bin/busybox /usr/local/bin/busybox
+COPY image/base /base
+RUN sh /base /root-of-image
+
+FROM scratch
+COPY --from=base /root-of-image /
 COPY --from=build /root-of-image /
 COPY --from=build --chown=1000:0 /root-of-image/var/lib/kafka /var/lib/kafka
 COPY --from=build --chown=1000:0 /root-of-image/mnt/shared /mnt/shared

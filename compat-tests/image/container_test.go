@@ -63,36 +63,24 @@ func readDockerfile(t *testing.T) imageConfig {
 	return c
 }
 
-// newRoot lays the image's file system out: image/layout over the base, which here is Debian's static busybox.
+// newRoot lays the image's file system out: image/layout over image/base, here with Debian's BusyBox.
 func newRoot(t *testing.T) string {
 	t.Helper()
-	busybox, err := exec.LookPath("busybox")
-	if err != nil {
-		install := "apt-get update -q && apt-get install -y -q --no-install-recommends busybox-static"
-		if out, err := exec.Command("sh", "-c", install).CombinedOutput(); err != nil {
-			t.Skipf("NOT TESTED: there is no busybox for a root file system, and it could not be installed: %v\n%s", err, out)
-		}
-		if busybox, err = exec.LookPath("busybox"); err != nil {
-			t.Fatal(err)
-		}
-	}
+	sluicetest.Need(t, "busybox", "busybox-static")
+	sluicetest.Need(t, "nc.openbsd", "netcat-openbsd")
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: a root file system can only be entered by root")
 	}
 	root := filepath.Join(t.TempDir(), "root")
-	for _, dir := range []string{"bin", "sbin", "usr/bin", "usr/sbin", "etc", "proc", "dev", "tmp", "root"} {
-		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.MkdirAll(filepath.Join(root, "etc"), 0o755); err != nil {
+		t.Fatal(err)
 	}
 	hosts := []byte("127.0.0.1 localhost\n::1 localhost\n127.0.0.1 container\n") // an engine writes it
 	if err := os.WriteFile(filepath.Join(root, "etc/hosts"), hosts, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{
-		{"chmod", "1777", root + "/tmp"},
-		{"cp", busybox, root + "/bin/busybox"},
-		{"chroot", root, "/bin/busybox", "--install", "-s"},
+		{"../../image/base", root},
 		{"../../image/layout", root, sluicetest.Binary(t)},
 		{"chown", "-R", "1000:0", root + "/var/lib/kafka", root + "/mnt/shared"}, // what COPY --chown does
 	} {
@@ -134,7 +122,7 @@ func (l *lockedBuffer) String() string {
 }
 
 // enter is the script that becomes a container's first process.
-const enter = `mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && ip link set lo up && root=$0 && user=$1 && shift && exec chroot --userspec="$user" "$root" "$@"`
+const enter = `mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && ip link set lo up && hostname container && root=$0 && user=$1 && shift && exec chroot --userspec="$user" "$root" "$@"`
 
 // run starts a container. command is what takes the place of CMD; empty for CMD itself.
 func run(t *testing.T, root string, env []string, command ...string) *container {
@@ -144,7 +132,7 @@ func run(t *testing.T, root string, env []string, command ...string) *container 
 		command = c.image.cmd
 	}
 	c.env = slices.Concat(c.image.env, env)
-	c.cmd = exec.Command("unshare", slices.Concat([]string{"--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", enter, root, c.image.user}, command)...)
+	c.cmd = exec.Command("unshare", slices.Concat([]string{"--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "sh", "-c", enter, root, c.image.user}, command)...)
 	c.cmd.Env, c.cmd.Stdout, c.cmd.Stderr = c.env, &c.out, &c.out
 	c.cmd.WaitDelay = time.Second
 	if err := c.cmd.Start(); err != nil {

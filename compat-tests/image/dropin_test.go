@@ -1,0 +1,130 @@
+package image
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+const (
+	started     = "Kafka Server started"
+	startWithin = time.Minute
+)
+
+// wantOutput runs a shell command in the container and matches its output.
+func (c *container) wantOutput(command, pattern string) {
+	c.t.Helper()
+	if out := c.must("sh", "-ec", command); !regexp.MustCompile(pattern).MatchString(out) {
+		c.t.Errorf("%s: the output does not match %s:\n%s", command, pattern, out)
+	}
+}
+
+func (c *container) wantFailure(command string) {
+	c.t.Helper()
+	if out, code := c.exec("sh", "-c", command); code != 1 {
+		c.t.Errorf("%s: exit code %d, want 1:\n%s", command, code, out)
+	}
+}
+
+func TestImage_HealthChecksAndInitSteps(t *testing.T) {
+	c := run(t, newRoot(t), nil, "/etc/confluent/docker/run")
+	c.waitForLog(started)
+	const server = " --bootstrap-server localhost:9092"
+	c.wantOutput("cub kafka-ready -b localhost:9092 1 20; kafka-topics --create --if-not-exists --topic invoices --partitions 4 --replication-factor 1"+server, "Created")
+	for _, tool := range []string{"kafka-topics.sh", "/bin/kafka-topics", "/opt/kafka/bin/kafka-topics.sh", "/opt/bitnami/kafka/bin/kafka-topics.sh", "/kafka/bin/kafka-topics.sh"} {
+		c.wantOutput(tool+" --list"+server, "^invoices\n$")
+	}
+	c.wantOutput(`bash -c 'ports=(9092); : > /dev/tcp/localhost/${ports[0]}'; nc -z localhost 9092; echo open`, "open")
+	c.wantFailure("nc -z localhost 9099")
+	c.wantFailure(": > /dev/tcp/localhost/9099 || exit 1")
+	c.stop()
+}
+
+func TestImage_StorageAndServerStart(t *testing.T) {
+	c := run(t, newRoot(t), nil, "sh", "-ec", `printf '%s\n' node.id=4 process.roles=broker,controller log.dirs=/tmp/data > /tmp/p
+kafka-storage.sh format -t "$(kafka-storage.sh random-uuid)" -c /tmp/p
+exec kafka-server-start.sh /tmp/p --override listeners=PLAINTEXT://:9095`)
+	c.waitForLog(started)
+	c.wantOutput("kafka-broker-api-versions --bootstrap-server localhost:9095", `\(id: 4 `)
+	c.stop()
+}
+
+func TestImage_Wurstmeister(t *testing.T) {
+	root := newRoot(t)
+	for range 2 { // the second start finds the topics
+		c := run(t, root, []string{"KAFKA_ZOOKEEPER_CONNECT=localhost:2181", "HOSTNAME_COMMAND=echo 127.0.0.7", "KAFKA_CREATE_TOPICS=invoices:4:1, prices:1:1:compact"}, "start-kafka.sh")
+		c.waitForLog("(?s)runs alone.*" + started)
+		c.wantOutput("kafka-topics --bootstrap-server :9092 --describe", `invoices.*PartitionCount: 4(?s:.*)prices.*cleanup.policy=compact`)
+		c.wantOutput("sluice cluster describe", `127\.0\.0\.7:9092`)
+		c.stop()
+		if strings.Contains(c.out.String(), "ERROR") {
+			t.Error("the broker logged an error")
+		}
+	}
+}
+
+func TestImage_SASLStopsTheStart(t *testing.T) {
+	c := run(t, newRoot(t), []string{"KAFKA_CFG_LISTENERS=PLAINTEXT://:9091,SASL_PLAINTEXT://:9092", "KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=b"})
+	sluicetest.Until(t, startWithin, "the container's exit", func() bool { return !c.running() })
+	if c.err == nil || !strings.Contains(c.out.String(), "SASL_PLAINTEXT") {
+		t.Errorf("the container ended with %v", c.err)
+	}
+}
+
+// Both families must end up requiring a client certificate.
+func TestImage_TLS(t *testing.T) {
+	const listeners = "ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,SSL://localhost:9093 "
+	for family, env := range map[string]string{
+		"apache": "KAFKA_" + listeners + "KAFKA_SSL_KEYSTORE_FILENAME=broker.p12 KAFKA_SSL_KEYSTORE_CREDENTIALS=pass KAFKA_SSL_KEY_CREDENTIALS=pass " +
+			"KAFKA_SSL_TRUSTSTORE_FILENAME=trust.jks KAFKA_SSL_TRUSTSTORE_CREDENTIALS=pass KAFKA_SSL_CLIENT_AUTH=required",
+		"bitnami": "KAFKA_CFG_" + listeners + "KAFKA_CERTIFICATE_PASSWORD=opensesame",
+	} {
+		t.Run(family, func(t *testing.T) {
+			root := newRoot(t)
+			if err := os.CopyFS(filepath.Join(root, "etc/kafka/secrets"), os.DirFS("../../broker/ssl/testdata")); err != nil {
+				t.Fatal(err)
+			}
+			c := run(t, root, strings.Fields(env), "sh", "-ec", `cd /etc/kafka/secrets; echo opensesame > pass
+certs=/bitnami/kafka/config/certs; mkdir -p $certs; cp broker.jks $certs/kafka.keystore.jks; cp trust.jks $certs/kafka.truststore.jks
+exec /entrypoint.sh /run.sh`)
+			c.waitForLog(started)
+			const (
+				secure  = "security.protocol=SSL\n"
+				trust   = "ssl.truststore.location=/etc/kafka/secrets/trust.jks\nssl.truststore.password=opensesame\n"
+				key     = "ssl.keystore.location=/etc/kafka/secrets/client.p12\nssl.keystore.password=opensesame\n"
+				command = "kafka-cluster cluster-id -b localhost:9093 -c /tmp/client"
+			)
+			c.copyIn("/tmp/client", secure+trust+key, 0o644)
+			c.wantOutput(command, "Cluster ID")
+			for _, incomplete := range []string{secure + trust, secure + key} {
+				c.copyIn("/tmp/client", incomplete, 0o644)
+				c.wantFailure(command)
+			}
+		})
+	}
+}
+
+// Three nodes share one container here, and so one network stack.
+func TestImage_ClusterWithoutID(t *testing.T) {
+	for name, env := range map[string]string{
+		"ZooKeeper settings plus voters": "KAFKA_ZOOKEEPER_CONNECT=localhost:2181 KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9111,2@localhost:9112,3@localhost:9113",
+		"initial controllers": "KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=localhost:9111,localhost:9112,localhost:9113 KAFKA_INITIAL_CONTROLLERS=" +
+			"1@localhost:9111:" + sluicetest.DirectoryID(1) + ",2@localhost:9112:" + sluicetest.DirectoryID(2) + ",3@localhost:9113:" + sluicetest.DirectoryID(3),
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := run(t, newRoot(t), strings.Fields(env+" KAFKA_CREATE_TOPICS=orders:1:3"), "sh", "-c", `for n in 1 2 3; do
+KAFKA_BROKER_ID=$n KAFKA_LOG_DIRS=/tmp/$n CONTROLLER_PORT=911$n KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:910$n /etc/kafka/docker/run --admin off &
+done; wait`)
+			c.waitForLog("(?s)(" + started + ".*){3}")
+			sluicetest.Until(t, startWithin, "a topic on three brokers", func() bool {
+				out, _ := c.exec("kafka-topics", "--bootstrap-server", "localhost:9101", "--describe")
+				return strings.Contains(out, "ReplicationFactor: 3")
+			})
+		})
+	}
+}
