@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
 	"time"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/admin"
+	"sluice/broker/internal/control"
 	"sluice/broker/server"
+	"sluice/storage/vfs"
 )
 
 // kafkaRelease is the release of Apache Kafka whose protocol, configs and formats these are.
@@ -25,7 +26,7 @@ func (b *Broker) openAdmin() error {
 	if server.IsAddressInUse(err) && b.config.AdminFallback {
 		host, _, _ := net.SplitHostPort(b.config.Admin) // listen has parsed it
 		if listener, err = b.config.listen(net.JoinHostPort(host, "0")); err == nil {
-			b.log.Warn("admin port in use; using a free port, which `sluice reset` needs as --admin",
+			b.log.Warn("admin port in use; using a free port; select this broker with `sluice reset -b HOST:PORT`",
 				zap.String("in_use", b.config.Admin), zap.Stringer("admin", listener.Addr()))
 		}
 	}
@@ -35,7 +36,9 @@ func (b *Broker) openAdmin() error {
 	case err != nil:
 		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
 	}
+	guard := control.Guard{Config: b.settings.Broker, Address: b.config.Admin}
 	b.admin = admin.New(admin.Options{
+		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(),
 		Listener: listener, Metrics: b.metrics.Handler(), Ready: b.Ready, Log: b.log,
 		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
 	})
@@ -44,7 +47,9 @@ func (b *Broker) openAdmin() error {
 		defer cancel()
 		return b.admin.Shutdown(ctx)
 	})
-	b.admin.Handle("POST /reset", http.HandlerFunc(b.serveReset))
+	for pattern, handler := range control.Routes(guard, control.Node{InstanceID: b.instanceID, Reset: b.Reset}) {
+		b.admin.Handle(pattern, handler)
+	}
 	b.admin.Serve()
 	return nil
 }

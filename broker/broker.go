@@ -8,6 +8,7 @@ package broker
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -24,6 +25,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/coordhost"
+	"sluice/broker/internal/datadir"
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
@@ -31,6 +33,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/replication/controller"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -50,6 +53,7 @@ type Broker struct {
 	fs       vfs.FS
 
 	dirs       logdir.Dirs
+	instanceID string // random for each start
 	clusterID  string
 	controller *controller.Controller // an observer on nodes without the controller role
 	channel    *lifecycle.Channel
@@ -89,6 +93,7 @@ type role struct {
 	transactions *coordhost.Transactions
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
+	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
 }
 
@@ -112,7 +117,12 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	if err := checkServed(static); err != nil {
 		return nil, err
 	}
-	b := &Broker{config: c, static: static, settings: liveconfig.New(static, c.Log), log: c.Log, clock: clock.OrSystem(c.clock)}
+	b := &Broker{config: c, instanceID: rand.Text(), log: c.Log, clock: clock.OrSystem(c.clock)}
+	b.static = static.WithRuntime(config.Runtime{
+		MemoryBytes: memory.Available() / int64(max(1, c.nodes)), InstanceID: b.instanceID, AdminAddress: b.AdminAddress,
+	})
+	b.settings = liveconfig.New(b.static, c.Log)
+	b.warnAboutProfile()
 	b.failure.happened = make(chan struct{})
 	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
 		return nil, err
@@ -150,6 +160,7 @@ func (b *Broker) apply(d *metadata.Delta) {
 		b.metrics.ForgetTopic(t.Name)
 	}
 	b.waiting.Changed(delayed.Metadata)
+	b.replication.Run(d.Next, b.log)
 }
 
 // followReplicas applies a delta to the components that need open replicas: fetchers and
@@ -194,6 +205,7 @@ func (b *Broker) fail(err error) {
 func (b *Broker) directoryFailed(dir string, err error, online int) {
 	b.log.Error("log directory is offline", zap.String("dir", dir), zap.Error(err), zap.Int("online", online))
 	b.registration.HeartbeatNow()
+	datadir.ReleaseFailed(b.static, b.dirs, dir)
 	if online == 0 {
 		b.fail(fmt.Errorf("no log directory is left: %w", err))
 	}

@@ -123,6 +123,7 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 	var voters []string
 	for i := range configs {
 		node := c
+		node.nodes = n
 		listener, err := c.listen("127.0.0.1:0")
 		if err != nil {
 			return nil, fmt.Errorf("the controller of node %d: %w", i+1, err)

@@ -27,6 +27,9 @@ type Config struct {
 	// Dev selects the dev profile (docs/PROFILES.md), which also formats an empty data directory.
 	// Without it Kafka's defaults apply and the directories must be formatted.
 	Dev bool
+	// AutoFormat, without Dev, runs Kafka's defaults with no preparation: an empty data directory is
+	// formatted, and the node defaults to node 1 with both roles.
+	AutoFormat bool
 	// Properties are the settings of a server.properties.
 	Properties map[string]string
 	// Environment is read for KAFKA_ variables, as os.Environ returns it.
@@ -36,7 +39,7 @@ type Config struct {
 
 	// DataDir replaces log.dirs when it is not empty.
 	DataDir string
-	// DefaultDataDir is the dev profile's log.dirs, used if no other source sets a directory.
+	// DefaultDataDir is log.dirs with Dev or AutoFormat, if no other source sets a directory.
 	DefaultDataDir string
 	// ClusterID is used when an empty data directory is formatted at start. Empty generates one.
 	ClusterID string
@@ -67,6 +70,7 @@ type Config struct {
 	LogLevel *zap.AtomicLevel
 
 	profile map[string]string       // overrides of the dev profile for a node of a Cluster
+	nodes   int                     // in this process, for a node of a Cluster; otherwise 0
 	bound   map[string]net.Listener // listeners bound in advance, by configured address
 	disk    vfs.FS                  // replaces the system's file system
 	clock   clock.Clock             // replaces the system clock
@@ -97,8 +101,11 @@ func (c Config) load() (*config.Broker, error) {
 	if sources.Overrides == nil {
 		sources.Overrides = map[string]string{}
 	}
-	if c.Dev {
-		sources.Profile = config.DevProfile()
+	if c.Dev || c.AutoFormat {
+		sources.Profile = config.KafkaProfile()
+		if c.Dev {
+			sources.Profile = config.DevProfile()
+		}
 		maps.Copy(sources.Profile, c.profile)
 		if c.DefaultDataDir != "" {
 			sources.Profile["log.dirs"] = c.DefaultDataDir
@@ -115,7 +122,7 @@ func (c Config) load() (*config.Broker, error) {
 		}
 		sources.Overrides["log.dirs"], sources.Flags["log.dirs"] = c.DataDir, "--data"
 	}
-	if c.Dev && !c.Ephemeral && c.DefaultDataDir == "" && setting(sources, "log.dirs") == "" && setting(sources, "log.dir") == "" {
+	if (c.Dev || c.AutoFormat) && !c.Ephemeral && c.DefaultDataDir == "" && setting(sources, "log.dirs") == "" && setting(sources, "log.dir") == "" {
 		return nil, errors.New("no data directory is named, and no home directory is known that it could be in: name one, or keep everything in memory")
 	}
 	if c.Listen != "" {

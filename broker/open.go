@@ -42,10 +42,10 @@ func (b *Broker) open(ctx context.Context) error {
 	b.cancel = cancel
 	b.fs = cmp.Or(b.config.disk, vfs.OS())
 	if b.config.Ephemeral {
-		b.fs = vfs.NewEphemeral()
+		b.fs = datadir.NewEphemeralFS(b.static.EphemeralMaxBytes)
 	}
 	dirs, metadataDir, err := datadir.Open(b.fs, b.static, datadir.Options{
-		AutoFormat: b.config.Dev || b.config.Ephemeral, Ephemeral: b.config.Ephemeral,
+		AutoFormat: b.config.Dev || b.config.AutoFormat || b.config.Ephemeral, Ephemeral: b.config.Ephemeral,
 		ClusterID: b.config.ClusterID, Log: b.log,
 	})
 	if err != nil {
@@ -163,6 +163,10 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 	o.FS, o.Dir, o.DirectoryID = b.fs, metadataDir, directory
 	o.Dial, o.Random, o.Log = b.dialer(o.Listener), cryptorand.Reader, b.log
 	o.NowMs, o.MonotonicMs = b.clock.NowMs, monotonicMs()
+	if !b.config.Ephemeral {
+		reserved := vfs.WithReserve(b.fs, vfs.FilesOfMetadata())
+		o.FS, b.closers = reserved, append(b.closers, reserved.Close)
+	}
 	b.controller, err = controller.Open(o)
 	if err != nil {
 		return err
@@ -264,6 +268,8 @@ func (b *Broker) serveClients() error {
 	deps.Listeners = advertise.NewResolver(b.advertised(), b.config.PublishedPort)
 	deps.Deleted = &b.deleted
 	deps.Groups, deps.Transactions, deps.ProducerIDs = b.groups, b.transactions, b.producerIDs
+	started := b.clock.Elapsed()
+	deps.Uptime = func() time.Duration { return b.clock.Elapsed() - started }
 	deps.CheckSSL = b.tls.Check
 	b.clients.handlers.Handlers = api.New(deps)
 	b.closers = append(b.closers, func() error {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/broker/internal/kraft"
 )
 
 // Ready returns nil if a produce request would succeed. Otherwise it returns the reason: the node
@@ -19,6 +21,8 @@ func (b *Broker) Ready() error {
 		switch {
 		case d.Offline != nil:
 			return d.Offline
+		case d.Full && b.config.Ephemeral:
+			return fmt.Errorf("in-memory storage is full: delete topics, or raise sluice.ephemeral.max.bytes (%d)", b.static.EphemeralMaxBytes)
 		case d.Full:
 			return fmt.Errorf("log directory %s is full: %d bytes are free", d.Path, d.FreeBytes)
 		}
@@ -56,8 +60,23 @@ func (b *Broker) announce(took time.Duration) {
 		fields = append(fields, zap.String("controller", address))
 	}
 	fields = append(fields, zap.String("data", data), zap.String("durability", b.settings.Durability(b.config.Ephemeral)))
+	if b.config.Ephemeral {
+		fields = append(fields, zap.Int64("max_bytes", b.static.EphemeralMaxBytes))
+	}
 	if address := b.AdminAddress(); address != "" {
 		fields = append(fields, zap.String("admin", "http://"+address))
 	}
 	b.log.Info("ready", append(fields, zap.String("version", b.config.Version), zap.Duration("after", took.Round(time.Millisecond)))...)
+}
+
+// warnAboutProfile logs a profile that does not suit the size of the cluster.
+func (b *Broker) warnAboutProfile() {
+	switch c := b.static; {
+	case b.config.Dev && b.config.nodes == 0 && kraft.HasPeers(c):
+		b.log.Warn("a multi-process cluster is running the dev profile, which allows POST /reset and shortens timeouts; " +
+			"select Kafka's defaults with --profile kafka or SLUICE_PROFILE=kafka")
+	case kraft.Listener(c) == "" && max(c.OffsetsTopicReplicationFactor, c.TransactionStateLogReplicationFactor) > 1:
+		b.log.Warn("a single node cannot create replicated internal topics; for groups and transactions, set " +
+			"offsets.topic.replication.factor, transaction.state.log.replication.factor and transaction.state.log.min.isr to 1")
+	}
 }

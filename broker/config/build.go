@@ -91,6 +91,7 @@ func build(l layers) (*Broker, []error) {
 			MaxConnectionCreationRate: int(b.ofListener(l.Name, "max.connection.creation.rate").number),
 		}
 	}
+	b.fitMemory()
 	b.topic = b.Topic(nil)
 	return b, nil
 }

@@ -115,7 +115,7 @@ func (b *Broker) DescribeBroker(wanted Wanted) []Entry {
 			entries = append(entries, b.brokerEntry(key, b.brokerValue(key)))
 		}
 	}
-	return entries
+	return append(entries, b.layers.runtime.describe(wanted)...)
 }
 
 func (b *Broker) brokerValue(key string) *string {

@@ -61,6 +61,7 @@ type layers struct {
 	cluster map[string]string // dynamic, for all brokers
 	own     map[string]string // dynamic, for this broker
 	set     map[string]string // static, cluster and own, merged: what is in force
+	runtime Runtime
 }
 
 // Load merges the sources, checks every value and the rules between them, and returns the snapshot. Its error joins one *KeyError

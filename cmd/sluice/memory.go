@@ -5,26 +5,82 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"strconv"
+	"strings"
 	"time"
+
+	"sluice/cmd/sluice/cli/exit"
 )
 
-// After a burst of large requests Go keeps their memory for minutes: what is dead is collected when the heap has grown again, or after two
-// minutes, and given back to the system slowly after that. On a laptop, and in a container with a limit, that is memory missing elsewhere.
+// tuning is how serve adjusts the Go runtime. docs/LIMITS.md describes each part.
+type tuning struct {
+	timerSlack  bool
+	ballast     bool
+	idleGC      bool
+	memoryLimit int64 // 0 leaves the runtime's limit alone
+}
+
+// memoryLimitPercent of a cgroup's limit go to the Go runtime. The cgroup is also charged for the
+// program's text, socket buffers and dirty pages.
+const memoryLimitPercent = 80
+
+// chooseTuning reads the off switches. A user who sets GOGC or GOMEMLIMIT controls the collector.
+func chooseTuning(getenv func(string) string, cgroupLimit int64) (tuning, error) {
+	var t tuning
+	for name, enabled := range map[string]*bool{
+		"SLUICE_TIMER_SLACK": &t.timerSlack, "SLUICE_HEAP_BALLAST": &t.ballast, "SLUICE_IDLE_GC": &t.idleGC,
+	} {
+		switch value := getenv(name); strings.ToLower(value) {
+		case "", "on", "true", "1":
+			*enabled = true
+		case "off", "false", "0":
+		default:
+			return t, exit.Usagef("%s=%s: want on or off", name, strconv.Quote(value))
+		}
+	}
+	if getenv("GOGC") != "" || getenv("GOMEMLIMIT") != "" {
+		t.ballast, t.idleGC = false, false
+	}
+	if getenv("GOMEMLIMIT") == "" {
+		t.memoryLimit = cgroupLimit / 100 * memoryLimitPercent
+	}
+	if t.memoryLimit > 0 && t.memoryLimit < 8*ballastBytes {
+		t.ballast = false // it counts against the limit
+	}
+	return t, nil
+}
+
+// limitMemory runs before log recovery, which allocates too.
+func (t tuning) limitMemory() {
+	if t.memoryLimit > 0 {
+		debug.SetMemoryLimit(t.memoryLimit)
+	}
+}
+
+// A broker's live heap is so small that Go would collect after every 4 MiB of garbage, which takes
+// a fifth of a busy broker's CPU. The ballast is live but never touched, so it is not resident.
+const ballastBytes = 16 << 20
+
+// manageHeap holds the ballast and runs the idle collection until ctx ends.
+func (t tuning) manageHeap(ctx context.Context) {
+	if t.ballast {
+		defer runtime.KeepAlive(make([]byte, ballastBytes))
+	}
+	if t.idleGC {
+		collectWhenIdle(ctx)
+	}
+	<-ctx.Done()
+}
+
 const (
-	releaseLook  = time.Second
-	releaseMin   = 8 << 20 // bytes that must have been allocated since the last release for another to be worth a collection
-	quietAllowed = 1 << 20 // bytes allocated between two looks at a broker that has nothing to do
+	idleCheckInterval = time.Second
+	idleMaxBytes      = 1 << 20 // allocated per interval by a broker that counts as idle
+	releaseMinBytes   = 8 << 20 // allocated since the last release, to make another worthwhile
 )
 
-// A broker has so little that lives that Go would collect garbage each time there are 4 MiB of it, which takes a fifth of the CPU of a busy one.
-// An array that lives and is never touched, and so takes no memory of the system, lets as much garbage more come together.
-const headroomBytes = 16 << 20
-
-// keepMemory keeps garbage for a while as long as there is work, and gives memory back to the system when a burst is over, until ctx ends.
-func keepMemory(ctx context.Context) {
-	headroom := make([]byte, headroomBytes)
-	defer runtime.KeepAlive(headroom)
-	tick := time.NewTicker(releaseLook)
+// collectWhenIdle returns memory to the system after a burst. Go itself would keep it for minutes.
+func collectWhenIdle(ctx context.Context) {
+	tick := time.NewTicker(idleCheckInterval)
 	defer tick.Stop()
 	released, last := allocatedBytes(), allocatedBytes()
 	for {
@@ -34,8 +90,8 @@ func keepMemory(ctx context.Context) {
 		case <-tick.C:
 		}
 		now := allocatedBytes()
-		if now-last < quietAllowed && now-released > releaseMin {
-			runtime.GC() // what is in a pool outlives one collection
+		if now-last < idleMaxBytes && now-released > releaseMinBytes {
+			runtime.GC() // pooled buffers survive one collection
 			debug.FreeOSMemory()
 			released = now
 		}
@@ -43,7 +99,7 @@ func keepMemory(ctx context.Context) {
 	}
 }
 
-// allocatedBytes is what has ever been allocated on the heap.
+// allocatedBytes is the cumulative size of heap allocations.
 func allocatedBytes() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(sample)

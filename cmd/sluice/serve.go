@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/memory"
 	"sluice/internal/properties"
 )
 
@@ -30,6 +32,7 @@ const stopTimeout = 8 * time.Second
 
 type serveFlags struct {
 	config    string
+	profile   string
 	data      string
 	ephemeral bool
 	nodes     int
@@ -56,6 +59,7 @@ func newServeCommand() *cobra.Command {
 Without --config this is the dev profile: one node, internal topics with one replica, no rebalance
 delay, an empty data directory formatted by itself. With --config the file's settings hold, and Kafka's
 defaults where it has none; the data directory must have been formatted by "sluice format".
+--profile kafka selects Kafka's defaults without a file, and disables "sluice reset".
 
 Any Kafka broker config can be given by --set, or by a KAFKA_* environment variable as in the
 apache/kafka image (KAFKA_NUM_PARTITIONS=3). --set and the other flags win over the environment,
@@ -85,6 +89,7 @@ the environment over the file, and the file over the profile.`,
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.config, "config", "", "a Kafka server.properties `FILE`")
+	flags.StringVar(&f.profile, "profile", "", "the defaults to use, `NAME`: dev or kafka (default $SLUICE_PROFILE, else dev; with --config kafka)")
 	flags.StringVar(&f.data, "data", "", "keep everything in `DIR` (default "+defaultDataDir()+"; with --config the file's log.dirs)")
 	flags.BoolVar(&f.ephemeral, "ephemeral", false, "keep everything in memory, nothing on disk")
 	flags.IntVar(&f.nodes, "nodes", 1, "run a cluster of `N` nodes in this process, for development: ports one after the other, data in\nnode1, node2 ...")
@@ -94,7 +99,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
-	flags.StringVar(&f.clusterID, "cluster-id", "", "the `ID` of the cluster that the dev profile makes in an empty data directory (default a new one)")
+	flags.StringVar(&f.clusterID, "cluster-id", "", "the `ID` of the cluster to create in an empty data directory (default a new one)")
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
 	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print the lines that programs wait for in the log of Apache Kafka")
 	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input ends, as it does with the program that holds its other end")
@@ -108,9 +113,16 @@ func serve(ctx context.Context, f serveFlags) error {
 		return err
 	}
 	defer func() { _ = log.Sync() }() // stderr cannot be synced on every system, and nothing is lost
-	if err := coarsenTimers(); err != nil {
-		log.Debug("the Go runtime will take more CPU than it need", zap.Error(err))
+	tuning, err := chooseTuning(os.Getenv, memory.CgroupLimit())
+	if err != nil {
+		return err
 	}
+	if tuning.timerSlack {
+		if err := coarsenTimers(); err != nil {
+			log.Debug("failed to set timer slack", zap.Error(err))
+		}
+	}
+	tuning.limitMemory()
 	c, image, err := f.configure(ctx, log)
 	if err != nil {
 		return err
@@ -136,7 +148,7 @@ func serve(ctx context.Context, f serveFlags) error {
 	tell(supervisorReady + strings.Join(b.Addresses(), ","))
 	serving, served := context.WithCancel(ctx)
 	defer served()
-	go keepMemory(serving)
+	go tuning.manageHeap(serving)
 	for _, node := range b.Nodes() {
 		if !f.kafkaLog {
 			break
@@ -231,7 +243,7 @@ func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context
 // brokerConfig turns the command line into what the broker starts from.
 func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	c := broker.Config{
-		Dev:         f.config == "",
+		AutoFormat:  f.config == "",
 		Environment: os.Environ(),
 		DataDir:     f.data,
 		Ephemeral:   f.ephemeral,
@@ -241,12 +253,15 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		Version:     programVersion(),
 		Log:         log,
 	}
-	c.AdminFallback = c.Dev && !f.adminSet
 	var err error
+	if c.Dev, err = f.devProfile(); err != nil {
+		return c, err
+	}
+	c.AdminFallback = c.Dev && !f.adminSet
 	if c.Overrides, err = parseSettings(f.set); err != nil {
 		return c, err
 	}
-	if f.clusterID != "" && !c.Dev {
+	if f.clusterID != "" && !c.AutoFormat {
 		return c, exit.Usagef("--cluster-id is for the dev profile: with --config, `sluice format` gives the cluster its id")
 	}
 	switch {
@@ -254,6 +269,8 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		return c, exit.Usagef("--nodes %d: want 1 to %d", f.nodes, broker.MaxClusterNodes)
 	case f.nodes > 1 && f.config != "":
 		return c, exit.Usagef("--nodes is for the dev profile: with --config each node is a process with a file of its own")
+	case f.nodes > 1 && !c.Dev:
+		return c, exit.Usagef("--nodes is for the dev profile: add --profile dev")
 	}
 	if f.ephemeral && f.data != "" {
 		return c, exit.Usagef("--ephemeral keeps nothing on disk, --data names a directory: give one of them")
@@ -278,10 +295,22 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 			return c, err
 		}
 	}
-	if c.Dev && !f.ephemeral {
+	if c.AutoFormat && !f.ephemeral {
 		c.DefaultDataDir = defaultDataDir()
 	}
 	return c, nil
+}
+
+// devProfile reports whether the dev profile applies rather than Kafka's defaults.
+func (f serveFlags) devProfile() (bool, error) {
+	switch profile := cmp.Or(f.profile, os.Getenv("SLUICE_PROFILE")); {
+	case profile != "" && profile != "dev" && profile != "kafka":
+		return false, exit.Usagef("unknown profile %q (--profile, $SLUICE_PROFILE): want dev or kafka", profile)
+	case f.profile == "dev" && f.config != "":
+		return false, exit.Usagef("--config always uses Kafka's defaults: leave out --profile dev")
+	default:
+		return f.config == "" && profile != "kafka", nil
+	}
 }
 
 // parseSettings reads what --set has been given.

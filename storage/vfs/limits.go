@@ -26,6 +26,12 @@ func FilesOfConnections() int {
 	return MaxOpenFiles() - FilesOfLogs() - FilesOfResponses() - min(maxOtherFiles, MaxOpenFiles()/8)
 }
 
+// FilesOfAdmin is how many connections the admin port may have.
+func FilesOfAdmin() int { return min(maxOtherFiles/4, MaxOpenFiles()/32) }
+
+// FilesOfMetadata is the size of the reserve for the metadata log and the quorum state.
+func FilesOfMetadata() int { return min(16, MaxOpenFiles()/32) }
+
 // OutOfDescriptors reports whether err means that the process or the system has too many open files.
 func OutOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)

@@ -16,6 +16,9 @@ import (
 // DefaultAddress is where a broker is looked for when nothing names one.
 const DefaultAddress = "localhost:9092"
 
+// DefaultSource is Target.Source when the user has named no cluster.
+const DefaultSource = "the default"
+
 // Annotation marks the flags of this package, so that help texts can show them apart.
 const Annotation = "sluice_connection"
 
@@ -82,7 +85,7 @@ type Security struct {
 // context, or is the default, in this order. Settings of a context are used only with that context's address or when it was asked for by name,
 // so that a password never goes to a broker that it was not meant for.
 func (f *Flags) Target() (Target, error) {
-	t := Target{Seeds: []string{DefaultAddress}, Source: "the default"}
+	t := Target{Seeds: []string{DefaultAddress}, Source: DefaultSource}
 	name := cmp.Or(f.Context, os.Getenv("SLUICE_CONTEXT"))
 	environment := splitAddresses(os.Getenv("SLUICE_BOOTSTRAP"))
 	if name != "" || len(f.Bootstrap) == 0 && len(environment) == 0 {

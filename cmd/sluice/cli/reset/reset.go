@@ -14,34 +14,35 @@ import (
 
 // NewCommand is `sluice reset`.
 func NewCommand() *cobra.Command {
-	var admin string
-	var timeout time.Duration
+	var f adminport.Flags
 	cmd := &cobra.Command{
 		Use:   "reset",
 		Short: "Empty a Sluice broker of the dev profile, without a restart",
-		Long: `Empty a Sluice broker of the dev profile, without a restart: topics, groups, transactions, what is known of
-producers, and dynamic configs are gone. Clients stay connected, find a new cluster and go on. Consumers
-should be started anew: one that had read a topic may go on at its old offset in the new one of that name. A broker
-that was started with a properties file refuses.
+		Long: `Empty a Sluice broker of the dev profile, without a restart: topics, groups, transactions, producer
+state and dynamic configs are deleted. Clients stay connected. Restart consumers: one may otherwise continue at its
+old offset in a new topic of the same name.
+
+The broker refuses if it runs with Kafka's defaults, or if an anonymous Kafka client could not delete its topics.
 
 It is POST /reset on the admin port, for programs in any language.`,
 		Example: `  sluice reset
+  sluice reset -b localhost:19092
   sluice reset --admin localhost:19644
   curl -fsS -X POST localhost:9644/reset`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if timeout <= 0 {
-				return exit.Usagef("--timeout %v: want more than 0", timeout)
-			}
-			began := time.Now()
-			if _, err := adminport.Ask(cmd.Context(), http.MethodPost, admin, "/reset", timeout); err != nil {
+			admin, err := f.Resolve(cmd)
+			if err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin, time.Since(began).Round(time.Millisecond))
+			began := time.Now()
+			if _, err := adminport.Ask(cmd.Context(), http.MethodPost, admin, "/reset", f.Timeout); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin, time.Since(began).Round(time.Millisecond))
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&admin, "admin", "localhost:9644", "the broker's admin port, `HOST:PORT`")
-	cmd.Flags().DurationVar(&timeout, "timeout", 15*time.Second, "give up when there is no answer within `TIME`")
+	f.Add(cmd)
 	return cmd
 }

@@ -33,7 +33,7 @@ func NewCommand() *cobra.Command {
 		Short: "Wait until a broker is ready; a health check",
 		Long: `Wait until a broker is ready: it answers, the cluster has a controller, and each partition of the topics that the cluster keeps
 for itself has a leader. With --admin, it is a Sluice broker's own word on its admin port that counts; with both --admin
-and -b, both must be so.
+and -b or --context, both must be so.
 
 The exit code is 0 when the broker is ready, and 1 when it is not within --timeout (and 2 for a wrong command line), as
 Docker, systemd and Kubernetes expect of a health check.`,
@@ -51,7 +51,7 @@ Docker, systemd and Kubernetes expect of a health check.`,
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 			defer cancel()
-			onlyAdmin := admin != "" && !cmd.Flags().Changed("bootstrap-server")
+			onlyAdmin := admin != "" && !cmd.Flags().Changed("bootstrap-server") && f.Context == ""
 			if err := untilReady(ctx, func() error { return ready(ctx, f, admin, onlyAdmin) }); exit.Code(err) == exit.Usage {
 				return err
 			} else if err != nil {

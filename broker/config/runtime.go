@@ -1,0 +1,73 @@
+package config
+
+import "slices"
+
+// Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and
+// are returned only to a request that names them.
+const (
+	// InstanceIDKey identifies one run of one node. Cluster ids cannot: containers share a default.
+	InstanceIDKey = "sluice.instance.id"
+	// AdminAddressKey is the HOST:PORT of the admin port, or empty if it is off.
+	AdminAddressKey = "sluice.admin.address"
+)
+
+// Runtime is what a node knows about itself beyond its settings.
+type Runtime struct {
+	MemoryBytes  int64 // available to this node; 0 if unknown
+	InstanceID   string
+	AdminAddress func() string
+}
+
+// WithRuntime returns a snapshot that, like those derived from it, takes r into account.
+func (b *Broker) WithRuntime(r Runtime) *Broker {
+	next := *b
+	next.layers.runtime = r
+	next.fitMemory()
+	return &next
+}
+
+const (
+	defaultRequestBudget = 512 << 20 // the server's limit if queued.max.request.bytes is not positive
+	assumedMemory        = 4 << 30   // where the available memory is unknown
+	minMemory            = 64 << 20  // below this the derived limits would not fit a default-sized batch
+)
+
+// fitMemory lowers the defaults that the available memory could not hold. It never changes a value
+// that the operator has set. docs/LIMITS.md lists the shares.
+func (b *Broker) fitMemory() {
+	memory := b.layers.runtime.MemoryBytes
+	if memory <= 0 {
+		memory = assumedMemory
+	}
+	memory = max(memory, minMemory)
+	unset := func(key string) bool {
+		_, set := b.layers.set[key]
+		return !set
+	}
+	if unset("sluice.ephemeral.max.bytes") {
+		b.EphemeralMaxBytes = memory / 4
+	}
+	if b.QueuedMaxRequestBytes <= 0 && memory/8 < defaultRequestBudget {
+		b.QueuedMaxRequestBytes = memory / 8
+	}
+	if unset("socket.request.max.bytes") {
+		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), memory/4))
+	}
+	if unset("log.cleaner.dedupe.buffer.size") {
+		b.LogCleanerDedupeBufferSize = min(b.LogCleanerDedupeBufferSize, memory/8)
+	}
+}
+
+func (r Runtime) describe(wanted Wanted) []Entry {
+	var entries []Entry
+	add := func(key, value string) {
+		entries = append(entries, Entry{Name: key, Value: &value, Type: String, Source: SourceStatic, ReadOnly: true})
+	}
+	if r.AdminAddress != nil && slices.Contains(wanted, AdminAddressKey) {
+		add(AdminAddressKey, r.AdminAddress())
+	}
+	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
+		add(InstanceIDKey, r.InstanceID)
+	}
+	return entries
+}

@@ -1,0 +1,30 @@
+package config
+
+import "testing"
+
+func TestWithRuntime_FitsDefaultsToMemory(t *testing.T) {
+	const mib = 1 << 20
+	explicit := map[string]string{
+		"sluice.ephemeral.max.bytes": "209715200", "queued.max.request.bytes": "209715200",
+		"socket.request.max.bytes": "104857600", "log.cleaner.dedupe.buffer.size": "134217728",
+	}
+	for name, test := range map[string]struct {
+		memory   int64
+		settings map[string]string
+		want     [4]int64
+	}{
+		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 64 * mib, 32 * mib}},
+		"16 GiB":   {16384 * mib, nil, [4]int64{4096 * mib, -1, 100 * mib, 128 * mib}},
+		"unknown":  {0, nil, [4]int64{1024 * mib, -1, 100 * mib, 128 * mib}},
+		"explicit": {256 * mib, explicit, [4]int64{200 * mib, 200 * mib, 100 * mib, 128 * mib}},
+	} {
+		static := load(t, test.settings).WithRuntime(Runtime{MemoryBytes: test.memory})
+		dynamic, _ := static.WithDynamic(map[string]string{"max.connections": "9"}, nil)
+		for _, b := range []*Broker{static, dynamic} {
+			got := [4]int64{b.EphemeralMaxBytes, b.QueuedMaxRequestBytes, int64(b.SocketRequestMaxBytes), b.LogCleanerDedupeBufferSize}
+			if got != test.want {
+				t.Errorf("%s: got %v, want %v", name, got, test.want)
+			}
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package control
+
+import (
+	"cmp"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"sluice/broker/config"
+)
+
+func pairs(text string) map[string]string {
+	m := map[string]string{}
+	for pair := range strings.FieldsSeq(text) {
+		key, value, _ := strings.Cut(pair, "=")
+		m[key] = value
+	}
+	return m
+}
+
+func guard(t *testing.T, settings string) Guard {
+	t.Helper()
+	c, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: pairs(settings)})
+	if err != nil {
+		t.Fatalf("%s: %v", settings, err)
+	}
+	return Guard{Config: func() *config.Broker { return c }, Address: ":9644"}
+}
+
+func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
+	const (
+		nothing = Read - 1
+		remote  = "192.0.2.1:5000"
+		tls     = "listeners=SSL://:9093 inter.broker.listener.name=SSL "
+		mixed   = "listeners=SSL://:9093,PLAINTEXT://127.0.0.1:9092 ssl.client.auth=required"
+		quorum  = " controller.listener.names=CONTROLLER controller.quorum.voters=1@localhost:9094 listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT"
+	)
+	for _, test := range []struct {
+		settings, from string
+		most           Access
+	}{
+		{"", "", Destroy},
+		{"", remote, nothing},
+		{"listeners=PLAINTEXT://:9092", remote, Destroy}, // a container
+		{"delete.topic.enable=false", "", Write},
+		{"delete.topic.enable=false sluice.admin.unrestricted=true", remote, Destroy},
+		{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "", nothing},
+		{tls, "", Destroy},
+		{tls + "ssl.client.auth=requested", "", Destroy},
+		{tls + "ssl.client.auth=required", "", nothing},
+		{tls + "listener.name.ssl.ssl.client.auth=required", "", nothing},
+		{tls + "ssl.client.auth=required listeners=SSL://:9093,CONTROLLER://:9094" + quorum, "", nothing},
+		{"process.roles=controller listeners=CONTROLLER://:9094" + quorum, "", Destroy},
+		{"listeners=SASL_PLAINTEXT://:9092 inter.broker.listener.name=SASL_PLAINTEXT", "", nothing},
+		{"listeners=SASL_SSL://:9092 inter.broker.listener.name=SASL_SSL", "", nothing},
+		{mixed, "", Destroy},
+		{mixed, remote, nothing},
+	} {
+		r := httptest.NewRequest(http.MethodPost, "http://kafka:9644/", nil)
+		r.RemoteAddr = cmp.Or(test.from, "127.0.0.1:5000")
+		for access := Read; access <= Destroy; access++ {
+			if err := guard(t, test.settings).Check(r, access); (err == nil) != (access <= test.most) {
+				t.Errorf("%q from %s, access %d: %v", test.settings, r.RemoteAddr, access, err)
+			}
+		}
+	}
+}
+
+func TestGuard_Browsers(t *testing.T) {
+	g := guard(t, "sluice.admin.unrestricted=true sluice.admin.trusted.hosts=Console.example advertised.listeners=PLAINTEXT://kafka:9092")
+	for _, test := range []struct {
+		method, host, headers string
+		monitoring, guarded   bool
+	}{
+		{"POST", "other.example", "", true, true},
+		{"GET", "other.example", "", true, false},
+		{"GET", "other.example", "User-Agent=Gecko", false, false},
+		{"POST", "other.example", "Origin=http://other.example", false, false},
+		{"POST", "localhost.other.example", "Sec-Fetch-Site=same-origin", false, false},
+		{"POST", "localhost:9644", "Origin=http://other.example", false, false},
+		{"POST", "localhost:9644", "Origin=null", false, false},
+		{"POST", "localhost:9644", "Origin=http://localhost:3000 Sec-Fetch-Site=same-site", false, false},
+		{"POST", "localhost:9644", "Origin=http://localhost:9644 Sec-Fetch-Site=same-origin", true, true},
+		{"GET", "[::1]:9644", "User-Agent=Gecko", true, true},
+		{"GET", "kafka:9644", "User-Agent=Gecko", true, true},
+		{"GET", "console.EXAMPLE.", "User-Agent=Gecko", true, true},
+	} {
+		r := httptest.NewRequest(test.method, "http://"+test.host+"/", nil)
+		for name, value := range pairs(test.headers) {
+			r.Header.Set(name, value)
+		}
+		served := false
+		g.Browsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).ServeHTTP(httptest.NewRecorder(), r)
+		if err := g.Check(r, Read); served != test.monitoring || (err == nil) != test.guarded {
+			t.Errorf("%+v: monitoring route served: %v; guarded route: %v", test, served, err)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package main
+
+import "testing"
+
+func TestChooseTuning(t *testing.T) {
+	for _, test := range []struct {
+		name, value string
+		cgroup      int64
+		want        tuning
+	}{
+		{"", "", 0, tuning{true, true, true, 0}},
+		{"", "", 1e9, tuning{true, true, true, 8e8}},
+		{"", "", 1e8, tuning{true, false, true, 8e7}},
+		{"GOGC", "200", 1e9, tuning{true, false, false, 8e8}},
+		{"GOMEMLIMIT", "off", 1e9, tuning{true, false, false, 0}},
+		{"SLUICE_TIMER_SLACK", "off", 0, tuning{false, true, true, 0}},
+		{"SLUICE_HEAP_BALLAST", "false", 0, tuning{true, false, true, 0}},
+		{"SLUICE_IDLE_GC", "0", 0, tuning{true, true, false, 0}},
+	} {
+		env := map[string]string{test.name: test.value}
+		if got, err := chooseTuning(func(name string) string { return env[name] }, test.cgroup); err != nil || got != test.want {
+			t.Errorf("%+v: got %+v, %v", test, got, err)
+		}
+	}
+	if _, err := chooseTuning(func(string) string { return "of" }, 0); err == nil {
+		t.Error("a misspelled switch was accepted")
+	}
+}

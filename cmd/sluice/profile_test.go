@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+
+	"sluice/broker"
+)
+
+// wantInternalReplicas uses both coordinators and checks their topics.
+func wantInternalReplicas(ctx context.Context, t *testing.T, c *kgo.Client, want int) {
+	t.Helper()
+	admin, retry := kadm.NewClient(c), time.NewTicker(200*time.Millisecond)
+	defer retry.Stop()
+	for !admin.FindGroupCoordinators(ctx, "g").Ok() || !admin.FindTxnCoordinators(ctx, "t").Ok() {
+		if <-retry.C; ctx.Err() != nil {
+			t.Fatal("no coordinator")
+		}
+	}
+	for _, name := range []string{"__consumer_offsets", "__transaction_state"} {
+		var topics kadm.TopicDetails
+		for !topics.Has(name) && ctx.Err() == nil { // another broker may not know it yet
+			<-retry.C
+			topics, _ = admin.ListTopicsWithInternal(ctx, name)
+		}
+		if got := len(topics[name].Partitions[0].Replicas); got != want {
+			t.Errorf("%s has %d replicas, want %d", name, got, want)
+		}
+	}
+}
+
+func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
+	for name, test := range map[string]struct {
+		roles   []string
+		started []int
+		set     string
+		want    int
+	}{
+		"one node":                 {roles: []string{combined}, want: 1},
+		"two nodes":                {roles: []string{combined, combined}, want: 2},
+		"three nodes":              {roles: []string{combined, combined, combined}, want: 3},
+		"one voter, four brokers":  {roles: []string{combined, "broker", "broker", "broker"}, want: 3},
+		"three voters, one broker": {roles: []string{combined, "controller", "controller"}, want: 1},
+		"a voter never starts":     {roles: []string{combined, combined, combined}, started: []int{0, 1}, want: 2},
+		"set by the operator":      {roles: []string{combined, combined, combined}, set: "1", want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newSeparateNodes(t, test.roles...)
+				for i := range n.configs {
+					c := &n.configs[i]
+					if c.Ephemeral = true; test.set != "" {
+						c.Overrides = map[string]string{"offsets.topic.replication.factor": test.set, "transaction.state.log.replication.factor": test.set}
+					}
+				}
+				n.start(test.started...)
+				wantInternalReplicas(n.context(), t, n.client(0), test.want)
+				synctest.Wait()
+				fix := zap.String("fix", "sluice cluster reassign start __consumer_offsets --replicas 3")
+				if warned := n.logs.FilterField(fix).Len() > 0; warned != (test.set != "") {
+					t.Errorf("warned about replicas: %v", warned)
+				}
+				if warned := n.logs.FilterMessageSnippet("--profile kafka").Len() > 0; warned != (len(test.roles) > 1) {
+					t.Errorf("warned about the profile: %v", warned)
+				}
+			})
+		})
+	}
+}
+
+func TestDevProfile_InternalTopicsWaitForALateVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSeparateNodes(t, combined, combined, combined)
+		n.start(0, 1)
+		early, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		kadm.NewClient(n.client(0)).FindGroupCoordinators(early, "g")
+		n.start(2)
+		wantInternalReplicas(n.context(), t, n.client(0), 3)
+	})
+}
+
+func TestServe_SelectsProfile(t *testing.T) {
+	for _, test := range []struct {
+		flag, environment, file string
+		dev, fails              bool
+	}{
+		{dev: true},
+		{flag: "kafka"},
+		{environment: "kafka"},
+		{flag: "dev", environment: "kafka", dev: true},
+		{environment: "dev", file: "f"},
+		{flag: "dev", file: "f", fails: true},
+		{environment: "production", fails: true},
+	} {
+		t.Setenv("SLUICE_PROFILE", test.environment)
+		if dev, err := (serveFlags{profile: test.flag, config: test.file}).devProfile(); dev != test.dev || (err != nil) != test.fails {
+			t.Errorf("%+v: %v, %v", test, dev, err)
+		}
+	}
+}
+
+func TestServiceUnit_ServesGroupsAndRefusesReset(t *testing.T) {
+	unit, err := os.ReadFile("../../examples/sluice.service")
+	if err != nil || !strings.Contains(string(unit), "serve --profile kafka") {
+		t.Fatalf("the unit does not select Kafka's defaults: %v", err)
+	}
+	c, err := serveFlags{profile: "kafka", data: t.TempDir(), nodes: 1, listen: "127.0.0.1:0"}.brokerConfig(zap.NewNop())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(unit)) {
+		if variables, ok := strings.CutPrefix(line, "Environment="); ok {
+			c.Environment = append(c.Environment, strings.Fields(variables)...)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	b, err := broker.Start(ctx, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = b.Stop(ctx) }()
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	wantInternalReplicas(ctx, t, client, 1)
+	if err := b.Reset(ctx); !errors.Is(err, broker.ErrResetRefused) {
+		t.Errorf("reset: %v", err)
+	}
+}
