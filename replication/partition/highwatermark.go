@@ -37,6 +37,9 @@ func (s *State) FollowHighWatermark(leaders, logStartOffset, logEndOffset int64)
 }
 
 // LogStartMoved keeps the high watermark from falling below the log's start.
+//
+// Deprecated: No caller needs it. Retention, DeleteRecords and followers never move the log start
+// offset past the high watermark, and LogTruncated covers a log that restarts at a later offset.
 func (s *State) LogStartMoved(logStartOffset int64) {
 	s.highWatermark = max(s.highWatermark, logStartOffset)
 }

@@ -13,79 +13,81 @@ import (
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
+	"sluice/storage/partlog"
 )
 
-// The controller is told where replicas are when the metadata says otherwise (KIP-858), and before a move is done where the replica will be.
-// What there is to tell is found by looking at all replicas: nothing is queued that could be lost or be out of date.
+// The broker reports a replica's directory to the controller whenever the metadata differs
+// (KIP-858). Each request is computed from the current state, so no queue can go stale.
 
-// assignments is what the telling needs.
-type assignments struct {
-	wake chan struct{} // has room for one: there may be something to tell
+// assigner sends AssignReplicasToDirs requests.
+type assigner struct {
+	set  *Set
+	wake chan struct{} // capacity 1; signals pending work
 	mu   sync.Mutex    // guards move.asked
 }
 
-// assignmentsMax is how many replicas are told of with one request.
-const assignmentsMax = 2250
+// maxAssignments limits the replicas in one request.
+const maxAssignments = 2250
 
-// Times between two requests, in ms.
+// The backoff between requests.
 const (
-	assignAgainMs    = 20
-	assignAgainMaxMs = 10_000
+	assignBackoffMs    = 20
+	maxAssignBackoffMs = 10_000
 )
 
-func (a *assignments) again() {
+func (a *assigner) notify() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
 	}
 }
 
-// ask has the controller told that the replica is where its move goes to.
-func (a *assignments) ask(m *move) {
+// ask requests that the replica be assigned to the move's target directory.
+func (a *assigner) ask(m *move) {
 	a.mu.Lock()
 	m.asked = true
 	a.mu.Unlock()
-	a.again()
+	a.notify()
 }
 
-func (a *assignments) asked(m *move) bool {
+func (a *assigner) asked(m *move) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return m.asked
 }
 
-// wanted is the directory that the metadata is to name for a replica.
-func (s *Set) wanted(r *Replica) uuid.UUID {
+// wanted returns the directory that the metadata should name for r.
+func (a *assigner) wanted(r *Replica) uuid.UUID {
 	if r.Gone() != nil {
 		return r.directory().dir.ID()
 	}
 	if r.yields() {
 		return metadata.DirectoryLost
 	}
-	if m := r.move.Load(); m != nil && s.assignments.asked(m) {
+	if m := r.move.Load(); m != nil && a.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if s.passedOn(r) {
+	if a.passedOn(r) {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()
 }
 
-// registered reports whether the metadata names a directory for a replica, or nobody can be told of it.
-func (s *Set) registered(r *Replica, directory uuid.UUID) bool {
-	return s.registeredAt(r.topicID, r.index, directory)
+// registered reports whether r is assigned to directory, or assignments are unsupported.
+func (a *assigner) registered(r *Replica, directory uuid.UUID) bool {
+	return a.registeredAt(r.topicID, r.index, directory)
 }
 
-func (s *Set) registeredAt(topic uuid.UUID, index int32, directory uuid.UUID) bool {
-	image := s.image.Load()
-	if s.options.AssignDirectories == nil || !image.AssignsDirectories() {
+func (a *assigner) registeredAt(topic uuid.UUID, index int32, directory uuid.UUID) bool {
+	image := a.set.image.Load()
+	if a.set.options.AssignDirectories == nil || !image.AssignsDirectories() {
 		return true
 	}
 	t, ok := image.TopicByID(topic)
 	if !ok || int(index) >= len(t.Partitions) {
-		return true // deleted, of which the replica will hear
+		return true // the topic was deleted
 	}
-	return assignedTo(&t.Partitions[index], s.options.NodeID) == directory
+	return assignedTo(&t.Partitions[index], a.set.options.NodeID) == directory
 }
 
 // assignedTo is the directory that the metadata names for a broker's replica.
@@ -96,116 +98,125 @@ func assignedTo(p *metadata.Partition, broker metadata.BrokerID) uuid.UUID {
 	return metadata.DirectoryUnassigned
 }
 
-// tells reports whether the controller is to know where a replica is. Of one that went offline with its directory it is, or it would take this broker for one
-// that can lead; but where nobody else is in sync, and the metadata names the directory of a copy already, that is what the next start goes on with.
-func (s *Set) tells(r *Replica) bool {
+// reportable reports whether r's directory should be sent. An offline replica is reported so that
+// it is not elected. The exception is the last ISR member: the metadata may name its future log,
+// which the next start can promote.
+func (a *assigner) reportable(r *Replica) bool {
 	gone := r.Gone()
 	if offline := (*partition.StorageOffline)(nil); gone == nil || !errors.As(gone, &offline) {
 		return gone == nil
 	}
-	t, ok := s.image.Load().TopicByID(r.topicID)
+	t, ok := a.set.image.Load().TopicByID(r.topicID)
 	if !ok || int(r.index) >= len(t.Partitions) {
 		return false
 	}
 	p := &t.Partitions[r.index]
-	return assignedTo(p, s.options.NodeID) == metadata.DirectoryUnassigned || othersInSync(p, s.options.NodeID)
+	return assignedTo(p, a.set.options.NodeID) == metadata.DirectoryUnassigned || othersInSync(p, a.set.options.NodeID)
 }
 
-// othersInSync reports whether a partition has a replica in sync on another broker.
+// othersInSync reports whether the ISR has a member other than self.
 func othersInSync(p *metadata.Partition, self metadata.BrokerID) bool {
 	return slices.ContainsFunc(p.ISR, func(id metadata.BrokerID) bool { return id != self })
 }
 
-// checkAssignment has the controller told where a replica is, if the metadata says otherwise.
-func (s *Set) checkAssignment(r *Replica) {
-	if !s.registered(r, s.wanted(r)) {
-		s.assignments.again()
+// check schedules a request if r's assignment is out of date.
+func (a *assigner) check(r *Replica) {
+	if !a.registered(r, a.wanted(r)) {
+		a.notify()
 	}
 }
 
-// checkAssignments looks whether there is something to tell of the partitions of a plan.
-func (s *Set) checkAssignments(p *plan) {
+// checkPlan is check for all partitions of a plan.
+func (a *assigner) checkPlan(p *plan) {
 	for _, c := range p.changes {
 		for _, i := range c.partitions {
 			r := c.topic.replicas[i]
-			if r != nil && r.Gone() == nil && !s.registered(r, s.wanted(r)) || s.passesOn(c.topic, i) {
-				s.assignments.again()
+			if r != nil && r.Gone() == nil && !a.registered(r, a.wanted(r)) || a.passesOn(c.topic, i) {
+				a.notify()
 				return
 			}
 		}
 	}
 }
 
-// runAssignments tells the controller where replicas are, until ctx ends.
-func (s *Set) runAssignments(ctx context.Context) {
-	backoff := int64(assignAgainMs)
+// run sends assignments until ctx ends.
+func (a *assigner) run(ctx context.Context) {
+	backoff := int64(assignBackoffMs)
 	for {
 		select {
-		case <-s.assignments.wake:
+		case <-a.wake:
 		case <-ctx.Done():
 			return
 		}
 		for ctx.Err() == nil {
-			request := s.NextAssignment()
+			request := a.nextRequest()
 			if request == nil {
 				break
 			}
-			response, err := s.options.AssignDirectories(ctx, request)
+			response, err := a.set.options.AssignDirectories(ctx, request)
 			if ctx.Err() != nil {
 				return
 			}
-			if s.Assigned(response, err) {
-				backoff = assignAgainMs
+			if a.handleResponse(response, err) {
+				backoff = assignBackoffMs
 			} else {
-				backoff = min(2*backoff, assignAgainMaxMs)
+				backoff = min(2*backoff, maxAssignBackoffMs)
 			}
-			pause(ctx, backoff) // until the metadata says so
+			pause(ctx, backoff) // let the metadata catch up
 		}
 	}
 }
 
-// NextAssignment says of which replicas the metadata names another directory than they are in; nil if of none.
+// NextAssignment returns a request for the assignments that are out of date, or nil.
 func (s *Set) NextAssignment() *kmsg.AssignReplicasToDirsRequest {
+	return s.assigner.nextRequest()
+}
+
+func (a *assigner) nextRequest() *kmsg.AssignReplicasToDirsRequest {
 	request := kmsg.NewPtrAssignReplicasToDirsRequest()
-	request.BrokerID = int32(s.options.NodeID)
-	if s.options.BrokerEpoch != nil {
-		request.BrokerEpoch = int64(s.options.BrokerEpoch())
+	request.BrokerID = int32(a.set.options.NodeID)
+	if a.set.options.BrokerEpoch != nil {
+		request.BrokerEpoch = int64(a.set.options.BrokerEpoch())
 	}
-	told := 0
-	for _, t := range s.sorted() {
+	count := 0
+	for _, t := range a.set.table.sorted() {
 		for i, r := range t.replicas {
 			id := metadata.DirectoryLost
 			if r != nil {
-				id = s.wanted(r)
+				id = a.wanted(r)
 			}
-			if r == nil && !s.passesOn(t, int32(i)) || r != nil && (!s.tells(r) || s.registered(r, id)) {
+			if r == nil && !a.passesOn(t, int32(i)) || r != nil && (!a.reportable(r) || a.registered(r, id)) {
 				continue
 			}
-			if told++; told > assignmentsMax {
+			if count++; count > maxAssignments {
 				return request
 			}
 			addAssignment(request, id, t.id, int32(i))
 		}
 	}
-	if told == 0 {
+	if count == 0 {
 		return nil
 	}
 	return request
 }
 
-// Assigned takes the answer to NextAssignment, and reports whether the controller has noted all of it. What the metadata then does not name is told
-// again.
+// Assigned handles the response to NextAssignment and reports whether it had no error. Failed
+// assignments reappear in the next request.
 func (s *Set) Assigned(response *kmsg.AssignReplicasToDirsResponse, err error) bool {
+	return s.assigner.handleResponse(response, err)
+}
+
+func (a *assigner) handleResponse(response *kmsg.AssignReplicasToDirsResponse, err error) bool {
 	if err == nil {
 		err = assignError(response)
 	}
 	if err != nil {
-		s.options.Log.Warn("the controller has not taken where replicas are", zap.Error(err))
+		a.set.options.Log.Warn("AssignReplicasToDirs failed", zap.Error(err))
 	}
 	return err == nil
 }
 
-// addAssignment adds a replica, in the order of topics, to a request.
+// addAssignment adds a replica to request. Calls must be grouped by topic.
 func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUID, index int32) {
 	at := slices.IndexFunc(request.Directories, func(d kmsg.AssignReplicasToDirsRequestDirectory) bool { return d.ID == id })
 	if at < 0 {
@@ -225,7 +236,7 @@ func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUI
 	t.Partitions = append(t.Partitions, p)
 }
 
-// assignError is the first error of an answer.
+// assignError returns the first error in response.
 func assignError(response *kmsg.AssignReplicasToDirsResponse) error {
 	if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 		return err
@@ -240,4 +251,33 @@ func assignError(response *kmsg.AssignReplicasToDirsResponse) error {
 		}
 	}
 	return nil
+}
+
+// passedOn reports whether r should leave the ISR, by assignment to DirectoryLost, because its disk
+// is full. The last ISR member stays and serves reads.
+func (a *assigner) passedOn(r *Replica) bool {
+	fault := (*partlog.Fault)(nil)
+	if !errors.As(r.log().Stopped(), &fault) || !fault.Passing() {
+		return false
+	}
+	t, ok := a.set.image.Load().TopicByID(r.topicID)
+	if !ok || int(r.index) >= len(t.Partitions) {
+		return false
+	}
+	p, self := &t.Partitions[r.index], a.set.options.NodeID
+	return othersInSync(p, self) && (slices.Contains(p.ISR, self) || assignedTo(p, self) == metadata.DirectoryLost)
+}
+
+// passesOn is passedOn for a replica that could not be opened on a full disk. Only a leader is
+// reported: if all replicas were, none could lead once there is space.
+func (a *assigner) passesOn(t *topic, index int32) bool {
+	if full := (*partition.StorageFull)(nil); t.replicas[index] != nil || !errors.As(t.missing[index], &full) || a.registeredAt(t.id, index, metadata.DirectoryLost) {
+		return false
+	}
+	now, ok := a.set.image.Load().TopicByID(t.id)
+	if !ok {
+		return false
+	}
+	p := &now.Partitions[index]
+	return p.Leader == a.set.options.NodeID && othersInSync(p, a.set.options.NodeID)
 }

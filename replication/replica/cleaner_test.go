@@ -320,9 +320,7 @@ func TestCleaner_ThreadsFollowTheSetting(t *testing.T) {
 		stop := w.run()
 		busy := func() int {
 			synctest.Wait()
-			w.set.cleaner.mu.Lock()
-			defer w.set.cleaner.mu.Unlock()
-			return len(w.set.cleaner.mu.busy)
+			return w.set.cleaner.Stats().Running
 		}
 		time.Sleep(3 * time.Second)
 		if n := busy(); n != 0 {

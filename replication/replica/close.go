@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"go.uber.org/zap"
-
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -17,12 +15,12 @@ import (
 // have returned, and Apply is not called any more. Whoever asks for a replica is told that this broker does not lead it.
 func (s *Set) Close() error {
 	var errs []error
-	for _, r := range s.replicas() {
+	for _, r := range s.table.replicas() {
 		if m := r.move.Load(); m != nil && r.Gone() != nil { // its log's directory has failed, and the move has yet to find out
-			s.leaveMove(m)
+			s.mover.leave(m)
 		}
 	}
-	replicas := s.usable()
+	replicas := s.table.usable()
 	failed, unclean := s.closeLogs(replicas)
 	// A copy in one directory may belong to a log in another one, so that what has not been opened counts for all of them.
 	unopened := slices.ContainsFunc(s.dirs, (*directory).hasUnopened)
@@ -56,7 +54,7 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 				defer mu.Unlock()
 				if fault := (*partlog.Fault)(nil); errors.As(err, &fault) && fault.Passing() {
 					unclean[d] = true
-					s.options.Log.Warn("a log that met a full disk is repaired by the next start", zap.String("topic", r.topic), zap.Int32("partition", r.index))
+					r.logger().Warn("a log that met a full disk is repaired by the next start")
 				} else {
 					failed[d] = errors.Join(failed[d], fmt.Errorf("close %s-%d: %w", r.topic, r.index, err))
 				}

@@ -10,7 +10,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/protocol/uuid"
-	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
@@ -168,56 +167,6 @@ func (d *directory) found(tp logdir.TopicPartition) checkpoints {
 		logStartOffset: d.dir.LogStartOffsets()[tp], recoveryPoint: orNone(d.dir.RecoveryPoints()), highWatermark: d.dir.HighWatermarks()[tp],
 		cleanedTo: orNone(d.dir.CleanerOffsets()), clean: d.dir.CleanShutdown(),
 	}
-}
-
-// takeCleanShutdowns removes the marks of a clean shutdown before any log is opened.
-func (s *Set) takeCleanShutdowns() {
-	for _, d := range s.dirs {
-		if d.offlineError() != nil {
-			continue
-		}
-		if err := d.dir.TakeCleanShutdown(); err != nil {
-			s.fail(d, err)
-		}
-	}
-}
-
-// setStraysAside renames what the directories hold and the metadata does not give to this broker. It is kept for its owner to decide about.
-func (s *Set) setStraysAside(image *metadata.Image) {
-	for _, d := range s.dirs {
-		if d.offlineError() != nil {
-			continue
-		}
-		for _, p := range d.dir.Partitions() {
-			if s.assigned(image, p) {
-				continue
-			}
-			if p.Kind == logdir.Future {
-				if err := d.dir.DeleteFuture(p.TopicPartition, s.options.NowMs()); err != nil {
-					s.fail(d, err)
-					break
-				}
-				s.options.Log.Info("a copy of a partition that this broker is not to have is given up", zap.Stringer("partition", p.TopicPartition), zap.String("dir", d.Path()))
-				continue
-			}
-			path, err := d.dir.MarkStray(p.TopicPartition)
-			if err != nil {
-				s.fail(d, err)
-				break
-			}
-			d.forget(p.TopicPartition)
-			d.strays[p.TopicPartition] = true
-			s.options.Log.Warn("a partition on the disk is not of a topic that exists, or not this broker's: set aside",
-				zap.Stringer("partition", p.TopicPartition), zap.Stringer("topic_id", p.TopicID), zap.String("folder", path))
-		}
-	}
-}
-
-// assigned reports whether the metadata gives a partition on the disk to this broker.
-func (s *Set) assigned(image *metadata.Image, p logdir.Partition) bool {
-	t, ok := image.Topic(p.Topic)
-	return ok && (t.ID == p.TopicID || p.TopicID.IsZero()) && int(p.Partition) < len(t.Partitions) &&
-		slices.Contains(t.Partitions[p.Partition].Replicas, s.options.NodeID)
 }
 
 // checkpoint writes one offset of every log of the directory, if any of them differs from what was written last.

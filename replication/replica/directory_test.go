@@ -11,7 +11,7 @@ import (
 
 // TestCordonedDirectories: what is cordoned serves what it has and gets nothing new, unless there is no other place.
 func TestCordonedDirectories(t *testing.T) {
-	m := newMover(t, vfs.NewMem(), true)
+	m := newMoveWorld(t, vfs.NewMem(), true)
 	m.write(3)
 	here, other := m.r().directory().Path(), m.other()
 	if got := m.set.CordonedDirectories(); got == nil || len(got) != 0 {

@@ -28,8 +28,8 @@ func TestPowerFailure_ByFlushSetting(t *testing.T) {
 		{"page cache", func(*partlog.Config) {}, func(*world) {}, 0},
 		{"flush.messages=3", func(c *partlog.Config) { c.FlushMessages = 3 }, func(*world) {}, 6},
 		{"flush.messages=1", func(c *partlog.Config) { c.FlushMessages = 1 }, func(*world) {}, 7},
-		{"flush.ms, before it has passed", func(c *partlog.Config) { c.FlushMs = 1000 }, func(w *world) { w.nowMs += 999; w.set.flushDue() }, 0},
-		{"flush.ms, after it has passed", func(c *partlog.Config) { c.FlushMs = 1000 }, func(w *world) { w.nowMs += 1001; w.set.flushDue() }, 7},
+		{"flush.ms, before it has passed", func(c *partlog.Config) { c.FlushMs = 1000 }, func(w *world) { w.nowMs += 999; w.set.janitor.flushDue() }, 0},
+		{"flush.ms, after it has passed", func(c *partlog.Config) { c.FlushMs = 1000 }, func(w *world) { w.nowMs += 1001; w.set.janitor.flushDue() }, 7},
 		{"a clean stop", func(*partlog.Config) {}, func(w *world) {
 			if err := w.set.Close(); err != nil {
 				t.Error(err)

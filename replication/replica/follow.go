@@ -116,31 +116,10 @@ func (r *Replica) appendReplicatedLocked(f partition.Fetched, nowMs int64) error
 	if end := log.LogEndOffset(); splitErr != nil || end > max(log.LogStartOffset(), f.LogStartOffset) || first.BaseOffset() >= end || first.LastOffset() < end {
 		return err
 	}
-	r.set.options.Log.Info("the log starts within a batch of the leader's, and so does it with the whole batch here", zap.String("topic", r.topic),
-		zap.Int32("partition", r.index), zap.Int64("fetch_offset", f.FetchOffset), zap.Int64("base_offset", first.BaseOffset()))
+	r.logger().Info("the log starts within a batch of the leader's, and so does it with the whole batch here", zap.Int64("fetch_offset", f.FetchOffset), zap.Int64("base_offset", first.BaseOffset()))
 	if err := r.startAtLocked(first.BaseOffset()); err != nil {
 		return err
 	}
 	_, err = r.log().AppendReplicated(f.Batches, f.LeaderEpoch, nowMs)
 	return err
-}
-
-// lowerCheckpoints writes the checkpoints of the replica's directory that say more of the replica than is so.
-func (s *Set) lowerCheckpoints(r *Replica) error {
-	s.checkpointing.Lock()
-	defer s.checkpointing.Unlock()
-	d, tp := r.directory(), r.partition()
-	for _, name := range []string{recoveryPoints, cleanedOffsets, highWatermarks, logStartOffsets} {
-		written, known := d.written[name]
-		if !known {
-			written = checkpointed[name].found(d.dir)
-		}
-		if at, _ := checkpointed[name].offset(r, r.log()); written[tp] <= max(at, 0) {
-			continue
-		}
-		if err := s.checkpointLocked(name, d); err != nil {
-			return &partlog.Fault{Op: "write the " + name, Path: d.Path(), Err: err}
-		}
-	}
-	return nil
 }

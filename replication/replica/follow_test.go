@@ -95,7 +95,7 @@ func TestFollower_TruncationFails(t *testing.T) {
 			if err := fetched(0, "a", "b", "c"); err != nil {
 				t.Fatal(err)
 			}
-			if err := r.flushTo(3); err != nil || !w.set.checkpointRecoveryPoints() {
+			if err := r.flushTo(3); err != nil || !w.set.checkpointer.writeAll(recoveryPoints) {
 				t.Fatal(err)
 			}
 			fs.SetInject(errorfs.FailWhen(func(op errorfs.Op, path string) bool { return op.Mutates() && strings.Contains(path, test.fails) }, syscall.ENOSPC))

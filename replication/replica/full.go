@@ -2,12 +2,9 @@ package replica
 
 import (
 	"errors"
-	"slices"
 
 	"go.uber.org/zap"
 
-	"sluice/replication/metadata"
-	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )
 
@@ -70,36 +67,6 @@ func (r *Replica) readyLocked(nowMs int64) error {
 	return err
 }
 
-// passedOn reports whether others are to go on without a replica: its log has stopped for want of space, and another one is in sync. To the controller
-// its directory then is one that has failed (KIP-858), so that it leaves the replicas in sync, and does not lead. The last one in sync stays, and can be
-// read.
-func (s *Set) passedOn(r *Replica) bool {
-	fault := (*partlog.Fault)(nil)
-	if !errors.As(r.log().Stopped(), &fault) || !fault.Passing() {
-		return false
-	}
-	t, ok := s.image.Load().TopicByID(r.topicID)
-	if !ok || int(r.index) >= len(t.Partitions) {
-		return false
-	}
-	p, self := &t.Partitions[r.index], s.options.NodeID
-	return othersInSync(p, self) && (slices.Contains(p.ISR, self) || assignedTo(p, self) == metadata.DirectoryLost)
-}
-
-// passesOn is passedOn for a replica that there was no room to create or to open, and that the controller does not know of yet. Only a leader is waited for; if
-// every one were told of, and all disks were full, none of them could begin the partition later.
-func (s *Set) passesOn(t *topic, index int32) bool {
-	if full := (*partition.StorageFull)(nil); t.replicas[index] != nil || !errors.As(t.missing[index], &full) || s.registeredAt(t.id, index, metadata.DirectoryLost) {
-		return false
-	}
-	now, ok := s.image.Load().TopicByID(t.id)
-	if !ok {
-		return false
-	}
-	p := &now.Partitions[index]
-	return p.Leader == s.options.NodeID && othersInSync(p, s.options.NodeID)
-}
-
 // reopenedLocked opens the log anew if err says that it has stopped because there was no room, and the disk is not full any more.
 func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	d := r.directory()
@@ -109,10 +76,10 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	}
 	r.writer.reopenedMs = nowMs
 	before := r.log()
-	err = r.set.lowerCheckpoints(r) // it may have been a truncation that the disk was too full for
+	err = r.set.checkpointer.lower(r) // it may have been a truncation that the disk was too full for
 	var after *partlog.Log
 	if err == nil {
-		after, err = r.set.openLog(d, r.topic, r.topicID, r.index, r.config.Load(), checkpoints{
+		after, err = r.set.opener.openLog(d, r.topic, r.topicID, r.index, r.config.Load(), checkpoints{
 			logStartOffset: before.LogStartOffset(), recoveryPoint: before.RecoveryPoint(), cleanedTo: r.cleanedTo.Load(),
 		})
 	}
@@ -122,17 +89,17 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 		}
 	}
 	if err != nil {
-		r.set.options.Log.Warn("a log that met a full disk could not be opened anew yet", zap.String("topic", r.topic), zap.Int32("partition", r.index), zap.Error(err))
+		r.logger().Warn("a log that met a full disk could not be opened anew yet", zap.Error(err))
 		return false
 	}
-	r.set.options.Log.Info("a log that met a full disk is open anew", zap.String("topic", r.topic), zap.Int32("partition", r.index),
+	r.logger().Info("a log that met a full disk is open anew",
 		zap.Int64("log_end_offset", after.LogEndOffset()))
-	r.tellEpoch(after)
+	r.restoreEpoch(after)
 	r.current.Store(&stored{log: after, dir: d})
 	if m := r.move.Load(); m != nil {
 		m.truncate(after.LogEndOffset())
 	}
 	before.Discard()
-	r.set.checkAssignment(r)
+	r.set.assigner.check(r)
 	return true
 }

@@ -126,7 +126,7 @@ func TestFullDisk_OthersBegin(t *testing.T) {
 	w.apply(c)
 	expect("another leads", "")
 	fs.SetInject(nil)
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	w.get("t", 0)
 	w.get("alone", 0)
 	expect("with room", fmt.Sprint(here, " false 1\n", here, " true 1\n"))
@@ -145,7 +145,7 @@ func TestFullDisk_BesideAFailedOne(t *testing.T) {
 	c.TopicID, c.PartitionID, c.Leader, c.ISR, c.Directories = topicID(1), 0, 2, []int32{2}, []uuid.UUID{metadata.DirectoryLost, metadata.DirectoryUnassigned}
 	w.apply(c)
 	fs.SetInject(nil)
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	w.get("t", 0)
 }
 
@@ -230,16 +230,16 @@ func TestFullDisk_CreatesLater(t *testing.T) {
 	w.apply(topicRecords("new", topicID(2), 2)...)
 	_, err := w.set.Get("new", 1)
 	wantErr[*partition.StorageFull](t, err)
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	_, err = w.set.Get("new", 1)
 	wantErr[*partition.StorageFull](t, err)
 	w.append(w.get("old", 0), "a")
 	fs.free = 1 << 29
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	if got := w.append(w.get("new", 1), "b"); got.HighWatermark != 1 {
 		t.Errorf("%+v", got)
 	}
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	if got := fmt.Sprint(w.openedLater); got != "[new[0 1]]" {
 		t.Errorf("told of %s", got)
 	}
@@ -267,12 +267,12 @@ func TestTooManyOpenFiles(t *testing.T) {
 	_, err = w.set.Get("new", 0)
 	wantErr[*partition.StorageFull](t, err)
 	for name := range checkpointed {
-		w.set.checkpointAll(name)
+		w.set.checkpointer.writeAll(name)
 	}
 	w.nowMs += 2 * reopenIntervalMs
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	fs.SetInject(nil)
-	w.set.makeRoom()
+	w.set.janitor.makeRoom()
 	w.append(r, "b")
 	w.append(w.get("new", 0), "c")
 	if got := w.read(r, 0); !slices.Equal(got, []string{"a"}) || w.failed != nil { // up to the end of the segment

@@ -16,22 +16,23 @@ import (
 	"sluice/replication/partition"
 )
 
-// The replicas in sync change by AlterPartition requests to the controller: what partitions propose is gathered, and sent with one request
-// at a time, so that a broker that has lost a follower of a thousand partitions asks once.
+// ISR changes are batched into one AlterPartition request at a time, so losing a follower of a
+// thousand partitions costs one request.
 
-// Controller is what a leader needs of the controller.
+// Controller accepts ISR changes.
 type Controller interface {
-	// AlterPartition is retried until the active controller has answered or ctx ends.
+	// AlterPartition retries until the active controller responds or ctx ends.
 	AlterPartition(ctx context.Context, request *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error)
 }
 
-// isrChanges are the proposals that wait to be sent.
-type isrChanges struct {
-	mu struct {
+// isrUpdater sends the leaders' ISR proposals to the controller.
+type isrUpdater struct {
+	set *Set
+	mu  struct {
 		sync.Mutex
 		queued []isrChange
 	}
-	wake chan struct{} // has room for one: there is something queued
+	wake chan struct{} // capacity 1; signals pending work
 
 	shrinks, expands, failures atomic.Int64
 }
@@ -41,15 +42,15 @@ type isrChange struct {
 	proposal *partition.Proposal
 }
 
-// ISRChanges counts how often replicas in sync have changed by what this broker's leaders asked for, since the start.
+// ISRChanges counts the ISR changes that this broker has proposed since the start.
 type ISRChanges struct{ Shrinks, Expands, Failures int64 }
 
-// ISRChanges counts how often replicas in sync have changed.
+// ISRChanges returns the current counts.
 func (s *Set) ISRChanges() ISRChanges {
 	return ISRChanges{Shrinks: s.isr.shrinks.Load(), Expands: s.isr.expands.Load(), Failures: s.isr.failures.Load()}
 }
 
-// propose queues a proposal, if there is one. It is called without the replica's writer.
+// propose queues p unless it is nil. It does not block.
 func (r *Replica) propose(p *partition.Proposal) {
 	if p == nil {
 		return
@@ -64,15 +65,15 @@ func (r *Replica) propose(p *partition.Proposal) {
 	}
 }
 
-// shrinkISRs asks for the followers to leave the replicas in sync that have not kept up for replica.lag.time.max.ms.
-func (s *Set) shrinkISRs() {
-	nowMs, lagTimeMaxMs, epoch := s.options.NowMs(), s.lagTimeMaxMs.Load(), s.brokerEpoch()
-	for _, r := range s.usable() {
+// shrink proposes to remove the followers that have lagged for replica.lag.time.max.ms.
+func (u *isrUpdater) shrink() {
+	nowMs, lagTimeMaxMs, epoch := u.set.lagClockMs(u.set.options.NowMs()), u.set.lagTimeMaxMs.Load(), u.set.brokerEpoch()
+	for _, r := range u.set.table.usable() {
 		r.writer.Lock()
 		var p *partition.Proposal
 		if state := r.writer.state; state.Leads() && r.Gone() == nil {
 			if p = state.ProposeShrink(r.LogEndOffset(), nowMs, lagTimeMaxMs, epoch); p != nil {
-				s.options.Log.Info("followers have fallen behind and are to leave the replicas in sync", zap.String("topic", r.topic), zap.Int32("partition", r.index),
+				r.logger().Info("shrinking ISR: followers lagging",
 					zap.Any("in_sync", state.Registration().ISR), zap.Any("to_be", p.ISR), zap.Int64("high_watermark", state.HighWatermark()),
 					zap.Int64("log_end_offset", r.LogEndOffset()), zap.Any("followers", state.Followers()))
 			}
@@ -89,10 +90,10 @@ func (s *Set) brokerEpoch() partition.BrokerEpoch {
 	return partition.BrokerEpoch(s.options.BrokerEpoch())
 }
 
-// ISRRequest is a request to change replicas in sync, with what it is about.
+// ISRRequest is an AlterPartition request and the proposals in it.
 type ISRRequest struct {
 	Request *kmsg.AlterPartitionRequest
-	changes map[isrKey]isrChange // that have not been answered for
+	changes map[isrKey]isrChange // still without a result
 	order   []isrKey
 }
 
@@ -101,19 +102,23 @@ type isrKey struct {
 	index int32
 }
 
-// NextISRRequest takes what is queued as one request, nil if there is nothing. The next one is not taken before ISRAnswered for this one.
+// NextISRRequest returns the queued proposals as one request, or nil. Call ISRAnswered before
+// calling it again.
 func (s *Set) NextISRRequest() *ISRRequest {
-	c := &s.isr
-	c.mu.Lock()
-	queued := c.mu.queued
-	c.mu.queued = nil
-	c.mu.Unlock()
+	return s.isr.nextRequest()
+}
+
+func (u *isrUpdater) nextRequest() *ISRRequest {
+	u.mu.Lock()
+	queued := u.mu.queued
+	u.mu.queued = nil
+	u.mu.Unlock()
 	r := &ISRRequest{Request: kmsg.NewPtrAlterPartitionRequest(), changes: map[isrKey]isrChange{}}
 	r.Request.Version = r.Request.MaxVersion()
-	r.Request.BrokerID, r.Request.BrokerEpoch = int32(s.options.NodeID), int64(s.brokerEpoch())
+	r.Request.BrokerID, r.Request.BrokerEpoch = int32(u.set.options.NodeID), int64(u.set.brokerEpoch())
 	at := map[uuid.UUID]int{}
 	for _, change := range queued {
-		if !change.waits() {
+		if !change.pending() {
 			continue
 		}
 		id := change.replica.topicID
@@ -126,7 +131,7 @@ func (s *Set) NextISRRequest() *ISRRequest {
 			r.Request.Topics = append(r.Request.Topics, topic)
 		}
 		topic := &r.Request.Topics[i]
-		topic.Partitions = append(topic.Partitions, change.asked())
+		topic.Partitions = append(topic.Partitions, change.request())
 		key := isrKey{topic: id, index: change.replica.index}
 		r.changes[key] = change
 		r.order = append(r.order, key)
@@ -137,14 +142,14 @@ func (s *Set) NextISRRequest() *ISRRequest {
 	return r
 }
 
-// waits reports whether the answer would still mean something.
-func (c isrChange) waits() bool {
+// pending reports whether the proposal is still current.
+func (c isrChange) pending() bool {
 	c.replica.writer.Lock()
 	defer c.replica.writer.Unlock()
 	return c.replica.Gone() == nil && c.replica.writer.state.Proposed(c.proposal)
 }
 
-func (c isrChange) asked() kmsg.AlterPartitionRequestTopicPartition {
+func (c isrChange) request() kmsg.AlterPartitionRequestTopicPartition {
 	p := kmsg.NewAlterPartitionRequestTopicPartition()
 	p.Partition, p.LeaderEpoch, p.PartitionEpoch = c.replica.index, int32(c.proposal.LeaderEpoch), int32(c.proposal.Epoch)
 	for _, m := range c.proposal.ISR {
@@ -155,14 +160,19 @@ func (c isrChange) asked() kmsg.AlterPartitionRequestTopicPartition {
 	return p
 }
 
-// ISRAnswered takes the answer to a request. What has to be asked for again is queued again; it reports whether that should wait a while.
+// ISRAnswered applies a response and requeues the proposals to retry. It reports whether the caller
+// should back off first.
 func (s *Set) ISRAnswered(r *ISRRequest, response *kmsg.AlterPartitionResponse, err error) (wait bool) {
+	return s.isr.handleResponse(r, response, err)
+}
+
+func (u *isrUpdater) handleResponse(r *ISRRequest, response *kmsg.AlterPartitionResponse, err error) (wait bool) {
 	if err == nil {
 		err = kerr.ErrorForCode(response.ErrorCode)
 	}
 	if err != nil {
-		s.options.Log.Warn("the controller could not be asked to change replicas in sync, and is asked again", zap.Error(err))
-		s.askAgain(r)
+		u.set.options.Log.Warn("AlterPartition failed; retrying", zap.Error(err))
+		u.requeue(r)
 		return true
 	}
 	for i := range response.Topics {
@@ -176,21 +186,21 @@ func (s *Set) ISRAnswered(r *ISRRequest, response *kmsg.AlterPartitionResponse, 
 			}
 			v, known := verdicts[p.ErrorCode]
 			if !known {
-				s.options.Log.Warn("the controller has not changed the replicas in sync, and is asked again", zap.String("topic", change.replica.topic),
+				u.set.options.Log.Warn("ISR change failed; retrying", zap.String("topic", change.replica.topic),
 					zap.Int32("partition", p.Partition), zap.Error(kerr.ErrorForCode(p.ErrorCode)))
-				s.isr.failures.Add(1)
-				continue // it is left in the request, and with it asked for again
+				u.failures.Add(1)
+				continue // requeued below
 			}
 			delete(r.changes, key)
 			change.decided(v, p)
 		}
 	}
 	wait = len(r.changes) > 0
-	s.askAgain(r)
+	u.requeue(r)
 	return wait
 }
 
-// verdicts say what an error of one partition in the answer means. Other errors mean that it should be asked for again.
+// verdicts maps partition error codes to outcomes. Other codes are retried.
 var verdicts = map[int16]partition.Verdict{
 	0:                                 partition.Taken,
 	kerr.IneligibleReplica.Code:       partition.Refused,
@@ -200,10 +210,10 @@ var verdicts = map[int16]partition.Verdict{
 	kerr.FencedLeaderEpoch.Code:       partition.Overtaken,
 	kerr.InvalidUpdateVersion.Code:    partition.Overtaken,
 	kerr.InvalidRequest.Code:          partition.Overtaken,
-	kerr.NewLeaderElected.Code:        partition.Overtaken, // it was taken, and completes a reassignment: this broker does not lead any more
+	kerr.NewLeaderElected.Code:        partition.Overtaken, // accepted, and a reassignment has moved leadership
 }
 
-func (s *Set) askAgain(r *ISRRequest) {
+func (u *isrUpdater) requeue(r *ISRRequest) {
 	for _, key := range r.order {
 		if change, ok := r.changes[key]; ok {
 			change.replica.propose(change.proposal)
@@ -211,14 +221,14 @@ func (s *Set) askAgain(r *ISRRequest) {
 	}
 }
 
-func (c isrChange) decided(v partition.Verdict, answer *kmsg.AlterPartitionResponseTopicPartition) {
+func (c isrChange) decided(v partition.Verdict, response *kmsg.AlterPartitionResponseTopicPartition) {
 	r, s := c.replica, c.replica.set
-	isr := make([]partition.BrokerID, len(answer.ISR))
-	for i, id := range answer.ISR {
+	isr := make([]partition.BrokerID, len(response.ISR))
+	for i, id := range response.ISR {
 		isr[i] = partition.BrokerID(id)
 	}
 	r.writer.Lock()
-	changed := r.Gone() == nil && r.writer.state.Decided(c.proposal, v, isr, record.LeaderEpoch(answer.LeaderEpoch), partition.Epoch(answer.PartitionEpoch))
+	changed := r.Gone() == nil && r.writer.state.Decided(c.proposal, v, isr, record.LeaderEpoch(response.LeaderEpoch), partition.Epoch(response.PartitionEpoch))
 	if changed {
 		r.advanceLocked(r.config.Load(), s.options.NowMs())
 	}
@@ -226,8 +236,8 @@ func (c isrChange) decided(v partition.Verdict, answer *kmsg.AlterPartitionRespo
 	switch {
 	case v != partition.Taken:
 		s.isr.failures.Add(1)
-		s.options.Log.Info("the controller has not changed the replicas in sync", zap.String("topic", r.topic), zap.Int32("partition", r.index),
-			zap.Any("asked", c.proposal.ISR), zap.Error(kerr.ErrorForCode(answer.ErrorCode)))
+		r.logger().Info("ISR change rejected",
+			zap.Any("asked", c.proposal.ISR), zap.Error(kerr.ErrorForCode(response.ErrorCode)))
 	case !changed:
 		s.isr.failures.Add(1)
 	case c.proposal.Grows:
@@ -237,8 +247,8 @@ func (c isrChange) decided(v partition.Verdict, answer *kmsg.AlterPartitionRespo
 	}
 	if changed {
 		if v == partition.Taken {
-			s.options.Log.Info("replicas in sync", zap.String("topic", r.topic), zap.Int32("partition", r.index), zap.Any("in_sync", isr),
-				zap.Int32("partition_epoch", answer.PartitionEpoch))
+			r.logger().Info("ISR updated", zap.Any("in_sync", isr),
+				zap.Int32("partition_epoch", response.PartitionEpoch))
 		}
 		r.changed()
 	}
@@ -246,29 +256,29 @@ func (c isrChange) decided(v partition.Verdict, answer *kmsg.AlterPartitionRespo
 
 const isrRetryInterval = 50 * time.Millisecond
 
-// runISRChanges sends what is proposed, one request at a time, until ctx ends.
-func (s *Set) runISRChanges(ctx context.Context) {
+// run sends proposals, one request at a time, until ctx ends.
+func (u *isrUpdater) run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.isr.wake:
+		case <-u.wake:
 		}
-		r := s.NextISRRequest()
+		r := u.nextRequest()
 		if r == nil {
 			continue
 		}
-		response, err := s.options.Controller.AlterPartition(ctx, r.Request)
+		response, err := u.set.options.Controller.AlterPartition(ctx, r.Request)
 		if ctx.Err() != nil {
 			return
 		}
-		if s.ISRAnswered(r, response, err) && !pause(ctx, isrRetryInterval.Milliseconds()) {
+		if u.handleResponse(r, response, err) && !pause(ctx, isrRetryInterval.Milliseconds()) {
 			return
 		}
 	}
 }
 
-// member is what the metadata says about a broker that holds a replica.
+// member returns a broker's state in the metadata.
 func (s *Set) member(id partition.BrokerID) (partition.Member, bool) {
 	image := s.image.Load()
 	if image == nil {

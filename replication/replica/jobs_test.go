@@ -109,19 +109,19 @@ func TestRun_RetainsAndForgetsProducers(t *testing.T) {
 		}
 		w.nowMs += 10_000
 		before := w.changed.of(r)
-		w.set.retain()
+		w.set.janitor.retain()
 		if r.LogStartOffset() != 1 || r.LogEndOffset() != 1 || r.HighWatermark() != 1 || producers() != 1 {
 			t.Errorf("after retention: start %d, end %d, high watermark %d, %d producers", r.LogStartOffset(), r.LogEndOffset(), r.HighWatermark(), producers())
 		}
 		if w.changed.of(r) == before {
 			t.Error("nobody was told that the log starts later")
 		}
-		w.set.expireProducers()
+		w.set.janitor.expireProducers()
 		if producers() != 1 {
 			t.Error("the producer is forgotten before a day has passed")
 		}
 		w.expirationMs = 5_000 // producer.id.expiration.ms can be changed while the broker runs
-		w.set.expireProducers()
+		w.set.janitor.expireProducers()
 		if producers() != 0 {
 			t.Error("the producer is still known after the new time")
 		}
@@ -133,7 +133,7 @@ func TestRun_LooksForDeletedNotAllTheTime(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	for delayMs, want := range map[int64]int64{0: 100, 1: 100, 1000: 1000, 60_000: 60_000} {
 		w.set.options.Broker = func() *BrokerConfig { return &BrokerConfig{FileDeleteDelayMs: delayMs} }
-		if got := w.set.makeRoomIntervalMs(); got != want {
+		if got := w.set.janitor.makeRoomIntervalMs(); got != want {
 			t.Errorf("log.segment.delete.delay.ms=%d: looks every %d ms, want %d", delayMs, got, want)
 		}
 	}

@@ -19,18 +19,18 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// mover is a world with a partition that moves from one directory to the other.
-type mover struct {
+// moveWorld is a world with a partition that moves from one directory to the other.
+type moveWorld struct {
 	*world
 	values []string // that were acknowledged
 	buffer []byte
 }
 
-func newMover(t *testing.T, fs vfs.FS, assign bool) *mover {
+func newMoveWorld(t *testing.T, fs vfs.FS, assign bool) *moveWorld {
 	t.Helper()
 	w := newWorld(t, fs, "/d1", "/d2")
 	w.configs["t"] = moving()
-	m := &mover{world: w}
+	m := &moveWorld{world: w}
 	if assign {
 		if err := w.set.Close(); err != nil {
 			t.Fatal(err)
@@ -51,9 +51,9 @@ func moving() *TopicConfig {
 	return c
 }
 
-func (m *mover) r() *Replica { return m.get("t", 0) }
+func (m *moveWorld) r() *Replica { return m.get("t", 0) }
 
-func (m *mover) write(n int) {
+func (m *moveWorld) write(n int) {
 	m.t.Helper()
 	for range n {
 		value := fmt.Sprint(len(m.values))
@@ -63,7 +63,7 @@ func (m *mover) write(n int) {
 }
 
 // other is the directory that the partition is not in.
-func (m *mover) other() string {
+func (m *moveWorld) other() string {
 	if m.r().directory().Path() == "/d1" {
 		return "/d2"
 	}
@@ -71,10 +71,10 @@ func (m *mover) other() string {
 }
 
 // step has one move done its next step; false when there is none.
-func (m *mover) step() bool {
-	next, waiting := m.set.moves.take(m.nowMs)
+func (m *moveWorld) step() bool {
+	next, waiting := m.set.mover.take(m.nowMs)
 	if next != nil {
-		m.set.work(next, &m.buffer)
+		m.set.mover.work(next, &m.buffer)
 	} else if waiting {
 		m.nowMs += 10
 	}
@@ -82,7 +82,7 @@ func (m *mover) step() bool {
 }
 
 // tell has the metadata name the directories that the controller would be told of. It returns how many requests there were.
-func (m *mover) tell() (told int) {
+func (m *moveWorld) tell() (told int) {
 	m.t.Helper()
 	request := m.set.NextAssignment()
 	if request == nil {
@@ -101,7 +101,7 @@ func (m *mover) tell() (told int) {
 }
 
 // finish goes on until no move is under way, writing a record now and then.
-func (m *mover) finish() {
+func (m *moveWorld) finish() {
 	m.t.Helper()
 	for i := 0; m.step(); i++ {
 		if i > 10_000 {
@@ -114,14 +114,14 @@ func (m *mover) finish() {
 	}
 }
 
-func (m *mover) move(dir string) {
+func (m *moveWorld) move(dir string) {
 	m.t.Helper()
 	if err := m.set.MoveReplica("t", 0, dir); err != nil {
 		m.t.Fatal(err)
 	}
 }
 
-func (m *mover) check(dir string) {
+func (m *moveWorld) check(dir string) {
 	m.t.Helper()
 	r := m.r()
 	if got := m.read(r, r.LogStartOffset()); !slices.Equal(m.all(r), m.values[r.LogStartOffset():]) {
@@ -133,7 +133,7 @@ func (m *mover) check(dir string) {
 }
 
 // all reads the whole log.
-func (m *mover) all(r *Replica) []string {
+func (m *moveWorld) all(r *Replica) []string {
 	var values []string
 	for at := r.LogStartOffset(); at < r.HighWatermark(); at = r.LogStartOffset() + int64(len(values)) {
 		more := m.read(r, at)
@@ -145,15 +145,15 @@ func (m *mover) all(r *Replica) []string {
 	return values
 }
 
-func (m *mover) reopen(fs vfs.FS, image *metadata.Image, values []string) *mover {
+func (m *moveWorld) reopen(fs vfs.FS, image *metadata.Image, values []string) *moveWorld {
 	m.t.Helper()
 	w := &world{t: m.t, fs: fs, dirs: m.dirs, nowMs: m.nowMs, moveRate: Unlimited, expirationMs: m.expirationMs, configs: m.configs}
 	w.startWith(image)
-	return &mover{world: w, values: slices.Clone(values)}
+	return &moveWorld{world: w, values: slices.Clone(values)}
 }
 
 func TestMove_ServesMeanwhileAndIsTheSame(t *testing.T) {
-	m := newMover(t, vfs.NewMem(), true)
+	m := newMoveWorld(t, vfs.NewMem(), true)
 	m.write(40)
 	from, to := m.r().directory().Path(), m.other()
 	if _, _, err := m.r().DeleteRecords(7); err != nil {
@@ -216,7 +216,7 @@ func TestMove_CrashAnywhere(t *testing.T) {
 	for _, assign := range []bool{true, false} {
 		mem := vfs.NewMem()
 		faults := errorfs.Wrap(mem, nil)
-		m := newMover(t, faults, assign)
+		m := newMoveWorld(t, faults, assign)
 		m.write(12)
 		var crashes []crash
 		faults.SetInject(func(op errorfs.Op, path string, _ int) error {
@@ -287,7 +287,7 @@ func TestFailedDirectory_IsKnownToTheController(t *testing.T) {
 		{"it was about to move, and its copy is all that is left", true, []int32{1}, false},
 	} {
 		faults := errorfs.Wrap(vfs.NewMem(), nil)
-		m := newMover(t, faults, true)
+		m := newMoveWorld(t, faults, true)
 		m.write(3)
 		from, named := m.r().directory(), metadata.DirectoryUnassigned
 		if test.moves {
@@ -327,7 +327,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
 		for n := 0; ; n++ {
 			faults := errorfs.Wrap(vfs.NewMem(), nil)
-			m := newMover(t, faults, false)
+			m := newMoveWorld(t, faults, false)
 			m.write(12)
 			from, to := m.r().directory().Path(), m.other()
 			count := 0
@@ -358,7 +358,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 		}
 	}
 	faults := errorfs.Wrap(vfs.NewMem(), nil)
-	m := newMover(t, faults, false)
+	m := newMoveWorld(t, faults, false)
 	m.write(12)
 	from := m.r().directory().Path()
 	m.move(m.other())
@@ -381,7 +381,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 }
 
 func TestMove_Refusals(t *testing.T) {
-	m := newMover(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), false)
 	m.write(3)
 	from, to := m.r().directory().Path(), m.other()
 	wantErr[*partition.LogDirNotFound](t, m.set.MoveReplica("t", 0, "/d3"))
@@ -427,7 +427,7 @@ func TestMove_Refusals(t *testing.T) {
 
 // TestMove_FollowsTruncation: a follower whose log is cut while it moves has afterwards what its leader has sent.
 func TestMove_FollowsTruncation(t *testing.T) {
-	m := newMover(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), false)
 	m.apply(&logrecord.TopicRecord{Name: "f", TopicID: topicID(2)}, partitionRecord(topicID(2), 0, 2, int32(self)))
 	r := m.get("f", 0)
 	send := func(from int64, values ...string) {
@@ -477,9 +477,9 @@ func TestMove_FollowsTruncation(t *testing.T) {
 }
 
 func TestMove_Throttled(t *testing.T) {
-	m := newMover(t, vfs.NewMem(), false)
+	m := newMoveWorld(t, vfs.NewMem(), false)
 	m.write(40)
-	m.set.moves.throttle.Set(100, 11, 1000)
+	m.set.mover.throttle.Set(100, 11, 1000)
 	began := m.nowMs
 	m.move(m.other())
 	size := m.r().SizeBytes()

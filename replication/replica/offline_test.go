@@ -20,7 +20,7 @@ func TestStart_WithoutADirectory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := errorfs.Wrap(vfs.NewMem(), nil)
-			m := newMover(t, fs, true)
+			m := newMoveWorld(t, fs, true)
 			m.write(5)
 			dir := m.r().directory().Path()
 			if err := m.set.Close(); err != nil {
@@ -54,32 +54,32 @@ func TestStart_WithoutADirectory(t *testing.T) {
 
 // TestStart_WithAnotherDirectory: nor does a new log take the place of one whose directory has been replaced, unless somebody leads whom it can follow.
 func TestStart_WithAnotherDirectory(t *testing.T) {
-	lead := func(m *mover, leader metadata.BrokerID) {
+	lead := func(m *moveWorld, leader metadata.BrokerID) {
 		change := logrecord.NewPartitionChangeRecord()
 		change.TopicID, change.PartitionID, change.Leader = topicID(1), 0, int32(leader)
 		m.apply(change)
 	}
-	for name, goOn := range map[string]func(m *mover, before string, dirs []string){
-		"the directory is back": func(m *mover, before string, dirs []string) {
+	for name, goOn := range map[string]func(m *moveWorld, before string, dirs []string){
+		"the directory is back": func(m *moveWorld, before string, dirs []string) {
 			m.dirs = dirs
 			m.restart()
 			lead(m, self)
 			m.check(before)
 		},
-		"another broker leads": func(m *mover, _ string, _ []string) {
+		"another broker leads": func(m *moveWorld, _ string, _ []string) {
 			lead(m, 2)
 			if end := m.r().LogEndOffset(); end != 0 || m.tell() != 1 {
 				t.Errorf("it begins at %d, or the controller is not told", end)
 			}
 		},
-		"its records are given up": func(m *mover, _ string, _ []string) {
+		"its records are given up": func(m *moveWorld, _ string, _ []string) {
 			lead(m, self)
 			m.values = nil
 			m.write(1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMover(t, vfs.NewMem(), true)
+			m := newMoveWorld(t, vfs.NewMem(), true)
 			m.write(5)
 			lead(m, metadata.NoBroker)
 			before, dirs := m.r().directory().Path(), m.dirs

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"errors"
+
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -161,6 +163,7 @@ func (r *Replica) followerFetched(fetch partition.FollowerFetch, asked record.Le
 		r.writer.Unlock()
 		return false, err
 	}
+	fetch.NowMs = r.set.lagClockMs(fetch.NowMs)
 	before := state.HighWatermark()
 	startMoved, err := state.FollowerFetched(fetch, asked, r.set.member)
 	if err != nil {
@@ -317,4 +320,15 @@ func (r *Replica) LowWatermark() (int64, error) {
 
 func (r *Replica) lowWatermarkLocked() int64 {
 	return r.writer.state.LowWatermark(r.log().LogStartOffset(), r.set.alive)
+}
+
+// reread calls read, and retries on the new log if a move replaced the old one meanwhile.
+func reread[T any](r *Replica, read func(*partlog.Log) (T, error)) (T, error) {
+	for {
+		l := r.log()
+		result, err := read(l)
+		if !errors.Is(err, partlog.ErrClosed) || r.log() == l {
+			return result, err
+		}
+	}
 }

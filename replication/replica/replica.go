@@ -8,6 +8,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
+	"sluice/replication/internal/cleaner"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
@@ -30,7 +31,7 @@ type Replica struct {
 	config        atomic.Pointer[TopicConfig]
 	role          atomic.Pointer[role]
 	highWatermark atomic.Int64 // copy of the state's, for readers
-	cleanedTo     atomic.Int64 // the end (exclusive) of what was compacted, -1 if nothing was; only the cleaner raises it
+	cleanedTo     cleaner.Offset
 	toldDamaged   seldom
 	suspect       atomic.Pointer[suspect] // nil while the log is trusted
 	resigned      atomic.Pointer[error]   // the reason passed to Resign
@@ -282,7 +283,7 @@ func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	if flushesFirst(config) {
 		end = r.log().RecoveryPoint()
 	}
-	if r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, nowMs, r.set.lagTimeMaxMs.Load(), r.set.member) {
+	if r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.set.member) {
 		r.highWatermark.Store(r.writer.state.HighWatermark())
 	}
 }
@@ -324,7 +325,7 @@ func (r *Replica) check(err error) error {
 	at := r.set.directoryOf(fault, r.directory())
 	if fault.Passing() {
 		r.set.tellFull(at, fault)
-		r.set.checkAssignment(r)
+		r.set.assigner.check(r)
 		return &partition.StorageFull{Dir: at.Path(), Err: fault}
 	}
 	r.set.fail(at, fault)

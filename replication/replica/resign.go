@@ -17,14 +17,14 @@ func (r *Replica) Resign(reason error) {
 	if r.resigned.Swap(&reason) == nil {
 		r.logger().Warn("replica resigns from leadership", zap.Error(reason))
 	}
-	r.set.checkAssignment(r)
+	r.set.assigner.check(r)
 }
 
 // Reinstate makes a resigned replica electable again.
 func (r *Replica) Reinstate() {
 	if r.resigned.Swap(nil) != nil {
 		r.logger().Info("replica is electable again")
-		r.set.assignments.again()
+		r.set.assigner.notify()
 	}
 }
 

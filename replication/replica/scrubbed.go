@@ -14,7 +14,7 @@ import (
 // the first Apply. The caller runs the scrubber, and stops it before closing the set.
 func AttachScrubber(s *Set, o scrub.Options) *scrub.Scrubber {
 	o.Replicas = func() (all []scrub.Replica) {
-		for _, r := range s.usable() {
+		for _, r := range s.table.usable() {
 			all = append(all, scrubbed{r})
 		}
 		return all
@@ -82,15 +82,15 @@ func (r scrubbed) GapsAcceptedTo() int64 {
 }
 
 func (r scrubbed) ResetCleaner() error {
-	r.set.cleaner.wait(r.Replica)
+	r.set.cleaner.Wait(cleanerLog(r))
 	if !r.config.Load().Log.Compact {
 		return nil
 	}
-	r.lowerCleanedTo(r.LogStartOffset())
-	return r.set.lowerCheckpoints(r.Replica)
+	r.cleanedTo.Lower(r.LogStartOffset())
+	return r.set.checkpointer.lower(r.Replica)
 }
 
 func (r scrubbed) Reinstate() {
-	r.set.cleaner.retry(r.Replica)
+	r.set.cleaner.Retry(cleanerLog(r))
 	r.Replica.Reinstate()
 }

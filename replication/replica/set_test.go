@@ -74,7 +74,7 @@ func TestApply_CreateDeleteCreateAgain(t *testing.T) {
 	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete", "t-1-delete"}) {
 		t.Errorf("folders %v", got)
 	}
-	w.set.removeDeleted()
+	w.set.janitor.removeDeleted()
 	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-0"}) {
 		t.Errorf("folders after removal %v", got)
 	}
@@ -147,8 +147,8 @@ func TestCrash_OfTheProcess(t *testing.T) {
 	w := newWorld(t, mem)
 	w.apply(topicRecords("t", topicID(1), 1)...)
 	w.append(w.get("t", 0), "a")
-	w.set.checkpointRecoveryPoints()
-	w.set.checkpointHighWatermarks()
+	w.set.checkpointer.writeAll(recoveryPoints)
+	w.set.checkpointer.writeAll(highWatermarks)
 	w.append(w.get("t", 0), "b", "c")
 	w.fs = mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
 	w.start()
@@ -177,9 +177,9 @@ func TestCrash_AfterATopicWasMadeAgain(t *testing.T) {
 			if err := old.flushTo(7); err != nil {
 				t.Fatal(err)
 			}
-			w.set.checkpointRecoveryPoints()
-			w.set.checkpointLogStartOffsets()
-			w.set.checkpointHighWatermarks()
+			w.set.checkpointer.writeAll(recoveryPoints)
+			w.set.checkpointer.writeAll(logStartOffsets)
+			w.set.checkpointer.writeAll(highWatermarks)
 			if written == "before and after a restart" {
 				w.restart()
 			}

@@ -168,7 +168,7 @@ func (r *Replica) review(nowMs int64) (leads bool) {
 	if err != nil {
 		_ = r.check(err) // logs it; the next review retries
 	}
-	r.set.checkAssignment(r)
+	r.set.assigner.check(r)
 	if leads {
 		r.changed()
 	}
@@ -275,7 +275,7 @@ func (r *Replica) trustLocked(s *suspect) error {
 		if l.GapOffset != nil {
 			rest.AcceptedTo = r.LogEndOffset()
 		}
-		if err := r.set.lowerCheckpoints(r); err != nil {
+		if err := r.set.checkpointer.lower(r); err != nil {
 			return err
 		}
 		if err := r.saveLoss(rest); err != nil {

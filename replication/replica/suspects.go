@@ -48,7 +48,7 @@ func (l *suspectList) intervalMs() int64 {
 func (l *suspectList) review() {
 	var leading []metadata.TopicChange
 	for _, r := range l.current() {
-		if !r.review(l.set.options.NowMs()) {
+		if !r.review(l.set.lagClockMs(l.set.options.NowMs())) {
 			continue
 		}
 		if t, ok := l.set.image.Load().TopicByID(r.topicID); ok {

@@ -86,26 +86,9 @@ func (r *Replica) truncatedLocked(err error) error {
 	}
 	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(r.writer.state.HighWatermark())
-	r.lowerCleanedTo(log.LogEndOffset())
+	r.cleanedTo.Lower(log.LogEndOffset())
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.set.lowerCheckpoints(r), r.closeGapLocked())
-}
-
-// expireTruncated removes the truncated records that have been kept long enough.
-func (s *Set) expireTruncated() {
-	retentionMs := s.options.Broker().TruncatedRetentionMs
-	for _, d := range s.dirs {
-		if retentionMs < 0 || d.offlineError() != nil {
-			continue
-		}
-		removed, err := d.dir.RemoveTruncated(s.options.NowMs() - retentionMs)
-		if len(removed) > 0 {
-			s.options.Log.Info("removed expired truncated records", zap.Strings("paths", removed))
-		}
-		if err != nil {
-			s.options.Log.Warn("failed to remove truncated records; will retry", zap.String("dir", d.Path()), zap.Error(err))
-		}
-	}
+	return errors.Join(r.set.checkpointer.lower(r), r.closeGapLocked())
 }

@@ -63,12 +63,12 @@ func TestTruncate_BelowHighWatermark_KeepsRecords(t *testing.T) {
 		}
 		w.restart()
 		w.nowMs += truncatedRetentionMs - 1
-		w.set.expireTruncated()
+		w.set.janitor.expireTruncated()
 		if kept := storedOffsets(t, w.fs, "-stray"); len(kept) != int(20-to) || to < 20 && kept[0] != to {
 			t.Errorf("to %d: kept %v", to, kept)
 		}
 		w.nowMs++
-		w.set.expireTruncated()
+		w.set.janitor.expireTruncated()
 		if left := storedOffsets(t, w.fs, ""); len(left) != int(to) {
 			t.Errorf("to %d: %v are left after the retention time", to, left)
 		}

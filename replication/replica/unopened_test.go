@@ -47,7 +47,7 @@ func withoutSpace(folder string) errorfs.Inject {
 // checkpoints say of it, which stays in them.
 func TestFullDisk_AtTheStart(t *testing.T) {
 	for name, goOn := range map[string]func(w *world, disk *vfs.Mem){
-		"space comes back": func(w *world, _ *vfs.Mem) { w.set.makeRoom() },
+		"space comes back": func(w *world, _ *vfs.Mem) { w.set.janitor.makeRoom() },
 		"a delta comes": func(w *world, _ *vfs.Mem) {
 			change := logrecord.NewPartitionChangeRecord()
 			change.PartitionID, change.TopicID, change.Leader = 0, topicID(1), int32(self)
@@ -73,7 +73,7 @@ func TestFullDisk_AtTheStart(t *testing.T) {
 				w.apply(topicRecords("other", topicID(2), 1)...)
 				w.append(w.get("other", 0), "a")
 				for name := range checkpointed {
-					w.set.checkpointAll(name)
+					w.set.checkpointer.writeAll(name)
 				}
 				fs.SetInject(nil)
 				goOn(w, disk)

@@ -1,0 +1,155 @@
+package cleaner
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+
+	"go.uber.org/zap"
+
+	"sluice/storage/compact"
+	"sluice/storage/partlog"
+	"sluice/storage/segment"
+)
+
+// job is one compaction of one log.
+type job struct {
+	log   Log
+	state LogState
+	task  compact.Task
+}
+
+// cleanOne compacts the dirtiest log that is due, and reports whether it did.
+func (c *Cleaner) cleanOne(ctx context.Context, worker *compact.Cleaner) bool {
+	j := c.claimDirtiest()
+	if j == nil {
+		return false
+	}
+	defer c.release(j.log)
+	if !j.log.Persist(j.task.Candidate.FirstUncleanableOffset) {
+		return false
+	}
+	config := c.options.Config()
+	threads := max(config.Threads, 1)
+	j.task.MapBytes, j.task.LoadFactor = config.DedupeBufferBytes/int64(threads), config.LoadFactor
+	worker.BufferBytes = config.IOBufferBytes / threads / 2
+	worker.Pace = func(bytes int) error { return c.pace(ctx, j.log, bytes) }
+	began := c.options.NowMs()
+	to, stats, err := worker.Clean(j.task)
+	defer c.count(stats, err)
+	if err != nil {
+		c.failed(ctx, j.log, err)
+		return false
+	}
+	j.state.CleanedTo.Store(to)
+	j.state.noteTruncation()
+	c.options.Checkpoint()
+	j.log.Logger().Info("compacted a log",
+		zap.Int64("dirty_from", j.task.Candidate.FirstDirtyOffset), zap.Int64("clean_to", to),
+		zap.Int64("milliseconds", c.options.NowMs()-began),
+		zap.Int64("bytes_before", stats.ReadBytes), zap.Int64("bytes_after", stats.WrittenBytes),
+		zap.Int64("records_before", stats.ReadRecords), zap.Int64("records_after", stats.KeptRecords),
+		zap.Int("segments_before", stats.SegmentsBefore), zap.Int("segments_after", stats.SegmentsAfter),
+		zap.Float64("map_utilization", stats.MapUtilization))
+	return true
+}
+
+// claimDirtiest picks the next log to compact and marks it busy. It returns nil if none is due.
+func (c *Cleaner) claimDirtiest() *job {
+	logs := c.options.Logs()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.stats.LastRunMs, c.mu.stats.DirtiestRatio = c.options.NowMs(), 0
+	maps.DeleteFunc(c.mu.uncleanable, func(l Log, _ bool) bool { return l.Gone() != nil })
+	var chosen *job
+	for _, l := range logs {
+		state, ok := l.State()
+		if !ok || l.Quarantined() || c.mu.busy[l] != nil || c.mu.uncleanable[l] {
+			continue
+		}
+		task, err := assess(l, state, c.options.NowMs())
+		if err != nil {
+			l.Report("assess for compaction", err)
+			continue
+		}
+		ratio := task.Candidate.Ratio()
+		c.mu.stats.DirtiestRatio = max(c.mu.stats.DirtiestRatio, ratio)
+		if task.Candidate.Due(state.Policy) && l.Gone() == nil && (chosen == nil || ratio > chosen.task.Candidate.Ratio()) {
+			chosen = &job{l, state, task}
+		}
+	}
+	// Deletion marks a log gone and then calls Wait, so this check must hold the lock.
+	if chosen == nil || chosen.log.Gone() != nil {
+		return nil
+	}
+	c.mu.busy[chosen.log] = make(chan struct{})
+	return chosen
+}
+
+func (c *Cleaner) release(l Log) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.mu.busy[l])
+	delete(c.mu.busy, l)
+}
+
+// assess finds the range of a log that can be compacted.
+func assess(l Log, s LogState, nowMs int64) (compact.Task, error) {
+	s.noteTruncation()
+	if lag := s.Policy.MaxLagMs; lag < math.MaxInt64 { // an idle active segment would never roll
+		if err := s.Log.Roll(nowMs-lag, nowMs); err != nil {
+			return compact.Task{}, err
+		}
+	}
+	candidate, err := compact.Assess(compact.StateOf(s.Log, s.HighWatermark, s.CleanedTo.Load()), s.Policy, nowMs)
+	if err != nil {
+		return compact.Task{}, err
+	}
+	if candidate.Reset {
+		l.Logger().Info("cleaner offset is out of range; resetting it", zap.Int64("clean_to", s.CleanedTo.Load()),
+			zap.Int64("log_start_offset", s.Log.LogStartOffset()), zap.Int64("log_end_offset", s.Log.LogEndOffset()))
+		s.CleanedTo.Store(candidate.FirstDirtyOffset)
+	}
+	return compact.Task{
+		Log: s.Log, Candidate: candidate, HighWatermark: s.HighWatermark, NowMs: nowMs,
+		DeleteRetentionMs: s.Policy.DeleteRetentionMs, SegmentBytes: s.Config.SegmentBytes,
+		IndexBytes: s.Config.SegmentIndexBytes, IndexIntervalBytes: s.Config.IndexIntervalBytes,
+	}, nil
+}
+
+// noteTruncation lowers CleanedTo for a truncation that raced with a compaction.
+func (s LogState) noteTruncation() {
+	if at, ok := s.Log.Truncated(); ok {
+		s.CleanedTo.Lower(at)
+	}
+}
+
+func (c *Cleaner) failed(ctx context.Context, l Log, err error) {
+	switch {
+	case ctx.Err() != nil || l.Gone() != nil:
+	case errors.As(err, new(*compact.Uncleanable)):
+		l.Logger().Error("cannot compact log; skipping it until a repair or restart", zap.Error(err))
+		l.Scrub()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.mu.uncleanable[l] = true
+	case errors.Is(err, partlog.ErrChanged), errors.Is(err, partlog.ErrClosed), errors.Is(err, segment.ErrInUse):
+		l.Logger().Debug("compaction aborted; will retry", zap.Error(err))
+	default:
+		l.Report("compact", err)
+	}
+}
+
+func (c *Cleaner) count(stats compact.Stats, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	total := &c.mu.stats
+	total.ReadBytes += stats.IndexedBytes + stats.ReadBytes
+	total.WrittenBytes += stats.WrittenBytes
+	total.ReadRecords += stats.ReadRecords
+	total.KeptRecords += stats.KeptRecords
+	if err == nil {
+		total.Compactions++
+	}
+}

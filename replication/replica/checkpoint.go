@@ -1,0 +1,168 @@
+package replica
+
+import (
+	"slices"
+	"sync"
+
+	"go.uber.org/zap"
+
+	"sluice/storage/logdir"
+	"sluice/storage/partlog"
+	"sluice/storage/vfs"
+)
+
+// checkpointer writes the offset checkpoint files of the log directories.
+type checkpointer struct {
+	set   *Set
+	mu    sync.Mutex // serializes writes and guards directory.written; taken after a replica's write lock
+	stale bool       // the files name deleted replicas; guarded by Set.applying
+}
+
+// offsetOf returns a replica's entry for a checkpoint, if it has one. l is its current or future
+// log.
+type offsetOf func(r *Replica, l *partlog.Log) (at int64, keep bool)
+
+// checkpointed describes each checkpoint file.
+var checkpointed = map[string]struct {
+	offset offsetOf
+	found  func(*logdir.Dir) offsets // at the start
+	write  func(*logdir.Dir, offsets) error
+}{
+	recoveryPoints: {func(_ *Replica, l *partlog.Log) (int64, bool) { return l.RecoveryPoint(), true }, (*logdir.Dir).RecoveryPoints, (*logdir.Dir).WriteRecoveryPoints},
+	// Logs that start at 0 are left out: without an entry that is where they start.
+	logStartOffsets: {checkpointedStart, (*logdir.Dir).LogStartOffsets, (*logdir.Dir).WriteLogStartOffsets},
+	highWatermarks:  {func(r *Replica, _ *partlog.Log) (int64, bool) { return r.HighWatermark(), true }, (*logdir.Dir).HighWatermarks, (*logdir.Dir).WriteHighWatermarks},
+	cleanedOffsets:  {func(r *Replica, _ *partlog.Log) (int64, bool) { at := r.cleanedTo.Load(); return at, at >= 0 }, (*logdir.Dir).CleanerOffsets, (*logdir.Dir).WriteCleanerOffsets},
+}
+
+// checkpointedStart does not pass a missing first segment, which a backup may still bring back.
+func checkpointedStart(r *Replica, l *partlog.Log) (int64, bool) {
+	start := l.LogStartOffset()
+	if gap, ok := r.gapOffset(); ok {
+		start = min(start, gap)
+	}
+	return start, start > 0
+}
+
+// offsetsIn returns a checkpoint's entries for d: current logs, future logs, and unopened logs,
+// which keep the entry they had at start-up.
+func offsetsIn(d *directory, replicas func() []*Replica, name string) offsets {
+	checkpoint := checkpointed[name]
+	collected := d.ofUnopened(checkpoint.found(d.dir)) // first, so that a log opened concurrently is not missed
+	collect := func(r *Replica, l *partlog.Log) {
+		delete(collected, r.partition())
+		if at, keep := checkpoint.offset(r, l); keep {
+			collected[r.partition()] = at
+		}
+	}
+	for _, r := range replicas() {
+		m, now := r.move.Load(), r.current.Load()
+		switch {
+		case now.dir == d:
+			collect(r, now.log)
+		case m != nil && m.dir == d:
+			collect(r, m.log)
+		}
+	}
+	return collected
+}
+
+// The keys of checkpointed and directory.written.
+const (
+	recoveryPoints  = "recovery points"
+	logStartOffsets = "log start offsets"
+	highWatermarks  = "high watermarks"
+	cleanedOffsets  = "compacted offsets"
+)
+
+// SaveLogStartOffsets checkpoints the log start offsets. On a full disk a background job does so
+// later.
+func (s *Set) SaveLogStartOffsets() { s.checkpointer.writeAll(logStartOffsets) }
+
+// write writes one checkpoint of one directory.
+func (c *checkpointer) write(name string, d *directory) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.writeLocked(name, d)
+}
+
+func (c *checkpointer) writeLocked(name string, d *directory) error {
+	return d.checkpoint(name, offsetsIn(d, c.set.table.usable, name), func(next offsets) error { return checkpointed[name].write(d.dir, next) })
+}
+
+// writeAll writes one checkpoint in every online directory, and reports whether all succeeded.
+func (c *checkpointer) writeAll(name string) (all bool) {
+	all = true
+	for _, d := range c.set.dirs {
+		if d.offlineError() != nil {
+			continue
+		}
+		if c.set.full(d) { // the old checkpoint only makes recovery slower
+			all = false
+			continue
+		}
+		// Call fail without mu: it takes write locks, whose holders may be waiting for mu.
+		if err := c.write(name, d); err != nil {
+			all = false
+			c.set.options.Log.Error("failed to write checkpoint", zap.String("checkpoint", name), zap.String("dir", d.Path()), zap.Error(err))
+			if !vfs.Passing(err) || d.dir.Failure() != nil {
+				c.set.fail(d, err)
+			}
+		}
+	}
+	return all
+}
+
+// forgetDeleted removes deleted replicas from the checkpoints before their names are reused.
+// Otherwise a new topic of the same name would inherit their offsets after a crash.
+func (c *checkpointer) forgetDeleted() {
+	if !c.stale {
+		return
+	}
+	written := []bool{c.writeAll(recoveryPoints), c.writeAll(logStartOffsets), c.writeAll(highWatermarks), c.writeAll(cleanedOffsets)}
+	c.stale = slices.Contains(written, false) // retried before the next partition is created
+}
+
+// remembered reports whether any checkpoint has a nonzero offset for r.
+func (c *checkpointer) remembered(r *Replica) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d := r.directory()
+	for name, checkpoint := range checkpointed {
+		found, ok := d.written[name]
+		if !ok {
+			found = checkpoint.found(d.dir)
+		}
+		if found[logdir.TopicPartition{Topic: r.topic, Partition: r.index}] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// lower rewrites the checkpoints whose offset for r is higher than the replica's own.
+func (c *checkpointer) lower(r *Replica) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d, tp := r.directory(), r.partition()
+	for _, name := range []string{recoveryPoints, cleanedOffsets, highWatermarks, logStartOffsets} {
+		written, known := d.written[name]
+		if !known {
+			written = checkpointed[name].found(d.dir)
+		}
+		if at, _ := checkpointed[name].offset(r, r.log()); written[tp] <= max(at, 0) {
+			continue
+		}
+		if err := c.writeLocked(name, d); err != nil {
+			return &partlog.Fault{Op: "write the " + name, Path: d.Path(), Err: err}
+		}
+	}
+	return nil
+}
+
+// written returns the offset that this process last wrote to a checkpoint for r, or 0.
+func (c *checkpointer) written(name string, r *Replica) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return r.directory().written[name][r.partition()]
+}

@@ -1,0 +1,232 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"go.uber.org/zap"
+
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+	"sluice/storage/logdir"
+	"sluice/storage/partlog"
+	"sluice/storage/vfs"
+)
+
+// opener opens and creates logs, and reports the progress of start-up.
+type opener struct {
+	set                   *Set
+	logs, opened, scanned atomic.Int64 // the fields of Opening
+	done                  atomic.Bool  // start-up is over
+	deferred              atomic.Bool  // some replicas wait for free space
+}
+
+// takeCleanShutdowns removes the clean shutdown markers before any log is opened.
+func (op *opener) takeCleanShutdowns() {
+	for _, d := range op.set.dirs {
+		if d.offlineError() != nil {
+			continue
+		}
+		if err := d.dir.TakeCleanShutdown(); err != nil {
+			op.set.fail(d, err)
+		}
+	}
+}
+
+// open opens the plan's replicas with one pool per directory, so a slow disk delays no other.
+func (op *opener) open(p *plan) {
+	queues := map[*directory][]job{}
+	for _, j := range p.jobs {
+		queues[j.dir] = append(queues[j.dir], j)
+	}
+	op.logs.Store(int64(len(p.jobs)))
+	var wait sync.WaitGroup
+	for _, d := range op.set.dirs {
+		queue := queues[d]
+		var next atomic.Int64
+		for range min(len(queue), max(1, op.set.options.Broker().RecoveryThreads)) {
+			op.set.several(&wait, func() {
+				for i := int(next.Add(1)) - 1; i < len(queue); i = int(next.Add(1)) - 1 {
+					j := queue[i]
+					j.topic.replicas[j.index], j.topic.missing[j.index] = op.openReplica(j)
+					op.opened.Add(1)
+					op.reportProgress()
+				}
+			})
+		}
+	}
+	wait.Wait()
+	op.done.Store(true)
+	for _, j := range p.jobs {
+		if j.topic.replicas[j.index] == nil {
+			j.dir.planned--
+		}
+	}
+}
+
+func (op *opener) openReplica(j job) (*Replica, error) {
+	tp := logdir.TopicPartition{Topic: j.topic.name, Partition: j.index}
+	config := op.set.options.Topic(j.topic.name)
+	found, held := unknown, j.dir.holds(tp, j.topic.id)
+	if held {
+		found = j.dir.found(tp)
+		found.clean = found.clean && !op.set.started // an earlier attempt may have left it half repaired
+	}
+	if (op.set.started || !held) && op.set.full(j.dir) { // at start-up, existing logs open regardless
+		op.deferred.Store(true)
+		op.set.tellFull(j.dir, syscall.ENOSPC)
+		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
+	}
+	check := j.dir.beginAudit(op.set.options.FS, tp, held, config)
+	log, err := op.openLog(j.dir, j.topic.name, j.topic.id, j.index, config, found)
+	if err != nil {
+		return nil, op.openFailed(j, tp, err)
+	}
+	r := &Replica{set: op.set, serial: op.set.serials.Add(1), topic: j.topic.name, topicID: j.topic.id, index: j.index}
+	r.current.Store(&stored{log: log, dir: j.dir})
+	r.cleanedTo.Store(min(found.cleanedTo, log.LogEndOffset())) // a crash may have come between a truncation and its checkpoints
+	r.config.Store(config)
+	r.writer.state = partition.NewState(op.set.nodeID(), found.highWatermark, log.LogStartOffset(), log.LogEndOffset())
+	r.highWatermark.Store(r.writer.state.HighWatermark())
+	r.role.Store(&role{leader: partition.NoBroker, leaderEpoch: record.NoLeaderEpoch, epochStartOffset: record.NoOffset})
+	if op.set.started && !held {
+		return r, nil
+	}
+	lacks, err := check.afterOpen(log, r.electable())
+	if err == nil {
+		err = r.distrust(lacks)
+	}
+	if err != nil {
+		log.Discard()
+		return nil, op.openFailed(j, tp, err)
+	}
+	op.set.mover.resume(r)
+	return r, nil
+}
+
+func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
+	path, err := d.dir.CreatePartition(logdir.TopicPartition{Topic: name, Partition: index}, id)
+	if err != nil {
+		return nil, err
+	}
+	o := op.logOptions(path, id, index, config, found)
+	o.KeepDir = func() string {
+		return d.dir.TruncatedPath(logdir.TopicPartition{Topic: name, Partition: index}, o.NowMs)
+	}
+	return partlog.Open(o)
+}
+
+// openLogAt opens the log in a partition directory.
+func (op *opener) openLogAt(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
+	return partlog.Open(op.logOptions(path, id, index, config, found))
+}
+
+func (op *opener) logOptions(path string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) partlog.Options {
+	return partlog.Options{
+		FS: op.set.options.FS, Dir: path, Config: &config.Log,
+		LogStartOffset: found.logStartOffset, RecoveryPoint: found.recoveryPoint, CleanedTo: max(found.cleanedTo, 0), CleanShutdown: found.clean,
+		ProducerIDExpirationMs: op.set.options.Broker().ProducerIDExpirationMs,
+		NowMs:                  op.set.options.NowMs(),
+		JitterSeed:             jitterSeed(id, index),
+		Progress:               op.recovering,
+		Background:             op.set.options.Background,
+	}
+}
+
+// openMissing opens or creates the replicas for which there was no space before.
+func (op *opener) openMissing() {
+	if !op.deferred.Load() {
+		return
+	}
+	if opened := op.retryOpening(); len(opened) > 0 && op.set.options.Opened != nil {
+		op.set.options.Opened(opened)
+	}
+}
+
+func (op *opener) retryOpening() (opened []metadata.TopicChange) {
+	op.set.applying.Lock()
+	defer op.set.applying.Unlock()
+	op.deferred.Store(false)
+	op.set.checkpointer.forgetDeleted()
+	image, p := op.set.image.Load(), &plan{}
+	for t := range image.Topics() {
+		known := op.set.table.find(t.ID)
+		if known == nil {
+			continue
+		}
+		var missing []int32
+		for i, err := range known.missing {
+			if full := (*partition.StorageFull)(nil); known.replicas[i] == nil && errors.As(err, &full) {
+				missing = append(missing, int32(i))
+			}
+		}
+		if missing != nil {
+			op.set.planTopic(p, t, missing)
+		}
+	}
+	op.open(p)
+	op.set.enact(p)
+	op.set.assigner.checkPlan(p)
+	for _, c := range p.changes {
+		there := slices.DeleteFunc(c.partitions, func(i int32) bool { return c.topic.replicas[i] == nil })
+		if len(there) > 0 {
+			opened = append(opened, metadata.TopicChange{Topic: c.registered, Partitions: there})
+		}
+	}
+	return opened
+}
+
+// openFailed handles a failure to open a replica, and returns the error for requests to it.
+func (op *opener) openFailed(j job, tp logdir.TopicPartition, err error) error {
+	op.set.options.Log.Error("failed to open partition", zap.Stringer("partition", tp), zap.String("dir", j.dir.Path()), zap.Error(err))
+	if vfs.Passing(err) && j.dir.dir.Failure() == nil {
+		op.deferred.Store(true)
+		return &partition.StorageFull{Dir: j.dir.Path(), Err: err}
+	}
+	if fault := (*partlog.Fault)(nil); j.dir.dir.Failure() == nil && (damaged(err) || !errors.As(err, &fault)) {
+		return &partition.StorageOffline{Dir: j.dir.dir.PartitionPath(tp), Err: err} // only this partition
+	}
+	op.set.fail(j.dir, err)
+	return j.dir.offlineError()
+}
+
+func (op *opener) reportProgress() {
+	if op.set.options.Progress != nil && !op.done.Load() {
+		op.set.options.Progress(Opening{Opened: int(op.opened.Load()), Logs: int(op.logs.Load()), SegmentsScanned: int(op.scanned.Load())})
+	}
+}
+
+func (op *opener) recovering(r partlog.Recovery) {
+	if r.SegmentsLeft > 0 {
+		op.scanned.Add(1)
+		op.reportProgress()
+	}
+	if r.KeptIn != "" {
+		op.set.options.Log.Error("truncated log at a corrupt or missing batch; the removed records are kept aside",
+			zap.String("file", r.File), zap.Int64("truncated_bytes", r.TruncatedBytes),
+			zap.Int("segments_dropped", r.SegmentsDropped), zap.String("kept_in", r.KeptIn))
+		return
+	}
+	if r.TruncatedBytes > 0 || r.Repaired != "" || r.SegmentsDropped > 0 {
+		op.set.options.Log.Warn("a log was repaired when it was opened", zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase), zap.String("file", r.File),
+			zap.Int64("truncated_bytes", r.TruncatedBytes), zap.Int("segments_dropped", r.SegmentsDropped), zap.String("repaired", r.Repaired))
+		return
+	}
+	if ce := op.set.options.Log.Check(zap.DebugLevel, "scanning an unflushed segment"); ce != nil {
+		ce.Write(zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase), zap.Int("segments_left", r.SegmentsLeft))
+	}
+}
+
+// jitterSeed gives each log its own jitter, the same at every start.
+func jitterSeed(id uuid.UUID, index int32) uint64 {
+	var seed uint64
+	for _, b := range id[8:] {
+		seed = seed<<8 | uint64(b)
+	}
+	return seed ^ uint64(uint32(index))
+}

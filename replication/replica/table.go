@@ -1,0 +1,110 @@
+package replica
+
+import (
+	"slices"
+	"sync"
+
+	"sluice/protocol/uuid"
+	"sluice/replication/partition"
+)
+
+// topicTable indexes this broker's replicas by topic name and id.
+type topicTable struct {
+	sync.RWMutex
+	topics map[string]*topic
+	ids    map[uuid.UUID]*topic
+}
+
+// topic holds this broker's replicas of one topic. It is immutable; a change replaces it.
+type topic struct {
+	name     string
+	id       uuid.UUID
+	replicas []*Replica // by partition number; nil where this broker has none
+	missing  []error    // by partition number, where replicas has nil: why
+}
+
+func (t *topic) replica(index int32) (*Replica, error) {
+	if index < 0 || int(index) >= len(t.replicas) {
+		return nil, &partition.Unknown{Topic: t.name, Partition: index}
+	}
+	r := t.replicas[index]
+	if r == nil {
+		return nil, t.missing[index]
+	}
+	if err := r.Gone(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// put adds or replaces a topic.
+func (tt *topicTable) put(t *topic) {
+	tt.Lock()
+	defer tt.Unlock()
+	tt.topics[t.name] = t
+	tt.ids[t.id] = t
+}
+
+// take removes a topic and returns it, nil when it is not known.
+func (tt *topicTable) take(name string, id uuid.UUID) *topic {
+	tt.Lock()
+	defer tt.Unlock()
+	t := tt.ids[id]
+	delete(tt.ids, id)
+	if named := tt.topics[name]; named != nil && named.id == id {
+		delete(tt.topics, name)
+	}
+	return t
+}
+
+// find returns a topic, or nil.
+func (tt *topicTable) find(id uuid.UUID) *topic {
+	tt.RLock()
+	defer tt.RUnlock()
+	return tt.ids[id]
+}
+
+// sorted lists all topics.
+func (tt *topicTable) sorted() []*topic {
+	tt.RLock()
+	topics := make([]*topic, 0, len(tt.topics))
+	for _, t := range tt.ids {
+		topics = append(topics, t)
+	}
+	tt.RUnlock()
+	slices.SortFunc(topics, func(a, b *topic) int {
+		if a.name != b.name {
+			if a.name < b.name {
+				return -1
+			}
+			return 1
+		}
+		return a.id.Compare(b.id)
+	})
+	return topics
+}
+
+// replicas lists all replicas by topic and partition.
+func (tt *topicTable) replicas() []*Replica {
+	var all []*Replica
+	for _, t := range tt.sorted() {
+		for _, r := range t.replicas {
+			if r != nil {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// usable lists the replicas that are neither deleted nor offline.
+func (tt *topicTable) usable() []*Replica {
+	all := tt.replicas()
+	usable := all[:0]
+	for _, r := range all {
+		if r.Gone() == nil {
+			usable = append(usable, r)
+		}
+	}
+	return usable
+}
