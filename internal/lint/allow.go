@@ -10,6 +10,7 @@ var edges = map[string][]string{
 	"internal/strictjson": {},
 	"internal/properties": {"internal/textfile"},
 	"internal/clock":      {},
+	"internal/rate":       {},
 	"internal/lint":       {},
 
 	// L1: bytes and schemas, no I/O
@@ -45,13 +46,14 @@ var edges = map[string][]string{
 	"broker/coordinator/internal/timerheap": {},
 
 	// L3: drivers
-	"replication/transport":  {"protocol/frame"},
-	"replication/controller": {"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport", "storage/..."},
-	"replication/fetcher":    {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
-	"internal/salvage":       {"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir", "storage/partlog", "storage/segment", "storage/vfs"},
-	"internal/scrub":         {"internal/batchscan", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "storage/checkpoint", "storage/compact", "storage/partlog", "storage/segment", "storage/vfs"},
-	"replication/sim":        {},
-	"replication/replica":    {"internal/assert", "internal/scrub", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
+	"replication/transport":        {"protocol/frame"},
+	"replication/controller":       {"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport", "storage/..."},
+	"replication/fetcher":          {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
+	"internal/salvage":             {"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir", "storage/partlog", "storage/segment", "storage/vfs"},
+	"internal/scrub":               {"internal/batchscan", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "storage/checkpoint", "storage/compact", "storage/partlog", "storage/segment", "storage/vfs"},
+	"replication/sim":              {},
+	"replication/replica":          {"internal/assert", "internal/clock", "internal/rate", "internal/scrub", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
+	"replication/internal/cleaner": {"internal/clock", "storage/compact", "storage/partlog", "storage/segment"},
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
@@ -119,6 +121,7 @@ var modules = map[string][]string{
 	"replication/fetcher":           {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"internal/scrub":                {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"replication/replica":           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"replication/internal/cleaner":  {"go.uber.org/zap"},
 	"broker/server":                 {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap", "golang.org/x/sys"},
 	"broker/config":                 {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr"},
 	"broker/coordinator":            {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
