@@ -218,6 +218,7 @@ func (b *Broker) openPartitions() {
 	b.registration = lifecycle.NewBroker(b.static, b.channel, b.controller.Image, b.controller.AppliedOffset, func() []uuid.UUID { return b.replicas.CordonedDirectories() }, b.dirs, b.log)
 	b.replicas = replica.NewSet(replica.Options{
 		NodeID: b.nodeID(), FS: b.fs, Dirs: b.dirs, Log: b.log, NowMs: b.clock.NowMs,
+		Clock: b.clock, MonotonicMs: monotonicMs(),
 		BrokerEpoch:       b.registration.Epoch,
 		Controller:        isrController{b.channel},
 		AssignDirectories: isrController{b.channel}.assignDirectories,
