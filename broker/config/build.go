@@ -187,6 +187,7 @@ func (b *Broker) fill(v values) {
 	b.LogFlushSchedulerIntervalMs = v.wait("log.flush.scheduler.interval.ms")
 	b.LogFlushOffsetCheckpointIntervalMs = v.int64("log.flush.offset.checkpoint.interval.ms")
 	b.LogFlushStartOffsetCheckpointIntervalMs = v.int64("log.flush.start.offset.checkpoint.interval.ms")
+	b.TruncatedRetentionMs = v.wait("sluice.truncated.retention.ms")
 	b.LogRetentionCheckIntervalMs = v.wait("log.retention.check.interval.ms")
 	b.LogCleanerEnable = v.bool("log.cleaner.enable")
 	b.LogCleanerThreads = v.int("log.cleaner.threads")

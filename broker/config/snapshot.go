@@ -61,6 +61,7 @@ type Broker struct {
 	LogFlushSchedulerIntervalMs             int64
 	LogFlushOffsetCheckpointIntervalMs      int64
 	LogFlushStartOffsetCheckpointIntervalMs int64
+	TruncatedRetentionMs                    int64
 	LogRetentionCheckIntervalMs             int64
 	LogCleanerEnable                        bool
 	LogCleanerThreads                       int

@@ -9,4 +9,6 @@ var sluiceRows = []Row{
 		Doc: "Host names under which a browser may use the admin port, besides localhost, IP addresses and the advertised hosts."},
 	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
 		Doc: "The bytes that an in-memory node (--ephemeral) stores before it behaves like a full disk; if unset, a quarter of the available memory."},
+	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
+		Doc: "How long a replica keeps the records that it truncated below its high watermark; -1 means no limit."},
 }

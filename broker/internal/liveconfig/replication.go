@@ -55,7 +55,7 @@ func (s *Settings) ReplicaBroker() *replica.BrokerConfig {
 		FlushSchedulerIntervalMs:             b.LogFlushSchedulerIntervalMs,
 		FlushOffsetCheckpointIntervalMs:      b.LogFlushOffsetCheckpointIntervalMs,
 		FlushStartOffsetCheckpointIntervalMs: b.LogFlushStartOffsetCheckpointIntervalMs,
-		TruncatedRetentionMs:                 -1,
+		TruncatedRetentionMs:                 b.TruncatedRetentionMs,
 		RetentionCheckIntervalMs:             b.LogRetentionCheckIntervalMs,
 		FileDeleteDelayMs:                    b.Topic(nil).FileDeleteDelayMs,
 		InitialTaskDelayMs:                   b.LogInitialTaskDelayMs,
