@@ -173,6 +173,8 @@ func (b *Broker) fill(v values) {
 	b.AuthorizerClassName = v.text("authorizer.class.name")
 	b.AdminUnrestricted = v.bool("sluice.admin.unrestricted")
 	b.AdminTrustedHosts = v.list("sluice.admin.trusted.hosts")
+	b.ScrubIntervalMs = v.int64("sluice.scrub.interval.ms")
+	b.ScrubBytesPerSecond = v.int64("sluice.scrub.bytes.per.second")
 	b.EphemeralMaxBytes = v.int64("sluice.ephemeral.max.bytes")
 	b.QueuedMaxRequestBytes = v.int64("queued.max.request.bytes")
 	b.MaxRequestPartitionSizeLimit = v.int32("max.request.partition.size.limit")

@@ -31,6 +31,9 @@ type Broker struct {
 	AdminTrustedHosts []string
 	EphemeralMaxBytes int64
 
+	ScrubIntervalMs     int64
+	ScrubBytesPerSecond int64
+
 	// Network.
 	Listeners                    []Listener // every listener, controller ones too
 	AdvertisedListeners          []Listener // of the broker role; those derived from listeners when advertised.listeners is unset
