@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"encoding/json"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -234,7 +235,10 @@ func (w *world) heal() {
 func (w *world) administer(request kmsg.Request) {
 	if n := w.nodes[w.random.IntN(len(w.nodes))]; n.up {
 		n.turn(n.life, func() {
-			n.ask(request, 2000, func(response kmsg.Response, err error) { w.note("%T: %+v %v", request, response, err) })
+			n.ask(request, 2000, func(response kmsg.Response, err error) {
+				text, _ := json.Marshal(response) // %v would print addresses, which differ between runs
+				w.note("%T: %s %v", request, text, err)
+			})
 		})
 	}
 }
