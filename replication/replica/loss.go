@@ -11,6 +11,7 @@ import (
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
 
@@ -145,7 +146,8 @@ func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed recovery.Doubt) {
 		switch {
 		case end >= offset:
 		case a.exists:
-			l.add(doubt, "the log ends at offset %d in %s, but %s says %d", end, log.ActiveFile(), file, offset)
+			l.add(doubt, "the log ends at offset %d in %s, but %s says %d: that segment is incomplete or %s is missing",
+				end, log.ActiveFile(), file, offset, segment.FileName(end, segment.LogSuffix))
 		default:
 			l.add(doubt, "%s is missing, but %s says that it reached offset %d", a.dir, file, offset)
 		}

@@ -28,6 +28,9 @@ func (w *world) checkCrashed(end int64) {
 	if got := w.log.LogEndOffset(); got != end {
 		w.t.Fatalf("log end offset %d, want %d", got, end)
 	}
+	if lost := w.log.Losses(); lost != nil {
+		w.t.Fatalf("a crash is taken for a loss: %v", lost)
+	}
 	if start := w.log.LogStartOffset(); start != 0 {
 		w.t.Fatalf("the log starts at %d", start)
 	}

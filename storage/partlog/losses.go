@@ -26,11 +26,11 @@ func (l *Log) noteLoss(base, from, to int64) {
 	}
 }
 
-// noteVanished records the flushed segments whose log file is gone although their indexes are
+// noteVanished records the closed segments whose log file is gone although their indexes are
 // not. bases are the remaining segments; a missing end shows in the caller's checkpoints.
 func (l *Log) noteVanished(vanished, bases []int64) {
 	for _, base := range vanished {
-		if i, _ := slices.BinarySearch(bases, base); i < len(bases) && base < l.recoveryPoint.Load() {
+		if i, _ := slices.BinarySearch(bases, base); i < len(bases) {
 			l.noteLoss(base, base, bases[i])
 		}
 	}

@@ -132,6 +132,9 @@ func (k *checked) checkCrash(mem *vfs.Mem, before, after model, flushed int64) {
 		k.t.Fatalf("open after a crash: %v", err)
 	}
 	defer l.Discard()
+	if lost := l.Losses(); lost != nil {
+		k.t.Fatalf("a crash is taken for a loss: %v", lost)
+	}
 	got := readAll(k.t, l)
 	if err := compareCrashed(l, got, before, flushed); err != nil {
 		if err2 := compareCrashed(l, got, after, flushed); err2 != nil {
