@@ -262,6 +262,7 @@ func (r *role) closeCoordinators() error {
 func (b *Broker) serveClients() error {
 	deps := b.sharedDeps()
 	deps.Channel = b.channel
+	deps.TopicPeers = b.newPeers("topic-propagation")
 	deps.Peers = b.newPeers("transaction-partitions")
 	deps.Replicas = replicaTable{b.replicas}
 	deps.Waiting = b.waiting

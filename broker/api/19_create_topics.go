@@ -18,6 +18,13 @@ func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) R
 	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreateTopics(request))
 }
 
+// awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.
+func (h *Handlers) awaitCreatedTopics(c *Context, request kmsg.Request, response kmsg.Response) {
+	if created, ok := response.(*kmsg.CreateTopicsResponse); ok && h.TopicPeers != nil {
+		h.topicCreator().AwaitPropagation(c, h.NodeID, h.TopicPeers, request.(*kmsg.CreateTopicsRequest), created)
+	}
+}
+
 func createTopicsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {
 	request := r.(*kmsg.CreateTopicsRequest)
 	response := kmsg.NewPtrCreateTopicsResponse()

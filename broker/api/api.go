@@ -57,6 +57,8 @@ type Deps struct {
 	Transactions backend.Transactions
 	LogLevels    backend.LogLevels // nil: clients cannot read or set log levels
 
+	// TopicPeers checks that other brokers serve a new topic. If nil, CreateTopics does not wait.
+	TopicPeers backend.Peers
 	// CheckSSL validates the certificates that a config change names. It may be nil.
 	CheckSSL func(next *config.Broker) error
 	// ProducerIDs is shared with the transaction coordinator. If nil, New creates one.

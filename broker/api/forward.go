@@ -49,6 +49,7 @@ func (h *Handlers) forward(c *Context, in inbound) Reply {
 		case err != nil:
 			return Respond(c.failed(in.request, err))
 		}
+		h.awaitCreatedTopics(c, in.request, response)
 		return Respond(response)
 	})
 }
