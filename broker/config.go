@@ -52,6 +52,9 @@ type Config struct {
 	// Unless advertised.listeners is set, clients that connect through it are given localhost and
 	// this port. 0 means the listener's own port, and applies only inside a detected container.
 	PublishedPort int
+	// ForwardedPort is the near port of a tunnel, such as kubectl port-forward, to the first client
+	// listener. If that is a wildcard listener, its loopback clients get this port. 0: no tunnel.
+	ForwardedPort uint16
 	// Admin is the HOST:PORT of the admin HTTP server. Empty or "off" disables it.
 	Admin string
 	// AdminFallback selects a free port, instead of failing, when the port of Admin is in use.

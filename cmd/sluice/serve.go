@@ -37,6 +37,7 @@ type serveFlags struct {
 	ephemeral bool
 	nodes     int
 	listen    string
+	forwarded string
 	published string
 	admin     string
 	set       []string
@@ -96,6 +97,8 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.listen, "listen", "", "serve clients on `HOST:PORT` (default localhost:9092; with --config the file's listeners)")
 	flags.StringVar(&f.published, "published-port", os.Getenv("SLUICE_PUBLISHED_PORT"), "the `PORT` of the host under which a container's listener is published, if not the same\n($SLUICE_PUBLISHED_PORT)")
 	flags.Lookup("published-port").DefValue = "" // the environment is not part of the help text
+	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
+	flags.Lookup("forwarded-port").DefValue = ""
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
@@ -283,13 +286,12 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 			return c, exit.Usagef("%s %s: want HOST:PORT", flag, address)
 		}
 	}
-	if f.published != "" {
-		port, err := strconv.ParseUint(f.published, 10, 16)
-		if err != nil || port == 0 {
-			return c, exit.Usagef("--published-port %s: want a port from 1 to 65535", f.published)
-		}
-		c.PublishedPort = int(port)
+	published, publishedErr := parsePort("--published-port", f.published)
+	forwarded, forwardedErr := parsePort("--forwarded-port", f.forwarded)
+	if err := errors.Join(publishedErr, forwardedErr); err != nil {
+		return c, err
 	}
+	c.PublishedPort, c.ForwardedPort = int(published), forwarded
 	if f.config != "" {
 		if c.Properties, err = properties.ReadFile(f.config); err != nil {
 			return c, err
@@ -311,6 +313,15 @@ func (f serveFlags) devProfile() (bool, error) {
 	default:
 		return f.config == "" && profile != "kafka", nil
 	}
+}
+
+// parsePort returns 0 for an empty text.
+func parsePort(flag, text string) (uint16, error) {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if text != "" && (err != nil || port == 0) {
+		return 0, exit.Usagef("%s %s: want a port from 1 to 65535", flag, text)
+	}
+	return uint16(port), nil
 }
 
 // parseSettings reads what --set has been given.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,13 +19,15 @@ import (
 // in a container without advertised.listeners. For a wildcard listener the first match wins:
 //
 //  1. A client that sent a TLS server name gets that name.
-//  2. A client on the loopback interface gets localhost.
+//  2. A client on the loopback interface gets localhost, and the forwarded port if there is one.
 //  3. A client that came through a published container port gets localhost and that port.
 //  4. Any other client gets the local address of its connection.
 type Resolver struct {
 	listeners map[string]config.Listener // by name
 	published published
-	gateways  func() []netip.Addr // next hops of the default routes
+	gateways  func() []netip.Addr   // next hops of the default routes
+	subnets   func() []netip.Prefix // of the local interfaces
+	forwarded int                   // the near port of a tunnel to published.listener; 0 if there is none
 }
 
 // published describes a container's published ports. Engines that rewrite source addresses make
@@ -33,17 +36,24 @@ type published struct {
 	active   bool   // a connection from the gateway came through a published port
 	listener string // the listener that port applies to
 	port     int    // the host's port; 0 if it equals the container's
+
+	// offSubnet extends active to any connection from outside the container's subnets. Docker
+	// Desktop's proxy has such a source address, not always a private one. Elsewhere the client may
+	// be routed to the container's own address, as with host networking or a pod.
+	offSubnet bool
 }
 
 var _ backend.Listeners = (*Resolver)(nil)
 
-// NewResolver returns a resolver for the advertised listeners. publishedPort applies to the first.
-func NewResolver(listeners []config.Listener, publishedPort int) *Resolver {
-	a := &Resolver{listeners: map[string]config.Listener{}, gateways: cachedGateways()}
+// NewResolver returns a resolver for the advertised listeners. The ports apply to the first.
+func NewResolver(listeners []config.Listener, publishedPort, forwardedPort int) *Resolver {
+	a := &Resolver{listeners: map[string]config.Listener{}, gateways: cached(defaultGateways), subnets: cached(localSubnets), forwarded: forwardedPort}
 	for _, l := range listeners {
 		a.listeners[l.Name] = l
 	}
 	a.published.active = publishedPort != 0 || inContainer(os.Getenv, os.Stat)
+	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease") // missing on other systems
+	a.published.offSubnet = inContainer(os.Getenv, os.Stat) && (publishedPort != 0 || isDesktopKernel(string(kernel)))
 	if len(listeners) > 0 {
 		a.published.listener, a.published.port = listeners[0].Name, publishedPort
 	}
@@ -61,10 +71,13 @@ func (a *Resolver) Advertised(from backend.Arrival) (host string, port int32, ok
 	}
 	local, isTCP := ipOf(from.Local)
 	remote, _ := ipOf(from.Remote)
-	outside := isTCP && !local.IsLoopback() && a.published.active && (remote == local || a.isGateway(remote))
+	outside := isTCP && !local.IsLoopback() && a.published.active && (remote == local || a.isProxy(remote))
 	port = int32(l.Port)
 	if outside && a.published.port != 0 && a.published.listener == l.Name {
 		port = int32(a.published.port)
+	}
+	if local.IsLoopback() && a.forwarded != 0 && a.published.listener == l.Name {
+		port = int32(a.forwarded)
 	}
 	switch {
 	case isHostName(from.ServerName):
@@ -75,13 +88,15 @@ func (a *Resolver) Advertised(from backend.Arrival) (host string, port int32, ok
 	return local.String(), port, true
 }
 
-func (a *Resolver) isGateway(remote netip.Addr) bool {
-	for _, gateway := range a.gateways() {
-		if gateway == remote {
+// isProxy reports whether the container engine forwards published ports from this address.
+func (a *Resolver) isProxy(remote netip.Addr) bool {
+	if a.published.offSubnet {
+		subnets := a.subnets()
+		if len(subnets) > 0 && !slices.ContainsFunc(subnets, func(s netip.Prefix) bool { return s.Contains(remote) }) {
 			return true
 		}
 	}
-	return false
+	return slices.Contains(a.gateways(), remote)
 }
 
 // ipOf returns the IP address without its zone, which is meaningless on another machine.
@@ -126,19 +141,19 @@ func inContainer(getenv func(string) string, stat func(string) (os.FileInfo, err
 	return getenv("container") != ""
 }
 
-// gatewayTTL is how long gateways are cached. A running container can join another network.
-const gatewayTTL = 2 * time.Second
+// networkTTL is how long gateways and subnets are cached. A container can join another network.
+const networkTTL = 2 * time.Second
 
-// cachedGateways returns a function that rereads the routing table at most once per gatewayTTL.
-func cachedGateways() func() []netip.Addr {
+// cached returns a function that calls read at most once per networkTTL.
+func cached[T any](read func() T) func() T {
 	var mu sync.Mutex
-	var known []netip.Addr
+	var known T
 	var readAt time.Time
-	return func() []netip.Addr {
+	return func() T {
 		mu.Lock()
 		defer mu.Unlock()
-		if now := time.Now(); readAt.IsZero() || now.Sub(readAt) > gatewayTTL {
-			known, readAt = defaultGateways(), now
+		if now := time.Now(); readAt.IsZero() || now.Sub(readAt) > networkTTL {
+			known, readAt = read(), now
 		}
 		return known
 	}
