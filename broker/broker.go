@@ -34,6 +34,7 @@ import (
 	"sluice/broker/server"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
+	"sluice/internal/scrub"
 	"sluice/replication/controller"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -89,6 +90,7 @@ type role struct {
 	registration *lifecycle.Broker
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
+	scrubber     *scrub.Scrubber
 	groups       *coordhost.Groups
 	transactions *coordhost.Transactions
 	producerIDs  *txnflow.ProducerIDs

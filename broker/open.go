@@ -81,6 +81,7 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.goRun(background, "broker heartbeats", b.registration.Run)
 	b.goRun(background, "log maintenance", b.replicas.Run)
+	b.goRun(background, "the scrubber", b.scrubber.Run)
 	if b.config.Dev {
 		upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: b.controller.Image, Controller: b.channel, Log: b.log}
 		if !upgrade.Try(ctx) { // before the first client reads the features
@@ -230,6 +231,7 @@ func (b *Broker) openPartitions() {
 		Failed:            b.directoryFailed,
 	})
 	b.closers = append(b.closers, b.replicas.Close)
+	b.scrubber = b.newScrubber()
 	b.fetchers = b.newFetchers()
 	b.closers = append(b.closers, func() error {
 		b.fetchers.Close()
@@ -280,7 +282,7 @@ func (b *Broker) serveClients() error {
 	})
 	node := &inspect.Node{
 		ID: b.nodeID(), Ready: b.Ready, Config: b.settings.Broker, Image: b.controller.Image,
-		Replicas: b.replicas, Fetchers: b.fetchers,
+		Replicas: b.replicas, Fetchers: b.fetchers, Scrubber: b.scrubber,
 		Groups: b.groups.Runtime, Transactions: b.transactions.Runtime,
 		Clock: b.clock, Log: b.log,
 	}

@@ -76,7 +76,7 @@ var edges = map[string][]string{
 	"broker/internal/advertise":  {"broker/internal/backend", "broker/config"},
 	"broker/internal/datadir":    {"broker/config", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/vfs"},
 	"broker/internal/feature":    {"replication/metadata"},
-	"broker/internal/inspect":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn", "broker/metrics", "internal/clock", "replication/fetcher", "replication/metadata", "replication/replica", "storage/producer"},
+	"broker/internal/inspect":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn", "broker/metrics", "internal/clock", "internal/scrub", "replication/fetcher", "replication/metadata", "replication/replica", "storage/producer"},
 	"broker/internal/kraft":      {"broker/config", "broker/internal/advertise", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/controller", "replication/metadata", "replication/quorum", "replication/transport"},
 	"broker/internal/lifecycle":  {"broker/internal/backend", "broker/internal/codec", "broker/config", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/metadata", "replication/transport", "storage/checkpoint", "storage/logdir"},
 	"broker/internal/listener":   {"broker/config", "broker/internal/kraft", "broker/server", "broker/ssl", "storage/vfs"},

@@ -15,6 +15,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
+	"sluice/internal/scrub"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -29,6 +30,7 @@ type Node struct {
 	Image        func() *metadata.Image
 	Replicas     *replica.Set
 	Fetchers     *fetcher.Set
+	Scrubber     *scrub.Scrubber
 	Groups       *coordinator.Runtime[*group.Machine]
 	Transactions *coordinator.Runtime[*txn.Machine]
 	Clock        clock.Clock
@@ -43,6 +45,7 @@ func (n *Node) Metrics() metrics.State {
 		Partitions:       n.partitions,
 		Replication:      n.replication,
 		Cleaner:          n.cleaner,
+		Scrubber:         n.scrubber,
 		TransactionalIDs: n.transactionalIDs,
 		Loads:            n.loads,
 		Groups:           n.groups,
