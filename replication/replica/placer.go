@@ -158,6 +158,10 @@ func (pl *placer) markStrays(image *metadata.Image) {
 			continue
 		}
 		for _, p := range d.dir.Partitions() {
+			if err := pl.repairTopicID(d, image, &p); err != nil {
+				pl.set.fail(d, err)
+				break
+			}
 			if pl.assigned(image, p) {
 				continue
 			}
@@ -187,4 +191,20 @@ func (pl *placer) assigned(image *metadata.Image, p logdir.Partition) bool {
 	t, ok := image.Topic(p.Topic)
 	return ok && (t.ID == p.TopicID || p.TopicID.IsZero()) && int(p.Partition) < len(t.Partitions) &&
 		slices.Contains(t.Partitions[p.Partition].Replicas, pl.set.options.NodeID)
+}
+
+// repairTopicID keeps a partition with a damaged topic id from being taken for a stray.
+func (pl *placer) repairTopicID(d *directory, image *metadata.Image, p *logdir.Partition) error {
+	t, ok := image.Topic(p.Topic)
+	if !ok {
+		return nil
+	}
+	repaired, err := d.dir.RepairTopicID(*p, t.ID)
+	if repaired {
+		pl.set.options.Log.Warn("repaired the topic id in partition.metadata", zap.String("dir", p.Path),
+			zap.Stringer("found", p.TopicID), zap.Stringer("topic_id", t.ID))
+		p.TopicID = t.ID
+		d.add(p.TopicPartition, t.ID)
+	}
+	return err
 }

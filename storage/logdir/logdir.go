@@ -260,7 +260,7 @@ func (d *Dir) checkOwner(m checkpoint.MetaProperties) error {
 			d.path, m.ClusterID, d.o.ClusterID)
 	}
 	if d.o.NodeID >= 0 && m.NodeID >= 0 && m.NodeID != d.o.NodeID {
-		return fmt.Errorf("log directory %s belongs to node %d, but node.id is %d: set node.id=%d if its content was moved here, or use another directory for a new node",
+		return fmt.Errorf("log directory %s belongs to node %d, but node.id is %d: set node.id=%d if its content was moved here, or use another directory for a new node (the id is in meta.properties)",
 			d.path, m.NodeID, d.o.NodeID, m.NodeID)
 	}
 	return nil

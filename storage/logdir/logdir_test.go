@@ -153,7 +153,7 @@ func TestOpen_RefusesWithASentence(t *testing.T) {
 		{"other cluster", formatted, func(o *Options) { o.ClusterID = "c2" },
 			"log directory data belongs to the cluster c1, but this broker is set up for the cluster c2: use another directory, or set the cluster id that the directory has", nil},
 		{"other node", formatted, func(o *Options) { o.NodeID = 2 },
-			"log directory data belongs to node 1, but node.id is 2: set node.id=1 if its content was moved here, or use another directory for a new node", nil},
+			"log directory data belongs to node 1, but node.id is 2: set node.id=1 if its content was moved here, or use another directory for a new node (the id is in meta.properties)", nil},
 		{"in use", inUse, func(*Options) {},
 			"log directory data is in use: another running broker holds data/.lock: locked by another process", vfs.ErrLocked},
 		{"not formatted", vfs.NewMem(), func(o *Options) { o.Create = false },
