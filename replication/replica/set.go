@@ -141,6 +141,13 @@ func (s *Set) fail(d *directory, err error) {
 	if s.options.Failed != nil {
 		s.options.Failed(d.Path(), err, online)
 	}
+	// Close the files, so that the volume can be unmounted. This comes last because it waits for
+	// any flush that is still running on the failed disk.
+	for _, r := range s.table.replicas() {
+		if current := r.current.Load(); current.dir == d {
+			current.log.Discard()
+		}
+	}
 }
 
 // LogDirs describes the log directories and what is in them, in the order of the configuration.
