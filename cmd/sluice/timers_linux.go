@@ -9,21 +9,21 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The Go runtime has a thread that looks after the others, sysmon. Each time that the process has something to do again, it looks every 20 µs for a
-// while. In a broker that is partly busy that takes a tenth of the CPU. By its timer slack, in ns, Linux may let a thread sleep longer than it asked for.
+// Timer slack, in nanoseconds, is how much longer than requested Linux may let a thread sleep. A
+// larger one saves the CPU that the runtime's sysmon thread spends polling (docs/decisions/0011).
 const (
 	usualTimerSlack  = 50_000
-	coarseTimerSlack = 4_000_000 // no time that matters to a broker is as short
+	coarseTimerSlack = 4_000_000 // shorter than any timeout that matters to a broker
 )
 
-// beganAnew is in the environment from an exec to the look at it, so that no system on which the slack does not last has the program begin for ever.
-const beganAnew = "SLUICE_BEGAN_ANEW"
+// reexecMarker prevents an exec loop on a system where the slack does not survive the exec.
+const reexecMarker = "SLUICE_BEGAN_ANEW"
 
-// coarsenTimers gives all threads of the process a larger timer slack, unless somebody has chosen one. A thread can set only its own, which those that it
-// starts inherit, and sysmon has been started before main: so the program begins anew, in the same process. That takes 5 ms.
+// coarsenTimers raises the timer slack of all threads, unless the parent process has chosen one.
+// A thread can set only its own slack and sysmon starts before main, so this re-executes the program.
 func coarsenTimers() error {
-	if os.Getenv(beganAnew) != "" {
-		return os.Unsetenv(beganAnew)
+	if os.Getenv(reexecMarker) != "" {
+		return os.Unsetenv(reexecMarker)
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -37,18 +37,18 @@ func coarsenTimers() error {
 	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, coarseTimerSlack, 0, 0, 0); err != nil {
 		return err
 	}
-	return beginAnew(program)
+	return reexec(program)
 }
 
-// beginAnew returns only if that fails.
-func beginAnew(program string) error {
+// reexec returns only if that fails.
+func reexec(program string) error {
 	var files unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
 		return err
 	}
-	err := unix.Exec(program, os.Args, append(os.Environ(), beganAnew+"=1"))
-	// For the new program Go has lowered the limit on open files to what it was before it raised it.
-	return fmt.Errorf("begin %s anew: %w", program, errors.Join(err, unix.Setrlimit(unix.RLIMIT_NOFILE, &files)))
+	err := unix.Exec(program, os.Args, append(os.Environ(), reexecMarker+"=1"))
+	// Before the exec, Go restored the original soft limit on open files; raise it again.
+	return fmt.Errorf("re-exec %s: %w", program, errors.Join(err, unix.Setrlimit(unix.RLIMIT_NOFILE, &files)))
 }
 
 // timerSlack is that of the calling thread, in ns.

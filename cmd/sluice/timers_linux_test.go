@@ -19,7 +19,7 @@ func timers() {
 		fmt.Println(err)
 	}
 	slack, err := timerSlack()
-	fmt.Println(os.Args[1:], slack, err, os.Getenv(beganAnew))
+	fmt.Println(os.Args[1:], slack, err, os.Getenv(reexecMarker))
 }
 
 func TestCoarsenTimers(t *testing.T) {
@@ -31,7 +31,7 @@ func TestCoarsenTimers(t *testing.T) {
 	}{
 		{name: "as usual", wantSlack: coarseTimerSlack},
 		{name: "chosen by who starts it", slack: 70_000, wantSlack: 70_000},
-		{name: "a slack that does not last", environ: []string{beganAnew + "=1"}, wantSlack: usualTimerSlack},
+		{name: "a slack that does not last", environ: []string{reexecMarker + "=1"}, wantSlack: usualTimerSlack},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			runtime.LockOSThread() // a process has the slack of the thread that starts it; this one ends with the test

@@ -11,6 +11,7 @@ var edges = map[string][]string{
 	"internal/properties": {"internal/textfile"},
 	"internal/clock":      {},
 	"internal/rate":       {},
+	"internal/memory":     {},
 	"internal/lint":       {},
 
 	// L1: bytes and schemas, no I/O
@@ -74,7 +75,8 @@ var edges = map[string][]string{
 	// L5: the composition root and the node services that it wires
 	"broker":                     {"..."},
 	"broker/internal/advertise":  {"broker/internal/backend", "broker/config"},
-	"broker/internal/datadir":    {"broker/config", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/vfs"},
+	"broker/internal/datadir":    {"broker/config", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
+	"broker/internal/control":    {"broker/config"},
 	"broker/internal/feature":    {"replication/metadata"},
 	"broker/internal/inspect":    {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn", "broker/metrics", "internal/clock", "internal/scrub", "replication/fetcher", "replication/metadata", "replication/replica", "storage/producer"},
 	"broker/internal/kraft":      {"broker/config", "broker/internal/advertise", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/controller", "replication/metadata", "replication/quorum", "replication/transport"},
@@ -98,14 +100,15 @@ var edges = map[string][]string{
 	"cmd/sluice/cli/connect":   {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/properties", "internal/textfile"},
 	"cmd/sluice/cli/admin":     {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
 	"cmd/sluice/cli/record":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
-	"cmd/sluice/cli/adminport": {"cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/wait":      {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":     {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},
+	"cmd/sluice/cli/adminport": {"broker/config", "cmd/sluice/cli/connect", "cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/doctor":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect"},
 }
 
 // modules says which modules outside the standard library a package may import, test files left out. Packages that are missing may import none.
 var modules = map[string][]string{
+	"internal/memory":               {"github.com/KimMachineGun/automemlimit"},
 	"protocol/compress":             {"github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 	"protocol/frame":                {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin"},
 	"protocol/record":               {"github.com/twmb/franz-go/pkg/kbin"},
@@ -148,6 +151,7 @@ var modules = map[string][]string{
 	"cmd/sluice/cli/admin":          {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/cli/record":         {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/reset":          {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/adminport":      {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/cli/wait":           {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/doctor":         {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/kafkatool": {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
