@@ -102,8 +102,7 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 		}
 		return result, partlog.Slice{FetchOffset: q.Offset}, nil
 	}
-	slice, err := reread(r, func(l *partlog.Log) (partlog.Slice, error) { return l.Read(q.Offset, q.MaxBytes, q.AtLeastOne, end) })
-	r.scrubRead(q, slice.Bytes, err)
+	slice, err := reread(r, func(l *partlog.Log) (partlog.Slice, error) { return r.readChecked(l, q, end) })
 	if err != nil {
 		return result, partlog.Slice{}, r.check(err)
 	}

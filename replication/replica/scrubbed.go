@@ -23,13 +23,20 @@ func AttachScrubber(s *Set, o scrub.Options) *scrub.Scrubber {
 	return s.scrubber
 }
 
-// scrubRead has the scrubber verify a range whose read failed, or that a lagging follower copies.
-// Such a follower rejects a damaged batch, but the protocol gives it no way to report that.
-func (r *Replica) scrubRead(q partition.ReadQuery, bytes int64, err error) {
-	copying := q.Follower != nil && bytes > 0 && q.Offset < r.HighWatermark()
-	if r.set.scrubber != nil && (copying || err != nil && damaged(err)) {
-		r.set.scrubber.Suspect(scrubbed{r}, q.Offset, bytes)
+// readChecked reads l up to end. It has the scrubber verify a range whose read failed, or that a
+// lagging follower copies: the follower rejects a damaged batch, but has no way to report that.
+func (r *Replica) readChecked(l *partlog.Log, q partition.ReadQuery, end int64) (partlog.Slice, error) {
+	slice, err := l.Read(q.Offset, q.MaxBytes, q.AtLeastOne, end)
+	lagging := q.Follower != nil && q.Offset < r.HighWatermark()
+	if err == nil && lagging {
+		if err = slice.CheckOrder(); err != nil {
+			slice.Close()
+		}
 	}
+	if r.set.scrubber != nil && (lagging || err != nil && damaged(err)) {
+		r.set.scrubber.Suspect(scrubbed{r}, q.Offset, slice.Bytes)
+	}
+	return slice, err
 }
 
 // scrubLog has the scrubber verify the whole log ahead of its pass.

@@ -75,6 +75,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 	defer s.log.release()
 	sc := newScanner(f, max(start.position, from), size)
 	defer sc.free()
+	next := s.baseOffset
 	if start.position > from {
 		_, first, err := sc.next()
 		if err != nil && !notBatch(err) {
@@ -86,6 +87,8 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 			sc.position = from
 		} else if first.NextOffset > offset {
 			return first, first.Position, true, nil
+		} else {
+			next = first.NextOffset
 		}
 	}
 	for {
@@ -96,9 +99,13 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 		if err != nil {
 			return Location{}, 0, false, err
 		}
+		if at.BaseOffset < next {
+			return Location{}, 0, false, s.outOfSequence(at)
+		}
 		if at.NextOffset > offset {
 			return at, at.Position, true, nil
 		}
+		next = at.NextOffset
 	}
 }
 

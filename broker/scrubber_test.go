@@ -1,0 +1,122 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+)
+
+// flipInBatch changes one byte of the batch at offset, in place.
+func (c *lossCluster) flipInBatch(node int, offset, at int64) {
+	r, err := c.nodes[node].replicas.Get("t", 0)
+	c.must(err)
+	_, slice, err := r.Read(anyReplicaAt(offset))
+	c.must(err)
+	defer slice.Close()
+	f, err := c.disks[node].OpenFile(slice.File.Name(), os.O_RDWR, 0)
+	c.must(err)
+	b := []byte{0}
+	_, readErr := f.ReadAt(b, slice.Position+at)
+	_, err = f.WriteAt([]byte{b[0] ^ 0x10}, slice.Position+at)
+	c.must(errors.Join(readErr, err, f.Close()))
+}
+
+func anyReplicaAt(offset int64) partition.ReadQuery {
+	return partition.ReadQuery{Offset: offset, AtLeastOne: true, AnyReplica: true, LeaderEpoch: -1, LastFetchedEpoch: -1}
+}
+
+// awaitFirstPass advances the fake time of the bubble past the scrubber's first pass.
+func awaitFirstPass() {
+	time.Sleep(20 * time.Second)
+	synctest.Wait()
+}
+
+func (c *lossCluster) scrubbedPartition() metadata.Partition {
+	topic, _ := c.nodes[0].controller.Image().Topic("t")
+	return topic.Partitions[0]
+}
+
+func (c *lossCluster) expectRepaired(nodes ...int) {
+	c.t.Helper()
+	for _, i := range nodes {
+		if stats := c.nodes[i].scrubber.Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
+			c.t.Errorf("node %d: %+v", i+1, stats)
+		}
+	}
+	if p := c.scrubbedPartition(); len(p.ISR) != 3 || slices.Contains(p.Directories, metadata.DirectoryLost) {
+		c.t.Errorf("not all replicas are back: %+v", p)
+	}
+	c.expectRecords(c.written)
+}
+
+const valueAt = 67 // in a batch of lossCluster
+
+func TestScrubber_DamagedLeaderResignsAndRepairsItself(t *testing.T) {
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		c.flipInBatch(0, 13, valueAt)
+		awaitFirstPass()
+		c.expectLeader(2)
+		c.expectRepaired(0)
+	})
+}
+
+func TestScrubber_EveryReplicaDamagedInOneSegment(t *testing.T) {
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		for node := range 3 { // each of the three offsets has one healthy copy
+			c.flipInBatch(node, int64(13+node), valueAt)
+			c.flipInBatch(node, int64(13+(node+1)%3), valueAt)
+		}
+		awaitFirstPass()
+		c.expectRepaired(0, 1, 2)
+	})
+}
+
+func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		for node := range 3 {
+			c.flipInBatch(node, 13, valueAt)
+		}
+		awaitFirstPass()
+		epoch := c.scrubbedPartition().LeaderEpoch
+		c.writeSegment()
+		time.Sleep(time.Minute)
+		if p := c.scrubbedPartition(); p.LeaderEpoch != epoch {
+			c.t.Errorf("leadership keeps moving: %+v", p)
+		}
+		for _, b := range c.nodes {
+			if d := b.scrubber.Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
+				c.t.Errorf("damaged: %+v", d)
+			}
+		}
+	})
+}
+
+func TestScrubber_ReassignmentThatMeetsDamageCompletes(t *testing.T) {
+	for field, at := range map[string]int64{"base offset": 6, "low base offset byte": 7, "length": 10, "leader epoch": 14, "magic": 16, "value": valueAt} {
+		for _, offset := range []int64{10, 13, 19} {
+			t.Run(fmt.Sprint(field, " ", offset), func(t *testing.T) {
+				runLossCluster(t, "1", []int32{1, 2}, func(c *lossCluster) {
+					awaitFirstPass() // the next one is hours away
+					c.flipInBatch(0, offset, at)
+					c.withClient(func(ctx context.Context, cl *kgo.Client) {
+						_, err := kadm.NewClient(cl).AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: {1, 2, 3}}})
+						c.must(err)
+					})
+					time.Sleep(10 * time.Second)
+					c.expectRepaired(0)
+				})
+			})
+		}
+	}
+}
