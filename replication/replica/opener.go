@@ -115,10 +115,16 @@ func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, 
 		return nil, err
 	}
 	o := op.logOptions(path, id, index, config, found)
+	cut := false
 	o.KeepDir = func() string {
+		cut = true
 		return d.dir.TruncatedPath(logdir.TopicPartition{Topic: name, Partition: index}, o.NowMs)
 	}
-	return partlog.Open(o)
+	log, err := partlog.Open(o)
+	if err == nil && cut && log.LogEndOffset() < found.highWatermark {
+		op.set.committedTruncations.Add(1)
+	}
+	return log, err
 }
 
 // openLogAt opens the log in a partition directory.

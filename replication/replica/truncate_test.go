@@ -89,3 +89,23 @@ func TestTruncate_BelowHighWatermark_CrashAnywhere(t *testing.T) {
 		t.Fatal(at, err)
 	}
 }
+
+func TestOpen_RecoveryBelowHighWatermark_IsCounted(t *testing.T) {
+	mem := vfs.NewMem()
+	w, _ := formerLeader(t, mem)
+	w.set.checkpointer.writeAll(highWatermarks)
+	w.fs = mem.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	const name = "/d1/t-0/00000000000000000000.log"
+	content, err := checkpoint.ReadFile(w.fs, name, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content[len(content)-1] ^= 1
+	if err := checkpoint.WriteFile(w.fs, name, content); err != nil {
+		t.Fatal(err)
+	}
+	w.start()
+	if got := w.set.Losses().Truncations; got != 1 {
+		t.Errorf("counted %d truncations, want 1", got)
+	}
+}

@@ -55,6 +55,17 @@ func (w *world) allowDamage() {
 	}
 }
 
+// acknowledgedEnd returns the offset of the first record that its producer may still retry. A replica
+// that is rebuilt after such a record was deleted cannot recognize the retry as a duplicate.
+func (w *world) acknowledgedEnd(p int) int64 {
+	for offset, s := range w.committed[p] {
+		if _, acked := w.acked[p][s.value]; !acked && s.value != "" {
+			return int64(offset)
+		}
+	}
+	return int64(len(w.committed[p]))
+}
+
 // damageRounds damages a replica, waits until it has recovered, and repeats that.
 func (w *world) damageRounds() {
 	for range 2 {

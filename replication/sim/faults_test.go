@@ -283,6 +283,9 @@ func (w *world) deleteRecords(p int) {
 	for _, r := range w.readers {
 		upTo = min(upTo, r.next[p])
 	}
+	if w.harm.files {
+		upTo = min(upTo, w.acknowledgedEnd(p))
+	}
 	if to == nil || upTo == 0 {
 		return
 	}
