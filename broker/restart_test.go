@@ -109,8 +109,8 @@ func (c *crashing) ask(i int) error {
 	return err
 }
 
-// TestStartsAtOnce: only a node by itself, without logs to recover, lets clients wait while it starts.
-func TestStartsAtOnce(t *testing.T) {
+// TestStartsImmediately: only a node by itself, without logs to recover, lets clients wait while it starts.
+func TestStartsImmediately(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		voters []config.Voter
