@@ -33,9 +33,24 @@ test: ## check formatting, vet and run the unit tests
 
 # ---- building
 
+BINARY := bin/sluice
 .PHONY: build
 build: ## build the static binary bin/sluice
-	go build -ldflags '$(LDFLAGS)' -o bin/sluice ./cmd/sluice
+	go build -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/sluice
+
+PREFIX ?= /usr/local
+.PHONY: install
+install: build ## install the binary in PREFIX/bin (/usr/local/bin)
+	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
+	install -m 0755 '$(BINARY)' "$(DESTDIR)$(PREFIX)/bin/sluice"
+
+DIST := dist
+.PHONY: dist release
+dist: ## build archives and deb, wheel and npm packages in dist/, for PLATFORMS (all six)
+	packaging/dist '$(DIST)' '$(VERSION)' $(PLATFORMS)
+
+release: ## create dist/release, a git repository with the module path MODULE and the tag VERSION
+	packaging/release '$(DIST)/release' '$(MODULE)' '$(VERSION)'
 
 .PHONY: cross
 cross: ## compile for every supported platform
@@ -118,7 +133,7 @@ sizes: ## list the longest files and the packages with the most exports
 COMPAT := cd compat-tests && SLUICE=$(CURDIR)/bin/sluice
 
 # COMMAND:PACKAGE
-SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybox-static shellcheck:shellcheck=0.9.*
+SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybox-static nc.openbsd:netcat-openbsd shellcheck:shellcheck=0.9.*
 .PHONY: system-packages
 system-packages: ## install the Debian packages that the tests and linters need, if missing (root)
 	@missing=; for pair in $(SYSTEM_PACKAGES); do command -v $${pair%:*} > /dev/null || missing="$$missing $${pair#*:}"; done; \
@@ -254,7 +269,7 @@ perf: ## build the load generator, compat-tests/bin/perf
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit platforms wire usage cluster eos frameworks suites)
+FULL := $(addprefix full-,unit platforms wire usage cluster eos frameworks packaging suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -277,5 +292,8 @@ full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s
 
 full-frameworks: compat-frameworks ## Streams, Connect, MirrorMaker 2, Spring, Spark and consoles
+
+full-packaging: ## install every Linux package and a release outside the checkout
+	packaging/test
 
 full-suites: compat-core ## the quick client suites
