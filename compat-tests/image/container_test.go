@@ -121,8 +121,8 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// enter is the script that becomes a container's first process.
-const enter = `mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && ip link set lo up && hostname container && root=$0 && user=$1 && shift && exec chroot --userspec="$user" "$root" "$@"`
+// enter is the script that becomes a container's first process. $VOLUMES lists the directories to turn into mount points.
+const enter = `for v in $VOLUMES; do mount --bind "$0$v" "$0$v"; done; mount --bind /dev "$0/dev" && mount -t proc proc "$0/proc" && ip link set lo up && hostname container && root=$0 && user=$1 && shift && exec chroot --userspec="$user" "$root" "$@"`
 
 // run starts a container. command is what takes the place of CMD; empty for CMD itself.
 func run(t *testing.T, root string, env []string, command ...string) *container {

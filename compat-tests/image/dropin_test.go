@@ -128,3 +128,18 @@ done; wait`)
 		})
 	}
 }
+
+func TestImage_Bitnami(t *testing.T) {
+	root := newRoot(t)
+	for _, id := range []string{"abcdefghijklmnopqrstuv", ""} { // the volume keeps its id
+		c := run(t, root, []string{
+			"VOLUMES=/bitnami", "KAFKA_KRAFT_CLUSTER_ID=" + id, "KAFKA_CFG_NODE_ID=0", "KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE=false",
+			"KAFKA_CFG_LISTENERS=IN://:9092,OUT://:9094", "KAFKA_CFG_ADVERTISED_LISTENERS=IN://localhost:9092,OUT://127.0.0.1:9094",
+			"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=IN:PLAINTEXT,OUT:PLAINTEXT", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=IN",
+		})
+		c.waitForLog(started)
+		c.wantOutput("sluice cluster describe -b localhost:9094", `(?s)abcdefghijklmnopqrstuv.*127\.0\.0\.1:9094`)
+		c.wantOutput("sluice config get broker 0 auto.create.topics.enable log.dirs", `(?s)false.*/bitnami/kafka/data`)
+		c.stop()
+	}
+}
