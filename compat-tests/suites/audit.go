@@ -104,7 +104,7 @@ func runSingly(ctx context.Context, s *suite, dir, work, only string, env []stri
 			}
 		}
 	}
-	return tests, errors.Join(append(errs, ctx.Err())...)
+	return tests, errors.Join(errors.Join(errs...), ctx.Err())
 }
 
 // runSingle returns the outcomes of one test and of its subtests.

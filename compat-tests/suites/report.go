@@ -20,13 +20,13 @@ var reportTemplate string
 // tally classifies the tests that pass against Kafka. Each test is in exactly one field.
 type tally struct {
 	// The tests that need a broker, by their outcome against Sluice.
-	Pass, Expected, Deliberate, Flaky, Fail int
+	Pass, Expected, Deliberate, Flaky, NotRun, Fail int
 	// The tests that are not evidence.
 	Brokerless, Empty, Unaudited int
 }
 
 // Counted is the number of tests that are evidence.
-func (t tally) Counted() int { return t.Pass + t.Expected + t.Deliberate + t.Flaky + t.Fail }
+func (t tally) Counted() int { return t.Pass + t.Expected + t.Deliberate + t.Flaky + t.NotRun + t.Fail }
 
 // Total is the number of tests that pass against Kafka.
 func (t tally) Total() int { return t.Counted() + t.Brokerless + t.Empty + t.Unaudited }
@@ -49,6 +49,8 @@ func (t *tally) add(outcome, reason string, f finding) {
 		t.Expected++
 	case outcome == flaky:
 		t.Flaky++
+	case outcome == skipped:
+		t.NotRun++
 	default:
 		t.Fail++
 	}
@@ -138,7 +140,8 @@ func (d *reportData) addSuite(s *suite, k kept, entries []waiting.Entry) {
 	v := judge(k.ours, k.kafka, entries)
 	row := &suiteRow{
 		Name: s.name, Client: s.client, Version: s.version, Source: s.source, Revision: k.ours.commit,
-		NoBaseline: len(v.better) + len(v.open), FailedTests: v.broken, FlakyTests: v.unsteady,
+		NoBaseline: len(v.better) + len(v.open), FlakyTests: v.unsteady,
+		FailedTests: slices.DeleteFunc(v.broken, func(test string) bool { return k.ours.outcome(test) == skipped }),
 	}
 	group := &d.Upstream
 	if s.own {

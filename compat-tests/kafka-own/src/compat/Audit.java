@@ -1,11 +1,20 @@
 package compat;
 
+import net.bytebuddy.ByteBuddy;
+import net.bytebuddy.dynamic.loading.ClassReloadingStrategy;
+import net.bytebuddy.implementation.Implementation;
+import net.bytebuddy.implementation.StubMethod;
+import net.bytebuddy.matcher.ElementMatchers;
+
+import org.apache.kafka.streams.integration.utils.EmbeddedKafkaCluster;
+
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
+import org.mockito.Mockito;
 
 import java.io.IOException;
 import java.lang.reflect.Method;
@@ -30,6 +39,18 @@ public final class Audit implements BeforeAllCallback, BeforeEachCallback, Invoc
     private static volatile Probe ofClass;
     private static volatile Probe current;
     private static int nextPort = 10000; // Never reused, and below the ephemeral range.
+
+    static {
+        if (ACTIVE) {
+            // Mockito attaches its agent on first use and stays broken if that is interrupted.
+            Mockito.mock(Runnable.class);
+            // This readiness check would fail every Streams class before its first test.
+            new ByteBuddy().with(Implementation.Context.Disabled.Factory.INSTANCE)
+                .redefine(EmbeddedKafkaCluster.class)
+                .method(ElementMatchers.named("verifyClusterReadiness")).intercept(StubMethod.INSTANCE)
+                .make().load(Audit.class.getClassLoader(), ClassReloadingStrategy.fromInstalledAgent());
+        }
+    }
 
     private static final class NeedsBroker extends AssertionError {
         NeedsBroker(String message) { super(message); }
