@@ -21,6 +21,7 @@ import (
 	"sluice/replication/quorum"
 	"sluice/storage/checkpoint"
 	"sluice/storage/partlog"
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
 
@@ -173,6 +174,10 @@ func parseAddress(s string) (quorum.Address, error) {
 // disk. It is enough for some thousand topics.
 const spareBytes = 1 << 20
 
+// cachedFiles is the size of the metadata log's own open-file cache. It must stay well below the
+// descriptor reserve (vfs.FilesOfMetadata), which the cached files may have been taken from.
+const cachedFiles = 4
+
 func (c *Controller) openPartition() (err error) {
 	config := partlog.DefaultConfig()
 	config.SegmentBytes, config.SegmentMs = defaultSegmentBytes, defaultSegmentMs
@@ -187,6 +192,7 @@ func (c *Controller) openPartition() (err error) {
 	// All of the log is scanned at each start: it is small, it is read anyway, and everything rests on it.
 	c.partition, err = partlog.Open(partlog.Options{
 		FS: c.options.FS, Dir: c.dir, Config: config, NowMs: c.options.NowMs(), Progress: c.progress, SpareBytes: spareBytes,
+		Handles: segment.NewHandles(cachedFiles),
 	})
 	return err
 }
