@@ -59,12 +59,13 @@ func (v *ConsumerMember) code(c *coder) {
 	c.nullableString(&v.Regex)
 	c.int32(&v.RebalanceTimeoutMs)
 	c.nullableString(&v.Assignor)
-	c.stateTags(tagged{name: "ClassicMemberMetadata", set: v.Classic != nil, code: v.codeClassic})
+	// Kafka writes this tag even when it is null.
+	c.stateTags(tagged{name: "ClassicMemberMetadata", set: true, code: v.codeClassic})
 }
 
 func (v *ConsumerMember) codeClassic(c *coder) {
-	present := int8(1)
-	if c.int8(&present); present <= 0 {
+	present := v.Classic != nil
+	if c.bool(&present); !present {
 		return
 	}
 	if !c.writing {
