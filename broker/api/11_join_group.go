@@ -66,6 +66,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 		ClientID:         c.ClientID,
 		ClientHost:       clientHost(c.RemoteAddr),
 		RandomUUID:       randomUUID(),
+		NewMemberID:      newMemberID(),
 	}
 	reply, complete := c.Pending()
 	h.parkGroup(request.Group, func(m *group.Machine, nowMs int64, t machine.Token) (machine.Effects, error) {

@@ -19,6 +19,8 @@ var rows = []row{
 	route(kmsg.SyncGroup, 0, 5, (*Handlers).syncGroup),
 	route(kmsg.DescribeGroups, 0, 6, (*Handlers).describeGroups),
 	route(kmsg.ListGroups, 0, 5, (*Handlers).listGroups),
+	route(kmsg.ConsumerGroupHeartbeat, 0, 1, (*Handlers).consumerGroupHeartbeat),
+	route(kmsg.ConsumerGroupDescribe, 0, 1, (*Handlers).consumerGroupDescribe),
 	route(kmsg.DeleteRecords, 0, 2, (*Handlers).deleteRecords),
 	route(kmsg.InitProducerID, 0, 5, (*Handlers).initProducerID),
 	route(kmsg.AddPartitionsToTxn, 0, 5, (*Handlers).addPartitionsToTxn),

@@ -50,8 +50,12 @@ func franzGo(t *testing.T, j job) {
 
 	seen := newValues()
 	consumer := func() *kgo.Client {
-		return open(kgo.ConsumerGroup(j.group), kgo.ConsumeTopics(j.topic), kgo.DisableAutoCommit(), kgo.HeartbeatInterval(500*time.Millisecond),
-			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.BlockRebalanceOnPoll())
+		opts := []kgo.Opt{kgo.ConsumerGroup(j.group), kgo.ConsumeTopics(j.topic), kgo.DisableAutoCommit(), kgo.HeartbeatInterval(500 * time.Millisecond),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.BlockRebalanceOnPoll()}
+		if j.consumerProtocol {
+			opts = append(opts, kgo.ServerSideBalancer())
+		}
+		return open(opts...)
 	}
 	poll := func(cl *kgo.Client, into *values) {
 		t.Helper()
@@ -79,6 +83,16 @@ func franzGo(t *testing.T, j job) {
 		return sum
 	}
 	members := func() (counts []int) {
+		if j.consumerProtocol {
+			described, err := adm.DescribeConsumerGroups(ctx, j.group)
+			if err != nil {
+				t.Fatalf("describe consumer group: %v", err)
+			}
+			for _, m := range described[j.group].Members {
+				counts = append(counts, len(m.Assignment[j.topic]))
+			}
+			return counts
+		}
 		described, err := adm.DescribeGroups(ctx, j.group)
 		if err != nil {
 			t.Fatalf("describe group: %v", err)

@@ -20,6 +20,7 @@ import (
 type job struct {
 	bootstrap, topic, group string
 	records                 int
+	consumerProtocol        bool
 }
 
 // client is a row of the matrix: a program, or a function for the Go libraries.
@@ -33,6 +34,8 @@ type client struct {
 	env     []string
 	// run is the job itself, for a library of this language.
 	run func(t *testing.T, j job)
+	// consumerProtocol makes the consumers use KIP-848.
+	consumerProtocol bool
 }
 
 const jvm = `set -e; version=$1; out=$PWD/out/$version; mkdir -p "$out"
@@ -68,6 +71,12 @@ func python(name, script, packages string) client {
 	}
 }
 
+// kip848 is the same job with group.protocol=consumer.
+func kip848(c client) client {
+	c.name, c.consumerProtocol, c.env = c.name+"-848", true, append(c.env, "GROUP_PROTOCOL=consumer")
+	return c
+}
+
 var matrix = []client{
 	{name: "franz-go", run: franzGo},
 	{name: "sarama", run: saramaClient},
@@ -86,6 +95,10 @@ var matrix = []client{
 	javaTransactions("4.4.0", "1.7.36"), // version 2 of transactions
 	javaTransactions("3.9.1", "1.7.36"),
 	javaTransactions("2.1.1", "1.7.25"),
+	kip848(client{name: "franz-go", run: franzGo}),
+	kip848(python("confluent-kafka", "confluent_smoke.py", "confluent-kafka==2.16.1")),
+	kip848(java("4.4.0", "1.7.36", "none,lz4")),
+	kip848(javaTransactions("4.4.0", "1.7.36")),
 	{name: "java-tools", install: []string{"../../reference/kafka", "install"}, dir: "javatools", command: []string{"./smoke.sh"}, env: []string{"KAFKA=" + reference()}},
 }
 
@@ -111,7 +124,7 @@ func TestSmoke(t *testing.T) {
 			suffix := make([]byte, 4)
 			_, _ = rand.Read(suffix)
 			name := "smoke-" + c.name + "-" + hex.EncodeToString(suffix)
-			j := job{bootstrap: at, topic: name, group: name + "-group", records: 10_000}
+			j := job{bootstrap: at, topic: name, group: name + "-group", records: 10_000, consumerProtocol: c.consumerProtocol}
 			if c.run != nil {
 				c.run(t, j)
 				return

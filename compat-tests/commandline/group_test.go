@@ -45,10 +45,14 @@ func TestConsume_MemberThatIsGone(t *testing.T) {
 
 // TestGroup_OfTheConsumerProtocol: a group whose members speak the protocol of KIP-848 is one as any other.
 func TestGroup_OfTheConsumerProtocol(t *testing.T) {
-	kafka := sluicetest.StartKafka(t, "../reference/kafka")
+	t.Run("kafka", func(t *testing.T) { manageConsumerGroup(t, sluicetest.StartKafka(t, "../reference/kafka")) })
+	t.Run("sluice", func(t *testing.T) { manageConsumerGroup(t, sluicetest.Start(t)) })
+}
+
+func manageConsumerGroup(t *testing.T, broker sluicetest.Broker) {
 	run := func(want int, says string, args ...string) {
 		t.Helper()
-		if out, code := sluicetest.Run(t, []string{"SLUICE_BOOTSTRAP=" + kafka.Bootstrap()}, args...); code != want || !strings.Contains(out, says) {
+		if out, code := sluicetest.Run(t, []string{"SLUICE_BOOTSTRAP=" + broker.Bootstrap()}, args...); code != want || !strings.Contains(out, says) {
 			t.Errorf("%v: exit code %d, want %d and %q:\n%s", args, code, want, says, out)
 		}
 	}
@@ -59,7 +63,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 	beat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	beat.Group, beat.MemberID, beat.RebalanceTimeoutMillis = "readers", "the-only-member", 60_000
 	beat.SubscribedTopicNames, beat.Topics = []string{"orders"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	member := sluicetest.Dial(t, kafka.Bootstrap())
+	member := sluicetest.Dial(t, broker.Bootstrap())
 	sluicetest.Eventually(t, time.Minute, func(context.Context) error { // the topic of the offsets is made when it is first asked for
 		sluicetest.Ask[*kmsg.FindCoordinatorResponse](member, find, 1)
 		if joined := sluicetest.Ask[*kmsg.ConsumerGroupHeartbeatResponse](member, beat, 1); joined.ErrorCode != 0 {
@@ -77,4 +81,12 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 	run(0, "orders          0       1      2", "group", "reset", "readers", "--to", "end")
 	run(0, "total lag 0", "group", "describe", "readers")
 	run(4, "the group nobody does not exist", "group", "describe", "nobody")
+}
+
+func TestGroup_UnknownWhileTheConsumerProtocolIsDisabled(t *testing.T) {
+	p := sluicetest.Start(t, "--set", "group.coordinator.rebalance.protocols=classic")
+	out, code := sluicetest.Run(t, []string{"SLUICE_BOOTSTRAP=" + p.Address}, "group", "describe", "nobody")
+	if code != 4 || !strings.Contains(out, "does not exist") {
+		t.Errorf("exit code %d: %s", code, out)
+	}
 }

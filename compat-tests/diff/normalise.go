@@ -77,6 +77,19 @@ var rules = map[string]rule{
 	"ListOffsetsResponse.Topics[].Partitions[].Timestamp":                          instant,
 	"FetchResponse.Topics[].Partitions[].RecordBatches":                            batches,
 
+	// Consumer groups: generated ids, and lists that Kafka builds from hash maps.
+	"ConsumerGroupHeartbeatResponse.MemberID":                                                        memberID,
+	"ConsumerGroupDescribeResponse.Groups":                                                           sorted("Group"),
+	"ConsumerGroupDescribeResponse.Groups[].Members":                                                 sorted("MemberType", "MemberID"),
+	"ConsumerGroupDescribeResponse.Groups[].Members[].MemberID":                                      memberID,
+	"ConsumerGroupDescribeResponse.Groups[].Members[].SubscribedTopics":                              sorted(""),
+	"ConsumerGroupHeartbeatResponse.Assignment.Topics[].TopicID":                                     topicID,
+	"ConsumerGroupHeartbeatResponse.Assignment.Topics[].Partitions":                                  sorted(""),
+	"ConsumerGroupDescribeResponse.Groups[].Members[].Assignment.TopicPartitions[].TopicID":          topicID,
+	"ConsumerGroupDescribeResponse.Groups[].Members[].Assignment.TopicPartitions[].Partitions":       sorted(""),
+	"ConsumerGroupDescribeResponse.Groups[].Members[].TargetAssignment.TopicPartitions[].TopicID":    topicID,
+	"ConsumerGroupDescribeResponse.Groups[].Members[].TargetAssignment.TopicPartitions[].Partitions": sorted(""),
+
 	// Where the two listen and keep their files.
 	"MetadataResponse.Brokers[].Port":               port,
 	"FindCoordinatorResponse.Port":                  port,

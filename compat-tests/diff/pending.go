@@ -22,7 +22,6 @@ type exemption struct {
 
 // exemptions are by the name under which they are met: a feature, a topic, a change of a subject. The last is of no name, and for those who add the API.
 var exemptions = map[string]exemption{
-	"group.version":       {kmsg.ConsumerGroupHeartbeat, "the feature of the new group protocol"},
 	"share.version":       {kmsg.ShareGroupHeartbeat, "the feature of share groups"},
 	"streams.version":     {kmsg.StreamsGroupHeartbeat, "the feature of streams groups"},
 	"__share_group_state": {kmsg.ReadShareGroupState, "the topic of the share coordinator, which Apache Kafka makes at the first request"},

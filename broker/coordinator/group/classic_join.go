@@ -10,9 +10,10 @@ import (
 // A JoinRequest is a JoinGroup request and what the machine needs of its surroundings.
 type JoinRequest struct {
 	*kmsg.JoinGroupRequest
-	ClientID   string
-	ClientHost string // as Kafka prints it: "/127.0.0.1"
-	RandomUUID string // what a new member id ends with
+	ClientID    string
+	ClientHost  string // as Kafka prints it: "/127.0.0.1"
+	RandomUUID  string // what a new member id ends with
+	NewMemberID string // the whole ID of a new member of a consumer group; RandomUUID if empty
 }
 
 // firstJoinNeedsID is the version of JoinGroup from which on a new member is first given an id, and joins with it.

@@ -16,7 +16,7 @@ import (
 
 func (o *op) joinAsClassic(g *consumerGroup, req *JoinRequest) *kmsg.JoinGroupResponse {
 	cfg := new(o.env.Consumer(g.id))
-	id := cmp.Or(req.MemberID, req.RandomUUID)
+	id := cmp.Or(req.MemberID, req.NewMemberID, req.RandomUUID)
 	if err := g.checkClassicJoin(cfg, id, req); err != nil {
 		return joinError("", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/coordinator/internal/assignor"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/logrecord"
 )
@@ -47,11 +48,28 @@ func (o *op) upgrade(classic *classicGroup, cfg *ConsumerConfig) (*consumerGroup
 		o.write(g, logrecord.KeyConsumerTargetAssignment, m.id, targetRecord(m.assigned.sorted()))
 		o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, m.record())
 	}
-	// The classic assignment may be incomplete or stale. Omitting the hash forces a new one.
-	o.write(g, logrecord.KeyConsumerGroupEpoch, "", &logrecord.ConsumerGroupEpoch{Epoch: epoch})
+	// Without a metadata hash the group rebalances, as it must if its assignment is unfinished.
+	current := &logrecord.ConsumerGroupEpoch{Epoch: epoch}
+	if classic.state == stateStable && g.isFullyAssigned(o.topics) {
+		current.MetadataHash = o.topics.hash(maps.Keys(g.topics))
+	}
+	o.write(g, logrecord.KeyConsumerGroupEpoch, "", current)
 	o.write(g, logrecord.KeyConsumerTargetEpoch, "", &logrecord.TargetEpoch{Epoch: epoch})
 	g.resume(o)
 	return g, nil
+}
+
+// isFullyAssigned reports whether members hold all subscribed partitions, and only their own topics.
+func (g *consumerGroup) isFullyAssigned(topics *Topics) bool {
+	for name := range g.topics {
+		topic, _ := topics.ByName(name)
+		for index := range topic.Partitions {
+			if g.owners[assignor.Partition{Topic: topic.ID, Index: index}] == 0 {
+				return false
+			}
+		}
+	}
+	return !g.hasUnsubscribedTarget("", topics)
 }
 
 func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMember, error) {

@@ -144,8 +144,8 @@ func (m *Machine) RegexesResolved(nowMs int64, job *RegexJob) machine.Effects {
 	return o.effects
 }
 
-// hasUnsubscribedTarget reports whether a member that switched to regex still has partitions of
-// its former subscription in its target. They need a new owner even if regex matches nothing.
+// hasUnsubscribedTarget reports whether a member with this regex ("" for none) has partitions of a
+// former subscription in its target. They need a new owner even if the regex matches nothing.
 func (g *consumerGroup) hasUnsubscribedTarget(regex string, topics *Topics) bool {
 	for id, m := range g.members {
 		unsubscribed := func(p assignor.Partition) bool { return !g.subscribes(m, p.Topic, topics) }

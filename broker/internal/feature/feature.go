@@ -21,7 +21,7 @@ var supported = []metadata.Feature{
 	{Name: metadata.FeatureMetadataVersion, Min: metadata.MinMetadataVersion, Max: metadata.LatestMetadataVersion, Bootstrap: metadata.LatestMetadataVersion},
 	{Name: metadata.FeatureKRaftVersion, Min: 0, Max: 1},
 	{Name: metadata.FeatureELR, Min: 0, Max: 1, Bootstrap: 1, NeedsMetadataVersion: metadata.LevelELR},
-	{Name: "group.version", Min: 0, Max: 1, Unserved: true},
+	{Name: "group.version", Min: 0, Max: 1, Bootstrap: 1},
 	{Name: "share.version", Min: 0, Max: 2, Unserved: true},
 	{Name: "streams.version", Min: 0, Max: 1, Unserved: true},
 	{Name: TransactionVersion, Min: 0, Max: 2, Bootstrap: 2},

@@ -6,14 +6,14 @@ import (
 )
 
 func TestBootstrap(t *testing.T) {
-	older := map[string]int16{"metadata.version": 21, "transaction.version": 0, "group.version": 1}
+	older := map[string]int16{"metadata.version": 21, "transaction.version": 0, "share.version": 1}
 	for _, c := range []struct {
 		name           string
 		release, given map[string]int16
 		want           map[string]int16 // what is not 0
 		refused        string
 	}{
-		{name: "this release", want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "transaction.version": 2}},
+		{name: "this release", want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "group.version": 1, "transaction.version": 2}},
 		{name: "another", release: older, want: map[string]int16{"metadata.version": 21}},
 		{name: "one by one", given: map[string]int16{"transaction.version": 1, "group.version": 0},
 			want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "transaction.version": 1}},

@@ -25,8 +25,11 @@ public class Smoke {
     }
 
     static KafkaConsumer<String, String> consumer(String client) {
-        return new KafkaConsumer<>(props("group.id", group, "client.id", client, "auto.offset.reset", "earliest", "enable.auto.commit", "false",
-            "session.timeout.ms", "10000", "heartbeat.interval.ms", "500", "max.poll.records", "200"), new StringDeserializer(), new StringDeserializer());
+        Properties p = props("group.id", group, "client.id", client, "auto.offset.reset", "earliest", "enable.auto.commit", "false",
+            "max.poll.records", "200");
+        String protocol = System.getenv("GROUP_PROTOCOL");
+        p.putAll(protocol != null ? props("group.protocol", protocol) : props("session.timeout.ms", "10000", "heartbeat.interval.ms", "500"));
+        return new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer());
     }
 
     static void produce(String codec, int count, String prefix) throws Exception {

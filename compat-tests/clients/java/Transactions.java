@@ -26,6 +26,7 @@ public class Transactions {
 
     static KafkaConsumer<String, String> consumer(String group, String isolation) {
         return new KafkaConsumer<>(props("group.id", group, "isolation.level", isolation, "auto.offset.reset", "earliest", "enable.auto.commit", "false",
+            "group.protocol", System.getenv().getOrDefault("GROUP_PROTOCOL", "classic"),
             "max.poll.records", "" + PER_TRANSACTION), new StringDeserializer(), new StringDeserializer());
     }
 

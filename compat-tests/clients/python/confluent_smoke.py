@@ -22,8 +22,10 @@ def produce(codec, count, prefix):
 
 
 def consumer(client):
+    protocol = os.environ.get("GROUP_PROTOCOL")
+    membership = {"group.protocol": protocol} if protocol else {"session.timeout.ms": 10000, "heartbeat.interval.ms": 500}
     c = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "client.id": client, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                  "session.timeout.ms": 10000, "heartbeat.interval.ms": 500})
+                  **membership})
     c.subscribe([TOPIC])
     return c
 

@@ -29,7 +29,7 @@ func findConsumerGroup(ctx context.Context, c *connect.Client, group string) (g 
 		return g, false, c.Explain(err)
 	}
 	g = described[group]
-	if errors.Is(g.Err, kerr.GroupIDNotFound) {
+	if errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion) { // the protocol is disabled
 		return g, false, nil
 	}
 	return g, true, refusedGroup(c, "describe", group, g.Err, "")
