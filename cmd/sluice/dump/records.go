@@ -70,11 +70,14 @@ func clusterRecord(p *printer, r record.Record) (string, error) {
 	return fmt.Sprintf("version=%d %s", version, structure(c)), nil
 }
 
-// groupRecord decodes what the classic group protocol writes; records of the newer protocols are given as bytes with their type.
+// groupRecord decodes a record of __consumer_offsets. An unknown type is printed as bytes.
 func groupRecord(p *printer, r record.Record) (string, error) {
 	key, err := logrecord.ParseGroupKey(r.Key)
 	if err != nil {
 		return orPlain(p, r, "", err)
+	}
+	if key.IsGroupState() {
+		return groupStateRecord(p, r)
 	}
 	if !key.Known() {
 		text, _ := plainRecord(p, r)
@@ -94,6 +97,21 @@ func groupRecord(p *printer, r record.Record) (string, error) {
 	}
 	v, err := logrecord.ParseGroupMetadataValue(r.Value)
 	return orPlain(p, r, text+fields(reflect.ValueOf(v)), err)
+}
+
+func groupStateRecord(p *printer, r record.Record) (string, error) {
+	key, value, err := logrecord.ParseGroupState(r.Key, r.Value)
+	if err != nil {
+		return orPlain(p, r, "", err)
+	}
+	text := fmt.Sprintf("%s group=%q ", key.Schema(), key.Group)
+	if key.Item != "" {
+		text += fmt.Sprintf("item=%q ", key.Item)
+	}
+	if value == nil {
+		return text + "deleted", nil
+	}
+	return text + fields(reflect.ValueOf(value).Elem()), nil
 }
 
 func txnRecord(p *printer, r record.Record) (string, error) {

@@ -23,7 +23,7 @@ import (
 func NewConfigCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Get, set and delete configs of topics and brokers",
+		Short: "Get, set and delete configs of topics, groups and brokers",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -44,9 +44,9 @@ func newConfigGetCommand() *cobra.Command {
 	var format output.Format
 	var all bool
 	cmd := &cobra.Command{
-		Use:   "get topic|broker NAME [KEY...]",
+		Use:   "get topic|group|broker NAME [KEY...]",
 		Short: "Show configs, and where each value comes from",
-		Long: `Show configs, and where each value comes from. NAME is a topic, or a broker's id; "default" stands for all brokers.
+		Long: `Show configs, and where each value comes from. NAME is a topic, a group, or a broker's id; "default" stands for all brokers.
 Without KEY, those are shown that somebody has set; --all shows the defaults, too.`,
 		Example: `  sluice config get topic orders
   sluice config get topic orders retention.ms cleanup.policy
@@ -96,11 +96,12 @@ Without KEY, those are shown that somebody has set; --all shows the defaults, to
 func newConfigSetCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
-		Use:   "set topic|broker NAME KEY=VALUE...",
+		Use:   "set topic|group|broker NAME KEY=VALUE...",
 		Short: "Set configs; the others stay as they are",
-		Long: `Set configs; the others stay as they are. NAME is a topic, or a broker's id; "default" stands for all brokers.
+		Long: `Set configs; the others stay as they are. NAME is a topic, a group, or a broker's id; "default" stands for all brokers.
 Either all of the values are set, or none.`,
 		Example: `  sluice config set topic orders retention.ms=86400000
+  sluice config set group readers consumer.session.timeout.ms=60000
   sluice config set broker default log.retention.ms=604800000`,
 		Args:              exit.Args(cobra.MinimumNArgs(3)),
 		ValidArgsFunction: completeEntities(&f),
@@ -123,7 +124,7 @@ Either all of the values are set, or none.`,
 func newConfigDeleteCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
-		Use:   "delete topic|broker NAME KEY...",
+		Use:   "delete topic|group|broker NAME KEY...",
 		Short: "Delete configs that were set, so that the defaults hold again",
 		Example: `  sluice config delete topic orders retention.ms
   sluice config delete broker default log.retention.ms`,
@@ -162,7 +163,7 @@ const defaultBroker = "default"
 
 func checkEntity(kind, name string) error {
 	switch kind {
-	case "topic":
+	case "topic", "group":
 		return nil
 	case "broker":
 		if id, err := strconv.ParseInt(name, 10, 32); name != defaultBroker && (err != nil || id < 0) {
@@ -170,16 +171,19 @@ func checkEntity(kind, name string) error {
 		}
 		return nil
 	}
-	return exit.Usagef("%s: want topic or broker", kind)
+	return exit.Usagef("%s: want topic, group or broker", kind)
 }
 
-// describeConfigs asks for all configs of one topic or broker, sorted by key.
+// describeConfigs asks for all configs of one topic, group or broker, sorted by key.
 func describeConfigs(ctx context.Context, c *connect.Client, kind, name string) ([]kadm.Config, error) {
 	var described kadm.ResourceConfigs
 	var err error
-	if kind == "topic" {
+	switch kind {
+	case "topic":
 		described, err = c.Admin.DescribeTopicConfigs(ctx, name)
-	} else {
+	case "group":
+		described, err = describeGroupConfigs(ctx, c, name)
+	default:
 		if err := checkBroker(ctx, c, name); err != nil {
 			return nil, err
 		}
@@ -203,13 +207,16 @@ func describeConfigs(ctx context.Context, c *connect.Client, kind, name string) 
 	return configs, nil
 }
 
-// alterConfigs changes configs of one topic or broker, all or none.
+// alterConfigs changes configs of one topic, group or broker, all or none.
 func alterConfigs(ctx context.Context, c *connect.Client, kind, name string, changes []kadm.AlterConfig) error {
 	var altered kadm.AlterConfigsResponses
 	var err error
-	if kind == "topic" {
+	switch kind {
+	case "topic":
 		altered, err = c.Admin.AlterTopicConfigs(ctx, changes, name)
-	} else {
+	case "group":
+		altered, err = alterGroupConfigs(ctx, c, name, changes)
+	default:
 		if err := checkBroker(ctx, c, name); err != nil {
 			return err
 		}
@@ -264,6 +271,8 @@ func sourceName(s kmsg.ConfigSource) string {
 	switch s {
 	case kmsg.ConfigSourceDynamicTopicConfig:
 		return "topic"
+	case kmsg.ConfigSourceGroupConfig:
+		return "group"
 	case kmsg.ConfigSourceDynamicBrokerConfig:
 		return "broker"
 	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
@@ -280,9 +289,11 @@ func completeEntities(f *connect.Flags) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		switch {
 		case len(args) == 0:
-			return []string{"topic", "broker"}, cobra.ShellCompDirectiveNoFileComp
+			return []string{"topic", "group", "broker"}, cobra.ShellCompDirectiveNoFileComp
 		case len(args) == 1 && args[0] == "topic":
 			return CompleteTopics(f)(cmd, args, toComplete)
+		case len(args) == 1 && args[0] == "group":
+			return completeGroups(f)(cmd, args, toComplete)
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
