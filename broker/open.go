@@ -283,7 +283,7 @@ func (b *Broker) serveClients() error {
 	node := &inspect.Node{
 		ID: b.nodeID(), Ready: b.Ready, Config: b.settings.Broker, Image: b.controller.Image,
 		Replicas: b.replicas, Fetchers: b.fetchers, Scrubber: b.scrubber,
-		Groups: b.groups.Runtime, Transactions: b.transactions.Runtime,
+		Groups: b.groups.Runtime, Rebalances: b.groups.Rebalances, Transactions: b.transactions.Runtime,
 		Clock: b.clock, Log: b.log,
 	}
 	b.metrics.SetState(node.Metrics())

@@ -18,6 +18,8 @@ type State struct {
 	Replication func() Replication
 	// TransactionalIDs are how many this broker coordinates, by the state of their transaction.
 	TransactionalIDs func(yield func(state string, ids int) bool)
+	// Rebalances counts the rebalances since the start, by group type.
+	Rebalances func(yield func(groupType string, n int64) bool)
 	// Loads is how the coordinators of this broker have loaded their partitions, by the coordinator's name.
 	Loads func(yield func(coordinator string, l Loads) bool)
 }
@@ -73,6 +75,7 @@ type Cleaner struct {
 type Group struct {
 	Group, State string
 	Members      int
+	Type         string
 }
 
 // Lag is how far a group is behind in one partition.
@@ -182,8 +185,18 @@ func (s *State) collect(emit page) {
 		}
 	}
 	if s.Groups != nil {
+		counts := map[Group]int{}
 		for g := range s.Groups {
 			emit.send(groupMembers, float64(g.Members), label(g.Group), g.State)
+			counts[Group{State: g.State, Type: g.Type}]++
+		}
+		for g, n := range counts {
+			emit.send(groupCount, float64(n), g.State, g.Type)
+		}
+	}
+	if s.Rebalances != nil {
+		for groupType, n := range s.Rebalances {
+			emit.send(groupRebalances, float64(n), groupType)
 		}
 	}
 	if s.Lags != nil {

@@ -54,7 +54,10 @@ func populated() *Broker {
 		Loads: func(yield func(string, Loads) bool) {
 			yield("transaction", Loads{Partitions: 3, Total: 1500 * time.Millisecond, Slowest: time.Second})
 		},
-		Groups: func(yield func(Group) bool) { yield(Group{Group: "billing\xff", State: "Stable", Members: 3}) },
+		Groups: func(yield func(Group) bool) {
+			yield(Group{Group: "billing\xff", State: "Stable", Members: 3, Type: "consumer"})
+		},
+		Rebalances: func(yield func(string, int64) bool) { yield("consumer", 2) },
 		Replication: func() Replication {
 			return Replication{ISRShrinks: 5, ISRExpands: 4, ISRFailures: 1, FailedPartitions: 2, MaxLag: 7}
 		},
@@ -103,6 +106,12 @@ sluice_response_errors_total{api="Fetch",error="NONE"} 2
 sluice_response_errors_total{api="Fetch",error="UNKNOWN_SERVER_ERROR"} 1
 sluice_response_errors_total{api="Fetch",error="UNKNOWN_TOPIC_OR_PARTITION"} 1
 sluice_response_errors_total{api="Fetch",error="other"} 1
+# HELP sluice_groups Groups that this broker coordinates, by state and type.
+# TYPE sluice_groups gauge
+sluice_groups{state="Stable",type="consumer"} 1
+# HELP sluice_group_rebalances_total Rebalances that this broker has started, by group type. The log has the cause of each.
+# TYPE sluice_group_rebalances_total counter
+sluice_group_rebalances_total{type="consumer"} 2
 # HELP sluice_group_lag_records High watermark minus committed offset, of groups that this broker coordinates and partitions that it leads; 0 when the commit is ahead.
 # TYPE sluice_group_lag_records gauge
 sluice_group_lag_records{group="\"billing\\xff\"",partition="0",topic="orders"} 0
@@ -144,6 +153,7 @@ sluice_cleaner_uncleanable_partitions{log_dir="/d1"} 1
 `
 	if err := testutil.GatherAndCompare(gatherer(populated()), strings.NewReader(want), "sluice_topic_bytes_in_total", "sluice_connections",
 		"sluice_request_phase_seconds_total", "sluice_response_errors_total", "sluice_group_lag_records",
+		"sluice_groups", "sluice_group_rebalances_total",
 		"sluice_last_stable_offset_lag_records", "sluice_partitions_with_late_transactions", "sluice_transaction_verification_failures_total",
 		"sluice_transactional_ids", "sluice_coordinator_partition_load_seconds_total",
 		"sluice_ready", "sluice_log_dir_offline", "sluice_log_dir_full", "sluice_log_dir_free_bytes",

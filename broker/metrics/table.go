@@ -82,6 +82,8 @@ const (
 	coordinatorLoadMax
 	groupLag
 	groupMembers
+	groupCount
+	groupRebalances
 	buildInfo
 	rowCount
 )
@@ -211,6 +213,11 @@ var table = [rowCount]Row{
 		"High watermark minus committed offset, of groups that this broker coordinates and partitions that it leads; 0 when the commit is ahead.", ""},
 	groupMembers: {"sluice_group_members", Gauge, "members", []string{"group", "state"},
 		"Members of a group that this broker coordinates, with the group's state.", "kafka.server:type=group-coordinator-metrics,name=group-count"},
+	groupCount: {"sluice_groups", Gauge, "groups", []string{"state", "type"},
+		"Groups that this broker coordinates, by state and type.", "kafka.server:type=group-coordinator-metrics,name=consumer-group-count"},
+	groupRebalances: {"sluice_group_rebalances_total", Counter, "rebalances", []string{"type"},
+		"Rebalances that this broker has started, by group type. The log has the cause of each.",
+		"kafka.server:type=group-coordinator-metrics,name=consumer-group-rebalance-count"},
 
 	buildInfo: {"sluice_build_info", Gauge, "constant", []string{"version"},
 		"Always 1; the label says what runs.", "kafka.server:type=app-info"},

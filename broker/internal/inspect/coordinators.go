@@ -50,7 +50,7 @@ func (n *Node) groups(yield func(metrics.Group) bool) {
 	var all []metrics.Group
 	walk(n, group.Topic, n.Groups, func(m *group.Machine) {
 		for g := range m.Summaries() {
-			all = append(all, metrics.Group{Group: g.Group, State: g.State, Members: g.Members})
+			all = append(all, metrics.Group{Group: g.Group, State: g.State, Members: g.Members, Type: g.Type})
 		}
 	})
 	slices.Values(all)(yield)

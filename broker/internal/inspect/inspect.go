@@ -32,6 +32,7 @@ type Node struct {
 	Fetchers     *fetcher.Set
 	Scrubber     *scrub.Scrubber
 	Groups       *coordinator.Runtime[*group.Machine]
+	Rebalances   func(yield func(groupType string, n int64) bool)
 	Transactions *coordinator.Runtime[*txn.Machine]
 	Clock        clock.Clock
 	Log          *zap.Logger
@@ -49,6 +50,7 @@ func (n *Node) Metrics() metrics.State {
 		TransactionalIDs: n.transactionalIDs,
 		Loads:            n.loads,
 		Groups:           n.groups,
+		Rebalances:       n.Rebalances,
 		Lags:             n.lags,
 	}
 }
