@@ -145,7 +145,7 @@ func regexSubscription(r *Run, a, b consumer) {
 	}
 	a.regex, b.regex = new(r.name("t+")), new(r.name("t+"))
 	a.beat(r, "joins with a new regex")
-	a.awaitEpoch(r, "gets the matching topic", 2)
+	a.awaitEpoch(r, "gets the matching topic", 3)
 	b.beat(r, "joins with a known regex")
 	a.regex = new("")
 	a.beat(r, "drops the regex")
