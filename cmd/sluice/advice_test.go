@@ -106,6 +106,16 @@ func TestAdvice_MemberIsNotFormatted(t *testing.T) {
 	}
 }
 
+func TestAdvice_WipedControllerStartsNoSecondQuorum(t *testing.T) {
+	eachKind(t, "dynamic", func(t *testing.T, kind string) {
+		n, dir := withRecord(t, kind, combined, combined, combined)
+		n.check(os.RemoveAll(dir))
+		n.configs[0].Dev, n.configs[0].ClusterID = true, nodesClusterID // as in a container
+		n.check(n.run(0, n.advice(firstCommand)))
+		n.startsWithTheRecord()
+	})
+}
+
 func TestAdvice_MemberLostItsMetadataLog(t *testing.T) {
 	eachKind(t, "dev static dynamic", func(t *testing.T, kind string) {
 		n, dir := withRecord(t, kind, combined, combined, combined)

@@ -101,7 +101,7 @@ func isFormatted(fsys vfs.FS, dir string) (bool, error) {
 }
 
 // formatEmpty formats the directories if none is formatted, generating a cluster id if needed. A
-// controller without static voters starts its own quorum.
+// lone controller without static voters starts its own quorum.
 func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broker, clusterID string) error {
 	for _, dir := range dirs {
 		if formatted, err := isFormatted(fsys, dir); err != nil || formatted {
@@ -110,6 +110,10 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 	}
 	if err := refuseForeign(fsys, dirs, metadataDir); err != nil {
 		return err
+	}
+	standalone := c.IsController && !kraft.Static(c)
+	if standalone && kraft.HasPeers(c) { // a second quorum would split the cluster
+		return fmt.Errorf("the data directory is not formatted, and this controller is one of several without controller.quorum.voters: %s", howToFormat(fsys, dirs, c))
 	}
 	if clusterID == "" {
 		if kraft.HasPeers(c) {
@@ -121,7 +125,6 @@ func formatEmpty(fsys vfs.FS, dirs []string, metadataDir string, c *config.Broke
 		}
 		clusterID = id.String()
 	}
-	standalone := c.IsController && len(c.ControllerQuorumVoters) == 0 && len(c.ControllerQuorumBootstrapServers) > 0
 	o, err := formatOptions(c, fsys, Formatting{ClusterID: clusterID, Standalone: standalone})
 	if err == nil {
 		o.Dirs, o.MetadataDir = dirs, metadataDir
