@@ -78,8 +78,11 @@ func (s *Scrubber) fetch(ctx context.Context, from metadata.BrokerID, r Replica,
 func local(log *partlog.Log) source {
 	return func(ctx context.Context, offset int64) ([]byte, int64, error) {
 		slice, err := log.Read(offset, fetchBytes, true, log.LogEndOffset())
+		if err != nil {
+			return nil, 0, err
+		}
 		defer slice.Close()
-		if err = errors.Join(err, ctx.Err()); err != nil || slice.Bytes == 0 {
+		if err := ctx.Err(); err != nil || slice.Bytes == 0 {
 			return nil, 0, err
 		}
 		batches := make([]byte, slice.Bytes)

@@ -43,7 +43,7 @@ func (w *endWatch) idle(ctx context.Context) error {
 	err := w.probe(ctx)
 	w.probedAt = time.Now()
 	if w.remaining.done() || ctx.Err() != nil || time.Since(w.progressAt) < w.client.Timeout() {
-		return nil
+		return nil //nolint:nilerr // a failed probe is retried, and the caller reports cancellation
 	}
 	reason := fmt.Errorf("no progress for %v (--timeout)", w.client.Timeout())
 	if err != nil {
