@@ -122,6 +122,7 @@ func (a *audit) afterOpen(log *partlog.Log, electable bool) (loss, error) {
 	for _, gap := range log.Losses() {
 		l.addGap(recovery.Damaged, &gap)
 	}
+	l.addGap(recovery.Damaged, log.DisplacedEnd(max(a.checkpoints.recoveryPoint, a.checkpoints.highWatermark)))
 	l.addGap(unflushed, a.head)
 	if !a.compacted {
 		gap, err := log.FirstGap(max(a.checkpoints.cleanedTo, l.AcceptedTo))

@@ -16,6 +16,29 @@ import (
 // compaction explains. Open repairs the evidence, so a later Open does not report them again.
 func (l *Log) Losses() []Gap { return l.losses }
 
+// DisplacedEnd returns the gap before the last batch if, without that gap, the log would end
+// exactly at a checkpointed offset. The batch's base offset is then damaged, which neither its
+// checksum nor a later batch can show. Read errors are left to readers and the scrubber.
+func (l *Log) DisplacedEnd(checkpointed int64) *Gap {
+	s, end := l.last(), l.end.Load()
+	if checkpointed <= s.BaseOffset() || checkpointed >= end {
+		return nil
+	}
+	last, found, err := s.Find(checkpointed - 1)
+	if err != nil || !found || last.NextOffset != end {
+		return nil
+	}
+	from := last.BaseOffset - (end - checkpointed)
+	previous, found, err := s.Find(from - 1)
+	if last.Position == 0 {
+		previous.NextOffset = s.BaseOffset()
+	}
+	if err != nil || !found || previous.NextOffset != from {
+		return nil
+	}
+	return &Gap{File: l.logPath(s.BaseOffset()), From: from, To: last.BaseOffset}
+}
+
 func (l *Log) logPath(base int64) string {
 	return path.Join(l.dir, segment.FileName(base, segment.LogSuffix))
 }

@@ -245,6 +245,9 @@ func (l *Log) openSegments(f folder, clean bool) (recovered bool, err error) {
 			l.report(Recovery{SegmentBase: s.BaseOffset(), Repaired: fmt.Sprintf("%d bytes after the last whole batch of a log that was closed", rest)})
 			scanFrom = last
 		}
+		if flushed := l.recoveryPoint.Load(); flushed > s.BaseOffset() && flushed != s.NextOffset() {
+			scanFrom = last // LoadEnd trusts the last header, which the checkpoint contradicts
+		}
 	}
 	if scanFrom > last {
 		return false, nil
