@@ -59,11 +59,16 @@ func (l *Log) noteVanished(vanished, bases []int64) {
 	}
 }
 
-// beingDeleted reports whether a deletion of the segment's files had begun.
+// beingDeleted reports whether an interrupted deletion explains a segment's missing log file.
+// The leftovers of a finished compaction, which include the offset index, do not.
 func beingDeleted(names []fs.DirEntry, base int64) bool {
-	prefix := segment.FileName(base, ".")
 	return slices.ContainsFunc(names, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), prefix) && strings.HasSuffix(e.Name(), segment.DeletedSuffix)
+		suffix, ok := strings.CutPrefix(e.Name(), segment.FileName(base, segment.LogSuffix))
+		if !ok || !strings.HasSuffix(suffix, segment.DeletedSuffix) {
+			return false
+		}
+		index := segment.FileName(base, segment.OffsetSuffix+suffix)
+		return suffix == segment.DeletedSuffix || !slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == index })
 	})
 }
 
