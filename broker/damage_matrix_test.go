@@ -1,0 +1,264 @@
+package broker
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/protocol/record"
+	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
+)
+
+var (
+	damageFull = flag.Bool("damage.full", false, "run every cell of the damage matrix instead of a sample")
+	damageSeed = flag.Uint64("damage.seed", 1, "selects the sample, and the file and position that each cell damages")
+)
+
+// damageSample is the inverse of the share of cells that run by default.
+const damageSample = 12
+
+// A damageCell is one damaged file on one node of a stopped cluster.
+type damageCell struct{ role, stop, fileType, damage string }
+
+func (c damageCell) String() string { return path.Join(c.role, c.stop, c.fileType, c.damage) }
+
+// TestDamageMatrix damages one file, starts the cluster and compares what clients see with what
+// they saw before. Three nodes must serve the same data, and so must the damaged node once it
+// leads. A single node must serve the same data or name the file. The only exceptions are those
+// that docs/DURABILITY.md lists as undetectable.
+func TestDamageMatrix(t *testing.T) {
+	exceptions := undetectableCells(t)
+	single, three := buildDamageFixtures(t, 1), buildDamageFixtures(t, 3)
+	for _, role := range []string{"single", "leader", "follower"} {
+		for _, stop := range []string{"clean", "unclean", "abrupt"} {
+			f := three[stop]
+			if role == "single" {
+				f = single[stop]
+			}
+			for _, fileType := range slices.Sorted(maps.Keys(filesByType(readDisk(t, f.disks[0], damageDataDir)))) {
+				if stop == "abrupt" && !strings.HasSuffix(fileType, "newest.log") {
+					continue // the other files are as after an unclean stop
+				}
+				for _, damage := range []string{"deleted", "emptied", "truncated", "flipped", "older", "renumbered"} {
+					f.run(t, damageCell{role, stop, fileType, damage}, exceptions)
+				}
+			}
+		}
+	}
+	for _, e := range exceptions {
+		if e.ran && !e.needed && !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
+			t.Errorf("DURABILITY.md lists %s as undetectable, but all those cells pass", e.cells)
+		}
+	}
+}
+
+func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetectable) {
+	r := rand.New(rand.NewPCG(*damageSeed, uint64(crc32.ChecksumIEEE([]byte(cell.String())))))
+	listed := slices.IndexFunc(exceptions, func(e *undetectable) bool { return e.cells.MatchString(cell.String()) })
+	if r.IntN(damageSample) != 0 && !*damageFull {
+		return
+	}
+	node := len(f.disks) - 1
+	if strings.HasPrefix(cell.fileType, "__cluster_metadata") {
+		node = f.controller
+	}
+	if cell.role == "follower" {
+		node = (node + 1 + r.IntN(2)) % 3
+	}
+	disks := cloneDisks(f.disks)
+	file, how := f.damage(t, r, cell, disks[node], node)
+	if file == "" {
+		return // such files are empty, or never change
+	}
+	t.Run(cell.String(), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(f.stoppedAt) + time.Second)
+			c := newDiskCluster(t, disks)
+			problem := f.check(c, node, file)
+			switch {
+			case listed >= 0 && (strings.HasSuffix(file, ".log") || !strings.Contains(problem, `missing ["record`)):
+				// Only damage to a segment may cost records, even if it is undetectable.
+				exceptions[listed].ran = *damageFull
+				exceptions[listed].needed = exceptions[listed].needed || problem != ""
+			case problem != "":
+				t.Errorf("node %d, %s %s: %s\n%s", node+1, file, how, problem, c.logged())
+			}
+		})
+	})
+}
+
+// check starts the cluster and returns the violation of the rule, or "".
+func (f *damageFixture) check(c *diskCluster, node int, file string) string {
+	single, before := len(c.disks) == 1, readDisk(c.t, c.disks[node], damageDataDir)
+	if err := c.start(); err != nil {
+		switch {
+		case !namesFile(err.Error(), file):
+			return "the start fails without naming the file: " + err.Error()
+		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, readDisk(c.t, c.disks[node], damageDataDir), bytes.Equal):
+			return "the failed start changed files: " + err.Error()
+		}
+		if step := regexp.MustCompile(`create the empty file (\S+)`).FindStringSubmatch(err.Error()); step != nil {
+			c.must(checkpoint.WriteFile(c.disks[node], step[1], nil))
+		} else { // restore the named file from a backup
+			c.must(checkpoint.WriteFile(c.disks[node], file, readDisk(c.t, f.disks[node], damageDataDir)[file]))
+		}
+		c.must(c.start())
+		if single && strings.Contains(err.Error(), "give up") {
+			return ""
+		}
+	}
+	time.Sleep(40 * time.Second) // for elections, the first scrub and repairs
+	missing, extra := f.compare(c.facts())
+	wrongRecord := slices.ContainsFunc(extra, func(fact string) bool { return strings.HasPrefix(fact, "record") })
+	if single && !wrongRecord && namesFile(c.logged(), file) {
+		return ""
+	}
+	if !single && missing == nil && extra == nil {
+		if err := c.lead(node); err != nil {
+			return "the node has not recovered: " + err.Error()
+		}
+		missing, extra = f.compare(c.facts())
+	}
+	if missing != nil || extra != nil {
+		return fmt.Sprintf("unexpected %q, missing %q", extra, missing)
+	}
+	return ""
+}
+
+// namesFile reports whether one line of text holds both the file's name and its directory.
+func namesFile(text, file string) bool {
+	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
+		return strings.Contains(line, path.Base(file)) && strings.Contains(line, path.Dir(file))
+	})
+}
+
+func (f *damageFixture) compare(facts []string) (missing, extra []string) {
+	counts := map[string]int{}
+	for _, fact := range facts {
+		if counts[fact]++; counts[fact] > 1 || !slices.Contains(f.facts, fact) {
+			extra = append(extra, fact)
+		}
+	}
+	for _, fact := range f.facts {
+		if counts[fact] == 0 {
+			missing = append(missing, fact)
+		}
+	}
+	return missing, extra
+}
+
+// damage applies the cell's damage to one file of its type. It returns "" if no file qualifies.
+func (f *damageFixture) damage(t *testing.T, r *rand.Rand, cell damageCell, disk *vfs.Mem, node int) (file, how string) {
+	contents := readDisk(t, disk, damageDataDir)
+	files := filesByType(contents)[cell.fileType]
+	for _, i := range r.Perm(len(files)) {
+		file, content := files[i], bytes.Clone(contents[files[i]])
+		at, last := r.IntN(max(len(content), 1)), -1
+		for next := 0; strings.HasSuffix(file, ".log") && next < len(content); next += int(record.SizeOf(content[next:])) {
+			last = next
+		}
+		switch {
+		case cell.damage == "deleted":
+			if err := disk.Remove(file); err != nil {
+				t.Fatal(err)
+			}
+			return file, "deleted"
+		case len(content) == 0:
+		case cell.damage == "emptied":
+			content = nil
+		case cell.damage == "truncated":
+			content = content[:at]
+		case cell.damage == "renumbered":
+			if last >= 0 {
+				content[last+6] ^= 1
+			}
+		case cell.damage == "flipped":
+			if last >= 0 && at >= last && at < last+8 {
+				at += 8 // the last base offset has a cell of its own
+			}
+			content[at] ^= 1 << r.IntN(8)
+			how = fmt.Sprintf("byte %d from %#x to %#x, ", at, contents[file][at], content[at])
+		default:
+			for _, age := range r.Perm(len(f.older)) {
+				if old, err := checkpoint.ReadFile(f.older[age][node], file, 1<<20); err == nil && !bytes.Equal(old, contents[file]) {
+					content = old
+				}
+			}
+		}
+		if !bytes.Equal(content, contents[file]) {
+			if err := checkpoint.WriteFile(disk, file, content); err != nil {
+				t.Fatal(err)
+			}
+			return file, fmt.Sprintf("%s (%s%d of %d bytes)", cell.damage, how, len(content), len(contents[file]))
+		}
+	}
+	return "", ""
+}
+
+// readDisk returns the content of every file below dir.
+func readDisk(t *testing.T, disk vfs.FS, dir string) map[string][]byte {
+	entries, err := disk.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string][]byte{}
+	for _, e := range entries {
+		name := path.Join(dir, e.Name())
+		if e.IsDir() {
+			maps.Copy(files, readDisk(t, disk, name))
+		} else if files[name], err = checkpoint.ReadFile(disk, name, 1<<20); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return files
+}
+
+var offsetInName = regexp.MustCompile(`\d{20}(-\d{10})?`)
+
+// filesByType groups whatever the brokers wrote, so that a new kind of file joins the matrix by
+// itself. A type is a path with "newest" or "earlier" for the offset, as in "events-0:newest.log".
+func filesByType(contents map[string][]byte) map[string][]string {
+	types := map[string][]string{}
+	for _, file := range slices.Backward(slices.Sorted(maps.Keys(contents))) {
+		name := strings.ReplaceAll(strings.TrimPrefix(file, damageDataDir+"/"), "/", ":")
+		if strings.HasSuffix(name, ".deleted") || strings.HasPrefix(name, "last-0") {
+			continue
+		}
+		fileType := offsetInName.ReplaceAllString(name, "newest")
+		if types[fileType] != nil {
+			fileType = offsetInName.ReplaceAllString(name, "earlier")
+		}
+		types[fileType] = append(types[fileType], file)
+	}
+	return types
+}
+
+// undetectable is a row of the table of undetectable cells in docs/DURABILITY.md.
+type undetectable struct {
+	cells       *regexp.Regexp
+	ran, needed bool
+}
+
+func undetectableCells(t *testing.T) (rows []*undetectable) {
+	page, err := os.ReadFile("../docs/DURABILITY.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	glob := strings.NewReplacer("*", "[^/]*", ".", `\.`, "{", "(", ",", "|", "}", ")")
+	for _, row := range regexp.MustCompile("(?m)^\\| `([^`/]+(?:/[^`/]+){3})` \\|").FindAllStringSubmatch(string(page), -1) {
+		rows = append(rows, &undetectable{cells: regexp.MustCompile("^" + glob.Replace(row[1]) + "$")})
+	}
+	return rows
+}
