@@ -63,6 +63,7 @@ docs: ## regenerate the reference pages in docs/
 	go run ./cmd/sluice docs config > docs/CONFIG.md
 	go run ./cmd/sluice docs profiles > docs/PROFILES.md
 	go run ./cmd/sluice docs metrics > docs/METRICS.md
+	go run ./cmd/sluice docs cli > docs/CLI.md
 
 # ---- checking
 
@@ -85,7 +86,7 @@ lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell,
 
 .PHONY: docs-check
 docs-check: docs ## check that the generated pages are current
-	git diff --exit-code -- docs/APIS.md docs/CONFIG.md docs/METRICS.md docs/PROFILES.md
+	git diff --exit-code -- docs/APIS.md docs/CLI.md docs/CONFIG.md docs/METRICS.md docs/PROFILES.md
 	go -C compat-tests test ./suites/...
 
 $(RELEASE_DIR):

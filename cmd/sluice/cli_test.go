@@ -34,12 +34,12 @@ func TestClusterCommands(t *testing.T) {
 	runScripts(t, "testdata/cluster", 3)
 }
 
-// TestReadme runs the commands of the README's section on the command line, as they stand there.
-func TestReadme(t *testing.T) {
+// TestUsagePage runs the client commands of docs/USAGE.md verbatim.
+func TestUsagePage(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("the README is written for sh")
+		t.Skip("the page is written for sh")
 	}
-	page, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/USAGE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestReadme(t *testing.T) {
 	_, block, fenced := strings.Cut(section, "```sh\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !found || !fenced || !closed {
-		t.Fatal("README.md has no section \"The command line\" with a block of sh")
+		t.Fatal("docs/USAGE.md has no section \"The command line\" with a block of sh")
 	}
 	dir := t.TempDir()
 	script := "exec sh -eux readme.sh\nstdout hello\n-- readme.sh --\n" + block

@@ -33,5 +33,11 @@ func newDocsCommand() *cobra.Command {
 			RunE: func(cmd *cobra.Command, _ []string) error { return page.write(cmd.OutOrStdout()) },
 		})
 	}
+	docs.AddCommand(&cobra.Command{
+		Use: "cli", Short: "Print every command and flag", Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return writeCommandReference(cmd.OutOrStdout(), cmd.Root())
+		},
+	})
 	return docs
 }

@@ -39,6 +39,7 @@ type step struct {
 var steps = []step{
 	{line: "make run", serves: true},
 	{line: "make test", elsewhere: "the first step of .ci/run"},
+	{line: "make install", elsewhere: "make full-packaging"},
 
 	{line: `echo "hello" | kcat -P -b localhost:9092 -t greetings`},
 	{line: "kcat -C -b localhost:9092 -t greetings -o beginning -e", want: `(?m)^hello$`},
@@ -156,7 +157,7 @@ var claims = []claim{
 			}
 		}
 	}},
-	{"so are the exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reached (1 for `sluice wait`, as health checks want it), 4 no such topic, group or broker", func(u *user) {
+	{"the exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached (1 for `sluice wait`, as health checks expect), 4 no such topic, group or broker", func(u *user) {
 		for command, want := range map[string]int{
 			"sluice topic list": 0, "sluice topic create configured": 1, "sluice topic created": 2, "sluice topic list -b localhost:1 --timeout 1s": 3,
 			"sluice wait -b localhost:1 --timeout 1s": 1, "sluice topic describe missing": 4,
@@ -179,7 +180,7 @@ var claims = []claim{
 			u.t.Errorf("somebody answers on localhost:9644: %s", out)
 		}
 	}},
-	{"The line that the broker prints when it is ready says which promise holds", func(u *user) {
+	{"The broker's ready line states which guarantee applies", func(u *user) {
 		u.serve("sluice serve --data ./flushed --set log.flush.interval.messages=1")
 		if !strings.Contains(u.broker.out.String(), "fsync before acknowledgement: survives a power failure") {
 			u.t.Errorf("it says: %s", u.broker.out.String())
@@ -210,6 +211,11 @@ func TestReadme(t *testing.T) {
 			}
 		}
 	}
+	usage, err := os.ReadFile("../../docs/USAGE.md") // continues where the README ends
+	if err != nil {
+		t.Fatal(err)
+	}
+	readme += string(usage)
 	u := newUser(t)
 	left := slices.Clone(steps)
 	for _, block := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(readme, -1) {
