@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
 )
@@ -63,8 +64,19 @@ func (c *cluster) createTopic(topic string, partitions int32, settings ...string
 		key, value, _ := strings.Cut(setting, "=")
 		configs[key] = &value
 	}
-	_, err := c.admin.CreateTopic(c.t.Context(), partitions, int16(len(c.nodes.Nodes)), configs, topic)
+	created, err := c.admin.CreateTopic(c.t.Context(), partitions, int16(len(c.nodes.Nodes)), configs, topic)
 	c.must(err)
+	// The release responds before the other brokers know the topic.
+	for _, broker := range c.client.DiscoveredBrokers() {
+		c.eventually(func(ctx context.Context) error {
+			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+			response, err := request.RequestWith(ctx, broker)
+			if err == nil && response.Topics[0].TopicID != created.ID {
+				return fmt.Errorf("a broker does not know topic %s yet", topic)
+			}
+			return err
+		})
+	}
 }
 
 // produce writes records as one batch each.

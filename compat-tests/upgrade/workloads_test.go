@@ -29,7 +29,7 @@ func topics(c *cluster) func() {
 	c.must(altered[0].Err)
 
 	c.createTopic(topic, 2, "retention.ms=987654321")
-	grown, err := c.admin.CreatePartitions(ctx, 1, topic)
+	grown, err := c.admin.UpdatePartitions(ctx, 3, topic)
 	c.must(err, grown.Error())
 	for _, codec := range []kgo.CompressionCodec{
 		kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
