@@ -270,13 +270,16 @@ perf: ## build the load generator, compat-tests/bin/perf
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit platforms wire usage cluster eos frameworks packaging suites)
+FULL := $(addprefix full-,unit damage platforms wire usage cluster eos frameworks packaging suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
 
 full-unit: race ## race detector on all packages, and 2000 runs of each fuzz target
 	$(MAKE) fuzz FUZZTIME=2000x
+
+full-damage: ## every cell of the damage matrix
+	go test -count=1 -timeout 30m ./broker -run TestDamageMatrix -damage.full
 
 full-platforms: cross compat-windows ## cross-compilation, and the Windows build under Wine
 

@@ -21,6 +21,12 @@ func (d *Dir) TruncatedPath(tp TopicPartition, nowMs int64) string {
 	}
 }
 
+// IsTruncated reports whether TruncatedPath named a directory. It holds fragments, not a whole log.
+func IsTruncated(name string) bool {
+	stem, stray := strings.CutSuffix(name, suffixes[Stray])
+	return stray && strings.HasSuffix(strings.TrimRight(stem, "0123456789"), truncatedTag)
+}
+
 // RemoveTruncated removes the directories named by TruncatedPath at or before limitMs, and returns
 // their paths. It leaves other stray directories alone.
 func (d *Dir) RemoveTruncated(limitMs int64) (removed []string, err error) {

@@ -199,7 +199,8 @@ func (b *Broker) refusal(err error, req *kmsg.BrokerRegistrationRequest) (explai
 	case kerr.DuplicateBrokerRegistration:
 		return fmt.Errorf("another broker with node.id %d is alive in this cluster: give each its own node.id; one that was killed counts as alive for %s (%w)", b.nodeID, b.session, err), false
 	case kerr.InconsistentClusterID:
-		return fmt.Errorf("the log directories belong to the cluster %s, the controllers to another: point this node at its own cluster's controllers, or give it empty directories (%w)", req.ClusterID, err), true
+		return fmt.Errorf("the log directories belong to the cluster %s, the controllers to another: point this node at its own cluster's controllers, "+
+			"correct a damaged %s/%s, or give it empty directories (%w)", req.ClusterID, b.dirs[0].Path(), checkpoint.MetaPropertiesFile, err), true
 	case kerr.UnsupportedVersion:
 		return fmt.Errorf("the cluster has finalized a feature at a level that this program does not support: see the controller's log for which (%w)", err), true
 	case kerr.InvalidRegistration:

@@ -144,7 +144,7 @@ func (v *verifier) list(entries []fs.DirEntry) []*job {
 		if !e.IsDir() {
 			continue
 		}
-		if tp, kind, err := logdir.ParseDirName(e.Name()); err == nil && kind != logdir.Deleted {
+		if tp, kind, err := logdir.ParseDirName(e.Name()); err == nil && kind != logdir.Deleted && !logdir.IsTruncated(e.Name()) {
 			jobs = append(jobs, &job{folder: e.Name(), tp: tp, kind: kind, done: make(chan struct{})})
 		}
 	}
