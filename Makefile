@@ -278,8 +278,9 @@ test-full: system-packages ## run every full-* part, continuing after a failure
 full-unit: race ## race detector on all packages, and 2000 runs of each fuzz target
 	$(MAKE) fuzz FUZZTIME=2000x
 
-full-damage: ## every cell of the damage matrix
+full-damage: ## every cell of the damage matrix, and 3000 simulations with damaged replicas
 	go test -count=1 -timeout 30m ./broker -run TestDamageMatrix -damage.full
+	go test -count=1 -timeout 30m ./replication/sim -run TestDamage -damage-seeds 3000
 
 full-platforms: cross compat-windows ## cross-compilation, and the Windows build under Wine
 
