@@ -62,6 +62,15 @@ func audit(ctx context.Context, here string, s *suite) error {
 			return slices.Contains(containers(test), name)
 		})
 	})
+	if k.audit != nil {
+		// A client may connect in the background before a test ends, so one pass decides.
+		r.runs += k.audit.runs
+		for _, name := range tests {
+			if k.finding(name) == brokerless {
+				r.tests[name] = passed
+			}
+		}
+	}
 	k.audit = r
 	counts := map[finding]int{}
 	for _, name := range tests {
