@@ -105,6 +105,7 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 			l.static[pair[1]], l.origin[pair[1]] = text, l.origin[pair[0]]
 		}
 	}
+	l.raiseProfileToMinimums()
 	l.set = l.static
 	b, problems := build(l)
 	errs = append(errs, problems...)
