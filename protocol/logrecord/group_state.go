@@ -33,6 +33,13 @@ var groupStateTypes = map[int16]struct {
 	KeyConsumerTargetAssignment:  {"ConsumerGroupTargetAssignmentMember", true, func() GroupStateValue { return new(TargetAssignment) }},
 	KeyConsumerCurrentAssignment: {"ConsumerGroupCurrentMemberAssignment", true, func() GroupStateValue { return new(ConsumerAssignment) }},
 	KeyConsumerRegex:             {"ConsumerGroupRegularExpression", true, func() GroupStateValue { return new(ResolvedRegex) }},
+
+	KeyShareMember:            {"ShareGroupMemberMetadata", true, func() GroupStateValue { return new(ShareMember) }},
+	KeyShareGroupEpoch:        {"ShareGroupMetadata", false, func() GroupStateValue { return new(ShareGroupEpoch) }},
+	KeyShareTargetEpoch:       {"ShareGroupTargetAssignmentMetadata", false, func() GroupStateValue { return new(TargetEpoch) }},
+	KeyShareTargetAssignment:  {"ShareGroupTargetAssignmentMember", true, func() GroupStateValue { return new(TargetAssignment) }},
+	KeyShareCurrentAssignment: {"ShareGroupCurrentMemberAssignment", true, func() GroupStateValue { return new(ShareAssignment) }},
+	KeySharePartitions:        {"ShareGroupStatePartitionMetadata", false, func() GroupStateValue { return new(SharePartitions) }},
 }
 
 // GroupStateKey is the key of a record that holds part of a non-classic group's state.

@@ -12,6 +12,8 @@ type Environment struct {
 	Topics func() *Topics
 	// Consumer returns the configuration of a consumer group. Nil means Kafka's defaults.
 	Consumer func(groupID string) ConsumerConfig
+	// Share is Consumer for a share group.
+	Share func(groupID string) ShareConfig
 }
 
 // Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.
@@ -43,6 +45,9 @@ func (e Environment) withDefaults() Environment {
 	}
 	if e.Consumer == nil {
 		e.Consumer = defaultConsumerConfig
+	}
+	if e.Share == nil {
+		e.Share = defaultShareConfig
 	}
 	return e
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/internal/kafkaerr"
 )
 
 // codeOf is the Kafka error code of an error made by this package: a *kerr.Error, or nil.
@@ -20,15 +22,6 @@ func codeOf(err error) int16 {
 	return kerr.UnknownServerError.Code
 }
 
-// requestError is a Kafka error with the message that the response carries.
-type requestError struct {
-	code    *kerr.Error
-	message string
-}
-
-func (e *requestError) Error() string { return e.message }
-func (e *requestError) Unwrap() error { return e.code }
-
 // maxMessageBytes is the longest string in a response. Messages quote strings from the request.
 const maxMessageBytes = math.MaxInt16
 
@@ -37,5 +30,5 @@ func errorf(code *kerr.Error, format string, args ...any) error {
 	if len(message) > maxMessageBytes {
 		message = strings.ToValidUTF8(message[:maxMessageBytes], "")
 	}
-	return &requestError{code, message}
+	return kafkaerr.New(code, message)
 }

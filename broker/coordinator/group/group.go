@@ -48,9 +48,10 @@ type groupType uint8
 const (
 	typeClassic groupType = iota
 	typeConsumer
+	typeShare
 )
 
-var typeNames = [...]string{"classic", "consumer"}
+var typeNames = [...]string{"classic", "consumer", "share"}
 
 func (t groupType) String() string { return typeNames[t] }
 

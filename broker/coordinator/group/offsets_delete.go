@@ -48,7 +48,7 @@ func (m *Machine) DeleteGroups(nowMs int64, ids []string) ([]kmsg.DeleteGroupsRe
 		switch g := m.groups[id]; {
 		case g == nil:
 			results[i].ErrorCode = kerr.GroupIDNotFound.Code
-		case !isEmpty(g):
+		case !isEmpty(g), m.HasShareState(id):
 			results[i].ErrorCode = kerr.NonEmptyGroup.Code
 		default:
 			o.forgetAllOffsets(id)
@@ -68,6 +68,7 @@ type DeletedTopic struct {
 func (m *Machine) TopicsDeleted(nowMs int64, deleted []DeletedTopic) machine.Effects {
 	o := m.begin(nowMs)
 	o.effects.Splittable = true
+	o.forgetShareTopics(deleted)
 	of := func(d DeletedTopic, c *committedOffset) bool { return !differs(c.topicID, d.ID) }
 	for _, group := range sortedKeys(m.offsets.byGroup) {
 		for _, d := range deleted {

@@ -12,7 +12,7 @@ func (o *op) expireOffsets() {
 	o.effects.Splittable = true
 	for _, id := range sortedKeys(o.groups) {
 		g := o.groups[id]
-		if o.expireOffsetsOf(id, g) && isEmpty(g) {
+		if o.expireOffsetsOf(id, g) && isEmpty(g) && !o.IsShareGroup(id) { // share groups never expire
 			o.effects.Records = append(o.effects.Records, g.tombstones()...)
 		}
 	}

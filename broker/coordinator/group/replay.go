@@ -21,7 +21,11 @@ func (m *Machine) Replay(offset int64, p machine.Producer, r machine.Record) {
 			m.groups[r.group] = loadedGroup(r.group, r.value)
 		}
 	case *stateRecord:
-		m.replayConsumer(r)
+		if r.key.IsShare() {
+			m.replayShare(r)
+		} else {
+			m.replayConsumer(r)
+		}
 	default:
 		assert.That(false, "replay of a %T", r)
 	}

@@ -51,6 +51,10 @@ func NewGroups(n Node) *Groups {
 			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
 			return group.ConsumerConfig(n.Settings.Broker().ConsumerGroup(overrides))
 		},
+		Share: func(id string) group.ShareConfig {
+			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
+			return group.ShareConfig(n.Settings.Broker().ShareGroup(overrides))
+		},
 	}
 	g.Runtime = coordinator.New(coordinator.Options[*group.Machine]{
 		Topic:          group.Topic,

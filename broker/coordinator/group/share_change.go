@@ -1,0 +1,201 @@
+package group
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
+)
+
+// ShareChange is work for the share coordinator: to initialize or delete the state of partitions.
+// The operation that returns a change has recorded the intent. Once that is committed, the caller
+// does the work. Whatever the outcome, it then calls FinishShareChange.
+//
+// A group has one change in flight, so that a deletion cannot overtake an initialization. Meanwhile
+// other changes fail with COORDINATOR_LOAD_IN_PROGRESS.
+type ShareChange struct {
+	Group      string
+	StateEpoch int32 // fences partition leaders that loaded an earlier state
+	Delete     bool
+	Topics     []logrecord.ShareTopic
+	// StartOffsets is for initialization. Other partitions follow share.auto.offset.reset.
+	StartOffsets map[logrecord.ShareKey]int64
+}
+
+func wholeTopic(t TopicLayout) logrecord.ShareTopic {
+	whole := logrecord.ShareTopic{ID: t.ID, Name: t.Name, Partitions: make([]int32, t.Partitions)}
+	for i := range t.Partitions {
+		whole.Partitions[i] = i
+	}
+	return whole
+}
+
+func (o *op) beginShareChange(g *shareGroup, c *ShareChange) *ShareChange {
+	c.Group, c.StateEpoch = g.id, g.current.Epoch
+	next := g.partitions.clone()
+	for _, t := range c.Topics {
+		if c.Delete {
+			next.forget(t.ID)
+			next.deleting.add(logrecord.ShareTopic{ID: t.ID, Name: t.Name})
+		} else {
+			delete(next.deleting, t.ID)
+			next.initializing.add(t)
+		}
+	}
+	o.write(g, logrecord.KeySharePartitions, "", next.record())
+	o.startTimer(&g.busy, o.env.Share(g.id).InitializeRetryMs)
+	g.change = c
+	o.onRollback(func() { g.change = nil })
+	return c
+}
+
+// initializeSubscribed begins a change for the subscribed partitions without state, if any.
+func (o *op) initializeSubscribed(g *shareGroup) *ShareChange {
+	if g.busy.Scheduled() {
+		return nil
+	}
+	topics, offsets := shareTopics{}, map[logrecord.ShareKey]int64{}
+	for name := range g.topics {
+		t, _ := o.topics.ByName(name)
+		if g.partitions.initialized.prefix(t.ID) >= t.Partitions {
+			continue
+		}
+		topics.add(g.partitions.initialized.missing(wholeTopic(t)))
+		if _, expanded := g.partitions.initialized[t.ID]; expanded {
+			// A partition added to a topic that the group already consumes is read in full.
+			for _, index := range topics[t.ID].Partitions {
+				offsets[logrecord.ShareKey{Group: g.id, Topic: t.ID, Partition: index}] = 0
+			}
+		}
+	}
+	if len(topics) == 0 {
+		return nil
+	}
+	return o.beginShareChange(g, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
+}
+
+// checkIdle reports why an administrator may not change the group's offsets now.
+func (g *shareGroup) checkIdle() error {
+	switch {
+	case len(g.members) > 0:
+		return kerr.NonEmptyGroup
+	case g.change != nil && g.busy.Scheduled():
+		return kerr.CoordinatorLoadInProgress
+	}
+	return nil
+}
+
+// AlterShareOffsets begins to set the start offsets of existing partitions. It creates a missing
+// group.
+func (m *Machine) AlterShareOffsets(nowMs int64, id string, offsets map[logrecord.ShareKey]int64) (*ShareChange, machine.Effects, error) {
+	o := m.begin(nowMs)
+	g, err := o.ensureShare(id)
+	if err == nil {
+		err = g.checkIdle()
+	}
+	if err != nil {
+		return nil, o.effects, err
+	}
+	byTopic, topics := map[uuid.UUID][]int32{}, shareTopics{}
+	for key := range offsets {
+		byTopic[key.Topic] = append(byTopic[key.Topic], key.Partition)
+	}
+	for topic, partitions := range byTopic {
+		t, _ := o.topics.ByID(topic)
+		topics.add(logrecord.ShareTopic{ID: topic, Name: t.Name, Partitions: partitions})
+	}
+	change := o.beginShareChange(g, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
+	return change, o.effects, nil
+}
+
+// DeleteShareOffsets begins to delete the group's state for the selected topics. The change lists
+// those that have any.
+func (m *Machine) DeleteShareOffsets(nowMs int64, id string, selected func(topic string) bool) (*ShareChange, machine.Effects, error) {
+	o := m.begin(nowMs)
+	g, err := o.share(id)
+	if err == nil {
+		err = g.checkIdle()
+	}
+	if err != nil {
+		return nil, o.effects, err
+	}
+	change := &ShareChange{Delete: true}
+	for _, known := range g.partitions.all().list() {
+		if t, exists := o.topics.ByID(known.ID); exists && selected(t.Name) {
+			change.Topics = append(change.Topics, wholeTopic(t))
+		}
+	}
+	o.beginShareChange(g, change)
+	return change, o.effects, nil
+}
+
+// FinishShareChange records that a change has succeeded for all of its topics but the failed ones.
+func (m *Machine) FinishShareChange(nowMs int64, c *ShareChange, failed map[uuid.UUID]error) (machine.Effects, error) {
+	o := m.begin(nowMs)
+	g, err := o.share(c.Group)
+	if err != nil || g.change != c {
+		return o.effects, kerr.CoordinatorNotAvailable // reloaded, or the change timed out
+	}
+	g.change = nil
+	o.timers.Schedule(&g.busy, nowMs+writeRetryMs)
+	if len(failed) == 0 {
+		o.stopTimer(&g.busy)
+	}
+	next := g.partitions.clone()
+	for _, t := range c.Topics {
+		switch pending, ok := next.initializing[t.ID]; {
+		case failed[t.ID] != nil:
+		case c.Delete:
+			next.forget(t.ID)
+		case ok: // otherwise the topic has been deleted
+			next.initialized.add(t)
+			if next.initializing[t.ID] = next.initialized.missing(pending); len(next.initializing[t.ID].Partitions) == 0 {
+				delete(next.initializing, t.ID)
+			}
+		}
+	}
+	if len(failed) < len(c.Topics) {
+		o.write(g, logrecord.KeySharePartitions, "", next.record())
+	}
+	return o.effects, nil
+}
+
+// SharePartitions returns the initialized partitions of a share group. The caller must not modify
+// them.
+func (m *Machine) SharePartitions(id string) []logrecord.ShareTopic {
+	if g, ok := m.groups[id].(*shareGroup); ok {
+		return g.partitions.initialized.list()
+	}
+	return nil
+}
+
+// HasShareState reports whether the share coordinator may hold state of the group. That state must
+// be deleted before the group is.
+func (m *Machine) HasShareState(id string) bool {
+	g, ok := m.groups[id].(*shareGroup)
+	return ok && slices.ContainsFunc(g.partitions.all().list(), func(t logrecord.ShareTopic) bool {
+		_, exists := m.env.Topics().ByID(t.ID)
+		return exists
+	})
+}
+
+// forgetShareTopics adds the records that remove deleted topics from every share group. The share
+// coordinator deletes its own state for them.
+func (o *op) forgetShareTopics(deleted []DeletedTopic) {
+	for _, id := range sortedKeys(o.groups) {
+		g, ok := o.groups[id].(*shareGroup)
+		if !ok {
+			continue
+		}
+		next := g.partitions.clone()
+		for _, t := range deleted {
+			next.forget(t.ID)
+		}
+		if len(next.all()) < len(g.partitions.all()) {
+			o.effects.Records = append(o.effects.Records, &stateRecord{g.key(logrecord.KeySharePartitions, ""), next.record()})
+		}
+	}
+}

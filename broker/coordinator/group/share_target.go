@@ -1,0 +1,99 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"sluice/broker/coordinator/internal/assignor"
+	"sluice/protocol/logrecord"
+)
+
+// assignable narrows topics.ByName to each topic's leading initialized partitions.
+func (g *shareGroup) assignable(topics *Topics) *Topics {
+	return &Topics{ByName: func(name string) (TopicLayout, bool) {
+		t, _ := topics.ByName(name)
+		t.Partitions = min(t.Partitions, g.partitions.initialized.prefix(t.ID))
+		return t, t.Partitions > 0
+	}}
+}
+
+// advanceShareEpoch bumps the group epoch if why names an event, or if subscribed partitions have
+// been created, initialized or deleted. It returns the event behind the bump, if there is one.
+func (o *op) advanceShareEpoch(g *shareGroup, why cause) (event string) {
+	if why.event == "" && g.hashedVersion == o.topics.Version {
+		return ""
+	}
+	g.hashedVersion = o.topics.Version
+	o.onRollback(func() { g.hashedVersion = noVersion })
+	hash := o.topics.hash(maps.Keys(g.topics)) + g.assignable(o.topics).hash(maps.Keys(g.topics))
+	if why.event == "" {
+		if hash == g.current.MetadataHash {
+			return ""
+		}
+		why = cause{event: topicsChanged}
+	}
+	o.write(g, logrecord.KeyShareGroupEpoch, "", &logrecord.ShareGroupEpoch{Epoch: g.current.Epoch + 1, MetadataHash: hash})
+	o.reportRebalance(g.id, g.current.Epoch, why)
+	return why.event
+}
+
+// updateShareTarget runs the assignor if the target is stale and the assignment interval has passed.
+func (o *op) updateShareTarget(g *shareGroup, cfg *ShareConfig) {
+	ageMs := o.nowMs - g.target.TimestampMs // negative if the clock was set back
+	tooSoon := g.target.TimestampMs != 0 && ageMs >= 0 && ageMs < int64(cfg.AssignmentIntervalMs)
+	if g.target.Epoch >= g.current.Epoch || tooSoon {
+		return
+	}
+	ids := sortedKeys(g.members)
+	input := g.assignorInput(ids, g.assignable(o.topics))
+	for i, target := range assignor.Simple(input) {
+		if g.targets[ids[i]] == nil || !slices.Equal(input.Members[i].Previous, target) {
+			o.write(g, logrecord.KeyShareTargetAssignment, ids[i], targetRecord(target))
+		}
+	}
+	o.write(g, logrecord.KeyShareTargetEpoch, "", &logrecord.TargetEpoch{Epoch: g.current.Epoch, TimestampMs: o.nowMs})
+}
+
+func (g *shareGroup) assignorInput(ids []string, topics *Topics) (input assignor.Group) {
+	seen := map[string]int{} // by the concatenated topic IDs
+	for _, id := range ids {
+		var subscribed []assignor.Topic
+		var key []byte
+		for _, name := range g.members[id].Topics {
+			if t, ok := topics.ByName(name); ok {
+				subscribed = append(subscribed, assignor.Topic{ID: t.ID, Partitions: t.Partitions})
+				key = append(key, t.ID[:]...)
+			}
+		}
+		if _, ok := seen[string(key)]; !ok {
+			seen[string(key)] = len(input.Subscriptions)
+			input.Subscriptions = append(input.Subscriptions, subscribed)
+		}
+		input.Members = append(input.Members, assignor.Member{Subscription: seen[string(key)], Previous: flatten(g.targets[id])})
+	}
+	return input
+}
+
+// reconcileShare moves a member to its target, less the topics that it no longer subscribes to. It
+// reports whether the member's partitions changed.
+func (o *op) reconcileShare(g *shareGroup, id string, rebalanced bool) bool {
+	next := *g.assignment(id)
+	behind := next.MemberEpoch != g.target.Epoch
+	if !behind && !rebalanced {
+		return false
+	}
+	target := slices.DeleteFunc(flatten(g.targets[id]), func(p assignor.Partition) bool {
+		t, exists := o.topics.ByID(p.Topic)
+		_, subscribed := slices.BinarySearch(g.members[id].Topics, t.Name)
+		return !exists || !subscribed
+	})
+	changed := !slices.Equal(target, flatten(&next.TargetAssignment))
+	if behind {
+		next.PreviousMemberEpoch, next.MemberEpoch = next.MemberEpoch, g.target.Epoch
+	}
+	if behind || changed {
+		next.Topics = groupByTopic(target)
+		o.write(g, logrecord.KeyShareCurrentAssignment, id, &next)
+	}
+	return changed
+}

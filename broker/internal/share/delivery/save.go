@@ -1,0 +1,84 @@
+package delivery
+
+import (
+	"math"
+
+	"sluice/protocol/logrecord"
+)
+
+// Revision numbers the changes that must be saved.
+type Revision uint64
+
+// Restore rebuilds a window from its saved state. Records that were locked are available again.
+func Restore(rules Rules, saved logrecord.ShareState) *Window {
+	w := New(max(saved.StartOffset, 0))
+	w.provisional = false
+	for _, b := range saved.Batches {
+		r := Range{b.First, b.Last}.clip(Range{0, math.MaxInt64 - 1})
+		restored := status{state: state(b.State), deliveries: min(max(b.Deliveries, 0), math.MaxInt16-1)}
+		switch restored.state {
+		case acknowledged, archived:
+		case archiving:
+			restored.rejected = b.Deliveries < rules.DeliveryLimit // the cause is not saved
+		default:
+			restored.state, restored.cohort = available, r.Len()
+		}
+		w.edit(r, func(s *status) { *s = restored })
+		w.end = max(w.end, r.Last+1)
+	}
+	w.tidy()
+	return w
+}
+
+// Unsaved returns the latest revision, and whether it has yet to be saved.
+func (w *Window) Unsaved() (Revision, bool) { return w.revision, w.revision > w.saved }
+
+// Changes returns the write that saves the latest revision. The caller adds the epochs.
+func (w *Window) Changes() logrecord.ShareState {
+	_, finished := w.Counts()
+	write := logrecord.ShareState{StartOffset: w.StartOffset(), Completed: int32(min(finished, math.MaxInt32))}
+	for i := range w.spans {
+		if s := &w.spans[i]; s.unsaved != 0 {
+			write.Batches = append(write.Batches, logrecord.ShareBatch{First: s.First, Last: s.Last, State: int8(s.state), Deliveries: s.deliveries})
+		}
+	}
+	return write
+}
+
+// Saved records that the changes up to a revision are durable.
+func (w *Window) Saved(r Revision) {
+	w.saved = max(w.saved, r)
+	for i := range w.spans {
+		if w.spans[i].unsaved <= r {
+			w.spans[i].unsaved = 0
+		}
+	}
+	w.tidy()
+}
+
+// Dead is a run of records that wait for their dead letters.
+type Dead struct {
+	Range
+	Deliveries int16
+	Rejected   bool // by a consumer; otherwise they reached the delivery limit
+}
+
+// DeadLetters returns the first maxRecords records whose dead letters are due.
+func (w *Window) DeadLetters(maxRecords int64) (due []Dead) {
+	for i := 0; i < len(w.spans) && maxRecords > 0; i++ {
+		if s := &w.spans[i]; s.state == archiving && s.unsaved == 0 {
+			n := min(s.Len(), maxRecords)
+			due = append(due, Dead{Range{s.First, s.First + n - 1}, s.deliveries, s.rejected})
+			maxRecords -= n
+		}
+	}
+	return due
+}
+
+// Archive finishes records that DeadLetters returned.
+func (w *Window) Archive(done []Dead) {
+	for _, d := range done {
+		w.edit(d.Range, func(s *status) { w.move(s, archived) })
+	}
+	w.tidy()
+}

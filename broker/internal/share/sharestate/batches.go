@@ -1,0 +1,58 @@
+package sharestate
+
+import (
+	"cmp"
+	"math"
+
+	"sluice/protocol/logrecord"
+)
+
+// Batch is a run of offsets with the same state.
+type Batch = logrecord.ShareBatch
+
+// normalize turns any batches into sorted, disjoint ones at or above start.
+func normalize(batches []Batch, start int64) []Batch {
+	if len(batches) <= 1 {
+		return overlay(batches, nil, start)
+	}
+	half := len(batches) / 2
+	return overlay(normalize(batches[:half], start), normalize(batches[half:], start), start)
+}
+
+// overlay merges two lists of sorted, disjoint batches from start on. Where they overlap, the
+// higher delivery count wins, and then the later state.
+func overlay(a, b []Batch, start int64) (merged []Batch) {
+	for at := max(start, 0); at < math.MaxInt64; {
+		x, y := front(&a, at), front(&b, at)
+		if cmp.Or(cmp.Compare(y.First, x.First), cmp.Compare(x.Deliveries, y.Deliveries), cmp.Compare(x.State, y.State)) < 0 {
+			x, y = y, x
+		}
+		if x.First == math.MaxInt64 {
+			break
+		}
+		if y.First > x.First {
+			x.Last = min(x.Last, y.First-1)
+		} else {
+			x.Last = min(x.Last, y.Last, math.MaxInt64-1)
+		}
+		if n := len(merged) - 1; n >= 0 && x.First == at && merged[n].State == x.State && merged[n].Deliveries == x.Deliveries {
+			merged[n].Last = x.Last
+		} else {
+			merged = append(merged, x)
+		}
+		at = x.Last + 1
+	}
+	return merged
+}
+
+// front drops the batches below an offset and returns the next one, clipped to it. At the end of
+// the list it returns a batch that starts at math.MaxInt64.
+func front(list *[]Batch, at int64) Batch {
+	for ; len(*list) > 0; *list = (*list)[1:] {
+		b := (*list)[0]
+		if b.First = max(b.First, at); b.First <= b.Last {
+			return b
+		}
+	}
+	return Batch{First: math.MaxInt64}
+}
