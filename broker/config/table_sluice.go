@@ -12,7 +12,7 @@ var sluiceRows = []Row{
 	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
 		Doc: "How long a replica keeps the records that it truncated below its high watermark; -1 means no limit."},
 	{Name: "sluice.scrub.interval.ms", Type: Long, Default: "21600000", Valid: AtLeast(-1), Update: ClusterWide, Internal: true,
-		Doc: "Milliseconds between the starts of two scrubber passes over all logs. -1 disables passes; damage that a read meets is still repaired."},
+		Doc: "Milliseconds between the starts of two scrubber passes over all logs. -1 disables passes; damage that the broker finds otherwise is still repaired."},
 	{Name: "sluice.scrub.bytes.per.second", Type: Long, Default: "8388608", Valid: AtLeast(64 << 10), Update: ClusterWide, Internal: true,
 		Doc: "The rate at which the scrubber reads, over all log directories."},
 }

@@ -27,6 +27,7 @@ type stallingBroker struct {
 	t       *testing.T
 	address string
 	stalled atomic.Bool
+	corrupt atomic.Bool // alters the value "flipped" in responses
 }
 
 func startStallingBroker(t *testing.T) *stallingBroker {
@@ -65,6 +66,9 @@ func (b *stallingBroker) proxy(client net.Conn, target string) {
 		if b.stalled.Load() {
 			return len(p), nil
 		}
+		if b.corrupt.Load() {
+			p = bytes.ReplaceAll(p, []byte("flipped"), []byte("flopped"))
+		}
 		return client.Write(p)
 	}), server)
 }
@@ -100,6 +104,17 @@ func (b *stallingBroker) consume(ctx context.Context, out io.Writer, args ...str
 	cmd.SetOut(out)
 	cmd.SetErr(io.Discard)
 	return cmd.ExecuteContext(ctx)
+}
+
+func TestConsume_PrintsTheRecordsBeforeACorruptBatch(t *testing.T) {
+	b := startStallingBroker(t)
+	b.produce("", "intact", "flipped")
+	b.corrupt.Store(true)
+	var out bytes.Buffer
+	err := b.consume(t.Context(), &out)
+	if out.String() != "intact\n" || err == nil || !strings.Contains(err.Error(), "sluice repair") {
+		t.Fatalf("printed %q: %v", out.String(), err)
+	}
 }
 
 func TestConsumeUntilEnd_FailsBeforeTheEnd(t *testing.T) {

@@ -87,13 +87,13 @@ func (r *repairRun) directory(dir string) error {
 			errs = append(errs, r.repair(plan))
 		}
 	}
-	r.printf("%s: %d of %d logs had no damage", dir, intact, len(logs))
+	r.printf("%s: %d of %d logs were intact", dir, intact, len(logs))
 	return errors.Join(append(errs, lock.Close())...)
 }
 
 func (r *repairRun) report(plan *salvage.Plan) {
 	for _, d := range plan.Ranges {
-		outcome := fmt.Sprintf("offsets %d to %d are lost", d.FirstOffset, d.EndOffset-1)
+		outcome := fmt.Sprintf("offsets %d to %d are unreadable in this replica", d.FirstOffset, d.EndOffset-1)
 		if d.Restored != nil {
 			outcome = fmt.Sprintf("offsets %d to %d are recoverable", d.FirstOffset, d.EndOffset-1)
 		} else if d.FirstOffset == d.EndOffset {

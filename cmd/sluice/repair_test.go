@@ -69,7 +69,7 @@ func TestRepair(t *testing.T) {
 	data, file := damagedNode(t, "t-0")
 	wantOffline(t, newRepairCommand(), false, "--undecided=drop", "--apply", data)
 	wantOffline(t, newRepairCommand(), false, "must be drop or keep", "--apply", "--undecided=x", data)
-	wantOffline(t, newRepairCommand(), false, "offsets 1 to 1 are lost", "--undecided=keep", data)
+	wantOffline(t, newRepairCommand(), false, "offsets 1 to 1 are unreadable in this replica", "--undecided=keep", data)
 	wantOffline(t, newRepairCommand(), false, "neither a log directory", t.TempDir())
 
 	lock, err := vfs.OS().Lock(filepath.ToSlash(filepath.Join(data, "node2", ".lock")))
@@ -81,7 +81,7 @@ func TestRepair(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantOffline(t, newRepairCommand(), true, "repaired", "--apply", "--undecided=keep", filepath.Dir(file))
-	wantOffline(t, newRepairCommand(), true, "1 of 1 logs had no damage", data)
+	wantOffline(t, newRepairCommand(), true, "1 of 1 logs were intact", data)
 	wantOffline(t, newDumpCommand(), true, "1 records, 0 faults", "--verify", data)
 }
 

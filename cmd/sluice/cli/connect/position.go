@@ -87,17 +87,17 @@ type Range struct{ Start, End int64 }
 
 // Ranges are the offsets that partitions have at the moment. committed leaves out what open transactions hold back.
 func (c *Client) Ranges(ctx context.Context, committed bool, topics ...string) (map[string]map[int32]Range, error) {
-	starts, err := c.Admin.ListStartOffsets(ctx, topics...)
+	starts, err := c.listOffsets(ctx, c.Admin.ListStartOffsets, topics)
 	if err != nil {
-		return nil, c.Explain(err)
+		return nil, err
 	}
 	list := c.Admin.ListEndOffsets
 	if committed {
 		list = c.Admin.ListCommittedOffsets
 	}
-	ends, err := list(ctx, topics...)
+	ends, err := c.listOffsets(ctx, list, topics)
 	if err != nil {
-		return nil, c.Explain(err)
+		return nil, err
 	}
 	ranges := map[string]map[int32]Range{}
 	for _, topic := range topics {

@@ -120,6 +120,7 @@ func (r *report) write(w io.Writer) error {
 	}
 	if len(r.Findings) == 0 {
 		fmt.Fprintf(w, "\nNothing is wrong: a client on this machine reaches every broker.\n")
+		fmt.Fprintln(w, "Stored records were not checked; `sluice dump --verify DIRECTORY` does that.")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -245,9 +246,10 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		polling, cancel := context.WithTimeout(ctx, pollTime)
 		fetches := c.PollRecords(polling, pollMax(o.max, printed))
 		cancel()
-		if err := fetchError(c, fetches); err != nil {
+		// The intact records before a corrupt batch arrive with its error. Print them first.
+		if incomplete = fetchError(c, fetches); incomplete != nil && fetches.NumRecords() == 0 {
 			c.AllowRebalance()
-			return err
+			return incomplete
 		}
 		if err := topicsRead.watch(ctx, c); err != nil {
 			c.AllowRebalance()
@@ -287,7 +289,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		c.AllowRebalance()
 		if len(marks) > 0 {
 			end.progressed() // after the write: a slow reader of the output is not a stall
-		} else if o.untilEnd {
+		} else if o.untilEnd && incomplete == nil {
 			incomplete = end.idle(ctx)
 		}
 	}
@@ -326,8 +328,17 @@ func fetchError(c *connect.Client, fetches kgo.Fetches) error {
 		case e.Topic == "":
 			return c.Explain(e.Err)
 		default:
-			return c.Refused(fmt.Sprintf("read %s, partition %d", e.Topic, e.Partition), e.Err, "")
+			return adviseOnDamage(c.Refused(fmt.Sprintf("read %s, partition %d", e.Topic, e.Partition), e.Err, ""))
 		}
 	}
 	return nil
+}
+
+// adviseOnDamage adds the next step to an error that indicates a corrupt batch. franz-go has no
+// error value for a CRC mismatch, so that case is matched by its text.
+func adviseOnDamage(err error) error {
+	if errors.Is(err, kerr.CorruptMessage) || strings.Contains(err.Error(), "calculated crc") {
+		return fmt.Errorf("%w; the broker's log is damaged: see `sluice repair --help`", err)
+	}
+	return err
 }

@@ -47,7 +47,7 @@ func (w *endWatch) idle(ctx context.Context) error {
 	}
 	reason := fmt.Errorf("no progress for %v (--timeout)", w.client.Timeout())
 	if err != nil {
-		reason = fmt.Errorf("%w: %w", reason, w.client.Explain(err))
+		reason = fmt.Errorf("%w: %w", reason, adviseOnDamage(w.client.Explain(err)))
 	}
 	return exit.With(exit.Unreachable, w.remaining.incomplete(reason))
 }

@@ -280,7 +280,7 @@ func explainProduce(c *connect.Client, topic string, err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist, and the broker creates none by itself: sluice topic create %s", topic, topic))
 	}
-	const disk = "the broker cannot write to its disk, which may be full; `sluice doctor` looks closer"
+	const disk = "the broker cannot write to its disk, which may be full (in memory, the limit is sluice.ephemeral.max.bytes); `sluice doctor` looks closer"
 	const large = "a record is larger than the topic's max.message.bytes, which `sluice config set topic` can raise"
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
