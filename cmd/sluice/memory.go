@@ -76,26 +76,45 @@ const (
 	idleCheckInterval = time.Second
 	idleMaxBytes      = 1 << 20 // allocated per interval by a broker that counts as idle
 	releaseMinBytes   = 8 << 20 // allocated since the last release, to make another worthwhile
+	followUpIntervals = 10      // idle intervals until a release is repeated
 )
+
+// releasePolicy decides when to return memory: in the first idle interval after a burst, and once
+// more later, because a request that waits for the disk looks idle but still holds its buffer.
+type releasePolicy struct {
+	last, released uint64 // cumulative allocations at the last check and the last release
+	untilFollowUp  int
+}
+
+func (p *releasePolicy) due(allocated uint64) bool {
+	idle := allocated-p.last < idleMaxBytes
+	p.last = allocated
+	switch {
+	case idle && allocated-p.released > releaseMinBytes:
+		p.released, p.untilFollowUp = allocated, followUpIntervals
+		return true
+	case idle && p.untilFollowUp > 0:
+		p.untilFollowUp--
+		return p.untilFollowUp == 0
+	}
+	return false
+}
 
 // collectWhenIdle returns memory to the system after a burst. Go itself would keep it for minutes.
 func collectWhenIdle(ctx context.Context) {
 	tick := time.NewTicker(idleCheckInterval)
 	defer tick.Stop()
-	released, last := allocatedBytes(), allocatedBytes()
+	policy := releasePolicy{released: allocatedBytes(), last: allocatedBytes()}
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		now := allocatedBytes()
-		if now-last < idleMaxBytes && now-released > releaseMinBytes {
+		if policy.due(allocatedBytes()) {
 			runtime.GC() // pooled buffers survive one collection
 			debug.FreeOSMemory()
-			released = now
 		}
-		last = now
 	}
 }
 

@@ -26,3 +26,13 @@ func TestChooseTuning(t *testing.T) {
 		t.Error("a misspelled switch was accepted")
 	}
 }
+
+func TestReleasePolicy_RepeatsOnceAfterABurst(t *testing.T) {
+	var policy releasePolicy
+	for interval := range 100 {
+		want := interval == 1 || interval == 1+followUpIntervals
+		if got := policy.due(200 << 20); got != want {
+			t.Errorf("interval %d: due = %t", interval, got)
+		}
+	}
+}
