@@ -81,6 +81,7 @@ type Handlers struct {
 	txns            *txnflow.Router
 	markers         *txnflow.MarkerWriter
 	queues          txnflow.ProducerQueues
+	streamsTopics   autocreate.StreamsTopics
 	stopping        atomic.Bool
 }
 

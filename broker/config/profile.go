@@ -28,10 +28,12 @@ var devProfile = []struct{ key, value, why string }{
 	{"group.share.min.heartbeat.interval.ms", "100", "likewise"},
 	{"group.share.session.timeout.ms", "10000", "likewise"},
 	{"group.share.min.session.timeout.ms", "1000", "likewise"},
-	{"group.streams.heartbeat.interval.ms", "1000", "likewise"},
-	{"group.streams.min.heartbeat.interval.ms", "100", "likewise"},
-	{"group.streams.session.timeout.ms", "10000", "likewise"},
-	{"group.streams.min.session.timeout.ms", "1000", "likewise"},
+	{"group.streams.initial.rebalance.delay.ms", "0", "the first member gets its tasks without waiting for others"},
+	{"group.streams.assignment.interval.ms", "0", "every join or leave is assigned immediately"},
+	{"group.streams.heartbeat.interval.ms", "500", "a join settles within two heartbeats"},
+	{"group.streams.min.heartbeat.interval.ms", "100", "so that a test may ask for less"},
+	{"group.streams.session.timeout.ms", "10000", "the tasks of a killed instance move soon"},
+	{"group.streams.min.session.timeout.ms", "1000", "so that a test may ask for less"},
 
 	{"log.segment.delete.delay.ms", "1000", "what was deleted, by retention or with its topic, gives its space back at once: there is no replica that could still ask for it"},
 }

@@ -11,7 +11,7 @@ var groupRows = []Row{
 	{Name: "group.max.size", Type: Int, Default: "2147483647", Valid: AtLeast(1),
 		Doc: "The most members of a classic group."},
 	{Name: "group.coordinator.rebalance.protocols", Type: List, Default: "classic,consumer,streams", Valid: NonEmptyListOf("consumer", "classic", "share", "streams"),
-		Doc: "The enabled group protocols. Without consumer, requests of the consumer protocol get UNSUPPORTED_VERSION; the other entries change nothing."},
+		Doc: "The enabled group protocols. Without consumer or streams, requests of that protocol get UNSUPPORTED_VERSION; the other entries change nothing."},
 	{Name: "group.coordinator.threads", Type: Int, Default: "4", Valid: AtLeast(1),
 		Ignored: goScheduled,
 		Doc:     "Size of the pool that runs group coordinators."},

@@ -419,7 +419,7 @@ var (
 	anywhere     = replaced(`Local controller \d`, "Local controller N", `(?m)^\tat .*\n`, "") // and where in the tool it was
 	quorumStatus = replaced(`(LeaderId|LeaderEpoch|HighWatermark|MaxFollowerLag|MaxFollowerLagTimeMs):( +)-?\d+`, "$1:${2}N")
 	verification = replaced(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d+`, "TIME", `(?s)(max lag is 0 for partition \S+ at offset \d+ among \d+ partitions).*`, "$1")
-	features     = withoutLines(`^Feature: (share|streams)\.version\s`, `Epoch: \d+`)
+	features     = withoutLines(`^Feature: share\.version\s`, `Epoch: \d+`)
 	configs      = replaced(`\{[^}]*\}`, "")
 )
 

@@ -83,14 +83,17 @@ func describeConsumers(r *Run, step, group string) {
 
 // assignImmediately turns off a group's assignment interval, so that responses do not depend on
 // timing. It also sets a heartbeat interval, which every response then shows.
-func assignImmediately(r *Run, group string) {
-	const key = "consumer.assignment.interval.ms"
+func assignImmediately(r *Run, group string) { assignImmediatelyAs(r, "consumer", group) }
+
+type groupConfig = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// assignImmediatelyAs is assignImmediately for any group type, with further configs.
+func assignImmediatelyAs(r *Run, groupType, group string, more ...groupConfig) {
+	key := groupType + ".assignment.interval.ms"
 	ask[*kmsg.IncrementalAlterConfigsResponse](r, "configure the group", 1, same(&kmsg.IncrementalAlterConfigsRequest{
 		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-				{Name: key, Value: new("0")}, {Name: "consumer.heartbeat.interval.ms", Value: new("6000")},
-			},
+			Configs: append([]groupConfig{{Name: key, Value: new("0")}, {Name: groupType + ".heartbeat.interval.ms", Value: new("6000")}}, more...),
 		}},
 	}))
 	// Kafka describes a config before its coordinator applies it, but it applies metadata in order:

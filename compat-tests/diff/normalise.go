@@ -90,6 +90,11 @@ var rules = map[string]rule{
 	"ConsumerGroupDescribeResponse.Groups[].Members[].TargetAssignment.TopicPartitions[].TopicID":    topicID,
 	"ConsumerGroupDescribeResponse.Groups[].Members[].TargetAssignment.TopicPartitions[].Partitions": sorted(""),
 
+	// Streams groups: lists that Kafka builds from hash maps.
+	"StreamsGroupDescribeResponse.Groups":                    sorted("Group"),
+	"StreamsGroupDescribeResponse.Groups[].Members":          sorted("MemberID"),
+	"StreamsGroupHeartbeatResponse.PartitionsByUserEndpoint": sorted("UserEndpoint"),
+
 	// Where the two listen and keep their files.
 	"MetadataResponse.Brokers[].Port":               port,
 	"FindCoordinatorResponse.Port":                  port,

@@ -87,20 +87,24 @@ func staticConsumers(r *Run, a, b consumer) {
 
 func commitFencing(r *Run, a, b consumer) {
 	share(r, a, b)
+	commitAtEveryEpoch(r, a.group)
+}
+
+func commitAtEveryEpoch(r *Run, group string) {
 	topic, txn := r.name("t"), r.name("x")
 	r.initTransactional("producer id", txn)
-	ask[*kmsg.AddOffsetsToTxnResponse](r, "begin", 3, func(s *side) kmsg.Request { return addOffsets(s, txn, a.group) })
+	ask[*kmsg.AddOffsetsToTxnResponse](r, "begin", 3, func(s *side) kmsg.Request { return addOffsets(s, txn, group) })
 	for _, id := range []string{"a", "b", "stranger", ""} {
 		for _, epoch := range []int32{-1, 1, 2, 3, 4} {
 			step := fmt.Sprintf("%q at epoch %d ", id, epoch)
 			for _, v := range []int16{8, 9, 10} {
 				ask[*kmsg.OffsetCommitResponse](r, step+"commits", v, func(s *side) kmsg.Request {
-					req := commit(s, a.group, nil, epoch, topic, int64(v))
+					req := commit(s, group, nil, epoch, topic, int64(v))
 					req.MemberID = id
 					return req
 				})
 				ask[*kmsg.OffsetFetchResponse](r, step+"fetches", v, func(s *side) kmsg.Request {
-					req := offsetFetch(a.group, topic)
+					req := offsetFetch(group, topic)
 					req.Groups[0].MemberID, req.Groups[0].MemberEpoch, req.Groups[0].Topics[0].TopicID = &id, epoch, idOf(s, topic)
 					return req
 				})
@@ -109,7 +113,7 @@ func commitFencing(r *Run, a, b consumer) {
 				ask[*kmsg.TxnOffsetCommitResponse](r, step+"commits in a transaction", v, func(s *side) kmsg.Request {
 					return &kmsg.TxnOffsetCommitRequest{
 						TransactionalID: txn, ProducerID: get[int64](s, txn), ProducerEpoch: get[int16](s, txn+" epoch"),
-						Group: a.group, MemberID: id, Generation: epoch,
+						Group: group, MemberID: id, Generation: epoch,
 						Topics: []kmsg.TxnOffsetCommitRequestTopic{{
 							Topic: topic, TopicID: idOf(s, topic), Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: 1}},
 						}},

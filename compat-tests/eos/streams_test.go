@@ -31,6 +31,12 @@ func TestStreams_ExactlyOnce(t *testing.T) {
 	killAndCheck(t, sluicetest.Java(classpath, "CopyAndCount"), 2)
 }
 
+// TestStreams_ExactlyOnceInAStreamsGroup does the same with group.protocol=streams (KIP-1071).
+func TestStreams_ExactlyOnceInAStreamsGroup(t *testing.T) {
+	classpath := sluicetest.InstallJava(t, "java/pom.xml", "java/out/4.4.0", "java/CopyAndCount.java")
+	killAndCheck(t, sluicetest.Java(classpath, "CopyAndCount", "streams"), 2)
+}
+
 // TestFlink_ExactlyOnce does the same to a Flink job with a Kafka source, keyed state and a Kafka sink with exactly-once, which goes on from its last
 // checkpoint.
 func TestFlink_ExactlyOnce(t *testing.T) {

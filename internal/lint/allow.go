@@ -44,6 +44,7 @@ var edges = map[string][]string{
 	"broker/coordinator/txn":     {"internal/assert", "broker/coordinator/internal/timerheap", "broker/coordinator/machine", "protocol/logrecord", "protocol/record"},
 
 	"broker/coordinator/internal/assignor":  {"protocol/uuid"},
+	"broker/coordinator/internal/streams":   {"protocol/logrecord"},
 	"broker/coordinator/internal/timerheap": {},
 
 	// L3: drivers
@@ -111,6 +112,8 @@ var edges = map[string][]string{
 
 // modules says which modules outside the standard library a package may import, test files left out. Packages that are missing may import none.
 var modules = map[string][]string{
+	"broker/coordinator/internal/streams": {"github.com/twmb/franz-go/pkg/kmsg"},
+
 	"internal/memory":                  {"github.com/KimMachineGun/automemlimit"},
 	"protocol/compress":                {"github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 	"protocol/frame":                   {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin"},
@@ -169,7 +172,7 @@ var pure = []string{
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord", "internal/batchscan",
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",
 	"broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
-	"broker/coordinator/internal/assignor", "broker/coordinator/internal/timerheap",
+	"broker/coordinator/internal/assignor", "broker/coordinator/internal/streams", "broker/coordinator/internal/timerheap",
 }
 
 // wallClock lists the packages that may read the time. Everyone else is handed it, in milliseconds.

@@ -26,6 +26,13 @@ var groupStateTypes = map[int16]struct {
 	hasItem  bool
 	newValue func() GroupStateValue
 }{
+	KeyStreamsGroupEpoch:        {"StreamsGroupMetadata", false, func() GroupStateValue { return new(StreamsGroupEpoch) }},
+	KeyStreamsMember:            {"StreamsGroupMemberMetadata", true, func() GroupStateValue { return new(StreamsMember) }},
+	KeyStreamsTargetEpoch:       {"StreamsGroupTargetAssignmentMetadata", false, func() GroupStateValue { return new(TargetEpoch) }},
+	KeyStreamsTargetAssignment:  {"StreamsGroupTargetAssignmentMember", true, func() GroupStateValue { return new(StreamsTasks) }},
+	KeyStreamsCurrentAssignment: {"StreamsGroupCurrentMemberAssignment", true, func() GroupStateValue { return new(StreamsAssignment) }},
+	KeyStreamsTopology:          {"StreamsGroupTopology", false, func() GroupStateValue { return new(StreamsTopology) }},
+
 	KeyConsumerGroupEpoch:        {"ConsumerGroupMetadata", false, func() GroupStateValue { return new(ConsumerGroupEpoch) }},
 	KeyConsumerGroupTopics:       {"ConsumerGroupPartitionMetadata", false, func() GroupStateValue { return new(ConsumerGroupTopics) }},
 	KeyConsumerMember:            {"ConsumerGroupMemberMetadata", true, func() GroupStateValue { return new(ConsumerMember) }},

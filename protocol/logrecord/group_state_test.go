@@ -2,19 +2,22 @@ package logrecord
 
 import (
 	"bytes"
+	"path/filepath"
 	"testing"
 
 	"sluice/protocol/record"
 )
 
-// eachGroupState visits records that Apache Kafka 4.4.0 wrote during the regex and migration
-// scenarios of the differential test.
+// eachGroupState visits records that Apache Kafka 4.4.0 wrote during the differential test.
 func eachGroupState(t testing.TB, visit func(key, value []byte)) {
-	eachRecord(t, "testdata/consumer_groups.log", func(r record.Record) {
-		if key, err := ParseGroupKey(r.Key); err == nil && key.IsGroupState() {
-			visit(r.Key, r.Value)
-		}
-	}, func(record.Record) {})
+	files, _ := filepath.Glob("testdata/*_groups.log")
+	for _, file := range files {
+		eachRecord(t, file, func(r record.Record) {
+			if key, err := ParseGroupKey(r.Key); err == nil && key.IsGroupState() {
+				visit(r.Key, r.Value)
+			}
+		}, func(record.Record) {})
+	}
 }
 
 func TestGroupState_LogOfKafka_RoundTrips(t *testing.T) {

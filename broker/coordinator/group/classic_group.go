@@ -252,14 +252,7 @@ func (g *classicGroup) selectProtocol() string {
 // javaMapMax returns the name with the most votes; of several the one that comes first in a Java HashMap, which is where Kafka counts
 // votes, so that both choose the same protocol.
 func javaMapMax(names []string, votes map[string]int) string {
-	capacity := 16
-	for len(names) > capacity*3/4 {
-		capacity *= 2
-	}
-	bucket := func(name string) int {
-		h := uint32(machine.JavaHash(name))
-		return int((h ^ h>>16) & uint32(capacity-1))
-	}
+	bucket := javaMapBucket(len(names))
 	best := names[0]
 	for _, name := range names[1:] {
 		if votes[name] > votes[best] || votes[name] == votes[best] && bucket(name) < bucket(best) {
@@ -267,6 +260,18 @@ func javaMapMax(names []string, votes map[string]int) string {
 		}
 	}
 	return best
+}
+
+// javaMapBucket returns the function by which a Java HashMap of this size orders its keys.
+func javaMapBucket(size int) func(key string) int {
+	capacity := 16
+	for size > capacity*3/4 {
+		capacity *= 2
+	}
+	return func(key string) int {
+		h := uint32(machine.JavaHash(key))
+		return int((h ^ h>>16) & uint32(capacity-1))
+	}
 }
 
 // nextGeneration closes the join barrier: a new generation with its protocol, or an empty group.

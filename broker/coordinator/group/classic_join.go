@@ -32,6 +32,10 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 	}
 	g := m.classic(req.Group)
 	if g == nil {
+		if other := m.groups[req.Group]; other != nil && !isEmpty(other) || m.IsShareGroup(req.Group) {
+			o.answer(t, joinError("", kerr.InconsistentGroupProtocol))
+			return o.effects, nil
+		}
 		if req.MemberID != "" {
 			o.answer(t, joinError(req.MemberID, kerr.UnknownMemberID))
 			return o.effects, nil

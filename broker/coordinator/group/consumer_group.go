@@ -151,17 +151,24 @@ func (g *consumerGroup) staticMember(instanceID *string) *consumerMember {
 	return nil
 }
 
-// findMember returns the sender of a request. It must hold the instance ID, if it gives one.
 func (g *consumerGroup) findMember(id string, instanceID *string) (*consumerMember, error) {
-	switch holder := g.staticMember(instanceID); {
-	case instanceID != nil && holder == nil:
-		return nil, errorf(kerr.UnknownMemberID, "Instance id %s is unknown.", *instanceID)
-	case holder != nil && holder.id != id:
-		return nil, errorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, *instanceID, holder.id)
-	case g.members[id] == nil:
-		return nil, errorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, g.id)
+	return findSender(g.id, g.members, g.static, id, instanceID)
+}
+
+// findSender returns the sender of a request. It must hold the instance ID, if it gives one.
+func findSender[M any](groupID string, members map[string]*M, static map[string]string, id string, instanceID *string) (*M, error) {
+	if instanceID != nil {
+		switch holder, held := static[*instanceID]; {
+		case !held:
+			return nil, errorf(kerr.UnknownMemberID, "Instance id %s is unknown.", *instanceID)
+		case holder != id:
+			return nil, errorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, *instanceID, holder)
+		}
 	}
-	return g.members[id], nil
+	if members[id] == nil {
+		return nil, errorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, groupID)
+	}
+	return members[id], nil
 }
 
 // matches returns the sorted topics that a regex was last resolved to.

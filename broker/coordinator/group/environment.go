@@ -10,6 +10,8 @@ import (
 type Environment struct {
 	// Topics returns the current topics. Each operation calls it once.
 	Topics func() *Topics
+	// Streams returns the configuration of a streams group. Nil means Kafka's defaults.
+	Streams func(groupID string) StreamsConfig
 	// Consumer returns the configuration of a consumer group. Nil means Kafka's defaults.
 	Consumer func(groupID string) ConsumerConfig
 	// Share is Consumer for a share group.
@@ -42,6 +44,9 @@ var noTopics = &Topics{
 func (e Environment) withDefaults() Environment {
 	if e.Topics == nil {
 		e.Topics = func() *Topics { return noTopics }
+	}
+	if e.Streams == nil {
+		e.Streams = defaultStreamsConfig
 	}
 	if e.Consumer == nil {
 		e.Consumer = defaultConsumerConfig

@@ -49,9 +49,10 @@ const (
 	typeClassic groupType = iota
 	typeConsumer
 	typeShare
+	typeStreams
 )
 
-var typeNames = [...]string{"classic", "consumer", "share"}
+var typeNames = [...]string{"classic", "consumer", "share", "streams"}
 
 func (t groupType) String() string { return typeNames[t] }
 
@@ -65,9 +66,10 @@ const (
 	stateStable
 	stateAssigning
 	stateReconciling
+	stateNotReady
 )
 
-var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling"}
+var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling", "NotReady"}
 
 func (s groupState) String() string { return stateNames[s] }
 

@@ -8,7 +8,8 @@
 //     unselected protocols live only in memory. Operations change it directly and log snapshots
 //     (machine.Effects.Live). Replay restores it exactly in the states Stable and Empty.
 //   - A consumer group (consumer_*.go) is exactly its records. Operations apply them step by step
-//     and are rolled back if the log refuses them (tentative.go).
+//     and are rolled back if the log refuses them (tentative.go). A streams group (streams_*.go)
+//     works the same way.
 package group
 
 import (

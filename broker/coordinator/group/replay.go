@@ -21,9 +21,12 @@ func (m *Machine) Replay(offset int64, p machine.Producer, r machine.Record) {
 			m.groups[r.group] = loadedGroup(r.group, r.value)
 		}
 	case *stateRecord:
-		if r.key.IsShare() {
+		switch {
+		case r.key.IsShare():
 			m.replayShare(r)
-		} else {
+		case r.key.IsStreams():
+			m.replayStreams(r)
+		default:
 			m.replayConsumer(r)
 		}
 	default:

@@ -128,19 +128,25 @@ func (c Creator) CreateInternal(ctx context.Context, name string) error {
 	return kerr.CoordinatorNotAvailable
 }
 
-// request sends one CreateTopics request. It ignores the cancellation of ctx.
+// request creates topics with their default settings.
 func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopicsResponseTopic, error) {
 	cfg := scaled(c.Config(), c.expectedBrokers())
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Version = request.MaxVersion()
+	var topics []kmsg.CreateTopicsRequestTopic
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
 		if !seen[name] {
 			seen[name] = true
-			request.Topics = append(request.Topics, newTopic(name, cfg))
+			topics = append(topics, newTopic(name, cfg))
 		}
 	}
-	timeout := time.Duration(cfg.RequestTimeoutMs) * time.Millisecond
+	return c.send(ctx, topics)
+}
+
+// send sends one CreateTopics request. It ignores the cancellation of ctx.
+func (c Creator) send(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) ([]kmsg.CreateTopicsResponseTopic, error) {
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Version, request.Topics = request.MaxVersion(), topics
+	timeout := time.Duration(c.Config().RequestTimeoutMs) * time.Millisecond
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	response, err := c.Channel.Request(ctx, request)

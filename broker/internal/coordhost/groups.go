@@ -47,6 +47,10 @@ func NewGroups(n Node) *Groups {
 	g := &Groups{log: n.Log, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
 	env := group.Environment{
 		Topics: g.topics.Load,
+		Streams: func(id string) group.StreamsConfig {
+			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
+			return group.StreamsConfig(n.Settings.Broker().StreamsGroup(overrides))
+		},
 		Consumer: func(id string) group.ConsumerConfig {
 			overrides := n.Image().Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
 			return group.ConsumerConfig(n.Settings.Broker().ConsumerGroup(overrides))

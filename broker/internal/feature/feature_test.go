@@ -13,10 +13,10 @@ func TestBootstrap(t *testing.T) {
 		want           map[string]int16 // what is not 0
 		refused        string
 	}{
-		{name: "this release", want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "group.version": 1, "transaction.version": 2}},
+		{name: "this release", want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "streams.version": 1, "group.version": 1, "transaction.version": 2}},
 		{name: "another", release: older, want: map[string]int16{"metadata.version": 21}},
 		{name: "one by one", given: map[string]int16{"transaction.version": 1, "group.version": 0},
-			want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "transaction.version": 1}},
+			want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "streams.version": 1, "transaction.version": 1}},
 		{name: "both", release: older, given: map[string]int16{"metadata.version": 20, "transaction.version": 2}, want: map[string]int16{"metadata.version": 20, "transaction.version": 2}},
 		{name: "too high", given: map[string]int16{"transaction.version": 3}, refused: "can begin with 0 to 2"},
 		{name: "unknown", given: map[string]int16{"foo.version": 1}, refused: "foo.version is not a feature"},

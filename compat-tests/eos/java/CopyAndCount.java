@@ -41,6 +41,11 @@ public class CopyAndCount {
             "processing.guarantee", System.getenv("GUARANTEE"), "commit.interval.ms", "100", "num.stream.threads", "2",
             "consumer.auto.offset.reset", "earliest", "consumer.session.timeout.ms", "6000", "consumer.heartbeat.interval.ms", "1000"));
         p.put("producer.transaction.timeout.ms", "10000");
+        if (args.length > 0) {
+            p.put("group.protocol", args[0]);
+            p.remove("consumer.session.timeout.ms"); // the broker sets both
+            p.remove("consumer.heartbeat.interval.ms");
+        }
         p.put("default.key.serde", Serdes.StringSerde.class);
         p.put("default.value.serde", Serdes.StringSerde.class);
 

@@ -13,16 +13,15 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// findConsumerGroup asks for a group whose members speak the consumer protocol of KIP-848. The request for classic groups does not know it.
+// findConsumerGroup looks up a consumer group (KIP-848) or a streams group. DescribeGroups knows
+// neither.
 func findConsumerGroup(ctx context.Context, c *connect.Client, group string) (g kadm.DescribedConsumerGroup, exists bool, err error) {
 	versions, err := c.Admin.ApiVersions(ctx)
 	if err != nil {
 		return g, false, c.Explain(err)
 	}
-	for _, v := range versions {
-		if _, offered := v.KeyMaxVersion(int16(kmsg.ConsumerGroupDescribe)); v.Err == nil && !offered {
-			return g, false, nil // such a cluster has none
-		}
+	if !offeredByAll(versions, kmsg.ConsumerGroupDescribe) {
+		return g, false, nil // such a cluster has none
 	}
 	described, err := c.Admin.DescribeConsumerGroups(ctx, group)
 	if err != nil {
@@ -30,9 +29,19 @@ func findConsumerGroup(ctx context.Context, c *connect.Client, group string) (g 
 	}
 	g = described[group]
 	if errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion) { // the protocol is disabled
-		return g, false, nil
+		return findStreamsGroup(ctx, c, versions, group)
 	}
 	return g, true, refusedGroup(c, "describe", group, g.Err, "")
+}
+
+// offeredByAll reports whether every reachable broker serves the API.
+func offeredByAll(versions kadm.BrokersApiVersions, key kmsg.Key) bool {
+	for _, v := range versions {
+		if _, offered := v.KeyMaxVersion(int16(key)); v.Err == nil && !offered {
+			return false
+		}
+	}
+	return true
 }
 
 // describeConsumerGroup is describeGroup for a group that findConsumerGroup knows. kadm works out the lag of classic groups only.

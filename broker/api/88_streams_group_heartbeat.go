@@ -1,0 +1,85 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
+	"sluice/replication/metadata"
+)
+
+// StreamsGroupHeartbeat, versions 0 to 1: joins, stays in or leaves a streams group (KIP-1071), and
+// creates the missing internal topics of its topology.
+//
+//	1: the acceptable recovery lag, the status MISSING_CLIENT_TAGS, and requests for a topology description (KIP-1331).
+//
+// The response is UNSUPPORTED_VERSION unless streams.version is 1 and
+// group.coordinator.rebalance.protocols lists streams.
+//
+// Differences from Apache Kafka: a static member may rejoin under its own member ID. A member that
+// reports other tasks than it was assigned is sent its assignment again. Topologies have limits
+// (docs/STREAMS-GROUPS.md).
+
+func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupHeartbeatRequest) Reply {
+	if !h.streamsGroupsEnabled() {
+		return Respond(group.StreamsHeartbeatError(kerr.UnsupportedVersion.Code, nil))
+	}
+	heartbeat := &group.StreamsHeartbeatRequest{
+		StreamsGroupHeartbeatRequest: request,
+		ClientID:                     c.ClientID,
+		ClientHost:                   clientHost(c.RemoteAddr),
+	}
+	if refusal := heartbeat.Refusal(); refusal != nil {
+		return Respond(refusal)
+	}
+	if problem := topologyTopicsProblem(heartbeat); problem != "" {
+		return Respond(group.StreamsHeartbeatError(kerr.StreamsInvalidTopology.Code, &problem))
+	}
+	reply, complete := c.Pending()
+	var result group.StreamsHeartbeatResult
+	h.submitGroup(request.Group, func(m *group.Machine, nowMs int64) (effects machine.Effects, _ error) {
+		result, effects = m.StreamsHeartbeat(nowMs, heartbeat)
+		return effects, nil
+	}, func(err error) {
+		if err != nil {
+			complete(group.StreamsHeartbeatError(c.code(err), nil))
+			return
+		}
+		if len(result.MissingTopics) > 0 {
+			if failure := h.streamsTopics.Create(h.topicCreator(), h.NowMs(), request.Group, result.MissingTopics); failure != "" {
+				result.ReportCreationFailure(failure)
+			}
+		}
+		complete(result.Response)
+	})
+	return reply
+}
+
+func (h *Handlers) streamsGroupsEnabled() bool {
+	return h.Controller.Image().FeatureLevel(group.StreamsFeature) >= 1 && h.Config().GroupProtocolEnabled("streams")
+}
+
+// topologyTopicsProblem names the topics that no topology may use.
+func topologyTopicsProblem(heartbeat *group.StreamsHeartbeatRequest) string {
+	var internal, invalid []string
+	for _, name := range slices.Compact(slices.Sorted(heartbeat.Topics())) {
+		if backend.IsInternalTopic(name) {
+			internal = append(internal, name)
+		} else if metadata.ValidateTopicName(name) != nil {
+			invalid = append(invalid, name)
+		}
+	}
+	switch {
+	case internal != nil:
+		return fmt.Sprintf("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", strings.Join(internal, ","))
+	case invalid != nil:
+		return fmt.Sprintf("Topic names %.4000s are not valid topic names.", strings.Join(invalid, ","))
+	}
+	return ""
+}
