@@ -69,7 +69,10 @@ type streamsMember struct {
 	id string
 	logrecord.StreamsMember
 	streams.Progress
-	offsets, endOffsets map[streams.Task]int64 // as last reported; not recorded
+
+	// Not recorded.
+	offsets, endOffsets map[streams.Task]int64 // as last reported
+	outdated            bool                   // its last report differed from its assignment
 }
 
 func newStreamsGroup(id string) *streamsGroup {

@@ -96,9 +96,13 @@ func (g *streamsGroup) heartbeat(o *op, req *StreamsHeartbeatRequest) (*kmsg.Str
 		TaskOffsetIntervalMillis: cfg.TaskOffsetIntervalMs, AcceptableRecoveryLag: cfg.AcceptableRecoveryLag,
 		Status: g.statuses(cfg, m, req.Version, delay),
 	}
-	// A report that differs from the assignment may mean that the last response was lost.
-	outdated := owned != nil && (len(owned) != len(m.Assigned) || owned.Shared(m.Assigned) != len(owned))
-	if reassigned || outdated || req.MemberEpoch == joinEpoch {
+	// A report that differs from the assignment may mean that the last response was lost. The
+	// assignment is sent again, but not while a delayed target is about to replace it.
+	if owned != nil {
+		m.outdated = len(owned) != len(m.Assigned) || owned.Shared(m.Assigned) != len(owned)
+	}
+	if reassigned || m.outdated && delay == nil || req.MemberEpoch == joinEpoch {
+		m.outdated = false
 		tasks := describeTasks(m.Assigned)
 		resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks = tasks.ActiveTasks, tasks.StandbyTasks, tasks.WarmupTasks
 	}

@@ -166,6 +166,19 @@ func TestStreams_RefusedJoinLeavesNothing(t *testing.T) {
 	}
 }
 
+func TestStreams_LostAssignmentIsSentAgainAfterTheDelay(t *testing.T) {
+	h, a := newStreamsHarness(t), &streamThread{id: "a"}
+	h.beat(a, "2:"+allTasks)
+	a.owned, h.config.StandbyReplicas, h.config.AssignmentIntervalMs = nil, 1, 1_000
+	h.beat(a, "2: !5")
+	h.sleep(1_000)
+	req := a.request()
+	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = nil, nil, nil
+	if first, second := h.send(req), h.send(req); len(first.ActiveTasks) != 2 || second.ActiveTasks != nil {
+		t.Errorf("got %v and then %v, want the assignment once", first.ActiveTasks, second.ActiveTasks)
+	}
+}
+
 func TestStreams_MaxSize(t *testing.T) {
 	h := newStreamsHarness(t)
 	h.config.MaxSize = 1
