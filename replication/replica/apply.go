@@ -8,11 +8,12 @@ import (
 	"sluice/storage/logdir"
 )
 
-// Apply makes the set follow a metadata delta: replicas are created, opened, deleted, made leader or follower, or configured anew. When it
-// returns, what the delta asks of this broker is in force. Calls must not overlap and must be in order; Options.Topic must already answer
-// by what the delta brings. Trouble with one partition is logged and is that partition's alone.
+// Apply applies a metadata delta: it creates, opens, deletes and reconfigures replicas and sets
+// their roles before it returns. Calls must be sequential and in order, and Options.Topic must
+// already reflect the delta. A partition's error is logged and affects no other partition.
 //
-// The first delta must bring an image that has caught up with the cluster: what is on the disk and not in it is set aside as stray.
+// The first delta must be caught up with the cluster: partitions on disk that its image lacks are
+// marked as stray.
 func (s *Set) Apply(d *metadata.Delta) {
 	s.applying.Lock()
 	defer s.applying.Unlock()
@@ -34,14 +35,14 @@ func (s *Set) Apply(d *metadata.Delta) {
 	s.configure(d)
 }
 
-// enact puts the topics of a plan, whose replicas have been opened, into force.
+// enact publishes a plan's topics once their replicas are open.
 func (s *Set) enact(p *plan) {
 	nowMs := s.lagClockMs(s.options.NowMs())
 	for _, c := range p.changes {
 		s.table.put(c.topic)
 	}
 	for _, j := range p.jobs {
-		if r := j.topic.replicas[j.index]; r != nil { // from here on the checkpoints ask the replica
+		if r := j.topic.replicas[j.index]; r != nil { // checkpoints now take their offsets from the replica
 			j.dir.forget(r.partition())
 			if err := s.checkpointer.lower(r); err != nil {
 				s.report(r, "lower checkpoints", err)
@@ -57,11 +58,11 @@ func (s *Set) enact(p *plan) {
 	}
 }
 
-// plan is what a delta asks for: topics as they are to be, with the replicas that have yet to be opened.
+// plan holds the topics after a delta, and the replicas still to open.
 type plan struct {
 	changes []change
 	jobs    []job
-	lost    []logdir.TopicPartition // that wait for their log directory, or for a leader to follow
+	lost    []logdir.TopicPartition // waiting for their log directory or for a leader
 }
 
 type change struct {
@@ -133,8 +134,9 @@ func (s *Set) planTopic(p *plan, t *metadata.Topic, changed []int32) {
 	p.changes = append(p.changes, change{topic: next, registered: t, partitions: changed})
 }
 
-// flushWhatCounts brings what is in the log to the disk where only that counts. Nobody may ever append again, and have it flushed by that.
-func (r *Replica) flushWhatCounts() {
+// flushIfRequired flushes the log if only flushed records can be committed. There may be no later
+// append to trigger that flush.
+func (r *Replica) flushIfRequired() {
 	if !flushesFirst(r.config.Load()) {
 		return
 	}
@@ -143,9 +145,9 @@ func (r *Replica) flushWhatCounts() {
 	}
 }
 
-// register takes what the metadata says about the partition.
+// register applies the partition's registration from the metadata.
 func (r *Replica) register(p *metadata.Partition, nowMs int64) {
-	r.flushWhatCounts() // a crash has left some of it
+	r.flushIfRequired() // a crash may have left unflushed records
 	r.writer.Lock()
 	if r.role.Load().gone != nil {
 		r.writer.Unlock()
@@ -194,7 +196,7 @@ func brokerIDs(ids []metadata.BrokerID) []partition.BrokerID {
 	return converted
 }
 
-// leave ends the use of the replica: from here on everybody gets err.
+// leave takes the replica out of service; later requests fail with err.
 func (r *Replica) leave(err error) {
 	r.writer.Lock()
 	now := *r.role.Load()
@@ -216,13 +218,13 @@ func (s *Set) deleteTopic(t *metadata.Topic) {
 	}
 }
 
-// deletePartition ends the use of what this broker has of a partition, if it has anything.
+// deletePartition deletes this broker's replica of a partition, if any.
 func (s *Set) deletePartition(t *topic, index int32) {
 	if r := t.replicas[index]; r != nil {
 		s.deleteReplica(r)
 		return
 	}
-	// A log that could not be opened has a folder all the same.
+	// A log that failed to open still has a directory.
 	tp := logdir.TopicPartition{Topic: t.name, Partition: index}
 	for _, d := range s.dirs {
 		if d.offlineError() != nil {
@@ -235,7 +237,7 @@ func (s *Set) deletePartition(t *topic, index int32) {
 	}
 }
 
-// deleteReplica ends the use of a replica and gives its folder up; the files are removed some time later.
+// deleteReplica takes a replica out of service and schedules its directory for removal.
 func (s *Set) deleteReplica(r *Replica) {
 	offline := r.Gone()
 	r.leave(&partition.Unknown{Topic: r.topic, Partition: r.index})
@@ -270,7 +272,7 @@ func (s *Set) configure(d *metadata.Delta) {
 	}
 }
 
-// Reconfigure asks for the settings again, those of every topic too: the broker's own, which are the topics' defaults, have changed.
+// Reconfigure reloads the broker settings and those of every topic, which inherit from them.
 func (s *Set) Reconfigure() {
 	s.readSettings()
 	s.table.RLock()
@@ -293,7 +295,7 @@ func (s *Set) configureTopic(t *topic) {
 			if m := r.move.Load(); m != nil {
 				m.log.SetConfig(&config.Log)
 			}
-			r.flushWhatCounts()
+			r.flushIfRequired()
 			r.advance(config, s.options.NowMs()) // min.insync.replicas may have held the high watermark back
 			r.changed()
 		}

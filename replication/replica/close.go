@@ -11,18 +11,19 @@ import (
 	"sluice/storage/partlog"
 )
 
-// Close flushes and closes every log, writes the checkpoints and the marks of a clean shutdown, and closes the log directories. Run must
-// have returned, and Apply is not called any more. Whoever asks for a replica is told that this broker does not lead it.
+// Close flushes and closes every log, writes the checkpoints and clean shutdown markers, and closes
+// the log directories. Run must have returned, and Apply must not be called again. Later requests
+// fail with *partition.NotLeader.
 func (s *Set) Close() error {
 	var errs []error
 	for _, r := range s.table.replicas() {
-		if m := r.move.Load(); m != nil && r.Gone() != nil { // its log's directory has failed, and the move has yet to find out
+		if m := r.move.Load(); m != nil && r.Gone() != nil { // the move has not yet noticed that its source failed
 			s.mover.leave(m)
 		}
 	}
 	replicas := s.table.usable()
 	failed, unclean := s.closeLogs(replicas)
-	// A copy in one directory may belong to a log in another one, so that what has not been opened counts for all of them.
+	// An unopened log may have a future log in any directory, so it makes all of them unclean.
 	unopened := slices.ContainsFunc(s.dirs, (*directory).hasUnopened)
 	for _, d := range s.dirs {
 		errs = append(errs, failed[d], s.closeDirectory(d, replicas, failed[d] == nil && !unclean[d] && !unopened && !d.leftCopy.Load()))
@@ -30,17 +31,17 @@ func (s *Set) Close() error {
 	return errors.Join(errs...)
 }
 
-// closingAtOnce is how many logs of a directory are closed at a time. Closing waits for the disk and not for the processor, and disks sync many
-// files together nearly as fast as one.
-const closingAtOnce = 64
+// maxConcurrentCloses is the number of concurrent log closes per directory. Closing is I/O-bound, and a
+// disk syncs many files together nearly as fast as one.
+const maxConcurrentCloses = 64
 
-// closeLogs closes logs, several at a time, and returns what went wrong in each directory, and where a log is left for the next start to repair: it has
-// met a full disk, which was told then.
+// closeLogs closes logs concurrently. It returns the errors by directory, and the directories that
+// need recovery at the next start because of an already reported full disk.
 func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, unclean map[*directory]bool) {
 	var mu sync.Mutex
 	failed, unclean = map[*directory]error{}, map[*directory]bool{}
 	var wait sync.WaitGroup
-	room := make(chan struct{}, closingAtOnce*len(s.dirs))
+	room := make(chan struct{}, maxConcurrentCloses*len(s.dirs))
 	for _, r := range replicas {
 		room <- struct{}{}
 		s.several(&wait, func() {
@@ -54,7 +55,7 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 				defer mu.Unlock()
 				if fault := (*partlog.Fault)(nil); errors.As(err, &fault) && fault.Passing() {
 					unclean[d] = true
-					r.logger().Warn("a log that met a full disk is repaired by the next start")
+					r.logger().Warn("log not closed cleanly: disk full; the next start recovers it")
 				} else {
 					failed[d] = errors.Join(failed[d], fmt.Errorf("close %s-%d: %w", r.topic, r.index, err))
 				}
@@ -70,8 +71,8 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 	return failed, unclean
 }
 
-// closeDirectory writes what the next start needs. The shutdown is clean only when every log was opened and could be closed. Before any was
-// opened the directory is as the stop before has left it, and stays so.
+// closeDirectory writes the checkpoints, and the clean shutdown marker if every log was opened and
+// closed. Before the first Apply it preserves the state of the previous shutdown.
 func (s *Set) closeDirectory(d *directory, replicas []*Replica, clean bool) error {
 	if d.offlineError() != nil {
 		return d.dir.Close()
@@ -82,7 +83,7 @@ func (s *Set) closeDirectory(d *directory, replicas []*Replica, clean bool) erro
 	}
 	var err error
 	if !s.started {
-		if d.dir.CleanShutdown() && epoch != metadata.NoBrokerEpoch { // the controller will ask for the registration that there has been since
+		if d.dir.CleanShutdown() && epoch != metadata.NoBrokerEpoch { // the controller expects the latest broker epoch
 			err = d.dir.MarkCleanShutdown(int64(epoch))
 		}
 		return errors.Join(err, d.dir.Close())

@@ -16,9 +16,9 @@ func damaged(err error) bool {
 	return errors.As(err, &bad)
 }
 
-// tellDamaged logs a corrupt read, at a limited rate, and has the scrubber locate new damage.
-func (r *Replica) tellDamaged(err error) {
-	if !r.toldDamaged.due(r.set.options.NowMs()) {
+// logCorrupt logs a corrupt read, at a limited rate, and has the scrubber locate new damage.
+func (r *Replica) logCorrupt(err error) {
+	if !r.corruptLogLimit.due(r.set.options.NowMs()) {
 		return
 	}
 	r.logger().Error("corrupt batch in log; reads return CORRUPT_MESSAGE", zap.Error(err))
@@ -27,14 +27,14 @@ func (r *Replica) tellDamaged(err error) {
 	}
 }
 
-// seldom keeps from the log what every request would say again.
-type seldom struct{ lastMs atomic.Int64 } // since 1970; 0 for never
+// logLimiter rate-limits a log line that every request would repeat.
+type logLimiter struct{ lastMs atomic.Int64 } // Unix time; 0 for never
 
-// seldomMs is the least time between two lines that say the same.
-const seldomMs = 30_000
+// logIntervalMs is the minimum interval between repeats of a line.
+const logIntervalMs = 30_000
 
-// due reports whether it may be said now, and notes that it is.
-func (s *seldom) due(nowMs int64) bool {
+// due reports whether the line may be logged now, and if so records the time.
+func (s *logLimiter) due(nowMs int64) bool {
 	last := s.lastMs.Load()
-	return (last == 0 || nowMs-last >= seldomMs) && s.lastMs.CompareAndSwap(last, nowMs)
+	return (last == 0 || nowMs-last >= logIntervalMs) && s.lastMs.CompareAndSwap(last, nowMs)
 }

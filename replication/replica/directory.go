@@ -21,20 +21,21 @@ type offsets = map[logdir.TopicPartition]int64
 // directory is one log directory as the set uses it.
 type directory struct {
 	dir     *logdir.Dir
-	planned int // replicas in it, for choosing the emptiest; Apply's alone
+	planned int // replica count, for placement; guarded by Set.applying
 	offline atomic.Pointer[partition.StorageOffline]
-	// unopened are the logs that were there at the start and have not been opened since, with the topic's id; zero where the folder does not
-	// say it. What the checkpoints say of them stays as it is.
+	// unopened maps the logs found at start-up and not yet opened to their topic ids (zero if
+	// unknown). Their checkpoint entries are preserved.
 	unopened struct {
 		sync.Mutex
 		logs map[logdir.TopicPartition]uuid.UUID
 	}
-	strays   map[logdir.TopicPartition]bool // marked as stray by the first Apply
-	toldFull seldom
-	// leftCopy says that a copy in it was left as it was when the directory of its log failed, and not flushed.
+	strays       map[logdir.TopicPartition]bool // marked as stray by the first Apply
+	fullLogLimit logLimiter
+	// leftCopy is set if a future log here was left unflushed when its source directory failed.
 	leftCopy atomic.Bool
 
-	// What the checkpoint files hold, so that an idle broker does not write them over and over; the background jobs' alone.
+	// written caches the checkpoint files' contents, so that an idle broker does not rewrite them.
+	// It is guarded by checkpointer.mu.
 	written map[string]offsets
 }
 
@@ -63,7 +64,7 @@ func (d *directory) offlineError() error {
 	return nil
 }
 
-// goOffline reports whether the directory worked until now.
+// goOffline takes the directory offline and reports whether it was online.
 func (d *directory) goOffline(err error) bool {
 	if !d.offline.CompareAndSwap(nil, &partition.StorageOffline{Dir: d.Path(), Err: err}) {
 		return false
@@ -78,7 +79,8 @@ func (s *Set) cordoned(d *directory) bool {
 	return image != nil && image.CordonsDirectories() && slices.Contains(s.options.Broker().CordonedDirs, d.Path())
 }
 
-// CordonedDirectories are the ids of the directories that are closed for new replicas; nil where that cannot be, or is not known yet.
+// CordonedDirectories returns the ids of the cordoned directories, or nil if cordoning is
+// unsupported or the metadata is not loaded.
 func (s *Set) CordonedDirectories() []uuid.UUID {
 	if image := s.image.Load(); image == nil || !image.CordonsDirectories() {
 		return nil
@@ -92,7 +94,7 @@ func (s *Set) CordonedDirectories() []uuid.UUID {
 	return ids
 }
 
-// holds reports whether the directory has a log of the partition that was there at the start and has not been opened since.
+// holds reports whether the directory has an unopened log of the partition.
 func (d *directory) holds(tp logdir.TopicPartition, id uuid.UUID) bool {
 	d.unopened.Lock()
 	defer d.unopened.Unlock()
@@ -100,14 +102,14 @@ func (d *directory) holds(tp logdir.TopicPartition, id uuid.UUID) bool {
 	return ok && (found == id || found.IsZero())
 }
 
-// add notes a log that has the partition's name since now, and has yet to be opened.
+// add records an unopened log.
 func (d *directory) add(tp logdir.TopicPartition, id uuid.UUID) {
 	d.unopened.Lock()
 	defer d.unopened.Unlock()
 	d.unopened.logs[tp] = id
 }
 
-// forget takes a log out of those that have not been opened: it has been, or is not the partition's any more. It reports whether it was one.
+// forget removes a log from the unopened set and reports whether it was there.
 func (d *directory) forget(tp logdir.TopicPartition) bool {
 	d.unopened.Lock()
 	defer d.unopened.Unlock()
@@ -123,7 +125,7 @@ func (d *directory) hasUnopened() bool {
 	return len(d.unopened.logs) > 0
 }
 
-// ofUnopened is what a checkpoint says of the logs that have not been opened.
+// ofUnopened returns a checkpoint's entries for the unopened logs.
 func (d *directory) ofUnopened(found offsets) offsets {
 	d.unopened.Lock()
 	defer d.unopened.Unlock()
@@ -136,7 +138,7 @@ func (d *directory) ofUnopened(found offsets) offsets {
 	return kept
 }
 
-// directoryOf is the directory that a fault is about; otherwise the one given.
+// directoryOf returns the directory that contains the fault's path, or otherwise if none does.
 func (s *Set) directoryOf(fault *partlog.Fault, otherwise *directory) *directory {
 	for _, d := range s.dirs {
 		if fault.Path == d.Path() || strings.HasPrefix(fault.Path, d.Path()+"/") {
@@ -146,14 +148,14 @@ func (s *Set) directoryOf(fault *partlog.Fault, otherwise *directory) *directory
 	return otherwise
 }
 
-// checkpoints is what the directory's files said about one log when it was opened.
+// checkpoints holds one log's checkpoint entries as read at start-up.
 type checkpoints struct {
 	logStartOffset, highWatermark int64
 	recoveryPoint, cleanedTo      int64 // -1 if the file has no entry
 	clean                         bool
 }
 
-// unknown is for a log that the files do not know.
+// unknown stands for a log without checkpoint entries.
 var unknown = checkpoints{recoveryPoint: -1, cleanedTo: -1}
 
 func (d *directory) found(tp logdir.TopicPartition) checkpoints {
@@ -169,7 +171,7 @@ func (d *directory) found(tp logdir.TopicPartition) checkpoints {
 	}
 }
 
-// checkpoint writes one offset of every log of the directory, if any of them differs from what was written last.
+// checkpoint writes a checkpoint file unless its contents are unchanged.
 func (d *directory) checkpoint(name string, next offsets, write func(offsets) error) error {
 	if before, ok := d.written[name]; ok && maps.Equal(before, next) {
 		return nil
@@ -181,10 +183,10 @@ func (d *directory) checkpoint(name string, next offsets, write func(offsets) er
 	return nil
 }
 
-// tellFull logs that a directory has no room left.
-func (s *Set) tellFull(d *directory, err error) {
-	if d.toldFull.due(s.options.NowMs()) {
-		s.options.Log.Error("a log directory is full, or too many files are open: produce requests to it fail until there is room, what is there can be read",
+// logFull logs that a directory is full, at a limited rate.
+func (s *Set) logFull(d *directory, err error) {
+	if d.fullLogLimit.due(s.options.NowMs()) {
+		s.options.Log.Error("log directory is full or too many files are open; rejecting produce requests, still serving reads",
 			zap.String("dir", d.Path()), zap.Error(err))
 	}
 }

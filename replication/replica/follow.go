@@ -10,8 +10,9 @@ import (
 	"sluice/storage/partlog"
 )
 
-// What a follower does to its log. Each of these is for one leader epoch, and fails once the replica has heard of another: nothing that an
-// old leader has sent gets into a log after that, not even into that of the broker which leads by now.
+// This file holds a follower's log operations. Each write names a leader epoch and fails once the
+// replica is in another, so a former leader's data never reaches the log, even if this broker has
+// become the leader.
 
 // Position returns the log's offsets. A log that has lost a segment counts as ending at the gap, so
 // the follower fetches from there.
@@ -45,13 +46,14 @@ func (r *Replica) following(leaderEpoch record.LeaderEpoch) error {
 	return nil
 }
 
-// AppendFetched appends what the leader has sent, and takes over its high watermark and log start. Batches are free again on return. It
-// fails with *partition.Diverged when the log has changed since the follower asked, *record.Corrupt when the batches are bad.
+// AppendFetched appends the leader's batches and adopts its high watermark and log start offset. It
+// does not retain f.Batches. It returns *partition.Diverged if the log changed after the fetch was
+// sent, and *record.Corrupt for invalid batches.
 func (r *Replica) AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error) {
 	config := r.config.Load()
 	moved, err := r.appendFetched(f, config, nowMs)
 	if err == nil && flushesFirst(config) && len(f.Batches) > 0 {
-		err = r.flushTo(r.LogEndOffset()) // the leader counts it as written when it is asked for what follows
+		err = r.flushTo(r.LogEndOffset()) // the next fetch acknowledges these records
 	}
 	if err != nil {
 		return partition.Position{}, r.check(err)
@@ -87,7 +89,7 @@ func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs 
 	if s := r.suspect.Load(); s != nil && log.LogEndOffset() >= f.HighWatermark {
 		s.caughtUp = true
 	}
-	r.LastStableOffset() // as in AppendMarker: nobody may ever read this replica
+	r.LastStableOffset() // prunes completed transactions; see AppendMarker
 	if start := min(f.LogStartOffset, state.HighWatermark()); start > log.LogStartOffset() {
 		if err := log.AdvanceLogStartOffset(start); err != nil {
 			return false, err
@@ -109,14 +111,15 @@ func (r *Replica) appendReplicatedLocked(f partition.Fetched, nowMs int64) error
 	if !errors.As(err, &unexpected) {
 		return err
 	}
-	// The leader's log may start within a batch, after a deletion of records. A follower without a record that the leader still has starts with the
-	// whole batch. (In Kafka it must not have any record, and is stuck otherwise.)
+	// After DeleteRecords, the leader's log may start inside a batch. A follower that holds none of
+	// the leader's remaining records restarts its log at that batch. (Kafka requires an empty log,
+	// and is stuck otherwise.)
 	first, _, splitErr := record.Split(f.Batches)
 	log := r.log()
 	if end := log.LogEndOffset(); splitErr != nil || end > max(log.LogStartOffset(), f.LogStartOffset) || first.BaseOffset() >= end || first.LastOffset() < end {
 		return err
 	}
-	r.logger().Info("the log starts within a batch of the leader's, and so does it with the whole batch here", zap.Int64("fetch_offset", f.FetchOffset), zap.Int64("base_offset", first.BaseOffset()))
+	r.logger().Info("leader's log starts inside a batch; restarting the log at that batch", zap.Int64("fetch_offset", f.FetchOffset), zap.Int64("base_offset", first.BaseOffset()))
 	if err := r.startAtLocked(first.BaseOffset()); err != nil {
 		return err
 	}

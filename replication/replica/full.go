@@ -8,26 +8,28 @@ import (
 	"sluice/storage/partlog"
 )
 
-// A full disk is not a broken one, and no more is a process that may open no more files. The log that met it takes no more writes, as after any
-// failed write, but the directory stays in use: reading goes on, and the log is opened anew once there is room again. What was acknowledged is
-// in it; a torn end is cut off. As long as others are in sync they go on without this replica: nobody waits for a disk to be cleared.
+// A full disk or exhausted file descriptors do not take a directory offline. The affected log
+// rejects writes, keeps serving reads, and is reopened when the condition clears. Reopening keeps
+// acknowledged records and truncates a torn tail. Meanwhile any other ISR members continue without
+// this replica.
 
 const (
-	// reopenIntervalMs is the least time between two attempts to open a log anew: each scans what is not flushed.
+	// reopenIntervalMs is the minimum interval between attempts to reopen a log; each one scans the
+	// unflushed segments.
 	reopenIntervalMs = 1000
 	// spaceToWrite is the free space, in bytes, below which a disk counts as full.
 	spaceToWrite = 1 << 20
 )
 
-// DirectoryState is how one log directory is.
+// DirectoryState is the status of one log directory.
 type DirectoryState struct {
 	Path      string
-	Offline   error // why nothing in it can be read or written; nil while it works
+	Offline   error // the cause; nil while online
 	Full      bool  // there is no space to write to
-	FreeBytes int64 // that may still be written to its volume; -1 where unknown
+	FreeBytes int64 // usable bytes on the volume; -1 if unknown
 }
 
-// Directories are the log directories and how they are now.
+// Directories returns the current status of each log directory.
 func (s *Set) Directories() []DirectoryState {
 	states := make([]DirectoryState, len(s.dirs))
 	for i, d := range s.dirs {
@@ -42,13 +44,14 @@ func (s *Set) Directories() []DirectoryState {
 	return states
 }
 
-// full reports whether the directory's volume is known to have no space to speak of.
+// full reports whether the volume is known to have less than spaceToWrite free.
 func (s *Set) full(d *directory) bool {
 	_, free, err := s.options.FS.Usage(d.Path())
 	return err == nil && free >= 0 && free < spaceToWrite
 }
 
-// Ready is nil when the log takes records, as far as is known. One that has stopped for want of space is opened anew once there is some.
+// Ready returns nil if the log accepts appends. It reopens a log stopped by a full disk once there
+// is space.
 func (r *Replica) Ready(nowMs int64) error {
 	if r.log().Stopped() == nil {
 		return nil
@@ -67,7 +70,8 @@ func (r *Replica) readyLocked(nowMs int64) error {
 	return err
 }
 
-// reopenedLocked opens the log anew if err says that it has stopped because there was no room, and the disk is not full any more.
+// reopenedLocked reopens the log if err is transient and the disk has space, and reports whether it
+// did.
 func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	d := r.directory()
 	fault := (*partlog.Fault)(nil)
@@ -76,23 +80,23 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	}
 	r.writer.reopenedMs = nowMs
 	before := r.log()
-	err = r.set.checkpointer.lower(r) // it may have been a truncation that the disk was too full for
+	err = r.set.checkpointer.lower(r) // the failed write may have been a truncation's checkpoint
 	var after *partlog.Log
 	if err == nil {
 		after, err = r.set.opener.openLog(d, r.topic, r.topicID, r.index, r.config.Load(), checkpoints{
 			logStartOffset: before.LogStartOffset(), recoveryPoint: before.RecoveryPoint(), cleanedTo: r.cleanedTo.Load(),
 		})
 	}
-	if err == nil && flushesFirst(r.config.Load()) { // by asking for what follows, a follower says that it has all this on the disk
-		if err = errors.Join(r.syncFolder(), after.Flush()); err != nil {
+	if err == nil && flushesFirst(r.config.Load()) { // a follower's next fetch acknowledges the whole log as flushed
+		if err = errors.Join(r.syncPartitionDir(), after.Flush()); err != nil {
 			after.Discard()
 		}
 	}
 	if err != nil {
-		r.logger().Warn("a log that met a full disk could not be opened anew yet", zap.Error(err))
+		r.logger().Warn("failed to reopen log after a full disk; will retry", zap.Error(err))
 		return false
 	}
-	r.logger().Info("a log that met a full disk is open anew",
+	r.logger().Info("reopened log after a full disk",
 		zap.Int64("log_end_offset", after.LogEndOffset()))
 	r.restoreEpoch(after)
 	r.current.Store(&stored{log: after, dir: d})

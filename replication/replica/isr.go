@@ -74,7 +74,7 @@ func (u *isrUpdater) shrink() {
 		if state := r.writer.state; state.Leads() && r.Gone() == nil {
 			if p = state.ProposeShrink(r.LogEndOffset(), nowMs, lagTimeMaxMs, epoch); p != nil {
 				r.logger().Info("shrinking ISR: followers lagging",
-					zap.Any("in_sync", state.Registration().ISR), zap.Any("to_be", p.ISR), zap.Int64("high_watermark", state.HighWatermark()),
+					zap.Any("isr", state.Registration().ISR), zap.Any("proposed_isr", p.ISR), zap.Int64("high_watermark", state.HighWatermark()),
 					zap.Int64("log_end_offset", r.LogEndOffset()), zap.Any("followers", state.Followers()))
 			}
 		}
@@ -237,7 +237,7 @@ func (c isrChange) decided(v partition.Verdict, response *kmsg.AlterPartitionRes
 	case v != partition.Taken:
 		s.isr.failures.Add(1)
 		r.logger().Info("ISR change rejected",
-			zap.Any("asked", c.proposal.ISR), zap.Error(kerr.ErrorForCode(response.ErrorCode)))
+			zap.Any("proposed_isr", c.proposal.ISR), zap.Error(kerr.ErrorForCode(response.ErrorCode)))
 	case !changed:
 		s.isr.failures.Add(1)
 	case c.proposal.Grows:
@@ -247,7 +247,7 @@ func (c isrChange) decided(v partition.Verdict, response *kmsg.AlterPartitionRes
 	}
 	if changed {
 		if v == partition.Taken {
-			r.logger().Info("ISR updated", zap.Any("in_sync", isr),
+			r.logger().Info("ISR updated", zap.Any("isr", isr),
 				zap.Int32("partition_epoch", response.PartitionEpoch))
 		}
 		r.changed()

@@ -8,7 +8,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// listeners are functions that are told what this broker commits as a leader. Few replicas have any: for the others telling is one atomic load.
+// listeners holds the OnCommit callbacks. Most replicas have none, and pay one atomic load per
+// change.
 type listeners struct {
 	some atomic.Bool
 	mu   struct {
@@ -37,16 +38,16 @@ func (l *listeners) add(added *listener) (stop func()) {
 	}
 }
 
-// tellCommitted hands on the high watermark where it is new. Values are told in ascending order even when several writers tell at once; one of them
-// may tell for another.
-func (r *Replica) tellCommitted() {
+// notifyCommitted passes a new high watermark to the listeners. Values ascend even with concurrent
+// callers, whose notifications may be coalesced.
+func (r *Replica) notifyCommitted() {
 	l := &r.listeners
 	if !l.some.Load() {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// In this order: a high watermark that came from another leader shows in the role that it came with.
+	// Load the high watermark first: if it came from another leader, the role then shows that.
 	now := r.highWatermark.Load()
 	leader, leaderEpoch := r.Leader()
 	if leader != r.set.nodeID() {

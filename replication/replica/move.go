@@ -159,7 +159,7 @@ func (mv *mover) resume(r *Replica) {
 		}
 		log, err := mv.openCopy(r, d, copied)
 		if err != nil {
-			mv.set.options.Log.Warn("cannot resume move; deleting the future log", zap.Stringer("partition", tp), zap.String("folder", copied.Path), zap.Error(err))
+			mv.set.options.Log.Warn("cannot resume move; deleting the future log", zap.Stringer("partition", tp), zap.String("path", copied.Path), zap.Error(err))
 			if err := d.dir.DeleteFuture(tp, mv.set.options.NowMs()); err != nil {
 				mv.set.fail(d, err)
 			}
@@ -218,7 +218,7 @@ func (mv *mover) abandon(r *Replica) {
 	if m == nil {
 		return
 	}
-	mv.set.checkpointer.stale = true // the checkpoints know the copy
+	mv.set.checkpointer.stale = true // the checkpoints list the future log
 	m.close(r, (*partlog.Log).Discard)
 	if m.dir.offlineError() == nil {
 		if err := m.dir.dir.DeleteFuture(r.partition(), mv.set.options.NowMs()); err != nil {
@@ -230,7 +230,7 @@ func (mv *mover) abandon(r *Replica) {
 	mv.set.assigner.notify()
 }
 
-// close ends the use of the copy.
+// close closes the future log and ends the move.
 func (m *move) close(r *Replica, closeLog func(*partlog.Log)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

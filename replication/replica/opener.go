@@ -79,7 +79,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 	}
 	if (op.set.started || !held) && op.set.full(j.dir) { // at start-up, existing logs open regardless
 		op.deferred.Store(true)
-		op.set.tellFull(j.dir, syscall.ENOSPC)
+		op.set.logFull(j.dir, syscall.ENOSPC)
 		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
 	}
 	check := j.dir.beginAudit(op.set.options.FS, tp, held, config)
@@ -144,7 +144,7 @@ func (op *opener) logOptions(path string, id uuid.UUID, index int32, config *Top
 	}
 }
 
-// openMissing opens or creates the replicas for which there was no space before.
+// openMissing opens or creates the replicas that were deferred for lack of space.
 func (op *opener) openMissing() {
 	if !op.deferred.Load() {
 		return
@@ -219,7 +219,7 @@ func (op *opener) recovering(r partlog.Recovery) {
 		return
 	}
 	if r.TruncatedBytes > 0 || r.Repaired != "" || r.SegmentsDropped > 0 {
-		op.set.options.Log.Warn("a log was repaired when it was opened", zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase), zap.String("file", r.File),
+		op.set.options.Log.Warn("repaired log during recovery", zap.String("dir", r.Dir), zap.Int64("segment", r.SegmentBase), zap.String("file", r.File),
 			zap.Int64("truncated_bytes", r.TruncatedBytes), zap.Int("segments_dropped", r.SegmentsDropped), zap.String("repaired", r.Repaired))
 		return
 	}

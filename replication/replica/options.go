@@ -95,6 +95,6 @@ type Options struct {
 
 // Opening is the progress of opening logs at start-up.
 type Opening struct {
-	Opened, Logs    int // logs that are open, and all
-	SegmentsScanned int // because they had not been flushed before the stop
+	Opened, Logs    int // logs opened so far, and in total
+	SegmentsScanned int // unflushed segments recovered
 }

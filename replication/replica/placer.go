@@ -125,7 +125,7 @@ func (pl *placer) holder(tp logdir.TopicPartition, id, assigned uuid.UUID) *dire
 		}
 		d.forget(tp)
 		pl.set.options.Log.Warn("partition found in two log directories; marked the unassigned copy as stray",
-			zap.Stringer("partition", tp), zap.String("in_use", found.Path()), zap.String("folder", path))
+			zap.Stringer("partition", tp), zap.String("in_use", found.Path()), zap.String("path", path))
 	}
 	return found
 }
@@ -181,7 +181,7 @@ func (pl *placer) markStrays(image *metadata.Image) {
 			d.forget(p.TopicPartition)
 			d.strays[p.TopicPartition] = true
 			pl.set.options.Log.Warn("partition is not assigned to this broker; marked as stray",
-				zap.Stringer("partition", p.TopicPartition), zap.Stringer("topic_id", p.TopicID), zap.String("folder", path))
+				zap.Stringer("partition", p.TopicPartition), zap.Stringer("topic_id", p.TopicID), zap.String("path", path))
 		}
 	}
 }

@@ -8,16 +8,17 @@ import (
 	"sluice/storage/partlog"
 )
 
-// Timestamps of ListOffsets with a meaning of their own.
+// Special ListOffsets timestamps.
 const (
 	latestTimestamp        = -1
 	earliestTimestamp      = -2
 	maxTimestamp           = -3
 	earliestLocalTimestamp = -4 // without tiered storage the same as the earliest
-	// -5 (the last tiered offset) and -6 (the first that waits to be tiered) do not exist without tiered storage.
+	// -5 (the last tiered offset) and -6 (the first that waits to be tiered) do not exist without
+	// tiered storage.
 )
 
-// leading returns the replica's role if it leads in the leader epoch that the asker believes in.
+// leading returns the replica's role if it leads in the requested leader epoch.
 func (r *Replica) leading(asked record.LeaderEpoch) (*role, error) {
 	now := r.role.Load()
 	if now.gone != nil {
@@ -26,7 +27,7 @@ func (r *Replica) leading(asked record.LeaderEpoch) (*role, error) {
 	return now, partition.CheckLeader(r.set.nodeID(), now.leader, now.leaderEpoch, asked)
 }
 
-// serving returns the replica's role if it may answer: it leads, or a consumer is content with any replica.
+// serving returns the replica's role if it may serve a read: it leads, or anyReplica is set.
 func (r *Replica) serving(asked record.LeaderEpoch, anyReplica bool) (*role, error) {
 	if !anyReplica {
 		return r.leading(asked)
@@ -41,7 +42,7 @@ func (r *Replica) serving(asked record.LeaderEpoch, anyReplica bool) (*role, err
 	return now, partition.CheckEpoch(asked, now.leaderEpoch)
 }
 
-// end is where reading stops under an isolation, exclusive.
+// end returns the exclusive read limit for an isolation level.
 func (r *Replica) end(isolation partition.Isolation, highWatermark, lastStableOffset int64) int64 {
 	switch isolation {
 	case partition.ReadCommitted:
@@ -53,13 +54,13 @@ func (r *Replica) end(isolation partition.Isolation, highWatermark, lastStableOf
 	}
 }
 
-// Readable tells a waiting reader how far it could read now, exclusive, or why it could not. Of q it looks at the leader epoch, the isolation, and
-// whether any replica will do.
+// Readable returns the exclusive offset up to which a delayed fetch could read now, or the error
+// that it would get. A throttled follower gets q.Offset.
 func (r *Replica) Readable(q partition.ReadQuery) (endOffset int64, err error) {
 	if _, err := r.serving(q.LeaderEpoch, q.AnyReplica); err != nil {
 		return record.NoOffset, err
 	}
-	if q.Follower != nil && r.holdsBack(q.Follower.Broker, r.set.options.NowMs()) {
+	if q.Follower != nil && r.shouldThrottle(q.Follower.Broker, r.set.options.NowMs()) {
 		return q.Offset, nil
 	}
 	highWatermark := r.highWatermark.Load()
@@ -69,7 +70,7 @@ func (r *Replica) Readable(q partition.ReadQuery) (endOffset int64, err error) {
 	return r.end(q.Isolation, highWatermark, r.log().LastStableOffset(highWatermark)), nil
 }
 
-// Read finds the batches that q asks for. The slice must be closed.
+// Read returns the batches for q. The caller must close the slice.
 func (r *Replica) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
 	if q.Follower != nil {
 		return r.readForFollower(q)
@@ -82,7 +83,7 @@ func (r *Replica) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Sli
 }
 
 func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, partlog.Slice, error) {
-	// These are read before the records are: what is appended meanwhile must not make the result contradict itself.
+	// Load the offsets before the records, so that concurrent appends leave the result consistent.
 	highWatermark := r.highWatermark.Load()
 	result := partition.ReadResult{
 		HighWatermark: highWatermark, LastStableOffset: r.log().LastStableOffset(highWatermark),
@@ -96,7 +97,7 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 	}
 	end := r.end(q.Isolation, highWatermark, result.LastStableOffset)
 	if q.Offset == end && q.Offset >= result.LogStartOffset || q.MaxBytes <= 0 && !q.AtLeastOne {
-		// Nothing to be read: most partitions of most fetches. The log need not be asked.
+		// Fast path: most partitions of a fetch have nothing to read.
 		if logEndOffset := r.log().LogEndOffset(); q.Offset < result.LogStartOffset || q.Offset > logEndOffset {
 			return result, partlog.Slice{}, &partition.OffsetOutOfRange{Requested: q.Offset, LogStartOffset: result.LogStartOffset, UpTo: logEndOffset}
 		}
@@ -109,7 +110,8 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 	return result, slice, nil
 }
 
-// readForFollower reads and notes how far the follower is, which may commit records, or let it join the replicas in sync.
+// readForFollower reads and records the follower's position, which may advance the high watermark
+// or expand the ISR.
 func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
 	now, err := r.leading(q.LeaderEpoch)
 	if err != nil {
@@ -118,7 +120,7 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 	}
 	fetch := *q.Follower
 	fetch.LeaderEpoch, fetch.LeaderEndOffset = now.leaderEpoch, r.log().LogEndOffset()
-	if r.holdsBack(fetch.Broker, fetch.NowMs) {
+	if r.shouldThrottle(fetch.Broker, fetch.NowMs) {
 		q.MaxBytes, q.AtLeastOne = 0, false
 	}
 	result, slice, err := r.read(q, now)
@@ -144,8 +146,9 @@ func (r *Replica) throttled() bool {
 	return r.config.Load().ThrottledLeaders.Has(r.index, int32(r.set.nodeID()))
 }
 
-// holdsBack reports whether a follower gets nothing for now: more has been sent for throttled replicas than is allowed, and it is not in sync.
-func (r *Replica) holdsBack(follower partition.BrokerID, nowMs int64) bool {
+// shouldThrottle reports whether to throttle a follower: the quota is exceeded and it is outside the
+// ISR.
+func (r *Replica) shouldThrottle(follower partition.BrokerID, nowMs int64) bool {
 	if !r.throttled() || !r.set.LeaderThrottle.Exceeded(nowMs) {
 		return false
 	}
@@ -154,7 +157,7 @@ func (r *Replica) holdsBack(follower partition.BrokerID, nowMs int64) bool {
 	return !r.writer.state.InSync(follower)
 }
 
-// followerFetched notes a fetch. It reports whether those who wait should look again.
+// followerFetched records a fetch and reports whether delayed operations need rechecking.
 func (r *Replica) followerFetched(fetch partition.FollowerFetch, asked record.LeaderEpoch) (moved bool, err error) {
 	r.writer.Lock()
 	state := r.writer.state
@@ -177,7 +180,7 @@ func (r *Replica) followerFetched(fetch partition.FollowerFetch, asked record.Le
 	return moved, nil
 }
 
-// Followers lists what the leader knows of the other replicas; leads is false where this one does not lead.
+// Followers returns the leader's view of the other replicas. leads is false on a follower.
 func (r *Replica) Followers() (followers []partition.FollowerView, leads bool) {
 	r.writer.Lock()
 	defer r.writer.Unlock()
@@ -187,7 +190,7 @@ func (r *Replica) Followers() (followers []partition.FollowerView, leads bool) {
 	return r.writer.state.Followers(), true
 }
 
-// diverging compares the asker's last epoch with the log.
+// diverging returns the diverging epoch if the last fetched epoch does not match the log.
 func (r *Replica) diverging(q partition.ReadQuery, logStartOffset int64) (*partition.EpochEnd, error) {
 	epoch, endOffset := r.log().EndOffsetForEpoch(q.LastFetchedEpoch)
 	outOfRange := &partition.OffsetOutOfRange{Requested: q.Offset, LogStartOffset: logStartOffset, UpTo: r.log().LogEndOffset()}
@@ -203,7 +206,8 @@ func (r *Replica) diverging(q partition.ReadQuery, logStartOffset int64) (*parti
 	}
 }
 
-// AbortedTransactions lists the aborted transactions that touch the offsets from (inclusive) to upTo (exclusive).
+// AbortedTransactions lists the aborted transactions that touch the offsets from (inclusive) to
+// upTo (exclusive).
 func (r *Replica) AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransaction, error) {
 	aborted, err := reread(r, func(l *partlog.Log) ([]partlog.AbortedTransaction, error) { return l.AbortedTransactions(from, upTo) })
 	if err != nil {
@@ -212,12 +216,12 @@ func (r *Replica) AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransa
 	return aborted, nil
 }
 
-// HasAborted says whether AbortedTransactions from an offset on may list any.
+// HasAborted reports whether AbortedTransactions may return any from that offset.
 func (r *Replica) HasAborted(from int64) bool { return r.log().HasAborted(from) }
 
 var nothingFound = partition.TimestampOffset{Offset: record.NoOffset, TimestampMs: record.NoTimestamp, LeaderEpoch: record.NoLeaderEpoch}
 
-// ListOffset answers a search by time, or one of the special timestamps of ListOffsets.
+// ListOffset looks up an offset by timestamp, including the special ListOffsets timestamps.
 func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset, error) {
 	now, err := r.serving(q.LeaderEpoch, q.AnyReplica)
 	if err != nil {
@@ -225,7 +229,8 @@ func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset
 	}
 	highWatermark := r.highWatermark.Load()
 	upTo := r.end(q.Isolation, highWatermark, r.log().LastStableOffset(highWatermark))
-	// A new leader does not know what is committed until the high watermark has reached the start of its epoch.
+	// A new leader does not know what is committed until the high watermark has reached the start
+	// of its epoch.
 	var unknown error
 	if q.Isolation != partition.ReadLogEnd && highWatermark < now.epochStartOffset {
 		unknown = &partition.OffsetNotAvailable{HighWatermark: highWatermark, EpochStartOffset: now.epochStartOffset}
@@ -274,8 +279,8 @@ func (r *Replica) EndOffsetForEpoch(leaderEpoch, epoch record.LeaderEpoch) (part
 // highWatermarkOffset asks DeleteRecords to delete all that is committed.
 const highWatermarkOffset = -1
 
-// DeleteRecords moves the log start to offset, -1 meaning the high watermark, and returns the low watermark of all live replicas,
-// and the offset that this must reach.
+// DeleteRecords advances the log start offset to offset (-1 for the high watermark). It returns the
+// live replicas' low watermark and the offset that it must reach.
 func (r *Replica) DeleteRecords(offset int64) (lowWatermark, wanted int64, err error) {
 	lowWatermark, wanted, err = r.deleteRecords(offset)
 	if err != nil {

@@ -15,10 +15,10 @@ import (
 	"sluice/storage/producer"
 )
 
-// Replica is this broker's copy of one partition. All methods may be called from any goroutine.
+// Replica is this broker's copy of one partition. It is safe for concurrent use.
 //
-// Whoever appends, or changes the replica's role, does so in its own goroutine while holding the writer: there is no goroutine for a
-// partition, and so none to wake. Readers take no lock; they work on the published role and high watermark.
+// A partition has no goroutine to wake: appends and role changes run on the caller's goroutine
+// under the write lock (writer). Readers use the published role and high watermark without it.
 type Replica struct {
 	set     *Set
 	serial  uint64
@@ -26,35 +26,35 @@ type Replica struct {
 	topicID uuid.UUID
 	index   int32
 
-	current       atomic.Pointer[stored] // the log; another one after it had to be reopened or has moved
-	move          atomic.Pointer[move]   // to another directory; nil if none is under way
-	config        atomic.Pointer[TopicConfig]
-	role          atomic.Pointer[role]
-	highWatermark atomic.Int64 // copy of the state's, for readers
-	cleanedTo     cleaner.Offset
-	toldDamaged   seldom
-	suspect       atomic.Pointer[suspect] // nil while the log is trusted
-	resigned      atomic.Pointer[error]   // the reason passed to Resign
+	current         atomic.Pointer[stored] // replaced when the log is reopened or moved
+	move            atomic.Pointer[move]   // log directory move in progress, or nil
+	config          atomic.Pointer[TopicConfig]
+	role            atomic.Pointer[role]
+	highWatermark   atomic.Int64 // copy of the state's, for readers
+	cleanedTo       cleaner.Offset
+	corruptLogLimit logLimiter
+	suspect         atomic.Pointer[suspect] // nil while the log is trusted
+	resigned        atomic.Pointer[error]   // the reason passed to Resign
 
 	writer struct {
 		sync.Mutex
 		state      *partition.State
-		reopenedMs int64 // when the log was last reopened, or tried to
+		reopenedMs int64 // time of the last attempt to reopen the log
 	}
-	// flush lets writers whose records must be on the disk before they are acknowledged share one sync.
+	// flush lets concurrent appends share one fsync.
 	flush     sync.Mutex
 	listeners listeners
 }
 
-// role is what readers need to know of the replica's part in the cluster. It is immutable.
+// role is an immutable snapshot of the replica's leadership state.
 type role struct {
 	leader           partition.BrokerID
 	leaderEpoch      record.LeaderEpoch
 	epochStartOffset int64
-	gone             error // the replica is deleted or its storage offline: the error for whoever asks
+	gone             error // returned to callers once the replica is deleted or offline
 }
 
-// stored is a log and where it is.
+// stored is a log and its log directory.
 type stored struct {
 	log *partlog.Log
 	dir *directory
@@ -88,13 +88,14 @@ func (r *Replica) Leader() (partition.BrokerID, record.LeaderEpoch) {
 	return now.leader, now.leaderEpoch
 }
 
-// Gone is nil as long as the replica can be used, else why it cannot: *partition.Unknown after its deletion, *partition.StorageOffline.
+// Gone returns nil while the replica is usable, *partition.Unknown after its deletion, or
+// *partition.StorageOffline.
 func (r *Replica) Gone() error { return r.role.Load().gone }
 
-// HighWatermark is the end of what is committed, exclusive.
+// HighWatermark returns the exclusive end of the committed records.
 func (r *Replica) HighWatermark() int64 { return r.highWatermark.Load() }
 
-// LastStableOffset is the end of what read_committed readers see, exclusive.
+// LastStableOffset returns the exclusive read limit for read_committed consumers.
 func (r *Replica) LastStableOffset() int64 { return r.log().LastStableOffset(r.highWatermark.Load()) }
 
 // LogStartOffset is the first offset of the log, inclusive.
@@ -106,8 +107,8 @@ func (r *Replica) LogEndOffset() int64 { return r.log().LogEndOffset() }
 // SizeBytes is the size of the log on the disk.
 func (r *Replica) SizeBytes() int64 { return r.log().SizeBytes() }
 
-// Append appends one validated batch as the leader. It returns once the batch is in the log (and flushed, where the topic says so before
-// the acknowledgement); whether it is committed shows in the result's high watermark. b is patched in place and free again on return.
+// Append appends one validated batch as the leader, and flushes it if FlushesFirst is true. The
+// result's high watermark shows whether it is committed. b is modified in place and not retained.
 func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
 	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
 		if b.IsTransactional() {
@@ -118,17 +119,18 @@ func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog
 	return r.write(q, appendTo, nowMs)
 }
 
-// AppendMarker is Append for the end marker of a transaction, of a coordinator with that version of transactions.
+// AppendMarker is Append for a transaction marker written at the given transaction version.
 func (r *Replica) AppendMarker(b record.Batch, q partition.AppendQuery, transactionVersion int16, nowMs int64) (partition.AppendResult, error) {
-	r.LastStableOffset() // tells the log what is committed, also when nobody reads it: it need not remember the markers of that
+	r.LastStableOffset() // prunes completed transactions even if the partition has no consumer
 	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
 		return l.AppendMarker(b, epoch, transactionVersion, nowMs)
 	}
 	return r.write(q, appendTo, nowMs)
 }
 
-// OpenTransaction says whether the producer, in that epoch, has a transaction open here. If not, asOf and in are for a record.Verification, and no batch
-// with a higher sequence than this one (record.NoSequence: none) begins it first. An epoch that is over is an error.
+// OpenTransaction reports whether the producer has an open transaction here in that epoch. If not,
+// asOf and in belong in a record.Verification, and no batch with a higher sequence may start the
+// transaction (record.NoSequence sets no bound). A stale epoch is an error.
 func (r *Replica) OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error) {
 	now, err := r.leading(record.NoLeaderEpoch)
 	if err != nil {
@@ -138,10 +140,10 @@ func (r *Replica) OpenTransaction(id record.ProducerID, epoch record.ProducerEpo
 	return open, asOf, now.leaderEpoch, err
 }
 
-// FlushesFirst says whether an append waits for the disk.
+// FlushesFirst reports whether an append waits for fsync.
 func (r *Replica) FlushesFirst() bool { return flushesFirst(r.config.Load()) }
 
-// Writable says why an append for q would fail now, as far as that is known before; nil when nothing is.
+// Writable returns the error that an append for q is known to fail with, or nil.
 func (r *Replica) Writable(q partition.AppendQuery, nowMs int64) error {
 	r.writer.Lock()
 	err := r.mayAppendLocked(q, r.config.Load())
@@ -152,7 +154,7 @@ func (r *Replica) Writable(q partition.AppendQuery, nowMs int64) error {
 	return r.check(err)
 }
 
-// mayAppendLocked is what the replica's part in the cluster says against an append.
+// mayAppendLocked checks that the replica's role and ISR allow an append.
 func (r *Replica) mayAppendLocked(q partition.AppendQuery, config *TopicConfig) error {
 	if err := r.role.Load().gone; err != nil {
 		return err
@@ -168,14 +170,14 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 	if err != nil {
 		return result, r.check(err)
 	}
-	if flushesFirst(config) { // of a duplicate the first one, which may be on its way to the disk
+	if flushesFirst(config) { // for a duplicate, the original may still be unflushed
 		if err := r.flushTo(result.LastOffset + 1); err != nil {
 			return result, r.check(err)
 		}
 		r.advance(config, nowMs)
 		result.HighWatermark = r.highWatermark.Load()
-	} else if flushesNowAndThen(config) {
-		if err := r.syncFolder(); err != nil { // what the log flushes by itself is not durable without its folder
+	} else if flushesPeriodically(config) {
+		if err := r.syncPartitionDir(); err != nil { // the log's own flushes need a durable directory entry
 			return result, r.check(err)
 		}
 	}
@@ -198,7 +200,7 @@ func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *T
 	if err != nil && r.reopenedLocked(err, nowMs) {
 		if r.log().LogEndOffset() == end {
 			info, err = appendTo(r.log(), epoch)
-		} else { // there was room for the batch, but not for what came after it: a second attempt would have it twice
+		} else { // the batch was written before the failure; a retry would duplicate it
 			err = r.log().Flush()
 		}
 	}
@@ -215,8 +217,8 @@ func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *T
 	}, nil
 }
 
-// Committed tells whether what was appended with acks=all is committed, and then whether by as many replicas as the topic asks for. It fails when this
-// broker does not lead any more, or has not all the time since.
+// Committed reports whether an acks=all append is committed. It fails if this broker has lost
+// leadership since the append, or the committing ISR is below min.insync.replicas.
 func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
 	now := r.role.Load()
 	if now.gone != nil {
@@ -233,24 +235,24 @@ func (r *Replica) Committed(appended partition.AppendResult) (bool, error) {
 	return true, r.writer.state.CheckCommitted(appended.LeaderEpoch, r.config.Load().MinInSyncReplicas)
 }
 
-// UnderMinimum reports whether this broker leads with fewer replicas in sync than acks=all writes need.
+// UnderMinimum reports whether this broker leads with an ISR below min.insync.replicas.
 func (r *Replica) UnderMinimum() bool {
 	r.writer.Lock()
 	defer r.writer.Unlock()
 	return r.writer.state.UnderMinimum(r.config.Load().MinInSyncReplicas)
 }
 
-// flushesFirst says whether records must be on the disk before they are acknowledged: flush.messages=1. Any larger interval leaves some
-// records unflushed anyway, and is the log's own business.
+// flushesFirst reports whether records are flushed before they are acknowledged (flush.messages=1).
+// Larger intervals leave records unflushed anyway, so the log handles them.
 func flushesFirst(c *TopicConfig) bool { return c.Log.FlushMessages <= 1 }
 
-// flushesNowAndThen says whether the log flushes by itself, after so many records.
-func flushesNowAndThen(c *TopicConfig) bool {
+// flushesPeriodically reports whether the log flushes itself every flush.messages records.
+func flushesPeriodically(c *TopicConfig) bool {
 	return !flushesFirst(c) && c.Log.FlushMessages < math.MaxInt64
 }
 
-// syncFolder makes the log's folder durable, if it is new.
-func (r *Replica) syncFolder() error {
+// syncPartitionDir makes a newly created partition directory durable.
+func (r *Replica) syncPartitionDir() error {
 	d := r.directory()
 	if err := d.dir.SyncCreated(); err != nil {
 		return &partlog.Fault{Op: "flush", Path: d.Path(), Err: err}
@@ -258,14 +260,15 @@ func (r *Replica) syncFolder() error {
 	return nil
 }
 
-// flushTo makes everything below endOffset durable. Writers that come while a flush is under way wait for it and then share the next.
+// flushTo makes all records below endOffset durable. Callers that arrive during a flush share the
+// next one.
 func (r *Replica) flushTo(endOffset int64) error {
 	r.flush.Lock()
 	defer r.flush.Unlock()
 	if r.log().RecoveryPoint() >= endOffset {
 		return nil
 	}
-	if err := r.syncFolder(); err != nil {
+	if err := r.syncPartitionDir(); err != nil {
 		return err
 	}
 	return r.log().Flush()
@@ -277,7 +280,8 @@ func (r *Replica) advance(config *TopicConfig, nowMs int64) {
 	r.advanceLocked(config, nowMs)
 }
 
-// advanceLocked lets the high watermark follow the log end; where records must be flushed first, the end of what is flushed.
+// advanceLocked advances the high watermark, at most to the log end offset or, with
+// flush.messages=1, the recovery point.
 func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	end := r.log().LogEndOffset()
 	if flushesFirst(config) {
@@ -288,14 +292,15 @@ func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	}
 }
 
-// changed tells those who wait that the replica has changed. It is called without the writer.
+// changed notifies listeners and delayed operations. The caller must not hold the write lock.
 func (r *Replica) changed() {
-	r.tellCommitted()
+	r.notifyCommitted()
 	r.set.options.Changed(r.serial)
 }
 
-// OnCommit calls f with each new high watermark, ascending, in the goroutine that moved it, as long as this broker leads in that epoch and until stop
-// is called: what the log holds below the high watermark of another leader may be something else. f must not block nor append.
+// OnCommit calls f with each new high watermark, in ascending order, on the goroutine that advanced
+// it. Calls end with stop or with this broker's leadership in that epoch, since another leader may
+// commit different records. f must not block or append.
 func (r *Replica) OnCommit(leaderEpoch record.LeaderEpoch, f func(highWatermark int64)) (stop func()) {
 	return r.listeners.add(&listener{leaderEpoch: leaderEpoch, f: f})
 }
@@ -308,8 +313,8 @@ func (r *Replica) ActiveProducers(nowMs int64) ([]producer.State, error) {
 	return r.log().ActiveProducers(nowMs), nil
 }
 
-// check looks at an error of the log before it is handed on: a fault of the disk takes the log directory offline, and what came from a replica
-// that is gone by now is told so.
+// check translates a log error for the caller. An I/O fault takes the log directory offline. If the
+// replica is gone, that error takes precedence.
 func (r *Replica) check(err error) error {
 	if gone := r.Gone(); gone != nil {
 		return gone
@@ -319,12 +324,12 @@ func (r *Replica) check(err error) error {
 		return err
 	}
 	if damaged(fault) {
-		r.tellDamaged(fault)
+		r.logCorrupt(fault)
 		return err
 	}
 	at := r.set.directoryOf(fault, r.directory())
 	if fault.Passing() {
-		r.set.tellFull(at, fault)
+		r.set.logFull(at, fault)
 		r.set.assigner.check(r)
 		return &partition.StorageFull{Dir: at.Path(), Err: fault}
 	}

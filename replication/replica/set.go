@@ -20,10 +20,10 @@ type Set struct {
 	dirs    []*directory
 	image   atomic.Pointer[metadata.Image]
 	serials atomic.Uint64
-	// lagTimeMaxMs is replica.lag.time.max.ms, at hand for every append.
+	// lagTimeMaxMs caches replica.lag.time.max.ms for the append path.
 	lagTimeMaxMs atomic.Int64
 
-	applying sync.Mutex // one goroutine at a time changes which replicas there are
+	applying sync.Mutex // serializes changes to the set of replicas
 	started  bool       // the first delta has been applied; guarded by applying
 
 	// Each part does one job. They share the replicas and their locks.
@@ -86,8 +86,8 @@ func (s *Set) readSettings() {
 
 func (s *Set) nodeID() partition.BrokerID { return partition.BrokerID(s.options.NodeID) }
 
-// Get returns the replica of a partition. The error is a *partition.Unknown when there is no such partition, *partition.NotLeader when this
-// broker has no replica of it, *partition.StorageOffline.
+// Get returns the replica of a partition. The error is a *partition.Unknown when there is no such
+// partition, *partition.NotLeader when this broker has no replica of it, *partition.StorageOffline.
 func (s *Set) Get(name string, index int32) (*Replica, error) {
 	s.table.RLock()
 	t := s.table.topics[name]
@@ -130,7 +130,7 @@ func (s *Set) fail(d *directory, err error) {
 			online++
 		}
 	}
-	s.options.Log.Error("a log directory has failed and is offline now, with all partitions in it",
+	s.options.Log.Error("log directory failed; taking its partitions offline",
 		zap.String("dir", d.Path()), zap.Error(err), zap.Int("directories_left", online))
 	for _, r := range s.table.replicas() {
 		if r.directory() == d {

@@ -87,7 +87,7 @@ func (r *Replica) distrust(l loss) error {
 			message = "log has lost records and has no other replica; partition is offline"
 		}
 		r.logger().Error(message, zap.String("reason", l.Reason), zap.String("next_step", r.advice(alone)))
-		if err := errors.Join(r.syncFolder(), r.saveLoss(l)); err != nil {
+		if err := errors.Join(r.syncPartitionDir(), r.saveLoss(l)); err != nil {
 			return err
 		}
 		l.saved = true

@@ -20,7 +20,7 @@ type topic struct {
 	name     string
 	id       uuid.UUID
 	replicas []*Replica // by partition number; nil where this broker has none
-	missing  []error    // by partition number, where replicas has nil: why
+	missing  []error    // by partition number; the error for a nil replica
 }
 
 func (t *topic) replica(index int32) (*Replica, error) {

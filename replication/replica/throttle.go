@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// Throttled says which replicas of a topic are held to the rate that throttled ones share: those named in
-// leader.replication.throttled.replicas or its follower counterpart.
+// Throttled is a parsed leader.replication.throttled.replicas or
+// follower.replication.throttled.replicas.
 type Throttled struct {
 	all     bool
 	brokers map[int32][]int32 // by partition
 }
 
-// ParseThrottled reads the members of such a config, each PARTITION:BROKER, or one * for every replica. What is neither is left out.
+// ParseThrottled parses PARTITION:BROKER entries, or a single * for all replicas. It skips
+// malformed entries.
 func ParseThrottled(members []string) Throttled {
 	if len(members) == 1 && members[0] == "*" {
 		return Throttled{all: true}
