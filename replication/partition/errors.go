@@ -6,7 +6,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// NotLeader says that this broker does not lead the partition. LeaderID is -1 when nobody is known to.
+// NotLeader means that this broker does not lead the partition. LeaderID is -1 if unknown.
 type NotLeader struct {
 	LeaderID    BrokerID
 	LeaderEpoch record.LeaderEpoch
@@ -26,22 +26,22 @@ func (e *Unknown) Error() string {
 	return fmt.Sprintf("no replica of %s-%d here", e.Topic, e.Partition)
 }
 
-// FencedLeaderEpoch says that the asker works from an older leader epoch than the current one.
+// FencedLeaderEpoch means that the request's leader epoch is older than the current one.
 type FencedLeaderEpoch struct{ Requested, Current record.LeaderEpoch }
 
 func (e *FencedLeaderEpoch) Error() string {
 	return fmt.Sprintf("leader epoch %d is older than the current %d", e.Requested, e.Current)
 }
 
-// UnknownLeaderEpoch says that the asker works from a leader epoch that this broker has not heard of yet.
+// UnknownLeaderEpoch means that the request's leader epoch is newer than this broker's.
 type UnknownLeaderEpoch struct{ Requested, Current record.LeaderEpoch }
 
 func (e *UnknownLeaderEpoch) Error() string {
 	return fmt.Sprintf("leader epoch %d is newer than the current %d", e.Requested, e.Current)
 }
 
-// NotEnoughReplicas says that fewer replicas are in sync than the topic asks for before it takes an acks=all write.
-// Appended tells whether the records are in the leader's log all the same.
+// NotEnoughReplicas means that the ISR is below min.insync.replicas for an acks=all write. Appended
+// is set if the records reached the leader's log anyway.
 type NotEnoughReplicas struct {
 	InSync, Minimum int
 	Appended        bool
@@ -65,8 +65,8 @@ func (e *StorageOffline) Error() string {
 }
 func (e *StorageOffline) Unwrap() error { return e.Err }
 
-// StorageFull says that something failed for want of space, or of files that may be open. The log directory stays in use: what needs neither
-// goes on, and so does all else once there is room again.
+// StorageFull means that disk space or file descriptors ran out. The log directory stays online,
+// and operations that need neither continue. The others resume when the condition clears.
 type StorageFull struct {
 	Dir string
 	Err error
@@ -84,22 +84,23 @@ func (e *DeletionRefused) Error() string {
 	return fmt.Sprintf("records of %s cannot be deleted: its cleanup.policy is compact alone", e.Topic)
 }
 
-// OffsetOutOfRange says that an offset is not one that the asker may read or delete up to. LogStartOffset is inclusive,
-// UpTo exclusive.
+// OffsetOutOfRange means that a read or deletion named an offset outside [LogStartOffset, UpTo).
 type OffsetOutOfRange struct{ Requested, LogStartOffset, UpTo int64 }
 
 func (e *OffsetOutOfRange) Error() string {
 	return fmt.Sprintf("offset %d is outside of %d..%d", e.Requested, e.LogStartOffset, e.UpTo)
 }
 
-// OffsetNotAvailable says that a new leader does not know yet which offsets are committed; asking again helps.
+// OffsetNotAvailable means that a new leader does not yet know which offsets are committed. It is
+// retriable.
 type OffsetNotAvailable struct{ HighWatermark, EpochStartOffset int64 }
 
 func (e *OffsetNotAvailable) Error() string {
 	return fmt.Sprintf("the high watermark %d has not reached the start %d of this leader's epoch", e.HighWatermark, e.EpochStartOffset)
 }
 
-// Diverged says that what came from the leader does not continue the follower's log, which has changed since it asked.
+// Diverged means that the follower's log changed during a fetch, so the fetched batches do not
+// continue it.
 type Diverged struct{ FetchOffset, LogEndOffset int64 }
 
 func (e *Diverged) Error() string {

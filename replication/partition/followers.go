@@ -7,57 +7,58 @@ import (
 	"sluice/protocol/record"
 )
 
-// BrokerEpoch is the epoch of a broker's registration: it differs between two lives of a broker. What a replica had before it was
-// restarted says nothing about what it has now, so the leader keeps the epoch with it (KIP-903).
+// BrokerEpoch identifies one registration of a broker. A restart invalidates a follower's known
+// position, so the leader stores the epoch with it (KIP-903).
 type BrokerEpoch int64
 
 const (
-	// AnyBrokerEpoch is what a replica gives that does not know its epoch; it stands for every one.
+	// AnyBrokerEpoch is sent by a replica that does not know its epoch. It matches any epoch.
 	AnyBrokerEpoch BrokerEpoch = -1
 	// noBrokerEpoch is that of a follower that has not fetched in this leader epoch.
 	noBrokerEpoch BrokerEpoch = -2
 )
 
-// Member is what the cluster's metadata says about a broker that holds a replica.
+// Member is the state of a replica's broker in the cluster metadata.
 type Member struct {
 	Epoch BrokerEpoch
-	// Serves is false while the broker is fenced or shuts down: it cannot join the replicas in sync then.
+	// Serves is false while the broker is fenced or shutting down, and so cannot join the ISR.
 	Serves bool
 }
 
 // Members finds a broker in the cluster's metadata; ok is false when it is not registered.
 type Members func(BrokerID) (m Member, ok bool)
 
-// follower is what the leader knows of another replica. Offsets are exclusive ends; -1: not known.
+// follower is the leader's view of another replica. End offsets are exclusive; -1 means unknown.
 type follower struct {
 	id           BrokerID
 	logEndOffset int64
 	// logStartOffset of the follower's log, inclusive.
 	logStartOffset int64
-	// lastFetchMs and leaderEndAtFetch are when the follower fetched last, and where the leader's log ended then.
+	// lastFetchMs is the time of the last fetch, leaderEndAtFetch the leader's log end offset then.
 	lastFetchMs, leaderEndAtFetch int64
-	// caughtUpMs is the last time at which the follower had all that the leader had.
+	// caughtUpMs is the last time the follower was at the leader's log end offset.
 	caughtUpMs int64
-	// brokerEpoch is the one with which it fetched last.
+	// brokerEpoch comes from the last fetch.
 	brokerEpoch BrokerEpoch
 }
 
-const neverMs = 0 // before any time that a broker lives in
+const neverMs = 0 // earlier than any clock reading
 
-// caughtUp reports whether the follower has everything, or had at most lagTimeMaxMs ago.
+// caughtUp reports whether the follower is caught up, or was within lagTimeMaxMs.
 func (f *follower) caughtUp(leaderEndOffset, nowMs, lagTimeMaxMs int64) bool {
 	return f.logEndOffset == leaderEndOffset || nowMs-f.caughtUpMs <= lagTimeMaxMs
 }
 
-// eligible reports whether the follower may join the replicas in sync as far as its broker goes: it serves, and it is the same life of it
-// whose fetches are known here.
+// eligible reports whether the follower's broker may join the ISR: it is active, and the last fetch
+// came from its current broker epoch.
 func (f *follower) eligible(members Members) bool {
 	m, ok := members(f.id)
 	return ok && m.Serves && f.brokerEpoch != noBrokerEpoch && (f.brokerEpoch == AnyBrokerEpoch || f.brokerEpoch == m.Epoch)
 }
 
-// assignFollowers brings the list of followers in line with the registration. In a new leader epoch everything learnt before is void, and
-// the replicas in sync count as caught up from now on: they get lagTimeMaxMs to show it.
+// assignFollowers updates the followers from the registration. A new leader epoch resets their
+// fetch times, and their offsets unless ledBefore. ISR members count as caught up now, which gives
+// them lagTimeMaxMs to fetch.
 func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs int64) {
 	previous := s.followers
 	s.followers = make([]follower, 0, max(0, len(s.registration.Replicas)-1))
@@ -85,7 +86,7 @@ func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs in
 // FollowerFetch is a fetch by another replica that was served.
 type FollowerFetch struct {
 	Broker BrokerID
-	// BrokerEpoch of the asker, AnyBrokerEpoch when it does not say.
+	// BrokerEpoch is the follower's, or AnyBrokerEpoch if the request has none.
 	BrokerEpoch BrokerEpoch
 	// LeaderEpoch in which the leader's log was read for it.
 	LeaderEpoch record.LeaderEpoch
@@ -96,11 +97,12 @@ type FollowerFetch struct {
 	NowMs           int64
 }
 
-// FollowerFetched notes how far a follower is. The high watermark may advance because of it. Fetches of brokers that hold no replica, as
-// far as the registration in force says, are errors: with an epoch they may come from a future registration. So are those of an earlier
-// life of a broker, or of an earlier leadership. It reports whether the start of the follower's log has moved.
+// FollowerFetched records a follower's position, which may let the high watermark advance, and
+// reports whether its log start offset moved. It rejects a stale broker or leader epoch, and a
+// broker outside the replica set. The latter gets *UnknownLeaderEpoch if it sent an epoch, since it
+// may have a newer registration.
 func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, members Members) (startMoved bool, err error) {
-	if q.LeaderEpoch != s.registration.LeaderEpoch { // the log may have been cut since, and go on with other records
+	if q.LeaderEpoch != s.registration.LeaderEpoch { // the log may have been truncated and rewritten since the read
 		return false, cmp.Or(CheckEpoch(asked, s.registration.LeaderEpoch), s.notLeader())
 	}
 	f := s.follower(q.Broker)
@@ -113,7 +115,8 @@ func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, membe
 	if m, ok := members(q.Broker); ok && q.BrokerEpoch != AnyBrokerEpoch && m.Serves && m.Epoch > q.BrokerEpoch {
 		return false, s.notLeader()
 	}
-	// A fetch from the leader's present end proves that the follower has all; one from where the leader ended at the previous fetch, that it had all then.
+	// A fetch at the log end offset proves that the follower is caught up now. A fetch at the
+	// previous fetch's log end offset proves that it was caught up then.
 	switch {
 	case q.FetchOffset >= q.LeaderEndOffset:
 		f.caughtUpMs = max(f.caughtUpMs, q.NowMs)
@@ -131,7 +134,7 @@ func (s *State) notLeader() error {
 	return &NotLeader{LeaderID: s.registration.Leader, LeaderEpoch: s.registration.LeaderEpoch}
 }
 
-// LowWatermark is the smallest log start among the leader and the followers that alive accepts: what all of them have deleted.
+// LowWatermark returns the smallest log start offset of the leader and the live followers.
 func (s *State) LowWatermark(logStartOffset int64, alive func(BrokerID) bool) int64 {
 	for i := range s.followers {
 		if f := &s.followers[i]; f.logStartOffset < logStartOffset && alive(f.id) {
@@ -146,12 +149,12 @@ type FollowerView struct {
 	Broker BrokerID
 	// LogEndOffset is exclusive, LogStartOffset inclusive; -1 when not known in this leader epoch.
 	LogEndOffset, LogStartOffset int64
-	// CaughtUpMs is when the follower last had everything, in ms since 1970.
+	// CaughtUpMs is when the follower was last caught up, in Unix milliseconds.
 	CaughtUpMs int64
 	InSync     bool
 }
 
-// Followers lists what the leader knows of the other replicas, in the order of the assignment; nothing when this broker does not lead.
+// Followers returns the other replicas in assignment order. It is empty unless this broker leads.
 func (s *State) Followers() []FollowerView {
 	views := make([]FollowerView, len(s.followers))
 	for i := range s.followers {

@@ -1,11 +1,11 @@
 package partition
 
-// HighWatermark is the end of what is committed, exclusive.
+// HighWatermark returns the exclusive end of the committed records.
 func (s *State) HighWatermark() int64 { return s.highWatermark }
 
-// AdvanceHighWatermark raises the leader's high watermark to the smallest log end among the replicas that count, and reports whether it
-// moved. These are the replicas in sync, and the ones about to be: a replica that keeps up is waited for, or it could stay just behind
-// the high watermark for ever. Below min.insync.replicas nothing is committed.
+// AdvanceHighWatermark raises the high watermark to the smallest log end offset in the maximal ISR,
+// and reports whether it moved. Eligible caught-up followers count too, or they could trail the
+// high watermark forever. Nothing is committed below min.insync.replicas.
 func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lagTimeMaxMs int64, members Members) bool {
 	if !s.Leads() || len(s.registration.ISR) < s.effectiveMinimum(minimum) {
 		return false
@@ -24,9 +24,8 @@ func (s *State) AdvanceHighWatermark(logEndOffset int64, minimum int, nowMs, lag
 	return true
 }
 
-// FollowHighWatermark takes the leader's high watermark, which a follower learns with each fetch, and reports whether its own moved. It
-// never exceeds what the follower's log holds. That of a new leader may be behind for a while: what was committed once stays so, unless
-// the log is truncated.
+// FollowHighWatermark adopts the leader's high watermark, capped at the log end offset, and reports
+// whether it moved. A new leader's value may lag, but only truncation lowers the follower's.
 func (s *State) FollowHighWatermark(leaders, logStartOffset, logEndOffset int64) bool {
 	next := max(s.highWatermark, min(max(leaders, logStartOffset), logEndOffset))
 	if next == s.highWatermark {
@@ -44,8 +43,8 @@ func (s *State) LogStartMoved(logStartOffset int64) {
 	s.highWatermark = max(s.highWatermark, logStartOffset)
 }
 
-// LogTruncated puts the high watermark between the log's start and end after a truncation. Below the high watermark only an unclean
-// election, or the loss of what was not flushed, makes a log be truncated.
+// LogTruncated clamps the high watermark to the log after a truncation. Only an unclean election or
+// the loss of unflushed data truncates below it.
 func (s *State) LogTruncated(logStartOffset, logEndOffset int64) {
 	s.highWatermark = min(max(s.highWatermark, logStartOffset), logEndOffset)
 }

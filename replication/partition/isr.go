@@ -6,30 +6,31 @@ import (
 	"sluice/protocol/record"
 )
 
-// A leader changes its replicas in sync by asking the controller (KIP-497). Until it has the answer it reckons with the larger of the two
-// sets: a replica that may have joined must have what is committed, and one that may have left is still waited for.
+// The leader proposes ISR changes to the controller (KIP-497). Until the response arrives it uses
+// the maximal ISR, the larger of the two sets: commits wait for both joining and leaving replicas.
 
-// Proposal is a set of replicas in sync that this leader has asked the controller for. There is one at a time.
+// Proposal is an ISR change sent to the controller. At most one is pending.
 type Proposal struct {
-	// ISR is the whole set in the order of the assignment, with the broker epochs for which it is meant.
+	// ISR is the complete new ISR in assignment order, with broker epochs.
 	ISR []ISRMember
 	// LeaderEpoch and Epoch are those of the registration that it is to replace.
 	LeaderEpoch record.LeaderEpoch
 	Epoch       Epoch
-	// Grows tells whether a replica joins; otherwise some leave.
+	// Grows is true for an expansion, false for a shrink.
 	Grows bool
 
 	joins BrokerID // if it grows
 }
 
-// ISRMember is a replica in sync, and the life of its broker that is; AnyBrokerEpoch where the leader has not heard of it yet.
+// ISRMember is a broker and its epoch, which is AnyBrokerEpoch until it has fetched.
 type ISRMember struct {
 	Broker BrokerID
 	Epoch  BrokerEpoch
 }
 
-// ProposeGrowth asks for a replica to join the replicas in sync, if it has reached what is committed, in this leader epoch, and its broker
-// may. It returns nil when there is nothing to ask for, or something has been asked for already. localEpoch is the epoch of this broker.
+// ProposeGrowth proposes to add an eligible replica that has reached both the high watermark and
+// the start of this leader epoch. It returns nil otherwise, or if a proposal is pending. localEpoch
+// is this broker's epoch.
 func (s *State) ProposeGrowth(id BrokerID, members Members, localEpoch BrokerEpoch) *Proposal {
 	f := s.follower(id)
 	if s.proposal != nil || f == nil || s.inSync(id) || f.logEndOffset < s.highWatermark || f.logEndOffset < s.epochStartOffset || !f.eligible(members) {
@@ -38,8 +39,8 @@ func (s *State) ProposeGrowth(id BrokerID, members Members, localEpoch BrokerEpo
 	return s.propose(func(one BrokerID) bool { return s.inSync(one) || one == id }, localEpoch, id)
 }
 
-// ProposeShrink asks for the replicas to leave that have not had everything for longer than lagTimeMaxMs. It returns nil when there are
-// none, or something has been asked for already.
+// ProposeShrink proposes to remove the replicas that have lagged for more than lagTimeMaxMs. It
+// returns nil if there are none or a proposal is pending.
 func (s *State) ProposeShrink(logEndOffset, nowMs, lagTimeMaxMs int64, localEpoch BrokerEpoch) *Proposal {
 	if s.proposal != nil {
 		return nil
@@ -69,23 +70,24 @@ func (s *State) propose(in func(BrokerID) bool, localEpoch BrokerEpoch, joins Br
 	return p
 }
 
-// Proposed reports whether p still waits for its answer: a registration that came by the metadata makes it void.
+// Proposed reports whether p is still pending. A newer registration cancels it.
 func (s *State) Proposed(p *Proposal) bool { return s.proposal == p }
 
-// Verdict is what became of a proposal.
+// Verdict is the outcome of a proposal.
 type Verdict int8
 
 const (
-	// Taken: the controller has made it the registration, or had it already.
+	// Taken: the controller applied the proposal, now or earlier.
 	Taken Verdict = iota
-	// Refused: the controller says that the registration is as the leader knows it and the proposal was not taken. It may ask again.
+	// Refused: the proposal was rejected and the leader's registration is current. It may retry.
 	Refused
-	// Overtaken: the leader does not know the registration in force. It learns of it by the metadata, and keeps to the larger set until then.
+	// Overtaken: the leader's registration is stale. It keeps the maximal ISR until the metadata
+	// arrives.
 	Overtaken
 )
 
-// Decided takes the answer to p. With Taken, isr and epoch are the new registration's, and leaderEpoch says for whom it is. It reports
-// whether the replicas in sync are other ones now: the high watermark may advance.
+// Decided applies the response to p. With Taken, isr, leaderEpoch and epoch describe the new
+// registration. It reports whether the ISR changed, so that the high watermark may advance.
 func (s *State) Decided(p *Proposal, v Verdict, isr []BrokerID, leaderEpoch record.LeaderEpoch, epoch Epoch) (changed bool) {
 	if s.proposal != p {
 		return false
@@ -93,7 +95,7 @@ func (s *State) Decided(p *Proposal, v Verdict, isr []BrokerID, leaderEpoch reco
 	switch v {
 	case Refused:
 		s.proposal = nil
-		return true // a replica that was about to join is not waited for any more
+		return true // commits no longer wait for the joining replica
 	case Overtaken:
 		return false
 	}
@@ -104,7 +106,8 @@ func (s *State) Decided(p *Proposal, v Verdict, isr []BrokerID, leaderEpoch reco
 	return true
 }
 
-// OutOfSync lists the replicas of the ISR that have not had everything for longer than lagTimeMaxMs, in the order of the assignment.
+// OutOfSync returns the ISR members that have lagged for more than lagTimeMaxMs, in assignment
+// order.
 func (s *State) OutOfSync(logEndOffset, nowMs, lagTimeMaxMs int64) []BrokerID {
 	var lagging []BrokerID
 	for i := range s.followers {
@@ -115,17 +118,17 @@ func (s *State) OutOfSync(logEndOffset, nowMs, lagTimeMaxMs int64) []BrokerID {
 	return lagging
 }
 
-// InSync reports whether a replica is in sync as far as the registration in force says.
+// InSync reports whether a replica is in the committed ISR.
 func (s *State) InSync(id BrokerID) bool { return s.inSync(id) }
 
 func (s *State) inSync(id BrokerID) bool { return slices.Contains(s.registration.ISR, id) }
 
-// counts reports whether a replica must have what is committed: it is in sync, or may be by now.
+// counts reports whether a replica is in the maximal ISR.
 func (s *State) counts(id BrokerID) bool {
 	return s.inSync(id) || s.proposal != nil && s.proposal.joins == id
 }
 
-// maximalInSync is how many replicas are in sync, or may be by now.
+// maximalInSync returns the size of the maximal ISR.
 func (s *State) maximalInSync() int {
 	if s.proposal != nil && s.proposal.Grows {
 		return len(s.proposal.ISR)

@@ -2,33 +2,37 @@ package partition
 
 import "fmt"
 
-// MoveView is what decides about the next step of a move of a replica to another log directory of its broker. Ends are exclusive.
+// MoveView is the state of a move between log directories. End offsets are exclusive.
 type MoveView struct {
-	CurrentStart, CurrentEnd int64 // of the log that serves
-	FutureEnd                int64 // of the copy
-	Throttled                bool  // more has been copied of late than is allowed
-	Asked                    bool  // the controller has been asked to note the new directory
-	Registered               bool  // it has
+	CurrentStart, CurrentEnd int64 // of the current log
+	FutureEnd                int64 // of the future log
+	Throttled                bool  // the move quota is exceeded
+	Asked                    bool  // the assignment to the new directory was requested
+	Registered               bool  // the metadata shows that assignment
 }
 
-// MoveStep is what is done next for a move.
+// MoveStep is the next action of a move.
 type MoveStep int
 
 // The steps.
 const (
-	MoveCopy      MoveStep = iota // copy what the current log has more
+	MoveCopy      MoveStep = iota // copy the next batches
 	MoveWait                      // nothing for now
-	MoveStartOver                 // the copy begins again at the start of the current log, which has given up what would come next
-	MoveAsk                       // ask the controller to note the new directory
-	MoveTakeOver                  // put the copy in the place of the current log
+	MoveStartOver                 // restart the future log at the current log's start, which has passed it
+	MoveAsk                       // request the assignment to the new directory
+	MoveTakeOver                  // replace the current log with the future log
 )
 
 func (s MoveStep) String() string {
 	return [...]string{"copy", "wait", "start over", "ask", "take over"}[s]
 }
 
-// Next decides what is done. As in Apache Kafka the controller is asked once the copy has caught up, and the copy takes over when the
-// controller has noted its directory and it has caught up again: so a broker that fails has never a replica where nobody looks for it.
+// Next returns the next step. As in Kafka, the order ensures that a crash never leaves the replica
+// in a directory that the controller does not know:
+//
+//  1. Copy until the future log has caught up.
+//  2. Request the directory assignment and wait for it.
+//  3. Catch up again and replace the current log.
 func (v MoveView) Next() MoveStep {
 	switch {
 	case v.FutureEnd < v.CurrentStart:
@@ -47,7 +51,8 @@ func (v MoveView) Next() MoveStep {
 	return MoveAsk
 }
 
-// NameTooLong says that a partition cannot move to another log directory, as the name of the folder of its copy would be too long.
+// NameTooLong means that a partition cannot move because its future directory's name would be too
+// long.
 type NameTooLong struct {
 	Topic     string
 	Partition int32

@@ -1,5 +1,8 @@
-// Package partition decides, for one partition, what its leader may answer: who is in sync, how far the log is committed, which
-// leader epoch an asker must hold. It keeps no records and does no I/O; package replica drives it beside a log.
+// Package partition is the deterministic core of partition leadership: the ISR, the high watermark
+// and leader epoch checks. It stores no records and does no I/O.
+//
+// The high watermark falls only on truncation, and at most one ISR proposal is pending. State is
+// not safe for concurrent use; package replica drives it under the partition's write lock.
 package partition
 
 import "sluice/protocol/record"
@@ -10,7 +13,7 @@ type BrokerID int32
 // NoBroker stands where no broker is known.
 const NoBroker BrokerID = -1
 
-// Epoch counts the changes of one partition's registration in the cluster's metadata.
+// Epoch is the partition epoch, incremented by each change of the registration.
 type Epoch int32
 
 // Isolation says how far a reader may see.
@@ -25,24 +28,24 @@ const (
 	ReadLogEnd Isolation = 2
 )
 
-// AcksAll is the number of acknowledgements (acks) that stands for those of all replicas in sync.
+// AcksAll is acks=all: wait for the whole ISR.
 const AcksAll = -1
 
 // AppendQuery asks for one batch to be appended by the leader.
 type AppendQuery struct {
-	// RequiredAcks as in the Produce request: AcksAll, 0 or 1. With AcksAll the in-sync replicas must be as many as the topic asks for.
+	// RequiredAcks is AcksAll, 0 or 1. AcksAll enforces min.insync.replicas.
 	RequiredAcks int16
-	// LeaderEpoch that the asker holds the leader to; record.NoLeaderEpoch for any.
+	// LeaderEpoch is the expected epoch, or record.NoLeaderEpoch for any.
 	LeaderEpoch record.LeaderEpoch
 	// Verification is for batches of transactions.
 	Verification record.Verification
 }
 
-// AppendResult is what became of an appended batch.
+// AppendResult describes an appended batch.
 type AppendResult struct {
 	// BaseOffset and LastOffset of the batch in the log, both inclusive.
 	BaseOffset, LastOffset int64
-	// LogAppendTimeMs is set on topics that stamp records themselves, else record.NoTimestamp.
+	// LogAppendTimeMs is set on LogAppendTime topics, otherwise record.NoTimestamp.
 	LogAppendTimeMs int64
 	// LogStartOffset is the first offset of the log, inclusive.
 	LogStartOffset int64
@@ -50,16 +53,16 @@ type AppendResult struct {
 	LeaderEpoch record.LeaderEpoch
 	// HighWatermark after the append, exclusive. The batch is committed once it exceeds LastOffset.
 	HighWatermark int64
-	// Duplicate tells that the batch had been appended before; the offsets are those of then.
+	// Duplicate is set for a retried batch; the offsets are the original's.
 	Duplicate bool
 }
 
-// OffsetQuery is what ListOffsets asks of a partition.
+// OffsetQuery is a ListOffsets request for one partition.
 type OffsetQuery struct {
-	TimestampMs int64 // or one of the negative numbers that stand for a place in the log
+	TimestampMs int64 // or a special negative timestamp
 	Isolation   Isolation
-	LeaderEpoch record.LeaderEpoch // that the asker believes in; record.NoLeaderEpoch: any
-	// AnyReplica lets a replica answer that does not lead.
+	LeaderEpoch record.LeaderEpoch // expected epoch; record.NoLeaderEpoch for any
+	// AnyReplica allows a follower to respond.
 	AnyReplica bool
 }
 
@@ -70,39 +73,40 @@ type ReadQuery struct {
 	// MaxBytes bounds what is returned; with AtLeastOne the first batch comes whole even when it is larger.
 	MaxBytes   int
 	AtLeastOne bool
-	// LeaderEpoch that the asker believes in; record.NoLeaderEpoch to skip the check.
+	// LeaderEpoch is the expected epoch, or record.NoLeaderEpoch for any.
 	LeaderEpoch record.LeaderEpoch
-	// LastFetchedEpoch is the leader epoch of the asker's last record, to find out whether its log has diverged; record.NoLeaderEpoch to skip.
+	// LastFetchedEpoch is the epoch of the fetcher's last record, used to detect divergence.
+	// record.NoLeaderEpoch skips the check.
 	LastFetchedEpoch record.LeaderEpoch
 	Isolation        Isolation
-	// AnyReplica lets a replica answer that does not lead: a consumer may read what it has of what is committed (KIP-392).
+	// AnyReplica allows a follower to serve committed records (KIP-392).
 	AnyReplica bool
-	// Follower is set when another replica asks: it shows how far that one is. Its LeaderEpoch and LeaderEndOffset are filled in by the reader.
+	// Follower is set for a replica fetch. The read fills in its LeaderEpoch and LeaderEndOffset.
 	Follower *FollowerFetch
 }
 
-// ReadResult is what a leader tells along with the batches.
+// ReadResult is the partition state returned with the batches.
 type ReadResult struct {
 	// HighWatermark and LastStableOffset are exclusive, LogStartOffset inclusive.
 	HighWatermark, LastStableOffset, LogStartOffset int64
 	LeaderEpoch                                     record.LeaderEpoch
-	// Diverging is set when the asker's last epoch is not one of this log at that offset: it must truncate.
+	// Diverging is set if the fetcher's log has diverged and must be truncated.
 	Diverging *EpochEnd
 }
 
-// Fetched is what a follower has got from the leader.
+// Fetched is one partition of the leader's fetch response.
 type Fetched struct {
-	// LeaderEpoch in which the follower asked.
+	// LeaderEpoch is the request's.
 	LeaderEpoch record.LeaderEpoch
-	// FetchOffset is where the follower's log ended when it asked, exclusive.
+	// FetchOffset is the follower's log end offset at the time of the request.
 	FetchOffset int64
-	// Batches follow one another from FetchOffset on; the last one may be cut short.
+	// Batches are consecutive from FetchOffset; the last may be partial.
 	Batches []byte
 	// HighWatermark (exclusive) and LogStartOffset (inclusive) of the leader.
 	HighWatermark, LogStartOffset int64
 }
 
-// Position is where a replica's log is.
+// Position holds the offsets of a replica's log.
 type Position struct {
 	// LogStartOffset is inclusive, LogEndOffset and HighWatermark are exclusive.
 	LogStartOffset, LogEndOffset, HighWatermark int64
@@ -110,13 +114,15 @@ type Position struct {
 	LastEpoch record.LeaderEpoch
 }
 
-// EpochEnd is a leader epoch and the offset at which it ends, exclusive. Unknown: record.NoLeaderEpoch and record.NoOffset.
+// EpochEnd is a leader epoch and the offset at which it ends, exclusive. Unknown:
+// record.NoLeaderEpoch and record.NoOffset.
 type EpochEnd struct {
 	LeaderEpoch record.LeaderEpoch
 	EndOffset   int64
 }
 
-// TimestampOffset is the answer to a search by time. Nothing found: record.NoOffset, record.NoTimestamp, record.NoLeaderEpoch.
+// TimestampOffset is the result of a timestamp lookup. Without a match it holds record.NoOffset,
+// record.NoTimestamp and record.NoLeaderEpoch.
 type TimestampOffset struct {
 	Offset      int64
 	TimestampMs int64
@@ -140,7 +146,8 @@ type LogDirReplica struct {
 	Topic     string
 	Partition int32
 	SizeBytes int64
-	// OffsetLag is how far the log end trails the high watermark; that of a future replica how far it trails the current one's log end.
+	// OffsetLag is how far the log end trails the high watermark; that of a future replica how far
+	// it trails the current one's log end.
 	OffsetLag int64
 	// IsFuture is true of the copy that is made in another directory, and is to replace the current one.
 	IsFuture bool
