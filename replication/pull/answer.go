@@ -11,8 +11,8 @@ import (
 	"sluice/replication/partition"
 )
 
-// Answered takes the answer to what Next gave: response, or err when there is none. What it says is done to the logs when Answered returns;
-// the bytes of the response are free again then.
+// Answered applies the response to Next's request, or handles err. It updates the logs before
+// returning and does not retain the response.
 func (p *Plan) Answered(request kmsg.Request, response kmsg.Response, err error, nowMs int64) {
 	p.awaiting = false
 	switch request := request.(type) {
@@ -25,7 +25,7 @@ func (p *Plan) Answered(request kmsg.Request, response kmsg.Response, err error,
 	}
 }
 
-// pause keeps the whole plan from asking for a while: the leader cannot be reached, or refuses.
+// pause backs off the whole plan after a failed request.
 func (p *Plan) pause(nowMs int64) {
 	p.pausedUntilMs = nowMs + p.backoff(p.failures)
 	p.failures++
@@ -38,7 +38,7 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 	switch {
 	case err == nil && answer != nil:
 	case errors.Is(err, kerr.FetchSessionIDNotFound), errors.Is(err, kerr.InvalidFetchSessionEpoch), errors.Is(err, kerr.FetchSessionTopicIDError):
-		// The session is lost, not the leader: ask anew at once, but not over and over.
+		// Only the session is lost. Retry immediately the first time, then back off.
 		p.beginSession(!errors.Is(err, kerr.FetchSessionIDNotFound))
 		if p.failures > 0 {
 			p.pause(nowMs)
@@ -52,7 +52,7 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 		return
 	}
 	p.failures = 0
-	p.answeredSession(answer.SessionID)
+	p.advanceSession(answer.SessionID)
 	for i := range answer.Topics {
 		t := &answer.Topics[i]
 		for j := range t.Partitions {
@@ -64,7 +64,7 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
 	one, was := p.parts[k], p.session[k]
 	if one == nil || one.state != fetching || one.heldUntilMs > 0 || was.leaderEpoch != one.LeaderEpoch || was.fetchOffset != one.fetchOffset {
-		return // assigned anew since it was asked for
+		return // reassigned since the request
 	}
 	switch answer.ErrorCode {
 	case 0:
@@ -80,20 +80,20 @@ func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition,
 	case kerr.FencedLeaderEpoch.Code:
 		p.fenced(one)
 	default:
-		// The leader has not heard of its role yet, or has another one by now; or it is in trouble that may pass.
-		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "the leader gives no records", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
+		// One side's metadata is stale, or the leader has a transient error.
+		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "Fetch failed", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
 		p.hold(one, nowMs)
 	}
 }
 
-// append hands what has come to the log.
+// append appends the fetched batches to the log.
 func (p *Plan) append(one *part, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
 	at, err := one.Log.AppendFetched(partition.Fetched{
 		LeaderEpoch: one.LeaderEpoch, FetchOffset: one.fetchOffset, Batches: answer.RecordBatches,
 		HighWatermark: answer.HighWatermark, LogStartOffset: answer.LogStartOffset,
 	}, nowMs)
 	if err != nil {
-		p.troubled(one, "append", err, nowMs)
+		p.handleLogError(one, "append", err, nowMs)
 		return
 	}
 	if one.Throttled && p.settings.Throttle != nil {
@@ -105,15 +105,16 @@ func (p *Plan) append(one *part, answer *kmsg.FetchResponseTopicPartition, nowMs
 	p.change(one)
 }
 
-// diverged truncates the log to where it may agree with the leader's: end is the end of the largest epoch of the leader's log that is not
-// above the follower's last one. When the follower's log does not have that epoch, the next round says more (KIP-279, KIP-595).
+// diverged truncates the log towards its common prefix with the leader's. end is the end of the
+// leader's largest epoch at or below the follower's last epoch. If the follower lacks that epoch,
+// the next fetch narrows it further (KIP-279, KIP-595).
 func (p *Plan) diverged(one *part, end partition.EpochEnd, nowMs int64) {
 	own, at := one.Log.LocalEpochEnd(end.LeaderEpoch), one.Log.Position()
 	to := min(own.EndOffset, at.LogEndOffset)
 	switch own.LeaderEpoch {
 	case end.LeaderEpoch:
 		to = min(to, end.EndOffset)
-	case record.NoLeaderEpoch: // all that is here is of later epochs, and nothing of it the leader's
+	case record.NoLeaderEpoch: // all local records are from later epochs that the leader lacks
 		to = min(at.LogStartOffset, end.EndOffset)
 	}
 	at, err := one.Log.Truncate(one.LeaderEpoch, to)
@@ -122,7 +123,7 @@ func (p *Plan) diverged(one *part, end partition.EpochEnd, nowMs int64) {
 
 func (p *Plan) truncated(one *part, at partition.Position, err error, nowMs int64) {
 	if err != nil {
-		p.troubled(one, "truncate", err, nowMs)
+		p.handleLogError(one, "truncate", err, nowMs)
 		return
 	}
 	one.state = fetching
@@ -130,14 +131,14 @@ func (p *Plan) truncated(one *part, at partition.Position, err error, nowMs int6
 	p.change(one)
 }
 
-// fenced leaves a partition alone until the metadata says who leads it now.
+// fenced stops fetching a partition until new metadata reassigns it.
 func (p *Plan) fenced(one *part) {
-	p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "the leader is in a later epoch: waiting to hear of it", Passing: true})
+	p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "leader epoch fenced; waiting for metadata", Passing: true})
 	p.remove(one)
 }
 
-// troubled decides what follows from an error of the follower's own log.
-func (p *Plan) troubled(one *part, attempt string, err error, nowMs int64) {
+// handleLogError handles an error from the local log.
+func (p *Plan) handleLogError(one *part, attempt string, err error, nowMs int64) {
 	var corrupt *record.Corrupt
 	var full *partition.StorageFull
 	var changed *partition.Diverged
@@ -146,7 +147,8 @@ func (p *Plan) troubled(one *part, attempt string, err error, nowMs int64) {
 		one.moved(one.Log.Position())
 		p.change(one)
 	case errors.As(err, &corrupt), errors.As(err, &full):
-		// The bytes may have been read while the leader was changing its log, and the disk may have space again: what is there is not harmed.
+		// Retry: the leader may have changed its log during the read, or space may be freed. The
+		// local log is intact.
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: attempt, Err: err})
 		one.moved(one.Log.Position())
 		p.hold(one, nowMs)
@@ -198,21 +200,25 @@ func (p *Plan) offsetsListed(answer *kmsg.ListOffsetsResponse, err error, nowMs 
 		}
 	}
 	for _, k := range p.out {
-		if one := p.parts[k]; one != nil && waiting[one.Topic][one.Index] == one { // not in the answer
+		if one := p.parts[k]; one != nil && waiting[one.Topic][one.Index] == one { // missing from the response
 			p.hold(one, nowMs)
 		}
 	}
 }
 
-// offsetListed puts the log where the leader's is. Above the leader's end lies what an unclean election has dropped. Below the leader's
-// start is what the leader has deleted: nothing that the follower has is of use then.
+// offsetListed resolves OFFSET_OUT_OF_RANGE:
+//
+//  1. If the leader's log ends before the follower's (an unclean election), truncate to its end.
+//  2. Otherwise request its log start offset. If that is past the follower's end, restart the log
+//     there.
+//  3. Resume fetching.
 func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPartition, nowMs int64) {
 	switch {
 	case answer.ErrorCode == kerr.FencedLeaderEpoch.Code:
 		p.fenced(one)
 		return
 	case answer.ErrorCode != 0 || answer.Offset < 0:
-		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "the leader does not tell its offsets", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
+		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "ListOffsets failed", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
 		p.hold(one, nowMs)
 		return
 	}

@@ -1,9 +1,10 @@
-// Package pull decides what a follower asks a leader for, and does with the answers what they ask of its logs. One plan is all that one
-// fetch loop works on: the partitions of one leading broker, or a share of them, in one incremental fetch session (KIP-227).
+// Package pull is the deterministic core of a replica fetcher: it builds a follower's requests and
+// applies the responses to its logs. A Plan covers some or all partitions of one leader in one
+// incremental fetch session (KIP-227).
 //
-// A plan goes in rounds. Next says what to send; the answer, or why there is none, goes to Answered; then comes the next round. A round
-// carries all that the leader has got since the last one, so that what a round costs is shared by many appends. Whoever drives a plan does
-// nothing else than send and wait: package fetcher over the network, the simulation in one goroutine.
+// At most one request is in flight: Next returns it, and Answered takes its response or error. Each
+// round trip carries all appends since the last, which amortizes its cost. A Plan is not safe for
+// concurrent use. Its driver, package fetcher or the simulator, only sends and waits.
 package pull
 
 import (
@@ -18,10 +19,11 @@ import (
 	"sluice/replication/partition"
 )
 
-// Log is the follower's copy of a partition. What changes it is for one leader epoch and fails in another.
+// Log is a follower's replica. Each write names a leader epoch and fails in any other.
 type Log interface {
 	Position() partition.Position
-	// Ready is nil when the log takes records, as far as is known. One that has stopped for want of space is opened anew once there is some.
+	// Ready returns nil if the log accepts appends. It reopens a log stopped by a full disk once
+	// there is space.
 	Ready(nowMs int64) error
 	AppendFetched(f partition.Fetched, nowMs int64) (partition.Position, error)
 	Truncate(leaderEpoch record.LeaderEpoch, offset int64) (partition.Position, error)
@@ -30,11 +32,12 @@ type Log interface {
 	LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd
 }
 
-// Throttle holds partitions back that are being copied to where they have not been in sync (leader and follower.replication.throttled.*).
+// Throttle is the replication quota for throttled replicas outside the ISR (leader and
+// follower.replication.throttled.*).
 type Throttle interface {
-	// Exceeded reports whether more has been taken of throttled partitions lately than is allowed.
+	// Exceeded reports whether the recent rate is over the quota.
 	Exceeded(nowMs int64) bool
-	// Took notes what has come of a throttled partition.
+	// Took records bytes fetched for a throttled partition.
 	Took(bytes int, nowMs int64)
 }
 
@@ -43,32 +46,32 @@ type Settings struct {
 	// Replica is this broker, and BrokerEpoch its registration.
 	Replica     partition.BrokerID
 	BrokerEpoch func() partition.BrokerEpoch
-	// Limits are asked for with every request.
+	// Limits is called for every request.
 	Limits func() Limits
 	// Throttle of partitions that are throttled. May be nil.
 	Throttle Throttle
-	// Tell is told what a person may want to know. May be nil.
+	// Tell receives events to log. May be nil.
 	Tell func(Event)
 }
 
 // Limits are settings that can change at any time.
 type Limits struct {
-	MaxBytes          int32 // of an answer: replica.fetch.response.max.bytes
+	MaxBytes          int32 // replica.fetch.response.max.bytes
 	PartitionMaxBytes int32 // replica.fetch.max.bytes
 	MinBytes          int32 // replica.fetch.min.bytes
 	MaxWaitMs         int32 // replica.fetch.wait.max.ms
-	BackoffMs         int64 // replica.fetch.backoff.ms: the longest pause after an error; the first ones are shorter
+	BackoffMs         int64 // replica.fetch.backoff.ms: the cap on exponential backoff
 }
 
-// Event is something about one partition that a person may want to know.
+// Event is a fetch problem of one partition.
 type Event struct {
 	Key
 	Topic string
 	What  string
 	Err   error
-	// Passing is true of what comes with every change of leaders, while one side has not heard of it.
+	// Passing marks a transient error, expected while a leader change propagates.
 	Passing bool
-	// Failed tells that the partition is not fetched any more before it is assigned anew.
+	// Failed means that the partition is not fetched until it is reassigned.
 	Failed bool
 }
 
@@ -113,12 +116,12 @@ type part struct {
 	fetchOffset, logStartOffset int64
 	lastEpoch                   record.LeaderEpoch
 	lag                         int64 // behind the leader's high watermark; -1: not known
-	failures                    int   // in a row
-	heldUntilMs                 int64 // not asked for before; 0: not held
+	failures                    int   // consecutive
+	heldUntilMs                 int64 // end of the backoff; 0 for none
 	queued                      bool  // in Plan.changed
 }
 
-// asked is what the session knows of a partition.
+// asked is a partition's state as last sent in the session.
 type asked struct {
 	fetchOffset, logStartOffset int64
 	leaderEpoch, lastEpoch      record.LeaderEpoch
@@ -129,21 +132,21 @@ type asked struct {
 type Plan struct {
 	settings Settings
 	parts    map[Key]*part
-	// changed are the partitions of which the session may not know what it should, held those that wait for their time, offsets those for
-	// which the leader's offsets are wanted. A partition in one of them may have been removed since.
+	// Work queues, which may contain removed partitions: changed may need a session update, held
+	// are backing off, and offsets need ListOffsets.
 	changed, held, offsets []*part
 	throttled              int // partitions that are subject to the throttle
 
 	session  map[Key]asked
-	gone     []Key // of the session, that it is to forget
+	gone     []Key // to remove from the session
 	id       int32 // of the session, 0: none
 	epoch    int32 // of the next request of the session; 0 begins one
-	failures int   // requests in a row without an answer
-	// pausedUntilMs is when to ask again, after such a failure.
+	failures int   // consecutive failed requests
+	// pausedUntilMs is the end of the backoff after a failed request.
 	pausedUntilMs int64
 
-	out      []Key // in the request that is under way: of offsets
-	awaiting bool  // a request is under way
+	out      []Key // partitions of the in-flight ListOffsets request
+	awaiting bool  // a request is in flight
 }
 
 // New returns a plan without partitions.
@@ -171,7 +174,7 @@ func (p *Plan) Assign(a Assignment) {
 	one.Throttled = false
 	p.parts[a.Key] = one
 	p.throttle(one, a.Throttled)
-	one.heldUntilMs = 1 // until the next round, which looks whether its log is ready
+	one.heldUntilMs = 1 // until the next round checks that its log is ready
 	p.held = append(p.held, one)
 }
 
@@ -212,7 +215,7 @@ func (one *part) moved(to partition.Position) {
 	one.fetchOffset, one.logStartOffset, one.lastEpoch = to.LogEndOffset, to.LogStartOffset, to.LastEpoch
 }
 
-// change has the session told what it does not know yet of a partition.
+// change queues a session update for a partition.
 func (p *Plan) change(one *part) {
 	if !one.queued {
 		one.queued = true
@@ -220,14 +223,14 @@ func (p *Plan) change(one *part) {
 	}
 }
 
-// forget has the session forget a partition.
+// forget queues a partition's removal from the session.
 func (p *Plan) forget(k Key) {
 	if _, ok := p.session[k]; ok {
 		p.gone = append(p.gone, k)
 	}
 }
 
-// hold keeps a partition from being asked for until a while has passed: longer with each failure in a row.
+// hold delays a partition with exponential backoff.
 func (p *Plan) hold(one *part, nowMs int64) {
 	p.postpone(one, nowMs)
 	p.held = append(p.held, one)
@@ -239,15 +242,16 @@ func (p *Plan) postpone(one *part, nowMs int64) {
 	one.failures++
 }
 
-// firstBackoffMs is the first pause after an error. Most are about a change of leaders which one side has not heard of yet.
+// firstBackoffMs is short because most errors come from a leader change that is still propagating.
 const firstBackoffMs = 20
 
 func (p *Plan) backoff(failures int) int64 {
 	return min(p.settings.Limits().BackoffMs, firstBackoffMs<<min(failures, 16))
 }
 
-// Next says what to send to the leader now: a *kmsg.FetchRequest or *kmsg.ListOffsetsRequest. When it is nil there is nothing to ask for
-// waitMs, or until a partition is assigned; waitMs is negative when only that helps. The answer must have come before the next Next.
+// Next returns the next *kmsg.FetchRequest or *kmsg.ListOffsetsRequest; call Answered before
+// calling it again. If the request is nil, wait for waitMs (indefinitely if negative) or until a
+// partition is assigned.
 func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
 	assert.That(!p.awaiting, "the next round begins before the last one has ended")
 	if nowMs < p.pausedUntilMs {
@@ -266,14 +270,15 @@ func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
 	if fetch == nil {
 		return nil, until
 	}
-	if until >= 0 && int64(fetch.MaxWaitMillis) > until { // what is held would be held until the answer
+	if until >= 0 && int64(fetch.MaxWaitMillis) > until { // a long poll must not extend a partition's backoff
 		fetch.MaxWaitMillis = int32(until)
 	}
 	p.awaiting = true
 	return fetch, 0
 }
 
-// release puts the partitions in line whose time has come and whose logs take records: a follower that fetches counts as one that keeps up.
+// release resumes the partitions whose backoff has ended. Their logs must be writable, because the
+// leader takes a fetch as a sign that the follower keeps up.
 func (p *Plan) release(nowMs int64) {
 	type failure struct {
 		of  *part
@@ -298,7 +303,7 @@ func (p *Plan) release(nowMs int64) {
 		}
 		at := one.Log.Position()
 		if at.LastEpoch == record.NoLeaderEpoch && at.LogEndOffset > at.HighWatermark {
-			// Without an epoch there is no telling what of the end is the leader's.
+			// Without an epoch, divergence is undetectable: truncate to the high watermark.
 			var err error
 			if at, err = one.Log.Truncate(one.LeaderEpoch, at.HighWatermark); err != nil {
 				failed = append(failed, failure{one, err})
@@ -310,7 +315,7 @@ func (p *Plan) release(nowMs int64) {
 		return true
 	})
 	for _, f := range failed {
-		p.troubled(f.of, "truncate", f.err, nowMs)
+		p.handleLogError(f.of, "truncate", f.err, nowMs)
 	}
 }
 
@@ -324,7 +329,7 @@ func (p *Plan) untilRelease(nowMs int64) int64 {
 	return until
 }
 
-// throttleCheckMs is how long throttled partitions are left out once too much has been taken.
+// throttleCheckMs is the delay for throttled partitions once the quota is exceeded.
 const throttleCheckMs = 100
 
 // holdThrottled leaves out the throttled partitions whose replicas are not in sync.
@@ -338,7 +343,7 @@ func (p *Plan) holdThrottled(nowMs int64) {
 	}
 }
 
-// sorted lists the partitions in an order that is always the same.
+// sorted returns the partitions in a deterministic order.
 func (p *Plan) sorted() []*part {
 	all := make([]*part, 0, len(p.parts))
 	for _, one := range p.parts {

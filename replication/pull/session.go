@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetch makes the next request of the session: all partitions when it begins, and then those of which the leader does not know what it
-// should. Nil when there is no partition to fetch.
+// fetch builds a full fetch request for a new session, otherwise an incremental one. It returns nil
+// if there is nothing to fetch.
 func (p *Plan) fetch() *kmsg.FetchRequest {
 	limits := p.settings.Limits()
 	request := kmsg.NewPtrFetchRequest()
@@ -46,7 +46,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = limits.MaxWaitMs, limits.MinBytes, limits.MaxBytes
 	request.SessionID, request.SessionEpoch = p.id, p.epoch
 	if len(p.session) == 0 {
-		request.MaxWaitMillis = 0 // it is only to forget
+		request.MaxWaitMillis = 0 // the request only removes partitions
 	}
 	return request
 }
@@ -77,8 +77,9 @@ func forgetPartition(request *kmsg.FetchRequest, k Key) {
 	topic.Partitions = append(topic.Partitions, k.Index)
 }
 
-// answeredSession takes the session forward after an answer. A leader that has no room for sessions gives no id: every request is whole then.
-func (p *Plan) answeredSession(id int32) {
+// advanceSession advances the session epoch. A leader whose session cache is full returns id 0,
+// and every request is then a full fetch.
+func (p *Plan) advanceSession(id int32) {
 	if p.id = id; id == 0 {
 		p.epoch = 0
 		return
@@ -88,7 +89,7 @@ func (p *Plan) answeredSession(id int32) {
 	}
 }
 
-// beginSession has the next request begin a session, and end the present one if the leader still has it.
+// beginSession makes the next request create a session and, if closing, close the current one.
 func (p *Plan) beginSession(closing bool) {
 	p.epoch = 0
 	if !closing {
@@ -96,8 +97,7 @@ func (p *Plan) beginSession(closing bool) {
 	}
 }
 
-// listOffsets asks for the leader's offsets of partitions whose fetch offset was out of its range: the latest first, and then, where the
-// follower has less than that, the earliest.
+// listOffsets builds the request for out-of-range partitions; see offsetListed.
 func (p *Plan) listOffsets() kmsg.Request {
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.SetVersion(listOffsetsVersion)
@@ -136,5 +136,5 @@ func (p *Plan) listOffsets() kmsg.Request {
 
 const listOffsetsVersion = 9
 
-// timestampOf are ListOffsets' names for the ends of a log.
+// timestampOf maps a state to its special ListOffsets timestamp.
 var timestampOf = map[state]int64{wantsLatest: -1, wantsEarliest: -2}
