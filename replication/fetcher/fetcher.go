@@ -1,5 +1,9 @@
-// Package fetcher keeps this broker's followers up with their leaders: one loop for each leading broker and shard
-// (num.replica.fetchers), over a connection of its own. What a loop asks for, and what it does with answers, package pull decides.
+// Package fetcher runs this broker's replica fetchers: one loop per leader and shard
+// (num.replica.fetchers), each with its own goroutine and connection. Package pull builds the
+// requests and handles the responses.
+//
+// A partition is assigned to at most one loop. Each loop's mutex guards its plan and is released
+// during network I/O. Calls to Apply and Close must not overlap.
 package fetcher
 
 import (
@@ -25,31 +29,31 @@ type Client interface {
 	Close() error
 }
 
-// Replicas finds this broker's copies.
+// Replicas looks up this broker's replicas.
 type Replicas interface {
-	// Log returns the copy of a partition, nil when there is none that can be used.
+	// Log returns a partition's replica, or nil if none is usable.
 	Log(topic uuid.UUID, index int32) pull.Log
-	// InSync reports whether this broker's copy is in sync, as far as the metadata says.
+	// InSync reports whether the metadata lists this broker in the ISR.
 	InSync(topic uuid.UUID, index int32) bool
 	// Throttled reports whether the copy is named in follower.replication.throttled.replicas.
 	Throttled(topic string, index int32) bool
 }
 
-// Settings are those in force, each with the meaning of its Kafka key.
+// Settings holds the effective settings, each with the meaning of its Kafka key.
 type Settings struct {
 	Fetchers        int   // num.replica.fetchers
 	SocketTimeoutMs int64 // replica.socket.timeout.ms
 	Limits          pull.Limits
 }
 
-// Options say what a Set works with.
+// Options are a Set's dependencies.
 type Options struct {
 	NodeID      metadata.BrokerID
 	Replicas    Replicas
 	BrokerEpoch func() partition.BrokerEpoch
-	// Address finds where another broker listens for brokers; false while it does not.
+	// Address returns a broker's inter-broker endpoint, or false if it has none.
 	Address func(metadata.BrokerID) (transport.Node, bool)
-	// Dial makes a client for one loop, with the name that it gives itself. Nil: somebody else sends what Loops ask for; no goroutine runs.
+	// Dial creates one loop's client. If nil, no goroutines start and the caller drives Loops.
 	Dial     func(clientID string) Client
 	Settings func() Settings
 	Throttle pull.Throttle // may be nil
@@ -61,25 +65,25 @@ type Options struct {
 type Set struct {
 	options  Options
 	fetchers int // loops for each leader
-	loops    map[place]*Loop
-	at       map[pull.Key]place // which loop has a partition
-	failed   atomic.Int64       // partitions that are not fetched because of an error; they are counted again after each assignment
-	counting sync.Mutex
-	failures map[pull.Key]struct{} // guarded by counting
+	loops    map[loopKey]*Loop
+	at       map[pull.Key]loopKey // which loop has a partition
+	failed   atomic.Int64         // len(failures); reassignment clears a partition's failure
+	mu       sync.Mutex
+	failures map[pull.Key]struct{} // guarded by mu
 }
 
-// place is which loop: of those for one leader, one shard.
-type place struct {
+// loopKey identifies a loop.
+type loopKey struct {
 	leader metadata.BrokerID
 	shard  int
 }
 
 // New makes a set without loops.
 func New(o Options) *Set {
-	return &Set{options: o, fetchers: max(1, o.Settings().Fetchers), loops: map[place]*Loop{}, at: map[pull.Key]place{}, failures: map[pull.Key]struct{}{}}
+	return &Set{options: o, fetchers: max(1, o.Settings().Fetchers), loops: map[loopKey]*Loop{}, at: map[pull.Key]loopKey{}, failures: map[pull.Key]struct{}{}}
 }
 
-// Failed is the number of partitions that are not fetched any more because of an error that does not pass by itself.
+// Failed returns the number of partitions stopped by a non-retriable error.
 func (s *Set) Failed() int64 { return s.failed.Load() }
 
 // MaxLag is the largest number of records that a follower here is behind its leader's high watermark.
@@ -97,30 +101,30 @@ func (s *Set) planSettings() pull.Settings {
 	return pull.Settings{
 		Replica: partition.BrokerID(s.options.NodeID), BrokerEpoch: s.options.BrokerEpoch,
 		Limits:   func() pull.Limits { return s.options.Settings().Limits },
-		Throttle: s.options.Throttle, Tell: s.tell,
+		Throttle: s.options.Throttle, Tell: s.logEvent,
 	}
 }
 
-// tell logs what a plan says about a partition.
-func (s *Set) tell(e pull.Event) {
-	fields := []zap.Field{zap.String("topic", e.Topic), zap.Int32("partition", e.Index), zap.String("what", e.What), zap.Error(e.Err)}
+// logEvent logs a plan's event and counts failed partitions.
+func (s *Set) logEvent(e pull.Event) {
+	fields := []zap.Field{zap.String("topic", e.Topic), zap.Int32("partition", e.Index), zap.String("event", e.What), zap.Error(e.Err)}
 	switch {
 	case e.Passing:
-		s.options.Log.Debug("a follower cannot go on for now", fields...)
+		s.options.Log.Debug("replica fetch failed for partition; backing off", fields...)
 		return
 	case !e.Failed:
-		s.options.Log.Warn("a follower cannot go on for now", fields...)
+		s.options.Log.Warn("replica fetch failed for partition; backing off", fields...)
 		return
 	}
-	s.options.Log.Error("a follower does not fetch any more, until its leader changes", fields...)
-	s.counting.Lock()
-	defer s.counting.Unlock()
+	s.options.Log.Error("replica fetch failed for partition; stopped until the leader changes", fields...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.failures[e.Key] = struct{}{}
 	s.failed.Store(int64(len(s.failures)))
 }
 
-// Apply follows a metadata delta: partitions get to the loop of their leader, in its epoch. The replicas have followed it before. Calls must
-// not overlap.
+// Apply assigns a delta's partitions to their leaders' loops. The replicas must have applied the
+// delta first. Calls must not overlap.
 func (s *Set) Apply(d *metadata.Delta) {
 	if fetchers := max(1, s.options.Settings().Fetchers); fetchers != s.fetchers {
 		s.Close()
@@ -166,7 +170,7 @@ func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*p
 		s.leave(key, touched)
 		return
 	}
-	to := place{leader: p.Leader, shard: s.shard(key)}
+	to := loopKey{leader: p.Leader, shard: s.shard(key)}
 	if from, ok := s.at[key]; ok && from != to {
 		s.leave(key, touched)
 	}
@@ -174,11 +178,11 @@ func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*p
 	l := s.loops[to]
 	if l == nil {
 		l = s.startLoop(to)
-		s.counting.Lock()
+		s.mu.Lock()
 		s.loops[to] = l
-		s.counting.Unlock()
+		s.mu.Unlock()
 	}
-	s.forgive(key)
+	s.clearFailure(key)
 	a := pull.Assignment{
 		Key: key, Topic: t.Name, LeaderEpoch: p.LeaderEpoch, Log: log, Throttled: s.options.Replicas.Throttled(t.Name, index),
 		InSync: func() bool { return s.options.Replicas.InSync(key.TopicID, key.Index) },
@@ -186,21 +190,21 @@ func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*p
 	touched[l] = append(touched[l], func(p *pull.Plan) { p.Assign(a) })
 }
 
-// leave ends the fetching of a partition. It may go on for a moment in a round that is under way: the replica refuses what comes then.
+// leave stops fetching a partition. The replica rejects data from a request still in flight.
 func (s *Set) leave(key pull.Key, touched map[*Loop][]func(*pull.Plan)) {
 	at, ok := s.at[key]
 	if !ok {
 		return
 	}
 	delete(s.at, key)
-	s.forgive(key)
+	s.clearFailure(key)
 	l := s.loops[at]
 	touched[l] = append(touched[l], func(p *pull.Plan) { p.Remove(key) })
 }
 
-func (s *Set) forgive(key pull.Key) {
-	s.counting.Lock()
-	defer s.counting.Unlock()
+func (s *Set) clearFailure(key pull.Key) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	delete(s.failures, key)
 	s.failed.Store(int64(len(s.failures)))
 }
@@ -214,7 +218,7 @@ func (s *Set) shard(k pull.Key) int {
 	return int(sum % uint32(s.fetchers))
 }
 
-// throttle has loops look again at which partitions are throttled.
+// throttle refreshes which partitions are throttled.
 func (s *Set) throttle(d *metadata.Delta, touched map[*Loop][]func(*pull.Plan)) {
 	for _, r := range d.ConfigsChanged {
 		if r.Type != metadata.TopicResource {
@@ -234,7 +238,7 @@ func (s *Set) throttle(d *metadata.Delta, touched map[*Loop][]func(*pull.Plan)) 
 
 // stopIdle ends the loops that have nothing to fetch.
 func (s *Set) stopIdle() {
-	used := map[place]bool{}
+	used := map[loopKey]bool{}
 	for _, at := range s.at {
 		used[at] = true
 	}
@@ -245,17 +249,17 @@ func (s *Set) stopIdle() {
 	}
 }
 
-func (s *Set) stop(at place, l *Loop) {
-	s.counting.Lock()
+func (s *Set) stop(at loopKey, l *Loop) {
+	s.mu.Lock()
 	delete(s.loops, at)
-	s.counting.Unlock()
+	s.mu.Unlock()
 	l.stop()
 }
 
-// Loops are the present ones, ordered by leader and shard.
+// Loops returns the current loops, ordered by leader and shard.
 func (s *Set) Loops() []*Loop {
-	s.counting.Lock()
-	defer s.counting.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	loops := make([]*Loop, 0, len(s.loops))
 	for _, l := range s.loops {
 		loops = append(loops, l)

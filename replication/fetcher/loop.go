@@ -14,12 +14,12 @@ import (
 	"sluice/replication/pull"
 )
 
-// Loop is one fetch loop: it sends what its plan asks for, over a connection of its own, and hands the plan the answers.
+// Loop sends one plan's requests over a dedicated connection and passes back the responses.
 type Loop struct {
 	set    *Set
-	at     place
-	client Client        // nil if somebody else drives it
-	wake   chan struct{} // has room for one: the plan has changed
+	at     loopKey
+	client Client        // nil if driven externally
+	wake   chan struct{} // capacity 1; signals a plan change
 	cancel context.CancelFunc
 	done   chan struct{} // closed when its goroutine has ended
 
@@ -30,7 +30,7 @@ type Loop struct {
 	}
 }
 
-func (s *Set) startLoop(at place) *Loop {
+func (s *Set) startLoop(at loopKey) *Loop {
 	l := &Loop{set: s, at: at, wake: make(chan struct{}, 1)}
 	l.mu.plan = pull.New(s.planSettings())
 	if s.options.Dial == nil {
@@ -47,7 +47,7 @@ func (s *Set) startLoop(at place) *Loop {
 // Leader is the broker that the loop fetches from.
 func (l *Loop) Leader() metadata.BrokerID { return l.at.leader }
 
-// Next says what to send to the leader, as pull.Plan.Next does.
+// Next returns the next request; see pull.Plan.Next.
 func (l *Loop) Next() (request kmsg.Request, waitMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,7 @@ func (l *Loop) Next() (request kmsg.Request, waitMs int64) {
 	return l.mu.plan.Next(l.set.options.NowMs())
 }
 
-// Answered takes the answer to what Next gave, or why there is none. What comes after the loop was stopped is dropped.
+// Answered handles the response or error for Next's request. A stopped loop ignores it.
 func (l *Loop) Answered(request kmsg.Request, response kmsg.Response, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,7 +66,7 @@ func (l *Loop) Answered(request kmsg.Request, response kmsg.Response, err error)
 	}
 }
 
-// stop ends the loop, and returns when it works on no log any more.
+// stop ends the loop and waits until it no longer uses any log.
 func (l *Loop) stop() {
 	l.mu.Lock()
 	l.mu.stopped = true
@@ -81,7 +81,7 @@ func (l *Loop) stop() {
 	<-l.done
 }
 
-// change changes the plan and has the loop look at it again.
+// change modifies the plan and wakes the loop.
 func (l *Loop) change(f func(p *pull.Plan)) {
 	l.mu.Lock()
 	f(l.mu.plan)
@@ -102,7 +102,7 @@ func (l *Loop) run(ctx context.Context) {
 	}
 }
 
-// pause waits for a time, for ever if it is negative, or until the plan changes. It reports whether ctx goes on.
+// pause waits for waitMs (indefinitely if negative) or a plan change. It returns false if ctx ends.
 func (l *Loop) pause(ctx context.Context, waitMs int64) bool {
 	var after <-chan time.Time
 	if waitMs > 0 {
@@ -121,7 +121,8 @@ func (l *Loop) pause(ctx context.Context, waitMs int64) bool {
 
 var errNoAddress = errors.New("the leader is not registered with an address for other brokers")
 
-// round sends one request and works on its answer. It returns how long to wait before the next one, as Next does.
+// round sends one request and handles its response. It returns the delay before the next, as Next
+// does.
 func (l *Loop) round(ctx context.Context) (waitMs int64) {
 	request, waitMs := l.Next()
 	if request == nil {
@@ -140,7 +141,7 @@ func (l *Loop) round(ctx context.Context) (waitMs int64) {
 		return 0
 	}
 	if err != nil {
-		l.set.options.Log.Info("a leader could not be fetched from, and is tried again", zap.Stringer("node", node), zap.Error(err))
+		l.set.options.Log.Info("fetch from leader failed; retrying", zap.Stringer("node", node), zap.Error(err))
 	}
 	l.Answered(request, response, err)
 	return 0
