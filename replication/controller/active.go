@@ -9,16 +9,16 @@ import (
 	"sluice/replication/metadata"
 )
 
-// activity is what only the active controller has: the steps that its machine is ahead of what is committed, and who waits for them.
+// activity is the active controller's state: uncommitted steps and the tasks waiting for them.
 type activity struct {
 	steps    []step
 	waiting  []waitingGroup
-	probedMs int64 // when the listeners of silent brokers were tried last
+	probedMs int64 // time of the last probe of silent brokers
 	// timestampMs is that of the batch that was appended last.
 	timestampMs int64
 }
 
-// A step is what readers see once the log is committed up to end, exclusive.
+// A step is published once the high watermark reaches end.
 type step struct {
 	end         int64
 	timestampMs int64 // of its last record
@@ -26,20 +26,20 @@ type step struct {
 	savepoint   *metadata.Savepoint
 }
 
-// A waitingGroup is answered once the log is committed up to end, exclusive.
+// A waitingGroup completes once the high watermark reaches end.
 type waitingGroup struct {
 	end   int64
 	tasks []*task
 }
 
-// await answers tasks once all is committed that they have written or read.
+// await completes tasks once all records that they wrote or read are committed.
 func (a *activity) await(c *Controller, tasks []*task) {
 	a.note(c)
 	a.waiting = append(a.waiting, waitingGroup{c.machine.NextOffset(), tasks})
-	a.committed(c) // which it is already when nothing was written
+	a.committed(c) // read-only tasks may complete immediately
 }
 
-// note adds the machine's present state as a step, unless nothing came since the last.
+// note adds the machine's state as a step if it has changed.
 func (a *activity) note(c *Controller) {
 	end := c.machine.NextOffset()
 	if len(a.steps) > 0 && a.steps[len(a.steps)-1].end == end || len(a.steps) == 0 && c.snapshots.committed.Offset() == end-1 {
@@ -49,7 +49,7 @@ func (a *activity) note(c *Controller) {
 	a.steps = append(a.steps, step{end, a.timestampMs, d, c.machine.Save()})
 }
 
-// committed publishes the steps up to the high watermark and answers those who wait for them.
+// committed publishes the steps up to the high watermark and completes their tasks.
 func (a *activity) committed(c *Controller) {
 	hw := c.core.HighWatermark()
 	for len(a.steps) > 0 && a.steps[0].end <= hw {
@@ -66,13 +66,13 @@ func (a *activity) committed(c *Controller) {
 	}
 }
 
-// published takes a committed step: readers see it, and snapshots can be taken of it.
+// published makes a committed step available to readers and snapshots.
 func (c *Controller) published(d *metadata.Delta, at *metadata.Savepoint) {
 	c.snapshots.committed = at
 	c.publish(d)
 }
 
-// activate begins the activity of a leader, once all that others have written before is committed and replayed.
+// activate makes the leader the active controller, once earlier epochs are committed and replayed.
 func (c *Controller) activate() error {
 	nowMs := c.options.MonotonicMs()
 	c.tell("this node is the active controller", zap.Int32("epoch", int32(c.core.Epoch())))
@@ -83,20 +83,21 @@ func (c *Controller) activate() error {
 		ops = append(ops, metadata.RegisterController(c.registration()))
 	}
 	for _, op := range ops {
-		if err := c.internally(op); err != nil {
+		if err := c.runInternal(op); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// deactivate ends the activity: the machine goes back to what is committed. Whether the rest will be is for the next leader to decide.
+// deactivate rolls the machine back to the committed state. The next leader may still commit the
+// rest.
 func (c *Controller) deactivate() {
 	a := c.active
 	if a == nil {
 		return
 	}
-	c.tell("this node is no longer the active controller", zap.Int("operationsCutOff", len(a.waiting)))
+	c.tell("this node is no longer the active controller", zap.Int("aborted_groups", len(a.waiting)))
 	c.active = nil
 	c.machine.Restore(c.snapshots.committed)
 	for _, w := range a.waiting {
@@ -114,10 +115,10 @@ func (c *Controller) registration() *logrecord.RegisterControllerRecord {
 	return r
 }
 
-// errNoBootstrap says that a leader has nothing to begin a cluster with.
+// errNoBootstrap means that a controller has no records to initialize the cluster with.
 var errNoBootstrap = errors.New("no bootstrap records: the directory has not been formatted for a controller")
 
-// kraft is the quorum's own feature as the machine knows it. It is asked within Run.
+// kraft exposes kraft.version to the machine. It is called on Run's goroutine.
 type kraft struct{ c *Controller }
 
 // KRaftVersion implements metadata.KRaft.

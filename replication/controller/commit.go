@@ -12,11 +12,12 @@ import (
 	"sluice/replication/metadata"
 )
 
-// commit runs a group of tasks one after the other and appends what they want as few batches, with one fsync. They are answered once that
-// is committed and published. The error is of the log; those of the tasks are in the tasks.
+// commit runs tasks in order and appends their records in as few batches as possible, sharing an
+// fsync. Tasks complete once committed and published. It returns log errors; each task holds its
+// own error.
 func (c *Controller) commit(group []*task) error {
 	c.core.Tick(c.options.MonotonicMs())
-	if err := c.advance(); err != nil { // time may have ended the leadership: a node that has stood still learns it here
+	if err := c.advance(); err != nil { // a node that was paused may lose leadership here
 		return err
 	}
 	for len(group) > 0 {
@@ -72,7 +73,7 @@ func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 		}
 		c.machine.Accept(result)
 		if result.Rivalled != nil && c.options.ProbeAfterMs > 0 {
-			c.lookFor(*result.Rivalled)
+			c.probeBroker(*result.Rivalled)
 		}
 		if kraftVersion = result.KRaftVersion; kraftVersion > 0 {
 			last = true
@@ -98,7 +99,8 @@ func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 // errTooLarge refuses an operation that no batch can hold, as Kafka's controller does.
 var errTooLarge = &metadata.Error{Code: kerr.PolicyViolation.Code, Message: "Unable to perform excessively large batch operation."}
 
-// appendSplit proposes all but the last part of values and returns the batch with that part. Nothing is made durable by it.
+// appendSplit proposes all but the last part of values and returns the batch with that part.
+// Nothing is made durable by it.
 func (c *Controller) appendSplit(batch *batchBuilder, values [][]byte) (*batchBuilder, error) {
 	for len(values) > 0 {
 		n := 0
@@ -125,12 +127,12 @@ func (c *Controller) propose(batch *batchBuilder) error {
 	return nil
 }
 
-// noOp writes a record that changes nothing, so that those who follow the log see that it goes on.
+// noOp appends a NoOpRecord, so that followers see the log advance.
 func noOp(*metadata.Machine, int64) (metadata.Result, error) {
 	return metadata.Result{Records: []logrecord.ClusterRecord{&logrecord.NoOpRecord{}}}, nil
 }
 
-// nextNoOpMs is when the next of them is due: never for a log that nobody follows.
+// nextNoOpMs returns when the next NoOpRecord is due: never if the log has no followers.
 func (c *Controller) nextNoOpMs() int64 {
 	if c.options.Timing.MaxIdleIntervalMs <= 0 || !c.core.Followed() {
 		return math.MaxInt64
@@ -143,14 +145,14 @@ type batchBuilder struct {
 	builder     *record.Builder
 	timestampMs int64
 	count       int
-	bytes       int // at most what the records take in the batch
+	bytes       int // upper bound on the records' encoded size
 }
 
 func newBatchBuilder(timestampMs int64) *batchBuilder {
 	return &batchBuilder{builder: record.NewBuilder(record.Unattributed()), timestampMs: timestampMs}
 }
 
-// recordOverhead is more than what a record has around its value in a batch.
+// recordOverhead is an upper bound on a record's size excluding its value.
 const recordOverhead = 24
 
 func encodeValues(records []logrecord.ClusterRecord, metadataVersion int16) [][]byte {

@@ -1,12 +1,14 @@
-// Package controller runs a node's part in the metadata quorum: the core of replication/quorum and the machine of replication/metadata over the
-// log __cluster_metadata-0. On the active controller it makes operations durable and commits them; on every node it publishes an image of
-// the cluster after each commit, and keeps the log short with snapshots.
+// Package controller drives a node's quorum core (replication/quorum) and metadata state machine
+// (replication/metadata) over the log __cluster_metadata-0. The active controller persists and
+// commits operations. Every node publishes an image after each commit and bounds the log with
+// snapshots.
 //
-// The active controller's machine runs ahead of what is committed, so that operations need not wait for each other; what others see of it
-// is held back until the quorum has committed it, and is dropped when leadership is lost before.
+// The active controller's machine runs ahead of the high watermark to pipeline operations.
+// Uncommitted state is never published, and is rolled back if leadership is lost. Run's goroutine
+// owns the core and the machine; other goroutines queue work for it and read immutable images.
 //
-// Kafka's controller appends a NoOpRecord every 500 ms so that others notice a stalled leader. A quorum of one that nobody observes writes
-// nothing while nothing happens, and an idle node sleeps.
+// Kafka appends a NoOpRecord every 500 ms to expose a stalled leader. A single voter without
+// observers skips these, so an idle node sleeps.
 package controller
 
 import (
@@ -30,12 +32,12 @@ import (
 	"sluice/storage/partlog"
 )
 
-// ErrNotController means that this node is not, or no longer, the active controller. An operation that had been begun may or may not turn
-// out to have happened.
+// ErrNotController means that this node is not the active controller. The outcome of an operation
+// in flight is unknown.
 var ErrNotController = errors.New("this node is not the active controller")
 
-// A Fault is a failed write of the metadata log. The controller takes no operation after one: what the log holds is uncertain until it has
-// been read again by a new start. An operation that fails with it may or may not turn out to have happened.
+// A Fault is a failed write to the metadata log; the operation's outcome is unknown. The controller
+// then rejects all operations, because the log's contents are uncertain until a restart.
 type Fault struct{ Err error }
 
 func (f *Fault) Error() string { return "the metadata log failed: " + f.Err.Error() }
@@ -43,8 +45,8 @@ func (f *Fault) Error() string { return "the metadata log failed: " + f.Err.Erro
 // Unwrap returns the cause.
 func (f *Fault) Unwrap() error { return f.Err }
 
-// Bounds of one group of operations, which shares a batch and an fsync, and of what may be under way. A batch is never larger than followers
-// are able to fetch.
+// Limits on work in flight and on a group of operations, which shares a batch and an fsync. A batch
+// never exceeds the size that followers can fetch.
 const (
 	queueLength     = 1024
 	maxGroupOps     = 512
@@ -60,7 +62,7 @@ const (
 type Controller struct {
 	options Options
 	log     *zap.Logger
-	refused *zap.Logger // what other nodes refuse; loses lines beyond refusalsLogged
+	refused *zap.Logger // logs peers' error responses, sampled to refusalsLogged
 
 	// Owned by Open and then by Run.
 	core       *quorum.Core
@@ -72,14 +74,14 @@ type Controller struct {
 	active     *activity // nil while this node is not the active controller
 	bootstrap  []logrecord.ClusterRecord
 	snapshots  snapshots
-	requests   map[quorum.Token]func(quorum.Message) // what is done with the core's replies
+	requests   map[quorum.Token]func(quorum.Message) // callbacks for the core's replies
 	lastToken  quorum.Token
 	lastAppend int64 // ms: when this node appended last, as a leader
 
 	queue   chan *task
-	calls   chan func() // to be run by Run: what comes from the network and from snapshots
+	calls   chan func() // network and snapshot callbacks for Run
 	closing chan struct{}
-	stopped chan struct{} // closed when no task will be worked on any more
+	stopped chan struct{} // closed when task processing ends
 	running atomic.Bool
 	stop    func() // closes stopped, once
 	close   func() error
@@ -94,7 +96,7 @@ type Controller struct {
 	subscribers subscribers
 }
 
-// A task is one operation on its way. What becomes of it is told once.
+// A task is a pending operation. Its callback is called once.
 type task struct {
 	op       metadata.Op
 	response kmsg.Response
@@ -104,15 +106,17 @@ type task struct {
 
 func (t *task) finish() { t.tell(t.response, t.err) }
 
-// leaderView is what other goroutines may know of the leader.
+// leaderView is a snapshot of the leader for other goroutines.
 type leaderView struct {
 	node  transport.Node
 	epoch record.LeaderEpoch
 	known bool
 }
 
-// Do runs op and returns its response once its records are committed, Image shows them and, unless another node asks, all subscribers have been called.
-// The error is a *metadata.Error when op rejected the request, ErrNotController, a *Fault, or ctx's; after ctx's the operation may still happen.
+// Do runs op and returns its response once its records are committed and visible in Image. Except
+// for requests from other nodes, it also waits for all subscribers. The error is a *metadata.Error
+// if op rejected the request, ErrNotController, a *Fault, or ctx's error, after which op may still
+// take effect.
 func (c *Controller) Do(ctx context.Context, op metadata.Op) (kmsg.Response, error) {
 	type outcome struct {
 		response kmsg.Response
@@ -166,8 +170,8 @@ func (c *Controller) refusal() error {
 // Image is the newest published image. It holds committed records only.
 func (c *Controller) Image() *metadata.Image { return c.image.Load() }
 
-// Leader is where the active controller listens, as far as this node knows, and the epoch that it leads. The address is empty on a leader
-// that has no controller listener.
+// Leader is where the active controller listens, as far as this node knows, and the epoch that it
+// leads. The address is empty on a leader that has no controller listener.
 func (c *Controller) Leader() (node transport.Node, epoch record.LeaderEpoch, known bool) {
 	v := c.leader.Load()
 	return v.node, v.epoch, v.known
@@ -179,7 +183,8 @@ func (c *Controller) Active() bool {
 	return v.known && v.node.ID == int32(c.options.Machine.NodeID)
 }
 
-// KRaftVersion is the finalized level of kraft.version: 1 when the voters of the quorum are in its log (KIP-853).
+// KRaftVersion is the finalized level of kraft.version: 1 when the voters of the quorum are in its
+// log (KIP-853).
 func (c *Controller) KRaftVersion() int16 { return int16(c.kraft.Load()) }
 
 // Run takes part in the quorum until ctx ends, Close is called or the log fails. Without Run, Do waits.
@@ -187,9 +192,9 @@ func (c *Controller) Run(ctx context.Context) error {
 	if !c.running.CompareAndSwap(false, true) {
 		select {
 		case <-c.closing:
-			return nil // Close came first, and does what is left to do itself
+			return nil // Close was called first and does the cleanup
 		default:
-			return errors.New("the controller runs already")
+			return errors.New("the controller is already running")
 		}
 	}
 	defer c.subscribers.end()
@@ -199,16 +204,16 @@ func (c *Controller) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-c.closing:
-			return c.farewell(timer) // before anything else: Close waits
+			return c.resignAndWait(timer) // before anything else: Close waits
 		default:
 		}
 		timer.Reset(c.untilTick())
 		var err error
 		select {
 		case <-ctx.Done():
-			return c.farewell(timer)
+			return c.resignAndWait(timer)
 		case <-c.closing:
-			return c.farewell(timer)
+			return c.resignAndWait(timer)
 		case t := <-c.taken():
 			err = c.serve(t)
 		case call := <-c.calls:
@@ -223,7 +228,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	}
 }
 
-// taken is where tasks are taken from: nil, from which nothing comes, while the quorum does not keep up.
+// taken returns the task queue, or nil for backpressure while too many groups are uncommitted.
 func (c *Controller) taken() <-chan *task {
 	if c.active != nil && len(c.active.waiting) >= maxUncommitted {
 		return nil
@@ -231,7 +236,7 @@ func (c *Controller) taken() <-chan *task {
 	return c.queue
 }
 
-// receive takes what has come from outside.
+// receive runs queued callbacks and advances the core.
 func (c *Controller) receive(first func()) error {
 	c.core.Tick(c.options.MonotonicMs())
 	first()
@@ -247,8 +252,8 @@ func (c *Controller) receive(first func()) error {
 	return c.advance()
 }
 
-// farewell makes a leader step down before its node stops, so that the others need not wait for a time-out.
-func (c *Controller) farewell(timer *time.Timer) error {
+// resignAndWait makes a leader step down before its node stops, so that the others need not wait for a time-out.
+func (c *Controller) resignAndWait(timer *time.Timer) error {
 	if !c.Resign() {
 		return nil
 	}
@@ -275,7 +280,7 @@ func (c *Controller) farewell(timer *time.Timer) error {
 	}
 }
 
-// untilTick is how long the loop may sleep when nobody asks for anything.
+// untilTick returns how long an idle loop may sleep.
 func (c *Controller) untilTick() time.Duration {
 	nowMs := c.options.MonotonicMs()
 	at := c.nextTickMs(nowMs)
@@ -302,24 +307,24 @@ func (c *Controller) tick() error {
 		return err
 	}
 	for c.active != nil && c.machine.NextDueMs() <= nowMs {
-		if err := c.internally(metadata.Due()); err != nil {
-			return fmt.Errorf("what is due by time: %w", err)
+		if err := c.runInternal(metadata.Due()); err != nil {
+			return fmt.Errorf("run scheduled operations: %w", err)
 		}
 	}
 	if c.active != nil && c.nextProbeMs() <= nowMs {
 		c.probe(nowMs)
 	}
 	if c.active != nil && c.nextNoOpMs() <= nowMs {
-		if err := c.internally(noOp); err != nil {
+		if err := c.runInternal(noOp); err != nil {
 			return err
 		}
 	}
 	return c.snapshots.tick(c, nowMs)
 }
 
-// internally runs an operation of the controller's own. It need not be committed when internally returns. If the leadership ends meanwhile, nobody
-// needs it any more.
-func (c *Controller) internally(op metadata.Op) error {
+// runInternal runs a controller-initiated operation without waiting for its commit. Losing
+// leadership meanwhile is not an error.
+func (c *Controller) runInternal(op metadata.Op) error {
 	var err error
 	if failed := c.commit([]*task{{op: op, tell: func(_ kmsg.Response, refused error) { err = refused }}}); failed != nil {
 		return failed
@@ -330,7 +335,7 @@ func (c *Controller) internally(op metadata.Op) error {
 	return err
 }
 
-// serve works on a task and those that wait behind it, as one group.
+// serve commits first and the queued tasks as one group.
 func (c *Controller) serve(first *task) error {
 	group := []*task{first}
 	for len(group) < maxGroupOps {
@@ -345,19 +350,19 @@ func (c *Controller) serve(first *task) error {
 	return c.commit(group)
 }
 
-// fail makes Do refuse from here on.
+// fail makes Do reject all further operations.
 func (c *Controller) fail(err error) {
 	c.failure.CompareAndSwap(nil, &err)
-	c.log.Error("the controller has failed; it serves no operation until the node is started again", zap.Error(err))
+	c.log.Error("controller failed; rejecting operations until the node restarts", zap.Error(err))
 }
 
-// Close stops the controller, gives leadership up and closes the log. Operations that have not been answered are refused. It waits for Run
-// to return, but not for a Run that is begun later.
+// Close stops the controller, resigns leadership and closes the log. Pending operations fail. It
+// waits for Run if that has started.
 func (c *Controller) Close() error { return c.close() }
 
 func (c *Controller) closeOnce() error {
 	close(c.closing)
-	if !c.running.CompareAndSwap(false, true) { // a Run that is begun later finds its place taken
+	if !c.running.CompareAndSwap(false, true) { // also keeps a later Run from starting
 		<-c.stopped
 	}
 	c.stop()
@@ -365,7 +370,7 @@ func (c *Controller) closeOnce() error {
 	c.network.Close()
 	c.working.Wait()
 	if c.failure.Load() != nil {
-		return c.closeLog() // what the log holds is uncertain: nothing more is written to it
+		return c.closeLog() // the log's contents are uncertain, so write nothing
 	}
 	c.core.Resign()
 	return errors.Join(c.advance(), c.closeLog())

@@ -23,21 +23,22 @@ type FormatOptions struct {
 	ClusterID   string
 	NodeID      metadata.BrokerID
 	Features    []metadata.Feature
-	Controller  bool // the node has the controller role: only those get the records that the cluster begins with
-	// Dynamic is for a quorum whose voters are in the log (kraft.version 1). Voters are those that it begins with; none on a node that is to
-	// join a quorum that there is.
+	Controller  bool // only controllers get the bootstrap records
+	// Dynamic selects kraft.version 1, with voters stored in the log. Voters is the initial set,
+	// empty for a node that joins an existing quorum.
 	Dynamic bool
 	Voters  quorum.VoterSet
-	// DirectoryID is the id that the metadata log directory gets; zero for a new one. An initial voter's is in Voters, so that all agree.
+	// DirectoryID is the id that the metadata log directory gets; zero for a new one. An initial
+	// voter's is in Voters, so that all agree.
 	DirectoryID     uuid.UUID
-	IgnoreFormatted bool // leave directories alone that are formatted already, instead of refusing
+	IgnoreFormatted bool // skip formatted directories instead of failing
 	Random          io.Reader
 	NowMs           int64
 }
 
-// Format makes log directories of a node of a cluster, as Kafka's storage tool does: meta.properties in each, and in the metadata log
-// directory the snapshot with the records that the cluster begins with. A directory counts as formatted once meta.properties is there, which
-// is therefore written last.
+// Format formats a node's log directories like kafka-storage: meta.properties in each, and the
+// bootstrap snapshot in the metadata log directory. meta.properties marks a directory as formatted,
+// so it is written last.
 func Format(o FormatOptions) error {
 	switch {
 	case o.NodeID < 0:
@@ -65,7 +66,8 @@ func Format(o FormatOptions) error {
 	return nil
 }
 
-// unformatted returns the directories that are to be formatted, after a check that all others are of the same node.
+// unformatted returns the directories that are to be formatted, after a check that all others are
+// of the same node.
 func (o *FormatOptions) unformatted() ([]string, error) {
 	var empty []string
 	for _, dir := range o.Dirs {

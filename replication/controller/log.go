@@ -40,7 +40,7 @@ func (c *Controller) eachBatch(from, to int64, f func(record.Batch) error) error
 	return nil
 }
 
-// read returns bytes of the log from the batch on that holds an offset; at least that batch is whole.
+// read returns log bytes starting with the complete batch that contains from.
 func (c *Controller) read(from int64, maxBytes int, end int64) ([]byte, error) {
 	s, err := c.partition.Read(from, maxBytes, true, end)
 	if err != nil {
@@ -57,7 +57,8 @@ func (c *Controller) read(from int64, maxBytes int, end int64) ([]byte, error) {
 	return bytes, nil
 }
 
-// scan finds out what the quorum core has to know of the log. Voters and versions after those of the snapshot are added to state.
+// scan fills state with the log's offsets and epochs, and the voter sets and versions after the
+// snapshot.
 func (c *Controller) scan(state *quorum.LogState) error {
 	state.StartOffset, state.EndOffset = c.partition.LogStartOffset(), c.partition.LogEndOffset()
 	return c.eachBatch(state.StartOffset, state.EndOffset, func(b record.Batch) error {
@@ -76,7 +77,7 @@ func (c *Controller) scan(state *quorum.LogState) error {
 	})
 }
 
-// addControls adds what control records at consecutive offsets say of the voters.
+// addControls adds the voter sets and versions of consecutive control records to state.
 func addControls(state *quorum.LogState, offset int64, controls []record.Control) error {
 	for _, control := range controls {
 		switch r := control.(type) {
@@ -111,7 +112,7 @@ func controlsOf(b record.Batch) (controls []record.Control, err error) {
 	return controls, nil
 }
 
-// replayTo feeds what has been committed to the machine, and publishes it.
+// replayTo replays committed records into the machine and publishes the result.
 func (c *Controller) replayTo(highWatermark int64) error {
 	if highWatermark <= c.machine.NextOffset() {
 		return nil

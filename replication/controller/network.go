@@ -17,19 +17,20 @@ import (
 	"sluice/replication/transport"
 )
 
-// A Network takes to other nodes what a controller wants of them. It does so beside the controller, and tells it later what has come of it.
+// A Network sends a controller's requests asynchronously and reports results through callbacks.
 type Network interface {
-	// Ask sends a request of the quorum, in no version below minVersion. answered is called once, and not by Ask itself.
+	// Ask sends a quorum request at minVersion or later. answered is called once, never inline.
 	Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error))
-	// Probe calls gone if every listener of a broker refuses connections. It does not take longer than probeIntervalMs.
+	// Probe calls gone if every listener of a broker refuses connections. It does not take longer
+	// than probeIntervalMs.
 	Probe(broker metadata.SilentBroker, gone func())
-	// Close gives up what is under way. Nothing is told any more when it returns.
+	// Close aborts requests in flight. No callback runs after it returns.
 	Close()
 }
 
-// overTCP is the Network of a process of its own. Fetches, which wait at the leader, have connections of their own, so that nothing waits behind
-// them.
-type overTCP struct {
+// tcpNetwork is the production Network. Fetches use separate connections, so that long polls block no
+// other request.
+type tcpNetwork struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	dial     func(ctx context.Context, network, address string) (net.Conn, error)
@@ -39,33 +40,34 @@ type overTCP struct {
 	running  sync.WaitGroup
 }
 
-// maxAnswerBytes is more than a fetch or a piece of a snapshot can have: a batch larger than controller.quorum.fetch.max.bytes comes whole.
-const maxAnswerBytes = maxBatchBytes + 64<<20
+// maxResponseBytes bounds Fetch and FetchSnapshot responses, which may exceed
+// controller.quorum.fetch.max.bytes to carry a whole batch.
+const maxResponseBytes = maxBatchBytes + 64<<20
 
-func newOverTCP(o Options) *overTCP {
-	n := &overTCP{dial: o.Dial, timeout: time.Duration(o.Timing.RequestTimeoutMs) * time.Millisecond}
+func newTCPNetwork(o Options) *tcpNetwork {
+	n := &tcpNetwork{dial: o.Dial, timeout: time.Duration(o.Timing.RequestTimeoutMs) * time.Millisecond}
 	if n.dial == nil {
 		n.dial = new(net.Dialer).DialContext
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	to := transport.Options{
-		ClientID: fmt.Sprintf("raft-client-%d", o.Machine.NodeID), Dial: o.Dial, MaxResponseBytes: maxAnswerBytes, ConnectTimeout: n.timeout, Log: o.Log,
+		ClientID: fmt.Sprintf("raft-client-%d", o.Machine.NodeID), Dial: o.Dial, MaxResponseBytes: maxResponseBytes, ConnectTimeout: n.timeout, Log: o.Log,
 	}
 	n.fetching, n.asking = transport.New(to), transport.New(to)
 	return n
 }
 
-func (n *overTCP) Close() {
+func (n *tcpNetwork) Close() {
 	n.cancel()
-	_ = n.fetching.Close() // it has nothing that could fail
+	_ = n.fetching.Close() // cannot fail
 	_ = n.asking.Close()
 	n.running.Wait()
 }
 
-// errNoAddress is the failure of a request to a voter whose address nobody has told.
+// errNoAddress fails a request to a voter with no known address.
 var errNoAddress = errors.New("the address is not known")
 
-func (n *overTCP) Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error)) {
+func (n *tcpNetwork) Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error)) {
 	n.running.Go(func() {
 		if to.Host == "" {
 			answered(nil, errNoAddress)
@@ -81,7 +83,7 @@ func (n *overTCP) Ask(to transport.Node, request kmsg.Request, minVersion int16,
 	})
 }
 
-func (n *overTCP) Probe(broker metadata.SilentBroker, gone func()) {
+func (n *tcpNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 	n.running.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, probeIntervalMs*time.Millisecond)
 		defer cancel()
@@ -101,5 +103,5 @@ func (n *overTCP) Probe(broker metadata.SilentBroker, gone func()) {
 	})
 }
 
-// refusals is what says that nobody listens at an address; the second is Windows' number for it.
+// refusals are the connection-refused errors; 10061 is Windows' WSAECONNREFUSED.
 var refusals = []error{syscall.ECONNREFUSED, syscall.Errno(10061)}

@@ -25,7 +25,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// partitionDir is the folder of the metadata log in the metadata log directory.
+// partitionDir is the metadata partition's directory name.
 const partitionDir = metadata.ClusterMetadataTopic + "-0"
 
 // topicID is the reserved id of the metadata topic.
@@ -37,7 +37,8 @@ const (
 	defaultSegmentMs    = 7 * 24 * 3600 * 1000
 )
 
-// Open reads the log and takes part in the quorum from Run on. A quorum of one is active, and has its bootstrap records, when Open returns.
+// Open reads the log and takes part in the quorum from Run on. A quorum of one is active, and has
+// its bootstrap records, when Open returns.
 func Open(o Options) (*Controller, error) {
 	o.setDefaults()
 	o.Machine.Random = o.Random
@@ -48,7 +49,7 @@ func Open(o Options) (*Controller, error) {
 		network: o.Network,
 	}
 	if c.network == nil {
-		c.network = newOverTCP(o)
+		c.network = newTCPNetwork(o)
 	}
 	c.leader.Store(&leaderView{})
 	c.stop = sync.OnceFunc(func() { close(c.stopped) })
@@ -117,7 +118,7 @@ func (c *Controller) open() error {
 	return c.advance()
 }
 
-// quorumConfig is what the core has to know of the configuration.
+// quorumConfig builds the quorum core's configuration.
 func (c *Controller) quorumConfig() (quorum.Config, error) {
 	o := &c.options
 	config := quorum.Config{
@@ -170,8 +171,8 @@ func parseAddress(s string) (quorum.Address, error) {
 	return quorum.Address{Host: host, Port: uint16(number)}, nil
 }
 
-// spareBytes are kept on the disk for the metadata log: a node cannot go on without writing to it, and should when the partitions beside it have filled the
-// disk. It is enough for some thousand topics.
+// spareBytes is disk space reserved for the metadata log, so that the node keeps running when other
+// partitions fill the disk. It suffices for a few thousand topics.
 const spareBytes = 1 << 20
 
 // cachedFiles is the size of the metadata log's own open-file cache. It must stay well below the
@@ -188,8 +189,8 @@ func (c *Controller) openPartition() (err error) {
 		config.SegmentMs = c.options.SegmentMs
 	}
 	config.MaxMessageBytes = maxBatchBytes
-	config.Delete = false // only a snapshot may take the place of a part of this log
-	// All of the log is scanned at each start: it is small, it is read anyway, and everything rests on it.
+	config.Delete = false // only snapshots allow deleting from this log
+	// Recover the whole log at every start: it is small, critical and read anyway.
 	c.partition, err = partlog.Open(partlog.Options{
 		FS: c.options.FS, Dir: c.dir, Config: config, NowMs: c.options.NowMs(), Progress: c.progress, SpareBytes: spareBytes,
 		Handles: segment.NewHandles(cachedFiles),
@@ -197,8 +198,8 @@ func (c *Controller) openPartition() (err error) {
 	return err
 }
 
-// continues reports whether the log goes on from a snapshot. It does not where the end of the log was lost, or where a snapshot came from the leader and a
-// crash has left the log as it was before: too short, or with records that this leader does not have.
+// continues reports whether the log continues from a snapshot. It does not if its tail was lost, or
+// a crash after fetching a snapshot left the old log, too short or divergent.
 func (c *Controller) continues(from quorum.SnapshotID) bool {
 	end := c.partition.LogEndOffset()
 	return end >= from.EndOffset && (end == c.partition.LogStartOffset() || c.partition.LatestEpoch() >= from.Epoch)
@@ -228,7 +229,8 @@ func checkTopicID(fsys vfs.FS, dir string) error {
 	return err
 }
 
-// loadSnapshots feeds the newest snapshot to the machine, and finds out where the log begins. What was left half done is cleared away.
+// loadSnapshots loads the newest snapshot into the machine, sets the log start offset and removes
+// partial snapshots.
 func (c *Controller) loadSnapshots() (state quorum.LogState, err error) {
 	entries, err := c.options.FS.ReadDir(c.dir)
 	if err != nil {
@@ -249,7 +251,7 @@ func (c *Controller) loadSnapshots() (state quorum.LogState, err error) {
 	for i, id := range ids {
 		machine := c.machine
 		if id.EndOffset == 0 || i < len(ids)-1 {
-			machine = nil // older ones are only to be handed to followers, and deleted some day
+			machine = nil // older snapshots are only served to followers until they expire
 		}
 		loaded, err := loadSnapshot(c.options.FS, c.dir+"/"+snapshotName(id), id, machine)
 		if err != nil {
@@ -274,7 +276,8 @@ func (c *Controller) loadSnapshots() (state quorum.LogState, err error) {
 	case c.partition.LogStartOffset() > newest:
 		return state, fmt.Errorf("the log starts at offset %d, and there is no snapshot of what came before", c.partition.LogStartOffset())
 	}
-	// partlog does not keep a start offset that lies within a segment: what precedes the first snapshot may be there again, and counts.
+	// partlog does not persist a start offset inside a segment, so records before the first
+	// snapshot may have reappeared.
 	if len(state.Snapshots) > 0 && state.Snapshots[0].EndOffset > 0 && c.partition.LogStartOffset() < state.Snapshots[0].EndOffset {
 		if err := c.partition.AdvanceLogStartOffset(state.Snapshots[0].EndOffset); err != nil {
 			return state, err

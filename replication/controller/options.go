@@ -15,10 +15,11 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Options say where the log is, who the quorum is, and how the machine is set up.
+// Options configure the metadata log, the quorum and the state machine.
 type Options struct {
 	FS vfs.FS // *vfs.Mem for a node that keeps nothing
-	// Dir is the metadata log directory (metadata.log.dir), which holds __cluster_metadata-0. The caller has it locked.
+	// Dir is the metadata log directory (metadata.log.dir), which holds __cluster_metadata-0. The
+	// caller has it locked.
 	Dir string
 	// DirectoryID is the directory.id in that directory's meta.properties.
 	DirectoryID uuid.UUID
@@ -31,8 +32,8 @@ type Options struct {
 	BootstrapServers []string
 	// Listener is the first of controller.listener.names: by it the nodes of the quorum reach each other.
 	Listener string
-	// Listeners are the node's own controller listeners, as others can reach them; empty on a node without the controller role, and in a
-	// quorum of one that nobody observes.
+	// Listeners are the node's own controller listeners, as others can reach them; empty on a node
+	// without the controller role, and in a quorum of one that nobody observes.
 	Listeners []record.VoterEndpoint
 	// AutoJoin is controller.quorum.auto.join.enable.
 	AutoJoin bool
@@ -40,7 +41,8 @@ type Options struct {
 
 	// Machine has all settings; Voters and Random are taken from these options.
 	Machine metadata.Settings
-	// ProbeAfterMs is how long a broker may be silent until the active controller tries whether it is still there; 0 for never.
+	// ProbeAfterMs is how long a broker may be silent before its listeners are probed; 0 disables
+	// probes.
 	ProbeAfterMs int64
 	// IncarnationID and Endpoints register the active controller when it has a listener.
 	IncarnationID uuid.UUID
@@ -51,18 +53,19 @@ type Options struct {
 	Snapshots    SnapshotPolicy
 
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) // to other nodes; nil for TCP
-	// Network is how other nodes are asked; nil for connections by Dial.
+	// Network sends requests to other nodes. Nil means connections made with Dial.
 	Network Network
 	// Background runs work that must not hold up the quorum. Nil: in a goroutine of its own.
 	Background func(work func())
 	Random     io.Reader
-	NowMs      func() int64 // since 1970: for timestamps, and to tell how old something is that has one
-	// MonotonicMs is a clock that nobody sets, by which sessions, elections and all other intervals are measured; nil for NowMs.
+	NowMs      func() int64 // Unix time, for timestamps and their age
+	// MonotonicMs measures sessions, elections and all other intervals. Nil means NowMs.
 	MonotonicMs func() int64
 	Log         *zap.Logger
 }
 
-// Timing is the quorum's part of the configuration, in milliseconds and bytes. Zero fields get Kafka's defaults.
+// Timing is the quorum's part of the configuration, in milliseconds and bytes. Zero fields get
+// Kafka's defaults.
 type Timing struct {
 	ElectionTimeoutMs     int64 // controller.quorum.election.timeout.ms
 	FetchTimeoutMs        int64 // controller.quorum.fetch.timeout.ms
@@ -74,7 +77,8 @@ type Timing struct {
 	FetchSnapshotMaxBytes int32 // controller.quorum.fetch.snapshot.max.bytes
 }
 
-// SnapshotPolicy says when snapshots are taken and how long log and snapshots are kept. Zero fields get Kafka's defaults.
+// SnapshotPolicy says when snapshots are taken and how long log and snapshots are kept. Zero fields
+// get Kafka's defaults.
 type SnapshotPolicy struct {
 	MaxNewRecordBytes int64 // metadata.log.max.record.bytes.between.snapshots
 	MaxIntervalMs     int64 // metadata.log.max.snapshot.interval.ms; negative for never by time
@@ -82,7 +86,7 @@ type SnapshotPolicy struct {
 	RetentionMs       int64 // metadata.max.retention.ms; negative for no limit
 }
 
-// fetchMaxWaitMs is how long the quorum's leader may hold back an empty answer, as in Kafka.
+// fetchMaxWaitMs is how long the leader may delay an empty fetch response, as in Kafka.
 const fetchMaxWaitMs = 500
 
 func (o *Options) setDefaults() {

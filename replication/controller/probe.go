@@ -9,14 +9,15 @@ import (
 	"sluice/replication/metadata"
 )
 
-// A broker whose process has ended stays a leader until its session is over, nine seconds by default, and its partitions stand still. The active
-// controller need not wait for that: when a heartbeat is overdue it tries the broker's listeners, and if every one refuses the connection, nobody
-// is there, and the broker is fenced. It does so at once when another process wants to register as that broker: most often it is the same one, started
-// again. A process that stands still, or a network that loses packets, does not refuse: there the session decides.
+// Kafka fences a dead broker only when its session expires (nine seconds by default), and its
+// partitions are unavailable until then. Here the active controller probes a broker's listeners
+// when a heartbeat is overdue, or when another process registers with its id, usually after a
+// restart. If all listeners refuse connections, it fences the broker.
 //
-// Apache Kafka always waits for the session. Fencing too early would cost leader elections and lose nothing, as fencing always does.
+// A paused process or packet loss causes no refusal, so the session timeout still applies. Fencing
+// too early costs leader elections but no data.
 
-// A probe does not last longer than the time to the next one.
+// probeIntervalMs is also the timeout of a probe.
 const probeIntervalMs = 500
 
 // nextProbeMs is when the listeners of silent brokers are to be tried next, math.MaxInt64 for never.
@@ -31,17 +32,17 @@ func (c *Controller) nextProbeMs() int64 {
 func (c *Controller) probe(nowMs int64) {
 	c.active.probedMs = nowMs
 	for _, silent := range c.machine.Silent(c.options.ProbeAfterMs, nowMs) {
-		c.lookFor(silent)
+		c.probeBroker(silent)
 	}
 }
 
-// lookFor fences a broker if nobody listens where it should.
-func (c *Controller) lookFor(silent metadata.SilentBroker) {
+// probeBroker fences a broker if all its listeners refuse connections.
+func (c *Controller) probeBroker(silent metadata.SilentBroker) {
 	c.network.Probe(silent, func() {
-		c.log.Info("a broker's listeners refuse connections: it is fenced", zap.Int32("broker", int32(silent.ID)), zap.Int64("silentMs", c.options.MonotonicMs()-silent.LastContactMs))
+		c.log.Info("broker's listeners refuse connections; fencing it", zap.Int32("broker", int32(silent.ID)), zap.Int64("silent_ms", c.options.MonotonicMs()-silent.LastContactMs))
 		c.Begin(metadata.FenceGone(silent), func(_ kmsg.Response, err error) {
 			if err != nil {
-				c.log.Debug("a broker that is gone was not fenced by this node", zap.Int32("broker", int32(silent.ID)), zap.Error(err))
+				c.log.Debug("failed to fence unreachable broker", zap.Int32("broker", int32(silent.ID)), zap.Error(err))
 			}
 		})
 	})

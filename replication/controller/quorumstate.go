@@ -110,7 +110,7 @@ func parseQuorumState(path string, content []byte, voters quorum.VoterSet) (quor
 			named = append(named, quorum.NodeID(v.VoterID))
 		}
 		if slices.Sort(named); !slices.Equal(named, voters.IDs()) {
-			return noState, fmt.Errorf("%s is of the voters %v, configured are %v", path, named, voters.IDs())
+			return noState, fmt.Errorf("%s lists the voters %v, but controller.quorum.voters has %v", path, named, voters.IDs())
 		}
 	}
 	state := quorum.HardState{Epoch: record.LeaderEpoch(s.LeaderEpoch), LeaderID: quorum.NodeID(s.LeaderID), Voted: quorum.NoReplica}

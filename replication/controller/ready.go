@@ -11,7 +11,7 @@ import (
 	"sluice/storage/partlog"
 )
 
-// advance does what the quorum core has decided on, in the order that it demands, until there is nothing more.
+// advance carries out the core's Ready output, in order, until there is none.
 func (c *Controller) advance() error {
 	for {
 		r := c.core.Ready()
@@ -41,7 +41,7 @@ func (c *Controller) work(r quorum.Ready) error {
 		}
 	}
 	if r.TruncateTo >= 0 {
-		c.log.Info("the end of the metadata log is not the leader's, and is cut off", zap.Int64("from", r.TruncateTo))
+		c.log.Info("metadata log diverges from the leader's; truncating", zap.Int64("from", r.TruncateTo))
 		if err := c.partition.TruncateTo(r.TruncateTo); err != nil {
 			return &Fault{err}
 		}
@@ -49,7 +49,7 @@ func (c *Controller) work(r quorum.Ready) error {
 	if err := c.appendAll(r.Append); err != nil {
 		return &Fault{err}
 	}
-	// Followers may have what is not durable here yet: it does not count as this node's until it is.
+	// Send before the local fsync. This node counts towards the quorum only after Persisted.
 	for _, e := range r.Messages {
 		c.send(e)
 	}
@@ -75,7 +75,7 @@ func (c *Controller) work(r quorum.Ready) error {
 func (c *Controller) leadershipChanged(now quorum.Leadership) {
 	c.leading = now
 	c.tell("metadata quorum", zap.Stringer("role", now.Role), zap.Int32("epoch", int32(now.Epoch)), zap.Int32("leader", int32(now.LeaderID)))
-	if now.Role != quorum.Leader || c.active != nil { // a new epoch of the same leader begins anew
+	if now.Role != quorum.Leader || c.active != nil { // a re-elected leader activates again
 		c.deactivate()
 	}
 	view := &leaderView{epoch: now.Epoch, node: transport.Node{ID: int32(now.LeaderID)}}
@@ -87,7 +87,7 @@ func (c *Controller) leadershipChanged(now quorum.Leadership) {
 	c.leader.Store(view)
 }
 
-// tell logs who leads. Of a node that is the whole quorum it is no news.
+// tell logs a leadership event, at debug level for a single voter.
 func (c *Controller) tell(message string, fields ...zap.Field) {
 	level := zap.InfoLevel
 	if c.core.IsVoter() && len(c.core.Voters()) == 1 {
@@ -96,7 +96,7 @@ func (c *Controller) tell(message string, fields ...zap.Field) {
 	c.log.Log(level, message, fields...)
 }
 
-// committed takes note of the high watermark.
+// committed handles an advance of the high watermark.
 func (c *Controller) committed(highWatermark int64) error {
 	c.mark.advance(min(highWatermark, c.partition.RecoveryPoint()))
 	if c.active != nil {
@@ -114,7 +114,7 @@ func (c *Controller) committed(highWatermark int64) error {
 	return c.snapshots.consider(c)
 }
 
-// appendAll writes batches: those of a leader, or as a leader has sent them.
+// appendAll appends batches, whether proposed locally or fetched from the leader.
 func (c *Controller) appendAll(batches []quorum.Batch) error {
 	for _, b := range batches {
 		nowMs := c.options.NowMs()
@@ -138,7 +138,7 @@ func (c *Controller) appendAll(batches []quorum.Batch) error {
 			return fmt.Errorf("batch of %d records for offset %d was appended at %d to %d", b.Count, b.BaseOffset, info.BaseOffset, info.LastOffset)
 		}
 		if c.active != nil && b.Controls != nil {
-			// The machine knows of it only that the offsets are taken.
+			// The machine only skips the offsets of control records.
 			c.machine.SkipTo(info.LastOffset)
 			c.active.timestampMs = nowMs
 			c.active.note(c)

@@ -428,7 +428,7 @@ func TestOpen_Refuses(t *testing.T) {
 		"voter twice":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 1}, {ID: 1}} }, "voter 1 occurs twice"},
 		"other voters before": {func(t *testing.T, fsys *vfs.Mem, _ *Options) {
 			write(t, fsys, quorumStateFile, `{"clusterId":"","leaderId":2,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1},{"voterId":2}],"data_version":0}`)
-		}, "is of the voters"},
+		}, "lists the voters"},
 		"broken state": {func(t *testing.T, fsys *vfs.Mem, _ *Options) { write(t, fsys, quorumStateFile, `{"leaderId":`) }, "quorum-state"},
 		"foreign topic": {func(t *testing.T, fsys *vfs.Mem, _ *Options) {
 			write(t, fsys, "partition.metadata", "version: 0\ntopic_id: lNFoUaYOFHb8m1pKMSqIYw")

@@ -12,23 +12,24 @@ import (
 	"sluice/replication/transport"
 )
 
-// refusalsLogged is how many refusals are logged in refusalsInterval: a node that is refused for good asks for ever, as one of another cluster does.
+// refusalsLogged limits the error responses logged per refusalsInterval. A permanently rejected
+// node, such as one from another cluster, retries forever.
 const (
 	refusalsLogged   = 10
 	refusalsInterval = time.Minute
 )
 
-// logRefusals gives the logger for them.
+// logRefusals returns a sampled logger for error responses.
 func logRefusals(log *zap.Logger) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
 		return zapcore.NewSamplerWithOptions(c, refusalsInterval, refusalsLogged, 0)
 	}))
 }
 
-// send sends a request of the core, and gives its answer to the core.
+// send sends a request for the core and passes the response back to it.
 func (c *Controller) send(e quorum.Envelope) {
 	select {
-	case <-c.stopped: // nobody would take the answer
+	case <-c.stopped: // the response could not be delivered
 		return
 	default:
 	}
@@ -37,16 +38,16 @@ func (c *Controller) send(e quorum.Envelope) {
 		m, err := c.answered(req, resp, err)
 		c.call(func() {
 			if err != nil {
-				c.log.Debug("request in the quorum failed", zap.Int32("to", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
+				c.log.Debug("quorum request failed", zap.Int32("to", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 				c.core.Failed(e.To, e.ID)
 			} else if err := c.core.Response(e.To, e.ID, m); err != nil {
-				c.refused.Warn("answer in the quorum", zap.Int32("from", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
+				c.refused.Warn("unexpected quorum response", zap.Int32("from", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 			}
 		})
 	})
 }
 
-// answered makes what has come of a request to a message for the core.
+// answered converts a response or error to a core message.
 func (c *Controller) answered(req kmsg.Request, resp kmsg.Response, err error) (quorum.Message, error) {
 	if unsupported := new(transport.Unsupported); errors.As(err, &unsupported) && req.Key() == int16(kmsg.Vote) {
 		return quorum.VoteResponse{Known: refusedKnown(quorum.UnsupportedVersion)}, nil
@@ -57,7 +58,7 @@ func (c *Controller) answered(req kmsg.Request, resp kmsg.Response, err error) (
 	return c.decodeResponse(resp)
 }
 
-// call has f run by Run, which takes part in what it changes.
+// call queues f for Run's goroutine, which then advances the core.
 func (c *Controller) call(f func()) {
 	select {
 	case c.calls <- f:

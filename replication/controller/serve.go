@@ -13,10 +13,11 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Serve answers a request of the quorum, as it comes in by the listener of that name: answers name the leader's address of the same. The error is
-// of the node (it stops, the log has failed) or ctx's; all others are in the response.
+// Serve handles a quorum request. The response names the leader's endpoint on the given listener.
+// It returns an error if the node stops, the log fails or ctx ends; protocol errors are in the
+// response.
 func (c *Controller) Serve(ctx context.Context, request kmsg.Request, listener string) (kmsg.Response, error) {
-	q, err := c.question(request, listener)
+	q, err := c.rpc(request, listener)
 	if err != nil {
 		return nil, err
 	}
@@ -38,27 +39,28 @@ func (c *Controller) Serve(ctx context.Context, request kmsg.Request, listener s
 	}
 }
 
-// Answer is Serve for one who does not wait: answered is called by whoever runs the controller, never once that has stopped.
+// Answer is an asynchronous Serve. answered runs on the controller's goroutine, and never after it
+// stops.
 func (c *Controller) Answer(request kmsg.Request, listener string, answered func(kmsg.Response)) error {
-	q, err := c.question(request, listener)
+	q, err := c.rpc(request, listener)
 	if err == nil {
 		c.call(func() { c.ask(q, answered) })
 	}
 	return err
 }
 
-// A question is a request as the core gets it, and how what the core replies is told. Both belong to Run.
-type question struct {
-	message quorum.Message // nil: the core is not asked
+// An rpc is a request's core message and the encoder of its response. Run's goroutine uses both.
+type rpc struct {
+	message quorum.Message // nil to bypass the core
 	answer  func(quorum.Message) kmsg.Response
 }
 
-// told is the question that needs no asking.
-func told(response kmsg.Response) question {
-	return question{answer: func(quorum.Message) kmsg.Response { return response }}
+// fixedResponse returns an rpc with a fixed response.
+func fixedResponse(response kmsg.Response) rpc {
+	return rpc{answer: func(quorum.Message) kmsg.Response { return response }}
 }
 
-func (c *Controller) question(request kmsg.Request, listener string) (question, error) {
+func (c *Controller) rpc(request kmsg.Request, listener string) (rpc, error) {
 	switch r := request.(type) {
 	case *kmsg.FetchRequest:
 		return c.fetch(r, listener), nil
@@ -79,11 +81,11 @@ func (c *Controller) question(request kmsg.Request, listener string) (question, 
 	case *kmsg.UpdateRaftVoterRequest:
 		return c.updateRaftVoter(r, listener), nil
 	}
-	return question{}, fmt.Errorf("%T is not a request of the quorum", request)
+	return rpc{}, fmt.Errorf("%T is not a request of the quorum", request)
 }
 
-// ask gives a question to the core.
-func (c *Controller) ask(q question, answered func(kmsg.Response)) {
+// ask submits an rpc to the core.
+func (c *Controller) ask(q rpc, answered func(kmsg.Response)) {
 	if q.message == nil {
 		answered(q.answer(nil))
 		return
@@ -93,7 +95,7 @@ func (c *Controller) ask(q question, answered func(kmsg.Response)) {
 	c.core.Request(c.lastToken, q.message)
 }
 
-// answer takes a reply of the core, with what it wants of the disk.
+// answer delivers a core reply, after reading the log or snapshot bytes that it refers to.
 func (c *Controller) answer(a quorum.Reply) (err error) {
 	m := a.Message
 	switch r := m.(type) {
@@ -126,7 +128,7 @@ func (c *Controller) readSnapshotPiece(r quorum.FetchSnapshotResponse) (quorum.F
 		r.Error = quorum.SnapshotNotFound
 		return r, nil
 	}
-	if vfs.Passing(err) { // too many files are open: who asks will ask again
+	if vfs.Passing(err) { // out of file descriptors; the peer retries
 		r.Error = quorum.RequestTimedOut
 		return r, nil
 	}

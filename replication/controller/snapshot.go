@@ -18,14 +18,15 @@ import (
 
 const (
 	checkpointSuffix = ".checkpoint"
-	partSuffix       = ".part" // of a snapshot that is not whole
+	partSuffix       = ".part" // of an incomplete snapshot
 	// oldBootstrapFile is where Kafka before 4.4 put the bootstrap records, in the metadata log directory.
 	oldBootstrapFile = "bootstrap.checkpoint"
 	// maxSnapshotBytes bounds what is read into memory: far above what ten million partitions take.
 	maxSnapshotBytes = 2 << 30
 )
 
-// snapshotName is the name of a snapshot's file. The one at offset 0 holds what a new cluster begins with.
+// snapshotName returns a snapshot's file name. The snapshot at offset 0 holds the bootstrap
+// records.
 func snapshotName(id quorum.SnapshotID) string {
 	return fmt.Sprintf("%020d-%010d%s", id.EndOffset, id.Epoch, checkpointSuffix)
 }
@@ -44,7 +45,7 @@ func parseSnapshotName(name string) (quorum.SnapshotID, bool) {
 	return quorum.SnapshotID{EndOffset: endOffset, Epoch: record.LeaderEpoch(number)}, true
 }
 
-// A snapshotContent is what a snapshot says beside its metadata records.
+// A snapshotContent describes a snapshot apart from its metadata records.
 type snapshotContent struct {
 	bytes           int64
 	lastTimestampMs int64 // of the records that it contains
@@ -105,14 +106,15 @@ func readSnapshot(fsys vfs.FS, path string, each func(logrecord.ClusterRecord) e
 	return content, nil
 }
 
-// loadedSnapshot is what a snapshot says beside what it does to the machine.
+// loadedSnapshot is the part of a snapshot that the machine does not hold.
 type loadedSnapshot struct {
 	bytes           int64
 	lastTimestampMs int64
 	state           quorum.LogState // its Voters and Versions only
 }
 
-// loadSnapshot feeds a snapshot to a machine that has seen nothing yet; nil for the bootstrap snapshot, whose records come into the log first.
+// loadSnapshot replays a snapshot into an empty machine. machine is nil to skip the records, as for
+// the bootstrap snapshot, whose records are appended to the log first.
 func loadSnapshot(fsys vfs.FS, path string, id quorum.SnapshotID, machine *metadata.Machine) (loaded loadedSnapshot, err error) {
 	content, err := readSnapshot(fsys, path, func(r logrecord.ClusterRecord) error {
 		if machine == nil {
@@ -124,7 +126,7 @@ func loadSnapshot(fsys vfs.FS, path string, id quorum.SnapshotID, machine *metad
 		return loaded, err
 	}
 	loaded.bytes, loaded.lastTimestampMs = content.bytes, content.lastTimestampMs
-	for _, control := range content.controls { // all of them count as at the last offset that it contains
+	for _, control := range content.controls { // all take effect at the snapshot's last offset
 		if err := addControls(&loaded.state, id.EndOffset-1, []record.Control{control}); err != nil {
 			return loaded, fmt.Errorf("snapshot %s: %w", path, err)
 		}
@@ -135,7 +137,8 @@ func loadSnapshot(fsys vfs.FS, path string, id quorum.SnapshotID, machine *metad
 	return loaded, nil
 }
 
-// bootstrapRecords reads what format has left; nil when there is nothing, as on nodes without the controller role.
+// bootstrapRecords reads the records written by Format. It returns nil if there are none, as on
+// broker-only nodes.
 func (c *Controller) bootstrapRecords() ([]logrecord.ClusterRecord, error) {
 	for _, path := range []string{c.dir + "/" + snapshotName(quorum.SnapshotID{}), c.options.Dir + "/" + oldBootstrapFile} {
 		var records []logrecord.ClusterRecord
@@ -153,8 +156,8 @@ func (c *Controller) bootstrapRecords() ([]logrecord.ClusterRecord, error) {
 	return nil, nil
 }
 
-// A snapshotWriter builds the content of a snapshot file as Kafka writes it: a control batch with the header and the voters, batches of
-// records, and a footer.
+// A snapshotWriter builds the content of a snapshot file as Kafka writes it: a control batch with
+// the header and the voters, batches of records, and a footer.
 type snapshotWriter struct {
 	epoch   record.LeaderEpoch
 	nowMs   int64
@@ -171,7 +174,8 @@ const (
 	maxSnapshotBatchBytes   = 1 << 20
 )
 
-// newSnapshotWriter begins one. With kraftVersion 0 voters are left out; with 1 and no voters, as for a node that joins later, only them.
+// newSnapshotWriter starts a snapshot. It writes the version record if kraftVersion is at least 1,
+// followed by the voters if there are any (a joining node has none).
 func newSnapshotWriter(epoch record.LeaderEpoch, kraftVersion int16, voters quorum.VoterSet, lastContainedLogTimestampMs, nowMs int64) *snapshotWriter {
 	w := &snapshotWriter{epoch: epoch, nowMs: nowMs}
 	controls := []record.Control{record.SnapshotHeader{LastContainedLogTimestampMs: lastContainedLogTimestampMs}}
@@ -222,7 +226,7 @@ func (w *snapshotWriter) finish() ([]byte, error) {
 	return w.out, w.err
 }
 
-// createPart opens the file of a snapshot that is not whole yet. The final file is read-only, as Kafka's are.
+// createPart creates a partial snapshot file, read-only as in Kafka.
 func createPart(fsys vfs.FS, part string) (vfs.File, error) {
 	f, err := fsys.OpenFile(part, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o444)
 	if errors.Is(err, fs.ErrPermission) {
@@ -234,7 +238,7 @@ func createPart(fsys vfs.FS, part string) (vfs.File, error) {
 	return f, err
 }
 
-// writeSnapshotFile puts a snapshot in place.
+// writeSnapshotFile writes a snapshot atomically and durably.
 func writeSnapshotFile(fsys vfs.FS, dir string, id quorum.SnapshotID, content []byte) error {
 	part := dir + "/" + snapshotName(id) + partSuffix
 	f, err := createPart(fsys, part)
@@ -245,7 +249,7 @@ func writeSnapshotFile(fsys vfs.FS, dir string, id quorum.SnapshotID, content []
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		_ = fsys.Remove(part) // it would take space until the next start, which tries again if this fails
+		_ = fsys.Remove(part) // best effort; the next start retries
 		return err
 	}
 	return putSnapshotInPlace(fsys, dir, id)

@@ -16,16 +16,16 @@ import (
 	"sluice/storage/vfs"
 )
 
-// cleanIntervalMs is how often old snapshots and the log behind them are looked at, as in Kafka.
+// cleanIntervalMs is the interval between metadata retention checks, as in Kafka.
 const cleanIntervalMs = 60_000
 
-// snapshots is what is known of the snapshots on disk, and of those to come.
+// snapshots tracks stored snapshots and schedules new ones.
 type snapshots struct {
 	stored          []storedSnapshot    // ascending, the bootstrap snapshot left out
-	committed       *metadata.Savepoint // the state that the next one can be taken of
+	committed       *metadata.Savepoint // source of the next snapshot
 	lastTimestampMs int64               // the largest timestamp in the log that has been committed
 	newBytes        int64               // of records since the last one
-	changedMs       int64               // when there was first something new since the last one; 0 for nothing
+	changedMs       int64               // time of the first change since the last snapshot; 0 for none
 	lastMs          int64               // when the last one was taken, or this node was started
 	writing         bool                // one is being written
 	nextMs          int64               // when tick has something to do
@@ -39,7 +39,7 @@ type storedSnapshot struct {
 	lastTimestampMs int64 // of the records that it contains
 }
 
-// consider takes a snapshot when there is enough new, by size or by time.
+// consider takes a snapshot if the size or time threshold is reached.
 func (s *snapshots) consider(c *Controller) error {
 	policy := c.options.Snapshots
 	nowMs := c.options.MonotonicMs()
@@ -62,14 +62,14 @@ func (s *snapshots) latestEnd() int64 {
 	return s.stored[len(s.stored)-1].id.EndOffset
 }
 
-// take writes a snapshot of what is committed, beside the loop: the image never changes.
+// take writes a snapshot of the committed image, which is immutable, in the background.
 func (s *snapshots) take(c *Controller, end, nowMs int64) {
 	id := c.core.EpochAt(end)
 	version, voters := c.core.StateAt(end)
 	image, lastTimestampMs, timestampMs := s.committed.Image(), s.lastTimestampMs, c.options.NowMs()
 	fsys, dir := c.options.FS, c.dir
 	s.writing, s.newBytes, s.changedMs, s.lastMs = true, 0, 0, nowMs
-	c.log.Info("taking a snapshot of the metadata", zap.Int64("endOffset", id.EndOffset), zap.Int32("epoch", int32(id.Epoch)))
+	c.log.Info("taking a snapshot of the metadata", zap.Int64("end_offset", id.EndOffset), zap.Int32("epoch", int32(id.Epoch)))
 	c.inBackground(func() {
 		content, err := imageSnapshot(image, id.Epoch, version, voters, lastTimestampMs, timestampMs)
 		if err == nil {
@@ -97,8 +97,8 @@ func imageSnapshot(image *metadata.Image, epoch record.LeaderEpoch, kraftVersion
 func (s *snapshots) taken(c *Controller, stored storedSnapshot, err error) {
 	s.writing = false
 	if err != nil {
-		// The log is whole without it; the next attempt comes with the next records.
-		c.log.Error("the snapshot of the metadata could not be written", zap.Error(err))
+		// The log is still complete. Later records trigger a retry.
+		c.log.Error("failed to write metadata snapshot", zap.Error(err))
 		return
 	}
 	if stored.id.EndOffset > s.latestEnd() { // the leader may have sent a newer one in the meantime
@@ -106,12 +106,12 @@ func (s *snapshots) taken(c *Controller, stored storedSnapshot, err error) {
 		c.core.SnapshotTaken(stored.id)
 		s.cleanMs = 0
 	} else if err := c.options.FS.Remove(c.dir + "/" + snapshotName(stored.id)); err != nil {
-		c.log.Warn("a snapshot that came too late could not be removed", zap.Error(err))
+		c.log.Warn("failed to remove superseded snapshot", zap.Error(err))
 	}
 	s.plan(c)
 }
 
-// plan sets when tick is to look at retention: never while there is nothing to delete.
+// plan schedules the next retention check, unless there is nothing to delete.
 func (s *snapshots) plan(c *Controller) {
 	s.nextMs = math.MaxInt64
 	if len(s.stored) > 1 || len(s.stored) == 1 && s.stored[0].id.EndOffset > c.partition.LogStartOffset() {
@@ -129,7 +129,8 @@ func (s *snapshots) tick(c *Controller, nowMs int64) error {
 	return err
 }
 
-// clean deletes the oldest snapshot, with the log that it ends, as long as there is a newer one and size or age are past what is kept.
+// clean deletes the oldest snapshots and their log prefix while size or age exceeds retention. It
+// keeps the newest snapshot.
 func (s *snapshots) clean(c *Controller, nowMs int64) error {
 	policy := c.options.Snapshots
 	size := c.partition.SizeBytes()
@@ -139,9 +140,9 @@ func (s *snapshots) clean(c *Controller, nowMs int64) error {
 	past := func(lastTimestampMs int64) bool {
 		return policy.RetentionBytes >= 0 && size > policy.RetentionBytes || policy.RetentionMs >= 0 && nowMs-lastTimestampMs > policy.RetentionMs
 	}
-	first := -1 // of those that stay
+	first := -1 // index of the first retained snapshot
 	if len(s.stored) > 0 && c.partition.LogStartOffset() < s.stored[0].id.EndOffset && past(s.stored[0].lastTimestampMs) {
-		first = 0 // the log from its very beginning
+		first = 0 // delete only the log before the first snapshot
 	}
 	for i := 0; i+1 < len(s.stored) && past(s.stored[i].lastTimestampMs); i++ {
 		size -= s.stored[i].bytes
@@ -161,7 +162,7 @@ func (s *snapshots) clean(c *Controller, nowMs int64) error {
 	if err := s.keep(c, s.stored[first:]); err != nil {
 		return &Fault{err}
 	}
-	c.log.Info("deleted old metadata", zap.Int64("logStartOffset", id.EndOffset), zap.Int("snapshots", first))
+	c.log.Info("deleted old metadata", zap.Int64("log_start_offset", id.EndOffset), zap.Int("snapshots", first))
 	return nil
 }
 
@@ -180,7 +181,7 @@ func (s *snapshots) keep(c *Controller, stored []storedSnapshot) error {
 	return nil
 }
 
-// store takes a piece of a snapshot that comes from the leader, and installs it with the last.
+// store writes a chunk of the leader's snapshot, and installs the snapshot after the last chunk.
 func (s *snapshots) store(c *Controller, p quorum.SnapshotPiece) error {
 	part := c.dir + "/" + snapshotName(p.ID) + partSuffix
 	if p.Position == 0 {
@@ -208,7 +209,7 @@ func (s *snapshots) store(c *Controller, p quorum.SnapshotPiece) error {
 	return s.install(c, p.ID, part)
 }
 
-// stopReceiving gives up what there is of a snapshot that will not become whole.
+// stopReceiving discards a partially fetched snapshot.
 func (s *snapshots) stopReceiving(c *Controller) {
 	if s.receiving != nil {
 		_ = s.receiving.Close()
@@ -217,12 +218,13 @@ func (s *snapshots) stopReceiving(c *Controller) {
 	}
 }
 
-// install begins anew with a snapshot from the leader. One that cannot be read is left alone, and fetched again later.
+// install replaces the log and the machine with the leader's snapshot. An unreadable one is fetched
+// again later.
 func (s *snapshots) install(c *Controller, id quorum.SnapshotID, part string) error {
 	machine := metadata.NewMachine(c.options.Machine)
 	loaded, err := loadSnapshot(c.options.FS, part, id, machine)
 	if err != nil {
-		c.log.Error("the snapshot that the leader sent cannot be used", zap.Error(err))
+		c.log.Error("invalid snapshot from the leader; will fetch it again", zap.Error(err))
 		c.core.SnapshotFailed()
 		return nil
 	}
@@ -237,7 +239,7 @@ func (s *snapshots) install(c *Controller, id quorum.SnapshotID, part string) er
 	}
 	s.newBytes, s.changedMs, s.lastMs, s.lastTimestampMs = 0, 0, c.options.MonotonicMs(), loaded.lastTimestampMs
 	c.machine = machine
-	c.log.Info("took over a snapshot of the metadata from the leader", zap.Int64("endOffset", id.EndOffset), zap.Int32("epoch", int32(id.Epoch)))
+	c.log.Info("installed metadata snapshot from the leader", zap.Int64("end_offset", id.EndOffset), zap.Int32("epoch", int32(id.Epoch)))
 	c.core.SnapshotInstalled(id, loaded.state.Voters, loaded.state.Versions)
 	d := machine.PublishOver(c.image.Load(), metadata.BrokerID(c.core.LeaderID()))
 	c.published(d, machine.Save())

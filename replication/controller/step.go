@@ -7,12 +7,12 @@ import (
 	"sluice/replication/quorum"
 )
 
-// A controller can be worked by hand, by one who has many of them in one goroutine: with Step in the place of Run, with Begin and Answer, which
-// do not wait, in the place of Do and Serve, and with Options.Network and Options.Background. It then has no goroutine, timer or lock that
-// could make two runs differ.
+// The simulator drives many controllers from one goroutine. It uses Step, Begin and Answer instead
+// of Run, Do and Serve, and sets Options.Network and Options.Background. The controller is then
+// deterministic.
 
-// Step does what has come in and what is due by time, and returns when it has something to do again, if nothing comes in before:
-// math.MaxInt64 for never, by Options.MonotonicMs. The error is the end of the controller, as that of Run.
+// Step processes queued work and due timers. It returns the next deadline on Options.MonotonicMs,
+// or math.MaxInt64 for none. An error is fatal, as in Run.
 func (c *Controller) Step() (nextMs int64, err error) {
 	for {
 		select {
@@ -39,8 +39,8 @@ func (c *Controller) Step() (nextMs int64, err error) {
 	}
 }
 
-// Begin is Do for one who does not wait: finished is called with what Do would return, by whoever runs the controller. Once that has
-// stopped it may never be called.
+// Begin is an asynchronous Do. finished receives the result on the controller's goroutine, and may
+// never be called once the controller stops.
 func (c *Controller) Begin(op metadata.Op, finished func(kmsg.Response, error)) {
 	select {
 	case <-c.stopped:
@@ -55,7 +55,7 @@ func (c *Controller) Begin(op metadata.Op, finished func(kmsg.Response, error)) 
 	}
 }
 
-// Resign makes a leader step down before its node stops. It reports whether there was anything to give up, and anybody to tell of it.
+// Resign steps down before shutdown. It reports whether this node was leading other voters.
 func (c *Controller) Resign() bool {
 	if c.core.Role() != quorum.Leader || len(c.core.Voters()) < 2 {
 		return false

@@ -10,40 +10,41 @@ import (
 	"sluice/replication/metadata"
 )
 
-// What a node makes of the metadata may take long: it recovers logs, makes folders on a slow disk. Its part in the quorum goes on meanwhile, and so do
-// the requests of other nodes: subscribers are called in the background.
+// Applying metadata can be slow: it recovers logs and creates directories. Subscribers therefore
+// run in the background, and block neither the quorum nor other nodes' requests.
 
-// subscribers are those who follow the metadata.
+// subscribers holds the Subscribe callbacks.
 type subscribers struct {
 	running sync.WaitGroup
 	mu      struct {
 		sync.Mutex
 		all   []*subscriber
-		moved chan struct{} // closed, and taken away, when one has been called
+		moved chan struct{} // closed and cleared after each delivery
 		ended bool
 	}
 }
 
-// subscriber is one of them. The lock of subscribers guards what can change.
+// subscriber is one callback and its backlog, guarded by subscribers.mu.
 type subscriber struct {
-	call   func(*metadata.Delta)
-	steps  []*metadata.Delta // that it has not been called with
-	leap   bool              // the first of steps stands for many, and says only from where to where
-	busy   bool              // it is being called, and will be with all steps
-	offset int64             // of the image that it has been called with last
-	begun  bool              // it has been called with all that there was when it subscribed
+	call      func(*metadata.Delta)
+	steps     []*metadata.Delta // not yet delivered
+	coalesced bool              // steps[0] coalesces several deltas and has only Prev and Next
+	busy      bool              // a goroutine is draining steps
+	offset    int64             // of the last image delivered
+	begun     bool              // the initial delivery is complete
 }
 
-// maxSteps is how many steps are kept for a subscriber. One that is further behind takes them as one, for which the images are compared.
+// maxSteps limits a subscriber's backlog. A longer one is coalesced by comparing images.
 const maxSteps = 1024
 
-// Subscribe calls f at once with the step from an empty image to the present one, and with those that come meanwhile; after that in the background with
-// each, in order and one at a time, until Run or Close returns. f must not call Subscribe nor wait for Do.
+// Subscribe calls f inline with the delta from an empty image to the current one, and with any
+// published meanwhile. Later deltas arrive in the background, sequentially and in order, until Run
+// or Close returns. f must not call Subscribe or wait for Do.
 func (c *Controller) Subscribe(f func(*metadata.Delta)) {
 	s := &c.subscribers
 	empty := metadata.NewMachine(metadata.Settings{ClusterID: c.options.Machine.ClusterID}).Image()
 	s.mu.Lock()
-	one := &subscriber{call: f, steps: []*metadata.Delta{{Prev: empty, Next: c.image.Load()}}, leap: true, busy: true}
+	one := &subscriber{call: f, steps: []*metadata.Delta{{Prev: empty, Next: c.image.Load()}}, coalesced: true, busy: true}
 	s.mu.all = append(s.mu.all, one)
 	s.mu.Unlock()
 	s.follow(one)
@@ -52,7 +53,7 @@ func (c *Controller) Subscribe(f func(*metadata.Delta)) {
 	one.begun = true
 }
 
-// publish shows a committed step to readers, and has subscribers called with it.
+// publish stores a committed image and queues its delta for the subscribers.
 func (c *Controller) publish(d *metadata.Delta) {
 	s := &c.subscribers
 	s.mu.Lock()
@@ -60,7 +61,7 @@ func (c *Controller) publish(d *metadata.Delta) {
 	var idle []*subscriber
 	for _, one := range s.mu.all {
 		if len(one.steps) == maxSteps {
-			one.steps, one.leap = []*metadata.Delta{{Prev: one.steps[0].Prev, Next: d.Next}}, true
+			one.steps, one.coalesced = []*metadata.Delta{{Prev: one.steps[0].Prev, Next: d.Next}}, true
 		} else {
 			one.steps = append(one.steps, d)
 		}
@@ -75,7 +76,7 @@ func (c *Controller) publish(d *metadata.Delta) {
 	}
 }
 
-// begin has a subscriber called in the background.
+// begin starts background delivery to a subscriber.
 func (s *subscribers) begin(one *subscriber, background func(func())) {
 	if background != nil {
 		background(func() { s.follow(one) })
@@ -88,7 +89,7 @@ func (s *subscribers) begin(one *subscriber, background func(func())) {
 	}
 }
 
-// follow calls a subscriber until it has seen everything.
+// follow drains a subscriber's backlog.
 func (s *subscribers) follow(one *subscriber) {
 	for d := s.next(one); d != nil; d = s.next(one) {
 		one.call(d)
@@ -110,16 +111,17 @@ func (s *subscribers) next(one *subscriber) *metadata.Delta {
 		s.mu.Unlock()
 		return nil
 	}
-	d, leap := one.steps[0], one.leap
-	one.steps, one.leap = slices.Delete(one.steps, 0, 1), false
+	d, coalesced := one.steps[0], one.coalesced
+	one.steps, one.coalesced = slices.Delete(one.steps, 0, 1), false
 	s.mu.Unlock()
-	if leap {
+	if coalesced {
 		return metadata.DeltaBetween(d.Prev, d.Next)
 	}
 	return d
 }
 
-// AppliedOffset is the offset of the last metadata record that this node has acted on: all subscribers have been called with it.
+// AppliedOffset is the offset of the last metadata record that this node has acted on: all
+// subscribers have been called with it.
 func (c *Controller) AppliedOffset() int64 {
 	s := &c.subscribers
 	s.mu.Lock()
@@ -133,8 +135,8 @@ func (c *Controller) AppliedOffset() int64 {
 	return applied
 }
 
-// await waits until all subscribers have been called with the image of that offset, or the controller has stopped. Nobody waits for one that has only
-// subscribed, which may take as long as the recovery of all logs.
+// await waits until all subscribers have applied offset, or the controller stops. It skips those in
+// their initial delivery, which may include recovering all logs.
 func (s *subscribers) await(ctx context.Context, stopped <-chan struct{}, offset int64) error {
 	for {
 		s.mu.Lock()
@@ -157,8 +159,9 @@ func (s *subscribers) await(ctx context.Context, stopped <-chan struct{}, offset
 	}
 }
 
-// forNode reports whether a response is for another node, which must not wait for what this one makes of the metadata: a broker that does not hear from
-// the controller within its session is taken for dead. Clients wait, so that they can produce to a topic as soon as they have created it.
+// forNode reports whether a response goes to another node. Those must not wait for subscribers, or
+// a broker's session could expire. Clients do wait, so that they can produce to a topic right after
+// creating it.
 func forNode(response kmsg.Response) bool {
 	switch response.(type) {
 	case *kmsg.BrokerRegistrationResponse, *kmsg.BrokerHeartbeatResponse, *kmsg.ControllerRegistrationResponse, *kmsg.AlterPartitionResponse,
@@ -168,7 +171,7 @@ func forNode(response kmsg.Response) bool {
 	return false
 }
 
-// end waits for the calls that are under way. There are none after them.
+// end stops deliveries and waits for those in progress.
 func (s *subscribers) end() {
 	s.mu.Lock()
 	s.mu.ended = true

@@ -21,13 +21,13 @@ func replicaKey(id int32, directory [16]byte) quorum.ReplicaKey {
 	return quorum.ReplicaKey{ID: quorum.NodeID(id), DirectoryID: uuid.UUID(directory)}
 }
 
-// leaderEndpoint is where a leader listens that an answer is to name.
+// leaderEndpoint returns the leader's address for a response.
 func leaderEndpoint(k quorum.Known, listener string) (quorum.Address, bool) {
 	address, known := quorum.EndpointOf(k.Endpoints, listener)
 	return address, known && k.LeaderID >= 0
 }
 
-// refusedKnown is the head of an answer that refuses a request as a whole.
+// refusedKnown returns the header of a response with a top-level error.
 func refusedKnown(e quorum.ErrorCode) quorum.Known {
 	return quorum.Known{Epoch: -1, LeaderID: quorum.NoNode, Error: e}
 }
@@ -35,7 +35,7 @@ func refusedKnown(e quorum.ErrorCode) quorum.Known {
 // prevoteVersion is the first version of Vote that knows pre-votes.
 const prevoteVersion = 2
 
-// encodeRequest makes a message to a request in Kafka's form, in the newest version that this program knows.
+// encodeRequest converts a core message to a Kafka request of the newest supported version.
 func (c *Controller) encodeRequest(m quorum.Message) (req kmsg.Request, minVersion int16) {
 	cluster := &c.options.Machine.ClusterID
 	switch m := m.(type) {
@@ -109,7 +109,7 @@ func (c *Controller) encodeRequest(m quorum.Message) (req kmsg.Request, minVersi
 	}
 	assert.That(req != nil, "request %T", m)
 	if req.Key() == int16(kmsg.ApiVersions) {
-		req.SetVersion(4) // the first that tells of features from level 0 on
+		req.SetVersion(4) // the first to list features with minimum level 0
 	}
 	return req, minVersion
 }
@@ -124,7 +124,7 @@ func encodeFetch(m quorum.FetchRequest, cluster *string) *kmsg.FetchRequest {
 	return r
 }
 
-// decodeResponse makes a response in Kafka's form to a message. The error tells of one that cannot be.
+// decodeResponse converts a Kafka response to a core message, or fails if it is malformed.
 func (c *Controller) decodeResponse(resp kmsg.Response) (quorum.Message, error) {
 	switch r := resp.(type) {
 	case *kmsg.VoteResponse:
@@ -196,7 +196,8 @@ func only[T any](list []T) (one T, ok bool) {
 	return list[0], true
 }
 
-// answered is what a response says of the leader: known, if it is about one partition, and nothing when it refuses the request as a whole.
+// answered returns known for a single-partition response, and only the error code for a top-level
+// error.
 func answered(refused int16, one bool, known quorum.Known) (quorum.Known, error) {
 	switch {
 	case refused != 0:
@@ -248,7 +249,7 @@ func (c *Controller) decodeFetch(r *kmsg.FetchResponse) (quorum.Message, error) 
 	return m, err
 }
 
-// parseBatches splits what a leader sent. A batch that is cut short at the end is left out.
+// parseBatches splits fetched bytes into batches, dropping a trailing partial one.
 func parseBatches(bytes []byte) (batches []quorum.Batch, err error) {
 	for len(bytes) >= record.HeaderBytes && record.SizeOf(bytes) <= int64(len(bytes)) {
 		b, rest, err := record.Split(bytes)

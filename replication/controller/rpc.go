@@ -13,10 +13,11 @@ import (
 	"sluice/replication/quorum"
 )
 
-// The questions of the quorum's requests, one for each API.
+// This file converts each quorum API's request to a core message, and the reply to a response.
 
-// refusalOf says what is wrong with a request as a whole, 0 for nothing. Those of the quorum are about its one partition.
-func (c *Controller) refusalOf(clusterID *string, aboutThePartition bool) int16 {
+// requestError returns a request's top-level error code, or 0. Quorum requests must name only the
+// metadata partition.
+func (c *Controller) requestError(clusterID *string, aboutThePartition bool) int16 {
 	switch {
 	case !c.validCluster(clusterID):
 		return kerr.InconsistentClusterID.Code
@@ -26,20 +27,20 @@ func (c *Controller) refusalOf(clusterID *string, aboutThePartition bool) int16 
 	return 0
 }
 
-// validCluster reports whether a request is meant for this cluster. One that does not say is.
+// validCluster reports whether a request's cluster id is absent or matches.
 func (c *Controller) validCluster(id *string) bool {
 	return id == nil || *id == c.options.Machine.ClusterID
 }
 
 // vote is the request of a candidate.
-func (c *Controller) vote(req *kmsg.VoteRequest, listener string) question {
+func (c *Controller) vote(req *kmsg.VoteRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.VoteResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.refusalOf(req.ClusterID, about); resp.ErrorCode != 0 {
-		return told(resp)
+	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
-	return question{quorum.VoteRequest{
+	return rpc{quorum.VoteRequest{
 		Epoch: record.LeaderEpoch(p.CandidateEpoch), Candidate: replicaKey(p.CandidateID, p.CandidateDirectoryID), Voter: replicaKey(req.VoterID, p.VoterDirectoryID),
 		LastEpoch: record.LeaderEpoch(p.LastOffsetEpoch), EndOffset: p.LastOffset, PreVote: p.PreVote,
 	}, func(m quorum.Message) kmsg.Response {
@@ -54,18 +55,18 @@ func (c *Controller) vote(req *kmsg.VoteRequest, listener string) question {
 }
 
 // beginQuorumEpoch is the request of a new leader.
-func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listener string) question {
+func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.BeginQuorumEpochResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.refusalOf(req.ClusterID, about); resp.ErrorCode != 0 {
-		return told(resp)
+	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
 	begin := quorum.BeginQuorumEpochRequest{Epoch: record.LeaderEpoch(p.LeaderEpoch), LeaderID: quorum.NodeID(p.LeaderID), Voter: replicaKey(req.VoterID, p.VoterDirectoryID)}
 	for _, e := range req.LeaderEndpoints {
 		begin.Endpoints = append(begin.Endpoints, endpoint(e.Name, e.Host, e.Port))
 	}
-	return question{begin, func(m quorum.Message) kmsg.Response {
+	return rpc{begin, func(m quorum.Message) kmsg.Response {
 		r := m.(quorum.BeginQuorumEpochResponse)
 		partition := kmsg.BeginQuorumEpochResponseTopicPartition{ErrorCode: int16(r.Error), LeaderID: int32(r.LeaderID), LeaderEpoch: int32(r.Epoch)}
 		resp.Topics = []kmsg.BeginQuorumEpochResponseTopic{{Topic: metadataTopic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{partition}}}
@@ -76,12 +77,12 @@ func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listene
 	}}
 }
 
-// endQuorumEpoch is the request of a leader that leads no longer.
-func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener string) question {
+// endQuorumEpoch handles a leader's resignation.
+func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.EndQuorumEpochResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.refusalOf(req.ClusterID, about); resp.ErrorCode != 0 {
-		return told(resp)
+	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
 	end := quorum.EndQuorumEpochRequest{Epoch: record.LeaderEpoch(p.LeaderEpoch), LeaderID: quorum.NodeID(p.LeaderID)}
@@ -97,7 +98,7 @@ func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener st
 			end.Successors = append(end.Successors, quorum.ReplicaKey{ID: quorum.NodeID(id)})
 		}
 	}
-	return question{end, func(m quorum.Message) kmsg.Response {
+	return rpc{end, func(m quorum.Message) kmsg.Response {
 		r := m.(quorum.EndQuorumEpochResponse)
 		partition := kmsg.EndQuorumEpochResponseTopicPartition{ErrorCode: int16(r.Error), LeaderID: int32(r.LeaderID), LeaderEpoch: int32(r.Epoch)}
 		resp.Topics = []kmsg.EndQuorumEpochResponseTopic{{Topic: metadataTopic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{partition}}}
@@ -109,18 +110,18 @@ func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener st
 }
 
 // fetch is a follower's request for records of the metadata log.
-func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) question {
+func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchResponse)
 	about := len(req.Topics) == 1 && req.Topics[0].TopicID == topicID && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.refusalOf(req.ClusterID, about); resp.ErrorCode != 0 {
-		return told(resp)
+	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
 	replicaID := req.ReplicaID
 	if req.Version >= 15 {
 		replicaID = req.ReplicaState.ID
 	}
-	return question{quorum.FetchRequest{
+	return rpc{quorum.FetchRequest{
 		Replica: replicaKey(replicaID, p.ReplicaDirectoryID), Epoch: record.LeaderEpoch(p.CurrentLeaderEpoch), Offset: p.FetchOffset,
 		LastFetchedEpoch: record.LeaderEpoch(p.LastFetchedEpoch), HighWatermark: p.HighWatermark, MaxWaitMs: req.MaxWaitMillis, MaxBytes: min(req.MaxBytes, maxBatchBytes),
 	}, func(m quorum.Message) kmsg.Response {
@@ -146,10 +147,10 @@ func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) question {
 }
 
 // fetchSnapshot is a follower's request for a part of a snapshot.
-func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener string) question {
+func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchSnapshotResponse)
-	if resp.ErrorCode = c.refusalOf(req.ClusterID, len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1); resp.ErrorCode != 0 {
-		return told(resp)
+	if resp.ErrorCode = c.requestError(req.ClusterID, len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1); resp.ErrorCode != 0 {
+		return fixedResponse(resp)
 	}
 	topic, p := req.Topics[0].Topic, req.Topics[0].Partitions[0]
 	partition := kmsg.NewFetchSnapshotResponseTopicPartition()
@@ -157,9 +158,9 @@ func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener stri
 	if !isMetadata(topic) || p.Partition != 0 {
 		partition.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		resp.Topics = []kmsg.FetchSnapshotResponseTopic{{Topic: topic, Partitions: []kmsg.FetchSnapshotResponseTopicPartition{partition}}}
-		return told(resp)
+		return fixedResponse(resp)
 	}
-	return question{quorum.FetchSnapshotRequest{
+	return rpc{quorum.FetchSnapshotRequest{
 		Replica: replicaKey(req.ReplicaID, p.ReplicaDirectoryID), Epoch: record.LeaderEpoch(p.CurrentLeaderEpoch),
 		Snapshot: quorum.SnapshotID{EndOffset: p.SnapshotID.EndOffset, Epoch: record.LeaderEpoch(p.SnapshotID.Epoch)}, Position: p.Position, MaxBytes: req.MaxBytes,
 	}, func(m quorum.Message) kmsg.Response {
@@ -178,8 +179,8 @@ func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener stri
 	}}
 }
 
-// updateRaftVoter is a voter's word of how it is reached and what it supports.
-func (c *Controller) updateRaftVoter(req *kmsg.UpdateRaftVoterRequest, listener string) question {
+// updateRaftVoter handles an update of a voter's endpoints and supported versions.
+func (c *Controller) updateRaftVoter(req *kmsg.UpdateRaftVoterRequest, listener string) rpc {
 	voter := record.Voter{
 		ID: req.VoterID, DirectoryID: req.VoterDirectoryID,
 		MinKRaftVersion: req.KRaftVersionFeature.MinSupportedVersion, MaxKRaftVersion: req.KRaftVersionFeature.MaxSupportedVersion,
@@ -188,7 +189,7 @@ func (c *Controller) updateRaftVoter(req *kmsg.UpdateRaftVoterRequest, listener 
 		voter.Endpoints = append(voter.Endpoints, endpoint(l.Name, l.Host, l.Port))
 	}
 	foreign := !c.validCluster(req.ClusterID)
-	return question{quorum.UpdateVoterRequest{Foreign: foreign, Epoch: record.LeaderEpoch(req.CurrentLeaderEpoch), Voter: voter}, func(m quorum.Message) kmsg.Response {
+	return rpc{quorum.UpdateVoterRequest{Foreign: foreign, Epoch: record.LeaderEpoch(req.CurrentLeaderEpoch), Voter: voter}, func(m quorum.Message) kmsg.Response {
 		resp, r := req.ResponseKind().(*kmsg.UpdateRaftVoterResponse), m.(quorum.UpdateVoterResponse)
 		resp.ErrorCode = int16(r.Error)
 		resp.CurrentLeader.LeaderID, resp.CurrentLeader.LeaderEpoch = int32(r.LeaderID), int32(r.Epoch)
@@ -199,32 +200,32 @@ func (c *Controller) updateRaftVoter(req *kmsg.UpdateRaftVoterRequest, listener 
 	}}
 }
 
-// addRaftVoter is the wish to make a controller a voter (KIP-853).
-func (c *Controller) addRaftVoter(req *kmsg.AddRaftVoterRequest) question {
+// addRaftVoter handles AddRaftVoter (KIP-853).
+func (c *Controller) addRaftVoter(req *kmsg.AddRaftVoterRequest) rpc {
 	resp := req.ResponseKind().(*kmsg.AddRaftVoterResponse)
 	if !c.validCluster(req.ClusterID) {
 		resp.ErrorCode, resp.ErrorMessage = c.inconsistentCluster(*req.ClusterID)
-		return told(resp)
+		return fixedResponse(resp)
 	}
 	voter := record.Voter{ID: req.VoterID, DirectoryID: req.VoterDirectoryID}
 	for _, l := range req.Listeners {
 		voter.Endpoints = append(voter.Endpoints, endpoint(l.Name, l.Host, l.Port))
 	}
 	add := quorum.AddVoterRequest{Voter: voter, TimeoutMs: req.TimeoutMillis, AckWhenCommitted: req.Version < 1 || req.AckWhenCommitted}
-	return question{add, func(m quorum.Message) kmsg.Response {
+	return rpc{add, func(m quorum.Message) kmsg.Response {
 		resp.ErrorCode, resp.ErrorMessage = voterChange(m.(quorum.VoterChangeResponse))
 		return resp
 	}}
 }
 
-// removeRaftVoter is the wish to drop a voter (KIP-853).
-func (c *Controller) removeRaftVoter(req *kmsg.RemoveRaftVoterRequest) question {
+// removeRaftVoter handles RemoveRaftVoter (KIP-853).
+func (c *Controller) removeRaftVoter(req *kmsg.RemoveRaftVoterRequest) rpc {
 	resp := req.ResponseKind().(*kmsg.RemoveRaftVoterResponse)
 	if !c.validCluster(req.ClusterID) {
 		resp.ErrorCode, resp.ErrorMessage = c.inconsistentCluster(*req.ClusterID)
-		return told(resp)
+		return fixedResponse(resp)
 	}
-	return question{quorum.RemoveVoterRequest{Voter: replicaKey(req.VoterID, req.VoterDirectoryID)}, func(m quorum.Message) kmsg.Response {
+	return rpc{quorum.RemoveVoterRequest{Voter: replicaKey(req.VoterID, req.VoterDirectoryID)}, func(m quorum.Message) kmsg.Response {
 		resp.ErrorCode, resp.ErrorMessage = voterChange(m.(quorum.VoterChangeResponse))
 		return resp
 	}}
@@ -235,7 +236,8 @@ func (c *Controller) inconsistentCluster(id string) (int16, *string) {
 	return kerr.InconsistentClusterID.Code, &message
 }
 
-// voterChange gives an error without a text the usual one; but a node that does not lead says only so.
+// voterChange returns the code and message, with a default message for errors other than
+// NOT_LEADER_OR_FOLLOWER.
 func voterChange(r quorum.VoterChangeResponse) (code int16, message *string) {
 	switch {
 	case r.Message != "":
@@ -246,7 +248,7 @@ func voterChange(r quorum.VoterChangeResponse) (code int16, message *string) {
 	return int16(r.Error), message
 }
 
-// endpoint is an endpoint of a request; names of listeners do not differ by case, and are kept in capitals.
+// endpoint builds a voter endpoint. Listener names are case-insensitive and stored in upper case.
 func endpoint(name, host string, port uint16) record.VoterEndpoint {
 	return record.VoterEndpoint{Name: strings.ToUpper(name), Host: host, Port: port}
 }
@@ -260,8 +262,8 @@ func description(code int16) *string {
 	return &text
 }
 
-// describeQuorum is the question how the quorum is.
-func (c *Controller) describeQuorum(req *kmsg.DescribeQuorumRequest) question {
+// describeQuorum handles DescribeQuorum.
+func (c *Controller) describeQuorum(req *kmsg.DescribeQuorumRequest) rpc {
 	resp := req.ResponseKind().(*kmsg.DescribeQuorumResponse)
 	resp.ErrorMessage = new(string) // without an error it is empty, not null, here and for the partition
 	if len(req.Topics) != 1 || !isMetadata(req.Topics[0].Topic) || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].Partition != 0 {
@@ -273,9 +275,9 @@ func (c *Controller) describeQuorum(req *kmsg.DescribeQuorumRequest) question {
 			}
 			resp.Topics = append(resp.Topics, topic)
 		}
-		return told(resp)
+		return fixedResponse(resp)
 	}
-	return question{answer: func(quorum.Message) kmsg.Response {
+	return rpc{answer: func(quorum.Message) kmsg.Response {
 		var partition kmsg.DescribeQuorumResponseTopicPartition
 		if d, leads := c.core.Describe(); leads {
 			partition = c.describe(resp, d)
