@@ -1,8 +1,8 @@
-// Package checkpoint reads and writes the small files of a data directory, in Kafka's formats: the offset checkpoints, the entries that
-// leader-epoch-checkpoint consists of, meta.properties, partition.metadata and the mark of a clean shutdown.
+// Package checkpoint reads and writes a log directory's small files in Kafka's formats: offset and
+// leader epoch checkpoints, meta.properties, partition.metadata and the clean shutdown marker.
 //
-// Files are replaced whole and atomically: after a crash there is the old content or the new one. Reading is bounded, and anything
-// unexpected in a file is an error that names the file and the line.
+// Files are replaced atomically, so a crash leaves the old or the new contents. Reads are bounded,
+// and a parse error names the file and line. Writes to one file must not overlap.
 package checkpoint
 
 import (
@@ -16,10 +16,10 @@ import (
 	"sluice/storage/vfs"
 )
 
-// MaxBytes is the largest file that is read: more than a line for each of a million partitions with the longest topic name takes.
+// MaxBytes limits file reads. It fits a million partitions with the longest topic name.
 const MaxBytes = 512 << 20
 
-// Corrupt is the error of a file whose content is not of its format.
+// Corrupt is the error for a malformed file.
 type Corrupt struct {
 	Path   string
 	Line   int // from 1; 0 for the file as a whole
@@ -33,8 +33,9 @@ func (e *Corrupt) Error() string {
 	return fmt.Sprintf("%s: line %d: %s", e.Path, e.Line, e.Reason)
 }
 
-// WriteFile replaces the file at name with content. When it returns without error the content is durable; after an error or a crash the
-// old content or the new one is there. Writes to one name must not overlap.
+// WriteFile replaces the file at name with content. When it returns without error the content is
+// durable; after an error or a crash the old content or the new one is there. Writes to one name
+// must not overlap.
 func WriteFile(fsys vfs.FS, name string, content []byte) error {
 	if err := replace(fsys, name, content); err != nil {
 		return err
@@ -45,7 +46,7 @@ func WriteFile(fsys vfs.FS, name string, content []byte) error {
 	return nil
 }
 
-// replace is WriteFile, but that a crash may bring the old content back until the directory is synced.
+// replace is WriteFile without the directory sync, so a crash may restore the old contents.
 func replace(fsys vfs.FS, name string, content []byte) error {
 	temporary := name + ".tmp" // Kafka's name for it: either program overwrites what the other left
 	err := writeDurably(fsys, temporary, content)

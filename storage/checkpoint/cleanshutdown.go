@@ -10,10 +10,11 @@ import (
 	"sluice/storage/vfs"
 )
 
-// CleanShutdownFile is the name of the file in a log directory that says that every log in it was flushed and closed.
+// CleanShutdownFile is the name of the file in a log directory that says that every log in it was
+// flushed and closed.
 const CleanShutdownFile = ".kafka_cleanshutdown"
 
-// NoBrokerEpoch stands for a mark that does not say of which broker epoch it is.
+// NoBrokerEpoch stands for a marker without a broker epoch.
 const NoBrokerEpoch int64 = -1
 
 // AppendCleanShutdown appends the file to dst.
@@ -23,8 +24,8 @@ func AppendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
 	return append(dst, '}')
 }
 
-// ParseCleanShutdown reads the file and returns the epoch of the broker that shut down; name is for errors. Fields that are unknown are
-// ignored.
+// ParseCleanShutdown reads the file and returns the epoch of the broker that shut down; name is for
+// errors. Fields that are unknown are ignored.
 func ParseCleanShutdown(name string, content []byte) (brokerEpoch int64, err error) {
 	var mark struct {
 		Version     int    `json:"version"`
@@ -39,13 +40,13 @@ func ParseCleanShutdown(name string, content []byte) (brokerEpoch int64, err err
 	return *mark.BrokerEpoch, nil
 }
 
-// WriteCleanShutdown leaves the mark. It must be the last write to the directory.
+// WriteCleanShutdown writes the marker. It must be the last write to the directory.
 func WriteCleanShutdown(fsys vfs.FS, dir string, brokerEpoch int64) error {
 	return WriteFile(fsys, dir+"/"+CleanShutdownFile, AppendCleanShutdown(nil, brokerEpoch))
 }
 
-// ReadCleanShutdown tells whether the mark is there. It counts by its presence: from one that is empty, as older versions of Kafka left it, or
-// unreadable, only the epoch is missing.
+// ReadCleanShutdown reports whether the marker exists. An unparsable marker, or an empty one from
+// an older Kafka, is valid but has no epoch.
 func ReadCleanShutdown(fsys vfs.FS, dir string) (clean bool, brokerEpoch int64, err error) {
 	name := dir + "/" + CleanShutdownFile
 	content, err := ReadFile(fsys, name, maxMetaBytes)
@@ -62,7 +63,7 @@ func ReadCleanShutdown(fsys vfs.FS, dir string) (clean bool, brokerEpoch int64, 
 	return true, brokerEpoch, nil
 }
 
-// RemoveCleanShutdown removes the mark durably, so that a crash from here on is seen as one. One that is not there is no error.
+// RemoveCleanShutdown durably removes the marker, if any, so that a later crash is detected.
 func RemoveCleanShutdown(fsys vfs.FS, dir string) error {
 	err := fsys.Remove(dir + "/" + CleanShutdownFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -72,7 +73,7 @@ func RemoveCleanShutdown(fsys vfs.FS, dir string) error {
 		err = fsys.SyncDir(dir)
 	}
 	if err != nil {
-		return fmt.Errorf("remove the mark of a clean shutdown: %w", err)
+		return fmt.Errorf("remove the clean shutdown marker: %w", err)
 	}
 	return nil
 }

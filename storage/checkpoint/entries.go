@@ -13,8 +13,8 @@ import (
 // entriesVersion is the first line of a file of entries; the only one there has been.
 const entriesVersion = 0
 
-// AppendEntries appends a file of count entries to dst: the version, the count, and a line for each entry, written by appendEntry without
-// its line end.
+// AppendEntries appends a file of count entries to dst: the version, the count, and a line for each
+// entry, written by appendEntry without its line end.
 func AppendEntries(dst []byte, count int, appendEntry func(dst []byte, i int) []byte) []byte {
 	dst = strconv.AppendInt(dst, entriesVersion, 10)
 	dst = append(dst, '\n')
@@ -26,8 +26,9 @@ func AppendEntries(dst []byte, count int, appendEntry func(dst []byte, i int) []
 	return dst
 }
 
-// ParseEntries reads what AppendEntries wrote and calls entry for each line; name is for errors. An entry that is refused is a *Corrupt
-// error with the reason of the refusal. A file without any byte has no entries: Kafka creates it so.
+// ParseEntries parses the output of AppendEntries and calls entry for each line; name is for
+// errors. An error from entry becomes a *Corrupt. An empty file, which Kafka creates, has no
+// entries.
 func ParseEntries(name string, content []byte, entry func(line string) error) error {
 	lines := lineReader{rest: string(content)}
 	version, ok := lines.next()
@@ -70,7 +71,8 @@ func WriteEntries(fsys vfs.FS, name string, count int, appendEntry func(dst []by
 	return WriteFile(fsys, name, AppendEntries(nil, count, appendEntry))
 }
 
-// ReplaceEntries is WriteEntries, but that a crash may bring the old entries back until the directory is synced: for who syncs it anyway.
+// ReplaceEntries is WriteEntries for callers that sync the directory themselves. Until then a crash
+// may restore the old entries.
 func ReplaceEntries(fsys vfs.FS, name string, count int, appendEntry func(dst []byte, i int) []byte) error {
 	return replace(fsys, name, AppendEntries(nil, count, appendEntry))
 }
@@ -121,7 +123,8 @@ func Fields(line string, count int) ([]string, error) {
 	return fields, nil
 }
 
-// Int reads a decimal field of at least 0 that fits into the given number of bits; what names it in the error.
+// Int reads a decimal field of at least 0 that fits into the given number of bits; what names it in
+// the error.
 func Int(what, field string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(field, 10, bits)
 	if err != nil || n < 0 {

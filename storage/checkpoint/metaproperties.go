@@ -8,7 +8,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// MetaPropertiesFile is the name of the file in a log directory that says whose directory it is.
+// MetaPropertiesFile identifies a log directory's cluster and node.
 const MetaPropertiesFile = "meta.properties"
 
 // maxMetaBytes bounds the files that hold a handful of short values.
@@ -20,11 +20,13 @@ type MetaProperties struct {
 	Version   int
 	ClusterID string // may be empty in version 0
 	NodeID    int32  // -1 where version 0 has none
-	// DirectoryID is the id by which the controller knows the directory; zero in files older than directory ids.
+	// DirectoryID is the id by which the controller knows the directory; zero in files older than
+	// directory ids.
 	DirectoryID uuid.UUID
 }
 
-// AppendMetaProperties appends the file to dst, in version 1, with its properties in the order in which Kafka writes them.
+// AppendMetaProperties appends the file to dst, in version 1, with its properties in the order in
+// which Kafka writes them.
 func AppendMetaProperties(dst []byte, m MetaProperties) []byte {
 	return AppendProperties(dst, []Property{
 		{"node.id", strconv.Itoa(int(m.NodeID))},

@@ -28,7 +28,7 @@ type TopicPartition struct {
 	Partition int32
 }
 
-// String is the partition as Kafka writes it, and the name of its folder: "topic-0".
+// String returns Kafka's form, "topic-0", which is also the directory name.
 func (tp TopicPartition) String() string { return tp.Topic + "-" + strconv.Itoa(int(tp.Partition)) }
 
 // Compare orders by topic, then partition.
@@ -49,7 +49,8 @@ func AppendOffsets(dst []byte, offsets map[TopicPartition]int64) []byte {
 	})
 }
 
-// ParseOffsets reads an offset checkpoint; name is for errors. Of two entries for a partition the last one counts, as in Kafka.
+// ParseOffsets reads an offset checkpoint; name is for errors. Of two entries for a partition the
+// last one counts, as in Kafka.
 func ParseOffsets(name string, content []byte) (map[TopicPartition]int64, error) {
 	offsets := map[TopicPartition]int64{}
 	err := ParseEntries(name, content, func(line string) error {
@@ -87,7 +88,8 @@ func checksumOf(offsets map[TopicPartition]int64) int64 {
 	return int64(crc32.Checksum(AppendOffsets(nil, offsets), crc32.MakeTable(crc32.Castagnoli)))
 }
 
-// WriteOffsets replaces an offset checkpoint atomically. Offsets must be at least 0, topic names without white space.
+// WriteOffsets replaces an offset checkpoint atomically. Offsets must be at least 0, topic names
+// without white space.
 func WriteOffsets(fsys vfs.FS, name string, offsets map[TopicPartition]int64) error {
 	for tp, offset := range offsets {
 		if offset < 0 {

@@ -8,7 +8,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// PartitionMetadataFile is the name of the file in a partition's folder that says of which topic it is, as a name can be used again.
+// PartitionMetadataFile holds a partition's topic id, since topic names can be reused.
 const PartitionMetadataFile = "partition.metadata"
 
 // AppendPartitionMetadata appends the file to dst. Like Kafka's, its last line is not ended.
@@ -48,12 +48,13 @@ func ParsePartitionMetadata(name string, content []byte) (topicID uuid.UUID, err
 	return topicID, nil
 }
 
-// WritePartitionMetadata replaces the file in a partition's folder atomically.
+// WritePartitionMetadata replaces the file in a partition's directory atomically.
 func WritePartitionMetadata(fsys vfs.FS, dir string, topicID uuid.UUID) error {
 	return WriteFile(fsys, dir+"/"+PartitionMetadataFile, AppendPartitionMetadata(nil, topicID))
 }
 
-// ReadPartitionMetadata reads the file of a partition's folder; the error wraps fs.ErrNotExist where there is none.
+// ReadPartitionMetadata reads the file of a partition's directory; the error wraps fs.ErrNotExist
+// where there is none.
 func ReadPartitionMetadata(fsys vfs.FS, dir string) (topicID uuid.UUID, err error) {
 	name := dir + "/" + PartitionMetadataFile
 	content, err := ReadFile(fsys, name, maxMetaBytes)
