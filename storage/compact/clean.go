@@ -1,5 +1,8 @@
-// Package compact compacts logs as Apache Kafka does: of each key only the newest record stays, at its offset. plan.go decides what is to be
-// compacted, clean.go does it, segment by segment, beside readers and the writer of the log.
+// Package compact implements Kafka's log compaction: it keeps the latest record of each key, at its
+// original offset. plan.go selects the range and clean.go rewrites it segment by segment.
+//
+// A Cleaner belongs to one goroutine and runs concurrently with the log's readers and writer. It
+// never rewrites the active segment.
 package compact
 
 import (
@@ -16,9 +19,11 @@ import (
 
 // Cleaner compacts one log at a time. Its memory is kept from log to log; Release frees it.
 type Cleaner struct {
-	// Pace is told how many bytes were read or are about to be written, and returns when it is time to go on. Its error ends the compaction.
+	// Pace is called with the bytes read or about to be written, and blocks to throttle. An error
+	// aborts the compaction.
 	Pace func(bytes int) error
-	// BufferBytes is how much is read at once, and about how much is written at once; a larger batch takes more.
+	// BufferBytes is the read size and the approximate write size. The buffer grows for a larger
+	// batch.
 	BufferBytes int
 
 	filter  record.Filter
@@ -33,7 +38,7 @@ type Task struct {
 	HighWatermark      int64
 	NowMs              int64 // ms since 1970; delete horizons count from here
 	DeleteRetentionMs  int64
-	SegmentBytes       int     // segment.bytes: as many segments become one as fit it
+	SegmentBytes       int     // segment.bytes: limits merged segments
 	IndexBytes         int     // segment.index.bytes, likewise
 	IndexIntervalBytes int     // index.interval.bytes
 	MapBytes           int64   // memory for the offset map, at most
@@ -42,7 +47,7 @@ type Task struct {
 
 // Stats count what a compaction did.
 type Stats struct {
-	IndexedBytes   int64 // read to learn the newest offsets
+	IndexedBytes   int64 // read to build the offset map
 	ReadBytes      int64 // of segments that were rewritten
 	WrittenBytes   int64 // of the segments in their place
 	ReadRecords    int64
@@ -53,7 +58,7 @@ type Stats struct {
 	MapUtilization float64 // 0 to 1
 }
 
-// Uncleanable means that a log cannot be compacted because of what is in it. It will not be better the next time.
+// Uncleanable means that a log's contents prevent compaction. Retrying does not help.
 type Uncleanable struct {
 	SegmentBaseOffset int64
 	Position          int64 // of the batch in the segment's file
@@ -72,9 +77,15 @@ func (c *Cleaner) Release() {
 	c.filter, c.in, c.out = record.Filter{}, nil, nil
 }
 
-// Clean compacts a log and returns up to which offset (exclusive) it is clean: the candidate's first uncleanable offset, or less if the keys
-// of the dirty part did not fit the map. Errors: *Uncleanable, partlog.ErrChanged when the log was truncated or segments deleted meanwhile,
-// *partlog.Fault, those of Pace. After an error the log is what it was, or some of its segments have been compacted.
+// Clean compacts a log:
+//
+//  1. Map each key in the dirty range to its latest offset, until the map is full.
+//  2. Group the segments up to that point by the size limits.
+//  3. Rewrite each group as one segment and swap it in.
+//
+// It returns the exclusive end of the clean range: the first uncleanable offset, or less if the map
+// filled up. Errors are *Uncleanable, *partlog.Fault, those of Pace, and partlog.ErrChanged after a
+// concurrent truncation or deletion. Groups swapped before an error stay compacted.
 func (c *Cleaner) Clean(t Task) (cleanedTo int64, stats Stats, err error) {
 	c.stats = Stats{}
 	if t.Candidate.FirstUncleanableOffset < t.Candidate.FirstDirtyOffset {
@@ -111,7 +122,7 @@ const (
 	maxKeptBytes   = 1 << 20
 )
 
-// StateOf looks at a log. cleanedTo is up to where it was compacted, -1 if it never was.
+// StateOf returns a log's state for Assess. cleanedTo is the cleaner checkpoint, or -1.
 func StateOf(log *partlog.Log, highWatermark, cleanedTo int64) State {
 	segments, active := log.Closed()
 	return State{
@@ -120,7 +131,7 @@ func StateOf(log *partlog.Log, highWatermark, cleanedTo int64) State {
 	}
 }
 
-// describe gives what deciding needs of segments that are not active.
+// describe summarizes inactive segments for planning.
 func describe(segments []*segment.Segment) []Segment {
 	facts := make([]Segment, len(segments))
 	for i, s := range segments {
@@ -133,7 +144,7 @@ func describe(segments []*segment.Segment) []Segment {
 	return facts
 }
 
-// index learns the newest offset of each key in the dirty segments.
+// index builds the offset map from the dirty segments.
 func (c *Cleaner) index(run *partlog.Cleaning, segments []*segment.Segment, t Task) (*offsetMap, error) {
 	start, end := t.Candidate.FirstDirtyOffset, t.Candidate.FirstUncleanableOffset
 	m := newOffsetMap(mapSize(t.MapBytes, t.LoadFactor, end-start))
@@ -213,8 +224,8 @@ func (c *Cleaner) indexSegment(run *partlog.Cleaning, s *segment.Segment, start 
 	return full, err
 }
 
-// batches reads a segment from a position on and calls f with each batch, which is whole and has the right checksum. Errors of f that are
-// about the batch are *badBatch.
+// batches reads a segment from a position on and calls f with each batch, which is whole and has
+// the right checksum. Errors of f that are about the batch are *badBatch.
 func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position int64, read *int64, f func(record.Batch) error) error {
 	size := s.Size()
 	if position >= size {
@@ -239,7 +250,7 @@ func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position in
 				break
 			}
 			if err == nil {
-				err = sound(b, next, s.BaseOffset())
+				err = validateBatch(b, next, s.BaseOffset())
 			}
 			if err != nil {
 				return &badBatch{position + int64(used), err}
@@ -269,7 +280,7 @@ func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position in
 	return nil
 }
 
-// badBatch is an error that is about what is in a log, and not about the disk.
+// badBatch is an error in the log's contents, as opposed to an I/O error.
 type badBatch struct {
 	position int64 // in the segment's file
 	err      error
@@ -278,8 +289,8 @@ type badBatch struct {
 func (b *badBatch) Error() string { return b.err.Error() }
 func (b *badBatch) Unwrap() error { return b.err }
 
-// sound checks what the rewriting relies on. Above all a batch that was damaged on the disk must not get a new checksum.
-func sound(b record.Batch, next, segmentBase int64) error {
+// validateBatch validates a batch before it is rewritten, so that a corrupt one never gets a new checksum.
+func validateBatch(b record.Batch, next, segmentBase int64) error {
 	switch {
 	case b.LastOffsetDelta() < 0 || b.BaseOffset() < next:
 		return &record.Corrupt{Reason: "offsets are out of order"}
@@ -291,7 +302,7 @@ func sound(b record.Batch, next, segmentBase int64) error {
 	return nil
 }
 
-// grow makes room for the batch that chunk begins with, of which left bytes are in the file.
+// grow enlarges the read buffer for the batch at the start of chunk. left bytes remain in the file.
 func (c *Cleaner) grow(chunk []byte, left int64) error {
 	if int64(len(chunk)) == left {
 		return &record.Corrupt{Reason: "batch is cut short"}
@@ -304,7 +315,7 @@ func (c *Cleaner) grow(chunk []byte, left int64) error {
 	return nil
 }
 
-// resize gives back a buffer of that size: the same one if it has it.
+// resize returns a buffer of that size, reusing b if it matches.
 func resize(b []byte, size int) []byte {
 	if len(b) == size {
 		return b
@@ -312,7 +323,7 @@ func resize(b []byte, size int) []byte {
 	return make([]byte, size)
 }
 
-// failed explains an error of reading or writing: the log may have changed meanwhile, or its content is bad.
+// failed classifies an error as a concurrent change, bad contents, or neither.
 func failed(run *partlog.Cleaning, s *segment.Segment, err error) error {
 	if run.Changed() || s != nil && s.Deleted() && errors.Is(err, os.ErrNotExist) {
 		return partlog.ErrChanged

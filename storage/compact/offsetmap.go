@@ -6,18 +6,18 @@ import (
 	"math/bits"
 )
 
-// entryBytes is what a key takes in an offset map, whatever its length: 16 bytes of its hash and the offset. Apache Kafka's map takes as much.
+// entryBytes is the size of an offset map entry, as in Kafka: a 16-byte key hash and an offset.
 const entryBytes = 24
 
-// offsetMap remembers the newest offset of each key. It is bounded: its memory is given when it is made, and what exceeds its limit is
-// refused. Keys are told apart by the first 16 bytes of their SHA-256, so that two keys are never taken for one.
+// offsetMap maps keys to their latest offsets in fixed memory. A key is identified by the first 16
+// bytes of its SHA-256, which makes collisions negligible.
 //
-// It is a hash table in which an entry's place follows from its hash so that the entries are sorted. Those that find their place taken move
-// up the ones behind. A search for a key that is not there ends at the first larger one, which is near even in a table that is almost full.
+// It is an ordered hash table with linear probing: entries are sorted by hash, and an insert shifts
+// later ones. A miss stops at the first larger hash, so probes stay short in a nearly full table.
 type offsetMap struct {
 	table []mapEntry
-	slots uint64 // of the table, but for some at its end that take what moves there
-	limit int    // keys that it takes
+	slots uint64 // home slots, excluding spareSlots
+	limit int    // maximum number of keys
 	count int    // keys in it
 	last  int64  // all of the log up to this offset (inclusive) is in the map; -1 if nothing is
 }
@@ -35,8 +35,7 @@ func newOffsetMap(slots, limit int) *offsetMap {
 	return &offsetMap{table: make([]mapEntry, slots+spareSlots), slots: uint64(slots), limit: limit, last: -1}
 }
 
-// mapSize says how large a map is that takes bufferBytes when it is full to loadFactor, but no larger than for as many records as there are
-// offsets.
+// mapSize sizes a map for bufferBytes and loadFactor, but for at most offsets keys.
 func mapSize(bufferBytes int64, loadFactor float64, offsets int64) (slots, limit int) {
 	const most = 1<<31 - 1 // bytes, as in Apache Kafka
 	slots = max(int(min(bufferBytes, most)/entryBytes), 1)
@@ -48,8 +47,8 @@ func mapSize(bufferBytes int64, loadFactor float64, offsets int64) (slots, limit
 	return slots, limit
 }
 
-// put notes an offset, which must not be below those put before. It reports false, and does nothing, if the map is full: then not even a key
-// is taken that is in it, as Apache Kafka has it.
+// put records a key's offset; offsets must not decrease. A full map returns false, even for a key
+// that it already holds, as in Kafka.
 func (m *offsetMap) put(key []byte, offset int64) bool {
 	if m.count >= m.limit {
 		return false
@@ -62,7 +61,7 @@ func (m *offsetMap) put(key []byte, offset int64) bool {
 			end++
 		}
 		if end == len(m.table)-1 {
-			m.limit = m.count // the end of the table is crowded
+			m.limit = m.count // the spare slots are exhausted
 			return false
 		}
 		copy(m.table[at+1:end+1], m.table[at:end])

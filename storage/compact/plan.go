@@ -4,15 +4,15 @@ import (
 	"math"
 )
 
-// Policy is how a topic wants to be compacted. Each field is named after the config.
+// Policy holds a topic's compaction configs.
 type Policy struct {
-	MinCleanableRatio float64 // min.cleanable.dirty.ratio: a log with a smaller part of dirty bytes waits
+	MinCleanableRatio float64 // min.cleanable.dirty.ratio
 	MinLagMs          int64   // min.compaction.lag.ms: a segment with a younger record is not touched
-	MaxLagMs          int64   // max.compaction.lag.ms: a log with an older dirty segment does not wait; MaxInt64 = it may
-	DeleteRetentionMs int64   // delete.retention.ms: so long tombstones and markers stay after they have been compacted
+	MaxLagMs          int64   // max.compaction.lag.ms: an older dirty segment forces compaction; MaxInt64 = never
+	DeleteRetentionMs int64   // delete.retention.ms: how long tombstones and markers survive compaction
 }
 
-// State is what is known of a log when it is looked at.
+// State is a snapshot of a log for Assess.
 type State struct {
 	LogStartOffset   int64
 	LogEndOffset     int64
@@ -22,26 +22,27 @@ type State struct {
 	ActiveBaseOffset int64 // of the segment that follows them
 }
 
-// Segment is what deciding needs of a segment that is not the active one.
+// Segment summarizes an inactive segment.
 type Segment struct {
 	BaseOffset       int64
 	Bytes            int64
 	OffsetIndexBytes int64
 	TimeIndexBytes   int64
-	// FirstTimestampMs is the maximum timestamp of the first batch, in ms since 1970 (negative: there is none), LargestTimestampMs that of the
-	// segment. They are asked for only where a lag is configured.
+	// FirstTimestampMs is the maximum timestamp of the first batch, in ms since 1970 (negative:
+	// there is none), LargestTimestampMs that of the segment. They are asked for only where a lag
+	// is configured.
 	FirstTimestampMs   func() (int64, error)
 	LargestTimestampMs func() (int64, error)
 }
 
-// Candidate says what of a log could be compacted.
+// Candidate describes a log's cleanable range.
 type Candidate struct {
 	FirstDirtyOffset       int64
 	FirstUncleanableOffset int64 // the base offset of a segment
 	CleanBytes             int64 // of the segments that begin before the first dirty offset
 	CleanableBytes         int64 // of the segments between the two
 	OverdueMs              int64 // by how much max.compaction.lag.ms has passed; 0 if it has not
-	Reset                  bool  // the checkpoint does not fit the log: it begins at its start offset again, which is to be written down
+	Reset                  bool  // the checkpoint is out of range; the caller must reset it to the log start offset
 }
 
 // Ratio is the dirty part of the bytes that may be compacted, from 0 to 1.
@@ -52,12 +53,12 @@ func (c Candidate) Ratio() float64 {
 	return float64(c.CleanableBytes) / float64(c.CleanBytes+c.CleanableBytes)
 }
 
-// Due says whether the log is to be compacted now.
+// Due reports whether the log is to be compacted now.
 func (c Candidate) Due(p Policy) bool {
 	return c.CleanableBytes > 0 && (c.OverdueMs > 0 || c.Ratio() > p.MinCleanableRatio)
 }
 
-// Assess finds out what of a log could be compacted.
+// Assess computes a log's cleanable range.
 func Assess(s State, p Policy, nowMs int64) (Candidate, error) {
 	c := Candidate{FirstDirtyOffset: s.CleanedTo}
 	if s.CleanedTo < s.LogStartOffset || s.CleanedTo > s.LogEndOffset {
@@ -87,7 +88,8 @@ func Assess(s State, p Policy, nowMs int64) (Candidate, error) {
 		c.FirstUncleanableOffset = s.Segments[floor(s.Segments, limit)].BaseOffset
 	}
 	for i, segment := range s.Segments {
-		// A segment that begins before the first dirty offset and ends after it counts in both, as it does in Apache Kafka.
+		// A segment that begins before the first dirty offset and ends after it counts in both, as
+		// it does in Apache Kafka.
 		if segment.BaseOffset < c.FirstDirtyOffset {
 			c.CleanBytes += segment.Bytes
 		}
@@ -100,7 +102,7 @@ func Assess(s State, p Policy, nowMs int64) (Candidate, error) {
 	return c, err
 }
 
-// overdue is by how long the oldest dirty segment has waited too long.
+// overdue returns how far the oldest dirty segment is past max.compaction.lag.ms.
 func overdue(dirty []Segment, p Policy, nowMs int64) (int64, error) {
 	if p.MaxLagMs == math.MaxInt64 {
 		return 0, nil
@@ -143,7 +145,8 @@ type limits struct {
 	indexBytes   int64 // segment.index.bytes
 }
 
-// groups puts neighbouring segments together that fit one. next is where the segment after the last one begins.
+// groups puts neighbouring segments together that fit one. next is where the segment after the last
+// one begins.
 func groups(segments []Segment, next int64, l limits) []group {
 	var all []group
 	for i := 0; i < len(segments); {
@@ -156,7 +159,8 @@ func groups(segments []Segment, next int64, l limits) []group {
 			if g.to+1 < len(segments) {
 				last = segments[g.to+1].BaseOffset - 1
 			}
-			// Offsets in a segment are kept in 32 bits. That the last one is judged and not the last that is there is Apache Kafka's way too.
+			// Relative offsets have 32 bits. Like Kafka, check the last possible offset, not the
+			// last present.
 			if bytes > l.segmentBytes || offsetIndex > l.indexBytes || timeIndex > l.indexBytes || s.Bytes > 0 && last-segments[i].BaseOffset > math.MaxInt32 {
 				break
 			}

@@ -11,8 +11,8 @@ import (
 	"sluice/storage/segment"
 )
 
-// rewriter makes segments anew with what stays of them. It goes through the whole log up to where it is clean, as a key's older records may
-// be anywhere.
+// rewriter copies retained records to new segments. It starts at the beginning of the log, because
+// a key's older records may be anywhere.
 type rewriter struct {
 	cleaner *Cleaner
 	task    Task
@@ -25,12 +25,12 @@ type rewriter struct {
 	// unsynced bytes of it
 	unsynced int
 
-	// Of the batch at hand.
+	// State of the current batch.
 	horizonPassed bool // its tombstones may go
 	dropAll       bool
 }
 
-// rewrite puts one segment in the place of some. next is where the segment after them begins.
+// rewrite replaces old with one segment. next is the following segment's base offset.
 func (w *rewriter) rewrite(old []*segment.Segment, next int64) error {
 	base := old[0].BaseOffset()
 	cleaned, err := w.run.Create(base)
@@ -75,7 +75,7 @@ func (w *rewriter) fill(old []*segment.Segment, next int64) error {
 	return w.run.Replace(w.cleaned, old, w.task.NowMs)
 }
 
-// batch adds what stays of a batch to what is to be written.
+// batch buffers a batch's retained records.
 func (w *rewriter) batch(b record.Batch) error {
 	retention := record.Retention{Keep: w.keep, KeepEmpty: w.keepEmpty(b), DeleteHorizonMs: w.task.NowMs + w.task.DeleteRetentionMs}
 	w.horizonPassed = b.HasDeleteHorizon() && b.BaseTimestamp() <= w.task.NowMs
@@ -84,7 +84,8 @@ func (w *rewriter) batch(b record.Batch) error {
 		if err != nil {
 			return bad(err)
 		}
-		// A marker that decides about nothing any more gets a delete horizon first, as a consumer may just be reading what it decided about.
+		// A marker whose records are gone first gets a delete horizon: a consumer may have just
+		// read them.
 		w.dropAll, retention.SetHorizon = idle && w.horizonPassed, idle
 		retention.Keep = func(record.View) bool { return !w.dropAll }
 	} else {
@@ -109,7 +110,7 @@ func (w *rewriter) batch(b record.Batch) error {
 }
 
 func bad(err error) error {
-	// What the disk did is not the batch's fault.
+	// An I/O error is not a bad batch.
 	var fault *partlog.Fault
 	if errors.As(err, &fault) {
 		return err
@@ -117,7 +118,7 @@ func bad(err error) error {
 	return &badBatch{err: err}
 }
 
-// keep decides about a record of a batch that was not aborted.
+// keep reports whether to retain a record.
 func (w *rewriter) keep(v record.View) bool {
 	switch {
 	case w.dropAll:
@@ -131,7 +132,8 @@ func (w *rewriter) keep(v record.View) bool {
 	return v.Offset >= w.offsets.get(v.Key) && (v.HasValue || !w.horizonPassed)
 }
 
-// keepEmpty says whether a batch stays even without records: because its producer's next sequence is told by it, or the end of the log.
+// keepEmpty reports whether to keep an empty batch, to preserve its producer's sequence or the
+// log's last offset.
 func (w *rewriter) keepEmpty(b record.Batch) bool {
 	if b.NextOffset() == w.task.HighWatermark {
 		return true
@@ -174,5 +176,5 @@ func (w *rewriter) flush() error {
 	return nil
 }
 
-// syncBytes are brought to the disk at a time: whoever waits for the end of a compaction does not wait for much of it.
+// syncBytes bounds unsynced output, which keeps the wait for a compaction to end short.
 const syncBytes = 16 << 20

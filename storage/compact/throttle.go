@@ -1,6 +1,7 @@
 package compact
 
-// Throttle spreads work over time so that it does not exceed a rate. The zero value is ready. One caller at a time uses it.
+// Throttle spreads work over time so that it does not exceed a rate. The zero value is ready. One
+// caller at a time uses it.
 type Throttle struct {
 	sinceMs int64
 	spent   float64
@@ -9,7 +10,8 @@ type Throttle struct {
 
 const throttlePeriodMs = 1000
 
-// Spend notes that bytes were read or written at nowMs, and returns for how many milliseconds to pause so that the rate is not exceeded.
+// Spend notes that bytes were read or written at nowMs, and returns for how many milliseconds to
+// pause so that the rate is not exceeded.
 func (t *Throttle) Spend(bytes int64, bytesPerSecond float64, nowMs int64) (pauseMs int64) {
 	if !t.begun || nowMs < t.sinceMs {
 		t.begun, t.sinceMs, t.spent = true, nowMs, 0
@@ -21,7 +23,7 @@ func (t *Throttle) Spend(bytes int64, bytesPerSecond float64, nowMs int64) (paus
 		pauseMs = int64(min(needs-float64(elapsed), longestMs))
 	}
 	if elapsed+pauseMs >= throttlePeriodMs {
-		// What was not used of the rate is not saved up.
+		// Unused quota does not carry over.
 		t.sinceMs, t.spent = nowMs+pauseMs, 0
 	}
 	return pauseMs

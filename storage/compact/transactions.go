@@ -8,13 +8,13 @@ import (
 	"sluice/storage/segment"
 )
 
-// transactions follows the transactions in a log as its batches come by, in order of offsets: which batches were aborted, and which markers
-// have nothing left that they decide about. An aborted transaction is known from its entry in a transaction index before its first batch comes.
+// transactions tracks which batches were aborted and which markers have no records left. Batches
+// arrive in offset order, and a transaction's index entry is added before its first batch.
 type transactions struct {
 	pending   []segment.AbortedTxn // that begin later, by first offset
 	aborted   map[record.ProducerID]*abortedTxn
 	committed map[record.ProducerID]bool // producers with a batch of a transaction that was not aborted
-	// kept is told of each aborted transaction of which batches were seen, when its marker comes. Nil: nobody is.
+	// kept is called at the marker of each aborted transaction that still had batches. May be nil.
 	kept func(segment.AbortedTxn) error
 }
 
@@ -28,7 +28,7 @@ func newTransactions() *transactions {
 	return &transactions{aborted: map[record.ProducerID]*abortedTxn{}, committed: map[record.ProducerID]bool{}}
 }
 
-// add makes aborted transactions known, also some that are known already.
+// add registers aborted transactions. Duplicates are allowed.
 func (t *transactions) add(entries []segment.AbortedTxn) {
 	if len(entries) == 0 {
 		return
@@ -37,7 +37,7 @@ func (t *transactions) add(entries []segment.AbortedTxn) {
 	slices.SortStableFunc(t.pending, func(a, b segment.AbortedTxn) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 }
 
-// reach lets the transactions begin that do so at or before an offset.
+// reach activates the transactions that start at or before offset.
 func (t *transactions) reach(offset int64) {
 	n := 0
 	for ; n < len(t.pending) && t.pending[n].FirstOffset <= offset; n++ {
@@ -48,7 +48,7 @@ func (t *transactions) reach(offset int64) {
 	t.pending = t.pending[n:]
 }
 
-// records says whether a batch of records was aborted.
+// records reports whether a batch of records was aborted.
 func (t *transactions) records(b record.Batch) (aborted bool) {
 	t.reach(b.LastOffset())
 	if !b.IsTransactional() {
@@ -62,7 +62,7 @@ func (t *transactions) records(b record.Batch) (aborted bool) {
 	return false
 }
 
-// control says whether a control batch is a marker of a transaction of which no batch is left.
+// control reports whether a control batch is a marker of a transaction of which no batch is left.
 func (t *transactions) control(b record.Batch) (idle bool, err error) {
 	t.reach(b.LastOffset())
 	for r, err := range b.Records(0) {
