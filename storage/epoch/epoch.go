@@ -1,5 +1,8 @@
-// Package epoch keeps the list of leader epochs of one partition's log with the offset at which each began. Followers and clients find
-// with it where their log and the leader's part (KIP-101, KIP-320). It is stored in the partition's leader-epoch-checkpoint file.
+// Package epoch is a partition's leader epoch cache: the start offset of each epoch, stored in
+// leader-epoch-checkpoint. Followers and clients use it to find where their log diverges from the
+// leader's (KIP-101, KIP-320).
+//
+// Epochs and offsets are strictly ascending. A Cache has one writer and lock-free readers.
 package epoch
 
 import (
@@ -14,20 +17,21 @@ import (
 	"sluice/storage/vfs"
 )
 
-// FileName is the name of the file in the partition's folder.
+// FileName is the name of the file in the partition's directory.
 const FileName = "leader-epoch-checkpoint"
 
-// Entry says that the log's records from StartOffset on, up to the next entry's, were appended by the leader of Epoch.
+// Entry says that the log's records from StartOffset on, up to the next entry's, were appended by
+// the leader of Epoch.
 type Entry struct {
 	Epoch       record.LeaderEpoch
 	StartOffset int64
 }
 
-// Cache is the list, in memory. One caller at a time may change it, also in respect of Save; any number may read meanwhile.
+// Cache holds the entries in memory. Changes and Save must not overlap; reads may be concurrent.
 //
-// Entries are appended in memory and written by Save, which the log calls before it counts as durable what the new leader appended: what is
-// missing in the file after a crash is found again in the batches. Entries that are removed are removed from the file at once, because
-// those could not be told from good ones.
+// New entries are written by Save, which the log calls before it counts the epoch's records as
+// flushed. Recovery restores missing entries from the batches. Truncation is saved immediately,
+// because stale entries would look valid.
 type Cache struct {
 	fs      vfs.FS
 	dir     string
@@ -67,7 +71,7 @@ func Open(fs vfs.FS, dir string) (*Cache, error) {
 	return c, nil
 }
 
-// New makes an empty list for a folder that has no file.
+// New makes an empty list for a directory that has no file.
 func New(fs vfs.FS, dir string) *Cache { return &Cache{fs: fs, dir: dir} }
 
 func (c *Cache) path() string { return path.Join(c.dir, FileName) }
@@ -99,8 +103,8 @@ func (c *Cache) LatestEpoch() record.LeaderEpoch {
 	return record.NoLeaderEpoch
 }
 
-// Assign notes that epoch begins at startOffset. Nothing changes if the list ends with that epoch already; entries that contradict the new
-// one go. Neither may be negative.
+// Assign records that epoch starts at startOffset, and removes conflicting entries. Repeating the
+// latest epoch is a no-op. Neither argument may be negative.
 func (c *Cache) Assign(epoch record.LeaderEpoch, startOffset int64) {
 	assert.That(epoch >= 0 && startOffset >= 0, "leader epoch or its start offset is negative")
 	c.assign(Entry{epoch, startOffset})
@@ -118,9 +122,9 @@ func (c *Cache) assign(e Entry) {
 	c.set(append(slices.Clone(entries[:keep]), e))
 }
 
-// EndOffsetFor answers where an epoch ended: the largest epoch of the list that is not above the requested one, and the start offset of the
-// one that follows it, which for the last epoch is logEndOffset (exclusive). An epoch before the list's first ends where that begins. Both
-// are -1 if the epoch is above the last one, or -1.
+// EndOffsetFor returns the largest epoch at or below requested and its exclusive end: the next
+// epoch's start, or logEndOffset for the latest. An epoch older than all entries ends at the first
+// entry. Both results are -1 if requested is -1 or above the latest epoch.
 func (c *Cache) EndOffsetFor(requested record.LeaderEpoch, logEndOffset int64) (record.LeaderEpoch, int64) {
 	entries := c.Entries()
 	if requested == record.NoLeaderEpoch || len(entries) == 0 {
@@ -139,7 +143,8 @@ func (c *Cache) EndOffsetFor(requested record.LeaderEpoch, logEndOffset int64) (
 	return entries[higher-1].Epoch, entries[higher].StartOffset
 }
 
-// ForOffset is the epoch in which an offset was, or is to be, appended; record.NoLeaderEpoch if the list begins later.
+// ForOffset is the epoch in which an offset was, or is to be, appended; record.NoLeaderEpoch if the
+// list begins later.
 func (c *Cache) ForOffset(offset int64) record.LeaderEpoch {
 	for _, e := range slices.Backward(c.Entries()) {
 		if e.StartOffset <= offset {
@@ -163,8 +168,8 @@ func (c *Cache) TruncateFromEnd(endOffset int64) error {
 	return c.Save(endOffset)
 }
 
-// TruncateFromStart removes the epochs that ended before startOffset and lets the one that was current there begin at it. It is not urgent to
-// save that: entries of offsets that are gone do no harm.
+// TruncateFromStart removes the epochs that ended before startOffset, and moves the start of the
+// remaining first one there. It does not save, since entries for deleted offsets are harmless.
 func (c *Cache) TruncateFromStart(startOffset int64) {
 	entries := c.Entries()
 	gone := 0
@@ -185,14 +190,14 @@ func (c *Cache) Clear() error {
 	return c.Save(0)
 }
 
-// Save makes the entries durable that begin before logEndOffset, if the file does not have them yet. One that begins there, of a leader
-// that has not appended anything, would not be believed when the log is opened, so that a log without records needs no file.
+// Save persists the entries that start below logEndOffset, if they changed. Opening a log discards
+// an epoch without records, so an empty log needs no file.
 func (c *Cache) Save(logEndOffset int64) error {
 	_, err := c.save(logEndOffset, checkpoint.WriteEntries)
 	return err
 }
 
-// SaveUnsynced is Save, but that the entries are durable only when the directory has been synced, if changed says so.
+// SaveUnsynced is Save without the directory sync, which the caller must do if changed is true.
 func (c *Cache) SaveUnsynced(logEndOffset int64) (changed bool, err error) {
 	return c.save(logEndOffset, checkpoint.ReplaceEntries)
 }
