@@ -15,10 +15,12 @@ import (
 // Dirs are the log directories of one broker, in the order of its configuration.
 type Dirs []*Dir
 
-// OpenAll opens the directories of one broker. One that cannot be read or written is in the result, offline from the start, as long as
-// another one works. What a person has to decide is an error: a directory that is in use, belongs to another cluster or node, has a copy of
-// another's id, or is given twice; and one that is not formatted, unless Create is set: it may be one whose volume is not mounted. With Create
-// it becomes that of the node that the others belong to.
+// OpenAll opens a broker's log directories. One with an I/O error is returned offline, provided
+// that another works.
+//
+// Problems that need an operator are errors: a directory that is locked, listed twice, has a
+// duplicate id, or belongs to another cluster or node. So is an unformatted one, whose volume may
+// be unmounted, unless Create is set; it then takes the others' cluster and node ids.
 func OpenAll(fsys vfs.FS, paths []string, o Options) (Dirs, error) {
 	if len(paths) == 0 {
 		return nil, errors.New("no log directory is configured")
@@ -31,7 +33,7 @@ func OpenAll(fsys vfs.FS, paths []string, o Options) (Dirs, error) {
 		seen[path.Clean(p)] = true
 	}
 	if first, ok := firstFormatted(fsys, paths); ok {
-		o.beside = true
+		o.othersFormatted = true
 		if o.ClusterID == "" {
 			o.ClusterID = first.ClusterID
 		}
@@ -65,10 +67,10 @@ func firstFormatted(fsys vfs.FS, paths []string) (checkpoint.MetaProperties, boo
 			return m, true
 		}
 	}
-	return checkpoint.MetaProperties{}, false // what is wrong is said when the directories are opened
+	return checkpoint.MetaProperties{}, false // Open reports the errors
 }
 
-// check looks for what only all directories together show.
+// check validates the directories against each other.
 func (dirs Dirs) check() error {
 	if len(dirs.Live()) == 0 {
 		reasons := make([]error, len(dirs))
@@ -91,10 +93,10 @@ func (dirs Dirs) check() error {
 			if p.Kind != Current {
 				continue
 			}
-			// Which one counts is in the metadata: a crash at the end of a move leaves two of the same topic, and a directory that was away while a topic
-			// was deleted and made again has one of the old topic.
+			// The metadata resolves duplicates that have topic ids. They come from a crash at the
+			// end of a move, or from a directory that was offline while the topic was recreated.
 			if other, ok := partitions[p.TopicPartition]; ok && (p.TopicID.IsZero() || other.topicID.IsZero()) {
-				return fmt.Errorf("%s is in %s and in %s: remove the folder in the directory that failed last", p.TopicPartition, other.dir.path, d.path)
+				return fmt.Errorf("%s is in %s and in %s: remove the copy in the directory that failed last", p.TopicPartition, other.dir.path, d.path)
 			}
 			partitions[p.TopicPartition] = place{d, p.TopicID}
 		}

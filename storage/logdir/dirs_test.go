@@ -110,7 +110,7 @@ func TestOpenAll_RefusesWhatAPersonMustDecide(t *testing.T) {
 		{"two future copies", func(m *vfs.Mem) {
 			check(t, m.MkdirAll("a/orders-0.1-future", 0o755))
 			check(t, m.MkdirAll("a/orders-0.2-future", 0o755))
-		}, []string{"a"}, "no log directory works: log directory a is offline: two copies of orders-0 are under way"},
+		}, []string{"a"}, "no log directory works: log directory a is offline: two copies of orders-0 are in progress"},
 	} {
 		m := twoDirs(t)
 		test.spoil(m)

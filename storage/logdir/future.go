@@ -8,16 +8,17 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// A partition moves to this directory by way of a future folder, which is filled beside the current log in another directory and then takes
-// the plain name (KIP-113). Each step is durable when the method returns: a move is rare, and a start has to find out how far it had come.
+// A partition moves here through a future directory, which is filled from the current log and then
+// renamed (KIP-113). Each step is durable on return, so that a restart can resume; moves are rare
+// enough to afford that.
 
-// future is the folder of a copy that is under way.
+// future is the directory of a future log.
 type future struct {
 	name    string
-	topicID uuid.UUID // zero where the folder does not say it
+	topicID uuid.UUID // zero if unknown
 }
 
-// FitsFuture reports whether the name of a partition leaves room for that of its future folder; a topic's name may be too long (KAFKA-4893).
+// FitsFuture reports whether the future directory's name is within the length limit (KAFKA-4893).
 func FitsFuture(tp TopicPartition) bool {
 	name, err := markedName(tp, Future, zeros{})
 	return err == nil && len(name) <= maxNameBytes
@@ -31,7 +32,7 @@ func (zeros) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Future returns the folder of the copy of a partition that is under way in this directory, if there is one.
+// Future returns the partition's future directory, if any.
 func (d *Dir) Future(tp TopicPartition) (Partition, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -39,7 +40,8 @@ func (d *Dir) Future(tp TopicPartition) (Partition, bool) {
 	return Partition{tp, Future, d.file(f.name), f.topicID}, ok
 }
 
-// CreateFuture makes the folder for a copy of a partition and returns its path. There must be none in this directory, nor the partition.
+// CreateFuture creates a future directory and returns its path. d must hold neither a current nor a
+// future log of the partition.
 func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 || topicID.IsZero() || !FitsFuture(tp) {
 		return "", fmt.Errorf("copy %q partition %d of topic id %s: not a partition, or too long a name", tp.Topic, tp.Partition, topicID)
@@ -67,7 +69,7 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 		if err == nil {
 			err = d.fs.SyncDir(d.path)
 		}
-		if err != nil { // nothing of it may be left, or the next start finds two copies
+		if err != nil { // clean up, or the next start could find two future logs
 			if left := d.fs.RemoveAll(dir); left != nil {
 				d.Fail(left)
 			}
@@ -83,7 +85,8 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 	return dir, nil
 }
 
-// PromoteFuture gives the copy of a partition the partition's own name, and returns its path. Its log must be closed.
+// PromoteFuture renames a future directory to the partition's name and returns its path. Its log
+// must be closed.
 func (d *Dir) PromoteFuture(tp TopicPartition) (string, error) {
 	d.mu.Lock()
 	f, ok := d.mu.future[tp]
@@ -93,7 +96,7 @@ func (d *Dir) PromoteFuture(tp TopicPartition) (string, error) {
 	}
 	dir := d.PartitionPath(tp)
 	err := d.do(func() error {
-		// A stop of the machine may have left a name that is not durable.
+		// An unclean shutdown may have left unsynced directory entries.
 		if err := d.fs.SyncDir(d.file(f.name)); err != nil {
 			return err
 		}
@@ -112,7 +115,7 @@ func (d *Dir) PromoteFuture(tp TopicPartition) (string, error) {
 	return dir, nil
 }
 
-// DeleteFuture gives the copy of a partition up, as DeletePartition does with the partition. One that is not there is no error.
+// DeleteFuture is DeletePartition for a future directory. A missing one is not an error.
 func (d *Dir) DeleteFuture(tp TopicPartition, nowMs int64) error {
 	d.mu.Lock()
 	f, ok := d.mu.future[tp]
@@ -137,8 +140,8 @@ func (d *Dir) DeleteFuture(tp TopicPartition, nowMs int64) error {
 	return nil
 }
 
-// RetirePartition is DeletePartition for a partition that has moved to another directory: it does not come back after a crash, as what is in
-// it will soon be old.
+// RetirePartition is a durable DeletePartition for a moved partition, whose stale log must not
+// reappear after a crash.
 func (d *Dir) RetirePartition(tp TopicPartition, nowMs int64) error {
 	if err := d.DeletePartition(tp, nowMs); err != nil {
 		return err

@@ -1,6 +1,5 @@
-// Package logdir is a data directory: its lock, whose it is, the folders of its partitions, its checkpoints, and whether it still works.
-// A broker has one or several (log.dirs); trouble with one takes that one offline and no other.
-//
+// Package logdir manages a log directory: its lock, owner, partition directories, checkpoints and
+// health. A failure takes only that one of log.dirs offline. A Dir is safe for concurrent use.
 // The layout is Kafka's:
 //
 //	.lock                              held while a process uses the directory
@@ -10,7 +9,7 @@
 //	topic-0/                           a partition; see Kind for the other names
 //	__cluster_metadata-0/              the controller's log, which this package leaves alone
 //
-// Nothing runs in the background: the caller decides when checkpoints are written and deleted folders removed.
+// Nothing runs in the background: the caller decides when checkpoints are written and deleted directories removed.
 package logdir
 
 import (
@@ -31,31 +30,33 @@ import (
 
 const lockFile = ".lock"
 
-// Options say whose directory is to be opened.
+// Options identify the node that opens a directory.
 type Options struct {
 	// ClusterID must be the directory's, if not empty. It is needed to create.
 	ClusterID string
 	// NodeID must be the directory's; -1 accepts any. It is needed to create.
 	NodeID int32
-	// Create lets a directory without meta.properties become this node's. Otherwise it is refused with ErrNotFormatted.
+	// Create lets a directory without meta.properties become this node's. Otherwise it is refused
+	// with ErrNotFormatted.
 	Create bool
 	// Random is where ids come from; crypto/rand's reader if nil.
 	Random io.Reader
-	// OnFailure is called once when the directory goes offline, in the goroutine that found the trouble. It must not block. May be nil.
+	// OnFailure is called once when the directory goes offline, on the goroutine that hit the
+	// error. It must not block. May be nil.
 	OnFailure func(d *Dir, reason error)
-	// InOrder syncs folders one after the other, and not several at a time: for tests of which each run is to do the same.
+	// InOrder syncs directories sequentially, for deterministic tests.
 	InOrder bool
 
-	beside bool // other directories of the node are formatted
+	othersFormatted bool // other directories of the node are formatted
 }
 
 // ErrNotFormatted is wrapped by the error for a directory that has no meta.properties.
 var ErrNotFormatted = errors.New("the directory is not formatted, it has no meta.properties")
 
-// Offline is the error of everything that is asked of a directory after it has failed.
+// Offline is returned by operations on a failed directory.
 type Offline struct {
 	Path   string
-	Reason error // what happened first
+	Reason error // the first failure
 }
 
 func (e *Offline) Error() string {
@@ -63,10 +64,11 @@ func (e *Offline) Error() string {
 }
 func (e *Offline) Unwrap() error { return e.Reason }
 
-// Dir is one log directory. Its methods may be called from several goroutines; writes of one checkpoint must not overlap.
+// Dir is one log directory. It is safe for concurrent use, but writes of one checkpoint must not
+// overlap.
 //
-// An I/O error in any of them takes the directory offline, as one that a caller met and reports with Fail does. Trouble that passes (vfs.Passing)
-// does not, where nothing has happened then and the call can be made again.
+// An I/O error in a method, or one reported with Fail, takes the directory offline. A transient
+// error (vfs.Passing) does not if the call had no effect and can be retried.
 type Dir struct {
 	fs   vfs.FS
 	path string
@@ -90,13 +92,13 @@ type Dir struct {
 	}
 }
 
-// deletion is a folder that waits to be removed.
+// deletion is a directory that waits to be removed.
 type deletion struct {
 	name    string
-	sinceMs int64 // the least value for one that was found at open
+	sinceMs int64 // math.MinInt64 if found by Open
 }
 
-// ioFault is an error that tells of the device or the rights on it and not of what a person has configured. OpenAll goes on without such a
+// ioFault is a device or permission error, not a misconfiguration. OpenAll continues without the
 // directory.
 type ioFault struct {
 	path, what string
@@ -110,10 +112,9 @@ func (e *ioFault) Unwrap() error { return e.err }
 
 func (d *Dir) fault(what string, err error) error { return &ioFault{d.path, what, err} }
 
-// Open locks the directory, checks that it belongs to the node of the options and reads its checkpoints. A missing one is made if Create is set.
-//
-// Errors are sentences for the person who starts the program. The error wraps vfs.ErrLocked when another process uses the directory, and
-// ErrNotFormatted when it has no meta.properties and Create is not set.
+// Open locks the directory, checks its owner and reads its checkpoints. It creates a missing
+// directory if Create is set. Errors are worded for operators. They wrap vfs.ErrLocked if another
+// process holds the lock, and ErrNotFormatted if meta.properties is missing without Create.
 func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	if o.Random == nil {
 		o.Random = rand.Reader
@@ -185,9 +186,9 @@ func (d *Dir) load() error {
 	for _, name := range []string{checkpoint.RecoveryPointFile, checkpoint.LogStartOffsetFile, checkpoint.HighWatermarkFile, checkpoint.CleanerOffsetFile} {
 		offsets, err := checkpoint.ReadOffsets(d.fs, d.file(name))
 		if corrupt := (*checkpoint.Corrupt)(nil); errors.As(err, &corrupt) {
-			// Without the recovery points recovery starts at the beginning, which is slow, and whoever opens a compacted log without one must
-			// expect that it has holes anywhere.
-			d.mu.warnings = append(d.mu.warnings, fmt.Errorf("checkpoint is unreadable and taken for empty: %w", err))
+			// Without recovery points, recovery scans whole logs, and must allow gaps anywhere in
+			// compacted ones.
+			d.mu.warnings = append(d.mu.warnings, fmt.Errorf("checkpoint is unreadable; treating it as empty: %w", err))
 			offsets, err = map[TopicPartition]int64{}, nil
 		}
 		if err != nil {
@@ -197,7 +198,7 @@ func (d *Dir) load() error {
 	}
 	clean, epoch, err := checkpoint.ReadCleanShutdown(d.fs, d.path)
 	if err != nil {
-		return d.fault("has a mark of its last shutdown that cannot be read", err)
+		return d.fault("has an unreadable clean shutdown marker", err)
 	}
 	d.clean, d.previousEpoch = clean, epoch
 	return nil
@@ -211,8 +212,8 @@ func (d *Dir) loadMeta() error {
 		if !d.o.Create {
 			return d.notFormatted()
 		}
-		if d.o.beside {
-			d.mu.warnings = append(d.mu.warnings, errors.New("it was empty, and is formatted beside others that are in use: if it should have data, stop the broker and bring that back"))
+		if d.o.othersFormatted {
+			d.mu.warnings = append(d.mu.warnings, errors.New("it was empty and has been formatted, but other log directories are in use: if it should have data, stop the broker and restore it"))
 		}
 		if d.o.ClusterID == "" || d.o.NodeID < 0 {
 			return fmt.Errorf("log directory %s: a cluster id and a node id are needed to format it", d.path)
@@ -278,7 +279,7 @@ func (d *Dir) ClusterID() string { return d.meta.ClusterID }
 // NodeID is the node that the directory belongs to.
 func (d *Dir) NodeID() int32 { return d.meta.NodeID }
 
-// CleanShutdown tells whether the directory was left by a clean shutdown, so that its logs need no recovery.
+// CleanShutdown reports whether the directory was left by a clean shutdown, so that its logs need no recovery.
 func (d *Dir) CleanShutdown() bool { return d.clean }
 
 // PreviousBrokerEpoch is the epoch of the broker that shut down cleanly, -1 if none did or it did not say.
@@ -289,13 +290,14 @@ func (d *Dir) PreviousBrokerEpoch() int64 {
 	return d.previousEpoch
 }
 
-// RecoveryPoints are the offsets below which each log was known flushed when the directory was opened. The caller must not modify the map,
-// nor those of the next two methods.
+// RecoveryPoints are the offsets below which each log was known flushed when the directory was
+// opened. The caller must not modify the map, nor those of the next two methods.
 func (d *Dir) RecoveryPoints() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.RecoveryPointFile]
 }
 
-// LogStartOffsets are the first readable offsets when the directory was opened, of logs where it is not the start of the first segment.
+// LogStartOffsets are the first readable offsets when the directory was opened, of logs where it is
+// not the start of the first segment.
 func (d *Dir) LogStartOffsets() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.LogStartOffsetFile]
 }
@@ -337,13 +339,13 @@ func (d *Dir) writeOffsets(name string, offsets map[TopicPartition]int64) error 
 	return d.attempt(func() error { return checkpoint.WriteOffsets(d.fs, d.file(name), offsets) })
 }
 
-// TakeCleanShutdown removes the mark of a clean shutdown: from here until MarkCleanShutdown, a crash is one. Whoever opens logs calls it
-// before the first; a start that does not come that far leaves the mark. CleanShutdown tells what was, also afterwards.
+// TakeCleanShutdown removes the clean shutdown marker. Call it before opening the first log, so
+// that a start that fails earlier keeps the marker. CleanShutdown still reports the state at Open.
 func (d *Dir) TakeCleanShutdown() error {
 	return d.do(func() error { return checkpoint.RemoveCleanShutdown(d.fs, d.path) })
 }
 
-// MarkCleanShutdown says that every log of the directory is flushed and closed. It must be the last write.
+// MarkCleanShutdown records that every log is flushed and closed. It must be the last write.
 func (d *Dir) MarkCleanShutdown(brokerEpoch int64) error {
 	if err := d.SyncCreated(); err != nil {
 		return err
@@ -361,7 +363,7 @@ func (d *Dir) Usage() (totalBytes, freeBytes int64, err error) {
 	return totalBytes, freeBytes, err
 }
 
-// Warnings are troubles that did not keep the directory from being opened, for the log.
+// Warnings returns the non-fatal problems found by Open.
 func (d *Dir) Warnings() []error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -375,7 +377,8 @@ func (d *Dir) Failure() error {
 	return d.mu.failure
 }
 
-// Fail takes the directory offline. The first reason stays; later ones are ignored. The lock is kept until Unlock or Close.
+// Fail takes the directory offline. The first reason stays; later ones are ignored. The lock is
+// kept until Unlock or Close.
 func (d *Dir) Fail(reason error) {
 	d.mu.Lock()
 	first := d.mu.failure == nil && !d.mu.closed
@@ -400,7 +403,8 @@ func (d *Dir) do(op func() error) error {
 	return nil
 }
 
-// attempt is do for an operation that leaves things as they were when it fails: trouble that passes leaves the directory in use.
+// attempt is do for an operation whose failure has no effect. A transient error leaves the
+// directory online.
 func (d *Dir) attempt(op func() error) error {
 	var passed error
 	err := d.do(func() error {
@@ -425,7 +429,7 @@ func (d *Dir) usable() error {
 	return d.mu.failure
 }
 
-// Close gives the lock back. It writes nothing.
+// Close releases the lock. It writes nothing.
 func (d *Dir) Close() error {
 	d.mu.Lock()
 	closed := d.mu.closed

@@ -13,7 +13,7 @@ import (
 // TopicPartition names one partition.
 type TopicPartition = checkpoint.TopicPartition
 
-// MetadataTopic is the topic of the cluster's metadata; its log is the controller's and no partition like others.
+// MetadataTopic is the cluster metadata topic. The controller manages its log.
 const MetadataTopic = "__cluster_metadata"
 
 // maxNameBytes is the longest name that file systems allow.
@@ -22,30 +22,30 @@ const maxNameBytes = 255
 // maxTopicBytes is the longest topic name that Kafka allows.
 const maxTopicBytes = 249
 
-// Kind says what the folder of a partition is.
+// Kind is the role of a partition directory.
 type Kind int
 
-// The kinds of folders, with the name that each has in the file system.
+// The kinds of directories, with the name that each has in the file system.
 const (
 	Current Kind = iota // topic-0: the partition's log
 	Future              // topic-0.ID-future: the copy that a move to this directory is filling
 	Deleted             // topic-0.ID-delete: to be removed
-	Stray               // topic-0.ID-stray: of a partition that this broker is not to have; kept for its owner to decide
+	Stray               // topic-0.ID-stray: not assigned to this broker; kept for the operator
 )
 
 func (k Kind) String() string { return [...]string{"current", "future", "deleted", "stray"}[k] }
 
 var suffixes = map[Kind]string{Future: "-future", Deleted: "-delete", Stray: "-stray"}
 
-// DirName is the name of a partition's folder.
+// DirName is the name of a partition's directory.
 func DirName(tp TopicPartition) string { return tp.String() }
 
-// markedName is the name of a folder that is not the current one. The id, from random, keeps several of one partition apart. The topic is
-// cut where the name would be too long for the file system, as Kafka does, but not that of a future folder, which needs it.
+// markedName returns a future, deleted or stray directory's name, made unique by a random id. As in
+// Kafka, a long topic is truncated to fit, except in a future directory, which needs the full name.
 func markedName(tp TopicPartition, kind Kind, random io.Reader) (string, error) {
 	var id [16]byte
 	if _, err := io.ReadFull(random, id[:]); err != nil {
-		return "", fmt.Errorf("name a %s folder: %w", kind, err)
+		return "", fmt.Errorf("name a %s directory: %w", kind, err)
 	}
 	id[6] = id[6]&0x0f | 0x40 // the form of a random UUID, which Kafka uses
 	id[8] = id[8]&0x3f | 0x80
@@ -57,10 +57,10 @@ func markedName(tp TopicPartition, kind Kind, random io.Reader) (string, error) 
 	return topic + tail, nil
 }
 
-// ParseDirName reads the name of a partition's folder. The topic of a deleted or stray folder may be cut.
+// ParseDirName reads the name of a partition's directory. The topic of a deleted or stray directory may be cut.
 func ParseDirName(name string) (TopicPartition, Kind, error) {
 	fail := func(reason string) (TopicPartition, Kind, error) {
-		return TopicPartition{}, 0, fmt.Errorf("%.300q is not the name of a partition's folder: %s", name, reason)
+		return TopicPartition{}, 0, fmt.Errorf("%.300q is not the name of a partition directory: %s", name, reason)
 	}
 	kind, stem := Current, name
 	for k, suffix := range suffixes {
@@ -89,7 +89,7 @@ func ParseDirName(name string) (TopicPartition, Kind, error) {
 	return TopicPartition{Topic: topic, Partition: int32(partition)}, kind, nil
 }
 
-// validTopic holds the rule of Kafka for topic names, which also keeps a name from leaving the directory.
+// validTopic applies Kafka's topic name rules, which also prevent path traversal.
 func validTopic(topic string) bool {
 	if topic == "" || topic == "." || topic == ".." || len(topic) > maxTopicBytes {
 		return false

@@ -14,24 +14,25 @@ import (
 	"sluice/storage/checkpoint"
 )
 
-// Partition is the folder of one partition.
+// Partition is the directory of one partition.
 type Partition struct {
 	TopicPartition
 	Kind Kind // Current or Future
 	Path string
-	// TopicID is zero where the folder does not say it: the power failed after the folder had been made and before anything in it was
-	// flushed, so what is in it was never promised to anybody.
+	// TopicID is zero if unknown, as after a power failure before the partition's first flush. None
+	// of its records were then reported durable.
 	TopicID uuid.UUID
 }
 
-// InconsistentTopicID is the error of creating a partition whose folder is there and belongs to another topic of the same name.
+// InconsistentTopicID is the error of creating a partition whose directory is there and belongs to
+// another topic of the same name.
 type InconsistentTopicID struct {
 	TopicPartition
 	Stored, Wanted uuid.UUID
 }
 
 func (e *InconsistentTopicID) Error() string {
-	return fmt.Sprintf("the folder of %s belongs to the topic id %s, not %s", e.TopicPartition, e.Stored, e.Wanted)
+	return fmt.Sprintf("the directory of %s belongs to the topic id %s, not %s", e.TopicPartition, e.Stored, e.Wanted)
 }
 
 // scan lists the directory.
@@ -48,12 +49,12 @@ func (d *Dir) scan() error {
 		name := e.Name()
 		tp, kind, err := ParseDirName(name)
 		switch {
-		case err != nil, tp.Topic == MetadataTopic, kind == Stray: // what is no partition's, and what is kept for its owner to decide about
+		case err != nil, tp.Topic == MetadataTopic, kind == Stray: // not managed here
 		case kind == Deleted:
 			d.mu.deleted = append(d.mu.deleted, deletion{name, math.MinInt64})
 		case kind == Future:
 			if other, ok := d.mu.future[tp]; ok {
-				return fmt.Errorf("two copies of %s are under way, %s and %s: remove one", tp, other.name, name)
+				return fmt.Errorf("two copies of %s are in progress, %s and %s: remove one", tp, other.name, name)
 			}
 			id, err := d.topicID(name)
 			if err != nil {
@@ -67,7 +68,7 @@ func (d *Dir) scan() error {
 			}
 			if id.IsZero() {
 				if _, err := checkpoint.ReadMetaProperties(d.fs, d.file(name)); err == nil {
-					continue // another data directory, for all its name
+					continue // a nested log directory named like a partition
 				}
 			}
 			d.mu.current[tp] = id
@@ -76,11 +77,11 @@ func (d *Dir) scan() error {
 	return nil
 }
 
-// topicID reads which topic a folder belongs to; zero if it does not say.
+// topicID reads which topic a directory belongs to; zero if it does not say.
 func (d *Dir) topicID(name string) (uuid.UUID, error) {
 	id, err := checkpoint.ReadPartitionMetadata(d.fs, d.file(name))
 	if corrupt := (*checkpoint.Corrupt)(nil); errors.As(err, &corrupt) {
-		d.mu.warnings = append(d.mu.warnings, fmt.Errorf("the folder's topic is unknown: %w", err))
+		d.mu.warnings = append(d.mu.warnings, fmt.Errorf("the partition's topic is unknown: %w", err))
 		return uuid.UUID{}, nil
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -89,7 +90,8 @@ func (d *Dir) topicID(name string) (uuid.UUID, error) {
 	return id, err
 }
 
-// Partitions lists the partitions in the directory, current before future, in order. The controller's log is not among them.
+// Partitions lists the partitions in the directory, current before future, in order. The
+// controller's log is not among them.
 func (d *Dir) Partitions() []Partition {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -114,8 +116,9 @@ func (d *Dir) Count() int {
 // PartitionPath is where the current log of a partition is, whether or not it exists.
 func (d *Dir) PartitionPath(tp TopicPartition) string { return d.file(DirName(tp)) }
 
-// CreatePartition makes the folder of a partition and returns its path. A folder that is there already is kept if it is of the same topic;
-// of another one it is *InconsistentTopicID. It survives a crash of the process; SyncCreated makes it survive one of the machine.
+// CreatePartition creates a partition directory and returns its path. An existing one is kept if
+// its topic id matches; otherwise the error is *InconsistentTopicID. It survives power loss only
+// after SyncCreated.
 func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 {
 		return "", fmt.Errorf("create %q partition %d: not the name of a partition", tp.Topic, tp.Partition)
@@ -149,8 +152,8 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 	return dir, nil
 }
 
-// writeTopicID writes partition.metadata without waiting for the disk, as creating a thousand topics must not take thousands of waits. A
-// torn file reads as none, which is right for a folder without flushed records.
+// writeTopicID writes partition.metadata without fsync, to keep bulk topic creation fast. A torn
+// file reads as absent, which is safe until records are flushed.
 func (d *Dir) writeTopicID(dir string, topicID uuid.UUID) error {
 	f, err := d.fs.OpenFile(dir+"/"+checkpoint.PartitionMetadataFile, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -160,8 +163,9 @@ func (d *Dir) writeTopicID(dir string, topicID uuid.UUID) error {
 	return errors.Join(err, f.Close())
 }
 
-// SyncCreated makes the folders durable that CreatePartition has made since the last call. Whoever promises that records are flushed calls
-// it first; it costs next to nothing when there are none. WriteRecoveryPoints and MarkCleanShutdown do.
+// SyncCreated makes the directories created since the last call durable, and is cheap if there are
+// none. Call it before reporting records as flushed, as WriteRecoveryPoints and MarkCleanShutdown
+// do.
 func (d *Dir) SyncCreated() error {
 	d.mu.Lock()
 	created := d.mu.created
@@ -181,23 +185,24 @@ func (d *Dir) SyncCreated() error {
 	if err != nil {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		for tp := range created { // those that have been deleted meanwhile are found gone
+		for tp := range created { // the retry skips any deleted meanwhile
 			d.mu.created[tp] = true
 		}
 	}
 	return err
 }
 
-// syncedAtOnce is how many folders are synced at a time: a disk syncs many files together nearly as fast as one.
-const syncedAtOnce = 64
+// maxConcurrentSyncs is how many directories are synced at a time: a disk syncs many files together nearly as
+// fast as one.
+const maxConcurrentSyncs = 64
 
 func (d *Dir) syncPartitions(all []TopicPartition) error {
 	var next atomic.Int64
-	atOnce := syncedAtOnce
+	workers := maxConcurrentSyncs
 	if d.o.InOrder {
-		atOnce = 1
+		workers = 1
 	}
-	errs := make([]error, min(len(all), atOnce))
+	errs := make([]error, min(len(all), workers))
 	var wait sync.WaitGroup
 	for worker := range errs {
 		wait.Go(func() {
@@ -223,10 +228,11 @@ func (d *Dir) syncPartition(dir string) error {
 	return d.fs.SyncDir(dir)
 }
 
-// DeletePartition renames the folder of a partition so that RemoveDeleted finds it; the name is free for a new partition at once. A
-// partition that is not there is no error. Its log must be closed; reads that still hold its files go on.
+// DeletePartition renames a partition directory for RemoveDeleted, which frees its name
+// immediately. A missing partition is not an error. The log must be closed; reads of open files
+// continue.
 func (d *Dir) DeletePartition(tp TopicPartition, nowMs int64) error {
-	name, err := d.setAside(tp, Deleted)
+	name, err := d.renameAs(tp, Deleted)
 	if err != nil || name == "" {
 		return err
 	}
@@ -236,19 +242,20 @@ func (d *Dir) DeletePartition(tp TopicPartition, nowMs int64) error {
 	return nil
 }
 
-// MarkStray renames the folder of a partition that this broker is not to have, so that it is out of the way but not lost, and returns the
-// new path. A partition that is not there gives no path.
+// MarkStray renames an unassigned partition's directory, keeping its data, and returns the new
+// path, or "" if it does not exist.
 func (d *Dir) MarkStray(tp TopicPartition) (string, error) {
-	name, err := d.setAside(tp, Stray)
+	name, err := d.renameAs(tp, Stray)
 	if err != nil || name == "" {
 		return "", err
 	}
 	return d.file(name), nil
 }
 
-// setAside renames a partition's folder and returns its new name, none if there is no such partition. The rename need not be durable: a
-// folder that comes back under its old name is recognized by its topic id.
-func (d *Dir) setAside(tp TopicPartition, kind Kind) (string, error) {
+// renameAs renames a partition's directory and returns its new name, none if there is no such
+// partition. The rename need not be durable: a directory that comes back under its old name is
+// recognized by its topic id.
+func (d *Dir) renameAs(tp TopicPartition, kind Kind) (string, error) {
 	d.mu.Lock()
 	_, exists := d.mu.current[tp]
 	d.mu.Unlock()
@@ -272,8 +279,8 @@ func (d *Dir) setAside(tp TopicPartition, kind Kind) (string, error) {
 	return name, nil
 }
 
-// RemoveDeleted removes the folders of partitions that were deleted delayMs ago or earlier, those that were found so at open first, and
-// returns how many there were.
+// RemoveDeleted removes the deleted directories found by Open, then those deleted at least delayMs
+// ago, and returns their number.
 func (d *Dir) RemoveDeleted(nowMs, delayMs int64) (int, error) {
 	removed := 0
 	for {
