@@ -12,42 +12,45 @@ import (
 type AppendInfo struct {
 	BaseOffset      int64
 	LastOffset      int64 // inclusive; BaseOffset - 1 if nothing was appended
-	LogAppendTimeMs int64 // of a topic with LogAppendTime, and of a duplicate the time of its first append; else record.NoTimestamp
+	LogAppendTimeMs int64 // set for LogAppendTime, and for a duplicate to the original's time; else record.NoTimestamp
 	LogStartOffset  int64
 	MaxTimestampMs  int64 // record.NoTimestamp if there is none
 	Duplicate       bool  // nothing was appended; the offsets are those of the first append
 	Rolled          bool  // a new segment was begun
 }
 
-// AppendAsLeader appends one batch. It stamps the next offset and the epoch into b, and the time nowMs if the topic has LogAppendTime and
-// the batch does not have it yet, and writes b as it then is. b may be reused as soon as it returns. The batch has been validated
-// (record.Validate) before. Errors: *TooLarge, those of package producer, *Fault, ErrClosed. After a *Fault the log may turn out to have the batch when it
-// is opened anew: the result is for that case.
+// AppendAsLeader appends one batch that has passed record.Validate. It sets b's base offset and
+// epoch in place and, on a LogAppendTime topic, its timestamp to nowMs unless already set. b is not
+// retained.
+//
+// Errors are *TooLarge, those of package producer, *Fault and ErrClosed. After a *Fault the
+// reopened log may contain the batch; the result describes that case.
 func (l *Log) AppendAsLeader(b record.Batch, epoch record.LeaderEpoch, o Origin, nowMs int64) (AppendInfo, error) {
-	return l.appendAsLeader(b, epoch, terms{origin: o}, nowMs)
+	return l.appendAsLeader(b, epoch, appendOptions{origin: o}, nowMs)
 }
 
-// AppendTransactional is AppendAsLeader for a batch of records in a transaction. It fails with *producer.InvalidTxnState when the transaction
-// is not open in this log and v says that it must have been verified.
+// AppendTransactional is AppendAsLeader for a batch of records in a transaction. It fails with
+// *producer.InvalidTxnState when the transaction is not open in this log and v says that it must
+// have been verified.
 func (l *Log) AppendTransactional(b record.Batch, epoch record.LeaderEpoch, o Origin, v record.Verification, nowMs int64) (AppendInfo, error) {
-	return l.appendAsLeader(b, epoch, terms{origin: o, transactional: true, verification: v}, nowMs)
+	return l.appendAsLeader(b, epoch, appendOptions{origin: o, transactional: true, verification: v}, nowMs)
 }
 
-// AppendMarker is AppendAsLeader for an end-transaction marker of a coordinator with a transaction version (2 and later: each transaction
-// has its own producer epoch, KIP-890).
+// AppendMarker is AppendAsLeader for a transaction marker. From transaction version 2, each
+// transaction has its own producer epoch (KIP-890).
 func (l *Log) AppendMarker(b record.Batch, epoch record.LeaderEpoch, transactionVersion int16, nowMs int64) (AppendInfo, error) {
-	return l.appendAsLeader(b, epoch, terms{origin: Coordinator, transactionVersion: transactionVersion}, nowMs)
+	return l.appendAsLeader(b, epoch, appendOptions{origin: Coordinator, transactionVersion: transactionVersion}, nowMs)
 }
 
-// terms are on which a batch is appended.
-type terms struct {
+// appendOptions holds a batch's origin and transaction state.
+type appendOptions struct {
 	origin             Origin
 	transactionVersion int16 // of a marker
 	transactional      bool
 	verification       record.Verification // of a transactional batch
 }
 
-func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t terms, nowMs int64) (AppendInfo, error) {
+func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendBatch(b, epoch, t, nowMs)
 	prepare := err == nil && l.wantsPreparing()
@@ -59,7 +62,7 @@ func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t terms, 
 }
 
 // appendBatch is AppendAsLeader under the lock, and without flushing.
-func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t terms, nowMs int64) (AppendInfo, error) {
+func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
 	if err := l.writable(); err != nil {
 		return AppendInfo{}, err
 	}
@@ -95,7 +98,7 @@ func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t terms, now
 		info.LogAppendTimeMs, info.MaxTimestampMs = duplicate.TimestampMs, duplicate.TimestampMs
 		return info, nil
 	}
-	if info.Rolled, err = l.makeRoom(c, run{bytes: len(b), first: base, last: info.LastOffset, maxTimestampMs: info.MaxTimestampMs}); err != nil {
+	if info.Rolled, err = l.maybeRoll(c, run{bytes: len(b), first: base, last: info.LastOffset, maxTimestampMs: info.MaxTimestampMs}); err != nil {
 		return AppendInfo{}, l.failed("roll", err)
 	}
 	if epoch >= 0 {
@@ -116,19 +119,19 @@ func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t terms, now
 	return info, nil
 }
 
-// appended makes batches up to end visible, which are in the active segment.
+// appended publishes the active segment's batches below end.
 func (l *Log) appended(end int64) {
 	l.producers.SetEndOffset(end)
 	l.busy = true
 	l.end.Store(end)
 	if len(l.doomed) > 0 && l.doomed[0].atMs <= l.nowMs {
 		if err := l.removeDoomed(false); err != nil {
-			_ = l.failed("remove deleted segments", err) // the next append fails with it; this one is whole
+			_ = l.failed("remove deleted segments", err) // fails the next append; this one succeeded
 		}
 	}
 }
 
-// afterAppend flushes as the config wants it, and prepares the next segment, without the lock.
+// afterAppend runs any due flush and prepares the next roll. The caller does not hold mu.
 func (l *Log) afterAppend(rolled, prepare bool) error {
 	if prepare {
 		l.background(l.prepareRoll)
@@ -152,14 +155,15 @@ type run struct {
 	maxTimestampMs int64
 }
 
-// AppendAsFollower appends batches as another replica sent them, with their offsets and epochs. A batch cut short at the end is ignored.
-// Errors: *record.Corrupt, *UnexpectedOffset, *TooLarge, *Fault, ErrClosed.
+// AppendAsFollower appends replicated batches, keeping their offsets and epochs. It ignores a
+// trailing partial batch. Errors are *record.Corrupt, *UnexpectedOffset, *TooLarge, *Fault and
+// ErrClosed.
 func (l *Log) AppendAsFollower(batches []byte, nowMs int64) (AppendInfo, error) {
 	return l.AppendReplicated(batches, math.MaxInt32, nowMs)
 }
 
-// AppendReplicated is AppendAsFollower for what the leader of an epoch has sent. A batch of a later epoch cannot be its: it is ignored, with
-// all after it, and the follower asks for it again, under the epoch of which it will have heard by then.
+// AppendReplicated is AppendAsFollower for a fetch in leaderEpoch. It stops at the first batch of a
+// later epoch, which the follower fetches again once it knows that epoch.
 func (l *Log) AppendReplicated(batches []byte, leaderEpoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendBatches(batches, leaderEpoch, nowMs)
@@ -185,7 +189,7 @@ func (l *Log) appendBatches(batches []byte, leaderEpoch record.LeaderEpoch, nowM
 	info := AppendInfo{BaseOffset: end, LastOffset: end - 1, LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.start.Load(), MaxTimestampMs: record.NoTimestamp}
 	for first := true; len(batches) > 0; first = false {
 		r := nextRun(batches, c.SegmentBytes)
-		rolled, err := l.makeRoom(c, r)
+		rolled, err := l.maybeRoll(c, r)
 		if err != nil {
 			return AppendInfo{}, l.failed("roll", err)
 		}
@@ -202,7 +206,8 @@ func (l *Log) appendBatches(batches []byte, leaderEpoch record.LeaderEpoch, nowM
 	return info, nil
 }
 
-// checkBatches returns the whole batches of epochs up to leaderEpoch that b begins with, if all of them are good and continue the log.
+// checkBatches returns b's prefix of complete batches with epochs up to leaderEpoch. They must be
+// valid and continue the log.
 func (l *Log) checkBatches(b []byte, leaderEpoch record.LeaderEpoch, segmentBytes int) ([]byte, error) {
 	next := l.end.Load()
 	whole := 0
@@ -246,7 +251,7 @@ func nextRun(b []byte, segmentBytes int) run {
 	for len(b) > 0 {
 		batch, rest, err := record.Split(b)
 		if err != nil {
-			break // cannot be: all were checked
+			break // unreachable after checkBatches
 		}
 		if r.bytes == 0 {
 			r = run{first: batch.BaseOffset(), maxTimestampMs: batch.MaxTimestamp()}
@@ -271,7 +276,7 @@ func (l *Log) appendRun(b []byte, c *Config) error {
 		if err != nil {
 			return err
 		}
-		if err := l.learn(batch, active); err != nil {
+		if err := l.replayBatch(batch, active); err != nil {
 			return err
 		}
 		b = rest
@@ -279,9 +284,9 @@ func (l *Log) appendRun(b []byte, c *Config) error {
 	return nil
 }
 
-// learn takes in what a batch that another replica appended, or an earlier life of this one, says about epochs and producers. The batch may
-// be only the header, unless it is a control batch.
-func (l *Log) learn(b record.Batch, s *segment.Segment) error {
+// replayBatch updates the epoch cache and producer state from a replicated or recovered batch. The header
+// suffices, except for a control batch.
+func (l *Log) replayBatch(b record.Batch, s *segment.Segment) error {
 	if e := b.LeaderEpoch(); e >= 0 && e > l.epochs.LatestEpoch() {
 		l.epochs.Assign(e, b.BaseOffset())
 	}

@@ -14,14 +14,15 @@ import (
 // ErrChanged means that a log was truncated, or that segments were deleted, while it was compacted.
 var ErrChanged = errors.New("the log has changed while it was compacted")
 
-// Closed lists the segments before the active one and says where that one begins.
+// Closed returns the inactive segments and the active segment's base offset.
 func (l *Log) Closed() (segments []*segment.Segment, activeBaseOffset int64) {
 	all := l.list()
 	last := len(all) - 1
 	return all[:last:last], all[last].BaseOffset()
 }
 
-// Truncated is the lowest offset that the log was truncated to since it was asked for last; ok is false if it was not.
+// Truncated returns the lowest truncation offset since the last call. ok is false if there was
+// none.
 func (l *Log) Truncated() (offset int64, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -30,14 +31,15 @@ func (l *Log) Truncated() (offset int64, ok bool) {
 	return offset, ok
 }
 
-// noteTruncation is told of each truncation.
+// noteTruncation records a truncation for Truncated.
 func (l *Log) noteTruncation(offset int64) {
 	if !l.truncatedSince || offset < l.truncatedTo {
 		l.truncatedTo, l.truncatedSince = offset, true
 	}
 }
 
-// Cleaning is a compaction of a log. It runs beside everything else that is done with the log, and is in vain when that is a truncation.
+// Cleaning is one compaction of a log. It runs concurrently with other operations; a truncation
+// invalidates it.
 type Cleaning struct {
 	log         *Log
 	truncations int64
@@ -60,15 +62,16 @@ func (c *Cleaning) Segments(before int64) []*segment.Segment {
 	return slices.Clone(c.all[:n])
 }
 
-// Changed says whether the log has been truncated since the start: what is read of it need not make sense.
+// Changed reports whether the log was truncated since the start, so that reads may be inconsistent.
 func (c *Cleaning) Changed() bool { return c.log.truncations.Load() != c.truncations }
 
-// Fault makes a fault of an error of reading or writing files.
+// Fault wraps an I/O error in a *Fault.
 func (c *Cleaning) Fault(err error) error {
 	return &Fault{Op: "compact", Path: c.log.dir, Err: err}
 }
 
-// Aborted lists the aborted transactions with records between two offsets and a marker at or after the first, as far as the indexes have them.
+// Aborted lists the aborted transactions with records between two offsets and a marker at or after
+// the first, as far as the indexes have them.
 func (c *Cleaning) Aborted(from, upTo int64) ([]segment.AbortedTxn, error) {
 	aborted, err := c.log.aborted(from, upTo)
 	if err != nil {
@@ -84,7 +87,7 @@ func (c *Cleaning) LastRecords() map[record.ProducerID]producer.LastRecord {
 	return c.log.producers.LastRecords()
 }
 
-// Create begins the segment that is to take the place of others from an offset on. Either Replace or Discard ends it.
+// Create creates a replacement segment at base. The caller must pass it to Replace or Discard.
 func (c *Cleaning) Create(base int64) (*segment.Segment, error) {
 	l := c.log
 	if err := l.removeCleaned(base); err != nil {
@@ -111,7 +114,7 @@ func (l *Log) removeCleaned(base int64) error {
 	return nil
 }
 
-// Discard gives a segment up that was begun with Create.
+// Discard deletes a segment returned by Create.
 func (c *Cleaning) Discard(cleaned *segment.Segment) error {
 	cleaned.Close()
 	if err := c.log.removeCleaned(cleaned.BaseOffset()); err != nil {
@@ -120,8 +123,8 @@ func (c *Cleaning) Discard(cleaned *segment.Segment) error {
 	return nil
 }
 
-// Replace puts a segment in the place of others, for readers and on the disk, where it is durable before. Their files are removed later. With
-// ErrChanged and segment.ErrInUse nothing has happened.
+// Replace syncs cleaned and swaps it in for old, whose files are removed later. After ErrChanged or
+// segment.ErrInUse the log is unchanged.
 func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, nowMs int64) error {
 	l := c.log
 	if err := c.complete(cleaned); err != nil {
@@ -140,7 +143,7 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	if c.Changed() || at < 0 || at+len(old) >= len(segments) || !slices.Equal(segments[at:at+len(old)], old) {
 		return ErrChanged
 	}
-	// Readers whose files vanish under them look again.
+	// Make readers retry if their files disappear.
 	l.truncations.Add(1)
 	defer func() { c.truncations = l.truncations.Add(1) }()
 	if err := segment.Swap(cleaned, old); err != nil {
@@ -152,14 +155,14 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	cleaned.NamesSynced(cleaned.Names())
 	replaced := append(slices.Clone(segments[:at]), cleaned)
 	l.publish(append(replaced, segments[at+len(old):]...))
-	if err := l.giveUp(old); err != nil {
+	if err := l.scheduleRemoval(old); err != nil {
 		return l.failed("delete compacted segments", err)
 	}
 	l.saveManifest()
 	return nil
 }
 
-// complete makes a segment durable that nothing is added to any more.
+// complete finishes a segment and makes it durable.
 func (c *Cleaning) complete(cleaned *segment.Segment) error {
 	if err := cleaned.Finish(); err != nil {
 		return err
@@ -176,8 +179,9 @@ func (c *Cleaning) complete(cleaned *segment.Segment) error {
 	return c.log.fs.SyncDir(c.log.dir)
 }
 
-// giveUp has the files of replaced segments removed later. The snapshot of the first one's offset now belongs to what has replaced it.
-func (l *Log) giveUp(old []*segment.Segment) error {
+// scheduleRemoval schedules replaced segments for removal. The first one's producer snapshot passes to the
+// replacement.
+func (l *Log) scheduleRemoval(old []*segment.Segment) error {
 	atMs := l.nowMs + l.config.Load().FileDeleteDelayMs
 	for i, s := range old {
 		if j := slices.Index(l.rolled, s); j >= 0 {

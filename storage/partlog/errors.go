@@ -21,8 +21,8 @@ func (e *OffsetOutOfRange) Error() string {
 	return fmt.Sprintf("offset %d is out of range: the log has offsets from %d to before %d", e.Requested, e.LogStartOffset, e.LogEndOffset)
 }
 
-// TooLarge refuses a batch that is larger than MaxMessageBytes (Kafka's MESSAGE_TOO_LARGE, 10) or than a whole segment
-// (RECORD_LIST_TOO_LARGE, 18).
+// TooLarge refuses a batch that is larger than MaxMessageBytes (Kafka's MESSAGE_TOO_LARGE, 10) or
+// than a whole segment (RECORD_LIST_TOO_LARGE, 18).
 type TooLarge struct {
 	Bytes   int
 	Max     int
@@ -38,17 +38,17 @@ func (e *TooLarge) Error() string {
 
 // UnexpectedOffset refuses batches from a leader that do not continue the log.
 type UnexpectedOffset struct {
-	Offset       int64 // of the first batch that does not fit
-	LogEndOffset int64 // that it should have had, or more
+	Offset       int64 // of the first rejected batch
+	LogEndOffset int64 // the minimum acceptable offset
 }
 
 func (e *UnexpectedOffset) Error() string {
 	return fmt.Sprintf("batch at offset %d does not continue the log, which ends before %d", e.Offset, e.LogEndOffset)
 }
 
-// Fault is a failed operation on the files of a log. After a failed write or sync the log takes no more of them: what is on the disk is only
-// known again after it has been reopened. The log directory should go offline, unless the cause is a *record.Corrupt: then the disk has done
-// what it was asked to, and what it holds makes no sense, which is this log's trouble alone.
+// Fault is a failed file operation. After a failed write or sync, the on-disk state is unknown and
+// the log rejects writes until it is reopened. The log directory should go offline, unless the
+// cause is a *record.Corrupt, which affects only this log.
 type Fault struct {
 	Op   string // what was attempted, as in "append"
 	Path string // of the log's directory
@@ -60,5 +60,6 @@ func (e *Fault) Error() string { return fmt.Sprintf("%s: %s: %v", e.Path, e.Op, 
 // Unwrap gives the cause.
 func (e *Fault) Unwrap() error { return e.Err }
 
-// Passing tells trouble that passes, as a full disk, from a device that has failed: the log can be opened anew once it is over.
+// Passing reports whether the fault is transient, such as a full disk, so that the log can be
+// reopened later.
 func (e *Fault) Passing() bool { return vfs.Passing(e.Err) && !vfs.SyncFailed(e.Err) }

@@ -11,7 +11,7 @@ import (
 // Flush makes everything durable that was appended before the call, and raises the recovery point.
 func (l *Log) Flush() error { return l.flushTo(l.end.Load()) }
 
-// FlushDue says whether the log has unflushed records and FlushMs have passed since the last flush.
+// FlushDue reports whether the log has unflushed records and FlushMs have passed since the last flush.
 func (l *Log) FlushDue(nowMs int64) bool {
 	return l.end.Load() > l.recoveryPoint.Load() && nowMs-l.lastFlushMs.Load() >= l.config.Load().FlushMs
 }
@@ -23,13 +23,17 @@ func (l *Log) flushRolled() error {
 		return l.flushTo(base)
 	}
 	l.background(func() {
-		// What fails is remembered: the next append fails with it. After Close or Discard there is nothing to do.
+		// A failure is stored and fails the next append. After Close or Discard this is a no-op.
 		_ = l.flushTo(base)
 	})
 	return nil
 }
 
-// flushTo makes everything below an offset (exclusive) durable. Appends go on meanwhile.
+// flushTo makes all records below offset durable without blocking appends:
+//
+//  1. Under mu, save the epoch cache and collect the unsynced files.
+//  2. Without mu, sync them and, if needed, the directory.
+//  3. Under mu, raise the recovery point.
 func (l *Log) flushTo(offset int64) error {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()
@@ -38,7 +42,7 @@ func (l *Log) flushTo(offset int64) error {
 	var f flush
 	if err == nil {
 		end := l.end.Load()
-		offset = min(offset, end) // the log may have been truncated since: what is appended from here on is not in this flush
+		offset = min(offset, end) // after a truncation, later appends must not count as flushed
 		if err = l.epochs.Save(end); err != nil {
 			err = l.failed("flush", err)
 		}
@@ -65,13 +69,14 @@ func (l *Log) flushTo(offset int64) error {
 	return nil
 }
 
-// flushed raises the recovery point. It does not go beyond the last batch: if the log was truncated inside one, the log end offset falls
-// back to there when the log is opened the next time, and what is appended then has not been flushed.
+// flushed raises the recovery point, at most to the end of the last batch. After a truncation
+// inside a batch, reopening moves the log end offset back there, and later appends must not count
+// as flushed.
 func (l *Log) flushed(offset int64) {
 	l.recoveryPoint.Store(max(l.recoveryPoint.Load(), min(offset, l.last().NextOffset())))
 }
 
-// flush is what has to be synced.
+// flush lists the files to sync.
 type flush struct {
 	rolled    []*segment.Segment
 	active    *segment.Segment // nil if it need not be
@@ -80,17 +85,17 @@ type flush struct {
 	epochs    bool // the file of leader epochs was replaced
 }
 
-// namedSegment is a segment that a crash may lose files of, and how many it has had.
+// namedSegment is a segment with unsynced directory entries, and its Names count.
 type namedSegment struct {
 	segment *segment.Segment
 	names   int
 }
 
-// collect takes what has to be synced so that all below an offset is durable. It holds mu.
+// collect returns the files to sync for all records below offset. The caller holds mu.
 func (l *Log) collect(offset int64) flush {
 	f := flush{rolled: l.rolled, snapshots: l.snapshots.Unsynced()}
 	l.rolled = nil
-	// The active segment's indexes are left out: they are made anew if the log is not closed.
+	// Skip the active segment's indexes: recovery rebuilds them.
 	if active := l.last(); active.Created() && active.BaseOffset() < offset && offset > l.recoveryPoint.Load() && !slices.Contains(f.rolled, active) {
 		f.active = active
 	}
@@ -102,7 +107,8 @@ func (l *Log) collect(offset int64) flush {
 	return f
 }
 
-// sync syncs what was collected. It holds flushing. If it fails the log is at fault, so nothing has to be put back.
+// sync syncs the collected files. The caller holds flushing. A failure stops the log, so nothing is
+// requeued.
 func (l *Log) sync(f flush) error {
 	for _, s := range f.rolled {
 		if err := gone(s.SyncLog(), s); err != nil {
@@ -126,14 +132,14 @@ func (l *Log) sync(f flush) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// synced notes what sync has done. It holds mu.
+// synced records a successful sync. The caller holds mu.
 func (l *Log) synced(f flush) {
 	for _, s := range f.names {
 		s.segment.NamesSynced(s.names)
 	}
 }
 
-// gone leaves out the error that a file does not exist of a segment that has been deleted meanwhile.
+// gone ignores a missing file of a concurrently deleted segment.
 func gone(err error, s *segment.Segment) error {
 	if errors.Is(err, os.ErrNotExist) && s.Deleted() {
 		return nil

@@ -13,7 +13,7 @@ import (
 // verifyIndexes checks the indexes of the first n segments, which recovery does not scan, and
 // rebuilds the wrong ones. It reads a segment's batch headers only if the manifest does not
 // vouch for the segment.
-func (l *Log) verifyIndexes(f folder, n int) error {
+func (l *Log) verifyIndexes(f dirListing, n int) error {
 	segments, auditor := l.list(), auditor{log: l}
 	for i, s := range segments[:n] {
 		next := int64(math.MaxInt64)

@@ -1,9 +1,12 @@
-// Package partlog is one partition's log: a chain of segments with the state that goes with it, which is the log start offset, the log end
-// offset, the recovery point, the leader epochs and the producers.
+// Package partlog implements a partition's log: its segments, log start and end offsets, recovery
+// point, leader epoch cache and producer state.
 //
-// Everything that changes a log may be called by one caller at a time per log; a mutex inside makes sure of it, so that background work
-// (Flush, Retain, ExpireProducers) needs no further care. Reading takes no lock and runs beside all of it: readers work on an immutable
-// list of segments and on published sizes.
+// A log always has at least one segment, and records below the recovery point are durable. After a
+// failed write it rejects writes until it is reopened.
+//
+// A Log is safe for concurrent use. A mutex serializes changes, including background work (Flush,
+// Retain, ExpireProducers). Reads do not take it: they use an immutable segment list and atomically
+// published sizes.
 package partlog
 
 import (
@@ -19,7 +22,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Origin says who appends: it decides what is checked.
+// Origin is the source of an append, which determines its validation.
 type Origin = record.Origin
 
 // The origins.
@@ -32,41 +35,42 @@ const (
 // Options say which log to open and how.
 type Options struct {
 	FS     vfs.FS
-	Dir    string  // the partition's folder; created if it is missing
+	Dir    string  // the partition's directory; created if it is missing
 	Config *Config // nil = DefaultConfig
 
 	LogStartOffset int64 // from log-start-offset-checkpoint; 0 if it has no entry
-	RecoveryPoint  int64 // from recovery-point-offset-checkpoint; -1 if it has no entry: then nobody knows how far the log was compacted
-	CleanedTo      int64 // from cleaner-offset-checkpoint; 0 if it has no entry: below it segments need not reach to the next one
+	RecoveryPoint  int64 // from recovery-point-offset-checkpoint; -1 if absent, and the compacted range is then unknown
+	CleanedTo      int64 // from cleaner-offset-checkpoint; 0 if absent. Gaps between segments are legal below it
 	CleanShutdown  bool  // the log was closed before: nothing is scanned
 
 	ProducerIDExpirationMs int64 // producer.id.expiration.ms; 0 = one day
 	NowMs                  int64
-	JitterSeed             uint64         // makes the jitter of segment.jitter.ms
+	JitterSeed             uint64         // seeds segment.jitter.ms
 	Progress               func(Recovery) // called while unflushed segments are scanned and when something was repaired; may be nil
 
 	// KeepDir names a new directory on the same file system for the batches that recovery removes.
 	// If it is nil, they are deleted.
 	KeepDir func() string
 
-	// SpareBytes is room that the log keeps for itself on the disk, where the system can reserve it: so much can be appended when the disk is full.
+	// SpareBytes is preallocated where the system supports it, so that this much can be appended on
+	// a full disk.
 	SpareBytes int64
 
-	// Handles is shared by all logs of the process; nil = one for all logs that have none.
+	// Handles is the open-file cache. Nil selects a process-wide default.
 	Handles *segment.Handles
-	// Background runs a function once, later and away from the caller, as a goroutine or a queue does. It is used to flush a segment that
-	// has just been closed, which takes long if the segment is large, so that appends do not wait. nil: they wait.
+	// Background runs a function once, asynchronously. It keeps the slow flush of a rolled segment
+	// off the append path. If nil, appends wait for that flush.
 	Background func(func())
 }
 
 // Recovery reports what Open does to a log that was not closed, or whose files are damaged.
 type Recovery struct {
 	Dir             string
-	SegmentBase     int64  // base offset of the segment that has been dealt with
+	SegmentBase     int64  // base offset of the affected segment
 	SegmentsLeft    int    // that are still to be scanned
-	TruncatedBytes  int64  // cut off the end of this segment: torn or corrupt
+	TruncatedBytes  int64  // torn or corrupt bytes removed from this segment
 	SegmentsDropped int    // after this one, because of the truncation
-	Repaired        string // what else was wrong, as in "offset index missing, rebuilt"; empty if nothing
+	Repaired        string // any other repair, as in "offset index missing, rebuilt"
 	File            string // path of the segment's log file
 	KeptIn          string // directory of the removed batches; empty if only a partial batch was removed
 }
@@ -82,33 +86,34 @@ type Log struct {
 	losses       []Gap // found by Open
 	jitterSeed   uint64
 	spareBytes   int64
-	holesTo      int64 // below it, when the log was opened, a segment need not reach to the next one
+	holesTo      int64 // gaps between segments are legal below this offset during Open
 	expirationMs atomic.Int64
 	config       atomic.Pointer[Config]
 
-	// What readers use. The segments are in order, at least one, and the list is replaced, never modified. The last one is the active segment.
+	// State for lock-free readers. The segment list is sorted, nonempty and copy-on-write; its last
+	// element is the active segment.
 	segments      atomic.Pointer[[]*segment.Segment]
 	start         atomic.Int64 // log start offset
 	end           atomic.Int64 // log end offset
 	recoveryPoint atomic.Int64
-	truncations   atomic.Int64 // counts them, before and after: a reader that failed looks whether it was for that
+	truncations   atomic.Int64 // incremented before and after each; a failed read retries if it changed
 	fault         atomic.Pointer[Fault]
 	closed        atomic.Bool
 	lastFlushMs   atomic.Int64
 	epochs        *epoch.Cache // readers may read it
 
-	// flushing is held by whoever syncs files or removes what may be being synced. It is taken before mu.
+	// flushing is held to sync files or remove files that may be syncing. It is taken before mu.
 	flushing sync.Mutex
 
-	mu        sync.Mutex // guards all below, and is held to change what is above
+	mu        sync.Mutex // guards the fields below, and writes to those above
 	producers producer.Table
 	snapshots *producer.Snapshots
-	rolled    []*segment.Segment // closed segments that have not been synced whole
+	rolled    []*segment.Segment // rolled segments not yet fully synced
 	doomed    []doomed           // files to be removed, oldest first
 	nowMs     int64              // the latest time seen
 	renamed   bool               // segments were deleted since the directory was synced
-	flushesTo int64              // what the recovery point will be, if a flush is under way
-	preparing bool               // prepareRoll is under way
+	flushesTo int64              // target recovery point of the flush in progress
+	preparing bool               // prepareRoll is in progress
 	busy      bool               // something was appended since the last Retain
 	// The lowest offset that the log was truncated to since Truncated was called, if it was.
 	truncatedTo    int64
@@ -118,11 +123,11 @@ type Log struct {
 	unverified  map[*segment.Segment]bool // left out of the manifest
 }
 
-// doomed is a file, or the files of a segment, that have been renamed and wait for their removal.
+// doomed is a renamed file or segment awaiting removal.
 type doomed struct {
 	atMs    int64
-	segment *segment.Segment // nil if it is
-	path    string           // a single file
+	segment *segment.Segment // nil for a single file
+	path    string           // of the single file
 }
 
 // list is the segments as they are now.
@@ -179,8 +184,9 @@ func (l *Log) SizeBytes() int64 {
 // Segments is the number of segments.
 func (l *Log) Segments() int { return len(l.list()) }
 
-// LastStableOffset is the smaller of the high watermark and the first offset of the oldest transaction that is open, or was ended by a marker
-// at or above the high watermark (exclusive). High watermarks may only grow from call to call while the log is not truncated.
+// LastStableOffset is the smaller of the high watermark and the first offset of the oldest
+// transaction that is open, or was ended by a marker at or above the high watermark (exclusive).
+// High watermarks may only grow from call to call while the log is not truncated.
 func (l *Log) LastStableOffset(highWatermark int64) int64 {
 	return min(highWatermark, max(l.producers.LastStableOffset(highWatermark), l.start.Load()))
 }
@@ -188,29 +194,32 @@ func (l *Log) LastStableOffset(highWatermark int64) int64 {
 // LatestEpoch is the epoch of the last leader, record.NoLeaderEpoch if there was none.
 func (l *Log) LatestEpoch() record.LeaderEpoch { return l.epochs.LatestEpoch() }
 
-// EpochForOffset is the epoch of the leader that appended, or is to append, the offset; record.NoLeaderEpoch if that is not known.
+// EpochForOffset is the epoch of the leader that appended, or is to append, the offset;
+// record.NoLeaderEpoch if that is not known.
 func (l *Log) EpochForOffset(offset int64) record.LeaderEpoch { return l.epochs.ForOffset(offset) }
 
-// EndOffsetForEpoch answers OffsetForLeaderEpoch: the largest known epoch up to e, and the offset (exclusive) at which it ended. Both are
-// -1 if e is unknown.
+// EndOffsetForEpoch answers OffsetForLeaderEpoch: the largest known epoch up to e, and the offset
+// (exclusive) at which it ended. Both are -1 if e is unknown.
 func (l *Log) EndOffsetForEpoch(e record.LeaderEpoch) (record.LeaderEpoch, int64) {
 	return l.epochs.EndOffsetFor(e, l.end.Load())
 }
 
-// AssignEpochStart notes that the leader of epoch e appends from startOffset on. It is on the disk before what it appends counts as flushed.
+// AssignEpochStart records that epoch e starts at startOffset. The entry is persisted before the
+// epoch's records count as flushed.
 func (l *Log) AssignEpochStart(e record.LeaderEpoch, startOffset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.epochs.Assign(e, startOffset)
 }
 
-// SetConfig changes the config for all that follows.
+// SetConfig replaces the config for later operations.
 func (l *Log) SetConfig(c *Config) { l.config.Store(c) }
 
 // SetProducerIDExpiration changes producer.id.expiration.ms.
 func (l *Log) SetProducerIDExpiration(ms int64) { l.expirationMs.Store(ms) }
 
-// ActiveProducers lists the producers that are remembered, by id. Those that have expired at nowMs are left out.
+// ActiveProducers lists the producers that are remembered, by id. Those that have expired at nowMs
+// are left out.
 func (l *Log) ActiveProducers(nowMs int64) []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -218,16 +227,18 @@ func (l *Log) ActiveProducers(nowMs int64) []producer.State {
 	return l.producers.Active()
 }
 
-// ExpireProducers forgets producers without an open transaction that were last seen ProducerIDExpirationMs ago.
+// ExpireProducers forgets producers without an open transaction that were last seen
+// ProducerIDExpirationMs ago.
 func (l *Log) ExpireProducers(nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.producers.Expire(nowMs, l.expirationMs.Load())
 }
 
-// OpenTransaction says whether the producer, in that epoch, has a transaction open in this log. If not, asOf is the log end offset for a
-// record.Verification, and batches of the producer with a higher sequence than this one (record.NoSequence: none) will not begin it before this one
-// does. The error is a *producer.InvalidProducerEpoch for an epoch that is over.
+// OpenTransaction reports whether the producer has an open transaction in that epoch. If not, asOf
+// is the log end offset for a record.Verification, and no batch with a higher sequence may start
+// the transaction (record.NoSequence sets no bound). A stale epoch returns
+// *producer.InvalidProducerEpoch.
 func (l *Log) OpenTransaction(id record.ProducerID, e record.ProducerEpoch, sequence int32) (open bool, asOf int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -237,8 +248,9 @@ func (l *Log) OpenTransaction(id record.ProducerID, e record.ProducerEpoch, sequ
 	return l.producers.HasOpenTransaction(id, e), l.end.Load(), l.producers.Fenced(id, e)
 }
 
-// AdvanceLogStartOffset raises the log start offset; a smaller or equal one changes nothing. Above the log end offset it fails with
-// *OffsetOutOfRange. Segments below it go with the next Retain. The caller checks the high watermark and writes the checkpoint file.
+// AdvanceLogStartOffset raises the log start offset; a smaller or equal one changes nothing. Above
+// the log end offset it fails with *OffsetOutOfRange. Segments below it go with the next Retain.
+// The caller checks the high watermark and writes the checkpoint file.
 func (l *Log) AdvanceLogStartOffset(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -256,7 +268,8 @@ func (l *Log) advanceStart(offset int64) {
 	if offset <= l.start.Load() {
 		return
 	}
-	// The recovery point stays: the log end offset must not fall back after a crash, even if nothing below it can be read.
+	// The recovery point stays: the log end offset must not fall back after a crash, even if
+	// nothing below it can be read.
 	l.start.Store(offset)
 	l.epochs.TruncateFromStart(offset)
 }
@@ -265,7 +278,7 @@ func (l *Log) outOfRange(offset int64) error {
 	return &OffsetOutOfRange{Requested: offset, LogStartOffset: l.start.Load(), LogEndOffset: l.end.Load()}
 }
 
-// writable says why the log may not be changed.
+// writable returns an error if the log is closed or stopped.
 func (l *Log) writable() error {
 	if l.closed.Load() {
 		return ErrClosed
@@ -273,7 +286,7 @@ func (l *Log) writable() error {
 	return l.Stopped()
 }
 
-// Stopped is the *Fault since which nothing has been written any more, nil while the log works.
+// Stopped returns the *Fault that stopped writes, or nil.
 func (l *Log) Stopped() error {
 	if f := l.fault.Load(); f != nil {
 		return f
@@ -281,10 +294,10 @@ func (l *Log) Stopped() error {
 	return nil
 }
 
-// at notes the time.
+// at advances the log's clock.
 func (l *Log) at(nowMs int64) { l.nowMs = max(l.nowMs, nowMs) }
 
-// failed makes a fault of an error of writing: from now on nothing is written any more.
+// failed wraps a write error in a *Fault and stops further writes.
 func (l *Log) failed(op string, err error) error {
 	var f *Fault
 	if !errors.As(err, &f) {
@@ -294,7 +307,8 @@ func (l *Log) failed(op string, err error) error {
 	return f
 }
 
-// Close flushes, writes the producer snapshot and closes all files. The recovery point then is the end of the last batch. Closing again does nothing.
+// Close flushes, writes the producer snapshot and closes all files. The recovery point then is the
+// end of the last batch. Closing again does nothing.
 func (l *Log) Close() error {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()
@@ -313,7 +327,7 @@ func (l *Log) Close() error {
 	return err
 }
 
-// finish brings everything to the disk. It holds both locks.
+// finish persists all state. The caller holds both locks.
 func (l *Log) finish() error {
 	if err := l.removeDoomed(true); err != nil {
 		return err
@@ -329,7 +343,7 @@ func (l *Log) finish() error {
 			return err
 		}
 		if end > l.recoveryPoint.Load() || active.IndexesUnsynced() {
-			l.rolled = append(l.rolled, active) // its indexes count from now on
+			l.rolled = append(l.rolled, active) // a clean start trusts its indexes
 		}
 	}
 	f := l.collect(end)
@@ -345,7 +359,8 @@ func (l *Log) finish() error {
 	return nil
 }
 
-// Discard closes all files and writes nothing, as the partition has been deleted. Readers that have a Slice keep it.
+// Discard closes all files and writes nothing, as the partition has been deleted. Readers that have
+// a Slice keep it.
 func (l *Log) Discard() {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()

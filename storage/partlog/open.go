@@ -18,11 +18,16 @@ import (
 
 const defaultProducerIDExpirationMs = 24 * 3600 * 1000
 
-// sharedHandles is for all logs that are given none: how many files a process may have open is a matter of the process.
+// sharedHandles is the default open-file cache. It is global because the descriptor limit is per
+// process.
 var sharedHandles = sync.OnceValue(func() *segment.Handles { return segment.NewHandles(vfs.FilesOfLogs()) })
 
-// Open opens the log in a folder, which may be empty or missing. After an unclean stop the segments from the recovery point on are scanned and
-// the log is cut at the first bad batch. The error is a *Fault.
+// Open opens the log in a directory, which may be empty or missing. The error is a *Fault.
+//
+//  1. Complete or roll back an interrupted compaction, and remove leftover files.
+//  2. Verify the indexes.
+//  3. After an unclean shutdown, scan from the recovery point and truncate at the first bad batch.
+//  4. Verify the leader epochs and load the producer state.
 func Open(o Options) (*Log, error) {
 	l := &Log{fs: o.FS, dir: o.Dir, handles: o.Handles, background: o.Background, progress: o.Progress, jitterSeed: o.JitterSeed, spareBytes: o.SpareBytes, nowMs: o.NowMs}
 	l.keepDir = o.KeepDir
@@ -52,8 +57,8 @@ func Open(o Options) (*Log, error) {
 	return l, nil
 }
 
-// folder is what the partition's folder holds.
-type folder struct {
+// dirListing holds the contents of the partition directory.
+type dirListing struct {
 	vanished   []int64 // base offsets of indexes whose log file is gone without a trace
 	segments   map[int64]segment.Files
 	snapshots  []int64
@@ -62,9 +67,9 @@ type folder struct {
 	quarantine bool // there is a QuarantineFile
 }
 
-// readFolder lists the folder, and removes what is left of an earlier life.
-func (l *Log) readFolder() (folder, error) {
-	f := folder{segments: map[int64]segment.Files{}}
+// scanDir lists the partition directory and removes leftover files.
+func (l *Log) scanDir() (dirListing, error) {
+	f := dirListing{segments: map[int64]segment.Files{}}
 	if err := l.fs.MkdirAll(l.dir, 0o755); err != nil {
 		return f, err
 	}
@@ -160,7 +165,7 @@ func (l *Log) removeLeftovers(orphans, leftovers []string) error {
 }
 
 func (l *Log) open(o Options) error {
-	f, err := l.readFolder()
+	f, err := l.scanDir()
 	if err != nil {
 		return err
 	}
@@ -190,7 +195,7 @@ func (l *Log) open(o Options) error {
 	}
 	end := l.last().NextOffset()
 	if end < l.start.Load() {
-		// The files were lost: what is left is older than what may be read.
+		// Files were lost: all remaining records are below the log start offset.
 		return l.startOver(l.start.Load())
 	}
 	l.end.Store(end)
@@ -224,8 +229,9 @@ func (l *Log) openEmpty() error {
 	return l.epochs.TruncateFromEnd(start)
 }
 
-// openSegments checks the indexes of all segments and, if the log was not closed, the batches of those from the recovery point on.
-func (l *Log) openSegments(f folder, clean bool) (recovered bool, err error) {
+// openSegments checks the indexes of all segments and, if the log was not closed, the batches of
+// those from the recovery point on.
+func (l *Log) openSegments(f dirListing, clean bool) (recovered bool, err error) {
 	segments := l.list()
 	last := len(segments) - 1
 	scanFrom := max(floor(segments, l.recoveryPoint.Load()), 0)
@@ -262,8 +268,8 @@ func (l *Log) report(r Recovery) {
 	}
 }
 
-// recoverFrom scans the segments from the i-th on, makes their indexes and the state of epochs and producers anew, and cuts the log at the
-// first bad batch or where a segment does not begin at the end of the one before.
+// recoverFrom scans segments[i:] and rebuilds their indexes, the epoch cache and the producer
+// state. It truncates at the first bad batch or unexplained gap between segments.
 func (l *Log) recoverFrom(i int) error {
 	segments := l.list()
 	base := segments[i].BaseOffset()
@@ -283,7 +289,7 @@ func (l *Log) recoverFrom(i int) error {
 		r := Recovery{SegmentBase: s.BaseOffset()}
 		cut, err := s.RecoverWith(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
 			l.producers.SetEndOffset(header.NextOffset())
-			return l.learn(header, s)
+			return l.replayBatch(header, s)
 		}, func(f vfs.File, position, size int64) error {
 			return l.keepTail(&r, s, f, position, size, segments[i+1:])
 		})
@@ -313,11 +319,11 @@ func (l *Log) recoverFrom(i int) error {
 		}
 		l.rolled = append(l.rolled, s)
 	}
-	// What was cut off or removed does not come back after another crash.
+	// Make the removals durable against another crash.
 	return l.syncDir()
 }
 
-// openProducers makes the state of the producers, unless the recovery has.
+// openProducers loads the producer state, unless recovery has rebuilt it.
 func (l *Log) openProducers(recovered bool) error {
 	end := l.end.Load()
 	if recovered {
@@ -330,7 +336,8 @@ func (l *Log) openProducers(recovered bool) error {
 	return l.rebuildProducers(end)
 }
 
-// removeStraySnapshots removes the snapshots that belong to no segment, but for the one that was taken when the log was closed.
+// removeStraySnapshots removes the snapshots that belong to no segment, but for the one that was
+// taken when the log was closed.
 func (l *Log) removeStraySnapshots() error {
 	segments := l.list()
 	isBase := func(offset int64) bool {
@@ -349,7 +356,7 @@ func (l *Log) removeStraySnapshots() error {
 	return nil
 }
 
-// replayVisitor has a table take in the batches that begin before an offset.
+// replayVisitor returns a visitor that applies the batches starting below to.
 func replayVisitor(into *producer.Table, to int64) func(record.Batch) (bool, error) {
 	return func(header record.Batch) (bool, error) {
 		if header.BaseOffset() >= to {

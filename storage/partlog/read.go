@@ -6,26 +6,28 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Slice is a range of a segment's file. Bytes is 0 if there is nothing between the fetch offset and the bound.
+// Slice is a range of a segment's file. Bytes is 0 if there is nothing between the fetch offset and
+// the bound.
 type Slice struct {
 	File        vfs.File // nil if Bytes is 0
 	Position    int64    // of the first byte in File
 	Bytes       int64
 	FetchOffset int64
-	// FirstBatchBytes is the size of the first batch. If it is more than Bytes, the caller's limit did not allow even that one.
+	// FirstBatchBytes is the size of the first batch. If it is more than Bytes, the caller's limit
+	// did not allow even that one.
 	FirstBatchBytes int64
 	LogStartOffset  int64
 	LogEndOffset    int64 // exclusive
 
 	segment *segment.Segment // to be released
-	bound   int64            // the offset before which all of the segment is
+	bound   int64            // exclusive upper bound of the segment's offsets
 
 	log         *Log
 	truncations int64 // log.truncations before the slice was located
 	hold        hold
 }
 
-// Close gives the file back. A Slice must be closed once, when its bytes have been sent; closing an empty one does nothing.
+// Close releases the file. Call it once, after sending the bytes. It is a no-op on an empty Slice.
 func (s *Slice) Close() {
 	if s.segment != nil {
 		s.release()
@@ -33,9 +35,10 @@ func (s *Slice) Close() {
 	}
 }
 
-// Read finds the bytes of the batches from the one that holds fetchOffset on. They begin with a whole batch, which may start before
-// fetchOffset, and may end inside one, as Kafka's do; batches that reach upTo (exclusive) or beyond are left out. With atLeastOne the first
-// batch comes whole even if it has more than maxBytes. Errors: *OffsetOutOfRange, *Fault, ErrClosed.
+// Read returns a file range starting at the batch that contains fetchOffset. As in Kafka, it may
+// end inside a batch. Batches with offsets at or above upTo are excluded. With atLeastOne the first
+// batch is complete even if it exceeds maxBytes. Errors are *OffsetOutOfRange, *Fault and
+// ErrClosed.
 func (l *Log) Read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64) (Slice, error) {
 	for {
 		truncations := l.truncations.Load()
@@ -52,7 +55,8 @@ func (l *Log) Read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 	}
 }
 
-// readFailed explains an error of reading: nil means that the log was being truncated, and that reading may succeed now.
+// readFailed classifies a read error. It returns nil if the read raced with a truncation and should
+// be retried.
 func (l *Log) readFailed(op string, err error, truncations, offset int64) error {
 	switch err.(type) {
 	case *OffsetOutOfRange:
@@ -90,7 +94,7 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 			return Slice{}, err
 		}
 		if !ok {
-			continue // what was there is gone, or it is a gap at the end of the segment
+			continue // the records were removed, or the segment ends with a gap
 		}
 		if at.NextOffset > upTo {
 			return s, nil
@@ -124,8 +128,9 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 	return s, nil
 }
 
-// UpperBound is an offset (exclusive) that bounds the batches of the slice from above, for AbortedTransactions. It is found by the index,
-// so it may be some batches too far. To be called before Close.
+// UpperBound is an offset (exclusive) that bounds the batches of the slice from above, for
+// AbortedTransactions. It is found by the index, so it may be some batches too far. To be called
+// before Close.
 func (s *Slice) UpperBound() (int64, error) {
 	if s.segment == nil {
 		return s.FetchOffset, nil
@@ -147,7 +152,8 @@ type TimestampOffset struct {
 	LeaderEpoch record.LeaderEpoch
 }
 
-// OffsetForTimestamp finds the first record with that timestamp or a later one, in ms since 1970, below upTo (exclusive).
+// OffsetForTimestamp finds the first record with that timestamp or a later one, in ms since 1970,
+// below upTo (exclusive).
 func (l *Log) OffsetForTimestamp(timestampMs, upTo int64) (TimestampOffset, bool, error) {
 	return l.findByTime(upTo, func(segments []*segment.Segment) (segment.Found, bool, error) {
 		start := l.start.Load()
@@ -167,7 +173,8 @@ func (l *Log) OffsetForTimestamp(timestampMs, upTo int64) (TimestampOffset, bool
 	})
 }
 
-// OffsetOfMaxTimestamp finds the first record with the largest timestamp of the log, if it is below upTo (exclusive).
+// OffsetOfMaxTimestamp finds the first record with the largest timestamp of the log, if it is below
+// upTo (exclusive).
 func (l *Log) OffsetOfMaxTimestamp(upTo int64) (TimestampOffset, bool, error) {
 	return l.findByTime(upTo, func(segments []*segment.Segment) (segment.Found, bool, error) {
 		var newest *segment.Segment

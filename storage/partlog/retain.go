@@ -8,9 +8,10 @@ import (
 	"sluice/storage/segment"
 )
 
-// Retain deletes the segments whose time, size or offsets are past what the config keeps, as long as they are below the high watermark, and
-// removes files of segments deleted FileDeleteDelayMs ago. It also mends indexes that readers found damaged, and frees the memory of a log
-// that nothing was appended to since the last time. It returns how many segments it deleted. The log start offset may have changed.
+// Retain deletes the segments below the high watermark that breach retention by time, size or log
+// start offset, and returns their number. The log start offset may advance. It also removes files
+// deleted FileDeleteDelayMs ago, rebuilds indexes that readers found damaged, and frees the buffers
+// of a log idle since the last call.
 func (l *Log) Retain(nowMs, highWatermark int64) (int, error) {
 	l.flushing.Lock()
 	l.mu.Lock()
@@ -49,18 +50,18 @@ func (l *Log) retain(nowMs, highWatermark int64) (deleted int, rolled bool, err 
 	return deleted, rolled, nil
 }
 
-// deletable says whether a segment may go, given the offset at which the next one begins.
+// deletable reports whether a segment may be deleted, given the next one's base offset.
 type deletable func(s *segment.Segment, next int64) (bool, error)
 
 func none(*segment.Segment, int64) (bool, error) { return false, nil }
 
-// belowStart: segments of which nothing can be read any more. The active one stays.
+// belowStart selects inactive segments entirely below the log start offset.
 func (l *Log) belowStart(*Config) deletable {
 	start, active := l.start.Load(), l.last()
 	return func(s *segment.Segment, next int64) (bool, error) { return s != active && next <= start, nil }
 }
 
-// beyondSize: as many as can go without the log becoming smaller than RetentionBytes.
+// beyondSize selects segments while at least RetentionBytes would remain.
 func (l *Log) beyondSize(c *Config) deletable {
 	surplus := l.SizeBytes() - c.RetentionBytes
 	if c.RetentionBytes < 0 || surplus < 0 {
@@ -75,22 +76,22 @@ func (l *Log) beyondSize(c *Config) deletable {
 	}
 }
 
-// beyondTime: those whose newest record is older than RetentionMs.
+// beyondTime selects segments whose newest record is older than RetentionMs.
 func (l *Log) beyondTime(c *Config) deletable {
 	if c.RetentionMs < 0 {
 		return none
 	}
 	return func(s *segment.Segment, _ int64) (bool, error) {
 		if s.Size() == 0 {
-			return true, nil // nothing was left of it by compaction
+			return true, nil // emptied by compaction
 		}
 		newest, err := s.LargestTimestamp()
 		return l.nowMs-newest > c.RetentionMs, err
 	}
 }
 
-// deleteOldest deletes segments from the oldest on as long as they are below the high watermark and the condition holds. The active segment
-// is closed first if it is among them.
+// deleteOldest deletes segments from the oldest on as long as they are below the high watermark and
+// the condition holds. The active segment is closed first if it is among them.
 func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted int, rolled bool, err error) {
 	segments := l.list()
 	for deleted < len(segments) {
@@ -122,7 +123,7 @@ func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted in
 		segments = l.list()
 	}
 	if deleted == len(segments)-1 {
-		// Only the active segment stays to tell where the log ends, which must outlive a restart.
+		// Only the active segment will record the log end offset, so it must be durable.
 		if err := l.keepEnd(); err != nil {
 			return 0, rolled, err
 		}
@@ -131,7 +132,7 @@ func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted in
 	l.publish(slices.Clone(segments[deleted:]))
 	for i, s := range segments[:deleted] {
 		if l.renamed {
-			// The older ones are gone for good before the next goes: a crash leaves no hole.
+			// Make each deletion durable before the next, so that a crash leaves no gap.
 			if err := l.syncDir(); err != nil {
 				return i, rolled, err
 			}
@@ -159,7 +160,7 @@ func (l *Log) keepEnd() error {
 	return nil
 }
 
-// removeDoomed removes the files whose time has come, or all.
+// removeDoomed removes the deleted files whose delay has passed, or all of them.
 func (l *Log) removeDoomed(all bool) error {
 	for len(l.doomed) > 0 && (all || l.doomed[0].atMs <= l.nowMs) {
 		if l.renamed {
@@ -185,7 +186,7 @@ func (l *Log) removeDoomed(all bool) error {
 	return nil
 }
 
-// tidy mends damaged indexes, and spills those of a log that is not written to.
+// tidy rebuilds damaged indexes and spills those of an idle log.
 func (l *Log) tidy() error {
 	for _, s := range l.list() {
 		if !s.Suspect() {

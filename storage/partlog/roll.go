@@ -7,8 +7,8 @@ import (
 	"sluice/storage/segment"
 )
 
-// makeRoom begins a new segment if the active one does not take the run.
-func (l *Log) makeRoom(c *Config, r run) (rolled bool, err error) {
+// maybeRoll rolls the active segment if it cannot take r.
+func (l *Log) maybeRoll(c *Config, r run) (rolled bool, err error) {
 	active := l.last()
 	should, err := active.ShouldRoll(segment.RollQuery{
 		SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, IndexBytes: c.SegmentIndexBytes,
@@ -17,8 +17,8 @@ func (l *Log) makeRoom(c *Config, r run) (rolled bool, err error) {
 	if !should || err != nil {
 		return false, err
 	}
-	// A segment begins where the one before ends, also if what is appended begins later, as after compaction of the leader's log: so the
-	// recovery sees when the end of a segment has been lost.
+	// Keep segments contiguous even if the batches start later, as from a compacted leader.
+	// Recovery can then detect a segment's lost tail.
 	base := active.NextOffset()
 	if r.last-base > math.MaxInt32 {
 		base = r.first
@@ -26,7 +26,8 @@ func (l *Log) makeRoom(c *Config, r run) (rolled bool, err error) {
 	return l.roll(base)
 }
 
-// roll closes the active segment and begins one at base. If the active one is empty, the new one takes its place.
+// roll closes the active segment and begins one at base. If the active one is empty, the new one
+// takes its place.
 func (l *Log) roll(base int64) (bool, error) {
 	segments := l.list()
 	active := l.last()
@@ -51,8 +52,8 @@ func (l *Log) roll(base int64) (bool, error) {
 		active.NamesSynced(active.Names())
 	}
 	if max(l.recoveryPoint.Load(), l.flushesTo) >= base {
-		// After a crash this segment would not be scanned, so its indexes must be whole before the next one is there. Else flushing it
-		// takes care of that.
+		// Recovery would skip this segment, so sync its indexes before the next one exists.
+		// Otherwise its flush does so.
 		if err := active.SyncIndexes(); err != nil {
 			return false, err
 		}
@@ -66,8 +67,8 @@ func (l *Log) roll(base int64) (bool, error) {
 	return true, nil
 }
 
-// wantsPreparing says, once the active segment is half full, that prepareRoll is due: it does away from the writer what rolling would have
-// to wait for.
+// wantsPreparing reports that prepareRoll is due, once the active segment is half full. That keeps
+// a directory sync off the append path.
 func (l *Log) wantsPreparing() bool {
 	active := l.last()
 	if l.background == nil || l.preparing || !active.LogNameUnsynced() || active.Size() < int64(l.config.Load().SegmentBytes)/2 {
@@ -92,7 +93,7 @@ func (l *Log) prepareRoll() {
 	defer l.mu.Unlock()
 	l.preparing = false
 	if err == nil {
-		active.NamesSynced(names) // otherwise rolling does it, and meets the error
+		active.NamesSynced(names) // after an error, roll retries and reports it
 	}
 }
 
@@ -115,7 +116,8 @@ func (l *Log) jitter(base int64) int64 {
 	return int64((x ^ x>>31) % uint64(below))
 }
 
-// Roll begins a new segment if the active one was begun before a time, by its first record, both in ms since 1970. An empty one is kept.
+// Roll rolls a nonempty active segment whose first record is older than beforeMs. Times are Unix
+// milliseconds.
 func (l *Log) Roll(beforeMs, nowMs int64) error {
 	l.mu.Lock()
 	rolled, err := l.rollOld(beforeMs, nowMs)

@@ -10,9 +10,13 @@ import (
 	"sluice/storage/segment"
 )
 
-// finishSwaps deals with what a crash has left of putting compacted segments in the place of others (segment.Swap), by Apache Kafka's rules.
-// If all files of the new segment had been renamed once, it takes the place of those whose offsets it has; if not, it goes. What it leaves
-// behind for a crash in between is again what it knows to deal with. changed says whether the folder has changed.
+// finishSwaps recovers an interrupted segment.Swap by Kafka's rules, and reports whether the
+// directory changed. It can be repeated after a crash at any step.
+//
+//  1. If the new segment is incomplete or still has a .cleaned file, remove its .swap files and
+//     stop.
+//  2. Remove the segments whose offsets it covers.
+//  3. Rename its log file, then its indexes.
 func (l *Log) finishSwaps(names []fs.DirEntry) (changed bool, err error) {
 	var swaps []swapFile
 	cleaned := int64(math.MaxInt64)
@@ -41,7 +45,7 @@ func (l *Log) finishSwaps(names []fs.DirEntry) (changed bool, err error) {
 				return false, err
 			}
 		}
-		// Before the files go by which this is seen.
+		// Sync before the .cleaned files, which mark the swap as incomplete, are removed.
 		return true, l.fs.SyncDir(l.dir)
 	}
 	for _, f := range swaps {
@@ -52,7 +56,8 @@ func (l *Log) finishSwaps(names []fs.DirEntry) (changed bool, err error) {
 			return false, err
 		}
 	}
-	// The log first: as long as it has its name for swapping, all others of its offsets are older.
+	// Rename the log first: while it has the .swap suffix, recovery treats all regular files in its
+	// range as old.
 	for _, isLog := range []bool{true, false} {
 		for _, f := range swaps {
 			if isLog != (f.suffix == segment.LogSuffix) {
@@ -70,15 +75,15 @@ func (l *Log) finishSwaps(names []fs.DirEntry) (changed bool, err error) {
 	return true, nil
 }
 
-// swapFile is a file of a compacted segment that waits for its name.
+// swapFile is a compacted segment's file awaiting its final name.
 type swapFile struct {
 	entry  fs.DirEntry
 	offset int64
-	suffix string // that it will have
+	suffix string // without .swap
 }
 
-// wholeSwap says whether the logs to be put in place are all of whole batches. One that is damaged counts as whole if what it replaces is
-// gone: it is recovered as any other.
+// wholeSwap reports whether the .swap logs hold only complete batches. A damaged one passes if the
+// original is gone, and then goes through normal recovery.
 func (l *Log) wholeSwap(names []fs.DirEntry, swaps []swapFile) (bool, error) {
 	for _, f := range swaps {
 		if f.suffix != segment.LogSuffix {
@@ -123,6 +128,6 @@ func (l *Log) removeReplaced(names []fs.DirEntry, f swapFile) error {
 			}
 		}
 	}
-	// They must not come back beside what replaces them.
+	// A crash must not restore them alongside their replacement.
 	return l.fs.SyncDir(l.dir)
 }

@@ -7,8 +7,9 @@ import (
 	"sluice/storage/segment"
 )
 
-// TruncateTo removes everything from offset on. If it is inside a batch, the whole batch goes and the log end offset is offset all the
-// same. The caller writes the recovery point to its checkpoint file before the next append.
+// TruncateTo removes all records from offset on. If offset is inside a batch, the whole batch is
+// removed but the log end offset is still offset. The caller checkpoints the recovery point before
+// the next append.
 func (l *Log) TruncateTo(offset int64) error {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()
@@ -68,7 +69,8 @@ func (l *Log) truncateTo(offset int64) error {
 	return l.syncDir()
 }
 
-// discard deletes a segment: its files are renamed now and removed later. The list of segments is not touched.
+// discard deletes a segment: its files are renamed now and removed later. The list of segments is
+// not touched.
 func (l *Log) discard(s *segment.Segment) error {
 	if i := slices.Index(l.rolled, s); i >= 0 {
 		l.rolled = slices.Delete(slices.Clone(l.rolled), i, i+1)
@@ -89,7 +91,7 @@ func (l *Log) discard(s *segment.Segment) error {
 	return err
 }
 
-// syncDir makes names durable. It holds mu.
+// syncDir syncs the partition directory. The caller holds mu.
 func (l *Log) syncDir() error {
 	err := l.fs.SyncDir(l.dir)
 	if err == nil {
@@ -156,7 +158,8 @@ func (l *Log) startOver(offset int64) error {
 	return l.keepEnd()
 }
 
-// rebuildProducers makes the producers' state as it is at offset, from the newest snapshot at or before it and the batches after that.
+// rebuildProducers rebuilds the producer state at offset from the latest usable snapshot and later
+// batches.
 func (l *Log) rebuildProducers(offset int64) error {
 	start := l.start.Load()
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
@@ -172,8 +175,8 @@ func (l *Log) rebuildProducers(offset int64) error {
 	return l.loadProducers(offset)
 }
 
-// loadProducers loads the newest snapshot at or before offset and replays the batches from there to offset. Readers have the old state until all of
-// that is done: half-way, transactions that are open would look as if they were not there.
+// loadProducers loads the latest snapshot at or before offset and replays up to offset. Readers see
+// the old state until then, since a partial one would miss open transactions.
 func (l *Log) loadProducers(offset int64) error {
 	var rebuilt producer.Table
 	ok, err := l.snapshots.LoadLatest(&rebuilt, offset, l.nowMs, l.expirationMs.Load())
@@ -192,7 +195,7 @@ func (l *Log) loadProducers(offset int64) error {
 	return nil
 }
 
-// replayProducers has a table take in the batches from an offset to another (exclusive).
+// replayProducers applies the batches in [from, to) to a table.
 func (l *Log) replayProducers(into *producer.Table, from, to int64) error {
 	segments := l.list()
 	for i := max(floor(segments, from), 0); i < len(segments) && segments[i].BaseOffset() < to; i++ {
