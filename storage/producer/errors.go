@@ -6,7 +6,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// OutOfOrderSequence refuses a batch that does not follow the producer's last one: Kafka's OUT_OF_ORDER_SEQUENCE_NUMBER (45).
+// OutOfOrderSequence refuses a batch that does not follow the producer's last one: Kafka's
+// OUT_OF_ORDER_SEQUENCE_NUMBER (45).
 type OutOfOrderSequence struct {
 	ProducerID   record.ProducerID
 	Epoch        record.ProducerEpoch // of the refused batch
@@ -36,12 +37,12 @@ func (e *InvalidProducerEpoch) Error() string {
 	return fmt.Sprintf("producer %d at offset %d has epoch %d, the last seen is %d", e.ProducerID, e.Offset, e.Epoch, e.CurrentEpoch)
 }
 
-// InvalidTxnState refuses a batch outside a transaction of a producer that has one open, or one of a transaction that its coordinator does not
-// know the partition to be part of: Kafka's INVALID_TXN_STATE (48).
+// InvalidTxnState is Kafka's INVALID_TXN_STATE (48). It rejects a non-transactional batch during an
+// open transaction, or a transactional one that the coordinator has not verified.
 type InvalidTxnState struct {
 	ProducerID record.ProducerID
 	Offset     int64 // that the batch would have had
-	Unverified bool  // the second of the two
+	Unverified bool  // verification failed
 }
 
 func (e *InvalidTxnState) Error() string {
@@ -51,7 +52,8 @@ func (e *InvalidTxnState) Error() string {
 	return fmt.Sprintf("producer %d has an open transaction and sent a batch outside it at offset %d", e.ProducerID, e.Offset)
 }
 
-// CoordinatorFenced refuses an end-transaction marker of a former transaction coordinator: Kafka's TRANSACTION_COORDINATOR_FENCED (52).
+// CoordinatorFenced refuses an end-transaction marker of a former transaction coordinator: Kafka's
+// TRANSACTION_COORDINATOR_FENCED (52).
 type CoordinatorFenced struct {
 	ProducerID   record.ProducerID
 	Offset       int64 // that the marker would have had

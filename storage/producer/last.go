@@ -8,7 +8,8 @@ type LastRecord struct {
 	Epoch  record.ProducerEpoch
 }
 
-// LastRecords gives the last batches of all producers. Compaction must not lose them: after a restart the sequences go on from there.
+// LastRecords returns each producer's last batch. Compaction keeps these so that sequences survive
+// a restart.
 func (t *Table) LastRecords() map[record.ProducerID]LastRecord {
 	all := make(map[record.ProducerID]LastRecord, len(t.producers))
 	for id, e := range t.producers {

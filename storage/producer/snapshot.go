@@ -25,12 +25,13 @@ const (
 	snapshotHeaderBytes = 10
 	snapshotCoveredAt   = 6
 	snapshotEntryBytes  = 46
-	snapshotEntriesMost = 1_000_000 // as many as Kafka reads
+	maxSnapshotEntries  = 1_000_000 // as many as Kafka reads
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// CorruptSnapshot means that a snapshot file is torn or damaged. The state is then made from an older one and the log.
+// CorruptSnapshot means that a snapshot is torn or damaged. The state is then rebuilt from an older
+// one and the log.
 type CorruptSnapshot struct{ Reason string }
 
 func (e *CorruptSnapshot) Error() string { return "corrupt producer snapshot: " + e.Reason }
@@ -61,8 +62,8 @@ func (t *Table) Append(dst []byte) []byte {
 	return dst
 }
 
-// Load replaces the table by a snapshot taken at endOffset. Producers that have expired at nowMs are left out. After an error, a
-// *CorruptSnapshot, the table is empty.
+// Load replaces the table by a snapshot taken at endOffset. Producers that have expired at nowMs
+// are left out. After an error, a *CorruptSnapshot, the table is empty.
 func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	t.Reset(endOffset)
 	if len(b) < snapshotHeaderBytes {
@@ -76,7 +77,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	}
 	count := int64(int32(binary.BigEndian.Uint32(b[6:])))
 	b = b[snapshotHeaderBytes:]
-	if count < 0 || count > snapshotEntriesMost || int64(len(b)) < count*snapshotEntryBytes {
+	if count < 0 || count > maxSnapshotEntries || int64(len(b)) < count*snapshotEntryBytes {
 		return &CorruptSnapshot{fmt.Sprintf("%d producers in %d bytes", count, len(b))}
 	}
 	for ; count > 0; count-- {
@@ -113,7 +114,7 @@ func (t *Table) Load(b []byte, endOffset, nowMs, expirationMs int64) error {
 	return nil
 }
 
-// Snapshots are the snapshot files of one log. Each is named after the offset that its table stands at.
+// Snapshots manages one log's producer snapshots, each named after its table's end offset.
 type Snapshots struct {
 	fs      vfs.FS
 	dir     string
@@ -122,7 +123,7 @@ type Snapshots struct {
 	unsynced []int64
 }
 
-// NewSnapshots takes over the files that the folder has; offsets in any order.
+// NewSnapshots takes over the files that the directory has; offsets in any order.
 func NewSnapshots(fs vfs.FS, dir string, offsets []int64) *Snapshots {
 	return &Snapshots{fs: fs, dir: dir, offsets: slices.Sorted(slices.Values(offsets))}
 }
@@ -142,8 +143,8 @@ func (s *Snapshots) Latest() (offset int64, ok bool) {
 	return s.offsets[len(s.offsets)-1], true
 }
 
-// Take writes a snapshot of the table, unless there is one at its offset. It is durable after Sync, and until then found out by its checksum.
-// One without producers is not worth a wait for the disk: if a crash damages it, the log is read instead, once.
+// Take writes a snapshot unless one exists at that offset. It is durable after Sync; until then its
+// checksum detects damage. An empty snapshot is never synced: losing it costs one log replay.
 func (s *Snapshots) Take(t *Table) error {
 	i, found := slices.BinarySearch(s.offsets, t.end)
 	if found {
@@ -164,14 +165,14 @@ func (s *Snapshots) Take(t *Table) error {
 	return nil
 }
 
-// Unsynced takes the list of files that Sync has to make durable.
+// Unsynced returns and clears the list of files to Sync.
 func (s *Snapshots) Unsynced() []int64 {
 	u := s.unsynced
 	s.unsynced = nil
 	return u
 }
 
-// Sync makes files durable. It may run beside other calls; a file that has been removed meanwhile is no error.
+// Sync makes files durable, ignoring removed ones. It may run concurrently with other calls.
 func (s *Snapshots) Sync(offsets []int64) error {
 	for _, offset := range offsets {
 		f, err := s.fs.OpenFile(s.path(offset), os.O_RDWR, 0)
@@ -188,8 +189,8 @@ func (s *Snapshots) Sync(offsets []int64) error {
 	return nil
 }
 
-// LoadLatest loads the newest snapshot at or below offset (and above 0) into the table. Damaged ones are removed. ok is false if there is
-// none; the table then is empty and stands at 0.
+// LoadLatest loads the newest snapshot at or below offset (and above 0) into the table. Damaged
+// ones are removed. ok is false if there is none; the table then is empty and stands at 0.
 func (s *Snapshots) LoadLatest(t *Table, offset, nowMs, expirationMs int64) (ok bool, err error) {
 	for i := len(s.offsets) - 1; i >= 0; i-- {
 		at := s.offsets[i]
@@ -221,7 +222,7 @@ func (s *Snapshots) read(offset int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, min(size, snapshotHeaderBytes+snapshotEntriesMost*snapshotEntryBytes))
+	b := make([]byte, min(size, snapshotHeaderBytes+maxSnapshotEntries*snapshotEntryBytes))
 	if n, err := f.ReadAt(b, 0); n < len(b) {
 		return nil, err
 	}
@@ -244,7 +245,8 @@ func (s *Snapshots) forget(offset int64) {
 	}
 }
 
-// MarkDeleted renames a file, if it exists, so that it is not found any more, and returns its new path, "" if there is none.
+// MarkDeleted renames a file, if it exists, so that it is not found any more, and returns its new
+// path, "" if there is none.
 func (s *Snapshots) MarkDeleted(offset int64) (string, error) {
 	if _, found := slices.BinarySearch(s.offsets, offset); !found {
 		return "", nil

@@ -1,5 +1,8 @@
-// Package producer remembers, for one partition, what each idempotent or transactional producer appended last: the window of sequence
-// numbers by which repeated batches are found, the epochs that fence old incarnations, and the transactions that are open.
+// Package producer holds a partition's producer state: recent sequence numbers for duplicate
+// detection, epochs for fencing, and open transactions.
+//
+// Prepare validates a batch without side effects, and Apply records it after the append. Callers
+// serialize access to a Table; only LastStableOffset may run concurrently.
 package producer
 
 import (
@@ -22,7 +25,7 @@ type State struct {
 	CurrentTxnFirstOffset int64 // -1 if no transaction is open
 }
 
-// entry is what is known of one producer.
+// entry is one producer's state.
 type entry struct {
 	window           window
 	lastTimestampMs  int64
@@ -41,7 +44,7 @@ func newEntry() *entry {
 	return &entry{epoch: record.NoProducerEpoch, coordinatorEpoch: noCoordinatorEpoch, txnFirstOffset: noTxn, lastMarkerOffset: noTxn, lastTimestampMs: record.NoTimestamp}
 }
 
-// enter begins another epoch, if it is one: the sequences of the last one do not matter any more.
+// enter switches to epoch, and clears the sequence window if it differs.
 func (e *entry) enter(epoch record.ProducerEpoch) {
 	if e.epoch != epoch {
 		e.window.clear()
@@ -53,7 +56,8 @@ func (e *entry) expired(nowMs, expirationMs int64) bool {
 	return e.txnFirstOffset == noTxn && nowMs-e.lastTimestampMs >= expirationMs
 }
 
-// Table is the state of all producers of one log up to EndOffset. One caller at a time uses it, but LastStableOffset may be called beside.
+// Table is a log's producer state up to EndOffset. Only LastStableOffset is safe for concurrent
+// use.
 type Table struct {
 	producers map[record.ProducerID]*entry   // nil as long as there is none
 	expected  map[record.ProducerID]expected // of producers that have no entry; nil as long as there is none
@@ -62,7 +66,7 @@ type Table struct {
 	seen      atomic.Int64 // the largest high watermark that LastStableOffset was asked for
 }
 
-// expected is the lowest sequence that a producer wanted to begin with.
+// expected is the lowest first sequence that a producer has attempted.
 type expected struct {
 	epoch    record.ProducerEpoch
 	sequence int32
@@ -72,10 +76,10 @@ type expected struct {
 // EndOffset is the offset (exclusive) up to which the table knows the log.
 func (t *Table) EndOffset() int64 { return t.end }
 
-// SetEndOffset notes that the log up to offset (exclusive) has been taken in.
+// SetEndOffset records that all batches below offset have been applied.
 func (t *Table) SetEndOffset(offset int64) { t.end = offset }
 
-// Reset forgets all; the table stands at offset.
+// Reset empties the table and sets its end offset.
 func (t *Table) Reset(offset int64) {
 	t.producers, t.end = nil, offset
 	t.txns.open, t.txns.ended = nil, nil
@@ -83,7 +87,8 @@ func (t *Table) Reset(offset int64) {
 	t.seen.Store(0)
 }
 
-// TakeOver makes the table what from is, in a single step for those who ask for the last stable offset meanwhile. from is of no use any more.
+// TakeOver moves from's state into t, atomically for LastStableOffset. from must not be used
+// afterwards.
 func (t *Table) TakeOver(from *Table) {
 	t.producers, t.end = from.producers, from.end
 	t.txns.open, t.txns.ended = from.txns.open, from.txns.ended
@@ -98,7 +103,7 @@ type Duplicate struct {
 	TimestampMs int64 // its maximum
 }
 
-// Update is what a batch does to the table. The zero value does nothing.
+// Update is a batch's effect on the table. The zero value is a no-op.
 type Update struct {
 	id          record.ProducerID
 	has         bool // the batch has a producer id
@@ -113,10 +118,9 @@ type Update struct {
 // errNotMarker is the cause when a control batch of a producer is no end-transaction marker.
 var errNotMarker = errors.New("control batch of a producer is no end-transaction marker")
 
-// Prepare decides about a batch that is about to be appended, with the offset that it will have, and changes nothing. A batch of a Client
-// that was appended before is a duplicate. transactionVersion matters for markers: from 2 on each transaction has its own producer epoch.
-//
-// Of Replication nothing is refused but bytes that make no sense: the leader has decided.
+// Prepare validates a batch whose offsets are assigned, without changing the table. It detects
+// duplicates from a Client. transactionVersion applies to markers: from 2, each transaction has its
+// own producer epoch. A Replication batch is rejected only if malformed.
 func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion int16) (u Update, d Duplicate, duplicate bool, err error) {
 	if !b.HasProducerID() {
 		return Update{}, Duplicate{}, false, nil
@@ -126,7 +130,7 @@ func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion
 	e := t.producers[u.id]
 	if b.IsControl() {
 		if b.Count() == 0 {
-			return Update{}, Duplicate{}, false, nil // compaction has left it of a marker: the transaction is gone
+			return Update{}, Duplicate{}, false, nil // compaction removed the marker and its transaction
 		}
 		if u, err = readMarker(u, b); err != nil {
 			return Update{}, Duplicate{}, false, err
@@ -147,7 +151,7 @@ func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion
 	return u, Duplicate{}, false, checkBatch(e, u, b.BaseSequence(), origin)
 }
 
-// checkBatch holds a batch of records against what is known of its producer.
+// checkBatch validates a data batch against its producer's state.
 func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) error {
 	offset := u.batch.firstOffset()
 	if u.epoch < e.epoch {
@@ -168,11 +172,12 @@ func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) er
 	return nil
 }
 
-// checkMarker holds an end-transaction marker against what is known of its producer.
+// checkMarker validates a transaction marker against its producer's state.
 func checkMarker(e *entry, u Update, transactionVersion int16) error {
 	fenced := u.epoch < e.epoch
 	if transactionVersion >= record.TransactionsV2 && u.epoch == e.epoch {
-		// The marker's epoch is one above that of the transaction's batches, unless the marker is sent once more or epochs are used up.
+		// The marker's epoch is one above that of the transaction's batches, unless the marker is
+		// sent once more or epochs are used up.
 		fenced = e.txnFirstOffset != noTxn && u.epoch != lastProducerEpoch
 	}
 	if fenced {
@@ -186,7 +191,7 @@ func checkMarker(e *entry, u Update, transactionVersion int16) error {
 
 const lastProducerEpoch record.ProducerEpoch = 1<<15 - 1
 
-// readMarker adds what the end-transaction marker in the batch says.
+// readMarker decodes the batch's transaction marker into u.
 func readMarker(u Update, b record.Batch) (Update, error) {
 	for r, err := range b.Records(0) {
 		if err != nil {
@@ -215,7 +220,7 @@ type Completed struct {
 	LastStableOffset int64 // with the marker appended and, as far as this log knows, replicated
 }
 
-// Apply takes in a batch that has been appended. ended is true if it is a marker that has ended a transaction.
+// Apply records an appended batch. ended is true if it completed a transaction.
 func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	if !u.has {
 		return Completed{}, false
@@ -252,8 +257,8 @@ func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	return Completed{}, false
 }
 
-// LastStableOffset is the smaller of the high watermark and the first offset of the oldest transaction that is open, or whose marker is
-// at or above the high watermark.
+// LastStableOffset is the smaller of the high watermark and the first offset of the oldest
+// transaction that is open, or whose marker is at or above the high watermark.
 func (t *Table) LastStableOffset(highWatermark int64) int64 {
 	for {
 		seen := t.seen.Load()
@@ -287,8 +292,8 @@ func (t *Table) Expire(nowMs, expirationMs int64) {
 	}
 }
 
-// Expect notes the sequence of a batch whose transaction has yet to be verified. If that fails, the producer sends the batch again, and those that it has
-// sent after it must not come first: it could never be appended then.
+// Expect records the sequence of a batch awaiting transaction verification. If verification fails,
+// later batches must not overtake its retry, which could then never be appended.
 func (t *Table) Expect(id record.ProducerID, epoch record.ProducerEpoch, sequence int32, nowMs int64) {
 	if t.producers[id] != nil {
 		return
@@ -303,8 +308,8 @@ func (t *Table) Expect(id record.ProducerID, epoch record.ProducerEpoch, sequenc
 	t.expected[id] = expected{epoch, sequence, nowMs}
 }
 
-// lastToBegin is the highest sequence that a producer without an entry may begin with.
-func (t *Table) lastToBegin(id record.ProducerID, epoch record.ProducerEpoch, transactionVersion int16) int32 {
+// maxFirstSequence is the highest sequence that a producer without an entry may begin with.
+func (t *Table) maxFirstSequence(id record.ProducerID, epoch record.ProducerEpoch, transactionVersion int16) int32 {
 	if transactionVersion >= record.TransactionsV2 {
 		return 0
 	}
@@ -314,14 +319,14 @@ func (t *Table) lastToBegin(id record.ProducerID, epoch record.ProducerEpoch, tr
 	return math.MaxInt32
 }
 
-// HasOpenTransaction says whether the producer, in that epoch, has a transaction open here.
+// HasOpenTransaction reports whether the producer, in that epoch, has a transaction open here.
 func (t *Table) HasOpenTransaction(id record.ProducerID, epoch record.ProducerEpoch) bool {
 	e := t.producers[id]
 	return e != nil && e.txnFirstOffset != noTxn && e.epoch == epoch
 }
 
-// CheckVerified holds a batch of a transaction, with the offset that it will have, against what its coordinator said. In a transaction that is
-// open here it is welcome.
+// CheckVerified validates a transactional batch, with offsets assigned, against the coordinator's
+// verification. A transaction already open here needs none.
 func (t *Table) CheckVerified(b record.Batch, origin record.Origin, v record.Verification) error {
 	id, epoch := b.ProducerID(), b.ProducerEpoch()
 	e := t.producers[id]
@@ -333,7 +338,7 @@ func (t *Table) CheckVerified(b record.Batch, origin record.Origin, v record.Ver
 		return &InvalidProducerEpoch{ProducerID: id, Epoch: epoch, CurrentEpoch: e.epoch, Offset: b.BaseOffset()}
 	case v.Required && (v.AsOf < 0 || v.TransactionVersion < record.TransactionsV2 && e != nil && e.lastMarkerOffset >= v.AsOf):
 		return &InvalidTxnState{ProducerID: id, Offset: b.BaseOffset(), Unverified: true}
-	case origin == record.Client && e == nil && b.BaseSequence() > t.lastToBegin(id, epoch, v.TransactionVersion):
+	case origin == record.Client && e == nil && b.BaseSequence() > t.maxFirstSequence(id, epoch, v.TransactionVersion):
 		return &OutOfOrderSequence{
 			ProducerID: id, Epoch: epoch, Offset: b.BaseOffset(), BaseSequence: b.BaseSequence(), LastSequence: record.NoSequence, CurrentEpoch: epoch,
 		}

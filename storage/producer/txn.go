@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// transactions are those that keep the last stable offset down: open ones, and ended ones of which the marker may not be replicated yet.
-// Readers use what was published last.
+// transactions tracks the transactions that hold back the last stable offset: open ones, and those
+// with a possibly unreplicated marker. Readers use the published snapshot.
 type transactions struct {
 	open      []int64 // first offsets, ascending
 	ended     []endedTxn
@@ -21,7 +21,7 @@ type endedTxn struct {
 	lastOffset  int64 // of the marker
 }
 
-// unstable is an immutable picture of transactions.
+// unstable is an immutable snapshot of transactions.
 type unstable struct {
 	firstOpen int64 // math.MaxInt64 if none is open
 	ended     []endedTxn
@@ -33,12 +33,13 @@ func (x *transactions) begin(firstOffset int64) {
 	x.publish()
 }
 
-// end takes note of a marker and returns the last stable offset with it, if it counts as replicated. Markers below the high watermark are forgotten.
+// end records a marker and returns the last stable offset once it is replicated. It drops markers
+// below the high watermark.
 func (x *transactions) end(firstOffset, lastOffset, highWatermark int64) int64 {
 	if i, found := slices.BinarySearch(x.open, firstOffset); found {
 		x.open = slices.Delete(x.open, i, i+1)
 	}
-	// Readers of what was published see the slice with its old length: adding to it is no change to them.
+	// Appending is safe: published snapshots keep their old slice length.
 	x.ended = append(x.ended[x.replicated(highWatermark):], endedTxn{firstOffset, lastOffset})
 	x.publish()
 	if len(x.open) > 0 {
@@ -55,7 +56,8 @@ func countBelow(ended []endedTxn, offset int64) int {
 	return i
 }
 
-// forget gives up the markers below the high watermark once these are many: after a log with many transactions was opened.
+// forget drops the markers below the high watermark once many have accumulated, as after opening a
+// log.
 func (x *transactions) forget(highWatermark int64) {
 	const many = 64
 	if n := x.replicated(highWatermark); n > many {
@@ -72,7 +74,8 @@ func (x *transactions) publish() {
 	x.published.Store(u)
 }
 
-// firstUnstable is the first offset of a transaction that is not decided below the high watermark; math.MaxInt64 if there is none.
+// firstUnstable is the first offset of a transaction that is not decided below the high watermark;
+// math.MaxInt64 if there is none.
 func (x *transactions) firstUnstable(highWatermark int64) int64 {
 	u := x.published.Load()
 	if u == nil {
