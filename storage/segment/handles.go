@@ -9,9 +9,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Handles bounds how many files the segments of all logs that share it keep open between uses. Files in use are never closed, so that
-// the bound is exceeded for a while when more are used at once. Which file goes is decided as a clock does: one that was not used
-// since the hand came by last.
+// Handles is an open-file cache shared by logs, with CLOCK (second-chance) eviction. Files in use
+// are never closed, so the limit may be exceeded temporarily.
 type Handles struct {
 	limit int
 	swaps atomic.Int64 // counts calls of Swap
@@ -20,7 +19,7 @@ type Handles struct {
 	pins    atomic.Int64 // see Segment.PinLog; each pin raises the limit by one
 	count   atomic.Int64 // len(open), readable without mu
 
-	// mu may be taken while a handle's is held; then whoever holds it never waits for that of a handle.
+	// mu may be taken under a handle's mutex, so its holder must never block on one.
 	mu   sync.Mutex
 	open []*handle
 	hand int
@@ -41,7 +40,7 @@ func (p *Handles) Open() int {
 	return len(p.open)
 }
 
-// opened takes in a file that has just been opened and closes others if there are too many.
+// opened adds a newly opened file and evicts others if over capacity.
 func (p *Handles) opened(h *handle) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +66,7 @@ func (p *Handles) evict(keep int) {
 }
 
 func (p *Handles) evictLocked(keep int) {
-	// Two turns: the first one only takes marks away.
+	// Two sweeps: the first may only clear reference bits.
 	for steps := 2 * len(p.open); len(p.open) > keep && steps > 0; steps-- {
 		if p.hand >= len(p.open) {
 			p.hand = 0
@@ -106,10 +105,10 @@ func (p *Handles) removeLocked(h *handle) {
 
 // handle is one file of a segment, open or closed.
 type handle struct {
-	// state is 0 while the file is closed, else 1 + the number of users. Only an open file gets a user without taking mu, and only a file
-	// without users is closed.
+	// state is 0 while the file is closed, else 1 + the number of users. Only an open file gets a
+	// user without taking mu, and only a file without users is closed.
 	state  atomic.Int32
-	used   atomic.Bool // since the clock's hand came by
+	used   atomic.Bool // CLOCK reference bit
 	doomed atomic.Bool // to be closed as soon as it has no user
 	kind   fileKind
 	slot   int // in Handles.open, from 1; 0 = not there; guarded by Handles.mu
@@ -208,7 +207,7 @@ func (h *handle) closeLocked() bool {
 	return true
 }
 
-// tryClose closes the file if it has no user, and nobody is about to open or rename it.
+// tryClose closes the file unless it is in use or being opened or renamed.
 func (h *handle) tryClose() bool {
 	if !h.mu.TryLock() {
 		return false
@@ -217,7 +216,8 @@ func (h *handle) tryClose() bool {
 	return h.closeIdle()
 }
 
-// closeIdle closes the file if it has no user; mu is held. The error of closing is of no interest: what must last has been synced before.
+// closeIdle closes the file if it has no user. The caller holds mu. Close errors are ignored
+// because durability comes from earlier syncs.
 func (h *handle) closeIdle() bool {
 	if !h.state.CompareAndSwap(1, 0) {
 		return h.state.Load() == 0

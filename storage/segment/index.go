@@ -7,21 +7,21 @@ import (
 	"sluice/storage/vfs"
 )
 
-// index is a file of sorted entries of one size that only grows at its end. The newest entries are kept in memory and written many at a
-// time: a log that was not closed builds the index of its last segment anew, so nothing depends on them. There is one writer; readers need
-// no lock.
+// index is an append-only file of sorted fixed-size entries. The newest entries are buffered in
+// memory, which is safe because recovery rebuilds the last segment's indexes. It has one writer and
+// lock-free readers.
 type index struct {
 	handle     handle
 	entryBytes int
 	tail       atomic.Pointer[indexTail]
 	fences     atomic.Pointer[fences]
 
-	// of the writer
+	// Owned by the writer.
 	written  bool // the file exists
 	unsynced bool // the file has changed since it was synced
 }
 
-// indexTail is the end of an index. What a reader finds in it never changes: when it is full a new one takes its place.
+// indexTail buffers the newest entries. Published entries are immutable; a full tail is replaced.
 type indexTail struct {
 	onDisk  int // entries in the file, which precede those here
 	entries []byte
@@ -29,9 +29,9 @@ type indexTail struct {
 }
 
 const (
-	tailEntriesFirst = 8   // the room for entries in memory grows from here
-	tailEntriesMost  = 512 // entries in memory before they are written
-	blockBytes       = 4096
+	minTailEntries = 8   // initial buffer capacity
+	maxTailEntries = 512 // entries in memory before they are written
+	blockBytes     = 4096
 )
 
 var emptyTail = &indexTail{}
@@ -49,18 +49,18 @@ func (x *index) entries() int {
 	return t.onDisk + int(t.count.Load())
 }
 
-// append adds an entry, which must be encoded in entry before it returns.
+// append adds the entry that encode writes.
 func (x *index) append(encode func(entry []byte, a, b int64), a, b int64) error {
 	t := x.load()
 	n := int(t.count.Load())
 	if n*x.entryBytes == len(t.entries) {
-		if n >= tailEntriesMost {
+		if n >= maxTailEntries {
 			if err := x.spill(); err != nil {
 				return err
 			}
 			t, n = x.load(), 0
 		}
-		grown := &indexTail{onDisk: t.onDisk, entries: make([]byte, x.entryBytes*min(max(2*n, tailEntriesFirst), tailEntriesMost))}
+		grown := &indexTail{onDisk: t.onDisk, entries: make([]byte, x.entryBytes*min(max(2*n, minTailEntries), maxTailEntries))}
 		copy(grown.entries, t.entries)
 		grown.count.Store(int32(n))
 		x.tail.Store(grown)
@@ -71,7 +71,8 @@ func (x *index) append(encode func(entry []byte, a, b int64), a, b int64) error 
 	return nil
 }
 
-// spill writes the entries in memory to the file and frees their room. The file exists afterwards, also if there is no entry at all.
+// spill writes the buffered entries and frees the buffer. It creates the file even if the index is
+// empty.
 func (x *index) spill() error {
 	t := x.load()
 	n := int(t.count.Load())
@@ -162,9 +163,9 @@ func (x *index) read(t *indexTail, n int, buf []byte) error {
 
 var blocks = sync.Pool{New: func() any { return new([blockBytes]byte) }}
 
-// fences remembers the keys of the first entries of an index file's blocks, as far as searches have met them, so that the next search reads
-// one block and no more. 0 is unknown, else it is the key + 1. A wrong key, which a search beside a truncation might leave, makes a search
-// find an earlier entry or none, which costs time only.
+// fences caches the first key of each index block that a search has visited, so that later searches
+// read one block. Values are key+1, or 0 if unknown. A stale key from a concurrent truncation
+// yields an earlier entry or none, which only costs time.
 type fences struct{ keys []atomic.Int64 }
 
 // fencesFor returns the fences of an index of some blocks.
@@ -183,8 +184,8 @@ func (x *index) fencesFor(blocks int) *fences {
 	return grown
 }
 
-// search finds the last entry of which the key is not above target, and copies it to buf. It returns -1 if there is none. Keys ascend and
-// are not negative. remember says to use the fences, which are for one kind of key.
+// search copies the last entry with a key at most target to buf and returns its number, or -1. Keys
+// are ascending and nonnegative. remember enables the fences, which cache only one key function.
 func (x *index) search(key func(entry []byte) int64, target int64, remember bool, buf []byte) (int, error) {
 	t := x.load()
 	inMemory := int(t.count.Load())
@@ -202,7 +203,7 @@ func (x *index) search(key func(entry []byte) int64, target int64, remember bool
 	defer x.handle.release()
 	block := blocks.Get().(*[blockBytes]byte)
 	defer blocks.Put(block)
-	// First which block: low is the first block of which the first entry is above.
+	// Find the block: low becomes the first one that starts above target.
 	perBlock := blockBytes / x.entryBytes
 	low, high := 0, (t.onDisk+perBlock-1)/perBlock
 	var known *fences

@@ -6,12 +6,12 @@ import (
 	"sluice/protocol/record"
 )
 
-// Files is what a directory listing says about a segment: the sizes of its files in bytes, -1 for one that does not exist.
+// Files holds the sizes of a segment's files in bytes, -1 for a missing file.
 type Files struct {
 	Log, Offsets, Times, Txns int64
 }
 
-// Load makes a segment of files. It reads nothing; Check, LoadEnd and Recover do.
+// Load returns a segment for existing files without reading them; see Check, LoadEnd and Recover.
 func Load(o Options, files Files) *Segment {
 	s := New(o)
 	s.created = true
@@ -31,8 +31,8 @@ func Load(o Options, files Files) *Segment {
 	return s
 }
 
-// Check says what is wrong with the index files, as far as a few reads can show; "" if nothing is. Rebuilt makes it good. next is where the next
-// segment begins.
+// Check spot-checks the indexes and describes the problem, or returns "". Rebuilt repairs them.
+// next is the next segment's base offset.
 func (s *Segment) Check(files Files, next int64) (problem string, err error) {
 	switch {
 	case files.Offsets < 0:
@@ -58,7 +58,7 @@ func (s *Segment) Check(files Files, next int64) (problem string, err error) {
 func (s *Segment) checkOffsets() (string, error) {
 	n := s.offsets.entries()
 	if n == 0 {
-		return "", nil // rightly so where the log is short
+		return "", nil // valid for a short log
 	}
 	last, err := s.offsets.entry(n - 1)
 	if err != nil {
@@ -112,7 +112,8 @@ func (s *Segment) checkTimes() (string, error) {
 	return "", nil
 }
 
-// checkNoTimes looks whether the time index may be empty: not if the first batch has a timestamp, or lookups would pass the segment by.
+// checkNoTimes rejects an empty time index if the first batch has a timestamp, because lookups
+// would skip the segment.
 func (s *Segment) checkNoTimes() (string, error) {
 	if s.size.Load() == 0 {
 		return "", nil
@@ -127,7 +128,7 @@ func (s *Segment) checkNoTimes() (string, error) {
 	b, _, err := sc.next()
 	switch {
 	case notBatch(err):
-		return "", nil // what is wrong with the log is found by those who read it
+		return "", nil // readers detect damage in the log itself
 	case err != nil:
 		return "", err
 	case b.MaxTimestamp() > record.NoTimestamp:
@@ -136,8 +137,8 @@ func (s *Segment) checkNoTimes() (string, error) {
 	return "", nil
 }
 
-// LoadEnd finds the end of a segment that was closed, by walking from the last index entry, so that it can be appended to. rest is the
-// number of bytes after the last whole batch, which should be 0.
+// LoadEnd finds the end of a segment that was closed, by walking from the last index entry, so that
+// it can be appended to. rest is the number of bytes after the last whole batch, which should be 0.
 func (s *Segment) LoadEnd(indexIntervalBytes int) (rest int64, err error) {
 	last, err := s.times.last()
 	if err != nil {
@@ -190,9 +191,9 @@ func (s *Segment) walk(position int64, indexIntervalBytes int) (next, end int64,
 	}
 }
 
-// Rebuilt makes the indexes anew, that of transactions of the entries given, the others from the headers of the batches, without checking those.
-// It returns a segment that takes the place of this one, which is to be closed. The files are replaced when they are whole and durable. The
-// writer must not append meanwhile.
+// Rebuilt rebuilds the transaction index from aborted, and the other indexes from unverified batch
+// headers. Files are replaced once complete and durable. It returns a replacement for s, which the
+// caller closes. Appends must not run concurrently.
 func (s *Segment) Rebuilt(indexIntervalBytes int, aborted []AbortedTxn) (*Segment, error) {
 	n := New(Options{FS: s.fs, Dir: s.dir, BaseOffset: s.baseOffset, Handles: s.handles, CreatedMs: s.createdMs, JitterMs: s.jitterMs})
 	n.created, n.names, n.namesSynced = true, s.names, s.namesSynced
@@ -209,7 +210,8 @@ func (s *Segment) Rebuilt(indexIntervalBytes int, aborted []AbortedTxn) (*Segmen
 	return n, nil
 }
 
-// rebuildTxns writes the transaction index. It has its name before the others have theirs, or a crash would leave nothing that tells of the damage.
+// rebuildTxns writes the transaction index. It is renamed before the other indexes, or a crash
+// could erase the evidence of damage.
 func (s *Segment) rebuildTxns(aborted []AbortedTxn, replace bool) error {
 	if len(aborted) == 0 && !replace {
 		return nil
@@ -231,7 +233,7 @@ func (s *Segment) rebuildTxns(aborted []AbortedTxn, replace bool) error {
 	return s.fs.SyncDir(s.dir)
 }
 
-// rebuilt gives an index file that is whole its name.
+// rebuilt renames a completed index file into place.
 func (s *Segment) rebuilt(h *handle) error {
 	h.close()
 	h.doomed.Store(false)
@@ -277,7 +279,8 @@ func (s *Segment) resetIndexes() error {
 	return s.times.reset()
 }
 
-// TruncateTo removes the batches that end after offset, and everything about them from the indexes, and syncs the log file.
+// TruncateTo removes the batches that end after offset, and everything about them from the indexes,
+// and syncs the log file.
 func (s *Segment) TruncateTo(offset int64, indexIntervalBytes int) error {
 	if !s.created {
 		return nil
@@ -289,7 +292,7 @@ func (s *Segment) TruncateTo(offset int64, indexIntervalBytes int) error {
 	return s.cut(offset, end, indexIntervalBytes)
 }
 
-// cut shortens the log to size bytes, which is where the batches end that end at or before offset.
+// cut truncates the file to size, the end of the batches below offset, and the indexes to match.
 func (s *Segment) cut(offset, size int64, indexIntervalBytes int) error {
 	s.recent.Store(nil)
 	s.nextOffset.Store(unknownEnd)

@@ -5,8 +5,8 @@ import "path"
 // MoveOut is MarkDeleted, but moves the log file to dir, where Remove does not reach it.
 func (s *Segment) MoveOut(dir string) error {
 	names := []*Segment{s}
-	holdNames(names)
-	defer releaseNames(names)
+	lockHandles(names)
+	defer unlockHandles(names)
 	err := s.each(func(h *handle) error {
 		name := s.path(h.kind)
 		if h == &s.log {

@@ -8,13 +8,14 @@ import (
 	"sluice/storage/vfs"
 )
 
-// AcquireLog gives the log file to a reader until ReleaseLog.
+// AcquireLog returns the log file and keeps it open until ReleaseLog.
 func (s *Segment) AcquireLog() (vfs.File, error) { return s.log.acquire() }
 
-// ReleaseLog ends what AcquireLog began.
+// ReleaseLog releases the file from AcquireLog.
 func (s *Segment) ReleaseLog() { s.log.release() }
 
-// Find locates the first batch that ends after offset, the one that holds it if there is one. ok is false if the segment has none.
+// Find locates the first batch that ends after offset, the one that holds it if there is one. ok is
+// false if the segment has none.
 func (s *Segment) Find(offset int64) (at Location, ok bool, err error) {
 	if err := s.CheckOffsets(offset, offset); err != nil {
 		return Location{}, false, err
@@ -33,8 +34,8 @@ func (s *Segment) Find(offset int64) (at Location, ok bool, err error) {
 	return at, ok, err
 }
 
-// FindEnd returns the position after the last batch that ends at or before offset (exclusive). It need not be searched for beyond a
-// position at which the caller stops anyway: from there on any position is as good.
+// FindEnd returns the position after the last batch entirely below offset. The caller reads only up
+// to enough, so the search may stop at any position from there on.
 func (s *Segment) FindEnd(offset, enough int64) (position int64, err error) {
 	if r := s.recent.Load(); r != nil {
 		if position, ok := r.end(offset); ok {
@@ -58,9 +59,10 @@ func (s *Segment) FindEnd(offset, enough int64) (position int64, err error) {
 	return end, err
 }
 
-// scanTo finds with the index and then batch by batch the first batch that ends after offset, and the position where those end that do not.
+// scanTo uses the index and a scan to find the first batch that ends after offset, and the end
+// position of the batches before it.
 func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err error) {
-	from, size := s.intactRun(offset, s.size.Load()) // first: what comes later is not wanted
+	from, size := s.intactRun(offset, s.size.Load()) // load the size first, to exclude later appends
 	if size <= from {
 		return Location{}, size, false, nil
 	}
@@ -82,7 +84,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 			return Location{}, 0, false, err
 		}
 		if err != nil || first.NextOffset != s.baseOffset+start.relative+1 {
-			// The index does not fit the log: go through the whole of it and let the writer know.
+			// The index does not match the log: scan from the start and flag it for rebuilding.
 			s.suspect.Store(true)
 			sc.position = from
 		} else if first.NextOffset > offset {
@@ -109,7 +111,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 	}
 }
 
-// notBatch says whether an error of a scanner means that there is no whole batch at a position.
+// notBatch reports whether an error of a scanner means that there is no whole batch at a position.
 func notBatch(err error) bool {
 	var bad *record.Corrupt
 	return errors.Is(err, errEnd) || errors.As(err, &bad)
@@ -128,8 +130,8 @@ func (s *Segment) indexed(offset int64) (offsetEntry, error) {
 	return e, nil
 }
 
-// UpperBound is an offset that all batches up to the position end before (exclusive), found by the index. ok is false if the index
-// does not reach that far or is wrong.
+// UpperBound returns an exclusive offset bound for the batches before position. ok is false if the
+// index ends earlier or is wrong.
 func (s *Segment) UpperBound(position int64) (offset int64, ok bool, err error) {
 	e, found, err := s.offsets.atOrAfter(position)
 	if !found {
@@ -173,7 +175,7 @@ func (s *Segment) FindMaxTimestamp() (found Found, ok bool, err error) {
 	return s.firstSince(t.TimestampMs, s.baseOffset, t.Offset)
 }
 
-// firstSince is FindTimestamp among the batches from one on, which is that of an offset.
+// firstSince is FindTimestamp starting at the batch that contains batchOffset.
 func (s *Segment) firstSince(timestampMs, startOffset, batchOffset int64) (found Found, ok bool, err error) {
 	err = s.eachFrom(batchOffset, func(header record.Batch, at Location, load func() (record.Batch, error)) (bool, error) {
 		if header.MaxTimestamp() < timestampMs || at.NextOffset <= startOffset {
@@ -197,7 +199,8 @@ func (s *Segment) firstSince(timestampMs, startOffset, batchOffset int64) (found
 	return found, ok, err
 }
 
-// eachFrom calls f for the batches from the one that the index has at or before offset on, until it returns false. load reads the whole batch.
+// eachFrom calls f for each batch from the index entry at or before offset, until f returns false.
+// load reads the whole batch.
 func (s *Segment) eachFrom(offset int64, f func(header record.Batch, at Location, load func() (record.Batch, error)) (bool, error)) error {
 	size := s.size.Load()
 	if size == 0 {
@@ -229,7 +232,7 @@ func (s *Segment) eachFrom(offset int64, f func(header record.Batch, at Location
 			return err
 		}
 		more, err := f(header, at, func() (record.Batch, error) {
-			b := make(record.Batch, at.Bytes) // no more than the file has
+			b := make(record.Batch, at.Bytes) // bounded by the file size
 			return b, vfs.ReadFull(file, b, at.Position)
 		})
 		if !more || err != nil {

@@ -2,9 +2,9 @@ package segment
 
 import "sync/atomic"
 
-// recentBatches remembers where the last few batches of the active segment are, so that a reader at the end of the log, which most are,
-// needs neither index nor disk to find its place. The writer overwrites the oldest slot; readers look without a lock and see when a slot
-// changed under them.
+// recentBatches is a ring of the active segment's latest batch locations, so that tail reads, the
+// common case, need no index or disk lookup. The writer overwrites the oldest slot; lock-free
+// readers detect a concurrent change.
 type recentBatches struct {
 	count atomic.Int64 // of batches ever noted
 	slots [recentSlots]recentSlot
@@ -12,7 +12,7 @@ type recentBatches struct {
 
 const recentSlots = 32
 
-// recentSlot is one batch. base is -1 while the writer is at it.
+// recentSlot is one batch. base is -1 during an update.
 type recentSlot struct {
 	base, next, place atomic.Int64 // place: position<<32 | size
 }

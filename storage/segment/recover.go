@@ -12,15 +12,15 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// recoverBytes is how much of a log is read at once.
+// recoverBytes is the read buffer size for recovery.
 const recoverBytes = 1 << 20
 
 var recoverBuffers = sync.Pool{New: func() any { return new([recoverBytes]byte) }}
 
-// Recover reads the whole log of a segment, checks each batch and cuts the log at the first that is torn, corrupt or out of order. The
-// indexes are made anew; the transaction index is emptied, for the caller to fill from what it learns. visit is called for each batch, in
-// order; header is all of a control batch and at least the header of others. An error of visit ends the recovery. The result is the number
-// of bytes that were cut off.
+// Recover validates every batch, truncates at the first torn, corrupt or out-of-order one, and
+// returns the bytes removed. It rebuilds the offset and time indexes and empties the transaction
+// index for the caller to refill. visit gets each batch in order, in full for control batches and
+// otherwise at least the header. An error from visit aborts recovery.
 func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch) error) (cut int64, err error) {
 	return s.RecoverWith(indexIntervalBytes, visit, func(vfs.File, int64, int64) error { return nil })
 }
@@ -90,8 +90,8 @@ func (s *Segment) RecoverWith(indexIntervalBytes int, visit func(header record.B
 	return cut, s.Finish()
 }
 
-// Visit calls f for the batches that end after offset up to the end of the segment, as Recover does but without checking them, until f
-// returns false.
+// Visit calls f for the batches that end after offset up to the end of the segment, as Recover does
+// but without checking them, until f returns false.
 func (s *Segment) Visit(offset int64, f func(header record.Batch) (bool, error)) error {
 	return s.eachFrom(offset, func(header record.Batch, at Location, load func() (record.Batch, error)) (bool, error) {
 		if at.NextOffset <= offset {
@@ -131,8 +131,8 @@ func (c *checker) lastNext(base int64) int64 {
 	return base
 }
 
-// batch returns the next batch if it is good, else errEnd. The batch is whole if it fits the buffer, else it is cut off after the header or
-// later.
+// batch returns the next valid batch, or errEnd. For a batch larger than the buffer it returns a
+// prefix that includes the header.
 func (c *checker) batch() (record.Batch, Location, error) {
 	if c.position+record.HeaderBytes > c.limit {
 		return nil, Location{}, errEnd
@@ -187,7 +187,8 @@ func (c *checker) displaced(at Location, expected int64) (bool, error) {
 // view is what the buffer holds from the position on.
 func (c *checker) view() []byte { return c.buf[c.position-c.bufStart : c.bufLen] }
 
-// fill makes sure that the buffer holds n bytes from the position on; n is at most the buffer's size and does not go beyond the limit.
+// fill makes sure that the buffer holds n bytes from the position on; n is at most the buffer's
+// size and does not go beyond the limit.
 func (c *checker) fill(n int64) error {
 	if c.bufLen > 0 && c.position >= c.bufStart && c.position+n <= c.bufStart+int64(c.bufLen) {
 		return nil
@@ -201,8 +202,8 @@ func (c *checker) fill(n int64) error {
 	return nil
 }
 
-// sum computes the checksum of a batch of which b is the beginning or all. What the buffer does not hold is read in pieces, so that a wrong
-// size costs no memory.
+// sum computes the checksum of a batch with prefix b. It streams the rest, so that a corrupt size
+// allocates nothing.
 func (c *checker) sum(b record.Batch, size int64) (uint32, error) {
 	const covered = 21 // the checksum covers all from the attributes on
 	sum := crc32.Checksum(b[covered:], castagnoli)

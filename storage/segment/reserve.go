@@ -2,26 +2,26 @@ package segment
 
 import "sluice/storage/vfs"
 
-// Room on the disk is reserved ahead of the batches of a log that grows, in a few large steps: appending to it is then cheaper than where the
-// file system looks for room at each write. A log that is small reserves nothing, and none more than a quarter of its size.
+// A growing log preallocates disk space in large steps, which is cheaper than allocating on each
+// write. A small log preallocates nothing, and a large one at most a quarter of its size.
 const (
-	reserveFrom = 1 << 20 // bytes
-	reserveMost = 16 << 20
-	reservePart = 4
+	reserveFrom     = 1 << 20 // bytes
+	maxReserveBytes = 16 << 20
+	reservePart     = 4
 )
 
-// reservation is the room that a log file has beyond its end. It is the writer's.
+// reservation tracks the space preallocated past a log file's end. The writer owns it.
 type reservation struct {
 	least int64 // Options.SpareBytes
-	to    int64 // no more is asked for up to this position (exclusive)
-	held  bool  // there may be room that has to be given back
+	to    int64 // exclusive end of the requested range
+	held  bool  // there may be space to release
 }
 
-// ahead is called before length bytes are written at the end of the file, and reserves room for these and some more, if it is time to.
+// ahead preallocates, if due, before length bytes are appended at end.
 func (r *reservation) ahead(f vfs.File, end, length int64) {
 	spare := r.least
 	if end >= reserveFrom {
-		spare = max(spare, min(end/reservePart, reserveMost))
+		spare = max(spare, min(end/reservePart, maxReserveBytes))
 	}
 	if spare == 0 || end+length+r.least/2 <= r.to {
 		return
@@ -29,18 +29,19 @@ func (r *reservation) ahead(f vfs.File, end, length int64) {
 	to := end + length + spare
 	reserved := f.Reserve(end, to-end)
 	r.held = r.held || reserved
-	if reserved || r.least == 0 { // who must have room asks until there is some
+	if reserved || r.least == 0 { // with SpareBytes, retry until it succeeds
 		r.to = to
 	}
 }
 
-// found is the reservation of a file that an earlier process, which may have been killed, has left with a size.
+// found returns the reservation to assume for an existing file, which a killed process may not have
+// released.
 func (r reservation) found(size int64) reservation {
 	return reservation{least: r.least, held: size >= reserveFrom}
 }
 
-// giveBack returns to the file system what the log file has reserved and not used, unless it is to have room always.
-func (s *Segment) giveBack() error {
+// releaseReserved releases unused preallocated space, unless SpareBytes is set.
+func (s *Segment) releaseReserved() error {
 	if !s.reservation.held || s.reservation.least > 0 {
 		return nil
 	}

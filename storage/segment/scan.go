@@ -9,8 +9,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// scanner walks over the headers of batches in a file, from a position to a limit, with few reads: what it reads holds several headers if
-// the batches are small.
+// scanner iterates over the batch headers in a file range. It buffers, so one read covers several
+// small batches.
 type scanner struct {
 	file     io.ReaderAt
 	position int64 // of the next batch
@@ -38,8 +38,8 @@ func (s *scanner) free() {
 	scanners.Put(s)
 }
 
-// next returns the header of the next batch and where the whole is. The header is valid until the next call. The error is errEnd, a
-// *record.Corrupt whose Position is that in the file, or one of reading.
+// next returns the next batch's location and its header, valid until the next call. The error is
+// errEnd, a *record.Corrupt with the file position, or an I/O error.
 func (s *scanner) next() (header record.Batch, at Location, err error) {
 	if s.position+record.HeaderBytes > s.limit {
 		return nil, Location{}, errEnd

@@ -1,8 +1,8 @@
-// Package segment is one piece of a partition's log: a file of record batches with an index from offsets to positions, one from
-// timestamps to offsets and one of aborted transactions. The formats are Apache Kafka's.
+// Package segment implements a log segment in Kafka's formats: a file of record batches with its
+// offset, time and transaction indexes.
 //
-// A segment has one writer. Readers run beside it without locks: what they use is published by atomic stores after it has been written.
-// Nothing is on the disk before the first append.
+// A segment has one writer and concurrent lock-free readers. Data is published by atomic stores
+// only after it is written. Files are created lazily, by the first append.
 package segment
 
 import (
@@ -23,9 +23,9 @@ type Options struct {
 	Dir        string
 	BaseOffset int64
 	Handles    *Handles
-	CreatedMs  int64 // counts for rolling by time as long as no record has a timestamp
-	JitterMs   int64 // taken off the time after which it rolls
-	SpareBytes int64 // room that the log file always has beyond its end, where the system can reserve it: appends succeed on a full disk
+	CreatedMs  int64 // used for time-based rolling if records have no timestamp
+	JitterMs   int64 // subtracted from segment.ms
+	SpareBytes int64 // always preallocated, where supported, so that appends succeed on a full disk
 }
 
 // Segment is one segment.
@@ -43,21 +43,21 @@ type Segment struct {
 	size       atomic.Int64
 	nextOffset atomic.Int64 // after the last batch, the base offset if there is none; unknownEnd in a segment that was loaded and not scanned
 	recent     atomic.Pointer[recentBatches]
-	deleted    atomic.Bool  // the files have their names for deletion
-	deletedAs  string       // what was added to them; set before deleted is
-	stage      atomic.Int32 // stageDone but for what compaction makes
-	rebuilding atomic.Bool  // the index files have names for work in progress
-	suspect    atomic.Bool  // a reader found that an index does not fit the log, or makes no sense
+	deleted    atomic.Bool  // the files are renamed for deletion
+	deletedAs  string       // their suffix; set before deleted
+	stage      atomic.Int32 // stageDone except during compaction
+	rebuilding atomic.Bool  // the index files have temporary names
+	suspect    atomic.Bool  // a reader found a corrupt or mismatched index
 
 	quarantined atomic.Pointer[[]Damage]
 
-	// The largest timestamp and the last offset of the first batch that has it. Of a loaded segment it is read from the time index when
-	// first wanted.
+	// The largest timestamp and the last offset of the first batch that has it. Of a loaded segment
+	// it is read from the time index when first wanted.
 	maxKnown       atomic.Bool
 	maxTimestampMs atomic.Int64
 	maxOffset      atomic.Int64
 
-	// Of the writer.
+	// Owned by the writer.
 	created     bool // the log file exists
 	names       int  // counts the files that were created
 	namesSynced int  // names, when the directory was synced last
@@ -104,8 +104,8 @@ func (s *Segment) BaseOffset() int64 { return s.baseOffset }
 // Size is the number of bytes of batches.
 func (s *Segment) Size() int64 { return s.size.Load() }
 
-// NextOffset is the offset after the last batch, the base offset if there is none. It is known of new segments and after LoadEnd, Recover
-// and TruncateTo.
+// NextOffset is the offset after the last batch, the base offset if there is none. It is known of
+// new segments and after LoadEnd, Recover and TruncateTo.
 func (s *Segment) NextOffset() int64 {
 	n := s.nextOffset.Load()
 	assert.That(n != unknownEnd, "end of a segment has not been loaded")
@@ -123,8 +123,8 @@ func (s *Segment) IndexBytes() (offsets, times int64) {
 	return int64(s.offsets.entries()) * offsetEntryBytes, int64(s.times.entries()) * timeEntryBytes
 }
 
-// MaxTimestamp is the largest timestamp of the segment's records, record.NoTimestamp if none has one, and the last offset of the first
-// batch that has it.
+// MaxTimestamp is the largest timestamp of the segment's records, record.NoTimestamp if none has
+// one, and the last offset of the first batch that has it.
 func (s *Segment) MaxTimestamp() (TimestampOffset, error) {
 	if !s.maxKnown.Load() {
 		last, err := s.times.last()
@@ -141,8 +141,8 @@ func (s *Segment) MaxTimestamp() (TimestampOffset, error) {
 	}
 }
 
-// LargestTimestamp is what the age of a segment is judged by: its largest timestamp or, if no record has one, when the file was last
-// modified. In ms since 1970.
+// LargestTimestamp returns the time used for retention, in Unix milliseconds: the largest timestamp
+// or, without one, the file's modification time.
 func (s *Segment) LargestTimestamp() (int64, error) {
 	t, err := s.MaxTimestamp()
 	if err != nil || t.TimestampMs >= 0 {
@@ -158,23 +158,23 @@ func (s *Segment) LargestTimestamp() (int64, error) {
 	return stat.ModTime().UnixMilli(), nil
 }
 
-// fits says whether an offset can be written relative to the base offset.
+// fits reports whether an offset can be written relative to the base offset.
 func (s *Segment) fits(offset int64) bool {
 	return offset >= s.baseOffset && offset-s.baseOffset <= math.MaxInt32
 }
 
-// RollQuery is what decides whether a segment takes more batches.
+// RollQuery is the input to ShouldRoll.
 type RollQuery struct {
 	SegmentBytes   int
 	SegmentMs      int64
 	IndexBytes     int
-	BatchBytes     int   // of what is to be appended
-	MaxTimestampMs int64 // of it
-	LastOffset     int64 // of it, inclusive
+	BatchBytes     int   // of the pending append
+	MaxTimestampMs int64 // of the pending append
+	LastOffset     int64 // of the pending append, inclusive
 	NowMs          int64
 }
 
-// ShouldRoll says whether a new segment has to be begun before the append.
+// ShouldRoll reports whether the append needs a new segment.
 func (s *Segment) ShouldRoll(q RollQuery) (bool, error) {
 	size := s.size.Load()
 	if size > int64(q.SegmentBytes)-int64(q.BatchBytes) || !s.fits(q.LastOffset) ||
@@ -195,7 +195,8 @@ func (s *Segment) ShouldRoll(q RollQuery) (bool, error) {
 	return waited > q.SegmentMs-s.jitterMs, nil
 }
 
-// Begun is when a segment that is not empty was begun, in ms since 1970: the timestamp of its first batch or, if that has none, when it was made.
+// Begun returns a nonempty segment's first batch timestamp or, without one, its creation time, in
+// Unix milliseconds.
 func (s *Segment) Begun() (int64, error) {
 	first, err := s.firstTimestamp()
 	if err == nil && first < 0 {
@@ -217,8 +218,9 @@ func (s *Segment) firstTimestamp() (int64, error) {
 	return first, nil
 }
 
-// FirstTimestamp is the maximum timestamp of the first batch in ms since 1970, record.NoTimestamp if it has none, if there is no batch or none
-// that makes sense. It may be called beside the writer.
+// FirstTimestamp returns the first batch's maximum timestamp in Unix milliseconds, or
+// record.NoTimestamp if it has none or is missing or corrupt. It may run concurrently with the
+// writer.
 func (s *Segment) FirstTimestamp() (int64, error) {
 	size := s.size.Load()
 	if size == 0 {
@@ -241,8 +243,8 @@ func (s *Segment) FirstTimestamp() (int64, error) {
 	return b.MaxTimestamp(), nil
 }
 
-// Append writes whole batches, which were checked before and follow in offset on what the segment has, in one write. After an error the end
-// of the file is unknown.
+// Append writes complete, validated batches that continue the segment, in one write. After an error
+// the end of the file is unknown.
 func (s *Segment) Append(batches []byte, indexIntervalBytes int) error {
 	f, err := s.openForAppend()
 	if err != nil {
@@ -286,8 +288,8 @@ func (s *Segment) openForAppend() (vfs.File, error) {
 	return f, err
 }
 
-// index notes a batch that is at a position: in the largest timestamp, in both indexes if enough bytes came since the last entry, and among
-// the recent ones.
+// index records a batch in the maximum timestamp, the recent batches and, every intervalBytes, both
+// indexes.
 func (s *Segment) index(b record.Batch, position int64, size, intervalBytes int) error {
 	last := b.LastOffset()
 	if position == 0 {
@@ -333,13 +335,13 @@ func (s *Segment) Finish() error {
 	if err := s.indexTime(); err != nil {
 		return err
 	}
-	if err := s.giveBack(); err != nil {
+	if err := s.releaseReserved(); err != nil {
 		return err
 	}
 	return s.Spill()
 }
 
-// Spill writes what is in memory of the indexes to their files and frees it.
+// Spill writes the buffered index entries and frees the buffers.
 func (s *Segment) Spill() error {
 	if !s.created {
 		return nil
@@ -358,7 +360,7 @@ func (s *Segment) Idle() error {
 	s.recent.Store(nil)
 	s.offsets.fences.Store(nil)
 	s.times.fences.Store(nil)
-	if err := s.giveBack(); err != nil {
+	if err := s.releaseReserved(); err != nil {
 		return err
 	}
 	return s.Spill()
@@ -372,10 +374,11 @@ func (s *Segment) AppendAborted(t AbortedTxn) error {
 	return s.txns.append(t)
 }
 
-// HasAborted says whether a transaction was aborted by a marker in the segment.
+// HasAborted reports whether a transaction was aborted by a marker in the segment.
 func (s *Segment) HasAborted() bool { return s.txns.entries.Load() > 0 }
 
-// Aborted calls f with the aborted transactions of the segment, in the order of their markers, until it returns false.
+// Aborted calls f with the aborted transactions of the segment, in the order of their markers,
+// until it returns false.
 func (s *Segment) Aborted(f func(AbortedTxn) bool) error {
 	err := s.txns.each(f)
 	if notBatch(err) {
@@ -384,20 +387,20 @@ func (s *Segment) Aborted(f func(AbortedTxn) bool) error {
 	return err
 }
 
-// Names counts the files that were created. While it is not what NamesSynced was told last, a crash may lose some, until the directory is
-// synced.
+// Names counts file creations. Those not yet reported to NamesSynced may be lost in a crash.
 func (s *Segment) Names() int { return s.names }
 
-// NamesUnsynced says whether a crash may lose files.
+// NamesUnsynced reports whether a crash may lose files.
 func (s *Segment) NamesUnsynced() bool { return s.names != s.namesSynced }
 
-// LogNameUnsynced says whether a crash may lose the log file.
+// LogNameUnsynced reports whether a crash may lose the log file.
 func (s *Segment) LogNameUnsynced() bool { return s.names > 0 && s.namesSynced == 0 }
 
-// NamesSynced notes that the directory has been synced after Names gave names.
+// NamesSynced records a directory sync that started after Names returned names.
 func (s *Segment) NamesSynced(names int) { s.namesSynced = max(s.namesSynced, names) }
 
-// SyncLog makes the batches durable that are in the segment when it is called. It may run beside the writer. The file must exist.
+// SyncLog makes the batches appended so far durable. It may run concurrently with the writer. The
+// file must exist.
 func (s *Segment) SyncLog() error {
 	f, err := s.log.acquire()
 	if err != nil {
@@ -418,7 +421,7 @@ func (s *Segment) SyncIndexes() error {
 	return s.txns.sync()
 }
 
-// IndexesUnsynced says whether index files have changed since SyncIndexes.
+// IndexesUnsynced reports whether index files have changed since SyncIndexes.
 func (s *Segment) IndexesUnsynced() bool {
 	return s.offsets.unsynced || s.times.unsynced || s.txns.unsynced
 }
@@ -435,14 +438,14 @@ func (s *Segment) Create() error {
 	return nil
 }
 
-// Created says whether the segment has files.
+// Created reports whether the segment has files.
 func (s *Segment) Created() bool { return s.created }
 
-// Deleted says whether the files have been given up by MarkDeleted.
+// Deleted reports whether MarkDeleted has renamed the files.
 func (s *Segment) Deleted() bool { return s.deleted.Load() }
 
-// Suspect says whether a reader found that an index does not fit the log, or makes no sense. Rebuilt makes it good.
-// It is false during a quarantine: indexes cannot be rebuilt from damaged batches.
+// Suspect reports whether a reader found a corrupt or mismatched index, which Rebuilt repairs. It
+// is false during a quarantine: indexes cannot be rebuilt from damaged batches.
 func (s *Segment) Suspect() bool { return s.suspect.Load() && len(s.Quarantined()) == 0 }
 
 // each calls f for each file that exists.
@@ -459,11 +462,11 @@ func (s *Segment) each(f func(h *handle) error) error {
 	return nil
 }
 
-// MarkDeleted renames the files so that they are not found any more after a restart. Readers go on, until Remove.
+// MarkDeleted renames the files so that a restart ignores them. They stay readable until Remove.
 func (s *Segment) MarkDeleted() error {
 	names := []*Segment{s}
-	holdNames(names)
-	defer releaseNames(names)
+	lockHandles(names)
+	defer unlockHandles(names)
 	return s.markDeletedHeld(DeletedSuffix)
 }
 
@@ -482,8 +485,9 @@ func (s *Segment) markDeletedHeld(suffix string) error {
 	return nil
 }
 
-// Remove removes the files, after MarkDeleted. Readers that have the log file open keep it until they are done. Files that are gone already
-// are no error: a segment with the same base offset may have been deleted later and removed earlier.
+// Remove removes the files, after MarkDeleted. Readers that have the log file open keep it until
+// they are done. Files that are gone already are no error: a segment with the same base offset may
+// have been deleted later and removed earlier.
 func (s *Segment) Remove() error {
 	s.Close()
 	return s.each(func(h *handle) error {
@@ -494,7 +498,7 @@ func (s *Segment) Remove() error {
 	})
 }
 
-// Close closes the files as soon as nobody uses them.
+// Close closes each file once it is no longer in use.
 func (s *Segment) Close() {
 	for _, h := range s.handlesOf() {
 		h.close()

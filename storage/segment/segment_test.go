@@ -135,14 +135,14 @@ func TestAppend_BesideAReader(t *testing.T) {
 	fs.SetInject(func(op errorfs.Op, path string, _ int) error {
 		if op == errorfs.OpWrite && strings.HasSuffix(path, OffsetSuffix) { // in the middle of an append of many batches
 			looked++
-			if _, _, err := s.Find(tailEntriesMost / 2); err != nil {
+			if _, _, err := s.Find(maxTailEntries / 2); err != nil {
 				t.Error(err)
 			}
 		}
 		return nil
 	})
 	var batches []byte
-	for offset := range int64(2 * tailEntriesMost) {
+	for offset := range int64(2 * maxTailEntries) {
 		batches = append(batches, batchAt(t, offset+1, 1, 1, 10)...)
 	}
 	if err := errors.Join(s.Append(batchAt(t, 0, 1, 1, 10), 0), s.Append(batches, 0)); err != nil {
@@ -245,7 +245,7 @@ func TestHandles_SwapUnderWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := []*Segment{held}
-	holdNames(names)
+	lockHandles(names)
 	opened := make(chan error, 1)
 	go func() {
 		var errs []error
@@ -265,7 +265,7 @@ func TestHandles_SwapUnderWay(t *testing.T) {
 		t.Error("other files wait for the end of the swap")
 	}
 	held.ReleaseLog()
-	releaseNames(names)
+	unlockHandles(names)
 }
 
 // TestHandles_Concurrent opens, uses and closes the same few files from many goroutines.

@@ -10,20 +10,21 @@ import (
 	"sluice/internal/assert"
 )
 
-// ErrInUse means that files cannot be renamed because somebody reads them, on systems where that matters.
+// ErrInUse means that readers have the files open on a system that cannot rename open files.
 var ErrInUse = errors.New("files of a segment are being read")
 
-// renamesOpenFiles says whether the system renames files that are open.
+// renamesOpenFiles reports whether the system renames files that are open.
 const renamesOpenFiles = runtime.GOOS != "windows"
 
-// NewCleaned makes an empty segment for what compaction leaves of others. Until Swap its files are not found after a restart.
+// NewCleaned returns an empty segment for compaction output. A restart ignores its files until
+// Swap.
 func NewCleaned(o Options) *Segment {
 	s := New(o)
 	s.stage.Store(stageCleaned)
 	return s
 }
 
-// stage is how far the files of a compacted segment are on their way to their names.
+// stage is a compacted segment's progress through its renames.
 type stage = int32
 
 const (
@@ -34,33 +35,39 @@ const (
 
 var stageSuffixes = [...]string{stageDone: "", stageCleaned: CleanedSuffix, stageSwap: SwapSuffix}
 
-// Swap puts a compacted segment, which must be whole and durable, names included, in the place of segments of which the first begins where it
-// does. They are deleted as by MarkDeleted, under names that no others have. A crash leaves the old ones, the new one, or what whoever opens
-// the log makes one of them. Readers go on; those that want to open a file meanwhile wait. With ErrInUse nothing has happened; after another
-// error only a restart tells what has.
+// Swap replaces old with a compacted segment of the same base offset, which must be complete and
+// durable, directory entries included. It syncs the directory after each step:
+//
+//  1. Rename the new files from .cleaned to .swap.
+//  2. Mark the old segments as deleted, with unique names.
+//  3. Remove the .swap suffix.
+//
+// Crash recovery yields either the old segments or the new one. Reads continue, but opening a file
+// blocks. After ErrInUse nothing has changed; after any other error the state is unknown until a
+// restart.
 func Swap(cleaned *Segment, old []*Segment) error {
 	assert.That(cleaned.stage.Load() == stageCleaned && old[0].baseOffset == cleaned.baseOffset, "a compacted segment is put where it does not belong")
 	all := append(slices.Clone(old), cleaned)
-	free := holdNames(all)
-	defer releaseNames(all)
+	free := lockHandles(all)
+	defer unlockHandles(all)
 	if !free && !renamesOpenFiles {
 		return ErrInUse
 	}
-	// While one of its files is still named as being cleaned, all of them count for nothing.
+	// Recovery discards the new segment while any of its files is still .cleaned.
 	if err := cleaned.enterStage(stageSwap); err != nil {
 		return err
 	}
 	if err := cleaned.fs.SyncDir(cleaned.dir); err != nil {
 		return err
 	}
-	// Compaction may follow on compaction, before the files are removed of what the first has replaced and while somebody still reads them.
+	// Files replaced by an earlier compaction may still exist and have readers.
 	suffix := fmt.Sprintf(".%d%s", cleaned.handles.swaps.Add(1), DeletedSuffix)
 	for _, s := range old {
 		if err := s.markDeletedHeld(suffix); err != nil {
 			return err
 		}
 	}
-	// No old segment comes back beside the new one.
+	// A crash must not restore an old segment alongside the new one.
 	if err := cleaned.fs.SyncDir(cleaned.dir); err != nil {
 		return err
 	}
@@ -79,8 +86,8 @@ func (s *Segment) enterStage(next stage) error {
 			return err
 		}
 		if h.kind == logFile && next == stageDone && s.txns.written {
-			// When the log has its name, what is left to be renamed is not taken for something older: unlike the other indexes, this one
-			// cannot be made anew.
+			// Persist the log's rename first, or recovery could delete the new transaction index as
+			// an old file. Unlike the others, it cannot be rebuilt from this segment.
 			return s.fs.SyncDir(s.dir)
 		}
 		return nil
@@ -96,9 +103,9 @@ func (s *Segment) handlesOf() [fileKinds]*handle {
 	return [fileKinds]*handle{&s.log, &s.offsets.handle, &s.times.handle, &s.txns.handle}
 }
 
-// holdNames keeps everybody from opening files of the segments until releaseNames. It closes those that are not in use and reports whether
-// that is all of them.
-func holdNames(segments []*Segment) (closed bool) {
+// lockHandles blocks opening the segments' files until unlockHandles. It closes the idle ones and
+// reports whether all are closed.
+func lockHandles(segments []*Segment) (closed bool) {
 	closed = true
 	for _, s := range segments {
 		for _, h := range s.handlesOf() {
@@ -109,7 +116,7 @@ func holdNames(segments []*Segment) (closed bool) {
 	return closed
 }
 
-func releaseNames(segments []*Segment) {
+func unlockHandles(segments []*Segment) {
 	for _, s := range segments {
 		for _, h := range s.handlesOf() {
 			h.mu.Unlock()
@@ -117,8 +124,8 @@ func releaseNames(segments []*Segment) {
 	}
 }
 
-// SwapEnd is the offset after the last batch of a compacted segment that Swap was interrupted with, from its log file of so many bytes, and
-// whether those are whole batches.
+// SwapEnd scans the size bytes of an interrupted Swap's log file. It returns the end offset and
+// whether all batches are complete.
 func SwapEnd(o Options, size int64) (end int64, whole bool, err error) {
 	s := Load(o, Files{Log: size, Offsets: -1, Times: -1, Txns: -1})
 	s.stage.Store(stageSwap)

@@ -15,18 +15,19 @@ type AbortedTxn struct {
 	ProducerID  record.ProducerID
 	FirstOffset int64 // of its records
 	LastOffset  int64 // of its marker, inclusive
-	// LastStableOffset is what it was when the marker had been appended (exclusive): an aborted transaction with a record below
-	// it has its entry before this one, or is this one.
+	// LastStableOffset is the value just after the marker. Every aborted transaction with a record
+	// below it is in this entry or an earlier one.
 	LastStableOffset int64
 }
 
-// txnIndex is the file of aborted transactions, in the order of their markers. Most segments have none and no file. An entry is a version,
-// 0, in 2 bytes, then producer id, first, last and last stable offset, 8 bytes each.
+// txnIndex is the file of aborted transactions, in the order of their markers. Most segments have
+// none and no file. An entry is a version, 0, in 2 bytes, then producer id, first, last and last
+// stable offset, 8 bytes each.
 type txnIndex struct {
 	handle  handle
 	entries atomic.Int64 // that are in the file
 
-	// of the writer
+	// Owned by the writer.
 	written  bool   // the file exists
 	unsynced bool   // it has changed since it was synced
 	sum      uint32 // CRC-32C of the entries
@@ -77,7 +78,7 @@ func (x *txnIndex) create() error {
 	return f.Truncate(0)
 }
 
-// check says what is wrong with the entries of a segment from base to before next; "" if nothing is.
+// check validates the entries for offsets [base, next) and describes the problem, or returns "".
 func (x *txnIndex) check(base, next int64) (problem string, err error) {
 	const corrupt = "transaction index corrupt"
 	after := base
