@@ -8,22 +8,23 @@ import (
 	"sluice/internal/assert"
 )
 
-// CrashConfig says what kind of crash CrashClone plays.
+// CrashConfig selects the crash that CrashClone simulates.
 type CrashConfig struct {
-	// Rand decides what survives of the bytes and names that were not made durable: all, nothing, the oldest part, or any part of them.
-	// The same state and seed give the same clone. Nil: nothing survives.
+	// Rand decides what survives of the bytes and names that were not made durable: all, nothing,
+	// the oldest part, or any part of them. The same state and seed give the same clone. Nil:
+	// nothing survives.
 	Rand *rand.Rand
-	// ProcessOnly is the crash of a process, kill -9 and not the power switch: the operating system keeps everything that was written.
+	// ProcessOnly simulates kill -9 instead of power loss: all written data survives.
 	ProcessOnly bool
-	// SectorBytes is the unit in which a device writes or does not write; 512 when zero.
+	// SectorBytes is the device's atomic write unit; 512 if zero.
 	SectorBytes int
 }
 
-// CrashClone returns the file system as a crash at this moment would leave it; m goes on undisturbed. It may be called at any time, also
-// while other goroutines use m. All of the clone is durable, no file is open and no lock is held.
+// CrashClone returns the file system as a crash would leave it now, without changing m. It is safe
+// for concurrent use. The clone is fully durable and has no open files or locks.
 //
-// A rename is one step: a crash leaves the file under the old name or the new one, never under both or none. Changes of different names may
-// survive in any combination, those of one name only in their order.
+// A rename is atomic. Changes to different names survive in any combination, and changes to one
+// name only in order.
 func (m *Mem) CrashClone(cfg CrashConfig) *Mem {
 	if cfg.SectorBytes == 0 {
 		cfg.SectorBytes = 512
@@ -42,7 +43,7 @@ func (m *Mem) CrashClone(cfg CrashConfig) *Mem {
 	return clone
 }
 
-// crash is one CrashClone under way.
+// crash is the state of one CrashClone call.
 type crash struct {
 	CrashConfig
 	names  map[*node]map[string]*node // surviving entries of the directories that have pending changes
@@ -135,7 +136,8 @@ func (k *crash) copyContent(c *content) *content {
 	return n
 }
 
-// survival is the fate of one file: its size, and for each page whether it is the durable one, the present one or a mix of both.
+// survival is the fate of one file: its size, and for each page whether it is the durable one, the
+// present one or a mix of both.
 type survival struct {
 	size int64
 	page func(c *content, i int) *page
@@ -185,8 +187,8 @@ func (k *crash) prefix(c *content) survival {
 	}}
 }
 
-// sectors is a file of which any of the changed sectors survived. The size may be the new one although the bytes there are not, which then
-// read as zeros.
+// sectors is a file of which any of the changed sectors survived. The size may be the new one
+// although the bytes there are not, which then read as zeros.
 func (k *crash) sectors(c *content) survival {
 	size := c.size
 	if k.Rand.IntN(2) == 0 {

@@ -1,6 +1,6 @@
-// Package vfs is the only way from the storage packages to a disk: a small file system interface with two implementations, the operating
-// system's (OS) and one in memory that can be cloned as a crash would have left it (Mem). Package errorfs wraps either and lets chosen
-// operations fail.
+// Package vfs is the storage packages' only access to the disk. OS is the real file system; Mem is
+// an in-memory one that simulates crashes. Package errorfs injects failures into either. All are
+// safe for concurrent use.
 //
 // Rules that hold for every implementation and every caller:
 //
@@ -18,7 +18,8 @@ import (
 	"io/fs"
 )
 
-// ErrLocked is wrapped by the error of Lock when another live process, or another holder in this process, has the lock.
+// ErrLocked is wrapped by the error of Lock when another live process, or another holder in this
+// process, has the lock.
 var ErrLocked = errors.New("locked by another process")
 
 // FS is a file system.
@@ -27,11 +28,11 @@ type FS interface {
 	Open(name string) (File, error)
 	// OpenFile opens a file with the os.O_* flags; O_APPEND is refused, as files are written at offsets.
 	OpenFile(name string, flag int, perm fs.FileMode) (File, error)
-	// MkdirAll creates a directory and its missing parents; an existing directory is no error.
+	// MkdirAll creates a directory and its missing parents; an existing directory is not an error.
 	MkdirAll(dir string, perm fs.FileMode) error
 	// Remove removes a file or an empty directory.
 	Remove(name string) error
-	// RemoveAll removes name and everything below it; a name that does not exist is no error.
+	// RemoveAll removes name and everything below it; a name that does not exist is not an error.
 	RemoveAll(name string) error
 	// Rename gives a file or a directory a new name in one step; a file that has the new name is replaced.
 	Rename(oldName, newName string) error
@@ -41,16 +42,16 @@ type FS interface {
 	ReadDir(dir string) ([]fs.DirEntry, error)
 	// SyncDir makes the names in dir durable. It does nothing where the system cannot do that.
 	SyncDir(dir string) error
-	// Lock creates the file if it is missing and locks it until the result is closed or the process ends. The error wraps ErrLocked when
-	// the lock is taken.
+	// Lock creates the file if it is missing and locks it until the result is closed or the process
+	// ends. The error wraps ErrLocked when the lock is taken.
 	Lock(name string) (io.Closer, error)
-	// Usage returns the size of the volume that holds dir and the bytes that this process may still write to it; -1 where unknown.
+	// Usage returns the size of the volume that holds dir and the bytes that this process may still
+	// write to it; -1 where unknown.
 	Usage(dir string) (totalBytes, freeBytes int64, err error)
 }
 
-// File is an open file. ReadAt and WriteAt may be called at the same time by several goroutines.
-//
-// Files of OS also implement syscall.Conn, so that a server can hand them to sendfile.
+// File is an open file. ReadAt and WriteAt are safe for concurrent use. Files of OS also implement
+// syscall.Conn, for sendfile.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
@@ -61,15 +62,15 @@ type File interface {
 	Size() (int64, error)
 	// Truncate cuts the file, or extends it with zeros, to size bytes.
 	Truncate(size int64) error
-	// Reserve asks the system for room for length bytes from offset on, which are about to be written; the size stays. What is reserved
-	// beyond the size belongs to the file, after a crash too, until Truncate, to the size that it has, gives it back. false says that nothing
-	// was reserved, as no system must be able to do that; then writing makes the room.
+	// Reserve preallocates length bytes at offset without changing the size. The space stays
+	// allocated, even after a crash, until Truncate to the current size. Support is optional: false
+	// means that nothing was reserved.
 	Reserve(offset, length int64) bool
 	// Sync makes the bytes and the length durable, not the name.
 	Sync() error
 }
 
-// ReadFull fills b with the bytes from a position on. A file that ends before is io.ErrUnexpectedEOF: it has been cut, or is being.
+// ReadFull fills b from position. A short file, as after a truncation, returns io.ErrUnexpectedEOF.
 func ReadFull(f io.ReaderAt, b []byte, position int64) error {
 	n, err := f.ReadAt(b, position)
 	switch {

@@ -37,14 +37,13 @@ func OutOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// Passing tells trouble that passes from a device that has failed: a disk or a quota is full, or too many files are open in the process or in
-// the system.
+// Passing reports whether err is transient: a full disk or quota, or too many open files.
 func Passing(err error) bool {
 	return slices.ContainsFunc(passing, func(cause error) bool { return errors.Is(err, cause) })
 }
 
-// SyncFailed tells whether the error is of a sync. The system may have dropped what it could not write, and the next sync then succeeds without it:
-// whatever the cause was, what was to be synced counts as lost.
+// SyncFailed reports whether err came from a sync. The kernel may drop the dirty pages and let the
+// next sync succeed, so the data counts as lost whatever the cause.
 func SyncFailed(err error) bool {
 	failed := (*fs.PathError)(nil)
 	return errors.As(err, &failed) && failed.Op == "sync"

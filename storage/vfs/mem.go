@@ -14,12 +14,13 @@ import (
 	"time"
 )
 
-// Mem is a file system in memory. It remembers which bytes and names have been made durable, so that CrashClone can tell what a power
-// failure would leave. Pages are shared between clones until written, and a hole costs nothing, so a clone after every operation of a test
-// is cheap.
+// Mem is a file system in memory. It remembers which bytes and names have been made durable, so
+// that CrashClone can tell what a power failure would leave. Pages are shared between clones until
+// written, and a hole costs nothing, so a clone after every operation of a test is cheap.
 type Mem struct {
-	// gate is held for reading by operations on open files, which have their own lock, and for writing by operations on names and by
-	// CrashClone, so that a clone is one moment of the whole file system.
+	// gate is held for reading by operations on open files, which have their own lock, and for
+	// writing by operations on names and by CrashClone, so that a clone is one moment of the whole
+	// file system.
 	gate    sync.RWMutex
 	root    *node
 	pending []nameChange // not yet durable, oldest first
@@ -62,15 +63,16 @@ func NewMem() *Mem {
 	return &Mem{root: newDirNode(0o755), nowMs: func() int64 { return 0 }}
 }
 
-// NewEphemeral returns an empty file system to be used and not to be tested with: it does not remember what a crash would leave, so removed
-// files and overwritten bytes free their memory at once. It must not be given to CrashClone.
+// NewEphemeral returns an empty file system without crash tracking, so removed and overwritten data
+// is freed immediately. It does not support CrashClone.
 func NewEphemeral() *Mem {
 	m := NewMem()
 	m.ephemeral = true
 	return m
 }
 
-// SetClock sets where modification times, in milliseconds since 1970, come from. To be called before first use.
+// SetClock sets where modification times, in milliseconds since 1970, come from. To be called
+// before first use.
 func (m *Mem) SetClock(nowMs func() int64) { m.nowMs = nowMs }
 
 func newDirNode(perm fs.FileMode) *node {
@@ -347,8 +349,8 @@ func (m *Mem) SyncDir(dir string) error {
 	return nil
 }
 
-// makeDurable applies the pending changes that touch dir, and the earlier ones of the same names, which a rename from another directory
-// builds on.
+// makeDurable applies the pending changes that touch dir, and the earlier ones of the same names,
+// which a rename from another directory builds on.
 func (m *Mem) makeDurable(dir *node) {
 	needed := map[slot]bool{}
 	chosen := make([]bool, len(m.pending))

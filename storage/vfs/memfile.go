@@ -13,16 +13,15 @@ const pageBytes = 4096
 
 type page [pageBytes]byte
 
-// pageSlot is a page of a file. The file may write to it in place only while generation equals the file's; otherwise a clone or the durable
-// image shares it and the file makes a copy first.
+// pageSlot is a page of a file. The file may write to it in place only while generation equals the
+// file's; otherwise a clone or the durable image shares it and the file makes a copy first.
 type pageSlot struct {
 	page       *page // nil reads as zeros
 	generation uint64
 }
 
-// content is the bytes of a file, and what is needed to tell the bytes as of the last Sync.
-//
-// Invariant: bytes of a page beyond size are zero.
+// content holds a file's current bytes and those at the last Sync. Bytes of a page beyond size are
+// zero.
 type content struct {
 	mu         sync.RWMutex
 	size       int64
@@ -151,7 +150,7 @@ func (c *content) sync() {
 	c.generation = generations.Add(1)
 }
 
-// dirty tells whether the durable image may differ from the bytes.
+// dirty reports whether the durable image may differ from the bytes.
 func (c *content) dirty() bool { return c.durableSize != c.size || len(c.before) > 0 }
 
 // memFile is an open file of Mem.

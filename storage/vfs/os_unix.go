@@ -33,7 +33,7 @@ func control(f *os.File, op func(fd int) error) error {
 	if err := conn.Control(func(fd uintptr) {
 		opErr = retryInterrupted(func() error { return op(int(fd)) })
 	}); err != nil {
-		return os.ErrClosed // the only cause; package os keeps the error's own value to itself
+		return os.ErrClosed // the only possible cause; package os does not export that error
 	}
 	return opErr
 }

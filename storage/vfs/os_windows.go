@@ -15,10 +15,12 @@ var passing = []error{
 	syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, // of the file system in memory, and of tests
 }
 
-// MaxOpenFiles is how many files, connections among them, this process may have open: Windows has no such bound.
+// MaxOpenFiles is how many files, connections among them, this process may have open: Windows has
+// no such bound.
 func MaxOpenFiles() int { return math.MaxInt32 }
 
-// removeAll removes one by one. os.RemoveAll asks for a deletion that not all that serves files to Windows programs knows, Wine's among them.
+// removeAll removes entries one by one. os.RemoveAll uses a deletion mode that some file systems,
+// including Wine's, lack.
 func removeAll(name string) error {
 	entries, err := os.ReadDir(name)
 	if err == nil {

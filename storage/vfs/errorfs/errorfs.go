@@ -1,5 +1,5 @@
-// Package errorfs wraps a file system and lets chosen operations fail: the n-th one, those on a path, with any error, or after half of the
-// bytes have been written. Only tests use it.
+// Package errorfs wraps a file system and lets chosen operations fail: the n-th one, those on a
+// path, with any error, or after half of the bytes have been written. Only tests use it.
 package errorfs
 
 import (
@@ -34,7 +34,7 @@ const (
 	OpClose     Op = "close"
 )
 
-// Mutates tells whether the operation changes what a crash would leave.
+// Mutates reports whether the operation changes what a crash would leave.
 func (o Op) Mutates() bool {
 	switch o {
 	case OpCreate, OpMkdirAll, OpRemove, OpRemoveAll, OpRename, OpSyncDir, OpLock, OpWrite, OpTruncate, OpSync:
@@ -44,10 +44,9 @@ func (o Op) Mutates() bool {
 	}
 }
 
-// Inject is asked before each operation; n counts the operations of the file system from 1. A nil result lets the operation go on. An error
-// is returned in its place, and the operation does not happen, but for a *Short error of a write. A failing close does close.
-//
-// Inject runs in the goroutine of the operation, without locks, so it may also take a crash clone or stop a test at a chosen point.
+// Inject is called before each operation; n counts from 1. An error fails the operation without
+// running it, except that a *Short write is partial and a close still closes. Inject runs on the
+// caller's goroutine without locks, so it may take a crash clone or pause a test.
 type Inject func(op Op, path string, n int) error
 
 // Short is the error of a write that stops half-way: the first half of the bytes is written.
@@ -76,7 +75,7 @@ func FailFrom(n int, err error) Inject {
 	}
 }
 
-// FailWhen lets the operations that match chooses fail.
+// FailWhen fails the operations that match selects.
 func FailWhen(match func(op Op, path string) bool, err error) Inject {
 	return func(op Op, path string, _ int) error {
 		if match(op, path) {
@@ -86,7 +85,8 @@ func FailWhen(match func(op Op, path string) bool, err error) Inject {
 	}
 }
 
-// FS is a file system whose operations can be made to fail. Its files do not offer SyscallConn, so every byte passes here.
+// FS is a file system whose operations can be made to fail. Its files do not offer SyscallConn, so
+// every byte passes here.
 type FS struct {
 	inner  vfs.FS
 	inject atomic.Pointer[Inject]
