@@ -1,4 +1,5 @@
 // Package record reads, checks and writes record batches of message format 2, the unit in which Kafka sends and stores records.
+// Concurrent reads are safe. Validate and the setters modify the bytes in place.
 //
 // A Batch is a view over bytes: nothing is decoded until asked for, and a batch is stored and sent as it arrived.
 //
@@ -37,7 +38,7 @@ type ProducerID int64
 // ProducerEpoch fences earlier incarnations of a producer with the same id.
 type ProducerEpoch int16
 
-// What stands in a batch for a value that is absent.
+// Sentinels for absent header values.
 const (
 	NoLeaderEpoch   LeaderEpoch   = -1
 	NoProducerID    ProducerID    = -1
@@ -47,7 +48,7 @@ const (
 	NoOffset        int64         = -1
 )
 
-// TimestampType says who set the timestamps of a batch.
+// TimestampType identifies the source of a batch's timestamps.
 type TimestampType int8
 
 // The timestamp types.
@@ -101,23 +102,23 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Batch is exactly one batch, header included. Its methods may be called on what Split returned; on fewer than
-// HeaderBytes bytes they panic.
+// Batch is exactly one batch, header included. Its methods may be called on what Split returned; on
+// fewer than HeaderBytes bytes they panic.
 type Batch []byte
 
 // Corrupt means that bytes are not a well-formed batch.
 type Corrupt struct {
 	Reason     string
 	Position   int  // of the fault, from the start of the bytes that were given
-	Incomplete bool // the bytes ended too early, and more of them may make a batch: the normal end of a fetch or of a torn write
+	Incomplete bool // the input ends mid-batch, as after a fetch limit or a torn write
 }
 
 func (c *Corrupt) Error() string {
 	return fmt.Sprintf("corrupt record batch at byte %d: %s", c.Position, c.Reason)
 }
 
-// Split takes the first batch off b, without copying and without looking past the header: sizes and magic are checked,
-// CRC and records are not. The error is a *Corrupt, also for an empty b.
+// Split takes the first batch off b, without copying and without looking past the header: sizes and
+// magic are checked, CRC and records are not. The error is a *Corrupt, also for an empty b.
 func Split(b []byte) (first Batch, rest []byte, err error) {
 	if len(b) <= magicAt {
 		return nil, b, &Corrupt{Reason: "the header is cut short", Position: len(b), Incomplete: true}
@@ -136,8 +137,8 @@ func Split(b []byte) (first Batch, rest []byte, err error) {
 	return Batch(b[:size:size]), b[size:], nil
 }
 
-// SizeOf reads from the first bytes of a batch, at least 12, how many bytes the whole batch has. The result may be
-// anything that an int32 plus 12 can hold if the bytes are corrupt.
+// SizeOf reads from the first bytes of a batch, at least 12, how many bytes the whole batch has.
+// The result may be anything that an int32 plus 12 can hold if the bytes are corrupt.
 func SizeOf(b []byte) int64 {
 	return int64(int32(binary.BigEndian.Uint32(b[lengthAt:]))) + prefixBytes
 }
@@ -145,7 +146,8 @@ func SizeOf(b []byte) int64 {
 // BaseOffset is the offset of the first record that the batch had when it was written.
 func (b Batch) BaseOffset() int64 { return int64(binary.BigEndian.Uint64(b[baseOffsetAt:])) }
 
-// LastOffset is the offset of the last record that the batch had when it was written, inclusive: compaction may have removed it.
+// LastOffset is the offset of the last record that the batch had when it was written, inclusive:
+// compaction may have removed it.
 func (b Batch) LastOffset() int64 { return b.BaseOffset() + int64(b.LastOffsetDelta()) }
 
 // NextOffset is the first offset after the batch.
@@ -175,7 +177,7 @@ func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[attri
 // Codec is how the records are compressed; it need not be a valid one.
 func (b Batch) Codec() compress.Codec { return compress.Codec(b.Attributes() & codecBits) }
 
-// TimestampType says who set the timestamps.
+// TimestampType returns the source of the timestamps.
 func (b Batch) TimestampType() TimestampType {
 	if b.Attributes()&logAppendTimeBit != 0 {
 		return LogAppendTime
@@ -183,13 +185,14 @@ func (b Batch) TimestampType() TimestampType {
 	return CreateTime
 }
 
-// IsTransactional says whether the batch belongs to a transaction.
+// IsTransactional reports whether the batch belongs to a transaction.
 func (b Batch) IsTransactional() bool { return b.Attributes()&transactionalBit != 0 }
 
-// IsControl says whether the batch holds control records, which clients do not deliver.
+// IsControl reports whether the batch holds control records, which clients do not deliver.
 func (b Batch) IsControl() bool { return b.Attributes()&controlBit != 0 }
 
-// HasDeleteHorizon says whether compaction has set when the batch's tombstones or marker may go; BaseTimestamp then is that time.
+// HasDeleteHorizon reports whether compaction has set when the batch's tombstones or marker may go;
+// BaseTimestamp then is that time.
 func (b Batch) HasDeleteHorizon() bool { return b.Attributes()&deleteHorizonBit != 0 }
 
 // LastOffsetDelta is LastOffset minus BaseOffset.
@@ -206,7 +209,7 @@ func (b Batch) MaxTimestamp() int64 { return int64(binary.BigEndian.Uint64(b[max
 // ProducerID is NoProducerID for a producer without idempotence.
 func (b Batch) ProducerID() ProducerID { return ProducerID(binary.BigEndian.Uint64(b[producerIDAt:])) }
 
-// HasProducerID says whether the producer is idempotent or transactional.
+// HasProducerID reports whether the producer is idempotent or transactional.
 func (b Batch) HasProducerID() bool { return b.ProducerID() > NoProducerID }
 
 // ProducerEpoch is the epoch of the producer id.
@@ -217,7 +220,8 @@ func (b Batch) ProducerEpoch() ProducerEpoch {
 // BaseSequence is the sequence number of the first record, or NoSequence.
 func (b Batch) BaseSequence() int32 { return int32(binary.BigEndian.Uint32(b[baseSequenceAt:])) }
 
-// LastSequence is the sequence number of the last record, inclusive, or NoSequence. Sequences go on with 0 after MaxInt32.
+// LastSequence returns the last record's sequence number, or NoSequence. Sequences wrap to 0 after
+// MaxInt32.
 func (b Batch) LastSequence() int32 {
 	base := b.BaseSequence()
 	if base == NoSequence {

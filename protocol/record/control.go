@@ -10,7 +10,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// ControlType is what a control record says; its key carries it.
+// ControlType is the type in a control record's key.
 type ControlType int16
 
 // The control types.
@@ -27,8 +27,8 @@ const (
 // controlKeyBytes is the size of a control record's key: its version and its type.
 const controlKeyBytes = 4
 
-// Control is the content of a control record: EndTxnMarker, LeaderChange, SnapshotHeader, SnapshotFooter, KRaftVersion,
-// Voters, or UnknownControl.
+// Control is the content of a control record: EndTxnMarker, LeaderChange, SnapshotHeader,
+// SnapshotFooter, KRaftVersion, Voters, or UnknownControl.
 type Control interface {
 	ControlType() ControlType
 	appendValue(dst []byte) []byte
@@ -85,7 +85,7 @@ type VoterEndpoint struct {
 	Port uint16
 }
 
-// UnknownControl is a control record of a type from the future: clients and brokers skip it.
+// UnknownControl is a control record of an unknown type. Clients and brokers skip it.
 type UnknownControl struct{ Type ControlType }
 
 // ControlType implements Control.
@@ -184,7 +184,8 @@ func ControlRecord(c Control, timestampMs int64) Record {
 	return Record{TimestampMs: timestampMs, Key: key, Value: c.appendValue(nil)}
 }
 
-// ParseControlType reads the type off the key of a control record. Versions of the key from the future are read as the present one.
+// ParseControlType reads the type off the key of a control record. Versions of the key from the
+// future are read as the present one.
 func ParseControlType(key []byte) (ControlType, error) {
 	if len(key) < controlKeyBytes {
 		return 0, fmt.Errorf("control record key of %d bytes, want %d", len(key), controlKeyBytes)
@@ -269,8 +270,8 @@ func readVoters(in *kbin.Reader) []Voter {
 	return voters
 }
 
-// readArrayLen reads how many elements of at least min bytes follow, never more than the input can hold. A null array
-// reads as an empty one.
+// readArrayLen reads how many elements of at least min bytes follow, never more than the input can
+// hold. A null array reads as an empty one.
 func readArrayLen(in *kbin.Reader, min int) int {
 	n := int(in.Uvarint()) - 1
 	if n > len(in.Src)/min {

@@ -9,15 +9,15 @@ import (
 	"sluice/protocol/compress"
 )
 
-// View is what it takes to decide about a record.
+// View holds the record fields that a filter needs.
 type View struct {
 	Offset   int64
-	Key      []byte // nil = null; valid only while the function runs that it is given to
+	Key      []byte // nil = null; valid only during the callback
 	HasValue bool   // without one the record is a tombstone
 }
 
-// Filter looks through batches and writes them with some of their records left out, as compaction does. It keeps its memory from batch to
-// batch, so that one goroutine at a time may use it. The zero value is ready.
+// Filter rewrites batches without some of their records, for compaction. It reuses its buffers and
+// is not safe for concurrent use. The zero value is ready.
 type Filter struct {
 	plain []byte // decompressed records
 	kept  []keptRecord
@@ -31,13 +31,15 @@ type keptRecord struct {
 
 // Retention says which records of a batch stay, and how the batch is written.
 type Retention struct {
-	// Keep is asked about each record in order.
+	// Keep is called for each record in order.
 	Keep func(View) bool
-	// KeepEmpty writes the header of a batch of which no record is kept; otherwise nothing of it is.
+	// KeepEmpty keeps the header of a batch with no retained records.
 	KeepEmpty bool
-	// DeleteHorizonMs is set in a batch that keeps a tombstone and has no delete horizon yet: from then on (ms since 1970) the tombstone may go.
+	// DeleteHorizonMs is set in a batch that keeps a tombstone and has no delete horizon yet: from
+	// then on (ms since 1970) the tombstone may go.
 	DeleteHorizonMs int64
-	// SetHorizon sets it without a tombstone: in an end-transaction marker that nothing is left to be read for.
+	// SetHorizon sets the horizon without a tombstone, for a marker whose transaction has no
+	// records left.
 	SetHorizon bool
 }
 
@@ -46,7 +48,8 @@ type Filtered struct {
 	Read, Kept int // records
 }
 
-// Each calls f with the records in order until it returns false. Errors are those of Batch.Records; compressed batches above 256 MiB are too large.
+// Each calls f with the records in order until it returns false. Errors are those of Batch.Records;
+// compressed batches above 256 MiB are too large.
 func (f *Filter) Each(b Batch, each func(View) bool) error {
 	payload, err := f.open(b)
 	if err != nil {
@@ -66,8 +69,9 @@ func (f *Filter) Each(b Batch, each func(View) bool) error {
 	return allScanned(payload, at)
 }
 
-// Apply appends to dst what b becomes: the same bytes if every record is kept and no delete horizon is to be set, nothing, or a batch with fewer
-// records. Offsets, epochs, sequences, timestamps and the codec stay, and the last offset too if its record goes.
+// Apply appends the filtered b to dst: an exact copy if nothing changes, a rewritten batch, or
+// nothing. It preserves offsets (including the last offset), epochs, sequences, timestamps and the
+// codec.
 func (f *Filter) Apply(dst []byte, b Batch, r Retention) ([]byte, Filtered, error) {
 	payload, err := f.open(b)
 	if err != nil {
@@ -111,7 +115,7 @@ func (f *Filter) Apply(dst []byte, b Batch, r Retention) ([]byte, Filtered, erro
 	return dst, counts, err
 }
 
-// Shrink frees memory above so many bytes that large batches took.
+// Shrink frees buffers larger than bytes.
 func (f *Filter) Shrink(bytes int) {
 	if cap(f.plain) > bytes {
 		f.plain = nil
@@ -149,7 +153,8 @@ func (b Batch) view(s *scanned, payload []byte) View {
 	return v
 }
 
-// keep notes a record that begins at a position. The numbers in front are read once more, as they need not have their shortest form.
+// keep locates a retained record. It decodes the leading varints again, since they may not be
+// minimally encoded.
 func (b Batch) keep(s *scanned, payload []byte, at int) keptRecord {
 	_, at = varint(payload, at)
 	_, at = varlong(payload, at+1)
@@ -203,7 +208,7 @@ func (f *Filter) rewrite(dst []byte, b Batch, payload []byte, baseTimestamp int6
 
 const maxLength = 1<<31 - 1
 
-// appendEmpty appends b without any record: what is left says which offsets and sequences it had.
+// appendEmpty appends b's header without records, preserving its offset and sequence ranges.
 func (b Batch) appendEmpty(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, b[:HeaderBytes]...)

@@ -22,11 +22,13 @@ type Record struct {
 	Headers     []Header
 }
 
-// Records decodes the records in order. Offsets are resolved, and with log-append time each record carries the batch's
-// maximum timestamp. Key, Value and header values alias the batch, or decompressed memory that is not reused: of a
-// compressed batch only the pieces that the caller keeps stay in memory. maxDecompressedBytes bounds what such a batch may
-// decompress to; 0 or less means DefaultMaxDecompressedBytes, and so does more than that. An error is a *Corrupt, or wraps
-// compress.ErrTooLarge, compress.ErrUnknownCodec or a *compress.Corrupt; it ends the sequence. The CRC is not checked.
+// Records decodes the records in order. Offsets are resolved, and with log-append time each record
+// carries the batch's maximum timestamp. Key, Value and header values alias the batch, or
+// decompressed memory that is not reused: of a compressed batch only the pieces that the caller
+// keeps stay in memory. maxDecompressedBytes bounds what such a batch may decompress to; 0 or less
+// means DefaultMaxDecompressedBytes, and so does more than that. An error is a *Corrupt, or wraps
+// compress.ErrTooLarge, compress.ErrUnknownCodec or a *compress.Corrupt; it ends the sequence. The
+// CRC is not checked.
 func (b Batch) Records(maxDecompressedBytes int) iter.Seq2[Record, error] {
 	if b.Codec() == compress.None {
 		return b.plainRecords
@@ -77,7 +79,7 @@ func (b Batch) compressedRecords(maxBytes int, yield func(Record, error) bool) {
 			fail(err)
 			return
 		}
-		// A length that is no number, or not a sensible one, is scan's to report.
+		// scan reports an invalid length.
 		if length, n := varint(head, 0); n > 0 && length > 0 {
 			if head, err = stream.Peek(n + int(length)); err != nil {
 				fail(err)

@@ -7,8 +7,8 @@ import (
 	"sluice/protocol/compress"
 )
 
-// recompress checks the records and writes them with another codec. Records are the same bytes in every codec, so that
-// only what is around them changes, unless their offsets are wrong.
+// recompress validates the records and encodes them with another codec. The record bytes change
+// only if their offsets are wrong.
 func (w *walk) recompress(target compress.Codec) (Batch, *Invalid) {
 	payload := w.batch.payload()
 	if codec := w.batch.Codec(); codec != compress.None {

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 )
 
-// renumbered is a batch that is not compressed with the offsets that the places of its records give them.
+// renumbered returns a copy of an uncompressed batch with consecutive offset deltas.
 func renumbered(b Batch) Batch {
 	out := append(make(Batch, 0, len(b)), b[:HeaderBytes]...)
 	out = append(out, renumber(b.payload())...)
@@ -15,12 +15,12 @@ func renumbered(b Batch) Batch {
 	return out
 }
 
-// renumber writes records, which have been walked over and are sound, with offsets that count up from 0.
+// renumber rewrites validated records with offset deltas counting from 0.
 func renumber(payload []byte) []byte {
 	out := make([]byte, 0, len(payload))
 	for at, index := 0, int32(0); at < len(payload); index++ {
 		length, start := varint(payload, at)
-		_, offset := varlong(payload, start+1) // behind the attributes
+		_, offset := varlong(payload, start+1) // after the attributes
 		_, rest := varint(payload, offset)
 		at = start + int(length)
 		out = kbin.AppendVarint(out, int32(offset-start+kbin.VarintLen(index)+at-rest))

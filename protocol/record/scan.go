@@ -1,8 +1,8 @@
 package record
 
-// scanned is what one record's bytes say, without its contents being looked at.
+// scanned is one record's layout, without its contents.
 type scanned struct {
-	next           int // position behind the record
+	next           int // position after the record
 	length         int // that the record declares, of what follows its length field
 	timestampDelta int64
 	offsetDelta    int32
@@ -20,7 +20,7 @@ type scanned struct {
 //	key length, negative = null | key | value length, negative = null | value |
 //	count of headers | { key length | key | value length, negative = null | value }…
 
-// What can be wrong with a record. They are constants so that scanning never allocates.
+// Record faults are constants, so that scanning never allocates.
 const (
 	faultLength      = "record length is not a number"
 	faultNegative    = "record length is negative"
@@ -69,32 +69,33 @@ func varlong(b []byte, at int) (v int64, next int) {
 	return 0, -1
 }
 
-// What glance knows: numbers below 1<<glanceBits before the zigzag is undone, which are one or two bytes.
+// scanFast handles varints of one or two bytes: zigzag values below 1<<fastBits.
 const (
-	glanceBits  = 14
-	glanceBytes = 2 + 1 + 2 + 2 + 2 // the most that it reads of a record without looking: all up to the key
-	zigzagNull  = 1                 // -1
+	fastBits   = 14
+	fastBytes  = 2 + 1 + 2 + 2 + 2 // maximum unchecked read: everything before the key
+	zigzagNull = 1                 // -1
 )
 
-// glance is scan for the records that nearly all are: without headers, shorter than 8 KiB. ok is false for any other record, be it good or
-// not; scan tells. It is several times faster: nothing but registers, and branches that go the same way for each record of a batch.
-func glance(b []byte, at int) (next int, timestampDelta int64, offsetDelta int32, hasKey, ok bool) {
-	if len(b)-at < glanceBytes {
+// scanFast is scan for the common record: no headers, and under 8 KiB. For any other, valid or not,
+// ok is false and the caller uses scan. It is several times faster, using only registers and
+// predictable branches.
+func scanFast(b []byte, at int) (next int, timestampDelta int64, offsetDelta int32, hasKey, ok bool) {
+	if len(b)-at < fastBytes {
 		return 0, 0, 0, false, false
 	}
-	length, at := glanceNumber(b, at)
+	length, at := shortVarint(b, at)
 	next = at + int(length>>1)
-	timestamp, at := glanceNumber(b, at+1) // behind the attributes
-	offset, at := glanceNumber(b, at)
-	key, at := glanceNumber(b, at)
-	at += int(key >> 1) // by nothing if it is null
+	timestamp, at := shortVarint(b, at+1) // after the attributes
+	offset, at := shortVarint(b, at)
+	key, at := shortVarint(b, at)
+	at += int(key >> 1) // zero for a null key
 	if next > len(b) || at+2 > next {
 		return 0, 0, 0, false, false
 	}
-	value, at := glanceNumber(b, at)
+	value, at := shortVarint(b, at)
 	at += int(value >> 1)
 	switch {
-	case (length|timestamp|offset|key|value)>>glanceBits != 0,
+	case (length|timestamp|offset|key|value)>>fastBits != 0,
 		length&1 != 0, key&1 != 0 && key != zigzagNull, value&1 != 0 && value != zigzagNull, // negative
 		at != next-1, b[at] != 0: // one byte is left, for the count of headers
 		return 0, 0, 0, false, false
@@ -102,9 +103,9 @@ func glance(b []byte, at int) (next int, timestampDelta int64, offsetDelta int32
 	return next, int64(timestamp>>1) ^ -int64(timestamp&1), int32(offset>>1) ^ -int32(offset&1), key != zigzagNull, true
 }
 
-// glanceNumber decodes a number of one or two bytes at b[at:], where there are two, and leaves the zigzag in. A longer one shows as a number
-// of more than glanceBits.
-func glanceNumber(b []byte, at int) (u uint, next int) {
+// shortVarint decodes a one- or two-byte varint, still zigzag-encoded. b[at:] must have two bytes.
+// A longer varint yields more than fastBits bits.
+func shortVarint(b []byte, at int) (u uint, next int) {
 	u = uint(b[at])
 	if u < 0x80 {
 		return u, at + 1
@@ -112,7 +113,7 @@ func glanceNumber(b []byte, at int) (u uint, next int) {
 	return u&0x7f | uint(b[at+1])<<7, at + 2
 }
 
-// scan takes the record at b[at:] apart. fault is empty, or what is wrong with it.
+// scan parses the record at b[at:]. fault is empty on success.
 func scan(b []byte, at int) (s scanned, fault string) {
 	length, at := varint(b, at)
 	switch {
@@ -169,8 +170,8 @@ func scan(b []byte, at int) (s scanned, fault string) {
 	return s, ""
 }
 
-// span decodes a length at b[at:] and steps over as many bytes. A negative length, null, becomes -1. next is -1 if b
-// ends before.
+// span decodes a length at b[at:] and steps over as many bytes. A negative length, null, becomes
+// -1. next is -1 if b ends before.
 func span(b []byte, at int) (length, start, next int) {
 	n, at := varint(b, at)
 	if at < 0 || int(n) > len(b)-at {

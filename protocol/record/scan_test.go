@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// sameAtAGlance checks that glance says of the record at b[at:] what scan says, or nothing.
+// sameAtAGlance checks that scanFast says of the record at b[at:] what scan says, or nothing.
 func sameAtAGlance(t *testing.T, b []byte, at int) (ok bool) {
 	t.Helper()
-	next, timestampDelta, offsetDelta, hasKey, ok := glance(b, at)
+	next, timestampDelta, offsetDelta, hasKey, ok := scanFast(b, at)
 	if !ok {
 		return false
 	}

@@ -4,12 +4,12 @@ import (
 	"sluice/protocol/compress"
 )
 
-// maxHeadBytes is the most that the numbers take with which a record begins: length, attributes, timestamp delta and offset delta.
+// maxHeadBytes bounds a record's length, attributes, timestamp delta and offset delta.
 const maxHeadBytes = maxVarintBytes + 1 + maxVarlongBytes + maxVarintBytes
 
-// FirstSince finds the first record at or after an offset whose timestamp is timestampMs or later, in ms since 1970; of the record it fills in
-// the two. Only the numbers are read with which each record begins, and the rest is skipped, so that it takes little memory whatever the batch
-// unfolds to. The error is a *Corrupt. The CRC is not checked.
+// FirstSince returns the offset and timestamp of the first record at or after both offset and
+// timestampMs (Unix time). It skips record bodies, so memory does not grow with the decompressed
+// size. The error is a *Corrupt. The CRC is not checked.
 func (b Batch) FirstSince(timestampMs, offset int64) (found Record, ok bool, err error) {
 	err = b.heads(func(h head) (more bool) {
 		r := Record{Offset: b.BaseOffset() + int64(h.offsetDelta), TimestampMs: b.BaseTimestamp() + h.timestampDelta}
@@ -24,9 +24,9 @@ func (b Batch) FirstSince(timestampMs, offset int64) (found Record, ok bool, err
 	return found, ok, err
 }
 
-// head is what a record begins with.
+// head holds a record's leading fields.
 type head struct {
-	next           int // position behind the record
+	next           int // position after the record
 	timestampDelta int64
 	offsetDelta    int32
 }
@@ -80,7 +80,8 @@ func (b Batch) heads(f func(head) (more bool)) error {
 	return nil
 }
 
-// scanHead reads the head of the record at b[at:], of which no more need be there. fault is empty, or what is wrong with it.
+// scanHead parses the leading fields of the record at b[at:]; the rest may be absent. fault is
+// empty on success.
 func scanHead(b []byte, at int) (h head, fault string) {
 	length, at := varint(b, at)
 	switch {
@@ -90,7 +91,7 @@ func scanHead(b []byte, at int) (h head, fault string) {
 		return h, faultNegative
 	}
 	h.next = at + int(length)
-	if h.timestampDelta, at = varlong(b, at+1); at < 0 { // behind the attributes
+	if h.timestampDelta, at = varlong(b, at+1); at < 0 { // after the attributes
 		return h, faultFields
 	}
 	if h.offsetDelta, at = varint(b, at); at < 0 || at > h.next {

@@ -8,25 +8,25 @@ import (
 	"sluice/protocol/compress"
 )
 
-// Origin says who appends a batch: what is checked depends on whom to trust.
+// Origin is the source of a batch, which determines its validation.
 type Origin int8
 
 // The origins of a batch.
 const (
 	Client      Origin = iota // a Produce request: everything is checked
-	Coordinator               // this broker itself: control records and offsets as they are allowed
+	Coordinator               // this broker: control records and preset offsets are allowed
 	Replication               // another replica's log: the bytes must be intact, nothing is rewritten
 )
 
-// TargetCompression is the config compression.type of a topic with the level for that codec. The zero value keeps what
-// the producer chose.
+// TargetCompression is the config compression.type of a topic with the level for that codec. The
+// zero value keeps what the producer chose.
 type TargetCompression struct {
 	Recompress bool           // false: "producer"
 	Codec      compress.Codec // None is "uncompressed"
 	Level      int            // Kafka's compression.gzip.level, compression.lz4.level, compression.zstd.level
 }
 
-// Rules are the topic's settings that a batch is held against.
+// Rules are the topic settings for validation.
 type Rules struct {
 	TimestampType        TimestampType
 	BeforeMaxMs          int64 // message.timestamp.before.max.ms
@@ -41,9 +41,9 @@ type Rules struct {
 	Origin               Origin
 }
 
-// DefaultMaxDecompressedBytes is how much a batch may decompress to unless told otherwise. It bounds time rather than
-// memory, since batches are decompressed piece by piece. A batch has to be in memory as a whole where it is recompressed or
-// compacted; it may have maxWholeBytes at most, also in a topic in which it will be compacted.
+// DefaultMaxDecompressedBytes is the default limit on a decompressed batch. It bounds time, not
+// memory, since decompression streams. Recompression and compaction need the whole batch in memory,
+// so they, and appends to compacted topics, are limited to maxWholeBytes.
 const (
 	DefaultMaxDecompressedBytes = 1 << 30
 	maxWholeBytes               = 256 << 20
@@ -57,7 +57,7 @@ type Validated struct {
 	OffsetOfMaxTimestampDelta int64 // of the first record with MaxTimestampMs, from the base offset
 }
 
-// Kind is what a refused batch is answered with.
+// Kind selects the error code for a rejected batch.
 type Kind int8
 
 // The kinds, with Kafka's error codes.
@@ -67,10 +67,10 @@ const (
 	KindInvalidTimestamp                       // INVALID_TIMESTAMP (32)
 	KindUnsupportedCompression                 // UNSUPPORTED_COMPRESSION_TYPE (76)
 	KindInvalidRecord                          // INVALID_RECORD (87)
-	KindUnreadable                             // UNKNOWN_SERVER_ERROR (-1): bytes in which Kafka comes to grief
+	KindUnreadable                             // UNKNOWN_SERVER_ERROR (-1): input on which Kafka fails unexpectedly
 )
 
-// RecordError is what is wrong with one record.
+// RecordError describes one invalid record.
 type RecordError struct {
 	BatchIndex int32 // of the record in its batch, from 0
 	Message    string
@@ -89,8 +89,8 @@ func invalid(kind Kind, format string, args ...any) *Invalid {
 	return &Invalid{Kind: kind, Message: fmt.Sprintf(format, args...)}
 }
 
-// maxRecordErrors bounds how many bad records of a batch are told one by one: a batch of the default size could hold
-// more than a hundred thousand.
+// maxRecordErrors limits per-record errors; a batch of the default size can hold over 100,000
+// records.
 const maxRecordErrors = 10_000
 
 const (
@@ -98,13 +98,14 @@ const (
 	faultOffsets   = "offsets of compressed records are not consecutive"
 )
 
-// Validate checks the records of one partition in a Produce request, which must be one batch, against the rules, and
-// makes it ready to be appended: maximum timestamp and timestamp type are set, it is recompressed if the topic wants so.
-// b is changed in place. The error is an *Invalid.
+// Validate checks one partition's Produce data, which must be a single batch, and prepares it for
+// appending: it sets the maximum timestamp and timestamp type in place, and recompresses if the
+// topic requires. The error is an *Invalid.
 //
-// It takes what Apache Kafka takes, and refuses what Kafka refuses with the same code, but for this. Offsets that do not count up are set right, as Kafka
-// does when it writes a batch anew; where it leaves the batch as it is, it stores them wrong. It steps over compressed records whose fields do not fill
-// their length, and its consumers then fail on them; here that is INVALID_RECORD, as it is there without compression. No correct client can tell.
+// Results and error codes match Kafka's, except in two cases that no correct client triggers.
+// Non-consecutive offsets are renumbered, or rejected in a batch that keeps its compression; Kafka
+// fixes them only when it rewrites the batch. Compressed records whose fields do not fill their
+// length get INVALID_RECORD, like uncompressed ones; Kafka stores them, and its consumers fail.
 func Validate(b []byte, r Rules) (Validated, error) {
 	batch, refused := onlyBatch(b, r)
 	if refused == nil {
@@ -153,8 +154,8 @@ func Validate(b []byte, r Rules) (Validated, error) {
 	return v, nil
 }
 
-// onlyBatch finds the one batch in b, and judges the bytes behind it as Kafka does: too few of them to be a batch are
-// cut off, another batch is refused.
+// onlyBatch returns the single batch in b. Like Kafka, it drops a trailing partial batch and
+// rejects a second complete one.
 func onlyBatch(b []byte, r Rules) (Batch, *Invalid) {
 	size, refused := nextBatch(b)
 	switch {
@@ -179,8 +180,8 @@ func onlyBatch(b []byte, r Rules) (Batch, *Invalid) {
 	return batch, nil
 }
 
-// IsTransactional says whether the first batch in b, of whatever format, belongs to a transaction. The error is an *Invalid: its length or its magic
-// is impossible.
+// IsTransactional reports whether the first batch in b, of whatever format, belongs to a transaction.
+// The error is an *Invalid: its length or its magic is impossible.
 func IsTransactional(b []byte) (bool, error) {
 	size, refused := nextBatch(b)
 	if refused != nil {
@@ -213,7 +214,7 @@ func nextBatch(b []byte) (int, *Invalid) {
 	return int(length) + prefixBytes, nil
 }
 
-// checkHeader checks what does not need the records.
+// checkHeader validates the batch header.
 func checkHeader(b Batch, r Rules) *Invalid {
 	if r.Origin == Client && b.BaseOffset() != 0 {
 		return invalid(KindInvalidRecord, "the base offset of a record batch must be 0 in a produce request, it is %d", b.BaseOffset())

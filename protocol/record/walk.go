@@ -6,7 +6,7 @@ import (
 	"sluice/protocol/compress"
 )
 
-// walk goes over the records of a batch that is validated.
+// walk holds the state of validating a batch's records.
 type walk struct {
 	batch Batch
 	rules Rules
@@ -17,15 +17,15 @@ type walk struct {
 	appendTime    bool // the producer claims log-append time
 	maxRecord     int  // limit for one record that was compressed; 0 = none
 
-	index        int32 // of the record at hand
+	index        int32 // of the current record
 	maxTimestamp int64 // NoTimestamp if there is none
 	impossible   bool  // some timestamp is below NoTimestamp, which Kafka can keep but not write
-	disordered   bool  // some record is not at the offset that its place in the batch gives it
-	maxAt        int32 // index of the first record that has it
+	disordered   bool  // offset deltas are not consecutive
+	maxAt        int32 // index of the first record with maxTimestamp
 
 	errors  []RecordError
 	count   int  // of bad records, also of those that are not in errors
-	badTime bool // a timestamp was among what is bad
+	badTime bool // some record has an invalid timestamp
 }
 
 func (w *walk) prepare() {
@@ -41,7 +41,7 @@ func (w *walk) prepare() {
 func (w *walk) plain(payload []byte) *Invalid {
 	at := 0
 	for range w.batch.Count() {
-		next, timestampDelta, offsetDelta, hasKey, ok := glance(payload, at)
+		next, timestampDelta, offsetDelta, hasKey, ok := scanFast(payload, at)
 		if !ok || w.maxRecord > 0 && next-at > w.maxRecord {
 			s, fault := scan(payload, at)
 			if fault != "" {
@@ -96,7 +96,7 @@ func (w *walk) badTimestamp(timestamp int64) {
 	w.bad(true, "")
 }
 
-// bad notes that the record at hand is refused.
+// bad records an error for the current record.
 func (w *walk) bad(timestamp bool, message string) {
 	w.count++
 	w.badTime = w.badTime || timestamp
@@ -105,7 +105,7 @@ func (w *walk) bad(timestamp bool, message string) {
 	}
 }
 
-// verdict sums up what is wrong with single records.
+// verdict combines the per-record errors.
 func (w *walk) verdict() *Invalid {
 	if w.count == 0 {
 		return nil

@@ -6,8 +6,8 @@ import (
 	"sluice/protocol/compress"
 )
 
-// compressed walks over compressed records that stay as they are. Memory is bounded by the decompressor's window,
-// whatever the batch holds.
+// compressed validates compressed records without rewriting them. Memory is bounded by the
+// decompressor's window.
 func (w *walk) compressed() *Invalid {
 	stream, err := compress.OpenStream(w.batch.Codec(), w.batch.payload(), w.maxDecompressed())
 	if err != nil {
@@ -33,11 +33,11 @@ func (w *walk) compressed() *Invalid {
 	return nil
 }
 
-// buffered checks the next records of a stream, most at most, as long as they are decompressed already and at a glance good.
+// buffered validates up to most records that are already decompressed and suit scanFast.
 func (w *walk) buffered(stream *compress.Stream, most int32) (seen int32, refused *Invalid) {
 	window, at := stream.Buffered(), 0
 	for seen < most {
-		next, timestampDelta, offsetDelta, hasKey, ok := glance(window, at)
+		next, timestampDelta, offsetDelta, hasKey, ok := scanFast(window, at)
 		if !ok || w.maxRecord > 0 && next-at > w.maxRecord {
 			break
 		}
@@ -207,7 +207,7 @@ func (w *walk) maxDecompressed() int {
 	return limit
 }
 
-// undecodable turns a decompressor's error into a refusal.
+// undecodable converts a decompression error to an *Invalid.
 func (w *walk) undecodable(err error) *Invalid {
 	if errors.Is(err, compress.ErrTooLarge) {
 		return invalid(KindInvalidRecord, "record batch decompresses to more than is allowed")
