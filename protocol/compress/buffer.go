@@ -5,25 +5,26 @@ import "sync"
 // Buffer is memory borrowed from a pool.
 type Buffer struct {
 	B     []byte
-	large bool // has the turn of those that hold much
+	large bool // holds largeMu
 }
 
 var buffers = sync.Pool{New: func() any { return new(Buffer) }}
 
-// largeBytes is what a buffer may be filled with beside others.
+// largeBytes is the most that a buffer may hold without largeMu.
 const largeBytes = 8 << 20
 
-// decoderRoom is what a decoder may want behind the end of the output: the largest block of lz4.
-const decoderRoom = 4 << 20
+// decoderSlack is the slack that a decoder may need past its output: the largest LZ4 block.
+const decoderSlack = 4 << 20
 
-// largeTurn is held by the buffer that is filled with more: a few small batches that unfold to very much must not fill the memory together.
-var largeTurn sync.Mutex
+// largeMu allows one large buffer at a time, so that highly compressed batches cannot together
+// exhaust memory.
+var largeMu sync.Mutex
 
 // BorrowBuffer returns an empty buffer, to be used by appending to B.
 func BorrowBuffer() *Buffer { return buffers.Get().(*Buffer) }
 
-// Decompress fills the buffer with what src holds, as the function Decompress does. If that is much it looks how much before any of it is kept, and
-// waits until no other buffer holds as much.
+// Decompress is the function Decompress with the buffer as its output. Above largeBytes it first
+// measures the output, then waits until no other large buffer is in use.
 func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 	b.B, err = Decompress(b.B[:0], c, src, min(maxBytes, largeBytes))
 	if err != ErrTooLarge || maxBytes <= largeBytes {
@@ -33,9 +34,9 @@ func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 	if err != nil {
 		return err
 	}
-	largeTurn.Lock()
+	largeMu.Lock()
 	b.large = true
-	b.B, err = Decompress(make([]byte, 0, size+decoderRoom), c, src, size)
+	b.B, err = Decompress(make([]byte, 0, size+decoderSlack), c, src, size)
 	return err
 }
 
@@ -52,12 +53,12 @@ func decompressedSize(c Codec, src []byte, maxBytes int) (int, error) {
 	return s.total, err
 }
 
-// Release gives the buffer back. Neither it nor B may be used again. A buffer that has grown very large is left to the
-// garbage collector.
+// Release returns the buffer to the pool, unless it is very large. Neither it nor B may be used
+// again.
 func (b *Buffer) Release() {
 	if b.large {
 		b.B = nil
-		largeTurn.Unlock()
+		largeMu.Unlock()
 		return
 	}
 	if cap(b.B) > maxPooledBytes {

@@ -24,18 +24,18 @@ func TestBuffer_LargeOnesTakeTurns(t *testing.T) {
 		if err := b.Decompress(Gzip, packed, test.max); err != test.err || err == nil && !bytes.Equal(b.B, in) {
 			t.Errorf("%+v: %d bytes, %v", test, len(b.B), err)
 		}
-		free := largeTurn.TryLock()
+		free := largeMu.TryLock()
 		if free {
-			largeTurn.Unlock()
+			largeMu.Unlock()
 		}
 		if free == test.alone {
 			t.Errorf("%+v: another one may hold as much: %v", test, free)
 		}
 		b.Release()
-		if !largeTurn.TryLock() {
+		if !largeMu.TryLock() {
 			t.Fatalf("%+v: the turn was not given back", test)
 		}
-		largeTurn.Unlock()
+		largeMu.Unlock()
 	}
 }
 

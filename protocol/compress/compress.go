@@ -1,6 +1,8 @@
-// Package compress holds the four compression codecs of record batches, each bounded in what it may produce from hostile bytes.
+// Package compress implements the four record batch codecs, with output bounded against hostile
+// input.
 //
-// It is the one protocol package that keeps pools: encoders and decoders are large and are reused between calls.
+// Encoders and decoders are large, so this is the one protocol package that keeps pools. Its
+// functions are safe for concurrent use; a Stream or Buffer belongs to one goroutine.
 package compress
 
 import (
@@ -22,7 +24,8 @@ const (
 	Zstd
 )
 
-// Valid says whether c is a codec that this package knows; attribute bits can carry 5, 6 and 7, which are not.
+// Valid reports whether c is a codec that this package knows; attribute bits can carry 5, 6 and 7,
+// which are not.
 func (c Codec) Valid() bool { return c >= None && c <= Zstd }
 
 // String gives the name used in configs and by Kafka's tools.
@@ -49,7 +52,7 @@ var (
 	ErrUnknownCodec = errors.New("unknown compression codec")
 )
 
-// Corrupt means that the input is not what the codec writes.
+// Corrupt means that the input is invalid for the codec.
 type Corrupt struct {
 	Codec Codec
 	Err   error
@@ -58,10 +61,11 @@ type Corrupt struct {
 func (c *Corrupt) Error() string { return fmt.Sprintf("%s: corrupt data: %v", c.Codec, c.Err) }
 func (c *Corrupt) Unwrap() error { return c.Err }
 
-// Decompress appends what src holds to dst and returns it. It fails with ErrTooLarge when that is more than maxBytes
-// bytes, and with *Corrupt when src is not valid; dst is then returned as it was. Sizes that src merely declares are not
-// trusted: memory grows with what src really yields, and passes the cap by little (with zstd windows above 8 MiB by at
-// most 128 MiB). dst may be nil.
+// Decompress appends the decompressed src to dst, which may be nil. It returns dst unchanged with
+// ErrTooLarge above maxBytes, or *Corrupt for invalid input.
+//
+// Declared sizes are not trusted. Memory grows with the actual output and exceeds the cap only
+// slightly, or by up to 128 MiB for zstd windows above 8 MiB.
 func Decompress(dst []byte, c Codec, src []byte, maxBytes int) ([]byte, error) {
 	if c == None {
 		if len(src) > maxBytes {
@@ -115,15 +119,15 @@ func decodeError(c Codec, err error) error {
 	return &Corrupt{Codec: c, Err: err}
 }
 
-// minReadBytes is the room offered to a decoder that produces as much as there is room for.
+// minReadBytes is the minimum spare capacity offered to a streaming decoder.
 const minReadBytes = 4 << 10
 
 // source yields decompressed bytes piece by piece.
 type source interface {
-	// fill appends the next bytes to dst: a decoder of blocks grows dst as needed, others use the room that is there, of
-	// which the caller provides at least minReadBytes. It may append nothing. io.EOF, alone or with the last bytes, ends it.
+	// fill appends zero or more decompressed bytes to dst, which has at least minReadBytes of spare
+	// capacity. Block decoders grow dst as needed. io.EOF may accompany the last bytes.
 	fill(dst []byte) ([]byte, error)
-	// close gives back what was borrowed; the source is not used again.
+	// close releases pooled resources. The source must not be used again.
 	close()
 }
 
@@ -141,9 +145,9 @@ func openSource(c Codec, src []byte) (source, error) {
 	return nil, ErrUnknownCodec
 }
 
-// Compress appends src in compressed form to dst and returns it. level has Kafka's meaning and range for the codec
-// (gzip 1 to 9 or -1, lz4 1 to 17, zstd -131072 to 22); DefaultLevel stands for Kafka's default. Every Kafka client can
-// read the result.
+// Compress appends src in compressed form to dst and returns it. level has Kafka's meaning and
+// range for the codec (gzip 1 to 9 or -1, lz4 1 to 17, zstd -131072 to 22); DefaultLevel stands for
+// Kafka's default. Every Kafka client can read the result.
 func Compress(dst []byte, c Codec, level int, src []byte) ([]byte, error) {
 	switch c {
 	case None:

@@ -8,8 +8,8 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// gzipSource reads one gzip member after the other. As Java's reader does, it takes bytes after a member that do not
-// begin another one for the end.
+// gzipSource reads concatenated gzip members. Like Java's reader, it ignores trailing bytes that do
+// not start a member.
 type gzipSource struct {
 	in bytes.Reader
 	z  gzip.Reader

@@ -159,7 +159,7 @@ func lz4Compress(dst []byte, level int, src []byte) ([]byte, error) {
 	return binary.LittleEndian.AppendUint32(dst, 0), nil
 }
 
-// lz4Compressor returns a block compressor for one of Kafka's levels, and what gives it back.
+// lz4Compressor returns a block compressor for a Kafka level, and a function that releases it.
 func lz4Compressor(level int) (block func(src, dst []byte) (int, error), done func()) {
 	if level <= 0 || level == lz4DefaultKafkaFast {
 		c, _ := lz4Fast.Get().(*lz4.Compressor)

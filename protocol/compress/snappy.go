@@ -77,7 +77,7 @@ func (s *snappySource) fill(dst []byte) ([]byte, error) {
 
 func (s *snappySource) close() {}
 
-// snappyBlock appends what a raw block holds.
+// snappyBlock appends a decompressed raw block.
 func snappyBlock(dst, block []byte) ([]byte, error) {
 	n, err := s2.DecodedLen(block)
 	if err != nil {

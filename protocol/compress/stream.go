@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// WindowBytes is how many bytes Stream.Peek can show at once.
+// WindowBytes is the maximum size of a Stream.Peek.
 const WindowBytes = 64 << 10
 
-// Stream shows what a compressed record batch holds piece by piece, in little memory however much there is.
+// Stream decompresses a batch incrementally in bounded memory.
 type Stream struct {
 	codec source
 	name  Codec
@@ -17,16 +17,17 @@ type Stream struct {
 	total int // decompressed so far
 	max   int
 	err   error // what ended the decompression; io.EOF if it was complete
-	keeps bool  // buffers are handed out for good, and not reused
+	keeps bool  // callers may retain buffers, so they are not reused
 }
 
-// streams keeps Streams for their buffers, which have WindowBytes of capacity and room for a decoder to write into.
+// streams pools Streams for their buffers: WindowBytes plus space for the decoder's output.
 var streams = sync.Pool{New: func() any { return &Stream{buf: make([]byte, 0, 2*WindowBytes)} }}
 
 // maxPooledBytes is the largest buffer that goes back to the pool.
 const maxPooledBytes = 2 << 20
 
-// OpenStream begins to decompress src. The stream fails with ErrTooLarge after maxBytes bytes. Close must be called.
+// OpenStream begins to decompress src. The stream fails with ErrTooLarge after maxBytes bytes.
+// Close must be called.
 func OpenStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
 	from, err := openSource(c, src)
 	if err != nil {
@@ -37,9 +38,9 @@ func OpenStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
 	return s, nil
 }
 
-// OpenKeptStream is like OpenStream, but what Peek shows may be kept: its memory is not used again. Peek may show more
-// than WindowBytes at once. Memory that is not kept is free after the next Peek or Discard, so that a large batch can be
-// walked over in little of it.
+// OpenKeptStream is OpenStream for callers that retain Peek's results, which may exceed
+// WindowBytes. Unretained memory becomes garbage after the next Peek or Discard, so a large batch
+// still streams.
 func OpenKeptStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
 	from, err := openSource(c, src)
 	if err != nil {
@@ -49,8 +50,9 @@ func OpenKeptStream(c Codec, src []byte, maxBytes int) (*Stream, error) {
 	return &Stream{codec: from, name: c, buf: make([]byte, 0, chunk), max: maxBytes, keeps: true}, nil
 }
 
-// Peek shows the next n bytes, n not above WindowBytes, or all that are left if they are fewer. They stay valid until
-// the next call of any method, unless the stream is a kept one. The error is ErrTooLarge or a *Corrupt; once reported it stays.
+// Peek returns the next n bytes, or fewer at the end. Unless the stream is from OpenKeptStream, n
+// is at most WindowBytes and the bytes are valid until the next call. The error, ErrTooLarge or a
+// *Corrupt, is sticky.
 func (s *Stream) Peek(n int) ([]byte, error) {
 	for len(s.buf)-s.at < n && s.err == nil {
 		s.fill()
@@ -61,7 +63,7 @@ func (s *Stream) Peek(n int) ([]byte, error) {
 	return s.buf[s.at:min(len(s.buf), s.at+n)], nil
 }
 
-// Buffered shows all that is decompressed and not discarded.
+// Buffered returns the decompressed bytes not yet discarded.
 func (s *Stream) Buffered() []byte { return s.buf[s.at:] }
 
 // Discard skips n bytes. It reports false if there are not as many.
@@ -82,7 +84,7 @@ func (s *Stream) Discard(n int) (bool, error) {
 	}
 }
 
-// fill decompresses some more behind what is there.
+// fill appends more decompressed bytes to the buffer.
 func (s *Stream) fill() {
 	if s.keeps {
 		s.buf = s.buf[s.at:]
@@ -107,7 +109,8 @@ func (s *Stream) fill() {
 	}
 }
 
-// Close gives back what the stream borrowed. Neither it nor what Peek returned may be used again.
+// Close releases pooled resources. It invalidates the stream and, unless it is from OpenKeptStream,
+// Peek's results.
 func (s *Stream) Close() {
 	s.codec.close()
 	s.codec = nil

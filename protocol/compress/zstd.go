@@ -13,14 +13,16 @@ import (
 )
 
 const (
-	// zstdMaxWindow is the largest window that a frame may ask for: 128 MiB, as the C and Java libraries have it by default.
+	// zstdMaxWindow is the largest window that a frame may ask for: 128 MiB, as the C and Java
+	// libraries have it by default.
 	zstdMaxWindow = 128 << 20
-	// zstdStreamWindow is the largest window that is decoded piece by piece, for that takes a buffer of the window's
-	// size. Only the levels above 19 make frames with larger ones; such a frame is decoded as a whole, into memory that
-	// grows with what it really holds, up to zstdWholeMax, and one at a time.
+	// zstdStreamWindow is the largest window for streaming, which allocates the whole window. Only
+	// levels above 19 exceed it. Such frames are decoded in one shot, one at a time, into memory
+	// that grows with the output up to zstdWholeMax.
 	zstdStreamWindow = 8 << 20
 	zstdWholeMax     = zstdMaxWindow // the library does not allow less than the window
-	// zstdWholeBytes is how much is decoded as a whole whatever the window: it is cheaper than piece by piece.
+	// zstdWholeBytes is the output size up to which one-shot decoding is used, as it is cheaper
+	// than streaming.
 	zstdWholeBytes = 4 << 20
 	// zstdBlockBytes is the most that a block can hold.
 	zstdBlockBytes = 128 << 10
@@ -31,8 +33,8 @@ var (
 	errZstdContent = errors.New("zstd: frame declares more than its blocks can hold")
 )
 
-// zstdExtent walks over the headers of the frames and blocks in src, without decoding, for an upper bound of the output
-// and for the largest window in use.
+// zstdExtent walks over the headers of the frames and blocks in src, without decoding, for an upper
+// bound of the output and for the largest window in use.
 func zstdExtent(src []byte) (bound int64, window uint64, err error) {
 	for len(src) > 0 {
 		var h zstd.Header
@@ -88,7 +90,7 @@ func zstdExtent(src []byte) (bound int64, window uint64, err error) {
 	return bound, window, nil
 }
 
-// zstdWhole has decoders for what is decoded as a whole, each for one goroutine at a time.
+// zstdWhole pools the one-shot decoders.
 var zstdWhole = sync.Pool{New: func() any {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(zstdWholeMax), zstd.WithDecoderMaxWindow(zstdMaxWindow), zstd.WithDecoderConcurrency(1))
 	assert.That(err == nil, "zstd decoder options: %v", err)
@@ -174,7 +176,8 @@ func (z *zstdSource) close() {
 	}
 }
 
-// zstdEncoders has one encoder for each of the library's levels, but the one above these, which takes up to forty times as long: producers wait for it.
+// zstdEncoders has one encoder per library level up to SpeedBestCompression. Higher ones are up to
+// forty times slower, which would stall producers.
 var zstdEncoders [zstd.SpeedBestCompression + 1]struct {
 	once sync.Once
 	e    *zstd.Encoder
