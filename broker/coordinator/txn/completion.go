@@ -5,25 +5,25 @@ import (
 	"sluice/protocol/record"
 )
 
-// Bounds of a completion.
+// Timing of a completion.
 const (
-	answerWaitMs = 1_000 // how long the answer to EndTxn waits for markers; past that the producer's next request may meet CONCURRENT_TRANSACTIONS
-	retryFirstMs = 20    // between the first two attempts to write markers; doubled with each further one
-	retryMostMs  = 1_000
+	markerWaitMs      = 1_000 // maximum wait for markers before responding; the next request may then get CONCURRENT_TRANSACTIONS
+	minRetryBackoffMs = 20    // initial backoff for marker writes; doubles on each retry
+	maxRetryBackoffMs = 1_000
 )
 
-// A completion is the way of a decided transaction to its end.
+// A completion tracks a prepared transaction until its markers and final record are written.
 type completion struct {
-	token      machine.Token // who waits for it; 0: nobody (any more)
-	outcome    Outcome       // what they are told
+	token      machine.Token // the waiting request, or 0
+	outcome    Outcome       // its response
 	unmarked   Partitions    // without a marker as far as is known
-	attempt    uint64        // names the last request to write markers
+	attempt    uint64        // id of the latest marker request
 	answerAtMs int64
 	retryAtMs  int64 // of markers, or of the end when all are written; 0: markers are being written
 	backoffMs  int64
 }
 
-// shift moves what is to come with time.
+// shift moves the deadlines.
 func (c *completion) shift(byMs int64) {
 	c.answerAtMs += byMs
 	if c.retryAtMs != 0 {
@@ -31,8 +31,8 @@ func (c *completion) shift(byMs int64) {
 	}
 }
 
-// Markers asks, in machine.Effects.Outside, for the end markers of a decided transaction to be written. What became of them comes back with
-// Machine.MarkersWritten.
+// Markers is a request, in machine.Effects.Outside, to write a prepared transaction's markers. The
+// driver reports the result with Machine.MarkersWritten.
 type Markers struct {
 	TransactionalID    string
 	Attempt            uint64 // to be given back to MarkersWritten
@@ -42,7 +42,11 @@ type Markers struct {
 	Partitions         Partitions
 }
 
-// decide has the decision logged. Markers follow once it is committed.
+// decide starts a commit or abort:
+//
+//  1. Append the PrepareCommit or PrepareAbort record and wait for it to commit.
+//  2. Write the markers, retrying with backoff.
+//  3. Append the CompleteCommit or CompleteAbort record.
 func (m *Machine) decide(id string, next *state, c *completion) machine.Effects {
 	return machine.Effects{
 		Records: []machine.Record{m.record(id, next)},
@@ -53,10 +57,10 @@ func (m *Machine) decide(id string, next *state, c *completion) machine.Effects 
 func (m *Machine) settled(nowMs int64, id string, decided *state, c *completion, err error) machine.Effects {
 	t := m.transactions[id]
 	if t == nil || t.state != decided {
-		return machine.Effects{} // the machine has been loaded anew from a log that says otherwise
+		return machine.Effects{} // a reload has replaced this state
 	}
 	if err != nil {
-		// The decision may be committed later, and is not to be forgotten until then.
+		// The record may still commit, so keep waiting for it.
 		answers := c.answer(Outcome{Err: machine.OperationError(err)})
 		return machine.Effects{
 			Answers: answers,
@@ -70,7 +74,7 @@ func (m *Machine) settled(nowMs int64, id string, decided *state, c *completion,
 func (m *Machine) complete(nowMs int64, t *transaction, c *completion) machine.Effects {
 	t.completion = c
 	c.unmarked = t.partitions
-	c.answerAtMs, c.backoffMs = nowMs+answerWaitMs, retryFirstMs
+	c.answerAtMs, c.backoffMs = nowMs+markerWaitMs, minRetryBackoffMs
 	if len(c.unmarked) == 0 {
 		return m.finish(nowMs, t)
 	}
@@ -78,7 +82,7 @@ func (m *Machine) complete(nowMs int64, t *transaction, c *completion) machine.E
 	return machine.Effects{Outside: []any{m.nextMarkers(t)}}
 }
 
-// nextMarkers is a new attempt to write what is unmarked.
+// nextMarkers starts a new attempt for the partitions without a marker.
 func (m *Machine) nextMarkers(t *transaction) Markers {
 	m.attempt++
 	t.completion.attempt, t.completion.retryAtMs = m.attempt, 0
@@ -88,7 +92,8 @@ func (m *Machine) nextMarkers(t *transaction) Markers {
 	}
 }
 
-// MarkersWritten takes note of an attempt to write markers: all are written, or can never be, but for those that are left to try again.
+// MarkersWritten records the result of a marker attempt. left holds the partitions to retry; the
+// others succeeded or failed permanently.
 func (m *Machine) MarkersWritten(nowMs int64, transactionalID string, attempt uint64, left Partitions) machine.Effects {
 	t := m.transactions[transactionalID]
 	if t == nil || t.completion == nil || t.completion.attempt != attempt {
@@ -106,11 +111,11 @@ func (m *Machine) MarkersWritten(nowMs int64, transactionalID string, attempt ui
 func (m *Machine) retryLater(nowMs int64, t *transaction) {
 	c := t.completion
 	c.retryAtMs = nowMs + c.backoffMs
-	c.backoffMs = min(2*c.backoffMs, retryMostMs)
+	c.backoffMs = min(2*c.backoffMs, maxRetryBackoffMs)
 	m.scheduleCompletion(t)
 }
 
-// scheduleCompletion sets the timer to what comes next, if there is anything but markers to wait for.
+// scheduleCompletion sets the timer to the next response or retry deadline, if any.
 func (m *Machine) scheduleCompletion(t *transaction) {
 	c := t.completion
 	switch {
@@ -123,8 +128,8 @@ func (m *Machine) scheduleCompletion(t *transaction) {
 	}
 }
 
-// carryOn is the timer of a completion.
-func (m *Machine) carryOn(nowMs int64, t *transaction) machine.Effects {
+// advanceCompletion handles a completion's timer.
+func (m *Machine) advanceCompletion(nowMs int64, t *transaction) machine.Effects {
 	effects := machine.Effects{AtOnce: true} // the decision is committed
 	c := t.completion
 	if c.answerAtMs <= nowMs {
@@ -142,8 +147,9 @@ func (m *Machine) carryOn(nowMs int64, t *transaction) machine.Effects {
 	return effects
 }
 
-// finish ends a transaction whose markers are written. As long as the log refuses that, it is tried again; the markers are not. Who waits for the end need not
-// wait for its record: what follows in the log is committed only after it, and another coordinator that does not find it writes the markers again.
+// finish appends the final record once all markers are written, retrying only that append. The
+// response need not wait for it: later records commit after it, and a new coordinator that lacks it
+// rewrites the markers.
 func (m *Machine) finish(nowMs int64, t *transaction) machine.Effects {
 	m.retryLater(nowMs, t)
 	return machine.Effects{
@@ -166,7 +172,7 @@ func (s *state) completed(nowMs int64) *state {
 	return next
 }
 
-// answer tells who waits, once.
+// answer responds to the waiting request, at most once.
 func (c *completion) answer(o Outcome) []machine.Answer {
 	if c.token == 0 {
 		return nil

@@ -14,13 +14,14 @@ type EndRequest struct {
 	TransactionalID string
 	Producer        machine.Producer
 	Commit          bool
-	// TransactionVersion is that of the client: from record.TransactionsV2 on it takes the epoch of its next transaction from the answer.
+	// TransactionVersion is the client's. From record.TransactionsV2, the response carries its next
+	// epoch.
 	TransactionVersion int16
-	NewProducerID      record.ProducerID // one to give out, or record.NoProducerID: see ErrNeedProducerID
+	NewProducerID      record.ProducerID // an unused id, or record.NoProducerID; see ErrNeedProducerID
 }
 
-// EndTxn decides the producer's transaction. Answers other than errors come as an Outcome for the token: once the decision is committed and
-// all markers are written, or have been under way for long enough.
+// EndTxn commits or aborts the producer's transaction. Unless it returns an error, token gets an
+// Outcome once the decision is committed and the markers are written or markerWaitMs has passed.
 func (m *Machine) EndTxn(nowMs int64, req EndRequest, token machine.Token) (machine.Effects, error) {
 	t := m.transactions[req.TransactionalID]
 	if t == nil {
@@ -36,13 +37,13 @@ func (m *Machine) EndTxn(nowMs int64, req EndRequest, token machine.Token) (mach
 	switch {
 	case err != nil:
 		return machine.Effects{}, err
-	case next == nil: // it has been ended in this way before
+	case next == nil: // retry of a completed request
 		return machine.Effects{Answers: []machine.Answer{{Token: token, Response: Outcome{Producer: t.identity()}}}}, nil
 	}
 	return m.decide(t.id, next, &completion{token: token, outcome: Outcome{Producer: next.completed(nowMs).identity()}}), nil
 }
 
-// endV1 is the decided state for a client that knows nothing of version 2; nil when there is nothing to be done.
+// endV1 returns the prepared state for a client before version 2, or nil for a retry.
 func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 	switch {
 	case t.producerID != req.Producer.ID:
@@ -61,8 +62,8 @@ func (t *transaction) endV1(nowMs int64, req EndRequest) (*state, error) {
 	return nil, kerr.InvalidTxnState
 }
 
-// endV2 is the decided state for a client of version 2; nil when the request has been carried out before. There each end of a transaction
-// takes an epoch, by which one that is sent again is told from the next.
+// endV2 returns the prepared state for a version 2 client, or nil for a retry. Each EndTxn bumps
+// the epoch, which distinguishes a retry from the next request.
 func (t *transaction) endV2(nowMs int64, req EndRequest) (*state, error) {
 	rotated := t.prevProducerID == req.Producer.ID && req.Producer.Epoch == lastUsableEpoch && t.epoch == 0
 	again := rotated || int32(t.epoch) == int32(req.Producer.Epoch)+1
@@ -80,7 +81,8 @@ func (t *transaction) endV2(nowMs int64, req EndRequest) (*state, error) {
 	case again || req.Commit:
 		return nil, kerr.InvalidTxnState
 	}
-	// The client aborts without knowing that nothing of its transaction has come here. The epoch fences what may still be under way.
+	// The client aborts a transaction that never reached the coordinator. The bump fences requests
+	// in flight.
 	next, err := t.endAndBump(nowMs, false, req.NewProducerID)
 	if err == nil {
 		next.startMs, next.partitions = nowMs, nil
@@ -97,7 +99,8 @@ func (t *transaction) decided(nowMs int64, commit bool) *state {
 	return next
 }
 
-// endAndBump is the decided state with the epoch of the next transaction, or with a new producer id to come when epochs are used up.
+// endAndBump returns the prepared state with the next epoch, and a new producer id if epochs are
+// exhausted.
 func (t *transaction) endAndBump(nowMs int64, commit bool, newProducerID record.ProducerID) (*state, error) {
 	next := t.decided(nowMs, commit)
 	next.nextProducerID = record.NoProducerID
@@ -115,7 +118,7 @@ func (t *transaction) endAndBump(nowMs int64, commit bool, newProducerID record.
 	return next, nil
 }
 
-// fence is the state that aborts an open transaction in place of its producer, which cannot go on with its epoch.
+// fence returns the state that aborts an open transaction and fences its producer.
 func (m *Machine) fence(nowMs int64, t *transaction, newProducerID record.ProducerID) (*state, error) {
 	if m.config().TransactionVersion >= record.TransactionsV2 {
 		return t.endAndBump(nowMs, false, newProducerID)
@@ -128,11 +131,10 @@ func (m *Machine) fence(nowMs int64, t *transaction, newProducerID record.Produc
 	return next, nil
 }
 
-// retryAbortMs is how long a transaction that is to be aborted waits before that is tried again, for want of a producer id or because the log
-// refuses records.
+// retryAbortMs is the delay before retrying an abort that lacked a producer id or failed to append.
 const retryAbortMs = 1_000
 
-// timeOut aborts a transaction that has been open for longer than its producer said.
+// timeOut aborts a transaction that exceeded its timeout.
 func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
 	t.timedOut = true
 	m.timers.Schedule(&t.timer, nowMs+retryAbortMs)
@@ -143,7 +145,7 @@ func (m *Machine) timeOut(nowMs int64, t *transaction) machine.Effects {
 	return m.decide(t.id, next, &completion{})
 }
 
-// AbortTimedOut goes on where ProducerIDNeeded asked for a producer id.
+// AbortTimedOut resumes the abort that emitted ProducerIDNeeded.
 func (m *Machine) AbortTimedOut(nowMs int64, transactionalID string, newProducerID record.ProducerID) (machine.Effects, error) {
 	t := m.transactions[transactionalID]
 	if t == nil || !t.timedOut {

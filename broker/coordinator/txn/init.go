@@ -9,27 +9,27 @@ import (
 	"sluice/protocol/record"
 )
 
-// ErrNeedProducerID is returned by an operation that cannot go on without a producer id which nobody has had. It changed nothing, and is to
-// be run again with one.
+// ErrNeedProducerID means that an operation needs an unused producer id. Nothing changed; retry
+// with one.
 var ErrNeedProducerID = errors.New("a new producer id is needed")
 
 // An InitRequest is InitProducerId with a transactional id.
 type InitRequest struct {
 	TransactionalID string
 	TimeoutMs       int32
-	Current         *machine.Producer // what the producer has and wants to keep (KIP-360); nil: nothing
-	NewProducerID   record.ProducerID // one to give out, or record.NoProducerID: see ErrNeedProducerID
+	Current         *machine.Producer // the producer's existing id and epoch (KIP-360), or nil
+	NewProducerID   record.ProducerID // an unused id, or record.NoProducerID; see ErrNeedProducerID
 }
 
-// An Outcome answers a parked InitProducerID or EndTxn.
+// An Outcome is the response to a delayed InitProducerID or EndTxn.
 type Outcome struct {
-	Producer machine.Producer // as it is to go on
+	Producer machine.Producer // the id and epoch to use next
 	Err      error            // a *kerr.Error, or nil
 }
 
-// InitProducerID makes the caller the one producer of the transactional id: with an epoch above all before, or, once these are used up, with
-// a new producer id. A transaction that is open is aborted first, and the caller told to try again once that is done; all later answers than
-// an error come as an Outcome for the token.
+// InitProducerID fences earlier producers of the transactional id by bumping the epoch, or
+// assigning a new producer id if epochs are exhausted. An open transaction is aborted first, and
+// the caller then gets CONCURRENT_TRANSACTIONS. Unless it returns an error, token gets an Outcome.
 func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Token) (machine.Effects, error) {
 	if req.TimeoutMs <= 0 || req.TimeoutMs > m.config().MaxTimeoutMs {
 		return machine.Effects{}, kerr.InvalidTransactionTimeout
@@ -57,8 +57,8 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 	return m.given(t.id, next, token), nil
 }
 
-// belongsTo says whether the producer id is this one's. A producer that was given a new one when its epochs were used up may not have heard of
-// that: then it comes with the old one.
+// belongsTo reports whether p has the current producer id, or the previous one because it missed
+// the rotation at epoch exhaustion.
 func (s *state) belongsTo(p machine.Producer) bool {
 	return p.ID == s.producerID || p.ID == s.prevProducerID && p.Epoch >= lastUsableEpoch
 }
@@ -81,7 +81,7 @@ func (m *Machine) given(id string, next *state, token machine.Token) machine.Eff
 	}
 }
 
-// initialized is the state of an idle transactional id with a producer that begins, or goes on after an error.
+// initialized returns an idle transactional id's state for a new or recovering producer.
 func (s *state) initialized(nowMs int64, req InitRequest) (*state, error) {
 	next := s.change()
 	next.status, next.partitions, next.startMs = Empty, nil, record.NoTimestamp
@@ -101,7 +101,7 @@ func (s *state) initialized(nowMs int64, req InitRequest) (*state, error) {
 	case current.Epoch == s.epoch:
 		next.epoch, next.lastEpoch = s.epoch+1, s.epoch
 	case current.Epoch == s.lastEpoch:
-		// It has asked before, and the answer was lost: it gets the same.
+		// A retry after a lost response gets the same epoch.
 	default:
 		return nil, kerr.ProducerFenced
 	}

@@ -32,8 +32,9 @@ func (m *Machine) AddPartitions(nowMs int64, req AddRequest) (machine.Effects, e
 	return machine.Effects{Records: []machine.Record{m.record(t.id, next)}}, nil
 }
 
-// check says why a producer may not work on its transaction now. That one is ending is said first, to fenced producers too, as Kafka 4.4 does:
-// the caller may go by the producer id that comes with the end.
+// check returns the error, if any, for a producer that changes its transaction. As in Kafka 4.4,
+// CONCURRENT_TRANSACTIONS comes first, even for fenced producers: the caller may already use the
+// producer id that completion assigns.
 func (t *transaction) check(p machine.Producer) error {
 	switch {
 	case t == nil:
@@ -48,8 +49,8 @@ func (t *transaction) check(p machine.Producer) error {
 	return nil
 }
 
-// VerifyPartition says whether a partition is part of the producer's transaction: nil, TRANSACTION_ABORTABLE when it is not, or why that
-// cannot be said.
+// VerifyPartition returns nil if the partition is in the producer's transaction,
+// TRANSACTION_ABORTABLE if not, or the error that prevents the check.
 func (m *Machine) VerifyPartition(transactionalID string, p machine.Producer, topic string, partition int32) error {
 	t := m.transactions[transactionalID]
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Describe returns what is known of a transactional id.
+// Describe returns the state of a transactional id.
 func (m *Machine) Describe(transactionalID string) kmsg.DescribeTransactionsResponseTransactionState {
 	d := kmsg.NewDescribeTransactionsResponseTransactionState()
 	d.TransactionalID = transactionalID
@@ -31,7 +31,7 @@ func (m *Machine) Describe(transactionalID string) kmsg.DescribeTransactionsResp
 	return d
 }
 
-// States counts the transactional ids by the state of their transaction. Each state has its number, also 0.
+// States counts transactional ids by state, including states with none.
 func (m *Machine) States() map[string]int {
 	states := make(map[string]int, len(statusNames))
 	for _, name := range statusNames {
@@ -51,7 +51,8 @@ type Filter struct {
 	pattern     *regexp.Regexp  // of the whole id; nil: all
 }
 
-// NewFilter reads the filters of a request. unknownStates are those that do not exist. An error says that the pattern is none.
+// NewFilter parses a request's filters and returns the unknown state names. It fails on an invalid
+// pattern.
 func NewFilter(req *kmsg.ListTransactionsRequest) (f *Filter, unknownStates []string, err error) {
 	f = &Filter{longerMs: req.DurationFilterMillis}
 	if len(req.ProducerIDFilters) > 0 {

@@ -1,13 +1,14 @@
-// Package txn is the transaction coordinator as a pure machine: producer ids and epochs of transactional ids, the partitions of their
-// transactions, the decision to commit or abort, and the end markers that carry it out, with the states, error codes and records of Apache
-// Kafka 4.4 in both of its protocols (version 2 of transactions is KIP-890). One Machine holds the transactional ids of one partition of
-// __transaction_state.
+// Package txn is the transaction coordinator's deterministic state machine. It manages producer ids
+// and epochs, transaction partitions, commit and abort decisions, and markers. States, error codes
+// and records follow Kafka 4.4 in both transaction protocols (version 2 is KIP-890). A Machine
+// serves one partition of __transaction_state and is not safe for concurrent use.
 //
-// State changes only when records are replayed, so that a later operation sees what an earlier one decided before that is committed. Kafka
-// answers CONCURRENT_TRANSACTIONS in that time; here the later one simply waits, as its reply is sent once its own records are committed.
+// Durable state changes only by replaying records, so an operation sees earlier uncommitted
+// decisions. Where Kafka returns CONCURRENT_TRANSACTIONS for those, the response here waits for its
+// own records to commit.
 //
-// What is not in the records is in memory only: who waits for the end of a transaction, which markers are still to be written (all of them
-// after a restart: a partition takes a marker twice without harm), timers, and the epoch that the producer had before its last one.
+// Waiting requests, timers, the producer's previous epoch and marker progress are in memory only.
+// After a restart all of a prepared transaction's markers are written again, which is harmless.
 package txn
 
 import (
@@ -21,7 +22,7 @@ import (
 // Topic is the internal topic that holds the state of transactional ids.
 const Topic = "__transaction_state"
 
-// Config is what a machine needs to know of the broker's configuration and of the cluster.
+// Config holds the broker and cluster settings that a Machine uses.
 type Config struct {
 	MaxTimeoutMs        int32 // transaction.max.timeout.ms
 	IDExpirationMs      int64 // transactional.id.expiration.ms
@@ -29,8 +30,8 @@ type Config struct {
 	TransactionVersion  int16 // finalized level of the feature transaction.version
 }
 
-// ProducerIDNeeded asks, in machine.Effects.Outside, for a producer id: for a transactional id whose transaction has run out of time and its
-// epochs of numbers. It comes back with Machine.AbortTimedOut.
+// ProducerIDNeeded is a request, in machine.Effects.Outside, for a producer id to abort a timed-out
+// transaction whose epochs are exhausted. The driver passes it to Machine.AbortTimedOut.
 type ProducerIDNeeded struct{ TransactionalID string }
 
 // timer belongs to a transaction or, with a nil Value, to the machine.
@@ -42,19 +43,20 @@ type Machine struct {
 
 	transactions map[string]*transaction
 	timers       timerheap.Heap[*transaction]
-	expiry       timer // the next look for transactional ids to forget
+	expiry       timer // the next check for expired transactional ids
 	attempt      uint64
 }
 
-// New returns a machine without transactional ids. config is asked anew by each operation.
+// New returns an empty machine. Each operation calls config.
 func New(config func() *Config) *Machine {
 	return &Machine{config: config, transactions: map[string]*transaction{}}
 }
 
-// Loaded carries on with transactions that were decided before: their markers are written once more. Those that are open have their timers.
+// Loaded resumes prepared transactions by rewriting their markers. Replay has set the timers of
+// ongoing ones.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	m.timers.Schedule(&m.expiry, nowMs+m.config().IDExpirationCheckMs)
-	m.attempt = uint64(nowMs) << 20 // so that what an earlier machine of this partition asked for is not taken for an answer to this one
+	m.attempt = uint64(nowMs) << 20 // distinguishes results meant for an earlier machine of this partition
 	var decided []string
 	for _, id := range m.ids() {
 		if m.transactions[id].status.deciding() {
@@ -67,14 +69,14 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	return machine.Effects{Settled: func(nowMs int64, err error) machine.Effects { return m.resume(nowMs, decided, err) }}
 }
 
-// resume writes the markers of transactions that the log had decided, now that it is certain that the decisions are committed.
+// resume schedules the markers of loaded decisions once they are known to be committed.
 func (m *Machine) resume(nowMs int64, decided []string, err error) machine.Effects {
 	if err != nil { // not yet
 		return machine.Effects{Settled: func(nowMs int64, err error) machine.Effects { return m.resume(nowMs, decided, err) }}
 	}
 	for _, id := range decided {
 		if t := m.transactions[id]; t != nil && t.status.deciding() && t.completion == nil {
-			t.completion = &completion{unmarked: t.partitions, retryAtMs: nowMs, backoffMs: retryFirstMs}
+			t.completion = &completion{unmarked: t.partitions, retryAtMs: nowMs, backoffMs: minRetryBackoffMs}
 			m.scheduleCompletion(t)
 		}
 	}
@@ -93,7 +95,7 @@ func (m *Machine) Expire(nowMs int64) (machine.Effects, bool) {
 	case t == &m.expiry:
 		return m.expireIDs(nowMs), true
 	case t.Value.completion != nil:
-		return m.carryOn(nowMs, t.Value), true
+		return m.advanceCompletion(nowMs, t.Value), true
 	case t.Value.status == Ongoing:
 		return m.timeOut(nowMs, t.Value), true
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Partitions are a set of partitions: topics by name, partitions ascending. It does not change.
+// Partitions is an immutable set, sorted by topic and partition.
 type Partitions []TopicPartitions
 
 // TopicPartitions are partitions of one topic.
@@ -14,7 +14,7 @@ type TopicPartitions struct {
 	Partitions []int32
 }
 
-// Contains says whether a partition is in the set.
+// Contains reports whether a partition is in the set.
 func (p Partitions) Contains(topic string, partition int32) bool {
 	i, found := p.find(topic)
 	if !found {
@@ -39,7 +39,7 @@ func (p Partitions) find(topic string) (int, bool) {
 	return slices.BinarySearchFunc(p, topic, func(t TopicPartitions, name string) int { return cmp.Compare(t.Topic, name) })
 }
 
-// With returns the set with more in it, which may be in any order.
+// With returns the union with added, which may be unsorted.
 func (p Partitions) With(added ...TopicPartitions) Partitions {
 	all := slices.Concat(p, added)
 	slices.SortStableFunc(all, func(a, b TopicPartitions) int { return cmp.Compare(a.Topic, b.Topic) })

@@ -11,14 +11,14 @@ import (
 	"sluice/protocol/record"
 )
 
-// A stateRecord says what state a transactional id is in. A nil state is the tombstone.
+// A stateRecord holds a transactional id's state, or nil for a tombstone.
 type stateRecord struct {
 	id      string
 	state   *state
 	version int16 // of the record's value
 }
 
-// record has the state logged, in the version of the value that fits the cluster's version of transactions.
+// record returns the record for s, versioned by the cluster's transaction.version.
 func (m *Machine) record(id string, s *state) machine.Record {
 	r := &stateRecord{id: id, state: s}
 	if m.config().TransactionVersion >= 1 {
@@ -42,7 +42,7 @@ func (r *stateRecord) AppendValue(dst []byte) ([]byte, bool) {
 	v.TimeoutMillis = s.timeoutMs
 	v.State = kmsg.TransactionState(s.status)
 	v.StartTimestamp, v.LastUpdateTimestamp = s.startMs, s.updatedMs
-	if s.status != Empty { // then the list is null
+	if s.status != Empty { // the list is null for Empty
 		v.Topics = make([]kmsg.TxnMetadataValueTopic, len(s.partitions))
 		for i, t := range s.partitions {
 			v.Topics[i].Topic, v.Topics[i].Partitions = t.Topic, t.Partitions
@@ -75,7 +75,7 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	return r, nil
 }
 
-// parseState takes a record's state in, and refuses one that no coordinator can have written.
+// parseState converts and validates a record's state.
 func parseState(v *kmsg.TxnMetadataValue) (*state, error) {
 	s := &state{
 		producerID: record.ProducerID(v.ProducerID), prevProducerID: record.ProducerID(v.PreviousProducerID), nextProducerID: record.ProducerID(v.NextProducerID),
@@ -116,14 +116,14 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 		t.timer.Value = t
 		m.transactions[logged.id] = t
 	}
-	goesOn := t.state != nil && t.status == Ongoing
+	wasOngoing := t.state != nil && t.status == Ongoing
 	t.state = logged.state
 	t.completion = nil
 	switch {
 	case t.status != Ongoing:
 		m.timers.Cancel(&t.timer)
 		t.timedOut = false
-	case !goesOn: // else the timer is set, and may have moved with the clock since
+	case !wasOngoing: // else the timer is set, and may have moved with the clock since
 		m.timers.Schedule(&t.timer, t.startMs+int64(t.timeoutMs)+1)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// Status is how far the current transaction of a transactional id is.
+// Status is the state of a transactional id's current transaction.
 type Status int8
 
 // The statuses, numbered as in Kafka's records.
@@ -22,7 +22,7 @@ const (
 
 var statusNames = [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"}
 
-// transientStatusNames are states of Kafka that never show, and may be asked for all the same.
+// transientStatusNames are Kafka states that never appear but are valid in filters.
 var transientStatusNames = [...]string{"Dead", "PrepareEpochFence"}
 
 func (s Status) String() string { return statusNames[s] }
@@ -30,19 +30,19 @@ func (s Status) String() string { return statusNames[s] }
 // deciding says that the outcome is fixed and markers are being written.
 func (s Status) deciding() bool { return s == PrepareCommit || s == PrepareAbort }
 
-// idle says that no transaction is under way.
+// idle reports whether no transaction is in progress.
 func (s Status) idle() bool { return s == Empty || s == CompleteCommit || s == CompleteAbort }
 
 // lastUsableEpoch is the last one that a producer may be given; the one above it is left to fence it.
 const lastUsableEpoch = math.MaxInt16 - 1
 
-// A state is what a transactional id's record says. It does not change.
+// A state is the immutable content of a transactional id's record.
 type state struct {
 	producerID, prevProducerID record.ProducerID // prevProducerID is the one before the last change of state
-	nextProducerID             record.ProducerID // that the producer gets with the end of this transaction; record.NoProducerID: it keeps its own
+	nextProducerID             record.ProducerID // assigned when this transaction completes, unless record.NoProducerID
 	epoch                      record.ProducerEpoch
-	lastEpoch                  record.ProducerEpoch // that the producer had before it was given this one, if both are its own; not in the record
-	clientTransactionVersion   int16                // as the client, or who aborted for it, understood transactions
+	lastEpoch                  record.ProducerEpoch // the same producer's previous epoch; not persisted
+	clientTransactionVersion   int16                // the client's, or the coordinator's if it aborted
 	timeoutMs                  int32
 	status                     Status
 	partitions                 Partitions
@@ -59,12 +59,12 @@ func (s *state) change() *state {
 	return &next
 }
 
-// A transaction is a transactional id with its state, and what is known about it in memory only.
+// A transaction holds a transactional id's durable and in-memory state.
 type transaction struct {
 	id string
 	*state
-	timer      timer       // Ongoing: when its time is up; while a completion is under way: the next step of that
-	timedOut   bool        // Ongoing: its time is up, by a clock that startMs need not go by any more
+	timer      timer       // the timeout while Ongoing, otherwise the completion's next step
+	timedOut   bool        // the timeout fired; startMs is unreliable after a clock change
 	completion *completion // nil while there is none
 }
 
