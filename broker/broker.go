@@ -29,6 +29,8 @@ import (
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
+	"sluice/broker/internal/share"
+	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
@@ -93,6 +95,9 @@ type role struct {
 	scrubber     *scrub.Scrubber
 	groups       *coordhost.Groups
 	transactions *coordhost.Transactions
+	shareStates  *coordhost.ShareStates
+	shares       *share.Leader
+	shareOffsets *shareadmin.Offsets
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -171,6 +176,8 @@ func (b *Broker) followReplicas(d *metadata.Delta) {
 	b.fetchers.Apply(d)
 	b.groups.Apply(d)
 	b.transactions.Apply(d)
+	b.shareStates.Apply(d)
+	b.shares.Apply(d)
 }
 
 // followOpened calls followReplicas for replicas whose creation was delayed by a full disk.

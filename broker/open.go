@@ -251,10 +251,13 @@ func (b *Broker) openCoordinators() {
 		Groups: b.groups, Waiting: b.waiting, Image: node.Image, NowMs: b.clock.NowMs, Log: b.log,
 	}
 	b.transactions = coordhost.NewTransactions(node, markers, b.producerIDs)
+	b.openShares(node)
 	b.closers = append(b.closers, b.closeCoordinators)
 }
 
 func (r *role) closeCoordinators() error {
+	r.shares.Close()
+	r.shareStates.Close()
 	r.transactions.Close()
 	r.groups.Close()
 	return nil
@@ -272,6 +275,7 @@ func (b *Broker) serveClients() error {
 	deps.Listeners = advertise.NewResolver(b.advertised(), b.config.PublishedPort, int(b.config.ForwardedPort))
 	deps.Deleted = &b.deleted
 	deps.Groups, deps.Transactions, deps.ProducerIDs = b.groups, b.transactions, b.producerIDs
+	deps.Shares, deps.ShareStates, deps.ShareOffsets = b.shares, b.shareStates, b.shareOffsets
 	started := b.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return b.clock.Elapsed() - started }
 	deps.CheckSSL = b.tls.Check
@@ -286,7 +290,9 @@ func (b *Broker) serveClients() error {
 		Groups: b.groups.Runtime, Rebalances: b.groups.Rebalances, Transactions: b.transactions.Runtime,
 		Clock: b.clock, Log: b.log,
 	}
-	b.metrics.SetState(node.Metrics())
+	state := node.Metrics()
+	state.Share = b.shares.Metrics
+	b.metrics.SetState(state)
 	if err := b.clients.listen(); err != nil {
 		return err
 	}

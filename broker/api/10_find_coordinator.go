@@ -1,12 +1,16 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/share/sharestate"
 )
 
 // FindCoordinator, versions 0 to 6.
@@ -15,22 +19,23 @@ import (
 //	(KIP-932).
 //
 // Groups (key type 0) are answered with the leader of their partition of __consumer_offsets, transactional ids (key type 1) with that of theirs
-// of __transaction_state. The first request creates the topic.
+// of __transaction_state. Share partitions (key type 2) map to __share_group_state. The first request creates the topic.
 //
 // Differences from Apache Kafka: Kafka answers the request that creates the topic with COORDINATOR_NOT_AVAILABLE, and the client has to
-// ask again; we answer when the topic is there. Share groups are not served yet: key type 2 is INVALID_REQUEST, as unknown ones are, so that
-// clients fail at once instead of waiting for a coordinator.
+// ask again; we answer when the topic is there.
 
 const (
 	coordinatorOfGroup       = 0
 	coordinatorOfTransaction = 1
+	coordinatorOfShare       = 2
+	firstShareCoordinator    = 6 // the version that knows coordinatorOfShare
 	firstFindManyCoordinator = 4 // the version of FindCoordinator with several keys
 	noNodeID                 = -1
 )
 
 func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequest) Reply {
 	topic := coordinatorTopic(request.CoordinatorType)
-	if topic == "" {
+	if topic == "" || topic == backend.ShareStateTopic && (c.Version < firstShareCoordinator || !slices.ContainsFunc(request.CoordinatorKeys, isShareKey)) {
 		return Respond(h.coordinators(c, request, topic, kerr.InvalidRequest))
 	}
 	none := c.Version >= firstFindManyCoordinator && len(request.CoordinatorKeys) == 0
@@ -42,6 +47,11 @@ func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequ
 	})
 }
 
+func isShareKey(key string) bool {
+	_, ok := sharestate.ParseCoordinatorKey(key)
+	return ok
+}
+
 // coordinatorTopic is the topic that holds what a type of coordinators knows; empty for types that are not served.
 func coordinatorTopic(coordinatorType int8) string {
 	switch coordinatorType {
@@ -49,6 +59,8 @@ func coordinatorTopic(coordinatorType int8) string {
 		return group.Topic
 	case coordinatorOfTransaction:
 		return txn.Topic
+	case coordinatorOfShare:
+		return backend.ShareStateTopic
 	}
 	return ""
 }
@@ -78,6 +90,12 @@ func (h *Handlers) coordinators(c *Context, request *kmsg.FindCoordinatorRequest
 // coordinator finds the coordinator of a group or transactional id.
 func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key string, failed error) kmsg.FindCoordinatorResponseCoordinator {
 	found := kmsg.FindCoordinatorResponseCoordinator{NodeID: noNodeID, Port: noNodeID, ErrorMessage: new(string)}
+	if topicName == backend.ShareStateTopic {
+		parsed, ok := sharestate.ParseCoordinatorKey(key)
+		if key = sharestate.CoordinatorKey(parsed); !ok {
+			failed = kerr.InvalidRequest
+		}
+	}
 	if failed != nil {
 		found.ErrorCode, found.ErrorMessage = c.errorFor(failed)
 		return found

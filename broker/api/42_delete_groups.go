@@ -27,11 +27,20 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 		complete(response)
 	})
 	for i, id := range ids {
+		hasShareState := false
 		h.submitGroup(id, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
+			hasShareState = m.HasShareState(id)
 			deleted, effects := m.DeleteGroups(nowMs, ids[i:i+1])
 			results[i] = deleted[0]
 			return effects, nil
 		}, func(err error) {
+			if err == nil && hasShareState && h.ShareOffsets != nil { // the machine has refused
+				go func() {
+					results[i].ErrorCode = c.code(h.ShareOffsets.DeleteGroup(id))
+					all.done()
+				}()
+				return
+			}
 			if err != nil {
 				results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.code(err)}
 			}

@@ -26,6 +26,8 @@ import (
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/share"
+	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
@@ -59,6 +61,11 @@ type Deps struct {
 
 	// TopicPeers checks that other brokers serve a new topic. If nil, CreateTopics does not wait.
 	TopicPeers backend.Peers
+	// Share groups are disabled if these are nil.
+	Shares       *share.Leader
+	ShareStates  backend.ShareStates
+	ShareOffsets *shareadmin.Offsets
+
 	// CheckSSL validates the certificates that a config change names. It may be nil.
 	CheckSSL func(next *config.Broker) error
 	// ProducerIDs is shared with the transaction coordinator. If nil, New creates one.

@@ -58,6 +58,20 @@ var rows = []row{
 	route(kmsg.ListConfigResources, 0, 1, (*Handlers).listConfigResources),
 	route(kmsg.DescribeTopicPartitions, 0, 0, (*Handlers).describeTopicPartitions),
 
+	// Share groups.
+	route(kmsg.ShareGroupHeartbeat, 1, 1, (*Handlers).shareGroupHeartbeat),
+	route(kmsg.ShareGroupDescribe, 1, 1, (*Handlers).shareGroupDescribe),
+	route(kmsg.ShareFetch, 1, 2, (*Handlers).shareFetch),
+	route(kmsg.ShareAcknowledge, 1, 2, (*Handlers).shareAcknowledge),
+	route(kmsg.DescribeShareGroupOffsets, 0, 1, (*Handlers).describeShareGroupOffsets),
+	route(kmsg.AlterShareGroupOffsets, 0, 0, (*Handlers).alterShareGroupOffsets),
+	route(kmsg.DeleteShareGroupOffsets, 0, 0, (*Handlers).deleteShareGroupOffsets),
+	route(kmsg.InitializeShareGroupState, 0, 0, (*Handlers).initializeShareGroupState),
+	route(kmsg.ReadShareGroupState, 0, 0, (*Handlers).readShareGroupState),
+	route(kmsg.WriteShareGroupState, 0, 1, (*Handlers).writeShareGroupState),
+	route(kmsg.DeleteShareGroupState, 0, 0, (*Handlers).deleteShareGroupState),
+	route(kmsg.ReadShareGroupStateSummary, 0, 1, (*Handlers).readShareGroupStateSummary),
+
 	// The metadata quorum.
 	route(kmsg.Fetch, 4, 18, (*Handlers).fetchMetadata).on(ControllerListener),
 	route(kmsg.Vote, 0, 2, (*Handlers).vote).on(ControllerListener),

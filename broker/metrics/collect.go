@@ -15,6 +15,7 @@ type State struct {
 	Lags        func(yield func(Lag) bool)       // committed offsets of those groups, in partitions that this broker leads
 	Cleaner     func() Cleaner
 	Scrubber    func() Scrubber
+	Share       func() Share
 	Replication func() Replication
 	// TransactionalIDs are how many this broker coordinates, by the state of their transaction.
 	TransactionalIDs func(yield func(state string, ids int) bool)
@@ -156,6 +157,9 @@ func (s *State) collect(emit page) {
 		emit.send(isrFailures, float64(r.ISRFailures))
 		emit.send(fetcherFailed, float64(r.FailedPartitions))
 		emit.send(fetcherMaxLag, float64(r.MaxLag))
+	}
+	if s.Share != nil {
+		s.Share().collect(emit)
 	}
 	if s.Scrubber != nil {
 		s.Scrubber().collect(emit)

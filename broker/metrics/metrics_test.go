@@ -61,6 +61,9 @@ func populated() *Broker {
 		Replication: func() Replication {
 			return Replication{ISRShrinks: 5, ISRExpands: 4, ISRFailures: 1, FailedPartitions: 2, MaxLag: 7}
 		},
+		Share: func() Share {
+			return Share{Acknowledged: map[string]int64{"accept": 1}, Partitions: []SharePartition{{Group: "g", Topic: "orders"}}}
+		},
 		Scrubber: func() Scrubber {
 			return Scrubber{Passes: 1, Damaged: []DamagedFile{{Topic: "orders", File: "/d1/orders-0/0.log", Offsets: 1}}}
 		},

@@ -67,6 +67,13 @@ const (
 	cleanerRead
 	cleanerWritten
 	cleanerRemoved
+	shareSessions
+	shareAcknowledged
+	shareLockTimeouts
+	shareDeadLetters
+	shareLostDeadLetters
+	shareLocked
+	shareLag
 	scrubPasses
 	scrubLastPass
 	scrubBytes
@@ -175,6 +182,21 @@ var table = [rowCount]Row{
 		"Bytes of segments that compaction has written.", "kafka.log:type=LogCleaner,name=cleaner-recopy-percent"},
 	cleanerRemoved: {"sluice_cleaner_removed_records_total", Counter, "records", nil,
 		"Records that compaction has left out.", ""},
+
+	shareSessions: {"sluice_share_sessions", Gauge, "sessions", nil,
+		"Open share sessions.", ""},
+	shareAcknowledged: {"sluice_share_acknowledged_records_total", Counter, "records", []string{"type"},
+		"Records that share consumers acknowledged: accept, release, reject, renew or gap.", ""},
+	shareLockTimeouts: {"sluice_share_lock_timeouts_total", Counter, "records", nil,
+		"Records whose acquisition lock timed out.", ""},
+	shareDeadLetters: {"sluice_share_dead_letters_total", Counter, "records", nil,
+		"Dead letters written.", ""},
+	shareLostDeadLetters: {"sluice_share_dead_letters_lost_total", Counter, "records", nil,
+		"Records archived although their dead letter could not be written.", ""},
+	shareLocked: {"sluice_share_locked_records", Gauge, "records", []string{"group", "partition", "topic"},
+		"Records that members of a share group hold.", ""},
+	shareLag: {"sluice_share_lag_records", Gauge, "records", []string{"group", "partition", "topic"},
+		"Unfinished records of a share partition, while its group has a session on the partition's leader.", ""},
 
 	scrubPasses: {"sluice_scrub_passes_total", Counter, "passes", nil,
 		"Completed scrubber passes over all logs.", ""},

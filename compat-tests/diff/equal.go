@@ -132,6 +132,9 @@ func withoutSizes(v reflect.Value) reflect.Value {
 	topic.Partitions = slices.Clone(topic.Partitions)
 	for i := range topic.Partitions {
 		topic.Partitions[i].Size = min(topic.Partitions[i].Size, 1)
+		if topic.Topic == "__share_group_state" {
+			topic.Partitions[i].Size = 0 // random topic IDs decide which partitions are used
+		}
 	}
 	return reflect.ValueOf(&topic).Elem()
 }

@@ -78,6 +78,21 @@ var rules = map[string]rule{
 	"FetchResponse.Topics[].Partitions[].RecordBatches":                            batches,
 
 	// Consumer groups: generated ids, and lists that Kafka builds from hash maps.
+	"ShareFetchResponse.Topics[].TopicID":                                                topicID,
+	"ShareAcknowledgeResponse.Topics[].TopicID":                                          topicID,
+	"AlterShareGroupOffsetsResponse.Topics[].TopicID":                                    topicID,
+	"DeleteShareGroupOffsetsResponse.Topics[].TopicID":                                   topicID,
+	"InitializeShareGroupStateResponse.Topics[].TopicID":                                 topicID,
+	"ReadShareGroupStateResponse.Topics[].TopicID":                                       topicID,
+	"WriteShareGroupStateResponse.Topics[].TopicID":                                      topicID,
+	"DeleteShareGroupStateResponse.Topics[].TopicID":                                     topicID,
+	"ReadShareGroupStateSummaryResponse.Topics[].TopicID":                                topicID,
+	"DescribeShareGroupOffsetsResponse.Groups[].Topics[].TopicID":                        topicID,
+	"ShareGroupHeartbeatResponse.Assignment.TopicPartitions[].TopicID":                   topicID,
+	"ShareGroupDescribeResponse.Groups[].Members[].Assignment.TopicPartitions[].TopicID": topicID,
+	"ShareFetchResponse.Topics[].Partitions[].Records":                                   batches,
+	"ShareGroupDescribeResponse.Groups":                                                  sorted("GroupID"),
+
 	"ConsumerGroupHeartbeatResponse.MemberID":                                                        memberID,
 	"ConsumerGroupDescribeResponse.Groups":                                                           sorted("Group"),
 	"ConsumerGroupDescribeResponse.Groups[].Members":                                                 sorted("MemberType", "MemberID"),

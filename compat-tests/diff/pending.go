@@ -22,10 +22,7 @@ type exemption struct {
 
 // exemptions are by the name under which they are met: a feature, a topic, a change of a subject. The last is of no name, and for those who add the API.
 var exemptions = map[string]exemption{
-	"share.version":       {kmsg.ShareGroupHeartbeat, "the feature of share groups"},
-	"__share_group_state": {kmsg.ReadShareGroupState, "the topic of the share coordinator, which Apache Kafka makes at the first request"},
-	"CoordinatorType = 2": {kmsg.ReadShareGroupState, "what FindCoordinator answers of the share coordinator"},
-	"no rights":           {kmsg.CreateACLs, "the answer to one who is not allowed to ask; each subject then gets the request of a principal without rights"},
+	"no rights": {kmsg.CreateACLs, "the answer to one who is not allowed to ask; each subject then gets the request of a principal without rights"},
 }
 
 // exempt says whether something is not compared yet. A second Apache Kafka serves every API, but the scenarios are not written for that.

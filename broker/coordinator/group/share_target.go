@@ -2,6 +2,7 @@ package group
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"sluice/broker/coordinator/internal/assignor"
@@ -18,17 +19,23 @@ func (g *shareGroup) assignable(topics *Topics) *Topics {
 }
 
 // advanceShareEpoch bumps the group epoch if why names an event, or if subscribed partitions have
-// been created, initialized or deleted. It returns the event behind the bump, if there is one.
+// been created, initialized or deleted. It returns the event, if there is one.
 func (o *op) advanceShareEpoch(g *shareGroup, why cause) (event string) {
 	if why.event == "" && g.hashedVersion == o.topics.Version {
 		return ""
 	}
 	g.hashedVersion = o.topics.Version
 	o.onRollback(func() { g.hashedVersion = noVersion })
-	hash := o.topics.hash(maps.Keys(g.topics)) + g.assignable(o.topics).hash(maps.Keys(g.topics))
+	// The upper half of the hash covers the topics, the lower half their initialized partitions.
+	hash := o.topics.hash(maps.Keys(g.topics))<<32 | g.assignable(o.topics).hash(maps.Keys(g.topics))&math.MaxUint32
 	if why.event == "" {
 		if hash == g.current.MetadataHash {
 			return ""
+		}
+		if hash>>32 == g.current.MetadataHash>>32 && g.target.Epoch < g.current.Epoch {
+			// The pending target will include the new partitions, so they need no epoch of their own.
+			o.write(g, logrecord.KeyShareGroupEpoch, "", &logrecord.ShareGroupEpoch{Epoch: g.current.Epoch, MetadataHash: hash})
+			return topicsChanged
 		}
 		why = cause{event: topicsChanged}
 	}

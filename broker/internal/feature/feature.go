@@ -22,7 +22,7 @@ var supported = []metadata.Feature{
 	{Name: metadata.FeatureKRaftVersion, Min: 0, Max: 1},
 	{Name: metadata.FeatureELR, Min: 0, Max: 1, Bootstrap: 1, NeedsMetadataVersion: metadata.LevelELR},
 	{Name: "group.version", Min: 0, Max: 1, Bootstrap: 1},
-	{Name: "share.version", Min: 0, Max: 2, Unserved: true},
+	{Name: "share.version", Min: 0, Max: 2, Bootstrap: 2},
 	{Name: "streams.version", Min: 0, Max: 1, Bootstrap: 1},
 	{Name: TransactionVersion, Min: 0, Max: 2, Bootstrap: 2},
 }

@@ -25,6 +25,8 @@ func decoderFor(topic string) decoder {
 		return groupRecord
 	case "__transaction_state":
 		return txnRecord
+	case "__share_group_state":
+		return shareRecord
 	}
 	return plainRecord
 }
@@ -112,6 +114,25 @@ func groupStateRecord(p *printer, r record.Record) (string, error) {
 		return text + "deleted", nil
 	}
 	return text + fields(reflect.ValueOf(value).Elem()), nil
+}
+
+func shareRecord(p *printer, r record.Record) (string, error) {
+	parsed, err := logrecord.ParseShareRecord(r.Key, r.Value)
+	if err != nil {
+		return orPlain(p, r, "", err)
+	}
+	if !parsed.Known() {
+		return plainRecord(p, r)
+	}
+	schema := "ShareSnapshot"
+	if parsed.Type == logrecord.KeyShareUpdate {
+		schema = "ShareUpdate"
+	}
+	text := fmt.Sprintf("%s group=%q topicId=%s partition=%d ", schema, parsed.Key.Group, parsed.Key.Topic, parsed.Key.Partition)
+	if parsed.Value == nil {
+		return text + "deleted", nil
+	}
+	return text + fields(reflect.ValueOf(parsed.Value).Elem()), nil
 }
 
 func txnRecord(p *printer, r record.Record) (string, error) {

@@ -176,7 +176,7 @@ func describeGroup(ctx context.Context, c *connect.Client, group string) (descri
 	}
 	l := lags[group]
 	if errors.Is(l.DescribeErr, kerr.GroupIDNotFound) {
-		return describeConsumerGroup(ctx, c, group)
+		return describeNonClassicGroup(ctx, c, group)
 	}
 	if err := refusedGroup(c, "describe", group, cmp.Or(l.DescribeErr, l.FetchErr), ""); err != nil {
 		return describedGroup{}, err

@@ -119,19 +119,19 @@ func parseChosen(where string, topics []string) (map[string][]int32, error) {
 }
 
 func resetGroup(ctx context.Context, c *connect.Client, group string, chosen map[string][]int32, to connect.Position, dryRun bool) ([]resetPartition, error) {
-	n, exists, err := members(ctx, c, group)
+	target, err := findResetTarget(ctx, c, group)
 	if err != nil {
 		return nil, err
 	}
-	if n > 0 {
+	if n := target.members; n > 0 {
 		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %s` shows them", group, count(n, "member"), group)
 	}
-	if !exists && len(chosen) == 0 {
+	if !target.exists && len(chosen) == 0 {
 		return nil, exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist: --topic TOPIC would create it", group))
 	}
 	var committed kadm.OffsetResponses
-	if exists {
-		if committed, err = c.Admin.FetchOffsets(ctx, group); err != nil {
+	if target.exists {
+		if committed, err = target.fetch(ctx, group); err != nil {
 			return nil, c.Refused("read the offsets of the group "+group, err, "")
 		}
 	}
@@ -174,7 +174,7 @@ func resetGroup(ctx context.Context, c *connect.Client, group string, chosen map
 		rows = append(rows, row)
 	}
 	if !dryRun {
-		if err := c.Admin.CommitAllOffsets(ctx, group, commit); err != nil {
+		if err := target.commit(ctx, group, commit); err != nil {
 			return nil, refusedGroup(c, "reset", group, err, "")
 		}
 	}

@@ -28,6 +28,7 @@ type consumeFlags struct {
 	max        int64
 	partitions []int
 	group      string
+	shareGroup string
 	layout     string
 	committed  bool
 	format     output.Format
@@ -67,6 +68,7 @@ Each record's value is printed as a line. -o json prints each record as one line
 	flags.Int64VarP(&o.max, "max", "n", 0, "stop after `N` records; 0 is no limit")
 	flags.IntSliceVarP(&o.partitions, "partition", "p", nil, "read only partition `N`; or several with commas")
 	flags.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer `GROUP`, and commit")
+	flags.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share `GROUP`, and accept what is printed")
 	flags.StringVarP(&o.layout, "format", "f", "", "print each record by this `LAYOUT`")
 	flags.BoolVar(&o.committed, "read-committed", false, "leave out records of transactions that were aborted or are still open")
 	o.format.AddFlag(cmd)
@@ -91,6 +93,9 @@ func (o consumeFlags) check(position connect.Position) error {
 		return exit.Usagef("--max %d: want 0 or more", o.max)
 	case o.layout != "" && o.format == output.JSON:
 		return exit.Usagef("--format and -o json both say how to print: give one")
+	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
+		return exit.Usagef("--share-group excludes --group, --partition, --until-end, --from and --read-committed; " +
+			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
 	case o.group != "" && len(o.partitions) > 0:
 		return exit.Usagef("a group's partitions are assigned to its members: leave --partition or --group away")
 	case o.group != "" && !position.IsBeginning() && !position.IsEnd():
@@ -129,6 +134,9 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // as an error of the write it lets the consumer leave its group
+	if o.shareGroup != "" {
+		return consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, format)
+	}
 	remaining := &remaining{}
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxWait(time.Second)}
 	if o.committed {

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/kafkaerr"
+	"sluice/broker/internal/share"
+)
+
+// ShareAcknowledge, versions 1 to 2: acknowledges records, and may close the share session.
+//
+// 2: renewal of locks (KIP-1222).
+//
+// A partition's acknowledgements apply together or not at all. Success means that they are saved.
+
+func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRequest) Reply {
+	if err := h.checkShareMember(request.GroupID, request.MemberID); err != nil {
+		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.code(err)})
+	}
+	if request.ShareSessionEpoch == share.OpenEpoch {
+		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: kerr.InvalidShareSessionEpoch.Code})
+	}
+	session, _, err := h.Shares.Begin(c.Context, share.SessionRequest{Group: *request.GroupID, Member: *request.MemberID, Epoch: request.ShareSessionEpoch})
+	if err != nil {
+		return Respond(&kmsg.ShareAcknowledgeResponse{ErrorCode: c.code(err)})
+	}
+	parts, settings := &shareParts{}, h.Shares.Settings(*request.GroupID)
+	for _, t := range request.Topics {
+		for _, p := range t.Partitions {
+			part := parts.get(share.ID{Topic: t.TopicID, Index: p.Partition})
+			for _, b := range p.AcknowledgementBatches {
+				part.addAck(b.FirstOffset, b.LastOffset, b.AcknowledgeTypes)
+			}
+		}
+	}
+	parts.acknowledge(h.Controller.Image(), session, settings, request.IsRenewAck)
+	if request.ShareSessionEpoch == share.CloseEpoch {
+		session.Close()
+	}
+	return c.beside(func() kmsg.Response {
+		parts.awaitSaved()
+		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
+	})
+}
+
+func (c *Context) shareAcknowledgeResponse(parts *shareParts, lockMs int32) kmsg.Response {
+	response := &kmsg.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: lockMs}
+	var nodes []kmsg.ShareFetchResponseNodeEndpoint
+	for _, topic := range parts.topics {
+		t := kmsg.ShareAcknowledgeResponseTopic{TopicID: topic[0].Topic}
+		for _, p := range topic {
+			result := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: p.Index, ErrorCode: c.code(p.ackErr), ErrorMessage: kafkaerr.Message(p.ackErr)}
+			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = c.leaderHint(p.ID, p.ackErr, &nodes)
+			t.Partitions = append(t.Partitions, result)
+		}
+		response.Topics = append(response.Topics, t)
+	}
+	for _, n := range nodes {
+		response.NodeEndpoints = append(response.NodeEndpoints, kmsg.ShareAcknowledgeResponseNodeEndpoint(n))
+	}
+	return response
+}

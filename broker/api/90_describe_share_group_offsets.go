@@ -1,0 +1,77 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/share/persister"
+	"sluice/broker/internal/share/sharestate"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
+)
+
+// DescribeShareGroupOffsets, versions 0 to 1: the start offsets of share groups.
+//
+// 1: lag (KIP-1226).
+//
+// Differences from Apache Kafka: the start offset includes the last acknowledgement; Kafka's trails
+// by one write. An unavailable share coordinator is an error, not start offset -1.
+
+func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest) Reply {
+	return c.besideReply(func() Reply {
+		var size answerSize
+		response := &kmsg.DescribeShareGroupOffsetsResponse{}
+		for _, asked := range request.Groups {
+			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
+			topics, err := h.shareTopicsToDescribe(asked)
+			g.ErrorCode, g.ErrorMessage = c.errorFor(err)
+			for _, t := range topics {
+				if !size.add(len(t.Name) + elementBytes*(1+len(t.Partitions))) {
+					return answerTooLarge()
+				}
+				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
+			}
+			response.Groups = append(response.Groups, g)
+		}
+		return Respond(response)
+	})
+}
+
+func (h *Handlers) shareTopicsToDescribe(asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
+	if !h.shareGroupsEnabled() {
+		return nil, kerr.UnsupportedVersion
+	}
+	if asked.Topics == nil {
+		if topics, err = h.ShareOffsets.Partitions(asked.GroupID); err != nil {
+			return nil, err
+		}
+		return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool { return h.topicName(t.ID) == "" }), nil
+	}
+	for _, t := range asked.Topics {
+		id, _ := h.topicLayout(t.Topic)
+		topics = append(topics, logrecord.ShareTopic{ID: id, Name: t.Topic, Partitions: t.Partitions})
+	}
+	return topics, nil
+}
+
+// topicLayout returns a topic's ID and partition count, or zeros if it does not exist.
+func (h *Handlers) topicLayout(name string) (uuid.UUID, int32) {
+	if t, ok := h.Controller.Image().Topic(name); ok {
+		return t.ID, int32(len(t.Partitions))
+	}
+	return uuid.Zero, 0
+}
+
+func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.ShareTopic) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
+	results := make([]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, len(t.Partitions))
+	persister.Each(c, len(results), func(ctx context.Context, i int) {
+		state, lag, err := h.ShareOffsets.Describe(ctx, sharestate.Key{Group: groupID, Topic: t.ID, Partition: t.Partitions[i]})
+		p := &results[i]
+		p.Partition, p.StartOffset, p.LeaderEpoch, p.Lag = t.Partitions[i], state.StartOffset, state.LeaderEpoch, lag
+		p.ErrorCode, p.ErrorMessage = c.errorFor(err)
+	})
+	return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Name, TopicID: t.ID, Partitions: results}
+}

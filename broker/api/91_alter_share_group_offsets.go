@@ -1,0 +1,56 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/share/sharestate"
+)
+
+// AlterShareGroupOffsets, version 0: sets start offsets of a share group without members, which
+// discards the delivery state of those partitions. A missing group is created.
+
+func (h *Handlers) alterShareGroupOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest) Reply {
+	return c.beside(func() kmsg.Response {
+		topics, err := h.alterShareOffsets(c, request)
+		response := &kmsg.AlterShareGroupOffsetsResponse{Topics: topics}
+		response.ErrorCode, response.ErrorMessage = c.detailedError(err)
+		return response
+	})
+}
+
+func (h *Handlers) alterShareOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest) ([]kmsg.AlterShareGroupOffsetsResponseTopic, error) {
+	if err := h.checkShareGroup(request.GroupID); err != nil {
+		return nil, err
+	}
+	results, offsets := make([]kmsg.AlterShareGroupOffsetsResponseTopic, len(request.Topics)), map[sharestate.Key]int64{}
+	for i, t := range request.Topics {
+		id, count := h.topicLayout(t.Topic)
+		results[i].Topic, results[i].TopicID = t.Topic, id
+		for _, p := range t.Partitions {
+			result := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
+			if p.Partition < 0 || p.Partition >= count {
+				result.ErrorCode, result.ErrorMessage = c.errorFor(kerr.UnknownTopicOrPartition)
+			} else {
+				offsets[sharestate.Key{Group: request.GroupID, Topic: id, Partition: p.Partition}] = p.StartOffset
+			}
+			results[i].Partitions = append(results[i].Partitions, result)
+		}
+	}
+	outcomes, err := h.ShareOffsets.Change(request.GroupID, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
+		return m.AlterShareOffsets(nowMs, request.GroupID, offsets)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range results {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; p.ErrorCode == 0 {
+				p.ErrorCode, p.ErrorMessage = c.detailedError(outcomes[t.TopicID])
+			}
+		}
+	}
+	return results, nil
+}

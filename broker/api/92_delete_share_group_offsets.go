@@ -1,0 +1,54 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/group"
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/kafkaerr"
+)
+
+// DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has for
+// whole topics. The group then starts again at share.auto.offset.reset.
+
+func (h *Handlers) deleteShareGroupOffsets(c *Context, request *kmsg.DeleteShareGroupOffsetsRequest) Reply {
+	return c.beside(func() kmsg.Response {
+		topics, err := h.deleteShareOffsets(c, request)
+		response := &kmsg.DeleteShareGroupOffsetsResponse{Topics: topics}
+		response.ErrorCode, response.ErrorMessage = c.detailedError(err)
+		return response
+	})
+}
+
+func (h *Handlers) deleteShareOffsets(c *Context, request *kmsg.DeleteShareGroupOffsetsRequest) ([]kmsg.DeleteShareGroupOffsetsResponseTopic, error) {
+	if err := h.checkShareGroup(request.GroupID); err != nil {
+		return nil, err
+	}
+	named := map[string]bool{}
+	for _, t := range request.Topics {
+		named[t.Topic] = true
+	}
+	outcomes, err := h.ShareOffsets.Change(request.GroupID, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
+		return m.DeleteShareOffsets(nowMs, request.GroupID, func(topic string) bool { return named[topic] })
+	})
+	if err != nil {
+		return nil, err
+	}
+	results := make([]kmsg.DeleteShareGroupOffsetsResponseTopic, len(request.Topics))
+	for i, t := range request.Topics {
+		id, _ := h.topicLayout(t.Topic)
+		outcome, hadState := outcomes[id]
+		switch {
+		case hadState:
+			results[i].TopicID = id
+		case id.IsZero():
+			outcome = kerr.UnknownTopicOrPartition
+		default:
+			outcome = kafkaerr.New(kerr.UnknownTopicOrPartition, "There is no offset information to delete.")
+		}
+		results[i].Topic = t.Topic
+		results[i].ErrorCode, results[i].ErrorMessage = c.detailedError(outcome)
+	}
+	return results, nil
+}

@@ -1,0 +1,132 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/broker/coordinator/group"
+	"sluice/broker/internal/kafkaerr"
+	"sluice/broker/internal/share"
+	"sluice/broker/internal/share/delivery"
+	"sluice/broker/internal/share/persister"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+)
+
+// maxShareMemberID is the length of the longest member ID of a share group, in characters.
+const maxShareMemberID = 36
+
+func (h *Handlers) shareGroupsEnabled() bool {
+	return h.Shares != nil && h.Controller.Image().FeatureLevel(group.ShareFeature) >= 1
+}
+
+// checkShareMember performs the first checks of a request from a share consumer.
+func (h *Handlers) checkShareMember(groupID, memberID *string) error {
+	switch {
+	case !h.shareGroupsEnabled():
+		return kerr.UnsupportedVersion
+	case groupID == nil || memberID == nil || *memberID == "" || utf8.RuneCountInString(*memberID) > maxShareMemberID:
+		return kerr.InvalidRequest
+	}
+	return nil
+}
+
+// checkShareGroup performs the first checks of an administrative request.
+func (h *Handlers) checkShareGroup(groupID string) error {
+	switch {
+	case !h.shareGroupsEnabled():
+		return kerr.UnsupportedVersion
+	case groupID == "":
+		return kerr.InvalidGroupID
+	}
+	return nil
+}
+
+// detailedError is errorFor, but prefers a message that is attached to err.
+func (c *Context) detailedError(err error) (int16, *string) {
+	code, message := c.errorFor(err)
+	return code, cmp.Or(kafkaerr.Message(err), message)
+}
+
+// sharePart is one partition of a ShareFetch or ShareAcknowledge request and its response.
+type sharePart struct {
+	share.Fetched
+	acks   []delivery.Ack
+	saved  <-chan error
+	ackErr error
+}
+
+// shareParts holds each partition once, grouped by topic in order of first use.
+type shareParts struct {
+	topics  [][]*sharePart
+	byTopic map[uuid.UUID]int
+	byID    map[share.ID]*sharePart
+}
+
+func (s *shareParts) get(id share.ID) *sharePart {
+	if s.byID == nil {
+		s.byID, s.byTopic = map[share.ID]*sharePart{}, map[uuid.UUID]int{}
+	}
+	if s.byID[id] == nil {
+		i, known := s.byTopic[id.Topic]
+		if !known {
+			i = len(s.topics)
+			s.byTopic[id.Topic], s.topics = i, append(s.topics, nil)
+		}
+		s.byID[id] = &sharePart{Fetched: share.Fetched{ID: id}}
+		s.topics[i] = append(s.topics[i], s.byID[id])
+	}
+	return s.byID[id]
+}
+
+func (p *sharePart) addAck(first, last int64, types []int8) {
+	p.acks = append(p.acks, delivery.Ack{Range: delivery.Range{First: first, Last: last}, Types: types})
+}
+
+// acknowledge applies the acknowledgements. It runs on the connection's reader, to keep their order.
+func (s *shareParts) acknowledge(image *metadata.Image, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
+	for id, p := range s.byID {
+		_, _, p.ackErr = persister.Locate(image, id.Topic, id.Index)
+		if !errors.Is(p.ackErr, kerr.UnknownTopicID) && !delivery.WellFormed(p.acks, mayRenew) {
+			p.ackErr = kerr.InvalidRequest
+		}
+		if p.ackErr == nil && len(p.acks) > 0 {
+			p.saved = session.Acknowledge(settings, id, p.acks)
+		}
+		p.acks = nil
+	}
+}
+
+// awaitSaved waits for the outcome of acknowledge.
+func (s *shareParts) awaitSaved() {
+	for _, p := range s.byID {
+		if p.saved != nil {
+			p.ackErr = <-p.saved
+		}
+	}
+}
+
+// leaderHint returns the partition's leader if err says that it has moved, and adds its address.
+func (c *Context) leaderHint(id share.ID, err error, nodes *[]kmsg.ShareFetchResponseNodeEndpoint) (leader, epoch int32) {
+	if !errors.Is(err, kerr.NotLeaderForPartition) {
+		return 0, 0
+	}
+	image := c.handlers.Controller.Image()
+	_, at, err := persister.Locate(image, id.Topic, id.Index)
+	if err != nil {
+		return -1, -1
+	}
+	leader = int32(at.Leader)
+	listed := slices.ContainsFunc(*nodes, func(n kmsg.ShareFetchResponseNodeEndpoint) bool { return n.NodeID == leader })
+	if endpoint, rack, ok := leaderAddress(image, c.Listener, partition.BrokerID(leader)); ok && !listed && at.Leader != c.handlers.NodeID {
+		*nodes = append(*nodes, kmsg.ShareFetchResponseNodeEndpoint{NodeID: leader, Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
+	}
+	return leader, int32(at.LeaderEpoch)
+}

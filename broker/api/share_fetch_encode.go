@@ -1,0 +1,74 @@
+package api
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/kafkaerr"
+	"sluice/broker/server"
+)
+
+// shareFetchBody encodes a ShareFetch response by hand, because kmsg would copy the records.
+type shareFetchBody struct {
+	encoded  []byte // since the last file range
+	segments []server.Segment
+	nodes    []kmsg.ShareFetchResponseNodeEndpoint
+	failed   []kmsg.ShareFetchResponseTopicPartition // for the error counters
+}
+
+// noTaggedFields ends every structure of the response.
+const noTaggedFields = 0
+
+func (c *Context) encodeShareFetch(parts *shareParts, lockMs int32) Reply {
+	dst := kbin.AppendInt32(make([]byte, 0, minResponseBytes), 0) // throttle time
+	dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, 0), nil)
+	b := shareFetchBody{encoded: kbin.AppendCompactArrayLen(kbin.AppendInt32(dst, lockMs), len(parts.topics))}
+	for _, topic := range parts.topics {
+		b.encoded = kbin.AppendCompactArrayLen(append(b.encoded, topic[0].Topic[:]...), len(topic))
+		for _, p := range topic {
+			b.addPartition(c, p)
+		}
+		b.encoded = append(b.encoded, noTaggedFields)
+	}
+	dst = kbin.AppendCompactArrayLen(b.encoded, len(b.nodes))
+	for _, n := range b.nodes {
+		dst = kbin.AppendCompactString(kbin.AppendInt32(dst, n.NodeID), n.Host)
+		dst = append(kbin.AppendCompactNullableString(kbin.AppendInt32(dst, n.Port), n.Rack), noTaggedFields)
+	}
+	options := RawOptions{Done: func() {
+		for _, p := range parts.byID {
+			p.Records.Close()
+		}
+	}}
+	if b.failed != nil {
+		options.Response = &kmsg.ShareFetchResponse{Version: c.Version, Topics: []kmsg.ShareFetchResponseTopic{{Partitions: b.failed}}}
+	}
+	return Raw(append(b.segments, server.Segment{Bytes: append(dst, noTaggedFields)}), options)
+}
+
+func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
+	dst := kbin.AppendInt32(b.encoded, p.Index)
+	for _, err := range []error{p.Err, p.ackErr} {
+		code := c.code(err)
+		dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, code), kafkaerr.Message(err))
+		if code != 0 {
+			b.failed = append(b.failed, kmsg.ShareFetchResponseTopicPartition{ErrorCode: code})
+		}
+	}
+	leader, epoch := c.leaderHint(p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)
+	dst = append(kbin.AppendInt32(kbin.AppendInt32(dst, leader), epoch), noTaggedFields)
+	dst = kbin.AppendUvarint(dst, uint32(p.Records.Bytes)+1)
+	if p.Records.Bytes > 0 {
+		b.segments = append(b.segments, server.Segment{Bytes: dst},
+			server.Segment{Source: p.Records.Source(), Offset: p.Records.Position, Length: p.Records.Bytes})
+		dst = dst[len(dst):]
+	}
+	dst = kbin.AppendCompactArrayLen(dst, len(p.Grants))
+	for _, g := range p.Grants {
+		dst = kbin.AppendInt64(kbin.AppendInt64(dst, g.First), g.Last)
+		dst = append(kbin.AppendInt16(dst, g.Deliveries), noTaggedFields)
+	}
+	b.encoded = kbin.AppendUvarint(dst, noTaggedFields)
+}

@@ -1,0 +1,74 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/kafkaerr"
+	"sluice/broker/internal/share/persister"
+	"sluice/broker/internal/share/sharestate"
+	"sluice/protocol/uuid"
+)
+
+// stateCall collects the partitions of one of the five share state RPCs.
+type stateCall struct {
+	op         sharestate.Op
+	group      string
+	requests   []sharestate.Request
+	results    []stateResult
+	emptyTopic bool
+}
+
+// stateResult fills in one partition of the response.
+type stateResult func(s sharestate.State, code int16, message *string)
+
+func (call *stateCall) add(topic uuid.UUID, index int32, s sharestate.State, result stateResult) {
+	key := sharestate.Key{Group: call.group, Topic: topic, Partition: index}
+	call.requests = append(call.requests, sharestate.Request{Op: call.op, Key: key, State: s})
+	call.results = append(call.results, result)
+}
+
+// runStateCall sends response once every partition is filled in. As in Kafka, a request without a
+// group, or with a topic that has no partitions, gets an empty response.
+func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Request, response kmsg.Response) Reply {
+	if call.group == "" || call.emptyTopic {
+		return Respond(request.ResponseKind())
+	}
+	reply, complete := c.PendingReply()
+	var size answerSize
+	all := newCountdown(len(call.requests), func() {
+		if size.over() {
+			complete(answerTooLarge())
+			return
+		}
+		complete(Respond(response))
+	})
+	topic, exists := h.Controller.Image().Topic(backend.ShareStateTopic)
+	for i, r := range call.requests {
+		var state sharestate.State
+		done := func(err error) {
+			if err != nil {
+				state = sharestate.State{Completed: -1}
+			}
+			if kafkaerr.Message(err) == nil {
+				err = machine.OperationError(err)
+			}
+			if code, message := c.detailedError(err); call.op != sharestate.Read || size.add(elementBytes*len(state.Batches)) {
+				call.results[i](state, code, message)
+			}
+			all.done()
+		}
+		if !exists || h.ShareStates == nil {
+			done(kerr.NotCoordinator)
+			continue
+		}
+		h.ShareStates.Submit(persister.StatePartition(topic, r.Key), func(m *sharestate.Machine, nowMs int64) (effects machine.Effects, err error) {
+			state, effects, err = m.Do(nowMs, r)
+			// The message tells the machine's refusal from a failure of the log with the same code.
+			return effects, kafkaerr.FromResponse(c.detailedError(err))
+		}, done)
+	}
+	return reply
+}

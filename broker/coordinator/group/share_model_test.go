@@ -1,0 +1,76 @@
+package group
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/uuid"
+)
+
+// Members come and go while topics change, writes fail and the coordinator reloads. Replay always
+// rebuilds the group, and in the end every member has work and every partition has a member.
+func TestShare_Model(t *testing.T) {
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			h, rng := newConsumerHarness(t), rand.New(rand.NewPCG(seed, 0))
+			h.skipReplayLaw = true
+			beat := func(member int, epoch int32, failed map[uuid.UUID]error) *kmsg.ShareGroupHeartbeatResponse {
+				resp, change, effects := h.m.ShareHeartbeat(h.nowMs, &ShareHeartbeatRequest{ShareGroupHeartbeatRequest: &kmsg.ShareGroupHeartbeatRequest{
+					GroupID: "g", MemberID: fmt.Sprint(member), MemberEpoch: epoch, SubscribedTopicNames: []string{topicA, topicB}[:2-member%2],
+				}})
+				if h.apply(effects); change != nil {
+					effects, _ = h.m.FinishShareChange(h.nowMs, change, failed)
+					h.apply(effects)
+				}
+				return resp
+			}
+			for range 80 {
+				h.logRefuses = rng.IntN(6) == 0
+				switch rng.IntN(12) {
+				case 0:
+					h.reload()
+				case 1:
+					h.setTopic(topicA, idA, h.layouts[topicA].Partitions+rng.Int32N(2))
+				case 2, 3:
+					h.sleep(rng.Int64N(20_000))
+				default:
+					beat(rng.IntN(9), pick[int32](rng, 0, 0, -1, 3), pick(rng, nil, map[uuid.UUID]error{idA: kerr.NotCoordinator}))
+				}
+				state := func(m *Machine) string {
+					return fmt.Sprint(m.DescribeShareGroup("g").Members, m.DescribeShareGroup("g").GroupEpoch, m.SharePartitions("g"))
+				}
+				if got, want := state(h.replayed()), state(h.m); got != want {
+					t.Fatalf("replayed %s\nlive %s", got, want)
+				}
+			}
+			h.logRefuses = false
+			covered := map[string]bool{}
+			for round := range 6 {
+				h.sleep(20_000)
+				for member := range 1 + int(seed%9) {
+					assigned := beat(member, 0, nil).Assignment.TopicPartitions // a known member may rejoin
+					if round < 5 {
+						continue
+					}
+					if len(assigned) == 0 {
+						t.Errorf("member %d is idle", member)
+					}
+					for _, topic := range assigned {
+						for _, index := range topic.Partitions {
+							covered[fmt.Sprint(topic.TopicID, index)] = true
+						}
+					}
+				}
+			}
+			if want := int(h.layouts[topicA].Partitions + 2); len(covered) != want {
+				t.Errorf("%d of %d partitions are assigned", len(covered), want)
+			}
+			h.sleep(60_000 + h.cfg.OffsetsRetentionCheckMs)
+			h.wantCode(h.deleteGroup("g"), kerr.NonEmptyGroup) // it has not expired, and has state
+		})
+	}
+}

@@ -1,0 +1,227 @@
+// Package share serves share consumers on the leader of their partitions. It keeps their sessions
+// and drives one delivery.Window per share partition: it reads the log, runs lock timers, saves
+// changes with the share coordinator and writes dead letters.
+//
+// Invariants: a share partition lives for one leader epoch and has at most one state RPC in
+// flight. An acknowledgement succeeds only once it is saved. Fetches read only batch headers; the
+// records are sent from the log's files.
+//
+// Concurrency: Leader is safe for concurrent use. Leader.mu is taken before sharePartition.mu.
+// Neither is held during I/O or while waking fetches.
+package share
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/coordinator/group"
+	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/share/delivery"
+	"sluice/broker/internal/share/persister"
+	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/metrics"
+	"sluice/internal/clock"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+// ID identifies a topic partition.
+type ID struct {
+	Topic uuid.UUID
+	Index int32
+}
+
+// Options holds the dependencies of a Leader.
+type Options struct {
+	NodeID     metadata.BrokerID
+	Config     func() *config.Broker
+	Image      func() *metadata.Image
+	Replicas   backend.Replicas
+	Waiting    *delayed.Purgatory
+	State      *persister.Client
+	Brokers    backend.Peers // for dead letters; reaches this broker too
+	Controller backend.Channel
+	Clock      clock.Clock
+	Log        *zap.Logger
+}
+
+// Leader holds this broker's share sessions and share partitions.
+type Leader struct {
+	Options
+	ctx     context.Context
+	cancel  context.CancelFunc
+	workers sync.WaitGroup
+
+	acknowledged                               [len(delivery.Tally{})]atomic.Int64
+	lockTimeouts, deadLetters, lostDeadLetters atomic.Int64
+
+	mu                          sync.Mutex
+	groups                      map[string]*shareGroup
+	sessions, sessionPartitions int
+	lastKey                     delayed.Key
+}
+
+// shareGroup keeps its partitions loaded while it has a session on this broker.
+type shareGroup struct {
+	sessions   map[string]*Session // by member ID
+	partitions map[ID]*sharePartition
+	users      map[ID]int // sessions that fetch each partition
+}
+
+// firstKey keeps the purgatory keys of share partitions apart from replica serials.
+const firstKey delayed.Key = 1 << 63
+
+// NewLeader returns a Leader without sessions.
+func NewLeader(o Options) *Leader {
+	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	return l
+}
+
+// Lifetime returns a context that ends with Close.
+func (l *Leader) Lifetime() context.Context { return l.ctx }
+
+// Settings returns a group's current configuration.
+func (l *Leader) Settings(groupID string) config.ShareDelivery {
+	image := l.Image()
+	s := l.Config().ShareDelivery(image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: groupID}))
+	if image.FeatureLevel(group.ShareFeature) < 2 {
+		s.DeadLetterTopic = ""
+	}
+	return s
+}
+
+func rulesOf(s config.ShareDelivery) delivery.Rules {
+	return delivery.Rules{
+		LockMs: int64(s.LockDurationMs), DeliveryLimit: s.DeliveryLimit, Window: int64(s.MaxRecordLocks),
+		Renew: s.Renew, DeadLetters: s.DeadLetterTopic != "",
+	}
+}
+
+// nowMs is monotonic, so that setting the system time expires no lock.
+func (l *Leader) nowMs() int64 { return l.Clock.Elapsed().Milliseconds() }
+
+// open returns a share partition, which may still be loading.
+func (l *Leader) open(s *Session, id ID) (*sharePartition, error) {
+	name, at, err := persister.Locate(l.Image(), id.Topic, id.Index)
+	if err != nil {
+		return nil, err
+	}
+	replica, err := l.Replicas.Get(name, id.Index)
+	if err != nil {
+		return nil, replicaError(err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if at.Leader != l.NodeID || replica.TopicID() != id.Topic || l.ctx.Err() != nil || s.ctx.Err() != nil {
+		return nil, kerr.NotLeaderForPartition
+	}
+	g := l.groups[s.group]
+	if p := g.partitions[id]; p != nil {
+		if p.ctx.Err() == nil && p.leaderEpoch >= at.LeaderEpoch {
+			return p, nil
+		}
+		p.close(kerr.NotLeaderForPartition)
+	}
+	l.lastKey++
+	p := &sharePartition{
+		leader: l, key: sharestate.Key{Group: s.group, Topic: id.Topic, Partition: id.Index},
+		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey,
+	}
+	p.ctx, p.cancel = context.WithCancelCause(l.ctx)
+	context.AfterFunc(p.ctx, p.wake)
+	g.partitions[id] = p
+	p.reload()
+	return p, nil
+}
+
+// replicaError hides leader epochs, which are this package's and not the client's.
+func replicaError(err error) error {
+	err = backend.KafkaError(err)
+	if errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, kerr.UnknownLeaderEpoch) {
+		return kerr.NotLeaderForPartition
+	}
+	return err
+}
+
+// evict forgets a share partition that is closed, or that is idle in a group without sessions.
+func (l *Leader) evict(p *sharePartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g, id := l.groups[p.key.Group], ID{p.key.Topic, p.key.Partition}
+	if g == nil || g.partitions[id] != p || p.ctx.Err() == nil && (len(g.sessions) > 0 || !p.idle()) {
+		return
+	}
+	p.close(kerr.NotLeaderForPartition)
+	if delete(g.partitions, id); len(g.partitions)+len(g.sessions) == 0 {
+		delete(l.groups, p.key.Group)
+	}
+}
+
+func (l *Leader) loaded() (all []*sharePartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, g := range l.groups {
+		all = slices.AppendSeq(all, maps.Values(g.partitions))
+	}
+	return all
+}
+
+// Apply closes the share partitions whose topic is gone or whose leader epoch has ended.
+func (l *Leader) Apply(d *metadata.Delta) {
+	if len(d.TopicsChanged)+len(d.TopicsDeleted) == 0 {
+		return
+	}
+	for _, p := range l.loaded() {
+		if _, at, err := persister.Locate(l.Image(), p.key.Topic, p.key.Partition); err != nil || at.LeaderEpoch != p.leaderEpoch {
+			p.close(cmp.Or[error](err, kerr.NotLeaderForPartition))
+			l.evict(p)
+		}
+	}
+}
+
+// Close fails the waiting requests and stops all background work.
+func (l *Leader) Close() {
+	l.cancel()
+	for _, p := range l.loaded() {
+		p.close(kerr.NotLeaderForPartition)
+	}
+	l.workers.Wait()
+}
+
+// Metrics returns the current counters and the state of each loaded share partition.
+func (l *Leader) Metrics() metrics.Share {
+	m := metrics.Share{
+		Acknowledged: map[string]int64{}, LockTimeouts: l.lockTimeouts.Load(),
+		DeadLetters: l.deadLetters.Load(), LostDeadLetters: l.lostDeadLetters.Load(),
+	}
+	for i, name := range [len(l.acknowledged)]string{"gap", "accept", "release", "reject", "renew"} {
+		m.Acknowledged[name] = l.acknowledged[i].Load()
+	}
+	for _, p := range l.loaded() {
+		end, err := p.replica.Readable(p.query(0, 0, false))
+		p.mu.Lock()
+		if err == nil && p.window != nil {
+			locked, finished := p.window.Counts()
+			m.Partitions = append(m.Partitions, metrics.SharePartition{
+				Group: p.key.Group, Topic: p.topic, Partition: p.key.Partition,
+				Locked: locked, Lag: max(0, end-p.window.StartOffset()-finished),
+			})
+		}
+		p.mu.Unlock()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	m.Sessions = l.sessions
+	return m
+}
