@@ -23,6 +23,7 @@ import (
 	"sluice/broker/admin"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/authn"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/coordhost"
 	"sluice/broker/internal/datadir"
@@ -52,6 +53,7 @@ type Broker struct {
 	settings *liveconfig.Settings
 	log      *zap.Logger
 	tls      listener.TLS
+	sasl     *authn.Authenticator
 	clock    clock.Clock
 	fs       vfs.FS
 
@@ -121,9 +123,6 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkServed(static); err != nil {
-		return nil, err
-	}
 	b := &Broker{config: c, instanceID: rand.Text(), log: c.Log, clock: clock.OrSystem(c.clock)}
 	b.static = static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, c.nodes)), InstanceID: b.instanceID, AdminAddress: b.AdminAddress,
@@ -132,6 +131,10 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	b.warnAboutProfile()
 	b.failure.happened = make(chan struct{})
 	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
+		return nil, err
+	}
+	b.sasl, err = authn.New(authn.Options{Config: b.static, Environ: c.Environment, Credentials: b.scramCredential, Clock: clock.System(), Log: b.log})
+	if err != nil {
 		return nil, err
 	}
 	if err := b.open(ctx); err != nil {

@@ -12,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/kraft"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"
@@ -169,20 +168,4 @@ func (c Config) clientListener(sources config.Sources) string {
 		}
 	}
 	return strings.Join(listeners, ",")
-}
-
-// checkServed rejects unsupported security protocols, so that no listener is open by mistake.
-func checkServed(c *config.Broker) error {
-	refuse := func(listener string, protocol config.SecurityProtocol) error {
-		if protocol == config.SASLPlaintext || protocol == config.SASLSSL {
-			return fmt.Errorf("listener %s: security protocol %s is not served yet; PLAINTEXT and SSL are", listener, protocol)
-		}
-		return nil
-	}
-	for _, l := range c.Listeners {
-		if err := refuse(l.Name, l.SecurityProtocol); err != nil {
-			return err
-		}
-	}
-	return refuse(kraft.Listener(c), c.ControllerSecurityProtocol)
 }

@@ -20,6 +20,8 @@ type Formatting struct {
 	Standalone           bool   // this node is the only initial voter
 	InitialControllers   string // comma-separated ID@HOST:PORT:DIRECTORY-ID
 	NoInitialControllers bool   // this node joins an existing quorum
+	// SCRAM lists initial credentials, each as SCRAM-SHA-256=[name=alice,password=secret].
+	SCRAM []string
 }
 
 // Format formats the configured directories and returns those that it wrote.
@@ -29,9 +31,6 @@ func Format(c Config, f Formatting) ([]string, error) {
 	}
 	loaded, err := c.load()
 	if err != nil {
-		return nil, err
-	}
-	if err := checkServed(loaded); err != nil {
 		return nil, err
 	}
 	return datadir.Format(vfs.OS(), loaded, datadir.Formatting(f))

@@ -206,6 +206,7 @@ func (b *Broker) sharedDeps() api.Deps {
 		NodeID: b.nodeID(), Log: b.log, NowMs: b.clock.NowMs, Clock: b.clock,
 		Config:      b.settings.Broker,
 		TopicConfig: b.settings.Topic,
+		SASL:        b.sasl,
 		Metrics:     b.metrics,
 		Controller:  clusterController{b.controller}, KRaftVersion: b.controller.KRaftVersion,
 		Features:  feature.Served(),

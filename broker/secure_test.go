@@ -71,14 +71,14 @@ func TestSecure_BadStart(t *testing.T) {
 	}{
 		"no certificate": {nil, "listener SSL: it has no certificate: set ssl.keystore.location"},
 		"no such file":   {map[string]string{"ssl.keystore.location": "nowhere", "ssl.keystore.password": "x"}, "listener SSL: ssl.keystore.location: stat nowhere"},
-		"SASL":           {map[string]string{"listener.security.protocol.map": "SSL:SASL_SSL"}, "security protocol SASL_SSL is not served yet"},
+		"SASL":           {map[string]string{"listener.security.protocol.map": "SSL:SASL_PLAINTEXT"}, "GSSAPI, which is not supported"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := map[string]string{"listeners": "SSL://localhost:9092", "security.inter.broker.protocol": "SSL"}
 			for key, value := range test.settings {
 				settings[key] = value
 			}
-			if strings.Contains(test.want, "SASL") {
+			if name == "SASL" {
 				delete(settings, "security.inter.broker.protocol")
 				settings["inter.broker.listener.name"], settings["sasl.mechanism.inter.broker.protocol"] = "SSL", "GSSAPI"
 			}

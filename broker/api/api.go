@@ -24,6 +24,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/authn"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share"
@@ -66,6 +67,8 @@ type Deps struct {
 	ShareStates  backend.ShareStates
 	ShareOffsets *shareadmin.Offsets
 
+	// SASL authenticates connections. If nil, all clients are anonymous.
+	SASL *authn.Authenticator
 	// CheckSSL validates the certificates that a config change names. It may be nil.
 	CheckSSL func(next *config.Broker) error
 	// ProducerIDs is shared with the transaction coordinator. If nil, New creates one.

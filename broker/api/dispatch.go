@@ -14,6 +14,9 @@ import (
 // unsupported version or a malformed body closes the connection.
 func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	c := h.newContext(r)
+	if r.Token {
+		return c.serveToken()
+	}
 	if c.row == nil {
 		return server.Hangup(fmt.Sprintf("unknown API key %d", c.Key))
 	}

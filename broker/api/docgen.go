@@ -65,9 +65,8 @@ func (r *row) servedBy() string {
 func (r *row) file() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%02d", r.key)
-	for i, letter := range r.name {
-		upper := letter >= 'A' && letter <= 'Z'
-		if upper && (i == 0 || !strings.HasPrefix(r.name[i-1:], "ID")) {
+	for _, letter := range strings.NewReplacer("ID", "Id", "SASL", "Sasl", "SCRAM", "Scram").Replace(r.name) {
+		if letter >= 'A' && letter <= 'Z' {
 			b.WriteByte('_')
 		}
 		b.WriteString(strings.ToLower(string(letter)))

@@ -11,6 +11,7 @@ import (
 var stages = []stage{
 	{origins: originNetwork, onReply: logRequest},
 	{origins: originNetwork, onReply: countResponse},
+	{origins: originNetwork, onRequest: authenticate},
 	{origins: anyOrigin, onRequest: checkVersion},
 	{origins: anyOrigin, onRequest: decodeBody},
 	{origins: originNetwork, onRequest: forwardToController},

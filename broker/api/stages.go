@@ -22,7 +22,7 @@ func logRequest(c *Context, reply Reply, _ replyPath) Reply {
 	reply.eachCode(func(code int16) { firstError = cmp.Or(firstError, code) })
 	entry.Write(zap.String("api", c.row.name), zap.Int16("version", c.Version),
 		zap.Int32("correlation", c.CorrelationID), zap.String("client", c.ClientID),
-		zap.String("listener", c.Listener), zap.Stringer("remote", c.RemoteAddr),
+		zap.String("listener", c.Listener), zap.Stringer("remote", c.RemoteAddr), zap.String("user", c.Principal.Name),
 		zap.Int16("error", firstError), zap.Int32("throttle_ms", reply.throttleMs()),
 		zap.Int64("ms", c.handlers.NowMs()-c.NowMs))
 	return reply

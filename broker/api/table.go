@@ -72,6 +72,12 @@ var rows = []row{
 	route(kmsg.DeleteShareGroupState, 0, 0, (*Handlers).deleteShareGroupState),
 	route(kmsg.ReadShareGroupStateSummary, 0, 1, (*Handlers).readShareGroupStateSummary),
 
+	// Authentication.
+	route(kmsg.SASLHandshake, 0, 1, (*Handlers).saslHandshake).on(BrokerListener | ControllerListener),
+	route(kmsg.SASLAuthenticate, 0, 2, (*Handlers).saslAuthenticate).on(BrokerListener | ControllerListener),
+	route(kmsg.DescribeUserSCRAMCredentials, 0, 0, (*Handlers).describeUserScramCredentials).on(BrokerListener | ControllerListener),
+	route(kmsg.AlterUserSCRAMCredentials, 0, 0, (*Handlers).alterUserScramCredentials).forwarded(alterUserScramCredentialsFailed),
+
 	// The metadata quorum.
 	route(kmsg.Fetch, 4, 18, (*Handlers).fetchMetadata).on(ControllerListener),
 	route(kmsg.Vote, 0, 2, (*Handlers).vote).on(ControllerListener),

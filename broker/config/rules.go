@@ -192,8 +192,8 @@ func (b *Broker) checkInterBroker(protocols map[string]SecurityProtocol, problem
 	if !slices.ContainsFunc(b.AdvertisedListeners, func(l Listener) bool { return l.Name == b.InterBrokerListenerName }) {
 		problem(at, "brokers would use the listener %s among themselves, which is not advertised; there is %s", b.InterBrokerListenerName, names(b.AdvertisedListeners))
 	}
-	sasl := b.InterBrokerSecurityProtocol == SASLPlaintext || b.InterBrokerSecurityProtocol == SASLSSL
-	if mechanism := v.text("sasl.mechanism.inter.broker.protocol"); sasl && !slices.Contains(v.list("sasl.enabled.mechanisms"), mechanism) {
+	sasl := b.SASL(b.InterBrokerListenerName)
+	if mechanism := sasl.InterBrokerMechanism; b.InterBrokerSecurityProtocol.UsesSASL() && !slices.Contains(sasl.EnabledMechanisms, mechanism) {
 		problem("sasl.mechanism.inter.broker.protocol", "%s is not among sasl.enabled.mechanisms", mechanism)
 	}
 }

@@ -35,7 +35,7 @@ func (b *Broker) SSL(listener string) SSLSettings {
 			Type: strings.ToUpper(text("ssl.truststore.type")), Location: text("ssl.truststore.location"), Password: text("ssl.truststore.password"),
 			Certificates: text("ssl.truststore.certificates"),
 		},
-		ClientAuth:       text("ssl.client.auth"),
+		ClientAuth:       b.clientAuth(listener),
 		EnabledProtocols: b.ofListener(listener, "ssl.enabled.protocols").list, CipherSuites: b.ofListener(listener, "ssl.cipher.suites").list,
 		EndpointIdentificationAlgorithm: text("ssl.endpoint.identification.algorithm"),
 		AllowDNChanges:                  is("ssl.allow.dn.changes"), AllowSANChanges: is("ssl.allow.san.changes"),

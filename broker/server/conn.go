@@ -43,6 +43,7 @@ type Conn struct {
 	// taken is for shed and Shutdown: bytes of answers ever written.
 	taken atomic.Int64
 
+	login   login
 	reader  reader
 	writer  writer
 	offerer offerer
@@ -68,6 +69,7 @@ type queue struct {
 func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c := &Conn{server: s, listener: l.Name, interBroker: l.InterBroker, socket: socket}
 	c.queue.sentAt = time.Now()
+	c.login.timeout = l.LoginTimeout
 	c.frameCap.Store(int64(l.PreLoginFrameBytes))
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.queue.changed.L = &c.queue
@@ -113,6 +115,9 @@ func (c *Conn) LoggedIn() { c.frameCap.Store(0) }
 
 // serve runs the connection to its end.
 func (c *Conn) serve() {
+	if c.login.timeout > 0 {
+		defer time.AfterFunc(c.login.timeout, c.closeUnlessLoggedIn).Stop()
+	}
 	c.close(c.readLoop())
 	c.queue.Lock()
 	for c.queue.writing {
@@ -143,6 +148,9 @@ func (c *Conn) readLoop() (reason error) {
 			turn = r.ReceivedAt
 		}
 		c.handle(r)
+		if c.login.finished {
+			return c.readEnded(errDraining)
+		}
 		// Answers of requests that arrived together leave together.
 		more := c.reader.frameBuffered()
 		if !more || c.flushDue() {

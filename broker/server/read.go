@@ -115,7 +115,10 @@ func (c *Conn) nextRequest() (*Request, error) {
 		r.recycle()
 		return nil, err
 	}
-	if r.Header, r.Body, err = frame.ParseRequestHeader(r.frame.B, c.reader.clientID); err != nil {
+	if c.login.token {
+		c.login.token = false
+		r.Token, r.Header.Key, r.Body = true, c.login.tokenKey, r.frame.B
+	} else if r.Header, r.Body, err = frame.ParseRequestHeader(r.frame.B, c.reader.clientID); err != nil {
 		r.recycle()
 		return nil, err
 	}

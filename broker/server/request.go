@@ -18,6 +18,7 @@ type Request struct {
 	Header     frame.RequestHeader
 	Body       []byte    // what follows the header; aliases the frame buffer, which is used again once the reply is made; see Release
 	ReceivedAt time.Time // when the last byte of the frame had arrived
+	Token      bool      // the frame had no header; see Conn.ExpectToken
 
 	frame   *Buffer // under Body; nil once released
 	charged int     // bytes of the budget that the request holds until the reply is made

@@ -65,8 +65,9 @@ type ListenerConfig struct {
 	Listeners []net.Listener // already bound ones, beside Addresses
 	TLS       *tls.Config    // nil: plaintext
 
-	PreLoginFrameBytes int // cap on frames until Conn.LoggedIn is called; 0 where clients need not log in
-	SendBufferBytes    int // of the system, for each connection; socket.send.buffer.bytes; 0 or less leaves it to the system
+	PreLoginFrameBytes int           // cap on frames until Conn.LoggedIn is called; 0 where clients need not log in
+	LoginTimeout       time.Duration // closes a connection that still has that cap; 0 for no deadline
+	SendBufferBytes    int           // of the system, for each connection; socket.send.buffer.bytes; 0 or less leaves it to the system
 
 	// InterBroker: other brokers come by it, and clients by another one. Beyond Limits.Connections a connection of a client is closed for them.
 	InterBroker bool

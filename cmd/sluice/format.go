@@ -88,6 +88,7 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 	flags.BoolVarP(&f.Standalone, "standalone", "s", false, "this controller is the only voter that the quorum begins with")
 	flags.StringVarP(&f.InitialControllers, "initial-controllers", "I", "", "the `VOTERS` that the quorum begins with: ID@HOST:PORT:DIRECTORY-ID, comma-separated")
 	flags.BoolVarP(&f.NoInitialControllers, "no-initial-controllers", "N", false, "this controller joins a quorum that there is")
+	flags.StringArrayVarP(&f.SCRAM, "add-scram", "S", nil, "create a `CREDENTIAL` such as SCRAM-SHA-256=[name=alice,password=secret]; may be given several times")
 	addImageFlag(flags, &image)
 	return cmd
 }

@@ -110,6 +110,11 @@ var rules = map[string]rule{
 	"StreamsGroupDescribeResponse.Groups[].Members":          sorted("MemberID"),
 	"StreamsGroupHeartbeatResponse.PartitionsByUserEndpoint": sorted("UserEndpoint"),
 
+	// SCRAM users, which Kafka lists from hash maps.
+	"AlterUserSCRAMCredentialsResponse.Results":                      sorted("User"),
+	"DescribeUserSCRAMCredentialsResponse.Results":                   sorted("User"),
+	"DescribeUserSCRAMCredentialsResponse.Results[].CredentialInfos": sorted("Mechanism"),
+
 	// Where the two listen and keep their files.
 	"MetadataResponse.Brokers[].Port":               port,
 	"FindCoordinatorResponse.Port":                  port,

@@ -68,8 +68,20 @@ func TestImage_Wurstmeister(t *testing.T) {
 	}
 }
 
+func TestImage_SASLRequiresALogin(t *testing.T) {
+	c := run(t, newRoot(t), []string{
+		"KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092", "KAFKA_CFG_ADVERTISED_LISTENERS=SASL_PLAINTEXT://localhost:9092",
+		"KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=b",
+	})
+	c.waitForLog(started)
+	c.wantOutput("SLUICE_SASL_PASSWORD=b sluice cluster describe --sasl-user a", `localhost:9092`)
+	c.wantFailure("SLUICE_SASL_PASSWORD=c sluice cluster describe --sasl-user a")
+	c.wantOutput("! sluice cluster describe 2>&1", "closed the connection")
+}
+
+// Without users, no default account stands in.
 func TestImage_SASLStopsTheStart(t *testing.T) {
-	c := run(t, newRoot(t), []string{"KAFKA_CFG_LISTENERS=PLAINTEXT://:9091,SASL_PLAINTEXT://:9092", "KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=b"})
+	c := run(t, newRoot(t), []string{"KAFKA_CFG_LISTENERS=PLAINTEXT://:9091,SASL_PLAINTEXT://:9092"})
 	sluicetest.Until(t, startWithin, "the container's exit", func() bool { return !c.running() })
 	if c.err == nil || !strings.Contains(c.out.String(), "SASL_PLAINTEXT") {
 		t.Errorf("the container ended with %v", c.err)

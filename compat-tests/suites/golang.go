@@ -26,9 +26,9 @@ var goSuites = []suite{
 	},
 	{
 		name: "kafka-go", client: "segmentio/kafka-go", version: "v0.4.51", source: "the Go module", budget: 10 * time.Minute, brokers: 1,
-		settings: []string{"message.max.bytes=200000000"},
 		// The logins and ACLs of its tests need a second listener and an authorizer.
-		kafkaOnly: []string{
+		settings: []string{
+			"message.max.bytes=200000000",
 			"listeners=PLAINTEXT://127.0.0.1:9092,SASL://127.0.0.1:9093,CONTROLLER://127.0.0.1:9193",
 			"advertised.listeners=PLAINTEXT://127.0.0.1:9092,SASL://127.0.0.1:9093",
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -37,15 +37,15 @@ var goSuites = []suite{
 				`password="admin-secret" user_adminplain="admin-secret";`,
 			"listener.name.sasl.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 			"listener.name.sasl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+		},
+		kafkaOnly: []string{
 			authorizer, allowed,
 			"super.users=User:ANONYMOUS;User:adminplain;User:adminscram256;User:adminscram512",
 		},
 		install: module + `module github.com/segmentio/kafka-go@v0.4.51 src; cd src; export GOFLAGS=-mod=mod
 for package in . ./sasl ./topics; do go test -c -o "../$(basename "$(realpath $package)").test" $package; done`,
 		// TestReaderConsumerGroup panics against Apache Kafka too, which takes all later tests with it; its own comment calls it brittle.
-		run: kafkaGoSetup + `if [ "$SERVER" = kafka ]; then
-  for n in 256 512; do "$TOOL" tool configs --bootstrap-server "$BOOTSTRAP" --alter --entity-type users --entity-name adminscram$n --add-config SCRAM-SHA-$n=[password=admin-secret-$n]; done
-fi
+		run: kafkaGoSetup + `for n in 256 512; do "$TOOL" tool configs --bootstrap-server "$BOOTSTRAP" --alter --entity-type users --entity-name adminscram$n --add-config SCRAM-SHA-$n=[password=admin-secret-$n]; done
 for package in . ./sasl ./topics; do
   (cd $package; go tool test2json -t -p "$(basename "$PWD")" "$OUT/../../$(basename "$PWD").test" -test.v=test2json -test.timeout 500s -test.skip 'TestReaderConsumerGroup$') || true
 done`,

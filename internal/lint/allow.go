@@ -10,6 +10,7 @@ var edges = map[string][]string{
 	"internal/strictjson": {},
 	"internal/properties": {"internal/textfile"},
 	"internal/clock":      {},
+	"internal/scram":      {},
 	"internal/rate":       {},
 	"internal/memory":     {},
 	"internal/lint":       {},
@@ -34,7 +35,7 @@ var edges = map[string][]string{
 	"storage/logdir":      {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
 
 	"replication/quorum":            {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/metadata":          {"internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
+	"replication/metadata":          {"internal/scram", "internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
 	"replication/partition":         {"internal/assert", "protocol/record", "protocol/uuid"},
 	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
 	"replication/internal/recovery": {"protocol/record", "replication/partition"},
@@ -69,6 +70,7 @@ var edges = map[string][]string{
 	"broker/coordinator":  {"internal/assert", "internal/clock", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
 	"broker/api": {
 		"broker/internal/kafkaerr", "broker/internal/share", "broker/internal/share/...", "protocol/logrecord",
+		"broker/internal/authn", "internal/scram",
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/txnflow", "internal/clock",
 		"internal/assert", "protocol/...", "replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/fetchsession", "broker/metrics", "broker/server",
@@ -77,7 +79,8 @@ var edges = map[string][]string{
 	// L5: the composition root and the node services that it wires
 	"broker":                           {"..."},
 	"broker/internal/advertise":        {"broker/internal/backend", "broker/config"},
-	"broker/internal/datadir":          {"broker/config", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
+	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord"},
+	"broker/internal/datadir":          {"broker/config", "broker/internal/authn", "protocol/logrecord", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
 	"broker/internal/control":          {"broker/config"},
 	"broker/internal/feature":          {"replication/metadata"},
 	"broker/internal/inspect":          {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn", "broker/metrics", "internal/clock", "internal/scrub", "replication/fetcher", "replication/metadata", "replication/replica", "storage/producer"},
@@ -143,6 +146,7 @@ var modules = map[string][]string{
 	"broker/ssl":                       {"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "go.uber.org/zap", "software.sslmate.com/src/go-pkcs12"},
 	"broker/api":                       {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker":                           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"broker/internal/authn":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/sasl", "go.uber.org/zap"},
 	"broker/internal/datadir":          {"go.uber.org/zap"},
 	"broker/internal/inspect":          {"go.uber.org/zap"},
 	"broker/internal/lifecycle":        {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/quorum"
@@ -23,7 +24,8 @@ type FormatOptions struct {
 	ClusterID   string
 	NodeID      metadata.BrokerID
 	Features    []metadata.Feature
-	Controller  bool // only controllers get the bootstrap records
+	Records     []logrecord.ClusterRecord // bootstrap records that follow the feature levels
+	Controller  bool                      // only controllers get the bootstrap records
 	// Dynamic selects kraft.version 1, with voters stored in the log. Voters is the initial set,
 	// empty for a node that joins an existing quorum.
 	Dynamic bool
@@ -132,7 +134,7 @@ func (o *FormatOptions) writeBootstrap(dir string) error {
 	if err := makeDurableDir(o.FS, dir); err != nil {
 		return err
 	}
-	records := metadata.BootstrapRecords(o.Features)
+	records := append(metadata.BootstrapRecords(o.Features), o.Records...)
 	if len(records) == 0 {
 		return errors.New("the table of features has no level for metadata.version")
 	}

@@ -36,6 +36,7 @@ func Served(table []Feature) []Feature {
 const (
 	MinMetadataVersion          = 7  // 3.3-IV3, the oldest that Kafka 4 reads
 	levelMigration              = 8  // 3.4-IV0: RegisterBrokerRecord 2
+	LevelScram                  = 11 // 3.5-IV2: SCRAM credentials
 	levelTransactions           = 13 // 3.6-IV1: metadata transactions
 	LevelControllerRegistration = 15 // 3.7-IV0: controllers register
 	levelDirectories            = 17 // 3.7-IV2: log directory ids

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/authn"
 	"sluice/broker/internal/feature"
 	"sluice/broker/internal/kraft"
+	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
@@ -27,6 +29,7 @@ type Formatting struct {
 	Standalone           bool
 	InitialControllers   string
 	NoInitialControllers bool
+	SCRAM                []string
 }
 
 // Format formats the configured directories and returns those that it wrote.
@@ -62,6 +65,9 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 	if o.Features, err = feature.Bootstrap(f.Levels, f.Features); err != nil {
 		return o, err
 	}
+	if o.Records, err = scramRecords(f.SCRAM, o.Features); err != nil {
+		return o, fmt.Errorf("--add-scram: %w", err)
+	}
 	static := kraft.Static(c)
 	if level, ok := f.Features[metadata.FeatureKRaftVersion]; ok && (level == 0) != static {
 		return o, fmt.Errorf("%s is 0 with fixed voters (controller.quorum.voters) and 1 without, not %d", metadata.FeatureKRaftVersion, level)
@@ -87,6 +93,23 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 		}
 	}
 	return o, err
+}
+
+func scramRecords(specs []string, features []metadata.Feature) ([]logrecord.ClusterRecord, error) {
+	for _, f := range features {
+		if len(specs) > 0 && f.Name == metadata.FeatureMetadataVersion && f.Bootstrap < metadata.LevelScram {
+			return nil, errors.New("SCRAM requires metadata.version 3.5-IV2 or later")
+		}
+	}
+	var records []logrecord.ClusterRecord
+	for _, spec := range specs {
+		record, err := authn.ParseCredential(spec)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, record)
+	}
+	return records, nil
 }
 
 func isFormatted(fsys vfs.FS, dir string) (bool, error) {

@@ -12,6 +12,9 @@ import (
 	"sluice/storage/vfs"
 )
 
+// loginTimeout equals the longest connection setup that Kafka's clients allow by default.
+const loginTimeout = 30 * time.Second
+
 // Configs returns the client and controller listeners. On an in-memory network, addresses are used
 // as written.
 func Configs(c *config.Broker, inMemory bool) (clients, controllers []server.ListenerConfig) {
@@ -22,6 +25,9 @@ func Configs(c *config.Broker, inMemory bool) (clients, controllers []server.Lis
 		}
 		if l.Host == "localhost" && !inMemory {
 			open.Addresses = loopbackAddresses(l.Port)
+		}
+		if l.SecurityProtocol.UsesSASL() {
+			open.PreLoginFrameBytes, open.LoginTimeout = c.SASL(l.Name).MaxReceiveBytes, loginTimeout
 		}
 		if l.Controller {
 			controllers = append(controllers, open)

@@ -27,14 +27,14 @@ func OpenTLS(current func() *config.Broker, nowMs func() int64, log *zap.Logger)
 		return err
 	}
 	for _, l := range c.Listeners {
-		if l.SecurityProtocol == config.SSL {
+		if l.SecurityProtocol.UsesTLS() {
 			if err := open(l.Name, true); err != nil {
 				return nil, err
 			}
 		}
 	}
 	controllers := strings.ToUpper(kraft.Listener(c))
-	if s[controllers] == nil && c.ControllerSecurityProtocol == config.SSL {
+	if s[controllers] == nil && c.ControllerSecurityProtocol.UsesTLS() {
 		return s, open(controllers, false)
 	}
 	return s, nil

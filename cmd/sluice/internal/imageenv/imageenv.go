@@ -61,7 +61,9 @@ func Translate(c Container) (Settings, error) {
 			return Settings{}, err
 		}
 	}
-	t.Environ = slices.DeleteFunc(slices.Clone(c.Environ), func(v string) bool { return strings.HasPrefix(v, "KAFKA_") })
+	t.Environ = slices.DeleteFunc(slices.Clone(c.Environ), func(v string) bool {
+		return strings.HasPrefix(v, "KAFKA_") && !strings.HasPrefix(v, "KAFKA_OPTS=") // it may name a JAAS file
+	})
 	for _, key := range slices.Sorted(maps.Keys(t.configs)) {
 		t.Environ = append(t.Environ, variableName(key)+"="+t.configs[key])
 	}

@@ -34,7 +34,12 @@ func (t *translation) configureSASL() error {
 	for i, user := range users {
 		clients = append(clients, account{user, passwords[i]})
 	}
+	if len(t.listenerNames("listeners")) == 1 && t.get("security.inter.broker.protocol") == "" && t.hasRole("broker") {
+		t.setDefault("inter.broker.listener.name", listeners[0])
+	}
 	t.setDefault("sasl.enabled.mechanisms", "PLAIN")
+	t.setDefault("sasl.mechanism.inter.broker.protocol", "PLAIN")
+	t.setDefault("sasl.mechanism.controller.protocol", "PLAIN")
 	for _, name := range listeners {
 		own, accepted := account{}, clients
 		switch {

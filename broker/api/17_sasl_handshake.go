@@ -1,0 +1,27 @@
+package api
+
+// SaslHandshake (key 17): selects the mechanism of a login or a re-authentication (KIP-43, KIP-368).
+//
+// Versions 0–1: bare tokens follow version 0, and SaslAuthenticate requests follow version 1.
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (h *Handlers) saslHandshake(c *Context, request *kmsg.SASLHandshakeRequest) Reply {
+	response := kmsg.NewPtrSASLHandshakeResponse()
+	session := c.session()
+	if session == nil || session.Authenticated() && session.Lifetime() == 0 {
+		response.ErrorCode = kerr.IllegalSaslState.Code
+		return Respond(response)
+	}
+	response.SupportedMechanisms = session.Mechanisms()
+	if err := session.Begin(request.Mechanism); err != nil {
+		c.failLogin(session, err)
+		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+	} else if c.Version == 0 {
+		c.Request.Conn.ExpectToken(int16(kmsg.SASLAuthenticate))
+	}
+	return Respond(response)
+}

@@ -1,0 +1,24 @@
+package api
+
+// SaslAuthenticate (key 36): one step of a login (KIP-152). A failure closes the connection.
+//
+// Versions 0–2: 1 returns the session's lifetime (KIP-368); 2 is flexible.
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRequest) Reply {
+	session := c.session()
+	if session == nil || session.Authenticated() {
+		return Respond(failed(request, kerr.IllegalSaslState.Code, new("SaslAuthenticate request received after successful authentication")))
+	}
+	challenge, err := c.stepLogin(session, request.SASLAuthBytes)
+	if err != nil {
+		return Respond(failed(request, kerr.SaslAuthenticationFailed.Code, new(session.Message(err))))
+	}
+	return Respond(&kmsg.SASLAuthenticateResponse{
+		ErrorMessage: new(""), SASLAuthBytes: challenge, SessionLifetimeMillis: session.Lifetime().Milliseconds(),
+	})
+}

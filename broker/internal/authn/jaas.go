@@ -1,0 +1,121 @@
+package authn
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// loginModule is one JAAS entry: CLASS FLAG NAME=VALUE...;
+type loginModule struct {
+	class   string
+	options map[string]string
+}
+
+var (
+	jaasSpace  = regexp.MustCompile(`^(?:\s|//.*|/\*(?s:.*?)\*/)*`)
+	jaasWord   = regexp.MustCompile(`^(?:"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|[^\s"'=;{}/]+)`)
+	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
+)
+
+// jaasParser keeps the first error. Errors give a position but no input, which may be a password.
+type jaasParser struct {
+	text   string
+	offset int
+	err    error
+}
+
+// parseInlineJAAS parses a value of sasl.jaas.config, which must have exactly one module.
+func parseInlineJAAS(text string) ([]loginModule, error) {
+	p := &jaasParser{text: text}
+	m := p.module()
+	if p.rest() != "" {
+		p.fail("only one login module")
+	}
+	return []loginModule{m}, p.err
+}
+
+// parseJAASFile parses sections of the form NAME { MODULE... };
+func parseJAASFile(text string) (map[string][]loginModule, error) {
+	p := &jaasParser{text: text}
+	sections := map[string][]loginModule{}
+	for p.err == nil && p.rest() != "" {
+		name := p.word("a section name")
+		if _, repeated := sections[name]; repeated {
+			p.fail("a unique section name")
+		}
+		p.expect("{")
+		sections[name] = nil
+		for p.err == nil && !p.accept("}") {
+			sections[name] = append(sections[name], p.module())
+		}
+		p.expect(";")
+	}
+	return sections, p.err
+}
+
+func (p *jaasParser) module() loginModule {
+	const flags = "required, requisite, sufficient or optional"
+	m := loginModule{class: p.word("a login module"), options: map[string]string{}}
+	if !slices.Contains([]string{"required", "requisite", "sufficient", "optional"}, strings.ToLower(p.word(flags))) {
+		p.fail(flags)
+	}
+	for p.err == nil && !p.accept(";") {
+		name := p.word(`an option or ";"`)
+		p.expect("=")
+		m.options[name] = p.word("a value")
+	}
+	return m
+}
+
+// rest skips white space and comments, and returns the remaining input.
+func (p *jaasParser) rest() string {
+	p.offset += len(jaasSpace.FindString(p.text[p.offset:]))
+	return p.text[p.offset:]
+}
+
+func (p *jaasParser) accept(symbol string) bool {
+	found := strings.HasPrefix(p.rest(), symbol)
+	if found {
+		p.offset += len(symbol)
+	}
+	return found
+}
+
+func (p *jaasParser) expect(symbol string) {
+	if !p.accept(symbol) {
+		p.fail(strconv.Quote(symbol))
+	}
+}
+
+func (p *jaasParser) word(expected string) string {
+	word := jaasWord.FindString(p.rest())
+	p.offset += len(word)
+	if word == "" {
+		p.fail(expected)
+	} else if word[0] == '"' || word[0] == '\'' {
+		return jaasEscape.ReplaceAllStringFunc(word[1:len(word)-1], unescape)
+	}
+	return word
+}
+
+// unescape decodes an escape sequence of Java's StreamTokenizer.
+func unescape(sequence string) string {
+	if code, err := strconv.ParseUint(sequence[1:], 8, 8); err == nil {
+		return string(rune(code))
+	}
+	if i := strings.IndexByte("abfnrtv", sequence[1]); i >= 0 {
+		return "\a\b\f\n\r\t\v"[i : i+1]
+	}
+	return sequence[1:]
+}
+
+func (p *jaasParser) fail(expected string) {
+	if p.err == nil {
+		before := p.text[:p.offset]
+		p.err = fmt.Errorf("invalid JAAS at line %d, column %d: expected %s",
+			1+strings.Count(before, "\n"), p.offset-strings.LastIndexByte(before, '\n'), expected)
+	}
+}

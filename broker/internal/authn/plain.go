@@ -1,0 +1,55 @@
+package authn
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// passwords holds digests by user name, so that a comparison does not reveal a password's length.
+type passwords map[string][sha256.Size]byte
+
+// plainUsers collects the user_NAME options. The first module that names a user wins.
+func plainUsers(modules []loginModule) passwords {
+	users := passwords{}
+	for _, m := range slices.Backward(modules) {
+		for option, password := range m.options {
+			if user, ok := strings.CutPrefix(option, "user_"); ok && m.class == plainModule {
+				users[user] = sha256.Sum256([]byte(password))
+			}
+		}
+	}
+	return users
+}
+
+// plainExchange implements PLAIN (RFC 4616).
+type plainExchange struct {
+	users passwords
+	user  string
+}
+
+func (e *plainExchange) claimedUser() string { return e.user }
+
+func (e *plainExchange) step(token string) (challenge string, done bool, err error) {
+	fields := strings.SplitN(token, "\x00", 4)
+	if len(fields) != 3 {
+		return "", false, publicError(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(fields)))
+	}
+	authorizationID, password := fields[0], fields[2]
+	e.user = fields[1]
+	want, known := e.users[e.user]
+	got := sha256.Sum256([]byte(password))
+	switch {
+	case e.user == "":
+		err = publicError("Authentication failed: username not specified")
+	case password == "":
+		err = publicError("Authentication failed: password not specified")
+	case subtle.ConstantTimeCompare(got[:], want[:]) != 1 || !known:
+		err = publicError("Authentication failed: Invalid username or password")
+	case authorizationID != "" && authorizationID != e.user:
+		err = errAuthorizationID
+	}
+	return "", err == nil, err
+}
