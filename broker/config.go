@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/listener"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"
@@ -131,7 +132,11 @@ func (c Config) load() (*config.Broker, error) {
 		if _, given := sources.Overrides["listeners"]; given {
 			return nil, errors.New("both a listen address and listeners are given: leave one of them out")
 		}
-		sources.Overrides["listeners"], sources.Flags["listeners"] = c.clientListener(sources), "--listen"
+		listeners, err := listener.ReplaceClients(func(key string) string { return setting(sources, key) }, c.Listen)
+		if err != nil {
+			return nil, err
+		}
+		sources.Overrides["listeners"], sources.Flags["listeners"] = listeners, "--listen"
 	}
 	if class := setting(sources, "authorizer.class.name"); class != "" {
 		return nil, fmt.Errorf("authorizer.class.name=%s: there is no authorizer yet, and a broker that was meant to check access must not run open: take the setting out to run without one", class)
@@ -154,18 +159,4 @@ func setting(sources config.Sources, key string) string {
 		}
 	}
 	return ""
-}
-
-// clientListener returns the value of listeners with the client listeners replaced by Listen.
-func (c Config) clientListener(sources config.Sources) string {
-	find := func(key string) string { return setting(sources, key) }
-	listeners := []string{"PLAINTEXT://" + c.Listen}
-	for name := range strings.SplitSeq(find("controller.listener.names"), ",") {
-		for listener := range strings.SplitSeq(find("listeners"), ",") {
-			if listener = strings.TrimSpace(listener); name != "" && strings.HasPrefix(strings.ToUpper(listener), strings.ToUpper(strings.TrimSpace(name))+"://") {
-				listeners = append(listeners, listener)
-			}
-		}
-	}
-	return strings.Join(listeners, ",")
 }
