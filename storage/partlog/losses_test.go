@@ -45,6 +45,23 @@ func TestOpen_DamageBeforeValidBatches_IsALossAndIsKept(t *testing.T) {
 	}
 }
 
+func TestOpen_UnwrittenSectorEndingInAHeader_IsNoLoss(t *testing.T) {
+	for valueBytes := 420; valueBytes < 450; valueBytes++ { // the second batch starts at 490 to 519
+		o := Options{FS: vfs.NewMem(), Dir: "/t-0"}
+		l := mustOpen(t, o)
+		mustAppend(t, l, plain(t, valueBytes, 1), 1)
+		mustAppend(t, l, plain(t, 1, 1), 1)
+		l.Discard()
+		file := segmentPath(0, segment.LogSuffix)
+		content := readFile(t, o.FS, file)
+		clear(content[:512])
+		writeFile(t, o.FS, file, content)
+		if losses := mustOpen(t, o).Losses(); losses != nil {
+			t.Errorf("value of %d bytes: losses %v", valueBytes, losses)
+		}
+	}
+}
+
 func TestOpen_DroppedSegments_AreKept(t *testing.T) {
 	mem, c, _ := threeSegments(t)
 	want := readFile(t, mem, segmentPath(4, segment.LogSuffix))

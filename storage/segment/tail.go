@@ -78,8 +78,9 @@ func (t Tail) Torn(f io.ReaderAt, position, size int64) (bool, error) {
 		return true, nil
 	}
 	if t.NextHeader >= 0 {
-		// The next header may begin in the lost sector, as its first bytes are zeros anyway.
-		size = (t.NextHeader + 8) / sectorBytes * sectorBytes
+		// The next header may begin in the lost sector: it still looks valid with zeros for its
+		// base offset and the three high bytes of its length.
+		size = (t.NextHeader + 8 + 3) / sectorBytes * sectorBytes
 	}
 	var sector, zeros [sectorBytes]byte
 	for position < size {
