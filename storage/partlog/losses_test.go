@@ -20,6 +20,11 @@ func TestOpen_DamageBeforeValidBatches_IsALossAndIsKept(t *testing.T) {
 		"flipped offset":     {func(b []byte) []byte { b[1000+6]++; return b }, 1, true, true},
 		"unwritten sector":   {func(b []byte) []byte { clear(b[1024:1536]); return b }, 1, false, true},
 		"flipped last batch": {func(b []byte) []byte { b[3100]++; return b }, 3, false, true},
+		"header-like data in a partial batch": {func(b []byte) []byte {
+			copy(b[3100:], b[3000:3061])
+			b[3100+10] = 0 // a length that fits
+			return b[:3500]
+		}, 3, false, false},
 		"partial last batch": {func(b []byte) []byte { return b[:3500] }, 3, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {

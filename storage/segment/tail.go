@@ -35,8 +35,7 @@ func ScanValid(f io.ReaderAt, position, size, minOffset int64, visit func(header
 type Tail struct {
 	// Complete means that the file holds as many bytes as the invalid batch declares.
 	Complete bool
-	// NextHeader is the position of the next plausible batch header, or -1. The checksum of that
-	// batch has not been verified.
+	// NextHeader is the position of the next valid batch, or -1.
 	NextHeader int64
 }
 
@@ -44,11 +43,14 @@ type Tail struct {
 func (t Tail) Partial() bool { return !t.Complete && t.NextHeader < 0 }
 
 // InspectTail examines a log file whose batch at position is invalid. nextOffset is the offset
-// after the last valid batch. It reads each byte at most twice.
+// after the last valid batch.
+//
+// Ordinary data can resemble a header, so a candidate must also pass its checksum. To keep the work
+// linear, once the checksums have covered four times the tail the next candidate is accepted as is.
 func InspectTail(f io.ReaderAt, position, size, nextOffset int64) (Tail, error) {
 	buf := recoverBuffers.Get().(*[recoverBytes]byte)
 	defer recoverBuffers.Put(buf)
-	t := Tail{NextHeader: -1}
+	t, budget := Tail{NextHeader: -1}, 4*(size-position)
 	for start := position; start+record.HeaderBytes <= size; start += recoverBytes - record.HeaderBytes + 1 {
 		window := buf[:min(recoverBytes, size-start)]
 		if err := vfs.ReadFull(f, window, start); err != nil {
@@ -62,8 +64,14 @@ func InspectTail(f io.ReaderAt, position, size, nextOffset int64) (Tail, error) 
 				t.Complete = true
 			case b.Magic() == record.CurrentMagic && b.BaseOffset() >= nextOffset && b.BaseOffset()-nextOffset <= math.MaxInt32 &&
 				b.Count() >= 0 && int64(b.Count()) <= int64(b.LastOffsetDelta())+1:
-				t.NextHeader = at
-				return t, nil
+				end, err := ScanValid(f, at, at+n, nextOffset, func(record.Batch, Location) error { return nil })
+				if err != nil {
+					return t, err
+				}
+				if budget -= n; end > at || budget < 0 {
+					t.NextHeader = at
+					return t, nil
+				}
 			}
 		}
 	}
