@@ -72,7 +72,7 @@ var shareRows = []Row{
 	{Name: "share.coordinator.snapshot.update.records.per.snapshot", Type: Int, Default: "500", Valid: Between(0, 500),
 		Doc: "How many updates of a share partition's state are written between two whole snapshots of it."},
 	{Name: "share.coordinator.cold.partition.snapshot.interval.ms", Type: Int, Default: "300000", Valid: AtLeast(1), Internal: true,
-		Doc: "Milliseconds after which the state of an idle share partition is written anew."},
+		Doc: "Milliseconds after which the state of an idle share partition is written again."},
 	{Name: "share.coordinator.state.topic.num.partitions", Type: Int, Default: "50", Valid: AtLeast(1),
 		Doc: "The number of partitions of the topic of share state."},
 	{Name: "share.coordinator.state.topic.replication.factor", Type: Short, Default: "3", Valid: AtLeast(1),
