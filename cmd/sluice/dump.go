@@ -25,7 +25,7 @@ func newDumpCommand() *cobra.Command {
 		Long: `Print files of a data directory, Sluice's or Apache Kafka's: log segments, indexes, snapshots and checkpoints.
 What a file is, is told by its name: ` + strings.Join(dump.Names(), ", ") + `.
 
-The records of __cluster_metadata, __consumer_offsets and __transaction_state are decoded. If bytes in a file are
+The records of the metadata log and of the internal topics are decoded. If bytes in a file are
 wrong, the place is said and the exit code is 1.
 
 With --verify whole log directories are checked, each file in itself and against the others: checksums and contents of batches,

@@ -141,7 +141,7 @@ func (l *Loop) round(ctx context.Context) (waitMs int64) {
 		return 0
 	}
 	if err != nil {
-		l.set.options.Log.Info("fetch from leader failed; retrying", zap.Stringer("node", node), zap.Error(err))
+		l.set.options.Log.Info("fetch from leader failed; retrying", zap.Stringer("peer", node), zap.Error(err))
 	}
 	l.Answered(request, response, err)
 	return 0

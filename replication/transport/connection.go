@@ -84,7 +84,7 @@ func (c *connection) abandon(reason error) {
 		_ = opened.Close()
 	}
 	if first && !errors.Is(reason, ErrClosed) {
-		c.client.options.Log.Debug("connection ended", zap.Stringer("node", c.node), zap.Error(reason))
+		c.client.options.Log.Debug("connection ended", zap.Stringer("peer", c.node), zap.Error(reason))
 	}
 }
 

@@ -46,7 +46,7 @@ func ParseCredential(spec string) (*logrecord.UserScramCredentialRecord, error) 
 	case fields["name"] == "":
 		return nil, errors.New("name is missing")
 	case (fields["password"] == "") == (len(salted) == 0), len(salted) > 0 && len(salt) == 0:
-		return nil, errors.New("want either password, or saltedpassword and salt")
+		return nil, errors.New("want either a non-empty password, or saltedpassword and salt")
 	case len(salt) == 0:
 		salt = []byte(rand.Text())
 	}

@@ -107,7 +107,7 @@ func File(out io.Writer, fsys vfs.FS, name string, o Options) error {
 		return err
 	}
 	if info.IsDir() {
-		return fmt.Errorf("%s is a directory: name a file in it", name)
+		return fmt.Errorf("%s is a directory: name a file in it, or check it with --verify", name)
 	}
 	base := path.Base(name)
 	for _, s := range []string{segment.DeletedSuffix, segment.CleanedSuffix, segment.SwapSuffix, ".tmp", ".part"} {
