@@ -153,6 +153,10 @@ func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed recovery.Doubt) {
 			l.add(doubt, "%s is missing, but %s says that it reached offset %d", a.dir, file, offset)
 		}
 	}
+	if flushed := a.checkpoints.recoveryPoint; flushed > 0 && end > flushed {
+		// After a clean stop, either the checkpoint or the segment is an older copy.
+		l.add(recovery.Unverified, "%s extends beyond the recovery point", log.ActiveFile())
+	}
 	check(recovery.Damaged, checkpoint.RecoveryPointFile, a.checkpoints.recoveryPoint)
 	check(unflushed, checkpoint.HighWatermarkFile, a.checkpoints.highWatermark)
 }

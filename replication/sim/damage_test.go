@@ -39,6 +39,13 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// In this seed a segment is replaced by a copy of equal length from before a truncation.
+func TestDamage_OlderCopyWithDivergedRecords(t *testing.T) {
+	if _, broken := play(2557, harm{files: true}, false); broken != nil {
+		t.Error(broken)
+	}
+}
+
 var damageKinds = []string{"deleted", "emptied", "truncated", "flipped", "older copy", "segment deleted", "directory deleted"}
 
 // allowDamage restricts the scenario so that the damaged replica is the only one to lose records.

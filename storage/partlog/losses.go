@@ -1,6 +1,7 @@
 package partlog
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"path"
@@ -82,6 +83,26 @@ func (l *Log) noteShort(s *segment.Segment, a audit, m manifest, next int64) {
 	if shrunk && a.Incomplete || a.UnreadBytes == 0 && indexedPastEnd && (shrunk || indexed.TimestampMs > a.Largest.TimestampMs) {
 		l.noteLoss(s.BaseOffset(), a.NextOffset, next)
 	}
+}
+
+// noteDivergedEnd records a loss if the last batch is older than the verified leader epochs say.
+// The segment is then a copy from before a truncation: it has the right offsets but holds records
+// that were never committed.
+func (l *Log) noteDivergedEnd() error {
+	s := l.last()
+	err := s.Visit(l.end.Load()-1, func(b record.Batch) (bool, error) {
+		for _, e := range l.epochs.Entries() {
+			if b.LeaderEpoch() >= 0 && e.Epoch > b.LeaderEpoch() {
+				l.noteLoss(s.BaseOffset(), e.StartOffset, b.NextOffset())
+				break
+			}
+		}
+		return false, nil
+	})
+	if errors.As(err, new(*record.Corrupt)) {
+		return nil // left to readers and the scrubber
+	}
+	return err
 }
 
 // keepTail runs before recovery truncates s at position. Unless the tail is only a partial batch,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/protocol/record"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
@@ -64,6 +65,33 @@ func TestOpen_UnwrittenSectorEndingInAHeader_IsNoLoss(t *testing.T) {
 		if losses := mustOpen(t, o).Losses(); losses != nil {
 			t.Errorf("value of %d bytes: losses %v", valueBytes, losses)
 		}
+	}
+}
+
+func TestOpen_SegmentFromBeforeATruncation_IsALoss(t *testing.T) {
+	o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}
+	l, file := mustOpen(t, o), segmentPath(0, segment.LogSuffix)
+	replicate := func(offset int64, epoch record.LeaderEpoch) {
+		b := plain(t, 10, 1)
+		b.SetBaseOffset(offset)
+		b.SetLeaderEpoch(epoch)
+		if _, err := l.AppendAsFollower(b, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	replicate(0, 0)
+	replicate(1, 0)
+	older := readFile(t, o.FS, file)
+	if err := l.TruncateTo(1); err != nil {
+		t.Fatal(err)
+	}
+	replicate(1, 1)
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, o.FS, file, older)
+	if got := mustOpen(t, o).Losses(); !slices.Equal(got, []Gap{{File: file, From: 1, To: 2}}) {
+		t.Errorf("losses %v, want offset 1", got)
 	}
 }
 
