@@ -230,6 +230,11 @@ proof-nemesis: build ## inject ROUNDS (20) kills, pauses and full disks (root) i
 	$(COMPAT) go test -count=1 -timeout 120m $(if $(OWN_MOUNTS)$(PARTITIONS),-exec 'unshare $(OWN_MOUNTS) $(if $(PARTITIONS),--net)') ./cluster -run 'TestHistory|TestOrder|TestSequence|TestNemesis' -v \
 	  -args -rounds $(ROUNDS) -nodes $(NODES) $(if $(PARTITIONS),-partitions)
 
+JOBS ?= 1000000
+.PHONY: proof-groups
+proof-groups: build ## consume JOBS (1000000) jobs in a share group and a KIP-848 group over ROUNDS (20) kills
+	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestGroupsUnderFaults -v -args -rounds $(ROUNDS) -jobs $(JOBS)
+
 .PHONY: proof-rolling
 proof-rolling: build ## run a rolling upgrade and ROUNDS (20) rolling restarts under load
 	$(COMPAT) go test -count=1 -timeout 120m ./cluster -run TestRollingUpgrade -v -args -rounds $(ROUNDS)
@@ -290,7 +295,7 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/...
 
-full-cluster: compat-cluster compat-quorum diff-cluster ## node roles, mixed quorum, three-node differential test and a rolling restart
+full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node roles, mixed quorum, groups under faults, three-node differential test and a rolling restart
 	$(MAKE) proof-rolling ROUNDS=1
 
 full-eos: ## exactly-once processing and transactions under faults

@@ -1,0 +1,158 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// jobLedger runs the consumers of TestGroupsUnderFaults and records what they observe.
+type jobLedger struct {
+	t     *testing.T
+	seeds []string
+
+	mu     sync.Mutex
+	jobs   []jobOutcome // by job ID
+	owners map[int32]*kgo.Client
+}
+
+type jobOutcome struct {
+	accepted     bool // a worker sent an acceptance
+	confirmed    bool // a broker confirmed one
+	deadLettered bool
+	read         bool // by the consumer group
+}
+
+func (j jobOutcome) finished() bool { return j.accepted || j.deadLettered }
+
+func (l *jobLedger) count(match func(jobOutcome) bool) (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, j := range l.jobs {
+		if match(j) {
+			n++
+		}
+	}
+	return n
+}
+
+func (l *jobLedger) unfinished() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, j := range l.jobs {
+		if !j.finished() || !j.read {
+			return fmt.Errorf("job %d: %+v", id, j)
+		}
+	}
+	return nil
+}
+
+func (l *jobLedger) update(records []*kgo.Record, change func(id int, r *kgo.Record, j *jobOutcome)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range records {
+		id, err := strconv.Atoi(string(r.Key))
+		if err != nil {
+			l.t.Errorf("%s-%d offset %d is not a job: %v", r.Topic, r.Partition, r.Offset, err)
+			continue
+		}
+		change(id, r, &l.jobs[id])
+	}
+}
+
+// consume calls poll repeatedly with a new client, until stop is called or the test ends.
+func (l *jobLedger) consume(poll func(context.Context, *kgo.Client), opts ...kgo.Opt) (stop func()) {
+	cl := open(l.t, l.seeds, append(opts, kgo.FetchMaxWait(500*time.Millisecond))...)
+	ctx, cancel := context.WithCancel(l.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer cl.Close()
+		for ctx.Err() == nil {
+			poll(ctx, cl)
+		}
+	})
+	l.t.Cleanup(running.Wait)
+	return cancel
+}
+
+// verdictOn makes a few jobs invalid, a few fail always, and a few fail once.
+func verdictOn(id int, r *kgo.Record) kgo.AckStatus {
+	switch {
+	case id%1009 == 0:
+		return kgo.AckReject
+	case id%5003 == 0, id%499 == 0 && r.DeliveryCount() == 1:
+		return kgo.AckRelease
+	}
+	return kgo.AckAccept
+}
+
+func (l *jobLedger) startWorker() (stop func()) {
+	var ackFailed atomic.Bool
+	onAck := func(_ *kgo.Client, results kgo.ShareAckResults) {
+		if !results.Ok() {
+			ackFailed.Store(true)
+		}
+	}
+	return l.consume(func(ctx context.Context, cl *kgo.Client) {
+		var accepted []*kgo.Record
+		l.update(cl.PollFetches(ctx).Records(), func(id int, r *kgo.Record, j *jobOutcome) {
+			verdict := verdictOn(id, r)
+			r.Ack(verdict)
+			if verdict == kgo.AckAccept {
+				j.accepted, accepted = true, append(accepted, r)
+			}
+		})
+		if cl.FlushAcks(ctx) != nil || ackFailed.Swap(false) {
+			return
+		}
+		l.update(accepted, func(id int, r *kgo.Record, j *jobOutcome) {
+			if j.confirmed {
+				l.t.Errorf("job %d (partition %d, offset %d) was acknowledged twice", id, r.Partition, r.Offset)
+			}
+			j.confirmed = true
+		})
+	}, kgo.ShareGroup(shareGroup), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(100), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(onAck))
+}
+
+func (l *jobLedger) startDeadLetterReader() {
+	l.consume(func(ctx context.Context, cl *kgo.Client) {
+		l.update(cl.PollFetches(ctx).Records(), func(_ int, _ *kgo.Record, j *jobOutcome) { j.deadLettered = true })
+	}, kgo.ConsumeTopics(deadLetterTopic))
+}
+
+func (l *jobLedger) startReader() (stop func()) {
+	return l.consume(func(ctx context.Context, cl *kgo.Client) {
+		records := cl.PollFetches(ctx).Records()
+		l.update(records, func(_ int, _ *kgo.Record, j *jobOutcome) { j.read = true })
+		cl.MarkCommitRecords(records...)
+	}, kgo.ConsumerGroup(consumerGroup), kgo.ServerSideBalancer(), kgo.ConsumeTopics(topic),
+		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(200*time.Millisecond),
+		kgo.OnPartitionsAssigned(l.assigned), kgo.OnPartitionsRevoked(l.released), kgo.OnPartitionsLost(l.released))
+}
+
+func (l *jobLedger) assigned(_ context.Context, cl *kgo.Client, assignment map[string][]int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range assignment[topic] {
+		if owner := l.owners[p]; owner != nil && owner != cl {
+			l.t.Errorf("partition %d has two owners", p)
+		}
+		l.owners[p] = cl
+	}
+}
+
+func (l *jobLedger) released(_ context.Context, cl *kgo.Client, assignment map[string][]int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range assignment[topic] {
+		if l.owners[p] == cl {
+			delete(l.owners, p)
+		}
+	}
+}
