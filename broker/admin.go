@@ -10,6 +10,7 @@ import (
 
 	"sluice/broker/admin"
 	"sluice/broker/internal/control"
+	"sluice/broker/internal/httpapi"
 	"sluice/broker/server"
 	"sluice/storage/vfs"
 )
@@ -37,12 +38,14 @@ func (b *Broker) openAdmin() error {
 		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
 	}
 	guard := control.Guard{Config: b.settings.Broker, Address: b.config.Admin}
+	api := httpapi.New(guard, b.apiRoutes())
 	b.admin = admin.New(admin.Options{
-		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(),
+		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: api,
 		Listener: listener, Metrics: b.metrics.Handler(), Ready: b.Ready, Log: b.log,
 		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
 	})
 	b.closers = append(b.closers, func() error {
+		api.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		return b.admin.Shutdown(ctx)

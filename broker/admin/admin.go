@@ -37,6 +37,8 @@ type Options struct {
 	Middleware func(http.Handler) http.Handler
 	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
 	MaxConnections int
+	// API serves the paths under /api/ and enforces its own body limits. May be nil.
+	API http.Handler
 }
 
 // Version says what runs.
@@ -70,6 +72,12 @@ func New(o Options) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytes,
 		ErrorLog:          zap.NewStdLog(s.log),
+	}
+	if o.API != nil {
+		root := http.NewServeMux()
+		root.Handle("/", s.http.Handler)
+		root.Handle("/api/", o.API)
+		s.http.Handler = root
 	}
 	if o.Middleware != nil {
 		s.http.Handler = o.Middleware(s.http.Handler)

@@ -12,11 +12,6 @@ import (
 // maxStreams limits concurrent event streams, so that they leave connections for other requests.
 const maxStreams = 16
 
-// Guard wraps a handler in the Host, Origin and access checks. control.Guard implements it.
-type Guard interface {
-	Require(control.Access, http.Handler) http.Handler
-}
-
 // API is the handler of every path under Prefix.
 type API struct {
 	mux     *http.ServeMux
@@ -26,13 +21,13 @@ type API struct {
 }
 
 // New serves the routes and their description, GET /api/v1/openapi.json.
-func New(guard Guard, routes []Route) *API {
+func New(guard control.Guard, routes []Route) *API {
 	a := &API{mux: http.NewServeMux(), streams: make(chan struct{}, maxStreams)}
 	a.closed, a.close = context.WithCancel(context.Background())
 	description := JSON("GET /openapi.json", control.Read, "Describe this API",
 		func(context.Context, Empty) (map[string]any, error) { return OpenAPI(routes), nil })
 	for _, route := range append(slices.Clip(routes), description) {
-		a.mux.Handle(route.method+" "+route.path, guard.Require(route.access, a.handler(route)))
+		a.mux.Handle(route.method+" "+route.path, route.guard(guard, route.access, a.handler(route)))
 	}
 	return a
 }

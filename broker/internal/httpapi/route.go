@@ -43,6 +43,7 @@ type Route struct {
 	request, response     reflect.Type // response is nil for a Raw route
 	contentType           string
 	bodyBytes             int64
+	guard                 func(control.Guard, control.Access, http.Handler) http.Handler
 	enabled               func() error
 	serve                 func(http.ResponseWriter, *http.Request) error
 }
@@ -55,7 +56,7 @@ func Raw[Req any](pattern string, access control.Access, summary, contentType st
 	method, path, _ := strings.Cut(pattern, " ")
 	params := parametersOf(reflect.TypeFor[Req]())
 	return Route{
-		method: method, path: Prefix + path, summary: summary, access: access,
+		method: method, path: Prefix + path, summary: summary, access: access, guard: control.Guard.Require,
 		request: reflect.TypeFor[Req](), contentType: contentType, bodyBytes: defaultBodyBytes,
 		serve: func(w http.ResponseWriter, r *http.Request) error {
 			var request Req
@@ -88,6 +89,12 @@ func JSON[Req, Resp any](pattern string, access control.Access, summary string,
 // WithBodyLimit replaces the default body limit of 64 KiB.
 func (r Route) WithBodyLimit(bytes int64) Route {
 	r.bodyBytes = min(bytes, MaxBodyBytes)
+	return r
+}
+
+// GuardedBy replaces control.Guard.Require with another method of the guard.
+func (r Route) GuardedBy(method func(control.Guard, control.Access, http.Handler) http.Handler) Route {
+	r.guard = method
 	return r
 }
 

@@ -1,0 +1,36 @@
+package broker
+
+import (
+	"slices"
+
+	"sluice/broker/internal/httpapi"
+)
+
+// apiRoutes is the table of routes under /api/v1. The admin server outlives a node that the test
+// controls stop or restart, so a handler must call servingNode on each request and keep none of
+// the node's components.
+func (b *Broker) apiRoutes() []httpapi.Route {
+	return slices.Concat[[]httpapi.Route]()
+}
+
+// servingNode returns this node if it is serving, or else another one in this process that is.
+func (b *Broker) servingNode() (*Broker, error) {
+	err := b.serving()
+	if err == nil {
+		return b, nil
+	}
+	for _, node := range b.localNodes() {
+		if node.serving() == nil {
+			return node, nil
+		}
+	}
+	return nil, err
+}
+
+// localNodes returns the cluster's nodes in this process, stopped ones included.
+func (b *Broker) localNodes() []*Broker {
+	if c := b.cluster.Load(); c != nil {
+		return c.nodes
+	}
+	return []*Broker{b}
+}
