@@ -21,6 +21,7 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 		return server.Hangup(fmt.Sprintf("unknown API key %d", c.Key))
 	}
 	reply := h.invokeEncoded(c, r.Body)
+	r.Conn.Identify(c.Principal.Type, c.Principal.Name, c.ClientID)
 	switch reply.kind {
 	case replyRespond:
 		return server.Now(c.encode(reply.response))

@@ -26,6 +26,13 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 			continue
 		}
 		ip := remoteIP(socket)
+		if s.throttleIP != nil {
+			if delay := s.throttleIP(ip); delay > 0 {
+				s.observer.ConnectionRefused(l.config.Name)
+				s.closeAfter(socket, delay)
+				continue
+			}
+		}
 		switch s.admission.admit(&l.config, ip, s) {
 		case admitted:
 		case tooManyOfAddress:

@@ -43,6 +43,9 @@ type Conn struct {
 	// taken is for shed and Shutdown: bytes of answers ever written.
 	taken atomic.Int64
 
+	mutedUntil atomic.Int64 // nanoseconds after stats.openedAt; 0 if never muted
+
+	stats   connStats
 	login   login
 	reader  reader
 	writer  writer
@@ -58,17 +61,17 @@ type queue struct {
 	sync.Mutex
 	changed     sync.Cond // a reply was written, the writer ended or the connection was closed
 	first, last *Request
-	count       int  // requests in the list, and those the writer has taken out and not finished
-	owed        int  // bytes of answers in memory
-	writing     bool // a goroutine writes; only it takes requests out, and it looks again before it ends
-	closed      bool // nothing is added any more
-	mutedUntil  time.Time
+	count       int       // requests in the list, and those the writer has taken out and not finished
+	owed        int       // bytes of answers in memory
+	writing     bool      // a goroutine writes; only it takes requests out, and it looks again before it ends
+	closed      bool      // nothing is added any more
 	sentAt      time.Time // when an answer was last written, or the connection opened
 }
 
 func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c := &Conn{server: s, listener: l.Name, interBroker: l.InterBroker, socket: socket}
-	c.queue.sentAt = time.Now()
+	c.stats.openedAt = time.Now()
+	c.queue.sentAt = c.stats.openedAt
 	c.login.timeout = l.LoginTimeout
 	c.frameCap.Store(int64(l.PreLoginFrameBytes))
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -140,9 +143,6 @@ func (c *Conn) readLoop() (reason error) {
 		r, err := c.nextRequest()
 		if err != nil {
 			return c.readEnded(err)
-		}
-		if !c.awaitUnmuted() {
-			return nil
 		}
 		if turn.IsZero() {
 			turn = r.ReceivedAt
@@ -227,30 +227,6 @@ func (c *Conn) awaitAnswer() {
 	})
 	defer alarm.Stop()
 	c.queue.changed.Wait()
-}
-
-// awaitUnmuted waits while the client is throttled, and is false when the connection is closed.
-func (c *Conn) awaitUnmuted() bool {
-	c.queue.Lock()
-	until := c.queue.mutedUntil
-	c.queue.Unlock()
-	if until.IsZero() {
-		return true
-	}
-	wait := time.Until(until)
-	if wait <= 0 {
-		return true
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-c.server.stop:
-		return true
-	case <-c.ctx.Done():
-		return false
-	}
 }
 
 // handle dispatches one request and queues what became of it.

@@ -108,9 +108,15 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.awaitUnmuted(); err != nil { // before the frame takes memory
+		return nil, err
+	}
 	r := &Request{Conn: c, size: frame.LengthBytes + length}
 	err = c.readFrame(r, length)
 	c.arriving.from.Store(nil)
+	if err == nil {
+		err = c.awaitUnmuted() // a response may have muted the connection meanwhile
+	}
 	if err != nil {
 		r.recycle()
 		return nil, err
@@ -248,6 +254,7 @@ func (c *Conn) read(p []byte) (int, error) {
 		if n > 0 {
 			r.activeAt = time.Now()
 			c.arriving.bytes.Add(int64(n))
+			c.stats.bytesIn.Add(int64(n))
 			return n, nil
 		}
 		if err == nil {

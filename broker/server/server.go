@@ -81,6 +81,10 @@ type Options struct {
 	Limits     Limits
 	Log        *zap.Logger
 	Observer   Observer // may be nil
+
+	// ThrottleIP counts a new connection from an address. If it returns a positive delay, the
+	// connection is closed unread after that delay. It may be nil.
+	ThrottleIP func(ip string) time.Duration
 }
 
 // Observer hears what the server does; it must not block.
@@ -112,6 +116,8 @@ type Server struct {
 	large      budget
 	shedding   atomic.Bool
 	admission  admission
+	throttleIP func(ip string) time.Duration
+	throttled  chan struct{} // one element per socket that closeAfter holds
 	listeners  []*listener
 	listen     func(address string) (net.Listener, error)
 	draining   atomic.Bool
@@ -150,6 +156,7 @@ func New(o Options) *Server {
 	s.endings = s.log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
 		return zapcore.NewSamplerWithOptions(c, time.Second, endingsPerSecond, 0)
 	}))
+	s.throttleIP, s.throttled = o.ThrottleIP, make(chan struct{}, maxThrottledSockets)
 	s.admission.init()
 	s.SetLimits(o.Limits)
 	s.open.conns = map[*Conn]struct{}{}

@@ -84,9 +84,7 @@ func (q *queue) take(into []*Request) (batch []*Request, bytes int) {
 		bytes += r.owed
 		if throttle := r.response.ThrottleMs; throttle > 0 {
 			// Muted before the client has the answer, or its next request could slip through.
-			if until := time.Now().Add(time.Duration(throttle) * time.Millisecond); until.After(q.mutedUntil) {
-				q.mutedUntil = until
-			}
+			r.Conn.Mute(time.Duration(throttle) * time.Millisecond)
 		}
 	}
 	if len(into) == 0 {

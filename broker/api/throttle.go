@@ -1,0 +1,26 @@
+package api
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// throttle raises a final reply's throttle time to ms and mutes the client's connection for that
+// long (KIP-219). A reply without that field, such as none for acks=0, only mutes.
+func (c *Context) throttle(reply Reply, ms int32) Reply {
+	if ms <= reply.throttleMs() {
+		return reply
+	}
+	if reply.raw != nil {
+		// Only Fetch and ShareFetch have raw bodies, and both start with the throttle time.
+		binary.BigEndian.PutUint32(reply.raw.segments[0].Bytes, uint32(ms))
+		reply.raw.ThrottleMs = ms
+	} else if response, ok := reply.response.(kmsg.SetThrottleResponse); ok {
+		response.SetThrottle(ms)
+	}
+	if c.origin == originNetwork {
+		c.Request.Conn.Mute(milliseconds(ms))
+	}
+	return reply
+}

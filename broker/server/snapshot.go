@@ -1,0 +1,55 @@
+package server
+
+import (
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// ConnInfo describes an open connection. ClientID and Software are untrusted client input.
+type ConnInfo struct {
+	Listener          string
+	RemoteAddr        net.Addr
+	Principal         string // of the latest request, such as "User:alice"; empty before the first
+	ClientID          string // of the latest request
+	Software          ClientSoftware
+	OpenedAt          time.Time
+	BytesIn, BytesOut int64         // since OpenedAt, without TLS overhead
+	Throttle          time.Duration // until the connection is unmuted; 0 if it is not muted
+}
+
+type identity struct{ principalType, principalName, clientID string }
+
+// connStats is the state that other goroutines read without locking.
+type connStats struct {
+	openedAt time.Time
+	identity atomic.Pointer[identity]
+	bytesIn  atomic.Int64
+}
+
+// Identify records the principal and client id for Snapshot. It allocates only if they changed.
+func (c *Conn) Identify(principalType, principalName, clientID string) {
+	next := identity{principalType, principalName, clientID}
+	if current := c.stats.identity.Load(); current == nil || *current != next {
+		c.stats.identity.Store(new(next))
+	}
+}
+
+// Snapshot returns the open connections, oldest first.
+func (s *Server) Snapshot() []ConnInfo {
+	var all []ConnInfo
+	s.eachConn(func(c *Conn) {
+		info := ConnInfo{
+			Listener: c.listener, RemoteAddr: c.RemoteAddr(), Software: c.ClientSoftware(),
+			OpenedAt: c.stats.openedAt, BytesIn: c.stats.bytesIn.Load(), BytesOut: c.taken.Load(),
+			Throttle: c.mutedFor(),
+		}
+		if id := c.stats.identity.Load(); id != nil {
+			info.Principal, info.ClientID = id.principalType+":"+id.principalName, id.clientID
+		}
+		all = append(all, info)
+	})
+	slices.SortFunc(all, func(a, b ConnInfo) int { return a.OpenedAt.Compare(b.OpenedAt) })
+	return all
+}
