@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,7 +13,10 @@ import (
 
 // ShareGroupHeartbeat, version 1: joins, stays in or leaves a share group (KIP-932).
 //
-// A partition is assigned at the first heartbeat after its state has been initialized.
+// A partition is assigned at the first heartbeat after its state has been initialized. In the dev
+// profile a join waits for that, because franz-go sends at most one heartbeat a second.
+
+const maxShareJoinWait = 5 * time.Second
 
 func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeartbeatRequest) Reply {
 	heartbeat := &group.ShareHeartbeatRequest{ShareGroupHeartbeatRequest: request, ClientID: c.ClientID, ClientHost: clientHost(c.RemoteAddr)}
@@ -20,19 +24,46 @@ func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeart
 		return Respond(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: kafkaerr.Message(err)})
 	}
 	reply, complete := c.Pending()
+	h.submitShareHeartbeat(c, heartbeat, func(response *kmsg.ShareGroupHeartbeatResponse, initialized <-chan struct{}) {
+		if initialized == nil {
+			complete(response)
+			return
+		}
+		go func() {
+			select {
+			case <-initialized: // A join is idempotent, and this time it is assigned the partitions.
+				h.submitShareHeartbeat(c, heartbeat, func(r *kmsg.ShareGroupHeartbeatResponse, _ <-chan struct{}) { complete(r) })
+			case <-time.After(maxShareJoinWait):
+				complete(response)
+			}
+		}()
+	})
+	return reply
+}
+
+// submitShareHeartbeat runs a heartbeat and starts to initialize any new partitions. If the response
+// should wait for that, done also gets a channel that is closed afterwards.
+func (h *Handlers) submitShareHeartbeat(c *Context, heartbeat *group.ShareHeartbeatRequest, done func(*kmsg.ShareGroupHeartbeatResponse, <-chan struct{})) {
 	var response *kmsg.ShareGroupHeartbeatResponse
 	var change *group.ShareChange
-	h.submitGroup(request.GroupID, func(m *group.Machine, nowMs int64) (effects machine.Effects, _ error) {
+	h.submitGroup(heartbeat.GroupID, func(m *group.Machine, nowMs int64) (effects machine.Effects, _ error) {
 		response, change, effects = m.ShareHeartbeat(nowMs, heartbeat)
 		return effects, nil
 	}, func(err error) {
+		var initialized <-chan struct{}
 		if change != nil {
-			go func() { _, _ = h.ShareOffsets.Complete(change, err) }() // a later heartbeat retries
+			finished := make(chan struct{})
+			go func() {
+				defer close(finished)
+				_, _ = h.ShareOffsets.Complete(change, err) // a later heartbeat retries
+			}()
+			if change.Awaited && err == nil {
+				initialized = finished
+			}
 		}
 		if err != nil {
 			response = &kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err)}
 		}
-		complete(response)
+		done(response, initialized)
 	})
-	return reply
 }

@@ -23,6 +23,8 @@ type ShareChange struct {
 	Topics     []logrecord.ShareTopic
 	// StartOffsets is for initialization. Other partitions follow share.auto.offset.reset.
 	StartOffsets map[logrecord.ShareKey]int64
+	// Awaited is set if a member is joining an eager group and should get the new partitions at once.
+	Awaited bool
 }
 
 func wholeTopic(t TopicLayout) logrecord.ShareTopic {

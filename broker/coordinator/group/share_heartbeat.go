@@ -64,6 +64,9 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 	reassigned := o.reconcileShare(g, id, event != "")
 	o.renewShareSession(g, id, cfg.SessionTimeoutMs)
 	change := o.initializeSubscribed(g)
+	if change != nil {
+		change.Awaited = cfg.Eager && req.MemberEpoch == joinEpoch
+	}
 
 	assigned := g.assignment(id)
 	resp := &kmsg.ShareGroupHeartbeatResponse{MemberID: &id, MemberEpoch: assigned.MemberEpoch, HeartbeatIntervalMillis: cfg.HeartbeatIntervalMs}
