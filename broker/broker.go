@@ -23,7 +23,9 @@ import (
 	"sluice/broker/admin"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/audit"
 	"sluice/broker/internal/authn"
+	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/coordhost"
 	"sluice/broker/internal/datadir"
@@ -56,6 +58,9 @@ type Broker struct {
 	sasl     *authn.Authenticator
 	clock    clock.Clock
 	fs       vfs.FS
+
+	authorizer *authz.Authorizer // nil without authorizer.class.name
+	audit      *audit.Log        // nil if disabled
 
 	dirs       logdir.Dirs
 	instanceID string // random for each start
@@ -129,6 +134,7 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	})
 	b.settings = liveconfig.New(b.static, c.Log)
 	b.warnAboutProfile()
+	b.openAuthorizer()
 	b.failure.happened = make(chan struct{})
 	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
 		return nil, err

@@ -73,6 +73,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.registration.Register(ctx, b.static, endpoints, b.clusterID, cryptorand.Reader); err != nil {
 		return err
 	}
+	b.authorizer.Load(b.currentACLs)
 	// Open the logs only now that the metadata includes this broker's registration. With older
 	// metadata, newer partitions on disk would be marked as strays.
 	b.controller.Subscribe(b.apply)
@@ -195,6 +196,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 			return err
 		}
 		b.controller.Subscribe(r.Apply)
+		b.loadACLsWhenCaughtUp(r)
 		b.goRun(background, "the registration of the controller", r.Run)
 	}
 	return nil
@@ -207,6 +209,8 @@ func (b *Broker) sharedDeps() api.Deps {
 		Config:      b.settings.Broker,
 		TopicConfig: b.settings.Topic,
 		SASL:        b.sasl,
+		Authorizer:  b.authorizer,
+		Audit:       b.audit,
 		Metrics:     b.metrics,
 		Controller:  clusterController{b.controller}, KRaftVersion: b.controller.KRaftVersion,
 		Features:  feature.Served(),

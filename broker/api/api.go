@@ -24,7 +24,9 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/audit"
 	"sluice/broker/internal/authn"
+	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share"
@@ -69,6 +71,10 @@ type Deps struct {
 
 	// SASL authenticates connections. If nil, all clients are anonymous.
 	SASL *authn.Authenticator
+	// Authorizer enforces ACLs. If nil, everything is allowed.
+	Authorizer *authz.Authorizer
+	// Audit records administrative changes. It may be nil.
+	Audit *audit.Log
 	// CheckSSL validates the certificates that a config change names. It may be nil.
 	CheckSSL func(next *config.Broker) error
 	// ProducerIDs is shared with the transaction coordinator. If nil, New creates one.

@@ -81,6 +81,7 @@ func build(l layers) (*Broker, []error) {
 	b.checkNode(problem)
 	b.checkListeners(problem)
 	b.checkRules(problem)
+	b.checkAuthorizer(problem)
 	if len(problems) > 0 {
 		return nil, problems
 	}

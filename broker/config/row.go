@@ -125,6 +125,7 @@ var brokerSections = []section{
 	{"Share groups", shareRows},
 	{"Streams groups", streamsRows},
 	{"Security", securityRows},
+	{"Authorizer and audit log", authorizerRows},
 	{"Quotas", quotaRows},
 	{"Metrics", metricsRows},
 	{"Tiered storage", remoteRows},

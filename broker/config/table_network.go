@@ -13,8 +13,7 @@ var networkRows = []Row{
 	{Name: "security.inter.broker.protocol", Type: String, Default: "PLAINTEXT", Valid: OneOf("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"),
 		Doc: "The security protocol between brokers. May not be set together with inter.broker.listener.name."},
 	{Name: "early.start.listeners", Type: List, NoDefault: true, Valid: AnyList,
-		Ignored: notServed("an authorizer"),
-		Doc:     "Listeners that accept connections before the authorizer has loaded."},
+		Doc: "Listeners that serve super users before the ACLs are loaded; if unset, the controller listeners."},
 	{Name: "socket.send.buffer.bytes", Type: Int, Default: "102400",
 		Doc: "Size in bytes of the kernel's send buffer (SO_SNDBUF) of accepted connections; -1 leaves it to the system. While it is not set, Sluice leaves " +
 			"it to the system, too, which lets it grow with what a connection needs."},

@@ -13,6 +13,7 @@ var edges = map[string][]string{
 	"internal/scram":      {},
 	"internal/rate":       {},
 	"internal/memory":     {},
+	"internal/acl":        {},
 	"internal/lint":       {},
 
 	// L1: bytes and schemas, no I/O
@@ -35,7 +36,7 @@ var edges = map[string][]string{
 	"storage/logdir":      {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
 
 	"replication/quorum":            {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/metadata":          {"internal/scram", "internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
+	"replication/metadata":          {"internal/acl", "internal/scram", "internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
 	"replication/partition":         {"internal/assert", "protocol/record", "protocol/uuid"},
 	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
 	"replication/internal/recovery": {"protocol/record", "replication/partition"},
@@ -60,7 +61,7 @@ var edges = map[string][]string{
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
-	"broker/config":       {"internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
+	"broker/config":       {"internal/acl", "internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":      {"internal/assert", "internal/clock"},
 	"broker/fetchsession": {"internal/assert", "protocol/uuid"},
 	"broker/metrics":      {"broker/server"}, // it implements server.Observer
@@ -69,6 +70,7 @@ var edges = map[string][]string{
 	"broker/ssl":          {"broker/config", "internal/textfile"},
 	"broker/coordinator":  {"internal/assert", "internal/clock", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
 	"broker/api": {
+		"broker/internal/audit", "broker/internal/authz", "internal/acl",
 		"broker/internal/kafkaerr", "broker/internal/share", "broker/internal/share/...", "protocol/logrecord",
 		"broker/internal/authn", "internal/scram",
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/txnflow", "internal/clock",
@@ -80,6 +82,8 @@ var edges = map[string][]string{
 	"broker":                           {"..."},
 	"broker/internal/advertise":        {"broker/internal/backend", "broker/config"},
 	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord"},
+	"broker/internal/authz":            {"broker/internal/audit", "internal/acl"},
+	"broker/internal/audit":            {"internal/acl", "internal/clock"},
 	"broker/internal/datadir":          {"broker/config", "broker/internal/authn", "protocol/logrecord", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
 	"broker/internal/control":          {"broker/config"},
 	"broker/internal/feature":          {"replication/metadata"},
@@ -104,12 +108,12 @@ var edges = map[string][]string{
 	"cmd/sluice":                    {"..."},
 	"cmd/sluice/dump":               {"protocol/...", "storage/..."},
 	"cmd/sluice/internal/imageenv":  {"broker/config", "internal/properties", "internal/textfile"},
-	"cmd/sluice/internal/kafkatool": {"broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "internal/properties", "internal/textfile", "protocol/uuid"},
+	"cmd/sluice/internal/kafkatool": {"internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "internal/properties", "internal/textfile", "protocol/uuid"},
 	// The commands that talk to any cluster know of this broker only how it reads properties files.
 	"cmd/sluice/cli/exit":      {},
 	"cmd/sluice/cli/output":    {"cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/connect":   {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/properties", "internal/textfile"},
-	"cmd/sluice/cli/admin":     {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
+	"cmd/sluice/cli/admin":     {"internal/acl", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
 	"cmd/sluice/cli/record":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
 	"cmd/sluice/cli/wait":      {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":     {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},
@@ -122,6 +126,7 @@ var modules = map[string][]string{
 	"broker/coordinator/internal/streams": {"github.com/twmb/franz-go/pkg/kmsg"},
 
 	"internal/memory":                  {"github.com/KimMachineGun/automemlimit"},
+	"internal/acl":                     {"github.com/twmb/franz-go/pkg/kmsg"},
 	"protocol/compress":                {"github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 	"protocol/frame":                   {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin"},
 	"protocol/record":                  {"github.com/twmb/franz-go/pkg/kbin"},
@@ -147,6 +152,7 @@ var modules = map[string][]string{
 	"broker/api":                       {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker":                           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker/internal/authn":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/sasl", "go.uber.org/zap"},
+	"broker/internal/audit":            {"go.uber.org/zap"},
 	"broker/internal/datadir":          {"go.uber.org/zap"},
 	"broker/internal/inspect":          {"go.uber.org/zap"},
 	"broker/internal/lifecycle":        {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
@@ -179,6 +185,7 @@ var modules = map[string][]string{
 
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
 var pure = []string{
+	"internal/acl",
 	"broker/internal/kafkaerr", "broker/internal/share/delivery", "broker/internal/share/sharestate",
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord", "internal/batchscan",
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",

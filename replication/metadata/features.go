@@ -42,6 +42,7 @@ const (
 	levelDirectories            = 17 // 3.7-IV2: log directory ids
 	LevelELR                    = 23 // 4.0-IV1: eligible leader replicas
 	levelCordoned               = 30 // 4.3-IV0: cordoned log directories
+	levelCIDR                   = 32 // 4.4-IV1: CIDR ranges as ACL hosts
 	levelControllerRemoval      = 33 // 4.4-IV2: controllers can be unregistered
 	LatestMetadataVersion       = 33 // 4.4-IV2
 )

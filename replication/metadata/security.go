@@ -7,17 +7,19 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
 
-// security holds access control entries, SCRAM credentials, client quotas and delegation tokens as the log has them, so that a log with
-// them replays and none is lost. What enforces them reads them from the image.
+// security holds the ACLs, SCRAM credentials, client quotas and delegation tokens.
 type security struct {
 	acls   tree[uuidKey, *logrecord.AccessControlEntryRecord]
 	scram  tree[string, *logrecord.UserScramCredentialRecord]
 	quotas tree[string, *ClientQuota]
 	tokens tree[string, *logrecord.DelegationTokenRecord]
+
+	aclIndex acl.Index // derived from acls
 }
 
 // A ClientQuota is all quotas of one entity.
@@ -67,23 +69,6 @@ func quotaKey(entity []logrecord.QuotaEntity) string {
 		fmt.Fprintf(&b, "%q=%s;", e.EntityType, name)
 	}
 	return b.String()
-}
-
-func (m *Machine) replayACL(r *logrecord.AccessControlEntryRecord) error {
-	if _, found := m.next.security.acls.get(keyOf(r.ID)); found {
-		return fmt.Errorf("an access control entry with id %s exists already", r.ID)
-	}
-	m.next.security.acls.put(m.edit, keyOf(r.ID), r)
-	m.touched.acls[r.ID] = struct{}{}
-	return nil
-}
-
-func (m *Machine) replayRemoveACL(r *logrecord.RemoveAccessControlEntryRecord) error {
-	if !m.next.security.acls.remove(m.edit, keyOf(r.ID)) {
-		return fmt.Errorf("no access control entry has id %s", r.ID)
-	}
-	m.touched.acls[r.ID] = struct{}{}
-	return nil
 }
 
 func (m *Machine) replayScram(r *logrecord.UserScramCredentialRecord) error {

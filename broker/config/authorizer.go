@@ -1,0 +1,70 @@
+package config
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/internal/acl"
+)
+
+// StandardAuthorizer is the only supported value of authorizer.class.name.
+const StandardAuthorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+// authorizerRows are not among Kafka's broker configs; its authorizer reads the first two itself.
+var authorizerRows = []Row{
+	{Name: "super.users", Type: String, Internal: true,
+		Doc: "Principals that ACLs do not restrict, separated by semicolons, such as User:admin;User:broker."},
+	{Name: "allow.everyone.if.no.acl.found", Type: Boolean, Default: "false", Internal: true,
+		Doc: "Allows every operation on a resource that has no ACLs."},
+	{Name: "sluice.audit.enable", Type: Boolean, NoDefault: true, Internal: true,
+		Doc: "Logs administrative changes, failed logins and denials; if unset, true when there is an authorizer or a listener authenticates clients."},
+}
+
+// ACLPolicy returns the authorizer's settings.
+func (b *Broker) ACLPolicy() acl.Policy {
+	users, _ := acl.ParseSuperUsers(b.values.text("super.users")) // validated by Load
+	return acl.Policy{SuperUsers: users, AllowIfNoACL: b.values.bool("allow.everyone.if.no.acl.found")}
+}
+
+// StartsEarly reports whether a listener serves super users before the ACLs are loaded.
+func (b *Broker) StartsEarly(listener string) bool {
+	if b.values.null("early.start.listeners") {
+		return namesListener(b.ControllerListenerNames, listener)
+	}
+	return namesListener(b.values.list("early.start.listeners"), listener)
+}
+
+func namesListener(names []string, listener string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, listener) })
+}
+
+// AuditEnabled reports whether the node writes the audit log.
+func (b *Broker) AuditEnabled() bool {
+	if !b.values.null("sluice.audit.enable") {
+		return b.values.bool("sluice.audit.enable")
+	}
+	return b.AuthorizerClassName != "" || slices.ContainsFunc(b.Listeners, func(l Listener) bool {
+		return l.SecurityProtocol.UsesSASL() || l.SecurityProtocol.UsesTLS() && !strings.EqualFold(b.clientAuth(l.Name), "none")
+	})
+}
+
+func (b *Broker) checkAuthorizer(problem func(key, format string, args ...any)) {
+	if b.AuthorizerClassName == "" {
+		return
+	}
+	if b.AuthorizerClassName != StandardAuthorizer {
+		problem("authorizer.class.name", "%s; the only supported authorizer is %s", javaPlugin, StandardAuthorizer)
+	}
+	if _, err := acl.ParseSuperUsers(b.values.text("super.users")); err != nil {
+		problem("super.users", "%v", err)
+	}
+	known := slices.Clone(b.ControllerListenerNames)
+	for _, l := range b.Listeners {
+		known = append(known, l.Name)
+	}
+	for _, name := range b.values.list("early.start.listeners") {
+		if !namesListener(known, name) {
+			problem("early.start.listeners", "%s is in neither listeners nor controller.listener.names", name)
+		}
+	}
+}
