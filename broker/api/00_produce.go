@@ -20,8 +20,9 @@ import (
 	"sluice/replication/partition"
 )
 
-// Produce, versions 3 to 13; ApiVersions names 0 as the lowest, as Apache Kafka does, because librdkafka drops compression otherwise.
+// Produce, versions 0 to 13.
 //
+//	0   message sets, which are converted to batches (legacy.go)
 //	3   record batches of format 2 only, transactional id
 //	5   log start offset in the answer
 //	7   zstd
@@ -282,6 +283,10 @@ func inTransaction(records []byte) bool {
 
 // validate holds the batch of one partition against the topic's settings.
 func (p *produceCall) validate(name string, settings *config.Topic, records []byte) (record.Batch, error) {
+	records, err := p.upconvert(records, settings)
+	if err != nil {
+		return nil, err
+	}
 	acks := p.request.Acks
 	if isOneBatch(records) { // what is not, is told first
 		switch {

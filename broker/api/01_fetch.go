@@ -16,8 +16,9 @@ import (
 	"sluice/storage/partlog"
 )
 
-// Fetch, versions 4 to 18.
+// Fetch, versions 0 to 18. Controllers serve it from version 4.
 //
+//	0   message sets, which are converted from batches (legacy_fetch.go)
 //	4   isolation level, last stable offset and aborted transactions
 //	5   log start offset
 //	6   KAFKA_STORAGE_ERROR (older versions see NOT_LEADER_OR_FOLLOWER in its place)
@@ -67,6 +68,9 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 	}
 	f.read()
 	if f.answersNow() {
+		if f.isLegacy() {
+			return f.finishLegacy(true)
+		}
 		return f.finish()
 	}
 	return f.park()
@@ -459,5 +463,9 @@ func (f *fetchCall) Finish(o delayed.Outcome) {
 	}
 	f.context.NowMs = f.handlers.NowMs()
 	f.read()
+	if f.isLegacy() {
+		f.finishLegacyLater()
+		return
+	}
 	f.complete(f.finish())
 }

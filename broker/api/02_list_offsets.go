@@ -8,8 +8,9 @@ import (
 	"sluice/replication/partition"
 )
 
-// ListOffsets, versions 1 to 11.
+// ListOffsets, versions 0 to 11.
 //
+//	0   a list of offsets (legacy.go)
 //	1   one offset with its timestamp
 //	2   isolation level
 //	4   current leader epoch, and the leader epoch of the offset (KIP-320)
@@ -23,8 +24,6 @@ import (
 //
 // A search by time finds the record, not its batch: the smallest offset with that timestamp or a later one, below the high watermark (with
 // read_committed below the last stable offset). Nothing found is offset -1 with timestamp -1 and no error.
-//
-// Where we differ from Apache Kafka: nowhere that is known.
 
 func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Reply {
 	query := partition.OffsetQuery{Isolation: partition.ReadUncommitted, AnyReplica: request.ReplicaID == debugger}
@@ -59,6 +58,8 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 				err = kerr.InvalidRequest
 			case !servesTimestamp(q.Timestamp, c.Version):
 				err = kerr.UnsupportedVersion
+			case c.Version == 0:
+				a.OldStyleOffsets, err = h.listOffsetsV0(asked.Topic, q, query)
 			default:
 				query.TimestampMs, query.LeaderEpoch = q.Timestamp, record.LeaderEpoch(q.CurrentLeaderEpoch)
 				found, err = h.listOffset(asked.Topic, q.Partition, query, found)
@@ -130,7 +131,7 @@ func listedTwice(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 }
 
 // specialTimestamps are the negative ones that mean something, each with the version that brought it.
-var specialTimestamps = map[int64]int16{-1: 1, -2: 1, -3: 7, -4: 8, -5: 9, -6: 11}
+var specialTimestamps = map[int64]int16{latestTimestamp: 0, earliestTimestamp: 0, maxTimestamp: 7, -4: 8, -5: 9, -6: 11}
 
 func servesTimestamp(timestampMs int64, version int16) bool {
 	since, special := specialTimestamps[timestampMs]

@@ -8,8 +8,9 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// OffsetCommit, versions 2 to 10.
+// OffsetCommit, versions 0 to 10.
 //
+//	0: stored by the coordinator, not in ZooKeeper. 1: generation and member ID; its commit timestamp is ignored.
 //	2: retention_time_ms, for this commit only. 3: throttle time. 5: retention_time_ms is gone (KIP-211). 6: leader epochs (KIP-320).
 //	7: group_instance_id (KIP-345). 8: flexible. 9: GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848). 10: topic ids (KIP-848).
 //

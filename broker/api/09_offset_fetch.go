@@ -8,7 +8,7 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// OffsetFetch, versions 1 to 10.
+// OffsetFetch, versions 0 to 10. Version 0, which read ZooKeeper, is served like version 1.
 //
 //	2: null topics ask for all, error code of the group. 3: throttle time. 5: leader epochs (KIP-320). 6: flexible. 7: require_stable
 //	(KIP-447). 8: several groups (KIP-709). 9: member id and epoch of consumer groups (KIP-848). 10: topic ids.

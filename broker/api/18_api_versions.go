@@ -42,7 +42,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 			continue
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.advertisedMin, row.max
+		key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, row.max
 		response.ApiKeys = append(response.ApiKeys, key)
 	}
 	for _, feature := range h.Features {
@@ -98,7 +98,7 @@ func unsupportedApiVersions(row *row) kmsg.Response {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code
 	key := kmsg.NewApiVersionsResponseApiKey()
-	key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.advertisedMin, row.max
+	key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, row.max
 	response.ApiKeys = []kmsg.ApiVersionsResponseApiKey{key}
 	return response
 }

@@ -2,7 +2,8 @@ package api
 
 // CreateTopics (key 19): new topics, each with a number of partitions and replicas or with an assignment of its own.
 //
-// Versions 2–7: 3 as 2; 4 lets partitions and replicas be -1, the broker's default; 5 is flexible and answers with the partitions,
+// Versions 0–7: 1 adds validate_only and the error message; 2 adds the throttle time;
+// 3 as 2; 4 lets partitions and replicas be -1, the broker's default; 5 is flexible and answers with the partitions,
 // replicas and configs that the topic has got; 6 may answer THROTTLING_QUOTA_EXCEEDED; 7 adds the topic id.
 //
 // As Apache Kafka: each topic succeeds or fails for itself, validate_only changes nothing, and the topics are led by somebody when the

@@ -2,7 +2,7 @@ package api
 
 // DeleteTopics (key 20): topics by name, or by id.
 //
-// Versions 1–6: 2 as 1; 3 may answer TOPIC_DELETION_DISABLED; 4 is flexible; 5 adds the error message and may answer
+// Versions 0–6: 1 adds the throttle time; 2 as 1; 3 may answer TOPIC_DELETION_DISABLED; 4 is flexible; 5 adds the error message and may answer
 // THROTTLING_QUOTA_EXCEEDED; 6 takes names or ids, and answers with both.
 //
 // Differs from Apache Kafka: answers are in the order of the request, there shuffled.

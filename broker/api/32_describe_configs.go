@@ -2,7 +2,7 @@ package api
 
 // DescribeConfigs (key 32): the configs of topics, brokers, groups, client metrics subscriptions, and log levels.
 //
-// Versions 1–4: 2 as 1; 3 adds the type, and on request the documentation; 4 is flexible. No keys, or null, means all of them.
+// Versions 0–4: 1 replaces is_default with the source; 2 as 1; 3 adds the type, and on request the documentation; 4 is flexible. No keys, or null, means all of them.
 //
 // A broker without a name stands for the cluster-wide dynamic configs. The values of passwords, and of keys that nobody knows, are never
 // answered. Synonyms are in the order in which they count.
@@ -154,6 +154,7 @@ func describedConfig(e *config.Entry, request *kmsg.DescribeConfigsRequest) kmsg
 	out := kmsg.DescribeConfigsResponseResourceConfig{
 		Name: e.Name, Value: e.Value, ReadOnly: e.ReadOnly, IsSensitive: e.Sensitive,
 		Source: kmsg.ConfigSource(e.Source), ConfigType: kmsg.ConfigType(e.Type),
+		IsDefault: request.Version == 0 && e.Source == config.SourceDefault,
 	}
 	if request.IncludeDocumentation && e.Source != config.SourceBrokerLogger && e.Doc != "" {
 		out.Documentation = &e.Doc

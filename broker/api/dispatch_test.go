@@ -240,8 +240,16 @@ func testTable(t *testing.T, kind ListenerKind, all map[int16][2]int16) {
 		if !ok {
 			t.Errorf("%s is not an API of such a listener of Kafka 4.4", row.name)
 		}
-		if row.advertisedMin > kafka[0] || row.max != kafka[1] || row.min > row.max || row.advertisedMin > row.min {
-			t.Errorf("%s: versions %d (advertised %d) to %d, Kafka's are %d to %d", row.name, row.min, row.advertisedMin, row.max, kafka[0], kafka[1])
+		switch kmsg.Key(row.key) { // served from version 0, for old clients
+		case kmsg.ListOffsets, kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DescribeConfigs:
+			kafka[0] = 0
+		case kmsg.Fetch:
+			if kind == BrokerListener {
+				kafka[0] = 0
+			}
+		}
+		if row.min != kafka[0] || row.max != kafka[1] {
+			t.Errorf("%s: versions %d to %d, want %d to %d", row.name, row.min, row.max, kafka[0], kafka[1])
 		}
 		if _, err := os.Stat(row.file()); err != nil {
 			t.Errorf("%s: %v", row.name, err)
@@ -275,7 +283,7 @@ func TestDispatch_Hangups(t *testing.T) {
 		{999, 0, nil, "unknown API key 999"},
 		{-5, 0, nil, "unknown API key -5"},
 		{kmsg.ControlledShutdown, 1, nil, "unknown API key 7"},
-		{kmsg.Produce, 2, nil, "unsupported Produce version 2 (supported: 3 to 13)"},
+		{kmsg.OffsetForLeaderEpoch, 1, nil, "unsupported OffsetForLeaderEpoch version 1 (supported: 2 to 4)"},
 		{kmsg.Metadata, 99, []byte{0}, "unsupported Metadata version 99 (supported: 0 to 13)"},
 		{kmsg.Metadata, 1, []byte{0, 0}, "malformed Metadata request, version 1: truncated body, invalid length, or null in a non-nullable field"},
 	} {

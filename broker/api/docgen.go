@@ -25,12 +25,10 @@ func WriteDoc(w io.Writer) error {
 		row := &ordered[i]
 		if i+1 < len(ordered) && ordered[i+1].key == row.key {
 			ordered[i+1].listeners |= row.listeners // two handlers, one API
+			ordered[i+1].min = min(ordered[i+1].min, row.min)
 			continue
 		}
 		versions := fmt.Sprintf("%d–%d", row.min, row.max)
-		if row.advertisedMin < row.min {
-			versions += fmt.Sprintf(" (advertised from %d)", row.advertisedMin)
-		}
 		fmt.Fprintf(&b, "| %d | %s | %s | %s | `broker/api/%s` |\n", row.key, row.name, versions, row.servedBy(), row.file())
 	}
 	var missing []string

@@ -7,11 +7,11 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 var rows = []row{
 	//     key               min max  handler
 	route(kmsg.Metadata, 0, 13, (*Handlers).metadata),
-	route(kmsg.Produce, 3, 13, (*Handlers).produce).advertisedFrom(0),
-	route(kmsg.Fetch, 4, 18, (*Handlers).fetch),
-	route(kmsg.ListOffsets, 1, 11, (*Handlers).listOffsets),
-	route(kmsg.OffsetCommit, 2, 10, (*Handlers).offsetCommit),
-	route(kmsg.OffsetFetch, 1, 10, (*Handlers).offsetFetch),
+	route(kmsg.Produce, 0, 13, (*Handlers).produce),
+	route(kmsg.Fetch, 0, 18, (*Handlers).fetch),
+	route(kmsg.ListOffsets, 0, 11, (*Handlers).listOffsets),
+	route(kmsg.OffsetCommit, 0, 10, (*Handlers).offsetCommit),
+	route(kmsg.OffsetFetch, 0, 10, (*Handlers).offsetFetch),
 	route(kmsg.FindCoordinator, 0, 6, (*Handlers).findCoordinator),
 	route(kmsg.JoinGroup, 0, 9, (*Handlers).joinGroup),
 	route(kmsg.Heartbeat, 0, 4, (*Handlers).heartbeat),
@@ -38,9 +38,9 @@ var rows = []row{
 	route(kmsg.DescribeLogDirs, 1, 5, (*Handlers).describeLogDirs),
 	route(kmsg.DescribeProducers, 0, 0, (*Handlers).describeProducers),
 	route(kmsg.ApiVersions, 0, 5, (*Handlers).apiVersions).on(BrokerListener | ControllerListener),
-	route(kmsg.CreateTopics, 2, 7, (*Handlers).createTopics).forwarded(createTopicsFailed),
-	route(kmsg.DeleteTopics, 1, 6, (*Handlers).deleteTopics).forwarded(deleteTopicsFailed),
-	route(kmsg.DescribeConfigs, 1, 4, (*Handlers).describeConfigs).on(BrokerListener | ControllerListener),
+	route(kmsg.CreateTopics, 0, 7, (*Handlers).createTopics).forwarded(createTopicsFailed),
+	route(kmsg.DeleteTopics, 0, 6, (*Handlers).deleteTopics).forwarded(deleteTopicsFailed),
+	route(kmsg.DescribeConfigs, 0, 4, (*Handlers).describeConfigs).on(BrokerListener | ControllerListener),
 	route(kmsg.AlterConfigs, 0, 2, (*Handlers).alterConfigs),
 	route(kmsg.AlterConfigs, 0, 2, (*Handlers).alterConfigsOfCluster).on(ControllerListener).enveloped(),
 	route(kmsg.CreatePartitions, 0, 3, (*Handlers).createPartitions).forwarded(createPartitionsFailed),
@@ -109,13 +109,12 @@ const (
 
 // row is one API.
 type row struct {
-	key           int16
-	name          string
-	min, max      int16               // versions served, inclusive
-	advertisedMin int16               // lowest version named by ApiVersions; below min only where Apache Kafka does the same
-	listeners     ListenerKind        // that serve it
-	newRequest    func() kmsg.Request // what the handler takes
-	call          func(*Handlers, *Context, kmsg.Request) Reply
+	key        int16
+	name       string
+	min, max   int16               // versions served, inclusive
+	listeners  ListenerKind        // that serve it
+	newRequest func() kmsg.Request // what the handler takes
+	call       func(*Handlers, *Context, kmsg.Request) Reply
 
 	// forward has a broker bring the request to the active controller, in an Envelope with the client's name and address, where the same
 	// row answers it.
@@ -134,7 +133,7 @@ func route[T any, Q interface {
 	Default()
 }](key kmsg.Key, min, max int16, handler func(*Handlers, *Context, Q) Reply) row {
 	return row{
-		key: int16(key), name: key.Name(), min: min, max: max, advertisedMin: min,
+		key: int16(key), name: key.Name(), min: min, max: max,
 		listeners: BrokerListener,
 		newRequest: func() kmsg.Request {
 			request := Q(new(T))
@@ -146,12 +145,6 @@ func route[T any, Q interface {
 			return handler(h, c, request.(Q))
 		},
 	}
-}
-
-// advertisedFrom lets ApiVersions name a lower version than is served.
-func (r row) advertisedFrom(version int16) row {
-	r.advertisedMin = version
-	return r
 }
 
 // on says which kinds of listeners serve the row.

@@ -23,6 +23,7 @@ func frames() []Scenario {
 func wrongVersions(key int16) Scenario {
 	return Scenario{Name: "frames/versions of " + kmsg.NameForKey(key), Steps: func(r *Run) {
 		v := served.Load()[0][key]
+		v.min = min(v.min, served.Load()[1][key].min) // Sluice also serves old clients
 		for _, version := range []int16{v.min - 1, v.max + 1, -1, -32768, 32767} {
 			if version >= v.min && version <= v.max {
 				continue
