@@ -37,16 +37,9 @@ type MechanismSettings struct {
 // Mechanism returns the settings of a mechanism. Keys prefixed with
 // listener.name.LISTENER.MECHANISM. override those of the listener.
 func (b *Broker) Mechanism(listener, mechanism string) MechanismSettings {
-	prefix := listenerPrefix + strings.ToLower(listener+"."+mechanism+".")
-	get := func(key string) value {
-		if text, own := b.layers.static[prefix+key]; own {
-			v, _ := brokerTable.byName[key].parse(text) // validated by Load
-			return v
-		}
-		return b.ofListener(listener, key)
-	}
+	get := func(key string) value { return b.ofMechanism(listener, mechanism, key) }
 	s := MechanismSettings{
-		JAASKey: prefix + "sasl.jaas.config", Classes: map[string]string{},
+		JAASKey: mechanismPrefix(listener, mechanism) + "sasl.jaas.config", Classes: map[string]string{},
 		MaxReauthMs: min(get("connections.max.reauth.ms").number, LongestWaitMs),
 	}
 	s.JAAS = b.layers.static[s.JAASKey]
@@ -59,6 +52,18 @@ func (b *Broker) Mechanism(listener, mechanism string) MechanismSettings {
 		}
 	}
 	return s
+}
+
+func mechanismPrefix(listener, mechanism string) string {
+	return listenerPrefix + strings.ToLower(listener+"."+mechanism+".")
+}
+
+func (b *Broker) ofMechanism(listener, mechanism, key string) value {
+	if text, own := b.layers.static[mechanismPrefix(listener, mechanism)+key]; own {
+		v, _ := brokerTable.byName[key].parse(text) // validated by Load
+		return v
+	}
+	return b.ofListener(listener, key)
 }
 
 // clientAuth returns a listener's ssl.client.auth. SASL_SSL listeners ignore the unprefixed key

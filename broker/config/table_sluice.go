@@ -5,6 +5,8 @@ package config
 var sluiceRows = []Row{
 	{Name: "sluice.admin.unrestricted", Type: Boolean, Default: "false", Internal: true,
 		Doc: "Lets any caller of the admin port do what an anonymous Kafka client may not, such as reset a broker that requires authentication."},
+	{Name: "sluice.admin.listener.name", Type: String, NoDefault: true, Internal: true,
+		Doc: "The listener whose certificate and logins the admin port uses; if unset, the first client listener that authenticates."},
 	{Name: "sluice.admin.trusted.hosts", Type: List, Valid: AnyList, Internal: true,
 		Doc: "Host names under which a browser may use the admin port, besides localhost, IP addresses and the advertised hosts."},
 	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
