@@ -21,7 +21,7 @@ type loaded[M Machine] struct {
 	err     error
 }
 
-// load reads the log in a goroutine of its own, as that may take a while; an empty log at once.
+// load replays the log on a new goroutine. An empty log loads immediately.
 func (s *shard[M]) load() {
 	start, end, _ := s.log.Offsets()
 	if start >= end {
@@ -49,14 +49,14 @@ func (s *shard[M]) readLog() loaded[M] {
 			return l
 		}
 		if len(b) == 0 {
-			l.next = end // compaction has left nothing up to there
+			l.next = end // compaction has removed the rest
 			continue
 		}
 		from := l.next
 		for len(b) > 0 {
 			first, rest, err := record.Split(b)
 			if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete && l.next > from {
-				break // it comes whole with the next read
+				break // the next read returns the complete batch
 			}
 			if err == nil && !first.ValidCRC() {
 				err = errors.New("checksum does not match")
@@ -82,7 +82,7 @@ func (s *shard[M]) replay(l *loaded[M], b record.Batch) error {
 			return err
 		}
 		if r.Offset < l.next {
-			continue // before the offset that was asked for
+			continue // precedes the requested offset
 		}
 		l.records++
 		if b.IsControl() {
@@ -105,7 +105,7 @@ func (s *shard[M]) replay(l *loaded[M], b record.Batch) error {
 	return nil
 }
 
-// replayControl applies the end marker of a transaction; other control records mean nothing to a coordinator.
+// replayControl applies a transaction marker and ignores other control records.
 func replayControl[M Machine](m M, p machine.Producer, r record.Record) error {
 	c, err := record.ParseControl(r)
 	if err != nil {
@@ -117,7 +117,7 @@ func replayControl[M Machine](m M, p machine.Producer, r record.Record) error {
 	return nil
 }
 
-// finishLoad puts the machine into service.
+// finishLoad activates the loaded machine, or handles the failure.
 func (s *shard[M]) finishLoad(l loaded[M], nowMs int64) {
 	if s.state != stateLoading {
 		return
@@ -133,7 +133,7 @@ func (s *shard[M]) finishLoad(l loaded[M], nowMs int64) {
 		s.stageOwn(s.machine.Loaded(nowMs), nowMs)
 	case errors.Is(l.err, kerr.NotLeaderForPartition):
 		s.state = stateFailed
-		s.logger.Info("the partition has moved while the coordinator's state was loaded", zap.Error(l.err))
+		s.logger.Info("lost leadership while loading coordinator state", zap.Error(l.err))
 	default:
 		s.retryLoad(l.err, nowMs)
 	}

@@ -1,10 +1,13 @@
-// Package coordinator runs coordinator machines over the partitions of an internal topic: it loads a machine from a partition's log when
-// this node becomes its leader, runs operations on it one at a time, appends the records that they want, and answers once these are
-// committed.
+// Package coordinator runs coordinator state machines over the partitions of an internal topic.
+// When this node becomes a partition's leader, the runtime loads a machine from the log. It then
+// runs operations on the machine one at a time and appends the records that they return.
 //
-// A partition is an actor: whoever queues the first operation starts a goroutine that runs until the queue is empty. So idle partitions
-// cost a little memory and a timer, busy ones do not wait for each other, and operations that queue up while a batch is being written
-// share the next batch.
+// Invariant: a response is sent only once every record that it depends on is committed. If an
+// append fails, the machine is ahead of the log and is reloaded.
+//
+// Concurrency: each partition is an actor. The caller that queues the first operation starts a
+// goroutine, which runs until the queue is empty. An idle partition has no goroutine, and
+// operations that arrive during an append share the next batch.
 package coordinator
 
 import (
@@ -24,7 +27,8 @@ import (
 
 // Machine is a coordinator's state. Only the runtime calls it, never from two goroutines at a time.
 type Machine interface {
-	// Parse decodes a record of the log; machine.ErrUnknownRecord when its type is not known. The result holds no slice of key or value.
+	// Parse decodes a record, or returns machine.ErrUnknownRecord. The result does not alias key or
+	// value.
 	Parse(key, value []byte) (machine.Record, error)
 	// Replay applies a record.
 	Replay(offset int64, p machine.Producer, r machine.Record)
@@ -32,31 +36,34 @@ type Machine interface {
 	ReplayEndTxn(p machine.Producer, commit bool)
 	// Loaded is called once, after all of the log has been replayed. Timers start here.
 	Loaded(nowMs int64) machine.Effects
-	// Deadline is when Expire wants to be called next, in ms since the epoch.
+	// Deadline returns when to call Expire next, in Unix milliseconds.
 	Deadline() (atMs int64, ok bool)
 	// Expire runs one timer that is due at nowMs; false when none is.
 	Expire(nowMs int64) (machine.Effects, bool)
-	// ClockMoved says that the clock behind nowMs was set by so much, or went on while the computer slept. Timers keep their distance.
+	// ClockMoved reports a jump of the wall clock, such as after a suspend. Timers keep their
+	// remaining time.
 	ClockMoved(byMs int64)
 }
 
-// Log is one partition of the internal topic, as its leader sees it. Its errors say with a *kerr.Error what went wrong where Kafka has a
-// code for it: NotLeaderForPartition, KafkaStorageError, NotEnoughReplicas, MessageTooLarge …
+// Log is the leader's view of one partition of the internal topic. Its errors wrap a *kerr.Error
+// where Kafka has a code for them, such as NotLeaderForPartition or NotEnoughReplicas.
 type Log interface {
-	// Writable says why Append would fail now, with its errors; nil when nothing is known against it.
+	// Writable returns the error that Append is known to return now, or nil.
 	Writable(nowMs int64) error
-	// Append writes one batch as the leader and returns the offset of its last record. The batch may be reused afterwards. v is for a batch of
-	// a transaction.
+	// Append writes one batch and returns the offset of its last record. The caller may then reuse
+	// the batch. v applies to transactional batches.
 	Append(b record.Batch, v record.Verification, nowMs int64) (lastOffset int64, err error)
-	// AppendMarker is Append for the end marker of a transaction, of that version of transactions.
+	// AppendMarker is Append for a transaction marker.
 	AppendMarker(b record.Batch, transactionVersion int16, nowMs int64) (lastOffset int64, err error)
-	// Read returns batches from the one that holds fetchOffset on: the first is whole even when it is larger than maxBytes, the last may
-	// be cut short. There is none if compaction has left nothing up to the log end offset.
+	// Read returns batches, starting with the one that contains fetchOffset. The first is complete
+	// even if it exceeds maxBytes; the last may be truncated. The result is empty if compaction has
+	// removed everything up to the log end offset.
 	Read(fetchOffset int64, maxBytes int) ([]byte, error)
-	// Offsets returns the log start offset (the first readable), the log end offset and the high watermark (both exclusive).
+	// Offsets returns the log start offset (the first readable), the log end offset and the high
+	// watermark (both exclusive).
 	Offsets() (logStartOffset, logEndOffset, highWatermark int64)
-	// Watch has f called after each advance of the high watermark (exclusive), from any goroutine, also from within Append, until cancel
-	// is called. f does not block.
+	// Watch calls f after each advance of the high watermark until cancel is called. f may run on
+	// any goroutine, including inside Append, and must not block.
 	Watch(f func(highWatermark int64)) (cancel func())
 	// MaxBatchBytes is the largest batch that Append takes (max.message.bytes of the topic).
 	MaxBatchBytes() int
@@ -65,17 +72,18 @@ type Log interface {
 // Options set up a Runtime.
 type Options[M Machine] struct {
 	Topic          string                  // name of the internal topic, for logs
-	New            func(partition int32) M // a machine that has seen no record
+	New            func(partition int32) M // returns an empty machine
 	Clock          clock.Clock             // runs the timers; nil means the system clock
 	NowMs          func() int64            // overrides Clock.NowMs if not nil
 	WriteTimeoutMs func() int64            // how long a reply waits for its records to be committed (offsets.commit.timeout.ms)
 	LoadBytes      int                     // how much is read at a time when loading (offsets.load.buffer.size)
-	BaseSequence   int32                   // in the header of batches: Kafka's coordinators do not agree on it
-	// Outside carries out what a machine asks for in Effects.Outside. It is given the leader epoch under which the partition was loaded, must
-	// not block, and reports back by Report, which it may call itself. Nil discards the requests.
+	BaseSequence   int32                   // of each batch; it differs between Kafka's coordinators
+	// Outside executes a request from Effects.Outside. epoch is the leader epoch at which the
+	// partition was loaded. It must not block, and passes the result to Report, possibly before it
+	// returns. Nil discards the requests.
 	Outside func(partition int32, epoch record.LeaderEpoch, request any)
-	// Inline runs an operation on an idle partition in the goroutine that submits it, which must not mind an append: a hop less where each
-	// request of a client waits for the one before.
+	// Inline runs an operation on an idle partition in the caller's goroutine, append included.
+	// That saves a goroutine switch for clients that send one request at a time.
 	Inline bool
 	Log    *zap.Logger
 }
@@ -87,11 +95,11 @@ const (
 	maxLoadedBatch = 1 << 28 // bytes that a batch may decompress to when it is loaded
 )
 
-// How long a partition whose log failed a write waits until it is loaded anew: not at all at first, then ever longer until a write succeeds. What
-// the machine does by itself may otherwise fail, and load, in a loop.
+// Backoff before a reload that follows a failed append. The first reload is immediate. Without the
+// backoff, a machine's own writes could fail and reload in a tight loop.
 const (
-	reloadFirstMs = 20
-	reloadMostMs  = 1_000
+	minReloadBackoffMs = 20
+	maxReloadBackoffMs = 1_000
 )
 
 // Exponential backoff between attempts to load a log that is corrupt or unreadable.
@@ -100,8 +108,8 @@ const (
 	maxLoadBackoffMs = 30_000
 )
 
-// maxDriftMs is how far the wall clock may be from the monotonic one before timers are moved. On a laptop that wakes up, members of groups
-// must not be thrown out for the hours that nobody was awake.
+// maxDriftMs is the largest wall-clock jump that leaves timers alone. Larger jumps shift them, so
+// that a laptop's sleep does not expire group members.
 const maxDriftMs = 1000
 
 // A Runtime holds the machines of all partitions that this node leads.
@@ -116,13 +124,13 @@ type Runtime[M Machine] struct {
 	loaded   Loads
 }
 
-// Loads is how partitions have been loaded since the runtime was made. Those that failed do not count.
+// Loads summarizes the successful partition loads since the runtime was created.
 type Loads struct {
 	Partitions     int64
 	Total, Slowest time.Duration
 }
 
-// Loads returns how partitions have been loaded so far.
+// Loads returns the load statistics.
 func (rt *Runtime[M]) Loads() Loads {
 	rt.loadedMu.Lock()
 	defer rt.loadedMu.Unlock()
@@ -149,8 +157,8 @@ func New[M Machine](o Options[M]) *Runtime[M] {
 	return &Runtime[M]{options: o, loads: make(chan struct{}, maxLoads), shards: map[int32]*shard[M]{}}
 }
 
-// Load makes this node the coordinator of a partition: it reads the log and serves once all is replayed. A partition with an empty log
-// serves when Load returns. A second call under the same epoch does nothing, one under a later epoch loads anew.
+// Load makes this node the coordinator of a partition, which serves requests once its log is
+// replayed, or immediately if the log is empty. A repeated call reloads only for a later epoch.
 func (rt *Runtime[M]) Load(partition int32, epoch record.LeaderEpoch, log Log) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -165,8 +173,8 @@ func (rt *Runtime[M]) Load(partition int32, epoch record.LeaderEpoch, log Log) {
 	s.load()
 }
 
-// Unload ends this node's part as coordinator of a partition. epoch is the one under which another node leads now: a partition that has
-// been loaded under a later one stays.
+// Unload resigns as coordinator of a partition. epoch is the new leader's epoch; a partition that
+// was loaded at a later epoch stays.
 func (rt *Runtime[M]) Unload(partition int32, epoch record.LeaderEpoch) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -182,9 +190,9 @@ func (rt *Runtime[M]) shard(partition int32) *shard[M] {
 	return rt.shards[partition]
 }
 
-// Submit runs op on the partition's machine and calls done once: with op's own error, or when its records and all before them are
-// committed, or with the failure of that: a *kerr.Error, NotCoordinator and CoordinatorLoadInProgress among them. done is called from
-// any goroutine, also from within Submit, and must not block.
+// Submit runs op on the partition's machine and calls done once. done gets op's result when op's
+// records and all earlier ones are committed, or else a *kerr.Error such as NotCoordinator. It may
+// run on any goroutine, including inside Submit, and must not block.
 func (rt *Runtime[M]) Submit(partition int32, op func(m M, nowMs int64) (machine.Effects, error), done func(error)) {
 	s := rt.shard(partition)
 	if s == nil || !s.post(event[M]{kind: opEvent, op: op, done: done}) {
@@ -200,8 +208,8 @@ type EndTransaction struct {
 	TransactionVersion int16
 }
 
-// EndTransaction appends the end marker of a transaction and applies it. done is called as by Submit; with the log's error when it refuses the
-// marker, which changes nothing.
+// EndTransaction appends a transaction marker and applies it. done is called as in Submit. If the
+// log rejects the marker, done gets that error and the machine is unchanged.
 func (rt *Runtime[M]) EndTransaction(partition int32, e EndTransaction, done func(error)) {
 	s := rt.shard(partition)
 	if s == nil || !s.post(event[M]{kind: endEvent, end: e, done: done}) {
@@ -209,7 +217,8 @@ func (rt *Runtime[M]) EndTransaction(partition int32, e EndTransaction, done fun
 	}
 }
 
-// Park is Submit for a request that another operation may answer: done gets the Answer for the token that op was given.
+// Park is Submit for a request that a later operation may complete. done gets the Answer for op's
+// token.
 func (rt *Runtime[M]) Park(partition int32, op func(m M, nowMs int64, t machine.Token) (machine.Effects, error), done func(response any, err error)) {
 	s := rt.shard(partition)
 	if s == nil || !s.post(event[M]{kind: parkEvent, parkOp: op, parked: done}) {
@@ -217,8 +226,8 @@ func (rt *Runtime[M]) Park(partition int32, op func(m M, nowMs int64, t machine.
 	}
 }
 
-// Report is Submit for what has come of Effects.Outside. It is never refused for want of room in the queue: nobody would try again, and there are
-// no more reports than the machine has asked for.
+// Report is Submit for the result of an Effects.Outside request. It ignores the queue limit,
+// because no one would retry it and the machine bounds the number of such requests.
 func (rt *Runtime[M]) Report(partition int32, op func(m M, nowMs int64) (machine.Effects, error), done func(error)) {
 	s := rt.shard(partition)
 	if s == nil || !s.post(event[M]{kind: reportEvent, op: op, done: done}) {
@@ -226,7 +235,7 @@ func (rt *Runtime[M]) Report(partition int32, op func(m M, nowMs int64) (machine
 	}
 }
 
-// SubmitAll is Submit on every partition that serves, and on those that are being loaded once they serve. An error is logged.
+// SubmitAll runs op on every partition, after its load if one is in progress. It logs errors.
 func (rt *Runtime[M]) SubmitAll(name string, op func(m M, nowMs int64) (machine.Effects, error)) {
 	rt.mu.RLock()
 	defer rt.mu.RUnlock()
@@ -240,8 +249,8 @@ func (rt *Runtime[M]) SubmitAll(name string, op func(m M, nowMs int64) (machine.
 	}
 }
 
-// Each calls f on every partition that serves, one after the other, and returns when all have been called. f only reads, and briefly:
-// the partition stands still meanwhile.
+// Each calls f on each active partition in turn. f blocks the partition, so it must be brief, and
+// it must not modify the machine.
 func (rt *Runtime[M]) Each(ctx context.Context, f func(partition int32, m M)) error {
 	for _, partition := range rt.Partitions() {
 		s := rt.shard(partition)
@@ -269,7 +278,8 @@ func (rt *Runtime[M]) Partitions() []int32 {
 	return slices.Sorted(maps.Keys(rt.shards))
 }
 
-// Close unloads all partitions: what is parked fails, timers stop. No log is written once it has returned.
+// Close unloads all partitions, fails parked requests and stops timers. No append happens after it
+// returns.
 func (rt *Runtime[M]) Close() {
 	rt.mu.Lock()
 	shards := rt.shards

@@ -19,15 +19,15 @@ type eventKind uint8
 const (
 	opEvent         eventKind = iota // run op, reply to done
 	endEvent                         // end a transaction, reply to done
-	parkEvent                        // run parkOp, reply to parked when an answer comes
-	reportEvent                      // an opEvent that the machine waits for
-	deferrableEvent                  // an opEvent that waits for the end of loading
-	lookEvent                        // show the machine to look
-	loadedEvent                      // loading has come to an end
+	parkEvent                        // run parkOp; its Answer goes to parked
+	reportEvent                      // an opEvent with the result of an Outside request
+	deferrableEvent                  // an opEvent that waits for the load
+	lookEvent                        // pass the machine to look
+	loadedEvent                      // the load has finished
 	closeEvent                       // unload
 )
 
-// isRequest says whether somebody asks for the event who can be told to come again.
+// isRequest reports whether the event comes from a caller that can retry.
 func (k eventKind) isRequest() bool { return k == opEvent || k == endEvent || k == parkEvent }
 
 type event[M Machine] struct {
@@ -42,7 +42,7 @@ type event[M Machine] struct {
 	loaded loaded[M]
 }
 
-// fail tells an event that it will not happen.
+// fail completes the event with err without running it.
 func (e *event[M]) fail(err error) {
 	switch e.kind {
 	case opEvent, endEvent, reportEvent, deferrableEvent:
@@ -63,7 +63,8 @@ const (
 	stateClosed
 )
 
-// A shard is the actor of one partition. Its fields below the mailbox belong to the goroutine that runs it.
+// A shard is the actor of one partition. The fields from state on belong to the goroutine that runs
+// it.
 type shard[M Machine] struct {
 	rt        *Runtime[M]
 	partition int32
@@ -74,32 +75,32 @@ type shard[M Machine] struct {
 	mailbox struct {
 		sync.Mutex
 		queue   []event[M]
-		woken   bool // look at the clock and the high watermark, even though nothing is queued
+		woken   bool // check timers and the high watermark even if the queue is empty
 		running bool
-		closed  bool // closeEvent is the last one
+		closed  bool // closeEvent has been queued
 	}
 	highWatermark atomic.Int64
-	closed        chan struct{} // closed when the shard has done its last
+	closed        chan struct{} // closed once the shard has stopped
 
 	state    shardState
-	loadAtMs int64 // when the log is reloaded after a failed write or load; 0: it is being read, or need not be
-	reloadMs int64 // how long the next one that fails waits for that
-	refuses  bool  // the log takes no records for now, and that has been said
+	loadAtMs int64 // when to reload after a failed append or load; 0 if not scheduled
+	reloadMs int64 // backoff after the next failed append
+	refuses  bool  // the log is not writable, and that has been logged
 	machine  M
-	next     int64 // the offset that the next record gets, those in the batch counted
+	next     int64 // offset of the next record, counting the unwritten batch
 	batch    batch
 	waiting  waiting
-	requests map[machine.Token]func(any, error) // parked, until an Answer decides them
-	token    machine.Token                      // the last one given out
+	requests map[machine.Token]func(any, error) // parked requests that await an Answer
+	token    machine.Token                      // the last token issued
 	deferred []event[M]                         // until loaded
 	unwatch  func()
 
 	loadBackoffMs int64 // delay after the last failed load; 0 once a load has succeeded
 
 	timer   clock.Timer
-	fired   atomic.Bool // the timer has, since it was set
+	fired   atomic.Bool // the timer has fired since it was armed
 	armedMs int64       // when timer wakes the shard; 0: not set
-	driftMs int64       // of the wall clock from the monotonic one, as the deadlines take it
+	driftMs int64       // wall clock minus monotonic clock, as the deadlines assume it
 }
 
 func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpoch, log Log) *shard[M] {
@@ -108,7 +109,7 @@ func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpo
 		partition: partition,
 		epoch:     epoch,
 		log:       log,
-		logger:    rt.options.Log.With(zap.String("topic", rt.options.Topic), zap.Int32("partition", partition), zap.Int32("leaderEpoch", int32(epoch))),
+		logger:    rt.options.Log.With(zap.String("topic", rt.options.Topic), zap.Int32("partition", partition), zap.Int32("leader_epoch", int32(epoch))),
 		requests:  map[machine.Token]func(any, error){},
 		closed:    make(chan struct{}),
 	}
@@ -121,7 +122,7 @@ func newShard[M Machine](rt *Runtime[M], partition int32, epoch record.LeaderEpo
 	return s
 }
 
-// clock reads the wall clock. When it was set, all deadlines move along.
+// clock reads the wall clock and shifts all deadlines if it has jumped.
 func (s *shard[M]) clock() (nowMs int64) {
 	nowMs = s.rt.options.NowMs()
 	moved := nowMs - s.rt.options.Clock.Elapsed().Milliseconds() - s.driftMs
@@ -149,7 +150,7 @@ func (s *shard[M]) raiseHighWatermark(to int64) {
 	}
 }
 
-// post queues an event and sees to it that the shard runs; false when the shard is closed.
+// post queues an event and starts the shard if it is idle. It returns false if the shard is closed.
 func (s *shard[M]) post(e event[M]) bool {
 	box := &s.mailbox
 	box.Lock()
@@ -177,7 +178,7 @@ func (s *shard[M]) post(e event[M]) bool {
 	return true
 }
 
-// wake has the shard look at the clock and the high watermark.
+// wake makes the shard check its timers and the high watermark.
 func (s *shard[M]) wake() {
 	box := &s.mailbox
 	box.Lock()
@@ -189,13 +190,13 @@ func (s *shard[M]) wake() {
 	}
 }
 
-// How often a goroutine takes what is queued.
+// Limits on how many times one goroutine drains the queue.
 const (
 	noLimit     = -1
-	inlineTurns = 4 // as many as the end of a transaction takes: decision, markers, completion, and a look that nothing is left
+	inlineTurns = 4 // enough for EndTxn: prepare, markers, complete, and a final empty check
 )
 
-// run handles what is queued until nothing is, or leaves the rest to another goroutine after so many turns.
+// run drains the queue until it is empty, or hands over to a new goroutine after turns rounds.
 func (s *shard[M]) run(turns int) {
 	box := &s.mailbox
 	var spare []event[M]
@@ -258,25 +259,25 @@ func (s *shard[M]) perform(e *event[M], nowMs int64) {
 		effects, err := e.parkOp(s.machine, nowMs, t)
 		refuse := func(err error) { s.answer(t, nil, err) }
 		if err != nil {
-			_ = s.stage(effects, tell(err, refuse), nowMs) // refuse is told
+			_ = s.stage(effects, withResult(err, refuse), nowMs) // refuse is told
 		} else if err := s.stage(effects, nil, nowMs); err != nil {
 			refuse(err)
 		}
 	default:
 		effects, err := e.op(s.machine, nowMs)
-		_ = s.stage(effects, tell(err, e.done), nowMs) // done is told
+		_ = s.stage(effects, withResult(err, e.done), nowMs) // done is told
 	}
 }
 
-// tell has done told what an operation has returned once all is committed that it may speak of; if that fails, what has failed.
-func tell(result error, done func(error)) func(error) {
+// withResult returns a commit callback that passes done the commit error, or else result.
+func withResult(result error, done func(error)) func(error) {
 	if result == nil {
 		return done
 	}
 	return func(failure error) { done(cmp.Or(failure, result)) }
 }
 
-// answer decides a parked request. One that nobody waits for any more is no matter.
+// answer completes a parked request, unless it is already complete.
 func (s *shard[M]) answer(t machine.Token, response any, err error) {
 	if done := s.requests[t]; done != nil {
 		delete(s.requests, t)
@@ -284,7 +285,8 @@ func (s *shard[M]) answer(t machine.Token, response any, err error) {
 	}
 }
 
-// advance runs timers that are due, writes the batch, and replies to what is committed, until nothing of that is left to do.
+// advance runs due timers, appends the batch and completes committed operations, until none is
+// left.
 func (s *shard[M]) advance(nowMs int64) {
 	for s.state == stateActive {
 		effects, due := s.machine.Expire(nowMs)
@@ -306,7 +308,7 @@ func (s *shard[M]) advance(nowMs int64) {
 	s.arm(nowMs)
 }
 
-// arm sets the timer to the next thing that time brings.
+// arm sets the timer to the earliest deadline.
 func (s *shard[M]) arm(nowMs int64) {
 	var atMs int64
 	switch s.state {
@@ -319,7 +321,7 @@ func (s *shard[M]) arm(nowMs int64) {
 		}
 	}
 	if s.fired.Swap(false) {
-		s.armedMs = 0 // by whatever clock: what is not due by ours yet needs it again
+		s.armedMs = 0 // it may have fired early by our clock, so rearm it
 	}
 	if atMs == s.armedMs {
 		return
@@ -339,7 +341,7 @@ func (s *shard[M]) arm(nowMs int64) {
 	}
 }
 
-// drop fails all that waits and forgets the machine.
+// drop fails all waiting requests and discards the machine.
 func (s *shard[M]) drop(err error) {
 	s.batch.reset()
 	for {

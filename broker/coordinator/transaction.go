@@ -9,8 +9,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// collectTransactional appends records of a transaction, which share a batch with nobody, and replays them. An error means that nothing has
-// happened, or that the machine had to be dropped.
+// collectTransactional appends transactional records in their own batch and replays them. Errors
+// are as in collect.
 func (s *shard[M]) collectTransactional(e machine.Effects, nowMs int64) error {
 	p := e.Transaction.Producer
 	builder := record.NewBuilder(record.BuilderOptions{
@@ -46,7 +46,7 @@ func (s *shard[M]) collectTransactional(e machine.Effects, nowMs int64) error {
 	return nil
 }
 
-// follow takes note of records that were appended outside the shared batch.
+// follow accounts for records that were appended outside the shared batch.
 func (s *shard[M]) follow(last int64, records int, nowMs int64) error {
 	s.next += int64(records)
 	if last != s.next-1 {

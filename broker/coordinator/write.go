@@ -20,7 +20,7 @@ type batch struct {
 
 func (b *batch) reset() { b.builder = nil }
 
-// newBuilder starts a batch with the header that Kafka's coordinators give theirs: no producer, but perhaps sequence numbers.
+// newBuilder starts a batch with the header that Kafka's coordinators write.
 func newBuilder(baseSequence int32) *record.Builder {
 	return record.NewBuilder(record.BuilderOptions{
 		ProducerID:    record.NoProducerID,
@@ -30,7 +30,7 @@ func newBuilder(baseSequence int32) *record.Builder {
 	})
 }
 
-// encode returns a record as the batch takes it. Its slices are good until the next call.
+// encode serializes a record. The result is valid until the next call.
 func (b *batch) encode(r machine.Record, nowMs int64) record.Record {
 	buf := r.AppendKey(b.scratch[:0])
 	keyBytes := len(buf)
@@ -43,7 +43,7 @@ func (b *batch) encode(r machine.Record, nowMs int64) record.Record {
 	return encoded
 }
 
-// sizeOf is what a record takes in a batch of which it is at most the n-th. All records of a batch have the same timestamp.
+// sizeOf returns the encoded size of a record at offset delta n and timestamp delta 0.
 func sizeOf(r record.Record, n int) int {
 	value := varintLen(-1)
 	if r.Value != nil {
@@ -54,20 +54,20 @@ func sizeOf(r record.Record, n int) int {
 	return varintLen(body) + body
 }
 
-// varintLen is the size of a number in a record: seven bits a byte, the sign lowest.
+// varintLen returns the size of n as a zigzag varint.
 func varintLen(n int) int { return (bits.Len64(uint64(n<<1)^uint64(n>>63)|1) + 6) / 7 }
 
-// A waiter is what happens when everything below an offset is committed.
+// A waiter is an operation that completes when the high watermark reaches end.
 type waiter struct {
 	end        int64 // exclusive
 	deadlineMs int64
-	refused    error       // what the log has said against Live records; nil when they are in it
+	refused    error       // why the log rejected Live records, or nil
 	done       func(error) // may be nil
 	answers    []machine.Answer
 	settled    func(nowMs int64, err error) machine.Effects
 }
 
-// waiting holds waiters in the order in which they came: offsets and deadlines rise.
+// waiting is a FIFO queue of waiters, so offsets and deadlines ascend.
 type waiting struct {
 	list []waiter
 	head int
@@ -108,12 +108,12 @@ func (w *waiting) shift(byMs int64) {
 	}
 }
 
-// errOutOfStep means that somebody else has written to the partition, or that a write which had failed is in the log all the same. The machine is loaded
-// anew, and clients try again on NOT_COORDINATOR, which Kafka answers then, too.
-var errOutOfStep = errors.New("the log does not end where the coordinator left it")
+// errOutOfStep means that another writer has appended to the partition, or that a failed append
+// took effect. The machine is reloaded and clients get NOT_COORDINATOR, as in Kafka.
+var errOutOfStep = errors.New("unexpected log end offset")
 
-// stage puts the records of an operation into the batch and replays them; its reply waits for them, and for all before them. An error means
-// that nothing has happened; done and those whom the operation would have answered have been told.
+// stage adds an operation's records to the batch, replays them and queues its completion. On error
+// the operation has no effect, and done and the parked requests in e have received the error.
 func (s *shard[M]) stage(e machine.Effects, done func(error), nowMs int64) error {
 	if e.AtOnce {
 		for _, a := range e.Answers {
@@ -126,7 +126,7 @@ func (s *shard[M]) stage(e machine.Effects, done func(error), nowMs int64) error
 	if s.state == stateActive {
 		if e.Live {
 			if refused = s.writable(nowMs); refused != nil {
-				e.Records = nil // as if they were never committed, for which the machine is prepared
+				e.Records = nil // the machine handles this like a commit timeout
 			}
 		}
 		err = s.collect(e, nowMs)
@@ -159,15 +159,15 @@ func (s *shard[M]) stage(e machine.Effects, done func(error), nowMs int64) error
 	return nil
 }
 
-// stageOwn is stage for what nobody has asked for: what follows from loading, from time or from a commit.
+// stageOwn is stage for effects of a load, a timer or a commit, which have no caller.
 func (s *shard[M]) stageOwn(e machine.Effects, nowMs int64) {
 	if err := s.stage(e, nil, nowMs); err != nil && s.state == stateActive && !s.refuses {
-		s.logger.Error("what the coordinator does by itself could not be written", zap.Int("records", len(e.Records)), zap.Error(err))
+		s.logger.Error("failed to write records of a background operation", zap.Int("records", len(e.Records)), zap.Error(err))
 	}
 }
 
-// collect puts records into the batch, which it writes first where they do not fit. An error means that nothing has happened, or that
-// the machine had to be dropped.
+// collect adds records to the batch, flushing it first if they do not fit. On error, either nothing
+// has changed or the machine has been dropped.
 func (s *shard[M]) collect(e machine.Effects, nowMs int64) error {
 	if len(e.Records) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (s *shard[M]) collect(e machine.Effects, nowMs int64) error {
 	if e.Transaction != nil {
 		return s.collectTransactional(e, nowMs)
 	}
-	if !e.Live { // else the log has been asked
+	if !e.Live { // stage has already checked for Live records
 		if err := s.writable(nowMs); err != nil {
 			return err
 		}
@@ -192,7 +192,7 @@ func (s *shard[M]) collect(e machine.Effects, nowMs int64) error {
 		if record.HeaderBytes+total > limit {
 			if e.Live {
 				// The machine is ahead of the log already.
-				s.reload(fmt.Errorf("records of %d bytes, %d are the limit", total, limit), kerr.UnknownServerError, nowMs)
+				s.reload(fmt.Errorf("records of %d bytes exceed the limit of %d", total, limit), kerr.UnknownServerError, nowMs)
 			}
 			return kerr.RecordListTooLarge
 		}
@@ -221,21 +221,22 @@ func (s *shard[M]) collect(e machine.Effects, nowMs int64) error {
 	return nil
 }
 
-// writable asks the log before the machine is changed: a log that takes nothing for a while must not cost the machine each time.
+// writable checks the log before the machine changes, so that a temporarily unwritable log does not
+// cause a reload for each operation.
 func (s *shard[M]) writable(nowMs int64) error {
 	err := s.log.Writable(nowMs)
 	if refuses := err != nil; refuses != s.refuses {
 		s.refuses = refuses
 		if refuses {
-			s.logger.Warn("the coordinator's log takes no records: what needs one is refused", zap.Error(err))
+			s.logger.Warn("coordinator log is not writable; rejecting writes", zap.Error(err))
 		} else {
-			s.logger.Info("the coordinator's log takes records again")
+			s.logger.Info("coordinator log is writable again")
 		}
 	}
 	return err
 }
 
-// flush writes the batch. When that fails, the machine is ahead of the log, and is loaded anew.
+// flush appends the batch. If that fails, the machine is ahead of the log and is reloaded.
 func (s *shard[M]) flush(nowMs int64) {
 	if s.batch.builder == nil {
 		return
@@ -261,16 +262,17 @@ func (s *shard[M]) flush(nowMs int64) {
 	s.reloadMs = 0
 }
 
-// reload gives up the machine, tells all that wait why, and has advance start over from the log.
-func (s *shard[M]) reload(why error, tell *kerr.Error, nowMs int64) {
-	s.logger.Warn("write to the coordinator's log failed, loading it again", zap.Error(why), zap.Int64("afterMs", s.reloadMs))
-	s.drop(tell)
+// reload discards the machine, fails waiting requests with code and schedules a load.
+func (s *shard[M]) reload(why error, code *kerr.Error, nowMs int64) {
+	s.logger.Warn("append to coordinator log failed; reloading state", zap.Error(why), zap.Int64("retry_ms", s.reloadMs))
+	s.drop(code)
 	s.state = stateLoading
 	s.loadAtMs = nowMs + s.reloadMs
-	s.reloadMs = min(max(2*s.reloadMs, reloadFirstMs), reloadMostMs)
+	s.reloadMs = min(max(2*s.reloadMs, minReloadBackoffMs), maxReloadBackoffMs)
 }
 
-// settle replies to what is committed, or has waited for it too long. It reports whether more has to be written for that.
+// settle completes the waiters that are committed or have timed out. It reports whether that
+// produced new records.
 func (s *shard[M]) settle(nowMs int64) (wrote bool) {
 	for s.state == stateActive {
 		w := s.waiting.first()
@@ -297,7 +299,7 @@ func (s *shard[M]) settle(nowMs int64) (wrote bool) {
 		}
 		if committed.settled != nil {
 			next := committed.settled(nowMs, err)
-			if err != nil { // nobody has to wait once more to hear that it is not committed
+			if err != nil { // report the failure without waiting for another commit
 				for _, a := range next.Answers {
 					s.answer(a.Token, a.Response, nil)
 				}

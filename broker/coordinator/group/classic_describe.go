@@ -5,10 +5,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// firstDescribeNotFound is the version of DescribeGroups from which on a group that does not exist is an error, not only dead.
+// firstDescribeNotFound is the first DescribeGroups version that returns GROUP_ID_NOT_FOUND.
 const firstDescribeNotFound = 6
 
-// DescribeGroup tells all about one group.
+// DescribeGroup describes a classic group. Any other group is reported as Dead.
 func (m *Machine) DescribeGroup(id string, version int16) kmsg.DescribeGroupsResponseGroup {
 	d := kmsg.NewDescribeGroupsResponseGroup()
 	d.Group = id

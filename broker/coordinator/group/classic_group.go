@@ -32,19 +32,20 @@ type classicGroup struct {
 	stateSinceMs  int64      // noStateTimestamp when not known
 	generation    int32
 	protocolType  string  // empty: none, the group has never had members
-	protocol      *string // chosen for this generation; nil: none
+	protocol      *string // selected for this generation, or nil
 	leader        string  // member id; empty: none
 
-	members      []*member // in the order of their joining
+	members      []*member // in join order
 	byID         map[string]*member
 	static       map[string]string // group.instance.id to member id
-	pendingJoin  map[string]*timer // member ids handed out to members that have not joined yet
-	pendingOrder []string          // the ids of pendingJoin, oldest first, and some that have joined or expired since
+	pendingJoin  map[string]*timer // member IDs issued with MEMBER_ID_REQUIRED and not yet used
+	pendingOrder []string          // keys of pendingJoin, oldest first; may include stale IDs
 	awaitingJoin int               // members that wait at the join barrier
 	pendingSync  int               // members of this generation that have not sent SyncGroup yet
 	offered      map[string]int    // by protocol name: how many members offer it
 
-	// subscribed are the topics of all members, nil when they are not known: another protocol type, or metadata that cannot be read.
+	// subscribed is the union of the members' topics. It is nil for other protocol types and for
+	// unparsable metadata.
 	subscribed map[string]struct{}
 
 	newMemberAdded bool  // since the initial rebalance was last extended
@@ -120,7 +121,7 @@ func (g *classicGroup) hasAllMembersJoined() bool {
 	return len(g.members) == g.awaitingJoin && len(g.pendingJoin) == 0
 }
 
-// rebalanceTimeoutMs is the longest of all members'.
+// rebalanceTimeoutMs returns the maximum over all members.
 func (g *classicGroup) rebalanceTimeoutMs() int32 {
 	var longest int32
 	for _, m := range g.members {
@@ -132,7 +133,7 @@ func (g *classicGroup) rebalanceTimeoutMs() int32 {
 // usesConsumerProtocol reports whether the members are consumers.
 func (g *classicGroup) usesConsumerProtocol() bool { return g.protocolType == consumerProtocolType }
 
-// add takes in a member; the first one decides the protocol type and leads.
+// add adds a member. The first one sets the protocol type and becomes the leader.
 func (g *classicGroup) add(m *member, protocolType string) {
 	if m.instanceID != nil {
 		_, taken := g.static[*m.instanceID]
@@ -155,7 +156,7 @@ func (g *classicGroup) add(m *member, protocolType string) {
 	}
 }
 
-// count adds n to the number of members behind each protocol that m offers.
+// count adds n to the support count of each protocol that m offers.
 func (g *classicGroup) count(m *member, n int) {
 	for _, p := range m.protocols {
 		if g.offered[p.name] += n; g.offered[p.name] == 0 {
@@ -164,10 +165,10 @@ func (g *classicGroup) count(m *member, n int) {
 	}
 }
 
-// drop takes a member out of the books of the group. What it waits for and its timer are the caller's.
+// drop removes a member. The caller completes its parked requests and cancels its timer.
 func (g *classicGroup) drop(m *member) {
 	i := slices.Index(g.members, m)
-	assert.That(i >= 0, "group %q drops a member that it has not", g.id)
+	assert.That(i >= 0, "group %q removes an unknown member", g.id)
 	g.members = slices.Delete(g.members, i, i+1)
 	delete(g.byID, m.id)
 	g.count(m, -1)
@@ -206,7 +207,7 @@ func (g *classicGroup) clearAllPendingSync() {
 	}
 }
 
-// electJoinedLeader makes sure that the leader is one of those at the barrier; false when nobody is.
+// electJoinedLeader ensures that the leader has rejoined. It returns false if no member has.
 func (g *classicGroup) electJoinedLeader() bool {
 	if g.leader == "" {
 		return false
@@ -223,8 +224,8 @@ func (g *classicGroup) electJoinedLeader() bool {
 	return false
 }
 
-// supports reports whether a member with these protocols can take part: in an empty group any, otherwise one that offers a protocol
-// which all others have.
+// supports reports whether a member may join with these protocols: unless the group is empty, all
+// members must offer one of them.
 func (g *classicGroup) supports(protocolType string, protocols []kmsg.JoinGroupRequestProtocol) bool {
 	if g.state == stateEmpty {
 		return protocolType != "" && len(protocols) > 0
@@ -234,7 +235,8 @@ func (g *classicGroup) supports(protocolType string, protocols []kmsg.JoinGroupR
 	})
 }
 
-// selectProtocol lets each member vote for the first protocol in its list that all members offer, and returns the winner.
+// selectProtocol lets each member vote for the first protocol in its list that all members offer,
+// and returns the winner.
 func (g *classicGroup) selectProtocol() string {
 	var names []string // in the order of their first vote
 	votes := map[string]int{}
@@ -249,8 +251,8 @@ func (g *classicGroup) selectProtocol() string {
 	return javaMapMax(names, votes)
 }
 
-// javaMapMax returns the name with the most votes; of several the one that comes first in a Java HashMap, which is where Kafka counts
-// votes, so that both choose the same protocol.
+// javaMapMax returns the name with the most votes. Ties follow the iteration order of a Java
+// HashMap, so that Kafka would select the same name.
 func javaMapMax(names []string, votes map[string]int) string {
 	bucket := javaMapBucket(len(names))
 	best := names[0]
@@ -288,7 +290,7 @@ func (g *classicGroup) nextGeneration(nowMs int64) {
 	g.clearAllPendingSync()
 }
 
-// computeSubscribed reads the topics that the members subscribe to out of their metadata.
+// computeSubscribed parses the subscribed topics from the members' metadata.
 func (g *classicGroup) computeSubscribed() {
 	g.subscribed = nil
 	if !g.usesConsumerProtocol() {
@@ -310,7 +312,8 @@ func (g *classicGroup) computeSubscribed() {
 	g.subscribed = all
 }
 
-// isSubscribedTo reports whether a member reads the topic. Where the members' metadata says nothing, consumers are taken to read all.
+// isSubscribedTo reports whether a member subscribes to the topic. Consumers with unparsable
+// metadata count as subscribed to all topics.
 func (g *classicGroup) isSubscribedTo(topic string) bool {
 	if g.subscribed == nil {
 		return g.usesConsumerProtocol()
@@ -319,7 +322,7 @@ func (g *classicGroup) isSubscribedTo(topic string) bool {
 	return ok
 }
 
-// validateMember checks that a request comes from a member, and under an instance id from its present owner.
+// validateMember checks that the sender is a member and the current owner of its instance ID.
 func (g *classicGroup) validateMember(memberID string, instanceID *string) error {
 	if instanceID != nil {
 		owner, ok := g.static[*instanceID]
@@ -354,7 +357,7 @@ func (g *classicGroup) typeOrNil() *string {
 	return &t
 }
 
-// addPending remembers a member id that is handed out.
+// addPending records an issued member ID.
 func (g *classicGroup) addPending(id string, t *timer) {
 	g.pendingJoin[id] = t
 	if len(g.pendingOrder) >= 2*len(g.pendingJoin)+16 {

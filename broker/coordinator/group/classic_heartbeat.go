@@ -7,7 +7,8 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// Heartbeat keeps a member's session alive. The error is what the member is told: kerr.RebalanceInProgress when it has to join again.
+// Heartbeat renews a member's session. It returns kerr.RebalanceInProgress if the member must
+// rejoin.
 func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil {
@@ -32,12 +33,12 @@ func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Ef
 	return o.effects, nil
 }
 
-// restartHeartbeat lets a member's session run for timeoutMs from now.
+// restartHeartbeat makes a member's session expire timeoutMs from now.
 func (o *op) restartHeartbeat(member *member, timeoutMs int32) {
 	o.timers.Schedule(&member.heartbeat, o.nowMs+int64(timeoutMs))
 }
 
-// expireHeartbeat removes a member whose session ran out, unless it waits at a barrier: then it is us who are late.
+// expireHeartbeat removes a member whose session has timed out, unless it is waiting at a barrier.
 func (o *op) expireHeartbeat(g *classicGroup, member *member) {
 	if member.hasSatisfiedHeartbeat() {
 		return

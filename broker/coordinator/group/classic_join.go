@@ -7,23 +7,23 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// A JoinRequest is a JoinGroup request and what the machine needs of its surroundings.
+// A JoinRequest is a JoinGroup request and its sender.
 type JoinRequest struct {
 	*kmsg.JoinGroupRequest
 	ClientID    string
 	ClientHost  string // as Kafka prints it: "/127.0.0.1"
-	RandomUUID  string // what a new member id ends with
+	RandomUUID  string // the suffix of a new member ID
 	NewMemberID string // the whole ID of a new member of a consumer group; RandomUUID if empty
 }
 
-// firstJoinNeedsID is the version of JoinGroup from which on a new member is first given an id, and joins with it.
+// firstJoinNeedsID is the first JoinGroup version that uses MEMBER_ID_REQUIRED (KIP-394).
 const firstJoinNeedsID = 4
 
-// firstSkipAssignment is the version of JoinGroup from which on a static member that leads is told to keep the present assignment.
+// firstSkipAssignment is the first JoinGroup version that has SkipAssignment (KIP-814).
 const firstSkipAssignment = 9
 
-// JoinGroup adds or updates a member, and keeps the request's metadata, which nobody may change any more. The response, a
-// *kmsg.JoinGroupResponse, comes as an Answer.
+// JoinGroup adds or updates a member. It retains the request's metadata, so the caller must not
+// modify it. The response is an Answer holding a *kmsg.JoinGroupResponse.
 func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil && len(g.members) > 0 {
@@ -46,7 +46,7 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 		} else {
 			o.replaceGroup(g.id, g) // an empty group of another type
 		}
-		// From here on the group also exists for a coordinator that takes over.
+		// Persist the group, so that it survives a coordinator change.
 		o.writeLive(emptyGroupRecord(g))
 	}
 	var err error
@@ -66,7 +66,7 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 	return o.effects, err
 }
 
-// acceptsJoin applies group.max.size. While members gather, those that are back first are in.
+// acceptsJoin applies group.max.size. During a rebalance, the first members to rejoin are accepted.
 func (o *op) acceptsJoin(g *classicGroup, memberID string) bool {
 	member := g.byID[memberID]
 	switch g.state {
@@ -109,7 +109,7 @@ func (o *op) joinNew(g *classicGroup, req *JoinRequest, t machine.Token) {
 	o.answer(t, joinError(id, kerr.MemberIDRequired))
 }
 
-// joinExisting is JoinGroup with a member id: a first join with the id that was asked for, or a member that joins again.
+// joinExisting is JoinGroup with a member ID, from a pending or an existing member.
 func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) error {
 	if !g.supports(req.ProtocolType, req.Protocols) {
 		o.answer(t, joinError(req.MemberID, kerr.InconsistentGroupProtocol))
@@ -117,7 +117,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 	}
 	if g.pendingJoin[req.MemberID] != nil {
 		if req.InstanceID != nil {
-			return kerr.UnknownServerError // ids are handed out to dynamic members only
+			return kerr.UnknownServerError // only dynamic members can be pending
 		}
 		o.addMember(g, req, req.MemberID, t)
 		return nil
@@ -133,7 +133,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
 	case stateCompletingRebalance:
 		if member.offers(req.Protocols) {
-			// The answer to its last JoinGroup got lost.
+			// The previous JoinGroup response was lost.
 			o.answer(t, g.joinResponse(member))
 			return nil
 		}
@@ -144,7 +144,8 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 			o.answer(t, g.joinResponse(member))
 			return nil
 		}
-		// The leader joins again when it has seen topics change, others when their own subscription did.
+		// The leader rejoins after a metadata change, and other members after a subscription
+		// change.
 		o.updateMember(g, member, req, t)
 		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
 	default:
@@ -153,7 +154,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 	return nil
 }
 
-// addMember takes in a new member, which then waits at the join barrier.
+// addMember adds a new member and parks its request at the join barrier.
 func (o *op) addMember(g *classicGroup, req *JoinRequest, id string, t machine.Token) {
 	o.removePending(g, id)
 	if g.state == statePreparingRebalance && g.previousState == stateEmpty {
@@ -176,7 +177,7 @@ func (o *op) addMember(g *classicGroup, req *JoinRequest, id string, t machine.T
 	o.rebalanceOrCompleteJoin(g, cause{memberJoined, member.id, req.Reason})
 }
 
-// updateMember notes what a member says when it joins again, and has it wait at the join barrier.
+// updateMember updates a rejoining member and parks its request at the join barrier.
 func (o *op) updateMember(g *classicGroup, member *member, req *JoinRequest, t machine.Token) {
 	g.count(member, -1)
 	member.protocols = keepProtocols(req.Protocols)
@@ -186,13 +187,13 @@ func (o *op) updateMember(g *classicGroup, member *member, req *JoinRequest, t m
 	if member.join == 0 {
 		g.awaitingJoin++
 	}
-	// The member gave up on its earlier request, on another connection. Kafka leaves that one unanswered.
+	// Complete an earlier request from another connection. Kafka never responds to it.
 	o.answer(member.join, joinError(member.id, kerr.RebalanceInProgress))
 	member.join = t
 }
 
-// replaceStatic gives a static member's place to its new incarnation, under a new member id. As long as that does not change the chosen
-// protocol, the generation and all assignments stay.
+// replaceStatic gives a static member's place to its new incarnation, under a new member id. As
+// long as that does not change the chosen protocol, the generation and all assignments stay.
 func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id string, t machine.Token) {
 	previousLeader := g.leader
 	o.answerJoin(g, old, joinError(old.id, kerr.FencedInstanceID))
@@ -216,7 +217,7 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 		g.leader = id
 	}
 	g.clearPendingSync(member)
-	// Kafka goes on with the session timeout that the predecessor gave, until the first heartbeat.
+	// Like Kafka, keep the predecessor's session timeout until the first heartbeat.
 	o.restartHeartbeat(member, member.sessionTimeoutMs)
 	o.updateMember(g, member, req, t)
 
@@ -231,7 +232,7 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 			o.rebalanceOrCompleteJoin(g, cause{memberReplaced, member.id, req.Reason})
 			return
 		}
-		g.computeSubscribed() // as a coordinator that takes over will; Kafka leaves it until then
+		g.computeSubscribed() // matches what replay computes; Kafka waits for the next load
 		o.writeLive(record)
 		o.effects.Settled = o.settleStatic(g, member, req.Version, previousLeader)
 	case stateCompletingRebalance:
@@ -241,8 +242,9 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 	}
 }
 
-// settleStatic answers the JoinGroup of a replaced static member once its new member id is committed. When that takes too long, the
-// answer says so, but the new id stays: the record may still be committed, and the member comes again anyway.
+// settleStatic completes a replaced static member's JoinGroup once its new member ID is committed.
+// After a timeout the member gets an error and retries; the ID stays, because the record may still
+// commit.
 func (o *op) settleStatic(g *classicGroup, member *member, version int16, previousLeader string) func(int64, error) machine.Effects {
 	m, t, generation := o.Machine, member.join, g.generation
 	return func(nowMs int64, err error) machine.Effects {
@@ -264,7 +266,8 @@ func (o *op) settleStatic(g *classicGroup, member *member, version int16, previo
 		if version >= firstSkipAssignment {
 			response.SkipAssignment = g.isLeader(member)
 		} else {
-			// Without a way to say "keep the assignment" the new leader must not believe that it leads: it would assign anew.
+			// Older versions lack SkipAssignment. Hide the leadership, or the member would
+			// reassign.
 			response.LeaderID, response.Members = previousLeader, nil
 		}
 		o.answerJoin(g, member, response)
@@ -273,7 +276,7 @@ func (o *op) settleStatic(g *classicGroup, member *member, version int16, previo
 	}
 }
 
-// joinResponse tells a member of this generation; the leader also who else there is.
+// joinResponse describes the current generation. Only the leader gets the member list.
 func (g *classicGroup) joinResponse(member *member) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupResponse()
 	r.MemberID = member.id
@@ -294,7 +297,7 @@ func joinError(memberID string, err error) *kmsg.JoinGroupResponse {
 	return r
 }
 
-// answerJoin answers a member that waits at the join barrier.
+// answerJoin completes a member's parked JoinGroup, if any.
 func (o *op) answerJoin(g *classicGroup, member *member, response *kmsg.JoinGroupResponse) {
 	if member.join != 0 {
 		o.answer(member.join, response)
@@ -303,7 +306,7 @@ func (o *op) answerJoin(g *classicGroup, member *member, response *kmsg.JoinGrou
 	}
 }
 
-// removePending forgets a member id that was handed out.
+// removePending discards a pending member ID.
 func (o *op) removePending(g *classicGroup, memberID string) {
 	if t := g.pendingJoin[memberID]; t != nil {
 		o.timers.Cancel(t)
@@ -311,7 +314,7 @@ func (o *op) removePending(g *classicGroup, memberID string) {
 	}
 }
 
-// removeMember takes a member out of the group and lets go of what it waits for.
+// removeMember removes a member and fails its parked requests with err.
 func (o *op) removeMember(g *classicGroup, member *member, err error) {
 	o.timers.Cancel(&member.heartbeat)
 	o.answerJoin(g, member, joinError("", err))

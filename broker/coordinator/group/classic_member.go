@@ -10,7 +10,7 @@ import (
 	"sluice/internal/assert"
 )
 
-// A protocol is one that a member offers, with what it says under it (a consumer: its subscription).
+// A protocol is a name that a member offers and its metadata, such as a consumer's subscription.
 type protocol struct {
 	name     string
 	metadata []byte
@@ -33,7 +33,7 @@ type member struct {
 	heartbeat   timer
 }
 
-// keepProtocols takes over what a request offers. Of several under one name the first counts.
+// keepProtocols converts a request's protocols, keeping the first of duplicate names.
 func keepProtocols(offered []kmsg.JoinGroupRequestProtocol) []protocol {
 	kept := make([]protocol, 0, len(offered))
 	seen := map[string]bool{}
@@ -53,12 +53,12 @@ func (m *member) offers(protocols []kmsg.JoinGroupRequestProtocol) bool {
 	})
 }
 
-// metadata is what the member said under a protocol that it offers.
+// metadata returns the member's metadata for a protocol that it offers.
 func (m *member) metadata(name string) []byte {
 	i := slices.IndexFunc(m.protocols, func(p protocol) bool { return p.name == name })
 	assert.That(i >= 0, "member %q does not offer the protocol %q", m.id, name)
 	return m.protocols[i].metadata
 }
 
-// hasSatisfiedHeartbeat reports whether the member need not send heartbeats, as it waits for us.
+// hasSatisfiedHeartbeat reports whether a parked request exempts the member from heartbeats.
 func (m *member) hasSatisfiedHeartbeat() bool { return !m.isNew && (m.join != 0 || m.sync != 0) }

@@ -42,7 +42,7 @@ func (g *classicGroup) validateOffsetDelete() error {
 	return nil
 }
 
-// expiry says from when on a group's offsets are kept for the retention time; false while they do not expire.
+// expiry returns when an offset's retention period starts, or false if offsets do not expire now.
 func (g *classicGroup) expiry() (sinceMs func(*committedOffset) int64, expires bool) {
 	switch {
 	case g.protocolType == "":
@@ -53,7 +53,7 @@ func (g *classicGroup) expiry() (sinceMs func(*committedOffset) int64, expires b
 		}
 		return func(*committedOffset) int64 { return g.stateSinceMs }, true // from when the last member left
 	case g.usesConsumerProtocol() && g.subscribed != nil && g.state == stateStable:
-		return committedAt, true // of topics that are not read any more
+		return committedAt, true // only for unsubscribed topics
 	}
 	return nil, false
 }

@@ -4,11 +4,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// leaderlessLeastMs is the least that a rebalance waits for absent static members before it looks again: with a rebalance timeout of zero time would
-// stand still, and their sessions never end.
-const leaderlessLeastMs = 100
+// minLeaderlessWaitMs is the minimum wait for absent static members. With a rebalance timeout of
+// zero, the join timer would otherwise fire in a loop and their sessions would never expire.
+const minLeaderlessWaitMs = 100
 
-// rebalanceOrCompleteJoin starts a rebalance, or goes on with the one that gathers members already.
+// rebalanceOrCompleteJoin starts a rebalance, or tries to complete the join phase of the current
+// one.
 func (o *op) rebalanceOrCompleteJoin(g *classicGroup, why cause) {
 	if g.canRebalance() {
 		o.prepareRebalance(g, why)
@@ -17,7 +18,8 @@ func (o *op) rebalanceOrCompleteJoin(g *classicGroup, why cause) {
 	o.completeJoinIfAllJoined(g)
 }
 
-// prepareRebalance opens the join barrier. The first rebalance of an empty group stays open for a while, as members tend to start together.
+// prepareRebalance opens the join barrier. An empty group's first rebalance waits for
+// group.initial.rebalance.delay.ms, because members tend to start together.
 func (o *op) prepareRebalance(g *classicGroup, why cause) {
 	o.reportRebalance(g.id, g.generation+1, why)
 	if g.state == stateCompletingRebalance {
@@ -40,20 +42,22 @@ func (o *op) prepareRebalance(g *classicGroup, why cause) {
 	o.startJoinTimer(g, 0)
 }
 
-func (o *op) startJoinTimer(g *classicGroup, leastMs int64) {
+func (o *op) startJoinTimer(g *classicGroup, minMs int64) {
 	o.timers.Cancel(&g.join)
 	g.join.Value = func(o *op) { o.completeJoin(g) }
-	o.timers.Schedule(&g.join, o.nowMs+max(int64(g.rebalanceTimeoutMs()), leastMs))
+	o.timers.Schedule(&g.join, o.nowMs+max(int64(g.rebalanceTimeoutMs()), minMs))
 }
 
-// extendInitialJoin keeps the first barrier open for delayMs; remainingMs is how much longer it may stay open after that.
+// extendInitialJoin keeps the first barrier open for delayMs; remainingMs is how much longer it may
+// stay open after that.
 func (o *op) extendInitialJoin(g *classicGroup, delayMs, remainingMs int64) {
 	o.timers.Cancel(&g.join)
 	g.join.Value = func(o *op) { o.extendOrCompleteInitialJoin(g, delayMs, remainingMs) }
 	o.timers.Schedule(&g.join, o.nowMs+delayMs)
 }
 
-// extendOrCompleteInitialJoin closes the first barrier unless a member has come since it was last looked at.
+// extendOrCompleteInitialJoin closes the first barrier unless a member joined during the last
+// delay.
 func (o *op) extendOrCompleteInitialJoin(g *classicGroup, delayMs, remainingMs int64) {
 	if !g.newMemberAdded || remainingMs == 0 {
 		o.completeJoin(g)
@@ -63,14 +67,16 @@ func (o *op) extendOrCompleteInitialJoin(g *classicGroup, delayMs, remainingMs i
 	o.extendInitialJoin(g, min(int64(o.cfg.InitialRebalanceDelayMs), remainingMs), max(remainingMs-delayMs, 0))
 }
 
-// completeJoinIfAllJoined closes the barrier early when nobody is missing; the first barrier waits for its time.
+// completeJoinIfAllJoined closes the barrier once all members have rejoined, except in the initial
+// rebalance.
 func (o *op) completeJoinIfAllJoined(g *classicGroup) {
 	if g.state == statePreparingRebalance && g.previousState != stateEmpty && g.hasAllMembersJoined() {
 		o.completeJoin(g)
 	}
 }
 
-// completeJoin closes the join barrier: who is not back is out, but for static members, and all others get the new generation.
+// completeJoin closes the join barrier. It removes dynamic members that have not rejoined and
+// starts the next generation.
 func (o *op) completeJoin(g *classicGroup) {
 	o.timers.Cancel(&g.join)
 	for i := 0; i < len(g.members); {
@@ -81,7 +87,7 @@ func (o *op) completeJoin(g *classicGroup) {
 		i++
 	}
 	if !g.electJoinedLeader() && len(g.members) > 0 {
-		o.startJoinTimer(g, leaderlessLeastMs) // only absent static members: one of them has to come and lead
+		o.startJoinTimer(g, minLeaderlessWaitMs) // only absent static members remain; wait for one to lead
 		return
 	}
 	g.nextGeneration(o.nowMs)

@@ -7,8 +7,8 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// SyncGroup asks for a member's assignment; the leader brings everyone's, which the machine keeps: nobody may change these bytes any more.
-// The response, a *kmsg.SyncGroupResponse, comes as an Answer.
+// SyncGroup returns a member's assignment, as an Answer holding a *kmsg.SyncGroupResponse. It
+// retains the assignments in the leader's request, so the caller must not modify them.
 func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil {
@@ -29,7 +29,7 @@ func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.T
 	case statePreparingRebalance:
 		o.answer(t, syncError(kerr.RebalanceInProgress))
 	case stateCompletingRebalance:
-		// The member gave up on its earlier request, on another connection. Kafka leaves that one unanswered.
+		// Complete an earlier request from another connection. Kafka never responds to it.
 		o.answerSync(member, syncError(kerr.RebalanceInProgress))
 		member.sync = t
 		o.arrivedAtSync(g, member)
@@ -65,7 +65,8 @@ func (o *op) arrivedAtSync(g *classicGroup, member *member) {
 	}
 }
 
-// storeAssignment logs what the leader decided. Members learn of it once it is committed: until then the group can still rebalance.
+// storeAssignment logs the leader's assignment. Members receive it after the commit, unless the
+// group has started another rebalance.
 func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGroupAssignment) {
 	assignment := make(map[string][]byte, len(decided))
 	for _, a := range decided {
@@ -80,7 +81,7 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 		return
 	}
 	o.writeLive(record)
-	g.stored = g.generation // a leader that asks again gets what it said first; in Kafka the log and the members may then differ
+	g.stored = g.generation // a retry gets this assignment, so the log and the members agree
 	m, generation := o.Machine, g.generation
 	o.effects.Settled = func(nowMs int64, err error) machine.Effects {
 		o := m.begin(nowMs)
@@ -104,7 +105,7 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 	}
 }
 
-// abandonAssignment lets go of all that wait for the assignment of this generation.
+// abandonAssignment clears the assignment and fails the parked SyncGroup requests.
 func (o *op) abandonAssignment(g *classicGroup, err error) {
 	for _, member := range g.members {
 		member.assignment = []byte{}
@@ -112,7 +113,7 @@ func (o *op) abandonAssignment(g *classicGroup, err error) {
 	}
 }
 
-// releaseSync answers a member at the sync barrier; its session starts anew.
+// releaseSync completes a member's parked SyncGroup and renews its session.
 func (o *op) releaseSync(g *classicGroup, member *member, response *kmsg.SyncGroupResponse) {
 	if member.sync != 0 {
 		o.answerSync(member, response)
@@ -142,7 +143,7 @@ func syncError(err error) *kmsg.SyncGroupResponse {
 	return r
 }
 
-// expirePendingSync removes the members that have joined this generation but have not asked for their assignment in time.
+// expirePendingSync removes the members of this generation that have not sent SyncGroup in time.
 func (o *op) expirePendingSync(g *classicGroup) {
 	if g.state != stateCompletingRebalance && g.state != stateStable || g.pendingSync == 0 {
 		return

@@ -6,14 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Filter says which groups are to be listed. It does not hold what a request names, which can be a million texts: each coordinator would compare
-// every group with all of them, and its members' heartbeats would wait.
+// A Filter selects groups by state and type. Its size is fixed, so a request with a million filter
+// strings cannot stall the coordinator.
 type Filter struct {
 	states [len(stateNames)]bool
 	types  [len(typeNames)]bool
 }
 
-// NewFilter reads the states and types of a request, without regard to case. An empty list lets all through.
+// NewFilter matches states and types case-insensitively. An empty list matches all.
 func NewFilter(states, types []string) Filter {
 	var f Filter
 	for kind, name := range typeNames {
@@ -25,7 +25,7 @@ func NewFilter(states, types []string) Filter {
 	return f
 }
 
-// isIn reports whether a list of a filter lets a name through.
+// isIn reports whether list is empty or contains name.
 func isIn(name string, list []string) bool {
 	for _, f := range list {
 		if strings.EqualFold(strings.TrimSpace(f), name) {
@@ -35,7 +35,7 @@ func isIn(name string, list []string) bool {
 	return len(list) == 0
 }
 
-// ListGroups lists the groups that the filter lets through, by id, ascending.
+// ListGroups lists the matching groups, sorted by ID.
 func (m *Machine) ListGroups(f Filter) []kmsg.ListGroupsResponseGroup {
 	var list []kmsg.ListGroupsResponseGroup
 	for _, id := range sortedKeys(m.groups) {

@@ -20,21 +20,22 @@ import (
 // Topic is the internal topic that holds groups and offsets.
 const Topic = "__consumer_offsets"
 
-// NewMemberJoinTimeoutMs is how long a new member's first JoinGroup may wait at the join barrier (Kafka's constant, five minutes).
+// NewMemberJoinTimeoutMs is how long a new member's first JoinGroup may wait at the join barrier
+// (Kafka's constant, five minutes).
 const NewMemberJoinTimeoutMs = 300_000
 
-// maxPendingMembers bounds how many member ids one group remembers of members that have not joined yet; a further one takes the place of the
-// oldest, whose owner has to ask again. Kafka has no such bound. A group must not be closed to newcomers by somebody who only asks for ids.
+// maxPendingMembers bounds a group's pending member IDs; Kafka has no bound. A new ID evicts the
+// oldest, so a client that only requests IDs cannot lock others out.
 const maxPendingMembers = 10_000
 
-// Config is what a machine needs to know of the broker's configuration.
+// Config holds the broker configs that a machine uses.
 type Config struct {
 	InitialRebalanceDelayMs int32 // group.initial.rebalance.delay.ms
 	MaxSize                 int   // group.max.size
 	OffsetMetadataMaxSize   int   // offset.metadata.max.bytes, counted in UTF-16 code units as Kafka does
 	OffsetsRetentionMs      int64 // offsets.retention.minutes, in ms
 	OffsetsRetentionCheckMs int64 // offsets.retention.check.interval.ms
-	MaxBatchBytes           int   // max.message.bytes of the topic: the most that one group's record can take
+	MaxBatchBytes           int   // the topic's max.message.bytes, which limits a group's record
 }
 
 // Machine holds the groups and offsets of one partition of __consumer_offsets.
@@ -46,11 +47,11 @@ type Machine struct {
 	offsets offsetStore
 	timers  timerheap.Heap[func(*op)]
 
-	retention timer // the next look for expired offsets
+	retention timer // the next check for expired offsets
 }
 
-// New returns a machine without groups. config is asked anew by each operation.
-// The machine sees no topics, which is enough for classic groups.
+// New returns an empty machine. Each operation calls config. The machine sees no topics, which is
+// enough for classic groups.
 func New(config func() *Config) *Machine { return NewWithEnvironment(config, Environment{}) }
 
 // NewWithEnvironment is New for a machine that sees the cluster.
@@ -64,7 +65,7 @@ func NewWithEnvironment(config func() *Config, env Environment) *Machine {
 	}
 }
 
-// An op is one operation under way: what it sees of the world, and the effects that it has gathered.
+// An op is an operation in progress: its inputs and the effects so far.
 type op struct {
 	*Machine
 	cfg     *Config
@@ -78,20 +79,20 @@ func (m *Machine) begin(nowMs int64) *op {
 	return &op{Machine: m, cfg: m.config(), topics: m.env.Topics(), nowMs: nowMs}
 }
 
-// answer decides a parked request. A zero token is one that nobody waits for.
+// answer completes a parked request. It ignores the zero token.
 func (o *op) answer(t machine.Token, response any) {
 	if t != 0 {
 		o.effects.Answers = append(o.effects.Answers, machine.Answer{Token: t, Response: response})
 	}
 }
 
-// writeLive has a record logged that the machine's state already reflects.
+// writeLive logs a record that the machine's state already reflects.
 func (o *op) writeLive(r machine.Record) {
 	o.effects.Records = append(o.effects.Records, r)
 	o.effects.Live = o.effects.Rollback == nil // a conversion between group types is all or nothing
 }
 
-// Loaded starts the timers of what the log held.
+// Loaded starts the timers of the replayed groups.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	o := m.begin(nowMs)
 	for _, id := range sortedKeys(m.groups) {
@@ -101,7 +102,7 @@ func (m *Machine) Loaded(nowMs int64) machine.Effects {
 	return o.effects
 }
 
-// Deadline is when Expire wants to be called next, in ms since the epoch.
+// Deadline returns when to call Expire next, in Unix milliseconds.
 func (m *Machine) Deadline() (atMs int64, ok bool) { return m.timers.Deadline() }
 
 // Expire runs one timer that is due; false when none is.
@@ -115,7 +116,7 @@ func (m *Machine) Expire(nowMs int64) (machine.Effects, bool) {
 	return o.effects, true
 }
 
-// ClockMoved moves all timers by as much as the clock was set. What was committed when stays as it was said.
+// ClockMoved shifts all timers after a wall-clock jump. Commit timestamps are unchanged.
 func (m *Machine) ClockMoved(byMs int64) { m.timers.Shift(byMs) }
 
 // removeGroup forgets a group and its timers. Its offsets are removed by records of their own.

@@ -10,11 +10,12 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// firstGroupNotFound is the version of OffsetCommit from which on a commit with a generation to an unknown group says so.
+// firstGroupNotFound is the first OffsetCommit version that returns GROUP_ID_NOT_FOUND.
 const firstGroupNotFound = 9
 
-// CommitOffsets commits offsets of a member or, with generation -1 and no member id, of anyone as long as the group is empty. Topics
-// carry name and id; that they exist is the caller's to check. The response has the topics and partitions of the request, in order.
+// CommitOffsets commits a member's offsets. An empty group also accepts generation -1 without a
+// member ID. The caller fills in topic names and IDs and checks that the topics exist. The response
+// is in request order.
 func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*kmsg.OffsetCommitResponse, machine.Effects, error) {
 	o := m.begin(nowMs)
 	fence, err := o.validateCommit(committer{
@@ -26,7 +27,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 	}
 	expiresAtMs := int64(neverExpires)
 	if req.RetentionTimeMillis != -1 {
-		// Kept where the log can say it: above zero, and without overflow.
+		// Clamp to what the record can hold: positive, and without overflow.
 		expiresAtMs = max(nowMs+min(req.RetentionTimeMillis, math.MaxInt64-nowMs), 1)
 	}
 	resp := kmsg.NewPtrOffsetCommitResponse()
@@ -45,7 +46,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 			}
 			leaderEpoch, topicID := p.LeaderEpoch, t.TopicID
 			if expiresAtMs != neverExpires {
-				leaderEpoch, topicID = noLeaderEpoch, [16]byte{} // the version of the record that has an expiry has neither
+				leaderEpoch, topicID = noLeaderEpoch, [16]byte{} // the record version with an expiry lacks both
 			}
 			o.effects.Records = append(o.effects.Records, &offsetRecord{
 				group:     req.Group,
@@ -66,7 +67,7 @@ func (m *Machine) CommitOffsets(nowMs int64, req *kmsg.OffsetCommitRequest) (*km
 	return resp, o.effects, nil
 }
 
-// metadata is what a client wants to be kept beside an offset; false when it is too long.
+// metadata returns an offset's metadata string, or false if it is too long.
 func (o *op) metadata(m *string) (string, bool) {
 	if m == nil {
 		return "", true
@@ -74,7 +75,7 @@ func (o *op) metadata(m *string) (string, bool) {
 	return *m, len(*m) <= o.cfg.OffsetMetadataMaxSize || utf16Len(*m) <= o.cfg.OffsetMetadataMaxSize
 }
 
-// A committer is who commits offsets, as the request says.
+// A committer identifies the sender of a commit.
 type committer struct {
 	group, memberID string
 	instanceID      *string

@@ -10,7 +10,8 @@ import (
 	"sluice/broker/coordinator/machine"
 )
 
-// DeleteOffsets deletes committed offsets of topics that no member reads. The response has the topics of the request, in order.
+// DeleteOffsets deletes committed offsets of topics that no member reads. The response has the
+// topics of the request, in order.
 func (m *Machine) DeleteOffsets(nowMs int64, req *kmsg.OffsetDeleteRequest) (*kmsg.OffsetDeleteResponse, machine.Effects, error) {
 	o := m.begin(nowMs)
 	g := m.groups[req.Group]
@@ -39,7 +40,8 @@ func (m *Machine) DeleteOffsets(nowMs int64, req *kmsg.OffsetDeleteRequest) (*km
 	return resp, o.effects, nil
 }
 
-// DeleteGroups deletes groups without members, and their offsets. The results are in the order of the request.
+// DeleteGroups deletes groups without members, and their offsets. The results are in the order of
+// the request.
 func (m *Machine) DeleteGroups(nowMs int64, ids []string) ([]kmsg.DeleteGroupsResponseGroup, machine.Effects) {
 	o := m.begin(nowMs)
 	results := make([]kmsg.DeleteGroupsResponseGroup, len(ids))
@@ -58,13 +60,14 @@ func (m *Machine) DeleteGroups(nowMs int64, ids []string) ([]kmsg.DeleteGroupsRe
 	return results, o.effects
 }
 
-// A DeletedTopic is one that is gone.
+// A DeletedTopic identifies a topic that has been deleted.
 type DeletedTopic struct {
 	Name string
 	ID   [16]byte
 }
 
-// TopicsDeleted forgets what groups have committed for deleted topics, so that one made anew under the same name starts without.
+// TopicsDeleted removes the offsets of deleted topics, so that a recreated topic starts without
+// any.
 func (m *Machine) TopicsDeleted(nowMs int64, deleted []DeletedTopic) machine.Effects {
 	o := m.begin(nowMs)
 	o.effects.Splittable = true
@@ -91,12 +94,12 @@ func (m *Machine) TopicsDeleted(nowMs int64, deleted []DeletedTopic) machine.Eff
 	return o.effects
 }
 
-// forgetOffset has a tombstone logged.
+// forgetOffset logs a tombstone.
 func (o *op) forgetOffset(group, topic string, partition int32) {
 	o.effects.Records = append(o.effects.Records, &offsetRecord{group: group, topic: topic, partition: partition})
 }
 
-// forgetAllOffsets has tombstones logged for all that a group has committed or would commit with open transactions.
+// forgetAllOffsets logs tombstones for a group's committed and pending transactional offsets.
 func (o *op) forgetAllOffsets(group string) {
 	topics := o.offsets.byGroup[group]
 	for _, topic := range sortedKeys(topics) {

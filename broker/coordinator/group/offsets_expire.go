@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// expireOffsets forgets offsets that have been kept long enough, and groups of which nothing is left.
+// expireOffsets deletes expired offsets, and groups that have neither members nor offsets.
 func (o *op) expireOffsets() {
 	o.timers.Schedule(&o.retention, o.nowMs+o.cfg.OffsetsRetentionCheckMs)
 	o.effects.Splittable = true

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FetchOffsets returns what a group has committed: for the topics of the request, which carry names and may carry ids, or for all when
-// these are nil. Partitions without a commit, all of them when there is no such group, have offset -1. With requireStable a partition
-// for which a transaction has a commit pending is reported as such.
+// FetchOffsets returns a group's offsets for the requested topics, or for all if they are nil.
+// Topics must have names and may have IDs. A partition without a commit has offset -1. With
+// requireStable, one with a pending transactional commit gets UNSTABLE_OFFSET_COMMIT.
 func (m *Machine) FetchOffsets(req *kmsg.OffsetFetchRequestGroup, requireStable bool) kmsg.OffsetFetchResponseGroup {
 	resp := kmsg.OffsetFetchResponseGroup{Group: req.Group, Topics: []kmsg.OffsetFetchResponseGroupTopic{}}
 	var offsets byTopic

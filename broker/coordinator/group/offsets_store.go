@@ -2,10 +2,10 @@ package group
 
 import "sluice/protocol/record"
 
-// noLeaderEpoch stands for "none was given with the commit".
+// noLeaderEpoch marks a commit without a leader epoch.
 const noLeaderEpoch = -1
 
-// neverExpires stands for "no expiry of its own": the broker's retention decides.
+// neverExpires marks an offset without an explicit expiry; offsets.retention.minutes applies.
 const neverExpires = -1
 
 // A committedOffset is what a group has committed for one partition. It does not change.
@@ -14,8 +14,8 @@ type committedOffset struct {
 	leaderEpoch   int32 // of the last record that was read; noLeaderEpoch when not given
 	metadata      string
 	committedAtMs int64
-	expiresAtMs   int64    // neverExpires, unless OffsetCommit v2 to v4 said how long to keep it
-	topicID       [16]byte // of the topic under that name at the time of the commit; zero in records of old versions
+	expiresAtMs   int64    // neverExpires, unless OffsetCommit v2 to v4 set a retention time
+	topicID       [16]byte // at the time of the commit; zero in old record versions
 	recordOffset  int64    // where the record is in the log
 }
 
@@ -27,14 +27,14 @@ type partitionKey struct {
 // byTopic are the offsets of one group.
 type byTopic map[string]map[int32]*committedOffset
 
-// An offsetStore holds committed offsets, and those that become so with the end of a transaction.
+// An offsetStore holds committed offsets and pending transactional offsets.
 type offsetStore struct {
 	byGroup map[string]byTopic
 	count   int
 
 	pending map[record.ProducerID]map[partitionKey]*committedOffset // by producer id, of open transactions
 	open    map[string]map[partitionKey]map[record.ProducerID]struct{}
-	// open says, by group, which producers have a commit pending for a partition
+	// open indexes pending by group and partition.
 }
 
 func newOffsetStore() offsetStore {
@@ -67,7 +67,7 @@ func (s *offsetStore) put(group, topic string, partition int32, c *committedOffs
 	partitions[partition] = c
 }
 
-// remove forgets what is committed for a partition, and what open transactions would commit.
+// remove deletes a partition's committed and pending offsets.
 func (s *offsetStore) remove(group, topic string, partition int32) {
 	if topics := s.byGroup[group]; topics[topic][partition] != nil {
 		s.count--
@@ -110,7 +110,8 @@ func (s *offsetStore) forgetOpen(key partitionKey) {
 	}
 }
 
-// endTransaction makes a producer's pending offsets the committed ones, unless a later commit has overtaken them, or drops them.
+// endTransaction commits or discards a producer's pending offsets. A commit that is later in the
+// log takes precedence.
 func (s *offsetStore) endTransaction(producerID record.ProducerID, commit bool) {
 	for key, c := range s.pending[producerID] {
 		if producers := s.open[key.group][key]; producers != nil {

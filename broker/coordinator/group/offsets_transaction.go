@@ -8,11 +8,11 @@ import (
 	"sluice/protocol/record"
 )
 
-// firstTransactionalNotFound is the version of TxnOffsetCommit from which on a commit with a generation to an unknown group says so.
+// firstTransactionalNotFound is the first TxnOffsetCommit version that returns GROUP_ID_NOT_FOUND.
 const firstTransactionalNotFound = 6
 
-// CommitTransactionalOffsets commits offsets that count once the producer's transaction is committed. Topics carry name and id; that they exist
-// is the caller's to check, and so is what v says. The response has the topics and partitions of the request, in order.
+// CommitTransactionalOffsets is CommitOffsets for offsets that take effect when the producer's
+// transaction commits. The caller obtains v from the transaction coordinator.
 func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCommitRequest, v record.Verification) (*kmsg.TxnOffsetCommitResponse, machine.Effects, error) {
 	o := m.begin(nowMs)
 	fence, err := o.validateCommit(committer{

@@ -13,7 +13,7 @@ import (
 // recordOverhead is an upper bound for a record's lengths, deltas and attributes.
 const recordOverhead = 32
 
-// An offsetRecord says what a group has committed for one partition. A nil offset is the tombstone.
+// An offsetRecord holds one committed offset. A nil offset is a tombstone.
 type offsetRecord struct {
 	group, topic string
 	partition    int32
@@ -38,7 +38,7 @@ func (r *offsetRecord) AppendValue(dst []byte) ([]byte, bool) {
 	}), false
 }
 
-// A groupMetadataRecord says what a classic group is. A nil value is the tombstone.
+// A groupMetadataRecord holds a classic group. A nil value is a tombstone.
 type groupMetadataRecord struct {
 	group string
 	value *kmsg.GroupMetadataValue
@@ -55,7 +55,7 @@ func (r *groupMetadataRecord) AppendValue(dst []byte) ([]byte, bool) {
 	return logrecord.AppendGroupMetadataValue(dst, *r.value), false
 }
 
-// groupRecord is the group with its members. assignment replaces what the members have; nil keeps it.
+// groupRecord snapshots a group. A non-nil assignment overrides the members' current one.
 func groupRecord(g *classicGroup, assignment map[string][]byte) *groupMetadataRecord {
 	v := kmsg.NewGroupMetadataValue()
 	v.ProtocolType = g.protocolType
@@ -86,7 +86,7 @@ func groupRecord(g *classicGroup, assignment map[string][]byte) *groupMetadataRe
 	return &groupMetadataRecord{group: g.id, value: &v}
 }
 
-// emptyGroupRecord is a group that has just come to be.
+// emptyGroupRecord returns the record of a new group.
 func emptyGroupRecord(g *classicGroup) *groupMetadataRecord {
 	v := kmsg.NewGroupMetadataValue()
 	v.CurrentStateTimestamp = g.stateSinceMs
@@ -103,7 +103,7 @@ func (o *op) fits(records ...machine.Record) bool {
 	return size <= o.cfg.MaxBatchBytes
 }
 
-// Parse decodes a record of the log. The result holds no slice of key or value.
+// Parse decodes a record. The result does not alias key or value.
 func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	k, err := logrecord.ParseGroupKey(key)
 	if err != nil {
@@ -147,7 +147,7 @@ func parseOffset(value []byte) (*committedOffset, error) {
 	}, nil
 }
 
-// parseGroup reads a group, and refuses one whose members could not be held together.
+// parseGroup decodes a classic group and rejects inconsistent members.
 func parseGroup(value []byte) (*kmsg.GroupMetadataValue, error) {
 	v, err := logrecord.ParseGroupMetadataValue(value)
 	if err != nil {

@@ -40,7 +40,7 @@ func (m *Machine) replayOffset(offset int64, p machine.Producer, r *offsetRecord
 		return
 	}
 	if m.groups[r.group] == nil {
-		// A group that was never joined. Its state has no age of its own; that of the commit is as good, and the same for all who replay.
+		// A group without members has no state timestamp. Use the commit's, which is deterministic.
 		m.groups[r.group] = newClassicGroup(r.group, r.offset.committedAtMs)
 	}
 	c := *r.offset
@@ -52,12 +52,12 @@ func (m *Machine) replayOffset(offset int64, p machine.Producer, r *offsetRecord
 	m.offsets.putPending(p.ID, r.group, r.topic, r.partition, &c)
 }
 
-// ReplayEndTxn applies the end of a producer's transaction: its offsets count from now on, or never.
+// ReplayEndTxn commits or discards a producer's pending offsets.
 func (m *Machine) ReplayEndTxn(p machine.Producer, commit bool) {
 	m.offsets.endTransaction(p.ID, commit)
 }
 
-// loadedGroup is a group as the log has it: at rest.
+// loadedGroup rebuilds a Stable or Empty group from its record.
 func loadedGroup(id string, v *kmsg.GroupMetadataValue) *classicGroup {
 	g := newClassicGroup(id, v.CurrentStateTimestamp)
 	g.generation = v.Generation
@@ -66,7 +66,7 @@ func loadedGroup(id string, v *kmsg.GroupMetadataValue) *classicGroup {
 	for _, l := range v.Members {
 		rebalanceTimeoutMs := l.RebalanceTimeoutMillis
 		if rebalanceTimeoutMs == -1 {
-			rebalanceTimeoutMs = l.SessionTimeoutMillis // of a version that had none
+			rebalanceTimeoutMs = l.SessionTimeoutMillis // version 0 has no rebalance timeout
 		}
 		assignment := l.Assignment
 		if assignment == nil {

@@ -2,8 +2,8 @@ package group
 
 import "encoding/binary"
 
-// subscribedTopics reads the topics out of a consumer's metadata (ConsumerProtocolSubscription: a version, then topics and user data;
-// what later versions added behind is of no interest here). The bytes are a client's: false when they are not that.
+// subscribedTopics parses the topics of a ConsumerProtocolSubscription and ignores the fields of
+// later versions. It returns false for malformed input.
 func subscribedTopics(metadata []byte) (topics []string, ok bool) {
 	r := reader{b: metadata}
 	r.int16() // the version
@@ -24,7 +24,7 @@ func subscribedTopics(metadata []byte) (topics []string, ok bool) {
 	return topics, true
 }
 
-// A reader takes values off the front of b. Once there is too little left, short is set and all further values are zero.
+// A reader consumes values from b. After a short read it sets short and returns zeros.
 type reader struct {
 	b     []byte
 	short bool

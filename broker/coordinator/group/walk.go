@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A Summary is what metrics tell of a group.
+// A Summary describes a group for metrics.
 type Summary struct {
 	Group, State string
 	Members      int

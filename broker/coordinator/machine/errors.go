@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// OperationError is what a client is told when a coordinator's log, and not its machine, failed an operation: the codes that a producer would get
-// are replaced by those that are understood from a coordinator. All others stay.
+// OperationError maps a log's errors to the codes that clients expect from a coordinator. It
+// returns other errors unchanged.
 func OperationError(err error) error {
 	e, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
