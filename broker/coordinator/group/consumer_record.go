@@ -21,30 +21,12 @@ func parseStateRecord(key, value []byte) (machine.Record, error) {
 			return nil, fmt.Errorf("group %q: classic member %q has no protocol", k.Group, k.Item)
 		}
 		v.Topics = sortedSet(v.Topics)
+	case *logrecord.ShareMember:
+		v.Topics = sortedSet(v.Topics)
 	case *logrecord.ResolvedRegex:
 		v.Topics = sortedSet(v.Topics)
 	}
 	return &stateRecord{k, v}, nil
-}
-
-// replayConsumer applies a record. After compaction any record may be a group's first, may follow
-// offsets that have created a classic group, or may be the tombstone of a value that is gone.
-func (m *Machine) replayConsumer(r *stateRecord) {
-	id := r.key.Group
-	g := m.consumer(id)
-	if g == nil {
-		if r.value == nil {
-			return
-		}
-		m.removeGroup(id)
-		g = newConsumerGroup(id)
-		m.groups[id] = g
-	}
-	if r.key.Type == logrecord.KeyConsumerGroupEpoch && r.value == nil {
-		m.removeGroup(id)
-		return
-	}
-	g.swap(r.key, r.value)
 }
 
 func (g *consumerGroup) key(recordType int16, item string) logrecord.GroupStateKey {

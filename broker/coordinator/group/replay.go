@@ -8,6 +8,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/assert"
+	"sluice/protocol/logrecord"
 )
 
 // Replay applies one record.
@@ -23,11 +24,11 @@ func (m *Machine) Replay(offset int64, p machine.Producer, r machine.Record) {
 	case *stateRecord:
 		switch {
 		case r.key.IsShare():
-			m.replayShare(r)
+			replayState(m, r, newShareGroup, logrecord.KeyShareGroupEpoch)
 		case r.key.IsStreams():
-			m.replayStreams(r)
+			replayState(m, r, newStreamsGroup, logrecord.KeyStreamsGroupEpoch)
 		default:
-			m.replayConsumer(r)
+			replayState(m, r, newConsumerGroup, logrecord.KeyConsumerGroupEpoch)
 		}
 	default:
 		assert.That(false, "replay of a %T", r)
@@ -94,3 +95,26 @@ func loadedGroup(id string, v *kmsg.GroupMetadataValue) *classicGroup {
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+// replayState applies a record of a non-classic group; the tombstone of epochType deletes the group.
+// After compaction any record may be a group's first, may follow offsets that have created a classic
+// group, or may be the tombstone of a value that is gone.
+func replayState[G interface {
+	group
+	recordedGroup
+}](m *Machine, r *stateRecord, create func(id string) G, epochType int16) {
+	id := r.key.Group
+	g, exists := m.groups[id].(G)
+	switch {
+	case !exists && r.value == nil:
+		return
+	case !exists:
+		m.removeGroup(id)
+		g = create(id)
+		m.groups[id] = g
+	case r.key.Type == epochType && r.value == nil:
+		m.removeGroup(id)
+		return
+	}
+	g.swap(r.key, r.value)
+}

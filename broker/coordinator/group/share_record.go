@@ -12,27 +12,6 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// replayShare applies a record. After compaction any record may be a group's first.
-func (m *Machine) replayShare(r *stateRecord) {
-	id := r.key.Group
-	g, exists := m.groups[id].(*shareGroup)
-	switch {
-	case r.value == nil && !exists:
-		return
-	case r.value == nil && r.key.Type == logrecord.KeyShareGroupEpoch:
-		m.removeGroup(id)
-		return
-	case !exists:
-		m.removeGroup(id)
-		g = newShareGroup(id)
-		m.groups[id] = g
-	}
-	if member, ok := r.value.(*logrecord.ShareMember); ok {
-		member.Topics = sortedSet(member.Topics) // Kafka stores them in any order
-	}
-	g.swap(r.key, r.value)
-}
-
 func (g *shareGroup) key(recordType int16, item string) logrecord.GroupStateKey {
 	return logrecord.GroupStateKey{Type: recordType, Group: g.id, Item: item}
 }

@@ -6,24 +6,6 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// replayStreams is replayConsumer for a streams group.
-func (m *Machine) replayStreams(r *stateRecord) {
-	id := r.key.Group
-	g, exists := m.groups[id].(*streamsGroup)
-	switch {
-	case !exists && r.value == nil:
-		return
-	case !exists:
-		m.removeGroup(id)
-		g = newStreamsGroup(id)
-		m.groups[id] = g
-	case r.key.Type == logrecord.KeyStreamsGroupEpoch && r.value == nil:
-		m.removeGroup(id)
-		return
-	}
-	g.swap(r.key, r.value)
-}
-
 func (g *streamsGroup) key(recordType int16, item string) logrecord.GroupStateKey {
 	return logrecord.GroupStateKey{Type: recordType, Group: g.id, Item: item}
 }
