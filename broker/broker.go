@@ -32,6 +32,7 @@ import (
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
+	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
@@ -56,6 +57,7 @@ type Broker struct {
 	log      *zap.Logger
 	tls      listener.TLS
 	sasl     *authn.Authenticator
+	quotas   *quota.Enforcer
 	clock    clock.Clock
 	fs       vfs.FS
 
@@ -143,6 +145,9 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.quotas, err = quota.New(b.static.Quotas(), clock.System()); err != nil {
+		return nil, err
+	}
 	if err := b.open(ctx); err != nil {
 		b.stopBackground()
 		return nil, errors.Join(err, b.close())
@@ -157,6 +162,9 @@ func (b *Broker) apply(d *metadata.Delta) {
 	b.applied.Lock()
 	defer b.applied.Unlock()
 	b.applied.image = d.Next
+	if d.SecurityChanged {
+		b.quotas.Apply(d.Next.ClientQuotas())
+	}
 	brokerChanged := b.settings.Apply(d)
 	if brokerChanged {
 		for _, f := range b.listenerGroups() {

@@ -54,6 +54,7 @@ func (b *Broker) open(ctx context.Context) error {
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
 	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
 	b.metrics = metrics.New(b.config.Version)
+	b.metrics.SetQuotas(b.quotas.Metrics)
 	if err := b.bind(); err != nil {
 		return err
 	}
@@ -83,6 +84,7 @@ func (b *Broker) open(ctx context.Context) error {
 	b.goRun(background, "broker heartbeats", b.registration.Run)
 	b.goRun(background, "log maintenance", b.replicas.Run)
 	b.goRun(background, "the scrubber", b.scrubber.Run)
+	b.running.Go(func() { b.quotas.ResolveHosts(background, b.log) })
 	if b.config.Dev {
 		upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: b.controller.Image, Controller: b.channel, Log: b.log}
 		if !upgrade.Try(ctx) { // before the first client reads the features
@@ -109,12 +111,12 @@ func (b *Broker) bind() error {
 	b.tls.Secure(controllers)
 	var err error
 	if len(controllers) > 0 {
-		if b.peers, err = b.bindGroup(controllers); err != nil {
+		if b.peers, err = b.bindGroup(controllers, nil); err != nil {
 			return err
 		}
 	}
 	if b.static.IsBroker {
-		f, err := b.bindGroup(clients)
+		f, err := b.bindGroup(clients, b.quotas.ThrottleIP)
 		if err != nil {
 			return err
 		}
@@ -126,9 +128,12 @@ func (b *Broker) bind() error {
 	return nil
 }
 
-func (b *Broker) bindGroup(listeners []server.ListenerConfig) (listenerGroup, error) {
+func (b *Broker) bindGroup(listeners []server.ListenerConfig, throttleIP func(string) time.Duration) (listenerGroup, error) {
 	f := listenerGroup{handlers: &dispatcher{}}
-	f.server = server.New(server.Options{Dispatcher: f.handlers, Listeners: listeners, Listen: b.config.listen, Limits: listener.Limits(b.static), Log: b.log, Observer: b.metrics})
+	f.server = server.New(server.Options{
+		Dispatcher: f.handlers, Listeners: listeners, Listen: b.config.listen, Limits: listener.Limits(b.static),
+		Log: b.log, Observer: b.metrics, ThrottleIP: throttleIP,
+	})
 	if err := f.listen(); err != nil {
 		return listenerGroup{}, err
 	}
@@ -209,6 +214,7 @@ func (b *Broker) sharedDeps() api.Deps {
 		Config:      b.settings.Broker,
 		TopicConfig: b.settings.Topic,
 		SASL:        b.sasl,
+		Quotas:      b.quotas,
 		Authorizer:  b.authorizer,
 		Audit:       b.audit,
 		Metrics:     b.metrics,

@@ -16,7 +16,7 @@ import (
 )
 
 func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
-	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreateTopics(request))
+	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreateTopicsWithin(request, c.mutationQuota(6)))
 }
 
 // awaitCreatedTopics delays a forwarded CreateTopics response until the brokers serve its topics.

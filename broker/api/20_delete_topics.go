@@ -19,7 +19,7 @@ func (h *Handlers) deleteTopics(c *Context, request *kmsg.DeleteTopicsRequest) R
 		code, message := deletionDisabled(request.Version)
 		return Respond(deleteTopicsFailed(request, code, message))
 	}
-	return h.change(c, request, int64(request.TimeoutMillis), metadata.DeleteTopics(request))
+	return h.change(c, request, int64(request.TimeoutMillis), metadata.DeleteTopicsWithin(request, c.mutationQuota(5)))
 }
 
 func deleteTopicsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {

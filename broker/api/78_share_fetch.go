@@ -37,7 +37,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 		update.Epoch == share.OpenEpoch && len(parts.byID) > 0 {
 		return Respond(refusal(kerr.InvalidRequest))
 	}
-	fetch := h.shareFetchLimits(request)
+	fetch := h.shareFetchLimits(c, request)
 	session, added, err := h.Shares.Begin(c.Context, update)
 	if errors.Is(err, kerr.ShareSessionLimitReached) {
 		return c.beside(func() kmsg.Response {
@@ -92,8 +92,8 @@ func parseShareFetch(request *kmsg.ShareFetchRequest) (share.SessionRequest, *sh
 	return update, parts
 }
 
-func (h *Handlers) shareFetchLimits(request *kmsg.ShareFetchRequest) share.FetchRequest {
-	maxBytes := min(int64(request.MaxBytes), int64(h.Config().FetchMaxBytes))
+func (h *Handlers) shareFetchLimits(c *Context, request *kmsg.ShareFetchRequest) share.FetchRequest {
+	maxBytes := c.shareFetchAllowance(min(int64(request.MaxBytes), int64(h.Config().FetchMaxBytes)))
 	return share.FetchRequest{
 		Demand: delivery.Demand{
 			Member: *request.MemberID, MaxRecords: int64(request.MaxRecords), BatchSize: int64(request.BatchSize),

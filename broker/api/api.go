@@ -29,6 +29,7 @@ import (
 	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
@@ -69,6 +70,8 @@ type Deps struct {
 	ShareStates  backend.ShareStates
 	ShareOffsets *shareadmin.Offsets
 
+	// Quotas throttles clients. If nil, there are no quotas.
+	Quotas *quota.Enforcer
 	// SASL authenticates connections. If nil, all clients are anonymous.
 	SASL *authn.Authenticator
 	// Authorizer enforces ACLs. If nil, everything is allowed.

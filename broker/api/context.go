@@ -30,6 +30,7 @@ type Context struct {
 	handlers  *Handlers
 	row       *row
 	sink      func(Reply) // receives an asynchronous reply; nil sends it to the connection
+	usage     quotaUsage
 	origin    origin
 	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it
 	completed atomic.Bool // complete has been called

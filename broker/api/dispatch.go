@@ -20,6 +20,7 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	if c.row == nil {
 		return server.Hangup(fmt.Sprintf("unknown API key %d", c.Key))
 	}
+	defer c.chargeRequestTime()
 	reply := h.invokeEncoded(c, r.Body)
 	r.Conn.Identify(c.Principal.Type, c.Principal.Name, c.ClientID)
 	switch reply.kind {

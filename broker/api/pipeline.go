@@ -13,6 +13,7 @@ var stages = []stage{
 	{origins: originNetwork, onReply: countResponse},
 	{origins: originNetwork, onRequest: authenticate},
 	{origins: anyOrigin, onRequest: checkVersion},
+	{origins: anyOrigin, onRequest: startMetering, onReply: applyQuotas},
 	{origins: anyOrigin, onRequest: decodeBody},
 	{origins: originNetwork, onRequest: forwardToController},
 }

@@ -78,6 +78,10 @@ var rows = []row{
 	route(kmsg.DescribeUserSCRAMCredentials, 0, 0, (*Handlers).describeUserScramCredentials).on(BrokerListener | ControllerListener),
 	route(kmsg.AlterUserSCRAMCredentials, 0, 0, (*Handlers).alterUserScramCredentials).forwarded(alterUserScramCredentialsFailed),
 
+	// Quotas.
+	route(kmsg.DescribeClientQuotas, 0, 1, (*Handlers).describeClientQuotas),
+	route(kmsg.AlterClientQuotas, 0, 1, (*Handlers).alterClientQuotas).forwarded(alterClientQuotasFailed),
+
 	// The metadata quorum.
 	route(kmsg.Fetch, 4, 18, (*Handlers).fetchMetadata).on(ControllerListener),
 	route(kmsg.Vote, 0, 2, (*Handlers).vote).on(ControllerListener),

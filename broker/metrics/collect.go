@@ -110,6 +110,7 @@ func (b *Broker) collect(emit page) {
 		return true
 	})
 	b.collectRequests(emit)
+	b.collectQuotas(emit)
 	if state := b.state.Load(); state != nil {
 		state.collect(emit)
 	}

@@ -3,6 +3,7 @@
 package metrics
 
 import (
+	"iter"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +19,7 @@ type Broker struct {
 	apis      [kmsg.MaxKey + 1]atomic.Pointer[api]
 	other     api // keys beyond those known
 	state     atomic.Pointer[State]
+	quotas    atomic.Pointer[iter.Seq[Quota]]
 	version   string
 }
 

@@ -42,6 +42,7 @@ func populated() *Broker {
 	b.Errored(int16(kmsg.Fetch), 3, 1)
 	b.Errored(int16(kmsg.Fetch), -1, 1)
 	b.Errored(int16(kmsg.Fetch), 30000, 1)
+	b.SetQuotas(func(yield func(Quota) bool) { yield(Quota{Key: "producer_byte_rate", User: "alice", Limit: 1}) })
 	b.SetState(State{
 		Ready: func() error { return errors.New("fenced") },
 		Directories: func(yield func(Directory) bool) {

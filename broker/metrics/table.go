@@ -38,6 +38,9 @@ const (
 	requestDuration
 	requestPhase
 	requestThrottle
+	quotaLimit
+	quotaRate
+	quotaThrottle
 	responseErrors
 	connections
 	connectionsOpened
@@ -119,6 +122,12 @@ var table = [rowCount]Row{
 		"kafka.network:type=RequestMetrics,name=LocalTimeMs, RemoteTimeMs, ResponseSendTimeMs"},
 	requestThrottle: {"sluice_request_throttle_seconds_total", Counter, "seconds", []string{"api"},
 		"Throttle time told to clients.", "kafka.network:type=RequestMetrics,name=ThrottleTimeMs"},
+	quotaLimit: {"sluice_quota_limit", Gauge, "the quota's unit", []string{"client_id", "ip", "quota", "user"},
+		"The quota that applies to a recently active client.", ""},
+	quotaRate: {"sluice_quota_rate", Gauge, "the quota's unit", []string{"client_id", "ip", "quota", "user"},
+		"A client's usage of a quota, averaged over the quota window.", "kafka.server:type=Produce,name=byte-rate"},
+	quotaThrottle: {"sluice_quota_throttle_seconds_total", Counter, "seconds", []string{"client_id", "ip", "quota", "user"},
+		"Throttle time that a quota has imposed on a client.", "kafka.server:type=Produce,name=throttle-time"},
 	responseErrors: {"sluice_response_errors_total", Counter, "codes", []string{"api", "error"},
 		"Error codes in responses, one for each place that has a code; NONE is success.", "kafka.network:type=RequestMetrics,name=ErrorsPerSec"},
 

@@ -46,6 +46,9 @@ const (
 	stateGone                             // written or dropped: a completion has no effect
 )
 
+// Size returns the length of the request's frame, including its length prefix.
+func (r *Request) Size() int { return r.size }
+
 // Release says that nobody uses Body any more, ahead of the reply: a large frame need not stay in memory while the answer is awaited.
 // It is called by the goroutine in which Dispatch runs.
 func (r *Request) Release() {

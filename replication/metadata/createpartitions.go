@@ -9,7 +9,10 @@ import (
 
 // CreatePartitions adds partitions to topics. The response is a *kmsg.CreatePartitionsResponse with one answer a topic name, in the order of
 // the request.
-func CreatePartitions(req *kmsg.CreatePartitionsRequest) Op {
+func CreatePartitions(req *kmsg.CreatePartitionsRequest) Op { return CreatePartitionsWithin(req, nil) }
+
+// CreatePartitionsWithin is CreatePartitions subject to a quota.
+func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuota) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.CreatePartitionsResponse)
 		named := make(map[string]int, len(req.Topics))
@@ -33,7 +36,7 @@ func CreatePartitions(req *kmsg.CreatePartitionsRequest) Op {
 			}
 			if rejected == nil {
 				var created []logrecord.ClusterRecord
-				created, rejected = m.createPartitions(in)
+				created, rejected = m.createPartitions(in, quota)
 				records = append(records, created...)
 			}
 			if rejected != nil {
@@ -65,7 +68,7 @@ func (m *Machine) createPartitionsTooLarge(req *kmsg.CreatePartitionsRequest, na
 	return nil
 }
 
-func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic) ([]logrecord.ClusterRecord, *Error) {
+func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic, quota MutationQuota) ([]logrecord.ClusterRecord, *Error) {
 	t, found := m.next.topics.get(in.Topic)
 	if !found {
 		return nil, &Error{Code: kerr.UnknownTopicOrPartition.Code}
@@ -82,6 +85,9 @@ func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic) ([]log
 	additional, factor := in.Count-now, len(t.Partitions[0].Replicas)
 	if in.Assignment != nil && len(in.Assignment) != int(additional) {
 		return nil, reject(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", additional, len(in.Assignment))
+	}
+	if rejected := quota.charge(int(additional)); rejected != nil {
+		return nil, rejected
 	}
 	var replicas [][]BrokerID
 	if in.Assignment != nil {

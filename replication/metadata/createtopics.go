@@ -16,7 +16,10 @@ const maxPartitionsPerOp = 10000
 
 // CreateTopics creates topics. Each topic succeeds or fails for itself. The response is a *kmsg.CreateTopicsResponse with one answer a topic
 // name, in the order of the request.
-func CreateTopics(req *kmsg.CreateTopicsRequest) Op {
+func CreateTopics(req *kmsg.CreateTopicsRequest) Op { return CreateTopicsWithin(req, nil) }
+
+// CreateTopicsWithin is CreateTopics subject to a quota.
+func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
 		if rejected := m.createTopicsTooLarge(req); rejected != nil {
@@ -45,8 +48,11 @@ func CreateTopics(req *kmsg.CreateTopicsRequest) Op {
 			default:
 				created, rejected = m.createTopic(in, &out)
 			}
+			if rejected == nil {
+				rejected = quota.charge(int(out.NumPartitions))
+			}
 			if rejected != nil {
-				out = kmsg.NewCreateTopicsResponseTopic()
+				created, out = nil, kmsg.NewCreateTopicsResponseTopic()
 				out.Topic, out.ErrorCode, out.ErrorMessage = in.Topic, rejected.Code, rejected.message()
 				out.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // null would say that the client may not see them
 			}

@@ -9,7 +9,10 @@ import (
 )
 
 // DeleteTopics deletes topics by name or id. The response is a *kmsg.DeleteTopicsResponse with one answer a topic, in the order of the request.
-func DeleteTopics(req *kmsg.DeleteTopicsRequest) Op {
+func DeleteTopics(req *kmsg.DeleteTopicsRequest) Op { return DeleteTopicsWithin(req, nil) }
+
+// DeleteTopicsWithin is DeleteTopics subject to a quota.
+func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.DeleteTopicsResponse)
 		wanted := deletions(req)
@@ -34,17 +37,23 @@ func DeleteTopics(req *kmsg.DeleteTopicsRequest) Op {
 					continue
 				}
 				answered["name "+*w.name] = true
-				rejected = m.deleteByName(*w.name, names, idents, &out, &records)
+				rejected = m.checkDeletionByName(*w.name, names, idents, &out)
 			default:
 				t, known := m.next.topicIDs.get(keyOf(w.id))
 				if answered["id "+string(w.id[:])] || known && idents[w.id] == 1 && names[t.Name] == 1 {
 					continue // named both ways: the answer to the name says so
 				}
 				answered["id "+string(w.id[:])] = true
-				rejected = m.deleteByID(w.id, idents, &out, &records)
+				rejected = m.checkDeletionByID(w.id, idents, &out)
+			}
+			if rejected == nil {
+				t, _ := m.next.topics.get(*out.Topic)
+				rejected = quota.charge(len(t.Partitions))
 			}
 			if rejected != nil {
 				out.ErrorCode, out.ErrorMessage = rejected.Code, rejected.message()
+			} else {
+				records = append(records, &logrecord.RemoveTopicRecord{TopicID: out.TopicID})
 			}
 			resp.Topics = append(resp.Topics, out)
 		}
@@ -81,7 +90,7 @@ func deletions(req *kmsg.DeleteTopicsRequest) []deletion {
 	return wanted
 }
 
-func (m *Machine) deleteByName(name string, names map[string]int, idents map[uuid.UUID]int, out *kmsg.DeleteTopicsResponseTopic, records *[]logrecord.ClusterRecord) *Error {
+func (m *Machine) checkDeletionByName(name string, names map[string]int, idents map[uuid.UUID]int, out *kmsg.DeleteTopicsResponseTopic) *Error {
 	if names[name] > 1 {
 		return reject(kerr.InvalidRequest, "Duplicate topic name.")
 	}
@@ -93,11 +102,10 @@ func (m *Machine) deleteByName(name string, names map[string]int, idents map[uui
 	if idents[t.ID] != 0 {
 		return reject(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 	}
-	*records = append(*records, &logrecord.RemoveTopicRecord{TopicID: t.ID})
 	return nil
 }
 
-func (m *Machine) deleteByID(id uuid.UUID, idents map[uuid.UUID]int, out *kmsg.DeleteTopicsResponseTopic, records *[]logrecord.ClusterRecord) *Error {
+func (m *Machine) checkDeletionByID(id uuid.UUID, idents map[uuid.UUID]int, out *kmsg.DeleteTopicsResponseTopic) *Error {
 	if idents[id] > 1 {
 		return reject(kerr.InvalidRequest, "Duplicate topic id.")
 	}
@@ -106,6 +114,5 @@ func (m *Machine) deleteByID(id uuid.UUID, idents map[uuid.UUID]int, out *kmsg.D
 		return described(kerr.UnknownTopicID)
 	}
 	out.Topic = &t.Name
-	*records = append(*records, &logrecord.RemoveTopicRecord{TopicID: id})
 	return nil
 }

@@ -1,0 +1,169 @@
+package api
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/quota"
+	"sluice/broker/server"
+	"sluice/replication/metadata"
+	"sluice/replication/partition"
+)
+
+// quotaUsage is a request's quota state. Only the goroutine that received the request writes the
+// plain fields, before the reply can complete.
+type quotaUsage struct {
+	metered    bool          // byte-rate and request quotas apply
+	timed      bool          // the client has a request quota
+	withheld   bool          // the fetch returns no records because of a quota
+	throttleMs atomic.Int32  // the longest throttle time so far
+	started    time.Duration // since the request was received; valid if timed
+}
+
+func (u *quotaUsage) raise(ms int32) { u.throttleMs.Store(max(u.throttleMs.Load(), ms)) }
+
+// quota returns the client's byte-rate or request quota, if one applies to this request.
+func (c *Context) quota(kind quota.Kind) (quota.Quota, bool) {
+	if !c.usage.metered {
+		return quota.Quota{}, false
+	}
+	return c.handlers.Quotas.Find(kind, c.Principal.Name, c.ClientID)
+}
+
+// quotaExempt reports whether a request is part of a login or of the traffic between nodes, which a
+// default quota must not disturb.
+func (c *Context) quotaExempt() bool {
+	switch kmsg.Key(c.Key) {
+	case kmsg.ApiVersions:
+		session := c.session()
+		return session != nil && !session.Authenticated()
+	case kmsg.AddPartitionsToTxn:
+		return c.Version >= 4
+	case kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.WriteTxnMarkers, kmsg.Envelope,
+		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState,
+		kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
+		return true
+	default:
+		return false
+	}
+}
+
+// startMetering decides whether quotas apply to a request, and charges a Produce request's size.
+func startMetering(c *Context, _ inbound) (Reply, bool) {
+	if c.origin != originNetwork || c.handlers.Kind != BrokerListener || c.quotaExempt() {
+		return Reply{}, false
+	}
+	c.usage.metered = true
+	if _, c.usage.timed = c.quota(quota.Request); c.usage.timed {
+		c.usage.started = time.Since(c.Request.ReceivedAt)
+	}
+	if kmsg.Key(c.Key) == kmsg.Produce {
+		c.chargeProduce()
+	}
+	return Reply{}, false
+}
+
+// chargeProduce mutes the connection without waiting for the response. Otherwise requests
+// pipelined behind one with acks=all would pass unthrottled.
+func (c *Context) chargeProduce() {
+	if q, limited := c.quota(quota.Produce); limited {
+		if ms := q.Record(float64(c.Request.Size())); ms > 0 {
+			c.usage.raise(ms)
+			c.Request.Conn.Mute(milliseconds(ms))
+		}
+	}
+}
+
+// chargeRequestTime records the time that the connection's goroutine spent on the request.
+func (c *Context) chargeRequestTime() {
+	if !c.usage.timed {
+		return
+	}
+	if q, limited := c.quota(quota.Request); limited {
+		q.Charge(100 * (time.Since(c.Request.ReceivedAt) - c.usage.started).Seconds())
+	}
+}
+
+// applyQuotas throttles a response by the longest time that any quota demands. As in Kafka, the
+// request quota does not throttle a Produce with acks=0.
+func applyQuotas(c *Context, reply Reply, _ replyPath) Reply {
+	if reply.kind != replyRespond && reply.kind != replyRaw {
+		return reply
+	}
+	if kmsg.Key(c.Key) == kmsg.ShareFetch && reply.raw != nil && !c.usage.withheld {
+		if q, limited := c.quota(quota.Fetch); limited {
+			c.usage.raise(q.Record(float64((&server.Response{Segments: reply.raw.segments}).Size())))
+		}
+	}
+	if q, limited := c.quota(quota.Request); limited {
+		c.usage.raise(q.Record(0))
+	}
+	return c.throttle(reply, c.usage.throttleMs.Load())
+}
+
+// capFetch lowers a fetch's size limit to what the client's quota allows at once.
+func capFetch(q quota.Quota, maxBytes int64) int64 {
+	return int64(min(float64(maxBytes), max(q.Burst(), 1)))
+}
+
+// limitToQuota exempts a follower from client quotas, and caps a consumer's fetch size.
+func (f *fetchCall) limitToQuota() {
+	if f.follower != partition.NoBroker {
+		f.context.usage.metered = false
+	} else if q, limited := f.context.quota(quota.Fetch); limited {
+		f.maxBytes = int(capFetch(q, int64(f.maxBytes)))
+		f.minBytes = min(f.minBytes, f.maxBytes)
+	}
+}
+
+// overQuota charges the records read, unless they would exceed the quota.
+func (f *fetchCall) overQuota() bool {
+	q, limited := f.context.quota(quota.Fetch)
+	if !limited {
+		return false
+	}
+	ms, admitted := q.TryRecord(float64(f.bytes))
+	f.context.usage.raise(ms)
+	return !admitted
+}
+
+// withhold ends a throttled fetch with an empty response. The session does not record what was
+// read, so the next fetch returns it, and a full fetch creates no session.
+func (f *fetchCall) withhold() Reply {
+	response := kmsg.NewPtrFetchResponse()
+	response.SessionID = f.session.SessionID()
+	f.parts.free()
+	f.session.Leave()
+	return Respond(response)
+}
+
+// shareFetchAllowance returns how many of maxBytes a ShareFetch may acquire: none while the client
+// is over its quota. Records withheld after acquisition would stay locked and use up a delivery.
+func (c *Context) shareFetchAllowance(maxBytes int64) int64 {
+	q, limited := c.quota(quota.Fetch)
+	if !limited {
+		return maxBytes
+	}
+	if ms := q.Record(0); ms > 0 {
+		c.usage.raise(ms)
+		c.usage.withheld = true
+		return 0
+	}
+	return capFetch(q, maxBytes)
+}
+
+// mutationQuota returns the client's controller mutation quota, or nil. strictSince is the first
+// version of the API whose clients understand THROTTLING_QUOTA_EXCEEDED.
+func (c *Context) mutationQuota(strictSince int16) metadata.MutationQuota {
+	q, limited := c.handlers.Quotas.Find(quota.Mutation, c.Principal.Name, c.ClientID)
+	if !limited || c.origin == originInternal {
+		return nil
+	}
+	return func(partitions int) bool {
+		ms, admitted := q.Mutate(partitions, c.Version >= strictSince)
+		c.usage.raise(ms)
+		return admitted
+	}
+}
