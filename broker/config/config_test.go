@@ -25,7 +25,7 @@ func TestTable_IsKafkas(t *testing.T) {
 	}
 	defer file.Close()
 	tables := map[string]*table{"broker": brokerTable, "topic": topicTable, "group": groupTable, "client-metrics": clientMetricsTable}
-	seen := map[string]int{"broker": len(sluiceRows) + len(authorizerRows)}
+	seen := map[string]int{"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows), "topic": len(queueTopicRows), "group": len(queueGroupRows)}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "#") {
 			continue

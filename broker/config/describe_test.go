@@ -146,7 +146,7 @@ func TestEffectiveTopicConfigs(t *testing.T) {
 			t.Errorf("%s: %q, want %q", key, got[key], value)
 		}
 	}
-	if len(got) != len(topicTable.rows)-1 {
-		t.Errorf("%d configs, want all %d but the internal one: %v", len(got), len(topicTable.rows), maps.Keys(got))
+	if len(got) != len(topicRows)-1 {
+		t.Errorf("%d configs, want all %d but the internal one: %v", len(got), len(topicRows), maps.Keys(got))
 	}
 }

@@ -129,6 +129,7 @@ var brokerSections = []section{
 	{"Quotas", quotaRows},
 	{"Metrics", metricsRows},
 	{"Tiered storage", remoteRows},
+	{"Queues (Sluice only)", queueBrokerRows},
 	{"Sluice only", sluiceRows},
 }
 
@@ -153,8 +154,8 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows})
-	groupTable         = newTable(section{rows: groupResourceRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows})
+	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/queue/queuewire"
 	"sluice/replication/metadata"
 )
 
@@ -40,6 +41,9 @@ func (v Validator) ValidateTopicConfigs(configs map[string]string) error {
 	}
 	if low, high := get("min.compaction.lag.ms").number, get("max.compaction.lag.ms").number; low > high {
 		return &Invalid{Key: "min.compaction.lag.ms", Message: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", low, high)}
+	}
+	if get(queuewire.DeleteOnAck).number == 1 && !slices.Contains(get("cleanup.policy").list, "delete") {
+		return &Invalid{Key: queuewire.DeleteOnAck, Message: queuewire.DeleteOnAck + " requires a cleanup.policy that includes delete"}
 	}
 	if get("remote.storage.enable").number == 1 {
 		return &Invalid{Key: "remote.storage.enable", Message: "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."}
@@ -140,7 +144,7 @@ func (v Validator) ValidateGroupConfigs(configs map[string]string) error {
 	if strings.HasPrefix(parsed["errors.deadletterqueue.topic.name"].text, "__") {
 		return &Invalid{Key: "errors.deadletterqueue.topic.name", Message: "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'"}
 	}
-	return nil
+	return v.broker.checkQueue(configs)
 }
 
 // ListConfig reports whether the config is a list, to which values can be appended, and its default, "" when it has none.
@@ -151,6 +155,10 @@ func (v Validator) ListConfig(t metadata.ResourceType, name string) (isList bool
 		row = topicTable.byName[name]
 	case metadata.BrokerResource:
 		row = brokerTable.byName[name]
+	case metadata.GroupResource:
+		if strings.HasPrefix(name, queuewire.GroupPrefix) {
+			row = groupTable.byName[name]
+		}
 	}
 	if row == nil || row.Type != List {
 		return false, ""

@@ -1,0 +1,89 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const fetchBytes = 1 << 20
+
+// layout returns a topic's current metadata, bypassing the client's cache.
+func (c *Client) layout(ctx context.Context, topic string) (*kmsg.MetadataResponseTopic, error) {
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Topics) != 1 {
+		return nil, kerr.UnknownTopicOrPartition
+	}
+	return &response.Topics[0], kerr.ErrorForCode(response.Topics[0].ErrorCode)
+}
+
+// cursor reads a partition at chosen offsets, without a group. It keeps its last fetch.
+type cursor struct {
+	client    *Client
+	topic     string
+	partition int32
+	from      int64
+	records   []*kgo.Record // all from that offset on, as far as fetched
+}
+
+// seek returns the first record from offset up to end (exclusive), or nil if there is none.
+func (r *cursor) seek(ctx context.Context, offset, end int64) (*kgo.Record, error) {
+	for len(r.records) > 0 && (offset < r.from || r.records[0].Offset < offset) {
+		r.records = r.records[1:]
+	}
+	for r.from = offset; len(r.records) == 0 && offset < end; {
+		var next int64
+		err := retry(ctx, func() (err error) {
+			next, err = r.fetch(ctx, offset)
+			return err
+		})
+		if err != nil || next <= offset {
+			return nil, refusal(fmt.Sprintf("read %s-%d", r.topic, r.partition), err, nil)
+		}
+		offset = next
+	}
+	if len(r.records) == 0 || r.records[0].Offset >= end {
+		return nil, nil
+	}
+	return r.records[0], nil
+}
+
+// fetch fills r.records and returns the offset to fetch next.
+func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error) {
+	t, err := r.client.layout(ctx, r.topic)
+	if err != nil {
+		return 0, err
+	}
+	leader := int32(-1)
+	for _, p := range t.Partitions {
+		if p.Partition == r.partition {
+			leader = p.Leader
+		}
+	}
+	if leader < 0 {
+		return 0, kerr.LeaderNotAvailable
+	}
+	request, wanted := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = r.partition, offset, fetchBytes
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(leader)))
+	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return 0, errors.Join(kerr.NetworkException, err) // a throttled response is empty
+	}
+	options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: r.topic, Partition: r.partition}
+	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) {
+		starts, err := offsetsOf(r.client.admin.ListStartOffsets(ctx, r.topic))
+		return starts[r.topic][r.partition].At, err
+	}
+	r.records = fetched.Records
+	return next, fetched.Err
+}

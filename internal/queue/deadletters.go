@@ -1,0 +1,115 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/queue/queuewire"
+)
+
+// redriveID names the consumer group that records how far a queue's dead letters have been
+// redriven, and the transactional ID that moves them.
+func redriveID(name string) string { return name + ".redrive" }
+
+// backlog is the part of a dead-letter topic that has been neither redriven nor purged.
+type backlog struct {
+	client       *Client
+	queue, topic string
+	from, to     kadm.Offsets
+}
+
+func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, error) {
+	configs, err := c.settings(ctx, name)
+	if err == nil && configs[deadLetterTopicKey] == "" {
+		err = ErrNoDeadLetters
+	}
+	return configs[deadLetterTopicKey], err
+}
+
+// deadLetters returns a queue's backlog, which is empty if the topic does not exist yet.
+func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog, err error) {
+	b = backlog{client: c, queue: name, topic: topic}
+	if b.from, err = offsetsOf(c.admin.ListStartOffsets(ctx, topic)); err != nil {
+		b.from = nil
+		return b, ignore(err, kerr.UnknownTopicOrPartition)
+	}
+	committed, err := c.admin.FetchOffsets(ctx, redriveID(name))
+	if err = ignore(cmp.Or(err, committed.Error()), kerr.GroupIDNotFound); err != nil {
+		return b, refusal("fetch the offsets of group "+redriveID(name), err, nil)
+	}
+	for index, o := range b.from[topic] {
+		b.advance(index, max(o.At, committed[topic][index].At))
+	}
+	b.to, err = offsetsOf(c.admin.ListEndOffsets(ctx, topic))
+	return b, err
+}
+
+func (b backlog) advance(partition int32, offset int64) {
+	b.from[b.topic][partition] = kadm.Offset{Topic: b.topic, Partition: partition, At: offset, LeaderEpoch: -1}
+}
+
+func (b backlog) count() (n int64) {
+	for index, end := range b.to[b.topic] {
+		n += max(0, end.At-b.from[b.topic][index].At)
+	}
+	return n
+}
+
+// all yields the records, partition by partition. An error ends the sequence.
+func (b backlog) all(ctx context.Context) iter.Seq2[*kgo.Record, error] {
+	return func(yield func(*kgo.Record, error) bool) {
+		for _, next := range b.from.Sorted() {
+			log := cursor{client: b.client, topic: b.topic, partition: next.Partition}
+			for {
+				r, err := log.seek(ctx, next.At, b.to[b.topic][next.Partition].At)
+				if r == nil && err == nil {
+					break
+				}
+				if !yield(r, err) || err != nil {
+					return
+				}
+				next.At = r.Offset + 1
+			}
+		}
+	}
+}
+
+// commit records the start of the backlog, outside a transaction.
+func (b backlog) commit(ctx context.Context) error {
+	id := redriveID(b.queue)
+	return refusal("commit the offsets of group "+id, b.client.admin.CommitAllOffsets(ctx, id, b.from), nil)
+}
+
+// trim deletes the records before the backlog from a topic that the queue owns. They would
+// otherwise come back when the committed offsets expire.
+func (b backlog) trim(ctx context.Context) error {
+	if owner, err := b.client.owner(ctx, b.topic); err != nil || owner != b.queue {
+		return err
+	}
+	deleted, err := b.client.admin.DeleteRecords(ctx, b.from)
+	return refusal("delete the processed records of "+b.topic, cmp.Or(err, deleted.Error()), nil)
+}
+
+// lastHeader returns the index of the last header with a key, or -1. The last one counts, because a
+// dead letter can be the copy of another.
+func lastHeader(r *kgo.Record, key string) int {
+	for i, h := range slices.Backward(r.Headers) {
+		if h.Key == key {
+			return i
+		}
+	}
+	return -1
+}
+
+func letterHeader(r *kgo.Record, name string) string {
+	if i := lastHeader(r, queuewire.DeadLetterPrefix+name); i >= 0 {
+		return string(r.Headers[i].Value)
+	}
+	return ""
+}

@@ -1,0 +1,141 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/queue/queuewire"
+)
+
+// Counts divides a queue's unfinished records by state.
+type Counts = queuewire.Counts
+
+// Description is the state of a queue. It leaves out topics that the caller may not describe.
+type Description struct {
+	Name            string            `json:"queue"`
+	Topics          []string          `json:"topics"`
+	DeadLetterTopic string            `json:"deadLetterTopic,omitempty"`
+	Consumers       int               `json:"consumers"`
+	Configs         map[string]string `json:"configs"`
+	Counts
+	Dead       int64       `json:"dead"` // dead letters that have not been redriven; -1 if unknown
+	Partitions []Partition `json:"partitions"`
+	Error      string      `json:"error,omitempty"` // why the counts are incomplete
+}
+
+// Partition is the state of a queue on one partition.
+type Partition struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	StartOffset int64  `json:"startOffset"`
+	queuewire.Status
+
+	err error
+}
+
+// List describes the queues that the caller may see, by name.
+func (c *Client) List(ctx context.Context) ([]Description, error) {
+	groups, err := c.admin.ListGroupsByType(ctx, []string{"share"})
+	if err != nil {
+		return nil, refusal("list groups", err, nil)
+	}
+	all := []Description{}
+	for _, name := range groups.Groups() {
+		d, err := c.Describe(ctx, name)
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case errors.Is(err, ErrNotFound), errors.Is(err, kerr.GroupAuthorizationFailed):
+			continue
+		case err != nil:
+			d.Error = err.Error()
+		}
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// Describe returns a queue's settings and counts. A partition that cannot be counted sets Error.
+func (c *Client) Describe(ctx context.Context, name string) (d Description, err error) {
+	d = Description{Name: name, Topics: []string{}, Partitions: []Partition{}}
+	if d.Configs, err = c.settings(ctx, name); err != nil {
+		return d, err
+	}
+	groups, err := c.admin.DescribeShareGroups(ctx, name)
+	if err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound); err != nil {
+		return d, refusal("describe group "+name, err, nil)
+	}
+	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
+	if err != nil {
+		return d, err
+	}
+	d.Consumers, d.Topics, d.Partitions = len(groups[name].Members), topicsOf(partitions), partitions
+	var incomplete error
+	for _, p := range partitions {
+		d.Add(p.Counts)
+		incomplete = cmp.Or(incomplete, p.err)
+	}
+	if d.DeadLetterTopic = d.Configs[deadLetterTopicKey]; d.DeadLetterTopic != "" {
+		letters, err := c.deadLetters(ctx, name, d.DeadLetterTopic)
+		if d.Dead = letters.count(); err != nil {
+			d.Dead, incomplete = -1, cmp.Or(incomplete, ignore(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed))
+		}
+	}
+	if incomplete != nil {
+		d.Error = incomplete.Error()
+	}
+	return d, nil
+}
+
+// partitions returns a share group's partitions in order, with their status if inspect is set.
+func (c *Client) partitions(ctx context.Context, name string, inspect *queuewire.Inspect) ([]Partition, error) {
+	request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
+	if inspect != nil {
+		queuewire.Put(&request.Groups[0].UnknownTags, inspect)
+	}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, refusal("describe group "+name, err, nil)
+	}
+	all := []Partition{}
+	for _, g := range response.Groups {
+		err = cmp.Or(err, refusal("describe group "+name, kerr.ErrorForCode(g.ErrorCode), nil))
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				row := Partition{Topic: t.Topic, Partition: p.Partition, StartOffset: p.StartOffset}
+				if status := queuewire.Get[queuewire.Status](&p.UnknownTags); status != nil {
+					row.Status = *status
+				} else if inspect != nil {
+					cause := cmp.Or(kerr.ErrorForCode(p.ErrorCode), errors.New("the group's coordinator does not support queues"))
+					row.err = refusal(fmt.Sprintf("inspect %s-%d", t.Topic, p.Partition), cause, p.ErrorMessage)
+					row.Problem = row.err.Error()
+				}
+				all = append(all, row)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Partition) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return all, err
+}
+
+// topics returns the topics that a share group reads.
+func (c *Client) topics(ctx context.Context, name string) ([]string, error) {
+	partitions, err := c.partitions(ctx, name, nil)
+	return topicsOf(partitions), err
+}
+
+func topicsOf(sorted []Partition) []string {
+	topics := []string{}
+	for _, p := range sorted {
+		topics = append(topics, p.Topic)
+	}
+	return slices.Compact(topics)
+}

@@ -1,0 +1,162 @@
+// Package queue manages queues from the client side, for the command line and the console. A queue
+// is a share group with a sluice.share.* config, the topics it reads and its dead-letter topic.
+//
+// Every operation is a sequence of Kafka requests, so the broker authorizes it like any other
+// client's. Operations that change something can be repeated after a failure.
+//
+// Concurrency: a Client is safe for concurrent use.
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/clock"
+	"sluice/internal/queue/queuewire"
+)
+
+// Errors of the operations, besides Kafka's.
+var (
+	ErrNotFound      = errors.New("no such queue")
+	ErrExists        = errors.New("a group with this name already exists")
+	ErrNoDeadLetters = errors.New("the queue has no dead-letter topic")
+)
+
+const (
+	deadLetterTopicKey = "errors.deadletterqueue.topic.name"
+
+	maxAttempts  = 50
+	retryBackoff = 100 * time.Millisecond
+)
+
+// Client runs queue operations.
+type Client struct {
+	kafka *kgo.Client
+	admin *kadm.Client
+}
+
+// NewClient wraps a Kafka client, which the caller closes.
+func NewClient(cl *kgo.Client) *Client { return &Client{kafka: cl, admin: kadm.NewClient(cl)} }
+
+// refusal adds the attempted action and the broker's message to an error, which may be nil.
+func refusal(action string, err error, message *string) error {
+	switch {
+	case err == nil:
+		return nil
+	case message != nil && *message != "":
+		return fmt.Errorf("%s: %s (%w)", action, *message, err)
+	}
+	return fmt.Errorf("%s: %w", action, err)
+}
+
+// retry repeats a step while metadata propagates or a leader moves.
+func retry(ctx context.Context, step func() error) error {
+	for attempt := 1; ; attempt++ {
+		err := step()
+		if !kerr.IsRetriable(err) || attempt == maxAttempts || clock.Sleep(ctx, clock.System(), retryBackoff) != nil {
+			return err
+		}
+	}
+}
+
+// configs returns all configs of a topic, or those that are set on a group.
+func (c *Client) configs(ctx context.Context, kind kmsg.ConfigResourceType, name string) (map[string]string, error) {
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	configs := map[string]string{}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, kerr.ErrorForCode(r.ErrorCode))
+		for _, e := range r.Configs {
+			if e.Value != nil && (kind == kmsg.ConfigResourceTypeTopic || e.Source == kmsg.ConfigSourceGroupConfig) {
+				configs[e.Name] = *e.Value
+			}
+		}
+	}
+	return configs, refusal("describe the configs of "+name, err, nil)
+}
+
+// settings returns the configs of a queue's group.
+func (c *Client) settings(ctx context.Context, name string) (map[string]string, error) {
+	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
+	for key := range configs {
+		if strings.HasPrefix(key, queuewire.GroupPrefix) {
+			return configs, err
+		}
+	}
+	return nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrNotFound, name))
+}
+
+func (c *Client) alterGroup(ctx context.Context, name string, op kmsg.IncrementalAlterConfigOp, configs map[string]string, validateOnly bool) error {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: op, Value: new(configs[key])})
+	}
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}, ValidateOnly: validateOnly}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return err
+	}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, refusal("configure group "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
+	}
+	return err
+}
+
+// owner returns the queue that a topic was created for. It is empty for a missing topic.
+func (c *Client) owner(ctx context.Context, topic string) (string, error) {
+	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeTopic, topic)
+	return configs[queuewire.Owner], ignore(err, kerr.UnknownTopicOrPartition)
+}
+
+func ignore(err error, expected ...error) error {
+	if slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) {
+		return nil
+	}
+	return err
+}
+
+// offsetsOf folds the partitions' errors into the result of a ListOffsets call.
+func offsetsOf(listed kadm.ListedOffsets, err error) (kadm.Offsets, error) {
+	return listed.Offsets(), refusal("list offsets", cmp.Or(err, listed.Error()), nil)
+}
+
+// moveStart sets a group's start offsets. Without purge, the group must have no members.
+func (c *Client) moveStart(ctx context.Context, name string, offsets kadm.Offsets, purge bool) error {
+	request := kmsg.AlterShareGroupOffsetsRequest{GroupID: name}
+	if purge {
+		queuewire.Put(&request.UnknownTags, queuewire.Purge{})
+	}
+	for topic, partitions := range offsets {
+		t := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic}
+		for index, o := range partitions {
+			t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: index, StartOffset: o.At})
+		}
+		request.Topics = append(request.Topics, t)
+	}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return err
+	}
+	action := "set the offsets of group " + name
+	err = refusal(action, kerr.ErrorForCode(response.ErrorCode), response.ErrorMessage)
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, refusal(action, kerr.ErrorForCode(p.ErrorCode), p.ErrorMessage))
+		}
+	}
+	return err
+}

@@ -1,0 +1,138 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/queue/queuewire"
+)
+
+// Purge finishes all of a queue's records, including those in flight, and returns how many there
+// were just before. Consumers may stay connected. Other groups of the topic are not affected.
+func (c *Client) Purge(ctx context.Context, name string) (purged int64, err error) {
+	if _, err := c.settings(ctx, name); err != nil {
+		return 0, err
+	}
+	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
+	if err != nil || len(partitions) == 0 {
+		return 0, err
+	}
+	ends, err := offsetsOf(c.admin.ListEndOffsets(ctx, topicsOf(partitions)...))
+	if err != nil {
+		return 0, err
+	}
+	var offsets kadm.Offsets
+	for _, p := range partitions {
+		offsets.Add(ends[p.Topic][p.Partition])
+		purged += p.Total()
+	}
+	return purged, retry(ctx, func() error { return c.moveStart(ctx, name, offsets, true) })
+}
+
+// PurgeDead discards a queue's dead letters and returns their number.
+func (c *Client) PurgeDead(ctx context.Context, name string) (int64, error) {
+	topic, err := c.deadLetterTopic(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	letters, err := c.deadLetters(ctx, name, topic)
+	if err != nil || letters.to == nil {
+		return 0, err
+	}
+	purged := letters.count()
+	letters.from = letters.to
+	if err := letters.commit(ctx); err != nil {
+		return 0, err
+	}
+	return purged, letters.trim(ctx)
+}
+
+// Deleted lists what became of a deleted queue's topics.
+type Deleted struct {
+	Name    string   `json:"queue"`
+	Deleted []string `json:"deletedTopics"`
+	Kept    []string `json:"keptTopics"` // not created for the queue, or read by another group
+}
+
+// Delete removes a queue without consumers: its group, its configs and the topics it owns.
+func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
+	d := Deleted{Name: name, Deleted: []string{}, Kept: []string{}}
+	configs, err := c.settings(ctx, name)
+	if err != nil {
+		return d, err
+	}
+	used, err := c.topics(ctx, name)
+	if err != nil {
+		return d, err
+	}
+	if topic := configs[deadLetterTopicKey]; topic != "" {
+		used = append(used, topic)
+	}
+	doomed, err := c.exclusiveTopics(ctx, name, used)
+	if err != nil {
+		return d, err
+	}
+	for _, group := range []string{name, redriveID(name)} {
+		deleted, err := c.admin.DeleteGroup(ctx, group)
+		if err = ignore(cmp.Or(err, deleted.Err), kerr.GroupIDNotFound); errors.Is(err, kerr.NonEmptyGroup) {
+			return d, fmt.Errorf("stop the consumers of %s first: %w", group, err)
+		} else if err != nil {
+			return d, refusal("delete group "+group, err, nil)
+		}
+	}
+	for _, topic := range doomed {
+		if deleted, err := c.admin.DeleteTopic(ctx, topic); err != nil {
+			return d, refusal("delete topic "+topic, err, &deleted.ErrMessage)
+		}
+		d.Deleted = append(d.Deleted, topic)
+	}
+	d.Kept = slices.DeleteFunc(used, func(topic string) bool { return slices.Contains(doomed, topic) })
+	return d, c.alterGroup(ctx, name, kmsg.IncrementalAlterConfigOpDelete, configs, false)
+}
+
+// exclusiveTopics returns the topics that a queue owns and that no other visible group reads.
+func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string) (owned []string, err error) {
+	// After an interrupted Delete, the group no longer lists the queue's own topic.
+	if _, err := c.layout(ctx, name); err == nil && !slices.Contains(used, name) {
+		used = append([]string{name}, used...)
+	}
+	for _, topic := range used {
+		owner, err := c.owner(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		if owner == name {
+			owned = append(owned, topic)
+		}
+	}
+	groups, err := c.admin.ListGroups(ctx)
+	if err != nil {
+		return nil, refusal("list groups", err, nil)
+	}
+	for id, g := range groups {
+		if len(owned) == 0 || id == name || id == redriveID(name) {
+			continue
+		}
+		read, err := c.topicsRead(ctx, g)
+		if err = ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed); err != nil {
+			return nil, err
+		}
+		owned = slices.DeleteFunc(owned, func(topic string) bool { return slices.Contains(read, topic) })
+	}
+	return owned, nil
+}
+
+func (c *Client) topicsRead(ctx context.Context, g kadm.ListedGroup) ([]string, error) {
+	if g.ProtocolType == "share" {
+		return c.topics(ctx, g.Group)
+	}
+	committed, err := c.admin.FetchOffsets(ctx, g.Group)
+	return committed.Partitions().Topics(), err
+}
