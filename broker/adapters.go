@@ -15,7 +15,6 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/ssl"
-	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
 	"sluice/replication/fetcher"
@@ -73,10 +72,6 @@ func (b *Broker) transportOptions(clientID, listener string) transport.Options {
 // dialer returns the dialer for other nodes' listeners of the given name; nil means plain TCP.
 func (b *Broker) dialer(listener string) ssl.Dialer {
 	return b.sasl.Dialer(listener, b.tls.Dialer(listener, b.config.dial()))
-}
-
-func (b *Broker) scramCredential(user string, mechanism int8) *logrecord.UserScramCredentialRecord {
-	return b.controller.Image().ScramCredential(user, mechanism)
 }
 
 // fetchOptions returns the transport options of replica fetchers. Only the protocol limits the

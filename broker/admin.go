@@ -23,6 +23,10 @@ func (b *Broker) openAdmin() error {
 	if b.config.Admin == "" || b.config.Admin == "off" {
 		return nil
 	}
+	logins, err := control.NewLogins(b.static, b.adminSecurity)
+	if err != nil {
+		return err
+	}
 	listener, err := b.config.listen(b.config.Admin)
 	if server.IsAddressInUse(err) && b.config.AdminFallback {
 		host, _, _ := net.SplitHostPort(b.config.Admin) // listen has parsed it
@@ -37,11 +41,12 @@ func (b *Broker) openAdmin() error {
 	case err != nil:
 		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
 	}
-	guard := control.Guard{Config: b.settings.Broker, Address: b.config.Admin}
+	guard := control.Guard{Config: b.settings.Broker, Address: b.config.Admin, Logins: logins}
 	api := httpapi.New(guard, b.apiRoutes())
 	b.admin = admin.New(admin.Options{
 		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: api,
 		Listener: listener, Metrics: b.metrics.Handler(), Ready: b.Ready, Log: b.log,
+		TLS:     b.tls.Admin(b.static, logins.Listener()),
 		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
 	})
 	b.closers = append(b.closers, func() error {

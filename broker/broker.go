@@ -76,6 +76,7 @@ type Broker struct {
 
 	cluster        atomic.Pointer[Cluster] // set once StartCluster has started every node
 	ready          atomic.Bool
+	hasStarted     atomic.Bool                     // stays set after Stop
 	opening        atomic.Pointer[replica.Opening] // progress of log recovery
 	cancel         context.CancelFunc              // stops background goroutines
 	running        sync.WaitGroup
@@ -141,7 +142,7 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
 		return nil, err
 	}
-	b.sasl, err = authn.New(authn.Options{Config: b.static, Environ: c.Environment, Credentials: b.scramCredential, Clock: clock.System(), Log: b.log})
+	b.sasl, err = b.newAuthenticator(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -152,6 +153,7 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 		b.stopBackground()
 		return nil, errors.Join(err, b.close())
 	}
+	b.hasStarted.Store(true)
 	b.ready.Store(true)
 	b.announce(time.Since(began))
 	return b, nil

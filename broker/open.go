@@ -193,6 +193,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 		b.channel.Local = handlers.Call
 	}
 	b.goRun(background, "the metadata log", b.controller.Run)
+	b.maintainCredentials(background)
 	if b.peers.server != nil {
 		b.peers.handlers.Handlers = handlers
 		b.peers.server.Serve()

@@ -1,8 +1,10 @@
-// Package admin is the HTTP server beside Kafka's ports: health, readiness, version and metrics for machines that watch the broker.
+// Package admin is a node's HTTP server. It serves health, readiness, version and metrics, and the
+// routes that other packages mount.
 package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,24 +17,26 @@ import (
 	"go.uber.org/zap"
 )
 
-// Bounds on what an HTTP client can hold.
+// Limits on an HTTP client.
 const (
 	headerTimeout = 5 * time.Second
 	readTimeout   = 10 * time.Second
-	writeTimeout  = 60 * time.Second // a scrape of many partitions over a slow line
+	writeTimeout  = 60 * time.Second // a large scrape over a slow link
 	idleTimeout   = 2 * time.Minute
 	headerBytes   = 16 << 10
 	bodyBytes     = 64 << 10
 )
 
-// Options are what a Server is made of.
+// Options configure a Server.
 type Options struct {
 	Listener net.Listener
 	Metrics  http.Handler // for /metrics
-	// Ready says why the broker cannot serve clients yet or any more; nil when it can.
+	// Ready returns why the broker cannot serve clients, or nil.
 	Ready   func() error
 	Version Version
 	Log     *zap.Logger
+	// TLS, if set, makes the port accept HTTPS as well as HTTP.
+	TLS *tls.Config
 	// Middleware wraps all routes. May be nil.
 	Middleware func(http.Handler) http.Handler
 	// MaxConnections limits open connections; further ones are closed on arrival. 0 is no limit.
@@ -41,14 +45,14 @@ type Options struct {
 	API http.Handler
 }
 
-// Version says what runs.
+// Version is the response of /version.
 type Version struct {
 	Version string `json:"version"`
 	Go      string `json:"go"`
-	Kafka   string `json:"kafka"` // the release whose protocol is spoken
+	Kafka   string `json:"kafka"` // the Kafka release whose protocol is implemented
 }
 
-// Server answers on the admin port.
+// Server serves the admin port.
 type Server struct {
 	listener net.Listener
 	http     *http.Server
@@ -58,7 +62,7 @@ type Server struct {
 	serving  atomic.Bool
 }
 
-// New makes a server that does not answer yet.
+// New returns a server. Serve starts it.
 func New(o Options) *Server {
 	s := &Server{listener: o.Listener, mux: http.NewServeMux(), log: o.Log, done: make(chan struct{})}
 	if s.log == nil {
@@ -81,6 +85,9 @@ func New(o Options) *Server {
 	}
 	if o.Middleware != nil {
 		s.http.Handler = o.Middleware(s.http.Handler)
+	}
+	if o.TLS != nil {
+		s.acceptTLS(o.TLS)
 	}
 	if o.MaxConnections > 0 {
 		s.http.ConnState = limitConnections(o.MaxConnections)
@@ -122,30 +129,31 @@ func limitConnections(limit int) func(net.Conn, http.ConnState) {
 	}
 }
 
-// Handle mounts a further handler, before Serve: the console and the control API.
+// Handle mounts a handler. It must be called before Serve.
 func (s *Server) Handle(pattern string, handler http.Handler) { s.mux.Handle(pattern, handler) }
 
-// Addr is the address that is bound.
+// Addr returns the bound address.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// Serve begins to answer, and returns.
+// Serve starts serving in the background.
 func (s *Server) Serve() {
 	s.serving.Store(true)
 	go func() {
 		defer close(s.done)
 		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-			s.log.Error("the admin server has ended", zap.Error(err))
+			s.log.Error("admin server failed", zap.Error(err))
 		}
 	}()
 }
 
-// Shutdown stops accepting and waits for the answers under way; when ctx ends first they are cut off.
+// Shutdown stops accepting connections and waits for in-flight requests. If ctx ends first, it
+// aborts them.
 func (s *Server) Shutdown(ctx context.Context) error {
 	err := s.http.Shutdown(ctx)
 	if err != nil {
 		s.http.Close()
 	}
-	s.listener.Close() // known to http only once it serves
+	s.listener.Close() // http.Server closes it only after Serve
 	if s.serving.Load() {
 		<-s.done
 	}

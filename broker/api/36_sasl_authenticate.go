@@ -7,6 +7,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"time"
 )
 
 func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRequest) Reply {
@@ -18,7 +19,8 @@ func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRe
 	if err != nil {
 		return Respond(failed(request, kerr.SaslAuthenticationFailed.Code, new(session.Message(err))))
 	}
+	lifetime := session.Lifetime() + time.Millisecond - 1 // round up, because 0 means no limit
 	return Respond(&kmsg.SASLAuthenticateResponse{
-		ErrorMessage: new(""), SASLAuthBytes: challenge, SessionLifetimeMillis: session.Lifetime().Milliseconds(),
+		ErrorMessage: new(""), SASLAuthBytes: challenge, SessionLifetimeMillis: lifetime.Milliseconds(),
 	})
 }

@@ -7,21 +7,49 @@ import (
 	"sluice/broker/server"
 )
 
-// authenticate sets the principal of a request on a SASL listener. It closes the connection, before
-// decoding the body, if the session's state does not allow the request.
+// peer is the authentication state of a connection.
+type peer struct {
+	session   *authn.Session // on a SASL listener
+	certified Principal      // otherwise: that of the client certificate, or Anonymous
+	err       error          // why the certificate yields no principal
+}
+
+// authenticate sets the principal of a request. It closes the connection, before decoding the body,
+// if the client has no valid identity and the request is not part of a login.
 func authenticate(c *Context, _ inbound) (Reply, bool) {
-	session := c.session()
-	if session == nil {
+	if c.handlers.SASL == nil {
 		return Reply{}, false
 	}
-	if err := session.Admit(kmsg.Key(c.Key)); err != nil {
-		c.failLogin(session, err)
+	p := c.peer()
+	if p.session == nil {
+		if c.Principal = p.certified; p.err != nil {
+			c.handlers.SASL.LogFailure(c.actor(), "TLS", p.err)
+			c.Request.Conn.CloseAfterReply()
+			return NoReply(), true
+		}
+		return Reply{}, false
+	}
+	if err := p.session.Admit(kmsg.Key(c.Key)); err != nil {
+		c.failLogin(p.session, err)
 		return NoReply(), true
 	}
-	if user := session.User(); user != "" {
-		c.Principal = Principal{Type: "User", Name: user}
+	if id := p.session.Identity(); id.User != "" {
+		c.Principal = Principal{Type: "User", Name: id.User, TokenAuthenticated: id.TokenAuthenticated}
 	}
 	return Reply{}, false
+}
+
+func (c *Context) peer() *peer {
+	conn := c.Request.Conn
+	if p, known := conn.Session().(*peer); known {
+		return p
+	}
+	p := &peer{session: c.handlers.SASL.NewSession(c.Listener, hostAddress(c.RemoteAddr)), certified: Anonymous}
+	if certificate := conn.PeerCertificate(); certificate != nil && p.session == nil {
+		p.certified.Name, p.err = c.handlers.SASL.CertificateUser(c.Listener, certificate)
+	}
+	conn.SetSession(p)
+	return p
 }
 
 // session returns the connection's SASL session, or nil if its listener requires none.
@@ -29,12 +57,7 @@ func (c *Context) session() *authn.Session {
 	if c.handlers.SASL == nil || c.origin != originNetwork {
 		return nil
 	}
-	session, known := c.Request.Conn.Session().(*authn.Session)
-	if !known {
-		session = c.handlers.SASL.NewSession(c.Listener, c.RemoteAddr)
-		c.Request.Conn.SetSession(session)
-	}
-	return session
+	return c.peer().session
 }
 
 // failLogin ends the connection after the current reply, which it delays.
@@ -46,7 +69,7 @@ func (c *Context) failLogin(session *authn.Session, err error) {
 
 // stepLogin passes a client's token to the session.
 func (c *Context) stepLogin(session *authn.Session, token []byte) ([]byte, error) {
-	challenge, err := session.Step(token)
+	challenge, err := session.Step(c, token)
 	if err != nil {
 		c.failLogin(session, err)
 	} else if session.Authenticated() {

@@ -57,9 +57,9 @@ type DelegationTokenSettings struct {
 // DelegationTokens returns the settings of delegation tokens.
 func (b *Broker) DelegationTokens() DelegationTokenSettings {
 	return DelegationTokenSettings{
-		Secret:          b.values.text("delegation.token.secret.key"),
-		MaxLifetimeMs:   b.values.byKey["delegation.token.max.lifetime.ms"].number,
-		ExpiryMs:        b.values.byKey["delegation.token.expiry.time.ms"].number,
+		Secret:          b.values.get("delegation.token.secret.key", Password).text,
+		MaxLifetimeMs:   b.values.get("delegation.token.max.lifetime.ms", Long).number,
+		ExpiryMs:        b.values.get("delegation.token.expiry.time.ms", Long).number,
 		CheckIntervalMs: b.values.wait("delegation.token.expiry.check.interval.ms"),
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,6 +29,7 @@ type connection struct {
 	last     int32           // last correlation id; guarded by writing
 	inFlight chan *call      // calls awaiting a response, in send order
 	reader   *bufio.Reader   // used only by run
+	callers  atomic.Int32    // requests that have been given this connection and have not returned
 	state    connectionState // guarded by itself
 }
 
@@ -95,6 +97,14 @@ func (c *connection) isBroken() bool {
 	default:
 		return false
 	}
+}
+
+// shouldReplace reports whether the connection is idle and its SASL session is about to expire.
+func (c *connection) shouldReplace() bool {
+	c.state.Lock()
+	defer c.state.Unlock()
+	session, ok := c.state.net.(interface{ ExpiresSoon() bool })
+	return ok && c.callers.Load() == 0 && session.ExpiresSoon()
 }
 
 func (c *connection) unreachable() error {

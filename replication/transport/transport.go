@@ -124,6 +124,7 @@ func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, 
 	if err != nil {
 		return nil, &Unreachable{to, err}
 	}
+	defer connection.callers.Add(-1)
 	select {
 	case <-connection.ready:
 	case <-connection.broken:
@@ -134,7 +135,8 @@ func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, 
 	return connection.request(ctx, req, minVersion)
 }
 
-// connection returns the connection to a node, replacing it if it is broken or the address changed.
+// connection returns the connection to a node and counts the caller. It replaces a connection that
+// is broken, is about to expire or has an outdated address.
 func (c *Client) connection(to Node) (*connection, error) {
 	c.open.Lock()
 	defer c.open.Unlock()
@@ -142,12 +144,18 @@ func (c *Client) connection(to Node) (*connection, error) {
 		return nil, ErrClosed
 	}
 	if existing := c.open.connections[to.ID]; existing != nil && !existing.isBroken() {
-		if existing.node == to {
+		switch {
+		case existing.node != to:
+			existing.abandon(fmt.Errorf("the node has moved to %s", to.Address()))
+		case existing.shouldReplace():
+			existing.abandon(errors.New("the session is about to expire"))
+		default:
+			existing.callers.Add(1)
 			return existing, nil
 		}
-		existing.abandon(fmt.Errorf("the node has moved to %s", to.Address()))
 	}
 	fresh := newConnection(c, to)
+	fresh.callers.Add(1)
 	c.open.connections[to.ID] = fresh
 	c.running.Go(fresh.run)
 	return fresh, nil

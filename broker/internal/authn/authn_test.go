@@ -2,10 +2,11 @@ package authn
 
 import (
 	"cmp"
+	"context"
 	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
-	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,7 +26,7 @@ import (
 
 const jaasKey = "listener.name.s.plain.sasl.jaas.config"
 
-func options(t *testing.T, settings ...string) Options {
+func options(t testing.TB, settings ...string) Options {
 	t.Helper()
 	overrides := map[string]string{
 		"listeners": "PLAINTEXT://:1,S://:2", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,S:SASL_SSL",
@@ -45,25 +46,27 @@ func options(t *testing.T, settings ...string) Options {
 
 func newSession(t *testing.T, o Options) *Session {
 	t.Helper()
-	a, err := New(o)
+	a, err := New(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return a.NewSession("S", &net.TCPAddr{})
+	return a.NewSession("S", netip.IPv6Loopback())
 }
 
 func logInPlain(s *Session, user, password string) error {
 	if err := s.Begin("PLAIN"); err != nil {
 		return err
 	}
-	_, err := s.Step([]byte("\x00" + user + "\x00" + password))
+	_, err := s.Step(context.Background(), []byte("\x00"+user+"\x00"+password))
 	return err
 }
 
 func TestNew_FailsClosed(t *testing.T) {
 	for _, test := range [][2]string{
 		{"sasl.enabled.mechanisms=GSSAPI", "GSSAPI, which is not supported"},
-		{"listener.name.s.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "OAUTHBEARER is not supported"},
+		{"listener.name.s.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "OAUTHBEARER needs sasl.oauthbearer.jwks"},
+		{"sasl.enabled.mechanisms=PLAIN,DIGEST-MD5", "DIGEST-MD5 is not supported"},
+		{"ssl.engine.factory.class=my.Engine", "cannot run Java"},
 		{"principal.builder.class=my.Builder", "cannot run Java"},
 		{"listener.name.s.plain.sasl.server.callback.handler.class=my.Ldap", "cannot run Java"},
 		{"sasl.server.max.receive.size=0", "must be positive"},
@@ -72,7 +75,7 @@ func TestNew_FailsClosed(t *testing.T) {
 		{jaasKey + `=M required user_a="hunter2`, "line 1, column 19"},
 		{jaasKey + `=M required; M required;`, "only one"},
 	} {
-		if _, err := New(options(t, test[0])); err == nil || !strings.Contains(err.Error(), test[1]) || strings.Contains(err.Error(), "hunter2") {
+		if _, err := New(t.Context(), options(t, test[0])); err == nil || !strings.Contains(err.Error(), test[1]) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", test[0], err)
 		}
 	}
@@ -120,32 +123,47 @@ func TestSession_LogsFewFailuresAndNoSecrets(t *testing.T) {
 		o.Log = zap.New(core)
 		node := newSession(t, o).node
 		for range 50 {
-			s := node.NewSession("S", &net.TCPAddr{})
+			s := node.NewSession("S", netip.IPv6Loopback())
 			s.Reject(t.Context(), logInPlain(s, "a", "hunter3"))
 		}
-		lines := logs.FilterField(zap.String("user", "a")).All()
-		if len(lines) != loggedFailuresPerSecond || strings.Contains(fmt.Sprint(logs.All()), "hunter") {
+		lines := logs.FilterField(zap.String("principal", "User:a")).All()
+		if len(lines) != 20 || strings.Contains(fmt.Sprint(logs.All()), "hunter") {
 			t.Errorf("logged %v", logs.All())
 		}
 	})
 }
 
 // rfcCredentials holds the user of the example in RFC 7677.
-func rfcCredentials(t testing.TB) Credentials {
+func rfcCredentials(t testing.TB) store {
 	t.Helper()
 	credential, err := ParseCredential(`SCRAM-SHA-256=[name=user,password="pencil",salt=W22ZaJ0SNY7soEsUEjb6gQ==]`)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return func(user string, _ int8) *logrecord.UserScramCredentialRecord {
-		return map[string]*logrecord.UserScramCredentialRecord{"user": credential, "a,=b": credential}[user]
-	}
+	return store{users: map[string]*logrecord.UserScramCredentialRecord{"user": credential, "a,=b": credential}}
+}
+
+type store struct {
+	users  map[string]*logrecord.UserScramCredentialRecord
+	tokens map[string]*logrecord.DelegationTokenRecord
+}
+
+func (s store) ScramCredential(user string, _ int8) *logrecord.UserScramCredentialRecord {
+	return s.users[user]
+}
+
+func (s store) DelegationToken(id string) *logrecord.DelegationTokenRecord { return s.tokens[id] }
+
+func (s store) in(o Options) Options {
+	o.Credentials, o.MetadataNowMs = func() Credentials { return s }, o.Clock.NowMs
+	return o
 }
 
 // Every final message has a valid proof, so only the other checks can reject it.
 func TestScram_Messages(t *testing.T) {
 	credentials := rfcCredentials(t)
-	stored := credentials("user", 1)
+	accounts := credentials.in(options(t)).account
+	stored := credentials.users["user"]
 	salted, err := scram.SHA256.SaltPassword("pencil", stored.Salt, scram.MinIterations)
 	if err != nil {
 		t.Fatal(err)
@@ -165,12 +183,12 @@ func TestScram_Messages(t *testing.T) {
 		{"n,,", "n=,r=C", "c=biws,r=CS", false},
 		{"n,a=x,", "n=user,r=C", "c=bixhPXgs,r=CS", false},
 	} {
-		e := &scramExchange{mechanism: scram.SHA256, credentials: credentials, serverNonce: "S"}
-		challenge, done, err := e.step(test.header + test.first)
+		e := &scramExchange{mechanism: scram.SHA256, accounts: accounts, serverNonce: "S"}
+		challenge, done, err := e.step(t.Context(), test.header+test.first)
 		if err == nil {
 			proof := scram.SHA256.Sign(stored.StoredKey, test.first+","+challenge+","+test.final)
 			subtle.XORBytes(proof, proof, scram.SHA256.Sign(salted, "Client Key"))
-			_, done, err = e.step(test.final + ",p=" + base64.StdEncoding.EncodeToString(proof))
+			_, done, err = e.step(t.Context(), test.final+",p="+base64.StdEncoding.EncodeToString(proof))
 		}
 		if done != test.ok || (err == nil) != test.ok {
 			t.Errorf("%+v: done %v, error %v", test, done, err)
@@ -187,16 +205,16 @@ func TestParseCredential_Rejects(t *testing.T) {
 }
 
 func FuzzExchange(f *testing.F) {
-	credentials := rfcCredentials(f)
+	accounts := rfcCredentials(f).in(options(f)).account
 	f.Add("n,,n=user,r=C", "c=biws,r=CS,p=AAAA")
 	f.Add("a\x00a\x00b", "")
 	f.Fuzz(func(t *testing.T, first, second string) {
 		for _, e := range []exchange{
 			&plainExchange{users: passwords{"a": {}}},
-			&scramExchange{mechanism: scram.SHA256, credentials: credentials, serverNonce: "S"},
+			&scramExchange{mechanism: scram.SHA256, accounts: accounts, serverNonce: "S"},
 		} {
 			for _, token := range []string{first, second} {
-				if _, done, _ := e.step(token); done {
+				if _, done, _ := e.step(t.Context(), token); done {
 					t.Fatal("logged in without the password")
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,6 +27,9 @@ func (o Options) newLogin(listener, mechanism string) (sasl.Mechanism, error) {
 	modules, err := o.loginModules(listener, mechanism)
 	if err != nil {
 		return nil, err
+	}
+	if mechanism == mechanismBearer {
+		return o.newBearerLogin(listener, modules)
 	}
 	user, password := ownAccount(modules, mechanism)
 	// A node without peers dials nobody, so a missing account matters only once a broker joins.
@@ -63,7 +67,6 @@ func ownAccount(modules []loginModule, mechanism string) (user, password string)
 }
 
 // Dialer wraps dial so that it logs in, if the listener uses SASL. A nil dialer means plain TCP.
-// The connections do not re-authenticate: the peer closes an expired one, and the caller redials.
 func (a *Authenticator) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 	mechanism := a.logins[strings.ToUpper(listener)]
 	if mechanism == nil {
@@ -78,7 +81,7 @@ func (a *Authenticator) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 			return nil, err
 		}
 		stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-		err = logIn(ctx, conn, address, mechanism)
+		lifetime, err := logIn(ctx, conn, address, mechanism)
 		if !stop() {
 			err = ctx.Err()
 		}
@@ -89,35 +92,49 @@ func (a *Authenticator) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 			_ = conn.Close()
 			return nil, fmt.Errorf("%s login to %s: %w", mechanism.Name(), address, err)
 		}
+		if lifetime > 0 {
+			conn = expiringConn{conn, time.Now().Add(lifetime - lifetime/8)}
+		}
 		return conn, nil
 	}
 }
 
-func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Mechanism) error {
+// An expiringConn has a session of limited lifetime. Instead of re-authenticating, package
+// transport replaces it.
+type expiringConn struct {
+	net.Conn
+	replaceAt time.Time
+}
+
+// ExpiresSoon reports whether most of the session's lifetime has passed.
+func (c expiringConn) ExpiresSoon() bool { return time.Now().After(c.replaceAt) }
+
+func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Mechanism) (lifetime time.Duration, err error) {
 	session, token, err := mechanism.Authenticate(ctx, address)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	var handshake kmsg.SASLHandshakeResponse
 	if err := roundTrip(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism.Name()}, &handshake); err != nil {
-		return err
+		return 0, err
 	}
 	if err := kerr.ErrorForCode(handshake.ErrorCode); err != nil {
-		return err
+		return 0, err
 	}
 	for done := false; !done; {
 		var response kmsg.SASLAuthenticateResponse
 		if err := roundTrip(conn, &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: token}, &response); err != nil {
-			return err
+			return 0, err
 		}
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
-			return err
+			return 0, err
 		}
 		if done, token, err = session.Challenge(response.SASLAuthBytes); err != nil {
-			return err
+			return 0, err
 		}
+		lifetime = millis(response.SessionLifetimeMillis)
 	}
-	return nil
+	return lifetime, nil
 }
 
 func roundTrip(conn net.Conn, request kmsg.Request, response kmsg.Response) error {

@@ -13,29 +13,45 @@ const (
 	securityPackage = "org.apache.kafka.common.security."
 	plainModule     = securityPackage + "plain.PlainLoginModule"
 	scramModule     = securityPackage + "scram.ScramLoginModule"
+	bearerPackage   = securityPackage + "oauthbearer."
+	bearerModule    = bearerPackage + "OAuthBearerLoginModule"
+
+	unsecuredValidator = bearerPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
 
 	maxJAASFileBytes = 4 << 20
 )
 
-// stockClasses leave PLAIN and SCRAM as this package implements them. Any other class could reject
+// stockClasses are the Java classes whose behavior Sluice implements. Any other class could reject
 // a client that this package would accept.
 var stockClasses = []string{
-	plainModule, scramModule,
-	securityPackage + "oauthbearer.OAuthBearerLoginModule",
+	plainModule, scramModule, bearerModule, unsecuredValidator,
+	bearerPackage + "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+	bearerPackage + "OAuthBearerValidatorCallbackHandler", bearerPackage + "secured.OAuthBearerValidatorCallbackHandler",
+	bearerPackage + "OAuthBearerLoginCallbackHandler", bearerPackage + "secured.OAuthBearerLoginCallbackHandler",
+	bearerPackage + "DefaultJwtValidator", bearerPackage + "BrokerJwtValidator",
+	bearerPackage + "DefaultJwtRetriever", bearerPackage + "ClientCredentialsJwtRetriever", bearerPackage + "FileJwtRetriever",
+	securityPackage + "ssl.DefaultSslEngineFactory", securityPackage + "ssl.CommonNameLoggingSslEngineFactory",
 	securityPackage + "authenticator.DefaultKafkaPrincipalBuilder",
 	securityPackage + "plain.internals.PlainServerCallbackHandler",
 	"com.sun.security.auth.module.Krb5LoginModule",
 }
 
+func checkClass(key, class string) error {
+	if class != "" && !slices.Contains(stockClasses, class) {
+		return fmt.Errorf("%s=%s: Sluice cannot run Java classes", key, class)
+	}
+	return nil
+}
+
 // loginModules checks that a mechanism is supported as configured, and returns its JAAS modules.
 func (o Options) loginModules(listener, mechanism string) (modules []loginModule, err error) {
-	if mechanism != mechanismPlain && !scram.Named(mechanism).Valid() {
+	if mechanism != mechanismPlain && mechanism != mechanismBearer && !scram.Named(mechanism).Valid() {
 		return nil, fmt.Errorf("SASL mechanism %s is not supported: use %s", mechanism, supported)
 	}
 	settings := o.Config.Mechanism(listener, mechanism)
 	for key, class := range settings.Classes {
-		if !slices.Contains(stockClasses, class) {
-			return nil, fmt.Errorf("%s=%s: Sluice cannot run Java classes", key, class)
+		if err := checkClass(key, class); err != nil {
+			return nil, err
 		}
 	}
 	source := settings.JAASKey

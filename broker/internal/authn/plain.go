@@ -1,6 +1,7 @@
 package authn
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
@@ -10,6 +11,12 @@ import (
 
 // passwords holds digests by user name, so that a comparison does not reveal a password's length.
 type passwords map[string][sha256.Size]byte
+
+func (p passwords) match(user, password string) bool {
+	want, known := p[user]
+	got := sha256.Sum256([]byte(password))
+	return subtle.ConstantTimeCompare(got[:], want[:]) == 1 && known
+}
 
 // plainUsers collects the user_NAME options. The first module that names a user wins.
 func plainUsers(modules []loginModule) passwords {
@@ -30,23 +37,21 @@ type plainExchange struct {
 	user  string
 }
 
-func (e *plainExchange) claimedUser() string { return e.user }
+func (e *plainExchange) claimed() Identity { return Identity{User: e.user} }
 
-func (e *plainExchange) step(token string) (challenge string, done bool, err error) {
+func (e *plainExchange) step(_ context.Context, token string) (challenge string, done bool, err error) {
 	fields := strings.SplitN(token, "\x00", 4)
 	if len(fields) != 3 {
 		return "", false, publicError(fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", len(fields)))
 	}
 	authorizationID, password := fields[0], fields[2]
 	e.user = fields[1]
-	want, known := e.users[e.user]
-	got := sha256.Sum256([]byte(password))
 	switch {
 	case e.user == "":
 		err = publicError("Authentication failed: username not specified")
 	case password == "":
 		err = publicError("Authentication failed: password not specified")
-	case subtle.ConstantTimeCompare(got[:], want[:]) != 1 || !known:
+	case !e.users.match(e.user, password):
 		err = publicError("Authentication failed: Invalid username or password")
 	case authorizationID != "" && authorizationID != e.user:
 		err = errAuthorizationID

@@ -1,6 +1,7 @@
 package authn
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -27,26 +28,27 @@ var (
 	decodeName  = strings.NewReplacer("=2C", ",", "=3D", "=").Replace
 
 	errMalformedScram = errors.New("malformed SCRAM message")
-	errNoCredential   = errors.New("the user has no credential for this mechanism")
 )
 
 // scramExchange implements SCRAM (RFC 5802).
 type scramExchange struct {
 	mechanism   scram.Mechanism
-	credentials Credentials
+	accounts    accounts
 	serverNonce string
 
+	identity                     Identity
+	isToken                      bool // user is the id of a delegation token
 	user, gs2Header, clientNonce string
 	transcript                   string // the first two parts of AuthMessage; empty before the first step
 }
 
-func newScramExchange(m scram.Mechanism, credentials Credentials) *scramExchange {
-	return &scramExchange{mechanism: m, credentials: credentials, serverNonce: rand.Text()}
+func newScramExchange(m scram.Mechanism, accounts accounts) *scramExchange {
+	return &scramExchange{mechanism: m, accounts: accounts, serverNonce: rand.Text()}
 }
 
-func (e *scramExchange) claimedUser() string { return e.user }
+func (e *scramExchange) claimed() Identity { return e.identity }
 
-func (e *scramExchange) step(token string) (challenge string, done bool, err error) {
+func (e *scramExchange) step(_ context.Context, token string) (challenge string, done bool, err error) {
 	if len(token) > maxScramMessageBytes {
 		return "", false, errMalformedScram
 	}
@@ -65,18 +67,15 @@ func (e *scramExchange) first(token string) (string, error) {
 	}
 	authorizationID, bare, extensions := decodeName(m[2]), m[3], m[6]
 	e.gs2Header, e.user, e.clientNonce = m[1], decodeName(m[4]), m[5]
-	credential := e.credentials(e.user, int8(e.mechanism))
-	switch {
-	case strings.Contains(strings.ToLower(extensions)+",", ",tokenauth=true,"):
-		return "", errors.New("delegation tokens are not supported")
-	case credential == nil:
-		return "", errNoCredential
-	case authorizationID != "" && authorizationID != e.user:
-		return "", errAuthorizationID
-	case credential.Iterations < scram.MinIterations:
-		return "", errors.New("the stored credential has too few iterations")
+	e.identity.User, e.isToken = e.user, strings.Contains(strings.ToLower(extensions)+",", ",tokenauth=true,")
+	account, err := e.accounts(e.mechanism, e.user, e.isToken)
+	if err != nil {
+		return "", err
 	}
-	challenge := fmt.Sprintf("r=%s%s,s=%s,i=%d", e.clientNonce, e.serverNonce, base64.StdEncoding.EncodeToString(credential.Salt), credential.Iterations)
+	if authorizationID != "" && authorizationID != e.user {
+		return "", errAuthorizationID
+	}
+	challenge := fmt.Sprintf("r=%s%s,s=%s,i=%d", e.clientNonce, e.serverNonce, base64.StdEncoding.EncodeToString(account.salt), account.iterations)
 	e.transcript = bare + "," + challenge
 	return challenge, nil
 }
@@ -89,7 +88,6 @@ func (e *scramExchange) final(token string) (string, error) {
 	authMessage, binding, nonce := e.transcript+","+m[1], m[2], m[3]
 	proof, err := base64.StdEncoding.DecodeString(m[5])
 	fullNonce := e.clientNonce + e.serverNonce
-	credential := e.credentials(e.user, int8(e.mechanism)) // again: it may have been revoked
 	switch {
 	case err != nil:
 		return "", errMalformedScram
@@ -98,10 +96,18 @@ func (e *scramExchange) final(token string) (string, error) {
 	// librdkafka before 2.6.1 repeats its own nonce. Both forms contain the fresh server nonce.
 	case nonce != fullNonce && nonce != e.clientNonce+fullNonce:
 		return "", errors.New("nonce mismatch")
-	case credential == nil:
-		return "", errNoCredential
-	case !e.mechanism.Verify(credential.StoredKey, authMessage, proof):
+	}
+	account, err := e.accounts(e.mechanism, e.user, e.isToken) // again: it may have been revoked
+	if err != nil {
+		return "", err
+	}
+	storedKey, serverKey, err := account.keys()
+	if err != nil {
+		return "", err
+	}
+	if !e.mechanism.Verify(storedKey, authMessage, proof) {
 		return "", errors.New("wrong password")
 	}
-	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.Sign(credential.ServerKey, authMessage)), nil
+	e.identity = account.identity
+	return "v=" + base64.StdEncoding.EncodeToString(e.mechanism.Sign(serverKey, authMessage)), nil
 }

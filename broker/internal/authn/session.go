@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
+	"sluice/broker/internal/audit"
+	"sluice/internal/acl"
 	"sluice/internal/clock"
 )
 
@@ -35,20 +36,21 @@ const (
 type Session struct {
 	node     *Authenticator
 	listener *listener
-	remote   net.Addr
+	remote   netip.Addr
 
 	state     state
 	mechanism *mechanism // of the latest handshake
 	exchange  exchange
+	refusal   publicError // sent as a challenge; the next step fails with it
 
 	// From the last successful login:
-	user          string
+	identity      Identity
 	userMechanism *mechanism
 	loggedInAt    time.Duration
 }
 
 // NewSession returns the session of a new connection, or nil if the listener does not use SASL.
-func (a *Authenticator) NewSession(listener string, remote net.Addr) *Session {
+func (a *Authenticator) NewSession(listener string, remote netip.Addr) *Session {
 	if l := a.listeners[listener]; l != nil {
 		return &Session{node: a, listener: l, remote: remote}
 	}
@@ -58,8 +60,8 @@ func (a *Authenticator) NewSession(listener string, remote net.Addr) *Session {
 // Authenticated reports whether the latest login is complete.
 func (s *Session) Authenticated() bool { return s.state == authenticated }
 
-// User returns the verified user name, or "" before the first login.
-func (s *Session) User() string { return s.user }
+// Identity returns the last successful login. Its User is empty before the first.
+func (s *Session) Identity() Identity { return s.identity }
 
 // Mechanisms returns the listener's mechanisms. The caller must not modify them.
 func (s *Session) Mechanisms() []string { return s.listener.enabled }
@@ -69,7 +71,7 @@ func (s *Session) Lifetime() time.Duration {
 	if !s.Authenticated() {
 		return 0
 	}
-	return s.mechanism.lifetime
+	return s.identity.Lifetime
 }
 
 // Admit returns why the connection may not send a request of this API now, or nil.
@@ -77,7 +79,7 @@ func (s *Session) Admit(key kmsg.Key) error {
 	switch {
 	case s.state == authenticated:
 		if limit := s.Lifetime(); limit > 0 && key != kmsg.SASLHandshake && s.node.clock.Elapsed()-s.loggedInAt > limit {
-			return errors.New("session expired (connections.max.reauth.ms)")
+			return errors.New("session expired without re-authentication")
 		}
 		return nil
 	case s.state == awaitingHandshake && (key == kmsg.ApiVersions || key == kmsg.SASLHandshake),
@@ -88,7 +90,7 @@ func (s *Session) Admit(key kmsg.Key) error {
 }
 
 func (s *Session) checkMechanism() error {
-	if s.user != "" && s.mechanism != s.userMechanism {
+	if s.identity.User != "" && s.mechanism != s.userMechanism {
 		return fmt.Errorf("re-authentication must use mechanism %s", s.userMechanism.name)
 	}
 	return nil
@@ -105,20 +107,29 @@ func (s *Session) Begin(mechanism string) error {
 }
 
 // Step consumes a token of the login that Begin started, and returns the server's token.
-func (s *Session) Step(token []byte) ([]byte, error) {
+func (s *Session) Step(ctx context.Context, token []byte) ([]byte, error) {
 	if err := s.checkMechanism(); err != nil { // bare tokens do not pass Admit
 		return nil, err
 	}
-	challenge, done, err := s.exchange.step(string(token))
+	if s.refusal != "" {
+		return nil, s.refusal
+	}
+	challenge, done, err := s.exchange.step(ctx, string(token))
+	if deferred, ok := errors.AsType[deferredError](err); ok {
+		s.logFailure(err) // now, because many clients disconnect without acknowledging
+		s.refusal = publicError(deferred.challenge)
+		return []byte(deferred.challenge), nil
+	}
 	if err != nil || !done {
 		return []byte(challenge), err
 	}
-	user := strings.Clone(s.exchange.claimedUser()) // do not retain the token
-	if s.user != "" && s.user != user {
-		return nil, publicError(fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", s.user, user))
+	id := s.mechanism.limit(s.exchange.claimed())
+	id.User = strings.Clone(id.User) // do not retain the token
+	if s.identity.User != "" && s.identity.User != id.User {
+		return nil, publicError(fmt.Sprintf("Cannot change principals during re-authentication from User.%.256s: User.%.256s", s.identity.User, id.User))
 	}
 	s.state, s.exchange = authenticated, nil
-	s.user, s.userMechanism, s.loggedInAt = user, s.mechanism, s.node.clock.Elapsed()
+	s.identity, s.userMechanism, s.loggedInAt = id, s.mechanism, s.node.clock.Elapsed()
 	return []byte(challenge), nil
 }
 
@@ -128,7 +139,7 @@ func (s *Session) Message(err error) string {
 		return string(public)
 	}
 	phase := "authentication"
-	if s.user != "" {
+	if s.identity.User != "" {
 		phase = "re-authentication"
 	}
 	return fmt.Sprintf("Authentication failed during %s due to invalid credentials with SASL mechanism %s", phase, s.mechanism.name)
@@ -137,15 +148,20 @@ func (s *Session) Message(err error) string {
 // Reject ends the session and logs the cause. To slow down guessing, it then blocks for
 // connection.failed.authentication.delay.ms or until ctx ends.
 func (s *Session) Reject(ctx context.Context, cause error) {
-	user, mechanism := s.user, ""
+	if s.refusal == "" {
+		s.logFailure(cause)
+	}
+	s.state, s.exchange = rejected, nil
+	_ = clock.Sleep(ctx, s.node.clock, s.listener.failureDelay) // fails only if the client is gone
+}
+
+func (s *Session) logFailure(cause error) {
+	user, mechanism := s.identity.User, ""
 	if s.exchange != nil {
-		user = s.exchange.claimedUser()
+		user = s.exchange.claimed().User
 	}
 	if s.mechanism != nil {
 		mechanism = s.mechanism.name
 	}
-	s.state, s.exchange = rejected, nil
-	s.node.failures.Warn("authentication failed", zap.String("listener", s.listener.name), zap.Stringer("remote", s.remote),
-		zap.String("mechanism", mechanism), zap.String("user", fmt.Sprintf("%.128s", user)), zap.String("reason", cause.Error()))
-	_ = clock.Sleep(ctx, s.node.clock, s.listener.failureDelay) // fails only if the client is gone
+	s.node.LogFailure(audit.Actor{Principal: acl.UserNamed(user), Host: s.remote, Listener: s.listener.name}, mechanism, cause)
 }

@@ -12,7 +12,13 @@ import (
 
 // Browsers applies the rules for web pages to every route, the monitoring routes included.
 func (g Guard) Browsers(next http.Handler) http.Handler {
-	return forbidding(func(r *http.Request) error { return g.checkOrigin(r, false) }, next)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := g.checkOrigin(r, false); err != nil {
+			refuse(w, r, err)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // checkOrigin stops a web page from using its visitor's access to the admin port, either directly

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"time"
 )
 
 // AnonymousUser is the user of a caller that has not logged in.
@@ -27,12 +28,16 @@ func CallerOf(ctx context.Context) Caller {
 	return Caller{User: AnonymousUser, Addr: netip.IPv4Unspecified()}
 }
 
-// AsCaller is Require for a route that authorizes each resource itself, as CallerOf its request.
-func (g Guard) AsCaller(access Access, next http.Handler) http.Handler {
-	return g.Require(access, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		caller := Caller{User: AnonymousUser, Addr: remoteAddr(r), Unrestricted: g.Config().AdminUnrestricted}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)))
-	}))
+// serve runs a handler as the caller. The request's context ends when the login does.
+func (l login) serve(caller Caller, next http.Handler, w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, caller))
+	defer cancel()
+	if l.session != nil {
+		defer context.AfterFunc(l.session, cancel)()
+	} else if l.Lifetime > 0 {
+		defer time.AfterFunc(l.Lifetime, cancel).Stop()
+	}
+	next.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // remoteAddr returns the caller's IP address, or 0.0.0.0 on an in-memory network.

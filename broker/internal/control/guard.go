@@ -1,12 +1,14 @@
-// Package control implements the admin port's control routes and the rule that guards them: the
-// admin port has no authentication, so it allows no more than an anonymous Kafka client could do.
+// Package control implements the admin port's control routes and the rule that guards them: a
+// caller may do no more than it could as a Kafka client, anonymous or logged in.
 //
-// Every route that reads or changes cluster data must be wrapped in Guard.Require. A Guard has no
-// state and reads the live configuration on each request.
+// Every route that reads or changes cluster data must be wrapped in Guard.Require or
+// Guard.AsCaller. A Guard reads the live configuration on each request.
 package control
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -14,6 +16,7 @@ import (
 	"strings"
 
 	"sluice/broker/config"
+	"sluice/internal/acl"
 )
 
 // Access is what a route lets its caller do. Each level includes those before it.
@@ -29,52 +32,119 @@ const (
 // Guard decides which admin requests are allowed.
 type Guard struct {
 	Config  func() *config.Broker
-	Address string // of the admin port, as configured
+	Address string  // of the admin port, as configured
+	Logins  *Logins // nil admits only anonymous callers
 }
 
-// Require serves a route only to callers that Check allows.
+// Require serves a route that acts on the whole cluster, and audits its changes. With an authorizer
+// the caller needs ALTER on the cluster, with which it could grant itself any other access.
 func (g Guard) Require(access Access, next http.Handler) http.Handler {
-	return forbidding(func(r *http.Request) error { return g.Check(r, access) }, next)
+	return g.AsCaller(access, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var node Security
+		if g.Logins != nil {
+			node = g.Logins.node()
+		}
+		caller := CallerOf(r.Context())
+		by := actor(r, caller.User)
+		switch {
+		case !caller.Unrestricted && !node.Authorizer.Authorize(by, acl.Alter.OnCluster()).Allowed:
+			refuse(w, r, fmt.Errorf("%s needs the ALTER permission on the cluster", by.Principal))
+		case isRead(r):
+			next.ServeHTTP(w, r)
+		default:
+			outcome := &outcomeRecorder{ResponseWriter: w}
+			if next.ServeHTTP(outcome, r); !outcome.failed {
+				node.Audit.Change(by, r.URL.Path, "")
+			}
+		}
+	}))
 }
 
-// Check returns why the request may not have the access, or nil.
+// AsCaller serves a route that authorizes each resource itself, as CallerOf its request.
+func (g Guard) AsCaller(access Access, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		found, err := g.admit(r, access)
+		if err != nil {
+			refuse(w, r, err)
+			return
+		}
+		found.serve(Caller{
+			User: cmp.Or(found.User, AnonymousUser), TokenAuthenticated: found.TokenAuthenticated,
+			Addr: remoteAddr(r), Unrestricted: g.Config().AdminUnrestricted,
+		}, next, w, r)
+	})
+}
+
+// Check returns why AsCaller would refuse the request, or nil. It does not apply ACLs.
 func (g Guard) Check(r *http.Request, access Access) error {
+	_, err := g.admit(r, access)
+	return err
+}
+
+func (g Guard) admit(r *http.Request, access Access) (found login, err error) {
 	// A page can make a GET that does not look like a browser's, so reads always need a trusted Host.
-	if err := g.checkOrigin(r, r.Method == http.MethodGet || r.Method == http.MethodHead); err != nil {
-		return err
+	if err := g.checkOrigin(r, isRead(r)); err != nil {
+		return login{}, err
 	}
 	c := g.Config()
-	var reason string
-	switch {
-	case c.AdminUnrestricted:
-		return nil
-	case c.AuthorizerClassName != "":
-		reason = "an authorizer is configured"
-	case !hasAnonymousListener(c, isLocal(r)):
-		reason = "no listener accepts unauthenticated clients from your address"
-	case access >= Destroy && !c.DeleteTopicEnable:
-		reason = "delete.topic.enable is false"
-	default:
-		return nil
+	if !isOpen(c, r) {
+		if g.Logins != nil {
+			found, err = g.Logins.identify(c, r)
+		}
+		if err == nil && found.User == "" {
+			err = g.admitAnonymous(c, r)
+		}
 	}
-	return errors.New("the admin port allows no more than an anonymous Kafka client could do, and " +
+	if err == nil && access >= Destroy && !c.DeleteTopicEnable && !c.AdminUnrestricted {
+		err = restricted("delete.topic.enable is false")
+	}
+	return found, err
+}
+
+// isOpen reports whether a login would make no difference to the caller. Controller listeners count
+// only on a node that has no others.
+func isOpen(c *config.Broker, r *http.Request) bool {
+	return c.AdminUnrestricted || c.AuthorizerClassName == "" && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
+		return (!l.Controller || !c.IsBroker) && acceptsAnonymous(c, l, r)
+	})
+}
+
+// admitAnonymous decides about a caller without credentials on a node that is not open. Only the
+// admin port's own listener counts: many clusters make User:ANONYMOUS a super user for the sake of a
+// plaintext inter-broker listener behind a firewall.
+func (g Guard) admitAnonymous(c *config.Broker, r *http.Request) error {
+	if g.Logins != nil {
+		if acceptsAnonymous(c, g.Logins.listener, r) {
+			return nil
+		}
+		if methods := g.Logins.methods(c); len(methods) > 0 {
+			return &refusal{http.StatusUnauthorized, "login required: present a " + strings.Join(methods, " or a ")}
+		}
+	}
+	return restricted("no listener accepts unauthenticated clients from your address")
+}
+
+func restricted(reason string) error {
+	return errors.New("the admin port allows no more than a Kafka client could do, and " +
 		reason + "; the operator can lift this rule with sluice.admin.unrestricted=true")
 }
 
-// hasAnonymousListener reports whether the caller could connect without credentials. Controller
-// listeners count only on a node that has no others. Unknown protocols count as authenticated.
-func hasAnonymousListener(c *config.Broker, localCaller bool) bool {
-	return slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
-		if l.Controller && c.IsBroker || isLoopback(l.Host) && !localCaller {
-			return false
-		}
-		if l.SecurityProtocol == config.SSL {
-			auth := strings.ToLower(c.SSL(l.Name).ClientAuth)
-			return auth == "none" || auth == "requested"
-		}
-		return l.SecurityProtocol == config.Plaintext
-	})
+// acceptsAnonymous reports whether the caller could connect to the listener without credentials.
+func acceptsAnonymous(c *config.Broker, l config.Listener, r *http.Request) bool {
+	if isLoopback(l.Host) && !isLocal(r) {
+		return false
+	}
+	return l.SecurityProtocol == config.Plaintext || l.SecurityProtocol == config.SSL && clientAuth(c, l) != "required"
 }
+
+func clientAuth(c *config.Broker, l config.Listener) string {
+	if !l.SecurityProtocol.UsesTLS() {
+		return "none"
+	}
+	return strings.ToLower(c.SSL(l.Name).ClientAuth)
+}
+
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
 // isLocal reports whether the request came from this host.
 func isLocal(r *http.Request) bool {
@@ -94,14 +164,4 @@ func hostOf(address string) string {
 		address = host
 	}
 	return strings.ToLower(strings.TrimSuffix(strings.Trim(address, "[]"), "."))
-}
-
-func forbidding(check func(*http.Request) error, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := check(r); err != nil {
-			http.Error(w, err.Error(), http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
 }

@@ -23,8 +23,11 @@ type Node struct {
 // Routes returns the control routes by http.ServeMux pattern.
 func Routes(g Guard, n Node) map[string]http.Handler {
 	return map[string]http.Handler{
-		"GET /instance": http.HandlerFunc(n.serveInstance), // a random id: no cluster data
-		"POST /reset":   g.Require(Destroy, http.HandlerFunc(n.serveReset)),
+		"GET /instance":   http.HandlerFunc(n.serveInstance), // a random id: no cluster data
+		"GET /session":    g.sessionRoute(g.currentUser),
+		"POST /session":   g.sessionRoute(g.logIn),
+		"DELETE /session": g.sessionRoute(g.logOut),
+		"POST /reset":     g.Require(Destroy, http.HandlerFunc(n.serveReset)),
 	}
 }
 

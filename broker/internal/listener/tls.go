@@ -1,6 +1,7 @@
 package listener
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
@@ -69,4 +70,30 @@ func (s TLS) Check(next *config.Broker) error {
 		}
 	}
 	return nil
+}
+
+// Admin returns the TLS of the admin port: that of the named listener, or else of the first client
+// listener that has any. It is nil if there is none. A client certificate is always optional,
+// because monitoring needs none.
+func (s TLS) Admin(c *config.Broker, listener string) *tls.Config {
+	source := s[listener]
+	for _, l := range c.Listeners {
+		if source == nil && !l.Controller {
+			source = s[l.Name]
+		}
+	}
+	if source == nil {
+		return nil
+	}
+	secure := source.Server()
+	ofListener := secure.GetConfigForClient
+	secure.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		current, err := ofListener(hello)
+		if err == nil && current.ClientAuth == tls.RequireAndVerifyClientCert {
+			current = current.Clone()
+			current.ClientAuth = tls.VerifyClientCertIfGiven
+		}
+		return current, err
+	}
+	return secure
 }

@@ -37,34 +37,44 @@ func (f *Flags) Add(cmd *cobra.Command) {
 	f.Flags.Add(cmd)
 }
 
-// Resolve returns the address of the admin port. --admin overrides the environment and the current
-// context. In every other case where a cluster is named, the port must report the same instance id
-// as one of that cluster's bootstrap servers.
-func (f *Flags) Resolve(cmd *cobra.Command) (string, error) {
-	for _, name := range []string{"admin", "bootstrap-server", "context"} {
-		if err := rejectEmpty(cmd, name); err != nil {
-			return "", err
-		}
-	}
-	if f.Admin != "" && len(f.Bootstrap) == 0 && f.Context == "" {
-		return f.Admin, nil
-	}
-	target, err := f.Target()
+// Resolve returns the address of the admin port that Open selects.
+func (f *Flags) Resolve(cmd *cobra.Command) (address string, err error) {
+	c, err := f.Open(cmd)
 	if err != nil {
 		return "", err
 	}
+	return c.Address, nil
+}
+
+// Open returns a client of the admin port. --admin overrides the environment and the current
+// context. In every other case where a cluster is named, the port must report the same instance id
+// as one of that cluster's bootstrap servers.
+func (f *Flags) Open(cmd *cobra.Command) (*Client, error) {
+	for _, name := range []string{"admin", "bootstrap-server", "context"} {
+		if err := rejectEmpty(cmd, name); err != nil {
+			return nil, err
+		}
+	}
+	if f.Admin != "" && len(f.Bootstrap) == 0 && f.Context == "" {
+		security, err := f.Security()
+		return f.client(f.Admin, security), err
+	}
+	target, err := f.Target()
+	if err != nil {
+		return nil, err
+	}
 	if target.Source == connect.DefaultSource {
-		return DefaultAddress, f.checkDefaults(cmd.Context(), target, DefaultAddress)
+		return f.client(DefaultAddress, target.Security), f.checkDefaults(cmd.Context(), target, DefaultAddress)
 	}
 	var failures []error
 	for _, seed := range target.Seeds {
-		address, err := f.adminPortOf(cmd.Context(), target, seed)
+		c, err := f.adminPortOf(cmd.Context(), target, seed)
 		if err == nil {
-			return address, nil
+			return c, nil
 		}
 		failures = append(failures, err)
 	}
-	return "", fmt.Errorf("nothing was done: no admin port of %s (from %s) was found: %w",
+	return nil, fmt.Errorf("nothing was done: no admin port of %s (from %s) was found: %w",
 		strings.Join(target.Seeds, ","), target.Source, errors.Join(failures...))
 }
 
@@ -84,47 +94,55 @@ func (f *Flags) checkDefaults(ctx context.Context, target connect.Target, admin 
 	if id == "" {
 		return nil
 	}
-	if err := f.verify(ctx, admin, id); err != nil {
+	if err := f.client(admin, target.Security).verify(ctx, id); err != nil {
 		return fmt.Errorf("nothing was done: %w; name the broker with -b %s, or its admin port with --admin", err, target.Seeds[0])
 	}
 	return nil
 }
 
-func (f *Flags) adminPortOf(ctx context.Context, target connect.Target, seed string) (string, error) {
+func (f *Flags) adminPortOf(ctx context.Context, target connect.Target, seed string) (*Client, error) {
 	target.Seeds = []string{seed}
 	facts, err := describeSeed(ctx, target, f.Timeout)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	id, reported := facts[config.InstanceIDKey], facts[config.AdminAddressKey]
 	if id == "" {
-		return "", fmt.Errorf("%s does not report an admin port: it is not Sluice, is an older release, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
+		return nil, fmt.Errorf("%s does not report an admin port: it is not Sluice, is an older release, or denies DescribeConfigs; use --admin HOST:PORT alone", seed)
 	}
 	_, port, err := net.SplitHostPort(reported)
 	if err != nil {
-		return "", fmt.Errorf("%s runs with --admin off", seed)
+		return nil, fmt.Errorf("%s runs with --admin off", seed)
 	}
 	host, _, _ := net.SplitHostPort(seed) // a seed may have no port
-	candidates := slices.Compact([]string{net.JoinHostPort(cmp.Or(host, strings.Trim(seed, "[]")), port), reported})
+	host = cmp.Or(host, strings.Trim(seed, "[]"))
+	target.Security.ServerName = cmp.Or(target.Security.ServerName, host) // both ports share a certificate
+	candidates := slices.Compact([]string{net.JoinHostPort(host, port), reported})
 	if f.Admin != "" {
 		candidates = []string{f.Admin}
 	}
 	for _, address := range candidates {
-		if err = f.verify(ctx, address, id); err == nil {
-			return address, nil
+		c := f.client(address, target.Security)
+		if err = c.verify(ctx, id); err == nil {
+			return c, nil
 		}
 	}
-	return "", fmt.Errorf("%w; name the admin port of %s with --admin HOST:PORT", err, seed)
+	return nil, fmt.Errorf("%w; name the admin port of %s with --admin HOST:PORT", err, seed)
 }
 
-func (f *Flags) verify(ctx context.Context, address, id string) error {
-	body, err := Ask(ctx, http.MethodGet, address, "/instance", f.Timeout)
+func (f *Flags) client(address string, security connect.Security) *Client {
+	return &Client{Address: address, Security: security, Timeout: f.Timeout}
+}
+
+// verify checks the port's instance id, before any password is sent to it.
+func (c *Client) verify(ctx context.Context, id string) error {
+	body, err := c.withoutLogin().Ask(ctx, http.MethodGet, "/instance")
 	if err != nil {
 		return err
 	}
 	var instance struct{ ID string }
 	if json.Unmarshal([]byte(body), &instance) != nil || instance.ID != id {
-		return fmt.Errorf("%s belongs to another broker", address)
+		return fmt.Errorf("%s belongs to another broker", c.Address)
 	}
 	return nil
 }

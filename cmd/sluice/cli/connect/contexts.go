@@ -28,16 +28,20 @@ type Contexts struct {
 
 // contextKeys are what a context can say, in the words of the flags.
 var contextKeys = map[string]func(t *Target, value string) error{
-	"bootstrap-server":   func(t *Target, v string) error { t.Seeds = splitAddresses(v); return checkAddresses(t.Seeds) },
-	"tls":                func(t *Target, v string) error { return parseBool(&t.Security.TLS, v) },
-	"tls-ca":             func(t *Target, v string) error { t.Security.CA = v; return nil },
-	"tls-cert":           func(t *Target, v string) error { t.Security.Cert = v; return nil },
-	"tls-key":            func(t *Target, v string) error { t.Security.Key = v; return nil },
-	"tls-server-name":    func(t *Target, v string) error { t.Security.ServerName = v; return nil },
-	"tls-insecure":       func(t *Target, v string) error { return parseBool(&t.Security.Insecure, v) },
-	"sasl-mechanism":     func(t *Target, v string) error { t.Security.Mechanism = v; return nil },
-	"sasl-user":          func(t *Target, v string) error { t.Security.User = v; return nil },
-	"sasl-password-file": func(t *Target, v string) error { t.Security.PasswordFile = v; return nil },
+	"bootstrap-server":      func(t *Target, v string) error { t.Seeds = splitAddresses(v); return checkAddresses(t.Seeds) },
+	"tls":                   func(t *Target, v string) error { return parseBool(&t.Security.TLS, v) },
+	"tls-ca":                func(t *Target, v string) error { t.Security.CA = v; return nil },
+	"tls-cert":              func(t *Target, v string) error { t.Security.Cert = v; return nil },
+	"tls-key":               func(t *Target, v string) error { t.Security.Key = v; return nil },
+	"tls-server-name":       func(t *Target, v string) error { t.Security.ServerName = v; return nil },
+	"tls-insecure":          func(t *Target, v string) error { return parseBool(&t.Security.Insecure, v) },
+	"sasl-mechanism":        func(t *Target, v string) error { t.Security.Mechanism = v; return nil },
+	"sasl-token-file":       func(t *Target, v string) error { t.Security.TokenFile = v; return nil },
+	"sasl-token-url":        func(t *Target, v string) error { t.Security.TokenURL = v; return nil },
+	"sasl-scope":            func(t *Target, v string) error { t.Security.Scope = v; return nil },
+	"sasl-delegation-token": func(t *Target, v string) error { return parseBool(&t.Security.DelegationToken, v) },
+	"sasl-user":             func(t *Target, v string) error { t.Security.User = v; return nil },
+	"sasl-password-file":    func(t *Target, v string) error { t.Security.PasswordFile = v; return nil },
 }
 
 // ContextKeys are the keys of a context, sorted.
@@ -124,7 +128,7 @@ func (c Contexts) Target(name string) (Target, error) {
 	if len(t.Seeds) == 0 {
 		return t, fmt.Errorf("%s: %s.bootstrap-server is empty: want HOST:PORT", c.Path, name)
 	}
-	for _, path := range []*string{&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile} {
+	for _, path := range []*string{&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile, &t.Security.TokenFile} {
 		if *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(filepath.Dir(c.Path), *path)
 		}

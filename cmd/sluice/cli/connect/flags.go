@@ -1,4 +1,5 @@
-// Package connect turns flags, environment and the contexts file into a connection to a cluster, and says in words for people why there is none.
+// Package connect builds a client from flags, the environment and the contexts file, and explains
+// connection failures.
 package connect
 
 import (
@@ -13,7 +14,7 @@ import (
 	"sluice/cmd/sluice/cli/exit"
 )
 
-// DefaultAddress is where a broker is looked for when nothing names one.
+// DefaultAddress is the bootstrap server if the user names none.
 const DefaultAddress = "localhost:9092"
 
 // DefaultSource is Target.Source when the user has named no cluster.
@@ -22,11 +23,11 @@ const DefaultSource = "the default"
 // Annotation marks the flags of this package, so that help texts can show them apart.
 const Annotation = "sluice_connection"
 
-// Flags are the flags that each command has that talks to a broker.
+// Flags are the connection flags of every client command.
 type Flags struct {
 	Bootstrap []string
 	Context   string
-	// Timeout bounds how long the first broker, and then one answer, is waited for.
+	// Timeout limits the wait for the first connection, and for each response.
 	Timeout time.Duration
 
 	TLS         bool
@@ -36,9 +37,13 @@ type Flags struct {
 	TLSName     string
 	TLSInsecure bool
 
-	SASLMechanism    string
-	SASLUser         string
-	SASLPasswordFile string
+	SASLMechanism       string
+	SASLUser            string
+	SASLPasswordFile    string
+	SASLTokenFile       string
+	SASLTokenURL        string
+	SASLScope           string
+	SASLDelegationToken bool
 }
 
 // Add defines the flags on a command.
@@ -55,9 +60,13 @@ func (f *Flags) Add(cmd *cobra.Command) {
 	flags.StringVar(&f.TLSKey, "tls-key", "", "the key of --tls-cert, `FILE` (PEM)")
 	flags.StringVar(&f.TLSName, "tls-server-name", "", "expect a certificate for `NAME` instead of the host's name")
 	flags.BoolVar(&f.TLSInsecure, "tls-insecure", false, "accept any certificate; anybody between you and the broker can read and change everything")
-	flags.StringVar(&f.SASLMechanism, "sasl-mechanism", "", "log in by `MECHANISM`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (default PLAIN with --sasl-user)")
+	flags.StringVar(&f.SASLMechanism, "sasl-mechanism", "", "log in by `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER (default PLAIN with --sasl-user)")
 	flags.StringVar(&f.SASLUser, "sasl-user", "", "log in as `USER`")
 	flags.StringVar(&f.SASLPasswordFile, "sasl-password-file", "", "the password is the first line of `FILE` (default $SLUICE_SASL_PASSWORD)")
+	flags.StringVar(&f.SASLTokenFile, "sasl-token-file", "", "log in by OAUTHBEARER with the access token in `FILE` (default $SLUICE_SASL_TOKEN)")
+	flags.StringVar(&f.SASLTokenURL, "sasl-token-url", "", "get access tokens from `URL`; the user and password are the client id and secret")
+	flags.StringVar(&f.SASLScope, "sasl-scope", "", "the `SCOPE` to request from --sasl-token-url")
+	flags.BoolVar(&f.SASLDelegationToken, "sasl-delegation-token", false, "the user and password are a delegation token's id and HMAC")
 	flags.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{Annotation: {"true"}} })
 	cmd.Flags().AddFlagSet(flags)
 }
@@ -66,11 +75,11 @@ func (f *Flags) Add(cmd *cobra.Command) {
 type Target struct {
 	Seeds    []string
 	Security Security
-	// Source says for people where the address came from.
+	// Source tells the user where the address came from.
 	Source string
 }
 
-// Security is what a connection needs beside an address. The zero value is plaintext without a login.
+// Security holds the TLS and SASL settings. The zero value is plaintext without a login.
 type Security struct {
 	TLS                     bool
 	CA, Cert, Key           string // files
@@ -78,12 +87,15 @@ type Security struct {
 	Insecure                bool
 	Mechanism, User         string
 	PasswordFile, Password  string
+	TokenFile, Token        string // OAUTHBEARER with a given access token
+	TokenURL, Scope         string // OAUTHBEARER with the client credentials grant
+	DelegationToken         bool
 	passwordFromEnvironment bool
 }
 
-// Target decides which cluster is meant. An address comes from -b, from --context, from $SLUICE_BOOTSTRAP, from the contexts file's current
-// context, or is the default, in this order. Settings of a context are used only with that context's address or when it was asked for by name,
-// so that a password never goes to a broker that it was not meant for.
+// Target selects the cluster from -b, --context, $SLUICE_BOOTSTRAP, the current context or the
+// default, in this order. A context's settings apply only to its own address, or if the user names
+// it, so that a password never goes to the wrong broker.
 func (f *Flags) Target() (Target, error) {
 	t := Target{Seeds: []string{DefaultAddress}, Source: DefaultSource}
 	name := cmp.Or(f.Context, os.Getenv("SLUICE_CONTEXT"))
@@ -114,13 +126,24 @@ func (f *Flags) Target() (Target, error) {
 	return t, t.Security.check()
 }
 
+// Security returns the settings that the flags alone give, without any context.
+func (f *Flags) Security() (Security, error) {
+	var s Security
+	f.overrideSecurity(&s)
+	return s, s.check()
+}
+
 func (f *Flags) overrideSecurity(s *Security) {
 	s.CA, s.Cert, s.Key = cmp.Or(f.TLSCA, s.CA), cmp.Or(f.TLSCert, s.Cert), cmp.Or(f.TLSKey, s.Key)
 	s.ServerName, s.Insecure = cmp.Or(f.TLSName, s.ServerName), f.TLSInsecure || s.Insecure
 	s.TLS = f.TLS || s.TLS || s.CA != "" || s.Cert != "" || s.ServerName != "" || s.Insecure
 	s.Mechanism, s.User = strings.ToUpper(cmp.Or(f.SASLMechanism, s.Mechanism)), cmp.Or(f.SASLUser, s.User)
-	if s.Mechanism == "" && s.User != "" {
-		s.Mechanism = "PLAIN"
+	if f.SASLTokenFile != "" || f.SASLTokenURL != "" {
+		s.TokenFile, s.TokenURL = f.SASLTokenFile, f.SASLTokenURL
+	}
+	s.Scope, s.DelegationToken = cmp.Or(f.SASLScope, s.Scope), f.SASLDelegationToken || s.DelegationToken
+	if s.Mechanism = cmp.Or(s.Mechanism, s.defaultMechanism()); s.Mechanism == mechanismBearer {
+		s.Token = strings.TrimSpace(os.Getenv("SLUICE_SASL_TOKEN"))
 	}
 	s.PasswordFile = cmp.Or(f.SASLPasswordFile, s.PasswordFile)
 	if s.Mechanism != "" && s.PasswordFile == "" {

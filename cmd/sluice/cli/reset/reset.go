@@ -22,7 +22,7 @@ func NewCommand() *cobra.Command {
 state and dynamic configs are deleted. Clients stay connected. Restart consumers: one may otherwise continue at its
 old offset in a new topic of the same name.
 
-The broker refuses if it runs with Kafka's defaults, or if an anonymous Kafka client could not delete its topics.
+The broker refuses if it runs with Kafka's defaults. A secured broker needs a login and, with ACLs, ALTER on the cluster.
 
 It is POST /reset on the admin port, for programs in any language.`,
 		Example: `  sluice reset
@@ -31,15 +31,15 @@ It is POST /reset on the admin port, for programs in any language.`,
   curl -fsS -X POST localhost:9644/reset`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			admin, err := f.Resolve(cmd)
+			admin, err := f.Open(cmd)
 			if err != nil {
 				return err
 			}
 			began := time.Now()
-			if _, err := adminport.Ask(cmd.Context(), http.MethodPost, admin, "/reset", f.Timeout); err != nil {
+			if _, err := admin.Ask(cmd.Context(), http.MethodPost, "/reset"); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin, time.Since(began).Round(time.Millisecond))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin.Address, time.Since(began).Round(time.Millisecond))
 			return err
 		},
 	}

@@ -102,7 +102,11 @@ func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin bool) e
 	deadline, _ := ctx.Deadline()
 	f.Timeout = max(min(time.Until(deadline), attemptMax), time.Millisecond)
 	if admin != "" {
-		if _, err := adminport.Ask(ctx, http.MethodGet, admin, "/ready", f.Timeout); err != nil || onlyAdmin {
+		port := adminport.Client{Address: admin, Timeout: f.Timeout}
+		if strings.HasPrefix(admin, "https://") { // /ready needs neither TLS nor a login
+			port.Security = connect.Security{TLS: true, CA: f.TLSCA, ServerName: f.TLSName, Insecure: f.TLSInsecure}
+		}
+		if _, err := port.Ask(ctx, http.MethodGet, "/ready"); err != nil || onlyAdmin {
 			return err
 		}
 	}

@@ -9,11 +9,9 @@ import (
 	"net"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/config"
 	"sluice/broker/ssl"
 	"sluice/cmd/sluice/cli/connect"
 )
@@ -27,7 +25,7 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	mechanism, jaas, stores := s.take("sasl.mechanism", "GSSAPI"), s.take("sasl.jaas.config", ""), takeSSL(s)
+	mechanism, jaas, stores := s.take("sasl.mechanism", "GSSAPI"), s.take("sasl.jaas.config", ""), ssl.ClientSettings(s.take)
 	if protocol.sasl {
 		if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, mechanism) {
 			return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)
@@ -50,25 +48,6 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: defaultTimeout}, Config: loaded.Client(host)}
 		return dialer.DialContext(ctx, network, address)
 	})}, nil
-}
-
-func takeSSL(s settings) config.SSLSettings {
-	text := func(key string) string { return s.take("ssl."+key, "") }
-	list := func(key string) []string { return strings.Fields(strings.ReplaceAll(text(key), ",", " ")) }
-	return config.SSLSettings{
-		Keystore: config.KeyStore{
-			Type: strings.ToUpper(text("keystore.type")), Location: text("keystore.location"), Password: text("keystore.password"),
-			Key: text("keystore.key"), CertificateChain: text("keystore.certificate.chain"), KeyPassword: text("key.password"),
-		},
-		Truststore: config.TrustStore{
-			Type: strings.ToUpper(text("truststore.type")), Location: text("truststore.location"), Password: text("truststore.password"),
-			Certificates: text("truststore.certificates"),
-		},
-		ClientAuth:                      text("client.auth"), // has no effect on a client, but is common in these files
-		EnabledProtocols:                list("enabled.protocols"),
-		CipherSuites:                    list("cipher.suites"),
-		EndpointIdentificationAlgorithm: s.take("ssl.endpoint.identification.algorithm", "https"),
-	}
 }
 
 var (

@@ -1,0 +1,46 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/authn"
+	"sluice/broker/internal/control"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+)
+
+func (b *Broker) newAuthenticator(ctx context.Context) (*authn.Authenticator, error) {
+	return authn.New(ctx, authn.Options{
+		Config: b.static, Environ: b.config.Environment,
+		Credentials: func() authn.Credentials { return b.controller.Image() }, MetadataNowMs: b.clock.NowMs,
+		Clock: clock.System(), Log: b.log, Audit: b.audit,
+	})
+}
+
+func (b *Broker) adminSecurity() control.Security {
+	return control.Security{Authenticator: b.sasl, Authorizer: b.authorizer, Audit: b.audit, Started: b.hasStarted.Load()}
+}
+
+// maintainCredentials refreshes key sets and removes expired delegation tokens in the background.
+func (b *Broker) maintainCredentials(background context.Context) {
+	b.goRun(background, "JWKS refresh", b.sasl.Run)
+	if b.static.IsController && b.static.DelegationTokens().Secret != "" {
+		b.goRun(background, "delegation token expiry", b.removeExpiredTokens)
+	}
+}
+
+func (b *Broker) removeExpiredTokens(ctx context.Context) error {
+	interval := time.Duration(b.static.DelegationTokens().CheckIntervalMs) * time.Millisecond
+	for clock.Sleep(ctx, b.clock, interval) == nil {
+		if !b.controller.Active() {
+			continue
+		}
+		if _, err := b.controller.Do(ctx, metadata.RemoveExpiredDelegationTokens()); err != nil && ctx.Err() == nil {
+			b.log.Warn("cannot remove expired delegation tokens", zap.Error(err))
+		}
+	}
+	return nil
+}

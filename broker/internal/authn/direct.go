@@ -1,0 +1,69 @@
+package authn
+
+import (
+	"context"
+	"crypto/hmac"
+	"errors"
+
+	"sluice/internal/scram"
+)
+
+// A Login is the result of checking credentials outside SASL, for the admin port.
+type Login struct {
+	Identity
+	// Revoked reports whether the credential has since been changed or deleted. It may be nil.
+	Revoked func() bool
+}
+
+// Accepts reports which kinds of credentials a listener's mechanisms can check.
+func (a *Authenticator) Accepts(listener string) (passwords, tokens bool) {
+	for name := range a.mechanisms(listener) {
+		passwords, tokens = passwords || name != mechanismBearer, tokens || name == mechanismBearer
+	}
+	return passwords, tokens
+}
+
+// CheckPassword tries the listener's PLAIN and SCRAM mechanisms.
+func (a *Authenticator) CheckPassword(listener, user, password string) (Login, error) {
+	for _, m := range a.mechanisms(listener) {
+		if m.checkPassword == nil || user == "" || password == "" {
+			continue
+		}
+		if revoked, ok := m.checkPassword(user, password); ok {
+			return Login{Identity: m.limit(Identity{User: user}), Revoked: revoked}, nil
+		}
+	}
+	return Login{Identity: Identity{User: user}}, errors.New("unknown user or wrong password")
+}
+
+// CheckToken validates an access token as the listener's OAUTHBEARER mechanism does.
+func (a *Authenticator) CheckToken(ctx context.Context, listener, token string) (Login, error) {
+	m := a.mechanisms(listener)[mechanismBearer]
+	if m == nil {
+		return Login{}, errors.New("OAUTHBEARER is not enabled")
+	}
+	e := bearerExchange{validator: m.validator, clock: a.clock}
+	err := e.verify(ctx, token)
+	return Login{Identity: m.limit(e.identity)}, err
+}
+
+func (a *Authenticator) mechanisms(listener string) map[string]*mechanism {
+	if l := a.listeners[listener]; l != nil {
+		return l.mechanisms
+	}
+	return nil
+}
+
+func (o Options) checkScramPassword(m scram.Mechanism, user, password string) (revoked func() bool, ok bool) {
+	account, err := o.account(m, user, false)
+	if err != nil {
+		return nil, false
+	}
+	salted, err := m.SaltPassword(password, account.salt, account.iterations)
+	storedKey, _ := m.Keys(salted)
+	revoked = func() bool {
+		current := o.Credentials().ScramCredential(user, int8(m))
+		return current == nil || !hmac.Equal(current.StoredKey, storedKey)
+	}
+	return revoked, err == nil && !revoked()
+}
