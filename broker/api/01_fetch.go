@@ -62,7 +62,7 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 	if !session.Enter() {
 		return f.sessionError(fetchsession.ErrInvalidEpoch, session.SessionID())
 	}
-	if f.follower == partition.NoBroker && len(session.Partitions()) > fewParts && !c.charge(0) {
+	if f.follower == partition.NoBroker && session.Len() > fewParts && !c.charge(0) {
 		session.Leave() // a few bytes ask for an answer about all partitions of a session
 		return Hangup("it asks for many partitions, and answers take too much memory (queued.max.request.bytes)")
 	}
@@ -182,12 +182,12 @@ func sessionRequest(request *kmsg.FetchRequest) fetchsession.Request {
 // orNoEpoch takes every negative leader epoch for none.
 func orNoEpoch(epoch int32) int32 { return max(epoch, int32(record.NoLeaderEpoch)) }
 
-// read looks up and reads every partition of the session. It is called between Enter and Leave or Finish.
+// read reads the pending partitions. It is called between Enter and Leave or Finish.
 func (f *fetchCall) read() {
-	partitions := f.session.Partitions()
 	f.image = f.handlers.Controller.Image()
+	partitions := f.pending()
 	f.parts = newFetchParts(len(partitions))
-	f.bytes, f.failed, f.readers = 0, false, 0
+	f.bytes, f.failed, f.readers = 0, false, f.session.Len()-len(partitions)
 	left := int64(f.maxBytes)
 	for i, p := range partitions {
 		part := &f.parts.all[i]
@@ -226,7 +226,7 @@ func (p *fetchParts) free() {
 
 // found is what a session remembers about a partition between fetches.
 type found struct {
-	image   *metadata.Image
+	offset  int64 // of the image in which it was looked up; an idle partition must not pin the image
 	replica backend.Replica
 }
 
@@ -235,7 +235,7 @@ type found struct {
 func (f *fetchCall) find(part *fetchPart) bool {
 	p := part.partition
 	known, ok := p.Handle.(*found)
-	if ok && known.image == f.image {
+	if ok && known.offset == f.image.Offset() {
 		f.readers++
 		part.replica = known.replica
 		return true
@@ -266,7 +266,7 @@ func (f *fetchCall) find(part *fetchPart) bool {
 		known = new(found)
 		p.Handle = known
 	}
-	known.image, known.replica = f.image, replica
+	known.offset, known.replica = f.image.Offset(), replica
 	part.replica = replica
 	return true
 }
@@ -289,6 +289,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if part.preferred = f.preferredReplica(part); part.preferred != partition.NoBroker {
 		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // there are no records here for it
 	}
+	f.watch(part, &q)
 	var err error
 	part.result, part.slice, err = part.replica.Read(q)
 	if err == nil && limit < 0 && part.slice.FirstBatchBytes > 0 {
@@ -360,7 +361,7 @@ func (f *fetchCall) answersNow() bool {
 // waitingUnknownMost is how many partitions that do not exist a fetch without a session may wait with: nothing else bounds what it keeps in memory.
 const waitingUnknownMost = 1000
 
-// watchedPart is one partition of a parked fetch. It is a copy: a newer request may change the session meanwhile.
+// watchedPart is one partition of a parked fetch.
 type watchedPart struct {
 	serial      delayed.Key
 	replica     backend.Replica
@@ -370,7 +371,18 @@ type watchedPart struct {
 	available   int64
 }
 
-func (f *fetchCall) park() Reply {
+func newWatchedPart(p *fetchsession.Partition, replica backend.Replica) watchedPart {
+	return watchedPart{
+		serial: delayed.Key(replica.Serial()), replica: replica, fetchOffset: p.FetchOffset,
+		maxBytes: int64(p.MaxBytes), leaderEpoch: record.LeaderEpoch(p.LeaderEpoch),
+	}
+}
+
+// wait returns the operation to park and its keys.
+func (f *fetchCall) wait() (delayed.Operation, []delayed.Key) {
+	if f.session.Incremental() {
+		return f.waitIncremental()
+	}
 	f.watching = make([]watchedPart, 0, f.readers)
 	keys := make([]delayed.Key, 0, f.readers)
 	for i := range f.parts.all {
@@ -378,13 +390,15 @@ func (f *fetchCall) park() Reply {
 		if part.replica == nil {
 			continue
 		}
-		w := watchedPart{
-			serial: delayed.Key(part.replica.Serial()), replica: part.replica, fetchOffset: part.partition.FetchOffset,
-			maxBytes: int64(part.partition.MaxBytes), leaderEpoch: record.LeaderEpoch(part.partition.LeaderEpoch),
-		}
+		w := newWatchedPart(part.partition, part.replica)
 		f.watching = append(f.watching, w)
 		keys = append(keys, w.serial)
 	}
+	return f, keys
+}
+
+func (f *fetchCall) park() Reply {
+	operation, keys := f.wait()
 	f.parts.free()
 	f.parts = nil
 	f.session.Leave()
@@ -392,7 +406,7 @@ func (f *fetchCall) park() Reply {
 	f.context.release()
 	reply, complete := f.context.PendingReply()
 	f.complete = complete
-	f.handlers.Waiting.Park(f.context, f, keys, milliseconds(f.request.MaxWaitMillis))
+	f.handlers.Waiting.Park(f.context, operation, keys, milliseconds(f.request.MaxWaitMillis))
 	return reply
 }
 

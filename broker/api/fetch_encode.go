@@ -69,7 +69,7 @@ func (f *fetchCall) tell(part *fetchPart) bool {
 		part.result = partition.ReadResult{HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1}
 	}
 	return f.session.Tell(part.partition, fetchsession.Answer{
-		HighWatermark: part.result.HighWatermark, LogStartOffset: part.result.LogStartOffset,
+		HighWatermark: part.result.HighWatermark, LogStartOffset: part.result.LogStartOffset, Settled: part.result.Settled,
 		HasRecords: part.slice.Bytes > 0, HasError: part.code != 0, HasHint: part.result.Diverging != nil || part.preferred != partition.NoBroker,
 	})
 }

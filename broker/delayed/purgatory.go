@@ -2,7 +2,7 @@
 // acks=all Produce, until their condition holds or they time out.
 //
 // Nothing polls. The goroutine that changes state calls Changed and completes the first few ready
-// operations inline; with no waiters that costs one atomic load. Each operation finishes exactly
+// operations inline; with no waiters that costs two atomic loads. Each operation finishes exactly
 // once. A Purgatory is safe for concurrent use.
 package delayed
 
@@ -57,11 +57,13 @@ type Timer interface{ Stop() bool }
 
 // Purgatory holds parked operations by the keys that they watch.
 type Purgatory struct {
-	after  func(wait time.Duration, f func()) Timer
-	start  func(f func()) // runs f, mostly in a goroutine of its own
-	shards [shardCount]shard
-	parked atomic.Int64
-	closed atomic.Bool
+	after    func(wait time.Duration, f func()) Timer
+	start    func(f func()) // runs f, mostly in a goroutine of its own
+	shards   [shardCount]shard
+	armed    [shardCount]armedShard
+	watchers atomic.Uint64 // created so far
+	parked   atomic.Int64
+	closed   atomic.Bool
 }
 
 // shard holds the watches of some keys. Watches of one key form a ring without a head: the map
@@ -144,17 +146,18 @@ func (p *Purgatory) Park(ctx context.Context, op Operation, keys []Key, wait tim
 
 // Changed lets the operations that watch key finish if they are ready.
 func (p *Purgatory) Changed(key Key) {
-	s := p.shard(key)
-	if s.waiting.Load() == 0 {
-		return
+	var keys [8]Key
+	finished := 0
+	for _, changed := range p.armedShard(key).fire(key, append(keys[:0], key)) {
+		if s := p.shard(changed); s.waiting.Load() > 0 {
+			var room [8]*ticket
+			finished = p.try(s.tickets(changed, room[:0]), changed, finished)
+		}
 	}
-	var room [8]*ticket
-	p.try(s.tickets(key, room[:0]), key)
 }
 
-// try finishes the operations that are ready.
-func (p *Purgatory) try(tickets []*ticket, key Key) {
-	finished := 0
+// try finishes the operations that are ready, and adds their number to finished.
+func (p *Purgatory) try(tickets []*ticket, key Key, finished int) int {
 	for _, t := range tickets {
 		o, over := t.try(key)
 		if !over {
@@ -166,12 +169,13 @@ func (p *Purgatory) try(tickets []*ticket, key Key) {
 			t.leave(o)
 		}
 	}
+	return finished
 }
 
 // Recheck calls Ready on every parked operation, after a change that has no key.
 func (p *Purgatory) Recheck() {
 	for i := range p.shards {
-		p.try(p.shards[i].all(), AnyKey)
+		p.try(p.shards[i].all(), AnyKey, 0)
 	}
 }
 

@@ -36,7 +36,7 @@ const NoSession int32 = 0
 // larger session can evict it.
 const minEvictionMs = 120_000
 
-// maxPartitions limits the partitions cached by all sessions, at about 200 bytes each. Beyond it,
+// maxPartitions limits the partitions cached by all sessions, at about 400 bytes each. Beyond it,
 // clients fall back to full fetches. Kafka has no such limit.
 const maxPartitions = 1 << 20
 
@@ -90,9 +90,12 @@ type session struct {
 
 	state struct {
 		sync.Mutex
-		partitions []*Partition // in the order in which they are served
-		index      map[Key]*Partition
+		index    map[Key]*Partition
+		peak     int          // largest size of index
+		pending  []*Partition // those that are not idle
+		lastRank uint64
 	}
+	tracker *tracker // nil before the first call to Pending; written under both locks
 }
 
 func nextEpoch(epoch int32) int32 {
@@ -122,6 +125,7 @@ func (c *Cache) removeLocked(s *session) {
 	delete(c.mu.sessions, s.id)
 	c.mu.used.Remove(s.at)
 	c.mu.partitions -= s.size
+	s.tracker.close()
 }
 
 // touch records a use of s and its current number of partitions.

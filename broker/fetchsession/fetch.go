@@ -1,6 +1,11 @@
 package fetchsession
 
-import "sluice/protocol/uuid"
+import (
+	"maps"
+	"slices"
+
+	"sluice/protocol/uuid"
+)
 
 // Key names a partition in a session: by topic id, or by topic name in requests that have no ids.
 type Key struct {
@@ -27,6 +32,11 @@ type Partition struct {
 	highWatermark  int64
 	logStartOffset int64
 	served         bool // has records in the current response
+	settled        bool // see Answer.Settled
+
+	idle     bool
+	rank     uint64    // partitions are served in ascending order
+	presence *Presence // nil while the partition is not watched
 }
 
 // Request holds the session fields of a Fetch request.
@@ -47,7 +57,6 @@ type Fetch struct {
 	starts     bool         // a full fetch that asks for a session
 	topicIDs   bool
 	follower   bool
-	moved      bool // some partition had records
 }
 
 // Begin applies q to its session. It returns ErrNotFound, ErrInvalidEpoch or ErrTopicIDs, each a
@@ -72,13 +81,17 @@ func (c *Cache) Begin(q Request, nowMs int64) (*Fetch, error) {
 		return nil, ErrTopicIDs
 	}
 	s.update(q)
-	if len(s.state.partitions) == 0 {
+	if len(s.state.index) == 0 {
 		c.remove(s.id)
 		return c.full(q, false), nil
 	}
+	if len(s.state.index) < s.state.peak/4 { // release the excess capacity
+		c.track(s, nil)
+		s.keep(s.ordered())
+	}
 	f := &Fetch{cache: c, session: s, epoch: nextEpoch(q.Epoch)}
 	s.epoch.Store(f.epoch)
-	c.touch(s, len(s.state.partitions), nowMs)
+	c.touch(s, len(s.state.index), nowMs)
 	return f, nil
 }
 
@@ -124,6 +137,7 @@ func (s *session) update(q Request) {
 		if known := s.state.index[p.Key]; known != nil {
 			known.FetchOffset, known.LogStartOffset, known.MaxBytes = p.FetchOffset, p.LogStartOffset, p.MaxBytes
 			known.LeaderEpoch, known.LastFetchedEpoch = p.LeaderEpoch, p.LastFetchedEpoch
+			s.wake(known)
 			if s.privileged { // a truncating follower discards the high watermark, so resend it
 				known.highWatermark = -1
 			}
@@ -131,38 +145,40 @@ func (s *session) update(q Request) {
 		}
 		own := *p // see copied
 		own.highWatermark, own.logStartOffset = -1, -1
-		s.state.partitions = append(s.state.partitions, &own)
-		s.state.index[p.Key] = &own
+		s.add(&own)
 	}
-	forgotten := 0
 	for _, key := range q.Forget {
-		if s.state.index[key] != nil {
+		if p := s.state.index[key]; p != nil {
+			p.unwatch()
 			delete(s.state.index, key)
-			forgotten++
 		}
 	}
-	if forgotten == 0 {
-		return
-	}
-	kept := s.state.partitions[:0]
-	for _, p := range s.state.partitions {
-		if s.state.index[p.Key] == p {
-			kept = append(kept, p)
-		}
-	}
-	clear(s.state.partitions[len(kept):])
-	s.state.partitions = kept
-	if len(kept) < cap(kept)/4 { // release the excess capacity
-		s.keep(kept)
+	if len(q.Forget) > 0 {
+		s.state.pending = slices.DeleteFunc(s.state.pending, func(p *Partition) bool { return s.state.index[p.Key] != p })
 	}
 }
 
-// keep replaces the session's partitions.
+// add appends a pending partition.
+func (s *session) add(p *Partition) {
+	p.served, p.settled = false, false
+	s.moveToEnd(p)
+	s.state.pending = append(s.state.pending, p)
+	s.state.index[p.Key] = p
+	s.state.peak = max(s.state.peak, len(s.state.index))
+}
+
+// keep replaces the session's partitions with unwatched ones.
 func (s *session) keep(partitions []*Partition) {
-	s.state.partitions, s.state.index = copied(partitions), make(map[Key]*Partition, len(partitions))
-	for _, p := range s.state.partitions {
-		s.state.index[p.Key] = p
+	s.state.index, s.state.pending, s.state.peak = make(map[Key]*Partition, len(partitions)), nil, 0
+	for _, p := range copied(partitions) {
+		s.add(p)
 	}
+}
+
+// ordered returns all partitions in the order in which they are served.
+func (s *session) ordered() []*Partition {
+	slices.SortFunc(s.state.pending, byRank) // endRound keeps the order of the served partitions
+	return slices.SortedFunc(maps.Values(s.state.index), byRank)
 }
 
 // copied copies partitions that outlive their request, so that they do not pin its shared
@@ -204,10 +220,11 @@ func (f *Fetch) Leave() {
 	}
 }
 
-// Partitions are those to serve, in order. To be used between Enter and Leave or Finish.
+// Partitions returns all partitions in order, idle ones included; see Pending. The caller has
+// entered the fetch.
 func (f *Fetch) Partitions() []*Partition {
 	if f.session != nil {
-		return f.session.state.partitions
+		return f.session.ordered()
 	}
 	return f.partitions
 }
@@ -226,6 +243,8 @@ type Answer struct {
 	HasRecords                    bool
 	HasError                      bool
 	HasHint                       bool // a preferred replica or a diverging epoch
+	// Settled means that reading the partition again is pointless until its watched key changes.
+	Settled bool
 }
 
 // Tell records the response for p and reports whether to include it: always in a full fetch, and
@@ -237,7 +256,7 @@ func (f *Fetch) Tell(p *Partition, a Answer) bool {
 		p.highWatermark = -1 // report the partition again when the error clears
 	}
 	p.served = a.HasRecords
-	f.moved = f.moved || a.HasRecords
+	p.settled = a.Settled && !a.HasRecords && !a.HasError && !a.HasHint
 	return news
 }
 
@@ -252,23 +271,8 @@ func (f *Fetch) Finish(nowMs int64) int32 {
 		return f.SessionID()
 	}
 	defer f.session.state.Unlock()
-	if f.moved {
-		f.session.rotate()
-	}
+	f.session.endRound()
 	return f.session.id
-}
-
-func (s *session) rotate() {
-	served := make([]*Partition, 0, len(s.state.partitions))
-	rest := s.state.partitions[:0]
-	for _, p := range s.state.partitions {
-		if p.served {
-			served = append(served, p)
-		} else {
-			rest = append(rest, p)
-		}
-	}
-	s.state.partitions = append(rest, served...)
 }
 
 func (f *Fetch) start(nowMs int64) {

@@ -63,7 +63,7 @@ var edges = map[string][]string{
 	"broker/server":       {"internal/assert", "protocol/frame"},
 	"broker/config":       {"internal/acl", "internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":      {"internal/assert", "internal/clock"},
-	"broker/fetchsession": {"internal/assert", "protocol/uuid"},
+	"broker/fetchsession": {"broker/delayed", "internal/assert", "protocol/uuid"},
 	"broker/metrics":      {"broker/server"}, // it implements server.Observer
 	"broker/admin":        {},
 	"broker/memnet":       {},

@@ -159,7 +159,9 @@ func (s *Set) Apply(d *metadata.Delta) {
 			})
 		}
 	}
-	s.stopIdle()
+	if len(touched) > 0 {
+		s.stopIdle()
+	}
 }
 
 // follow has a partition fetched from its leader, if this broker is a follower of it.

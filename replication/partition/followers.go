@@ -40,13 +40,30 @@ type follower struct {
 	caughtUpMs int64
 	// brokerEpoch comes from the last fetch.
 	brokerEpoch BrokerEpoch
+	// session is that of the last fetch if the follower was caught up, otherwise nil.
+	session FetchSession
+}
+
+// FetchSession is a partition's entry in a follower's fetch session. The leader skips an idle
+// partition when it serves the session, yet each such round shows that the follower is caught up.
+type FetchSession interface {
+	// LastFetchMs returns the time of the last such round, on the clock that measures lag.
+	LastFetchMs() int64
+}
+
+// lastCaughtUpMs is caughtUpMs including the rounds that skipped the partition.
+func (f *follower) lastCaughtUpMs() int64 {
+	if f.session == nil {
+		return f.caughtUpMs
+	}
+	return max(f.caughtUpMs, f.session.LastFetchMs())
 }
 
 const neverMs = 0 // earlier than any clock reading
 
 // caughtUp reports whether the follower is caught up, or was within lagTimeMaxMs.
 func (f *follower) caughtUp(leaderEndOffset, nowMs, lagTimeMaxMs int64) bool {
-	return f.logEndOffset == leaderEndOffset || nowMs-f.caughtUpMs <= lagTimeMaxMs
+	return f.logEndOffset == leaderEndOffset || nowMs-f.lastCaughtUpMs() <= lagTimeMaxMs
 }
 
 // eligible reports whether the follower's broker may join the ISR: it is active, and the last fetch
@@ -74,7 +91,7 @@ func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs in
 			if !ledBefore {
 				f.logEndOffset, f.logStartOffset, f.brokerEpoch = -1, -1, noBrokerEpoch
 			}
-			f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch = neverMs, neverMs, -1
+			f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch, f.session = neverMs, neverMs, -1, nil
 			if s.inSync(id) {
 				f.caughtUpMs, f.lastFetchMs, f.leaderEndAtFetch = nowMs, nowMs, logEndOffset
 			}
@@ -95,6 +112,8 @@ type FollowerFetch struct {
 	// LeaderEndOffset is where the leader's log ended just before the read.
 	LeaderEndOffset int64
 	NowMs           int64
+	// Session is nil if the fetch is not incremental.
+	Session FetchSession
 }
 
 // FollowerFetched records a follower's position, which may let the high watermark advance, and
@@ -115,11 +134,12 @@ func (s *State) FollowerFetched(q FollowerFetch, asked record.LeaderEpoch, membe
 	if m, ok := members(q.Broker); ok && q.BrokerEpoch != AnyBrokerEpoch && m.Serves && m.Epoch > q.BrokerEpoch {
 		return false, s.notLeader()
 	}
+	f.caughtUpMs, f.session = f.lastCaughtUpMs(), nil
 	// A fetch at the log end offset proves that the follower is caught up now. A fetch at the
 	// previous fetch's log end offset proves that it was caught up then.
 	switch {
 	case q.FetchOffset >= q.LeaderEndOffset:
-		f.caughtUpMs = max(f.caughtUpMs, q.NowMs)
+		f.caughtUpMs, f.session = max(f.caughtUpMs, q.NowMs), q.Session
 	case f.leaderEndAtFetch >= 0 && q.FetchOffset >= f.leaderEndAtFetch:
 		f.caughtUpMs = max(f.caughtUpMs, f.lastFetchMs)
 	}
@@ -160,7 +180,7 @@ func (s *State) Followers() []FollowerView {
 	for i := range s.followers {
 		f := &s.followers[i]
 		views[i] = FollowerView{
-			Broker: f.id, LogEndOffset: f.logEndOffset, LogStartOffset: f.logStartOffset, CaughtUpMs: f.caughtUpMs, InSync: s.inSync(f.id),
+			Broker: f.id, LogEndOffset: f.logEndOffset, LogStartOffset: f.logStartOffset, CaughtUpMs: f.lastCaughtUpMs(), InSync: s.inSync(f.id),
 		}
 	}
 	return views

@@ -92,6 +92,9 @@ type ReadResult struct {
 	LeaderEpoch                                     record.LeaderEpoch
 	// Diverging is set if the fetcher's log has diverged and must be truncated.
 	Diverging *EpochEnd
+	// Settled is set if there is nothing to read, and repeating the read has the same result and no
+	// effect until the replica reports a change.
+	Settled bool
 }
 
 // Fetched is one partition of the leader's fetch response.

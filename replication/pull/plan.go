@@ -9,6 +9,7 @@ package pull
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -135,7 +136,12 @@ type Plan struct {
 	// Work queues, which may contain removed partitions: changed may need a session update, held
 	// are backing off, and offsets need ListOffsets.
 	changed, held, offsets []*part
-	throttled              int // partitions that are subject to the throttle
+	releaseMs              int64 // no backoff in held ends earlier
+
+	throttled map[Key]*part // partitions that are subject to the throttle
+	// catchingUp caches those of them outside the ISR, until catchingUpMs or the next Assign.
+	catchingUp   []*part
+	catchingUpMs int64
 
 	session  map[Key]asked
 	gone     []Key // to remove from the session
@@ -154,7 +160,7 @@ func New(s Settings) *Plan {
 	if s.Tell == nil {
 		s.Tell = func(Event) {}
 	}
-	return &Plan{settings: s, parts: map[Key]*part{}, session: map[Key]asked{}}
+	return &Plan{settings: s, parts: map[Key]*part{}, throttled: map[Key]*part{}, session: map[Key]asked{}}
 }
 
 // Len is the number of partitions.
@@ -162,6 +168,7 @@ func (p *Plan) Len() int { return len(p.parts) }
 
 // Assign adds a partition, or changes the leader epoch in which it is followed.
 func (p *Plan) Assign(a Assignment) {
+	p.catchingUpMs = 0
 	before := p.parts[a.Key]
 	if before != nil && before.LeaderEpoch == a.LeaderEpoch && before.Log == a.Log {
 		p.throttle(before, a.Throttled)
@@ -175,7 +182,7 @@ func (p *Plan) Assign(a Assignment) {
 	p.parts[a.Key] = one
 	p.throttle(one, a.Throttled)
 	one.heldUntilMs = 1 // until the next round checks that its log is ready
-	p.held = append(p.held, one)
+	p.addHeld(one)
 }
 
 // Remove ends the fetching of a partition.
@@ -188,6 +195,7 @@ func (p *Plan) Remove(k Key) {
 func (p *Plan) remove(one *part) {
 	p.throttle(one, false)
 	delete(p.parts, one.Key)
+	p.releaseMs = 0 // drop it from held
 	p.forget(one.Key)
 }
 
@@ -196,9 +204,9 @@ func (p *Plan) throttle(one *part, throttled bool) {
 		return
 	}
 	if one.Throttled = throttled; throttled {
-		p.throttled++
+		p.throttled[one.Key] = one
 	} else {
-		p.throttled--
+		delete(p.throttled, one.Key)
 	}
 }
 
@@ -233,8 +241,13 @@ func (p *Plan) forget(k Key) {
 // hold delays a partition with exponential backoff.
 func (p *Plan) hold(one *part, nowMs int64) {
 	p.postpone(one, nowMs)
-	p.held = append(p.held, one)
+	p.addHeld(one)
 	p.forget(one.Key)
+}
+
+func (p *Plan) addHeld(one *part) {
+	p.held = append(p.held, one)
+	p.releaseMs = min(p.releaseMs, one.heldUntilMs)
 }
 
 func (p *Plan) postpone(one *part, nowMs int64) {
@@ -262,7 +275,7 @@ func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
 		p.awaiting = true
 		return request, 0
 	}
-	exceeded := p.throttled > 0 && p.settings.Throttle != nil && p.settings.Throttle.Exceeded(nowMs)
+	exceeded := len(p.throttled) > 0 && p.settings.Throttle != nil && p.settings.Throttle.Exceeded(nowMs)
 	if exceeded {
 		p.holdThrottled(nowMs)
 	}
@@ -280,6 +293,9 @@ func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
 // release resumes the partitions whose backoff has ended. Their logs must be writable, because the
 // leader takes a fetch as a sign that the follower keeps up.
 func (p *Plan) release(nowMs int64) {
+	if nowMs < p.releaseMs {
+		return
+	}
 	type failure struct {
 		of  *part
 		err error
@@ -314,19 +330,20 @@ func (p *Plan) release(nowMs int64) {
 		p.change(one)
 		return true
 	})
+	p.releaseMs = math.MaxInt64
+	for _, one := range p.held {
+		p.releaseMs = min(p.releaseMs, one.heldUntilMs)
+	}
 	for _, f := range failed {
 		p.handleLogError(f.of, "truncate", f.err, nowMs)
 	}
 }
 
 func (p *Plan) untilRelease(nowMs int64) int64 {
-	until := int64(-1)
-	for _, one := range p.held {
-		if wait := one.heldUntilMs - nowMs; until < 0 || wait < until {
-			until = wait
-		}
+	if len(p.held) == 0 {
+		return -1
 	}
-	return until
+	return max(0, p.releaseMs-nowMs)
 }
 
 // throttleCheckMs is the delay for throttled partitions once the quota is exceeded.
@@ -334,10 +351,19 @@ const throttleCheckMs = 100
 
 // holdThrottled leaves out the throttled partitions whose replicas are not in sync.
 func (p *Plan) holdThrottled(nowMs int64) {
-	for _, one := range p.sorted() {
+	if nowMs >= p.catchingUpMs {
+		p.catchingUp, p.catchingUpMs = nil, nowMs+throttleCheckMs
+		for _, one := range p.throttled {
+			if !one.InSync() {
+				p.catchingUp = append(p.catchingUp, one)
+			}
+		}
+		slices.SortFunc(p.catchingUp, byKey)
+	}
+	for _, one := range p.catchingUp {
 		if one.Throttled && one.heldUntilMs == 0 && !one.InSync() {
 			one.heldUntilMs = nowMs + throttleCheckMs
-			p.held = append(p.held, one)
+			p.addHeld(one)
 			p.forget(one.Key)
 		}
 	}
@@ -349,6 +375,8 @@ func (p *Plan) sorted() []*part {
 	for _, one := range p.parts {
 		all = append(all, one)
 	}
-	slices.SortFunc(all, func(a, b *part) int { return a.Key.compare(b.Key) })
+	slices.SortFunc(all, byKey)
 	return all
 }
+
+func byKey(a, b *part) int { return a.compare(b.Key) }

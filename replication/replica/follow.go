@@ -55,11 +55,11 @@ func (r *Replica) AppendFetched(f partition.Fetched, nowMs int64) (partition.Pos
 	if err == nil && flushesFirst(config) && len(f.Batches) > 0 {
 		err = r.flushTo(r.LogEndOffset()) // the next fetch acknowledges these records
 	}
+	if moved || err != nil { // a failure may follow a partial change
+		r.changed()
+	}
 	if err != nil {
 		return partition.Position{}, r.check(err)
-	}
-	if moved {
-		r.changed()
 	}
 	return r.Position(), nil
 }

@@ -56,6 +56,7 @@ func (r *Replica) Ready(nowMs int64) error {
 	if r.log().Stopped() == nil {
 		return nil
 	}
+	defer r.changedSince(r.LogEndOffset())
 	r.writer.Lock()
 	err := r.readyLocked(nowMs)
 	r.writer.Unlock()

@@ -19,9 +19,7 @@ func (j *janitor) retain() {
 		deleted, err := r.log().Retain(j.set.options.NowMs(), r.HighWatermark())
 		if err != nil {
 			j.set.report(r, "delete old segments", err)
-			continue
-		}
-		if deleted > 0 {
+		} else if deleted > 0 {
 			r.logger().Info("deleted old segments",
 				zap.Int("segments", deleted), zap.Int64("log_start_offset", r.LogStartOffset()))
 		}

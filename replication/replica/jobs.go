@@ -84,6 +84,9 @@ func pause(ctx context.Context, ms int64) bool {
 	return clock.Sleep(ctx, clock.System(), interval(ms)) == nil
 }
 
+// LagClockMs returns the current time on the clock that measures follower lag.
+func (s *Set) LagClockMs() int64 { return s.lagClockMs(s.options.NowMs()) }
+
 // lagClockMs returns the time by which follower lag is measured, given the wall-clock time.
 func (s *Set) lagClockMs(nowMs int64) int64 {
 	if s.options.MonotonicMs != nil {

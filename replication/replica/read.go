@@ -101,6 +101,7 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 		if logEndOffset := r.log().LogEndOffset(); q.Offset < result.LogStartOffset || q.Offset > logEndOffset {
 			return result, partlog.Slice{}, &partition.OffsetOutOfRange{Requested: q.Offset, LogStartOffset: result.LogStartOffset, UpTo: logEndOffset}
 		}
+		result.Settled = q.Offset == end
 		return result, partlog.Slice{FetchOffset: q.Offset}, nil
 	}
 	slice, err := reread(r, func(l *partlog.Log) (partlog.Slice, error) { return r.readChecked(l, q, end) })
@@ -130,7 +131,7 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 	if slice.Bytes > 0 && r.throttled() {
 		r.set.LeaderThrottle.Took(int(slice.Bytes), fetch.NowMs)
 	}
-	moved, err := r.followerFetched(fetch, q.LeaderEpoch)
+	moved, inSync, err := r.followerFetched(fetch, q.LeaderEpoch)
 	if err != nil {
 		slice.Close()
 		return result, partlog.Slice{}, err
@@ -138,6 +139,8 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 	if moved {
 		r.changed()
 	}
+	// Each fetch retries an ISR expansion, or a high watermark advance that time can unblock.
+	result.Settled = result.Settled && inSync && result.HighWatermark == q.Offset
 	return result, slice, nil
 }
 
@@ -157,27 +160,29 @@ func (r *Replica) shouldThrottle(follower partition.BrokerID, nowMs int64) bool 
 	return !r.writer.state.InSync(follower)
 }
 
-// followerFetched records a fetch and reports whether delayed operations need rechecking.
-func (r *Replica) followerFetched(fetch partition.FollowerFetch, asked record.LeaderEpoch) (moved bool, err error) {
+// followerFetched records a fetch. It reports whether delayed operations need rechecking, and
+// whether the follower is in the ISR.
+func (r *Replica) followerFetched(fetch partition.FollowerFetch, asked record.LeaderEpoch) (moved, inSync bool, err error) {
 	r.writer.Lock()
 	state := r.writer.state
 	if err := r.role.Load().gone; err != nil {
 		r.writer.Unlock()
-		return false, err
+		return false, false, err
 	}
 	fetch.NowMs = r.set.lagClockMs(fetch.NowMs)
 	before := state.HighWatermark()
 	startMoved, err := state.FollowerFetched(fetch, asked, r.set.member)
 	if err != nil {
 		r.writer.Unlock()
-		return false, err
+		return false, false, err
 	}
 	proposal := state.ProposeGrowth(fetch.Broker, r.set.member, r.set.brokerEpoch())
 	r.advanceLocked(r.config.Load(), fetch.NowMs)
 	moved = state.HighWatermark() != before || startMoved
+	inSync = state.InSync(fetch.Broker)
 	r.writer.Unlock()
 	r.propose(proposal)
-	return moved, nil
+	return moved, inSync, nil
 }
 
 // Followers returns the leader's view of the other replicas. leads is false on a follower.

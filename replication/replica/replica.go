@@ -145,6 +145,7 @@ func (r *Replica) FlushesFirst() bool { return flushesFirst(r.config.Load()) }
 
 // Writable returns the error that an append for q is known to fail with, or nil.
 func (r *Replica) Writable(q partition.AppendQuery, nowMs int64) error {
+	defer r.changedSince(r.LogEndOffset())
 	r.writer.Lock()
 	err := r.mayAppendLocked(q, r.config.Load())
 	if err == nil {
@@ -165,11 +166,13 @@ func (r *Replica) mayAppendLocked(q partition.AppendQuery, config *TopicConfig) 
 type appendFunc func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error)
 
 func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int64) (partition.AppendResult, error) {
-	config := r.config.Load()
+	config, end := r.config.Load(), r.LogEndOffset()
 	result, err := r.append(q, appendTo, config, nowMs)
 	if err != nil {
+		defer r.changedSince(end)
 		return result, r.check(err)
 	}
+	defer r.changed()         // the log has grown even if the flush fails
 	if flushesFirst(config) { // for a duplicate, the original may still be unflushed
 		if err := r.flushTo(result.LastOffset + 1); err != nil {
 			return result, r.check(err)
@@ -181,7 +184,6 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 			return result, r.check(err)
 		}
 	}
-	r.changed()
 	return result, nil
 }
 
@@ -296,6 +298,14 @@ func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 func (r *Replica) changed() {
 	r.notifyCommitted()
 	r.set.options.Changed(r.serial)
+}
+
+// changedSince notifies delayed operations if the log no longer ends at logEndOffset. A failed
+// append or a reopened log can move the end.
+func (r *Replica) changedSince(logEndOffset int64) {
+	if r.LogEndOffset() != logEndOffset {
+		r.set.options.Changed(r.serial)
+	}
 }
 
 // OnCommit calls f with each new high watermark, in ascending order, on the goroutine that advanced

@@ -69,10 +69,10 @@ func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (par
 		err = do()
 	}
 	r.writer.Unlock()
+	r.changed() // a failure may follow a partial change
 	if err != nil {
 		return partition.Position{}, r.check(err)
 	}
-	r.changed()
 	return r.Position(), nil
 }
 
