@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -38,6 +39,10 @@ const maxConcurrentCloses = 64
 // closeLogs closes logs concurrently. It returns the errors by directory, and the directories that
 // need recovery at the next start because of an already reported full disk.
 func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, unclean map[*directory]bool) {
+	for _, r := range replicas {
+		r.leave(&partition.NotLeader{LeaderID: partition.NoBroker, LeaderEpoch: r.role.Load().leaderEpoch})
+	}
+	closed := s.closeByVolume(replicas)
 	var mu sync.Mutex
 	failed, unclean = map[*directory]error{}, map[*directory]bool{}
 	var wait sync.WaitGroup
@@ -46,7 +51,6 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 		room <- struct{}{}
 		s.several(&wait, func() {
 			defer func() { <-room }()
-			r.leave(&partition.NotLeader{LeaderID: partition.NoBroker, LeaderEpoch: r.role.Load().leaderEpoch})
 			note := func(err error, d *directory) {
 				if err == nil {
 					return
@@ -61,7 +65,7 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 				}
 			}
 			note(r.saveDoubt(), r.directory())
-			note(r.log().Close(), r.directory())
+			note(cmp.Or(closed[r.log()], r.log().Close()), r.directory())
 			if m := r.move.Load(); m != nil && m.dir.offlineError() == nil {
 				note(m.log.Close(), m.dir)
 			}
@@ -69,6 +73,34 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 	}
 	wait.Wait()
 	return failed, unclean
+}
+
+// closeByVolume closes the written logs of each directory that has enough of them to share their
+// syncs, and returns the results.
+func (s *Set) closeByVolume(replicas []*Replica) map[*partlog.Log]error {
+	written := map[*directory][]*partlog.Log{}
+	for _, r := range replicas {
+		if r.LogEndOffset() > 0 {
+			written[r.directory()] = append(written[r.directory()], r.log())
+		}
+	}
+	var wait sync.WaitGroup
+	errs := make([][]error, len(s.dirs))
+	for i, d := range s.dirs {
+		s.several(&wait, func() {
+			if volume := d.dir.SyncVolumeFor(len(written[d])); volume != nil {
+				errs[i] = partlog.CloseAll(written[d], volume)
+			}
+		})
+	}
+	wait.Wait()
+	closed := map[*partlog.Log]error{}
+	for i, d := range s.dirs {
+		for j, err := range errs[i] {
+			closed[written[d][j]] = err
+		}
+	}
+	return closed
 }
 
 // closeDirectory writes the checkpoints, and the clean shutdown marker if every log was opened and

@@ -19,6 +19,9 @@ import (
 // MaxBytes limits file reads. It fits a million partitions with the longest topic name.
 const MaxBytes = 512 << 20
 
+// temporarySuffix is Kafka's, so either program overwrites what the other left.
+const temporarySuffix = ".tmp"
+
 // Corrupt is the error for a malformed file.
 type Corrupt struct {
 	Path   string
@@ -48,7 +51,7 @@ func WriteFile(fsys vfs.FS, name string, content []byte) error {
 
 // replace is WriteFile without the directory sync, so a crash may restore the old contents.
 func replace(fsys vfs.FS, name string, content []byte) error {
-	temporary := name + ".tmp" // Kafka's name for it: either program overwrites what the other left
+	temporary := name + temporarySuffix
 	err := writeDurably(fsys, temporary, content)
 	if err == nil {
 		if err = fsys.Rename(temporary, name); err == nil {

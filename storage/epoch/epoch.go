@@ -202,6 +202,16 @@ func (c *Cache) SaveUnsynced(logEndOffset int64) (changed bool, err error) {
 	return c.save(logEndOffset, checkpoint.ReplaceEntries)
 }
 
+// Stage is Save in two steps and without syncs; see checkpoint.Stage. It must be the last save.
+func (c *Cache) Stage(logEndOffset int64) (commit func() error, err error) {
+	commit = func() error { return nil }
+	_, err = c.save(logEndOffset, func(fsys vfs.FS, name string, count int, appendEntry func([]byte, int) []byte) (err error) {
+		commit, err = checkpoint.Stage(fsys, name, checkpoint.AppendEntries(nil, count, appendEntry))
+		return err
+	})
+	return commit, err
+}
+
 type writeFunc func(fsys vfs.FS, name string, count int, appendEntry func(dst []byte, i int) []byte) error
 
 func (c *Cache) save(logEndOffset int64, write writeFunc) (changed bool, err error) {

@@ -75,6 +75,8 @@ type Dir struct {
 	o    Options
 	meta checkpoint.MetaProperties
 	lock io.Closer
+	// volume is open as long as the lock is held, so that it sees every write error. May be nil.
+	volume vfs.Volume
 
 	clean         bool
 	previousEpoch int64
@@ -138,6 +140,9 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	d.lock = lock
 	if err := d.load(); err != nil {
 		return nil, errors.Join(err, lock.Close())
+	}
+	if opener, ok := fsys.(vfs.VolumeOpener); ok {
+		d.volume = opener.OpenVolume(d.path)
 	}
 	return d, nil
 }
@@ -449,6 +454,9 @@ func (d *Dir) Unlock() error {
 	d.mu.Unlock()
 	if lock == nil { // already unlocked, or offline from the start
 		return nil
+	}
+	if d.volume != nil {
+		return errors.Join(d.volume.Close(), lock.Close())
 	}
 	return lock.Close()
 }

@@ -177,7 +177,7 @@ func (d *Dir) SyncCreated() error {
 		return d.usable()
 	}
 	err := d.attempt(func() error {
-		if err := d.syncPartitions(sortedPartitions(created)); err != nil {
+		if err := d.syncPartitions(d.syncTogether(sortedPartitions(created))); err != nil {
 			return err
 		}
 		return d.fs.SyncDir(d.path)

@@ -309,7 +309,10 @@ func (l *Log) failed(op string, err error) error {
 
 // Close flushes, writes the producer snapshot and closes all files. The recovery point then is the
 // end of the last batch. Closing again does nothing.
-func (l *Log) Close() error {
+func (l *Log) Close() error { return l.closeWith(l.finish) }
+
+// closeWith calls finish under both locks if the log is writable, and closes the files.
+func (l *Log) closeWith(finish func() error) error {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()
 	l.mu.Lock()
@@ -319,7 +322,7 @@ func (l *Log) Close() error {
 	}
 	err := l.writable()
 	if err == nil {
-		if err = l.finish(); err != nil {
+		if err = finish(); err != nil {
 			err = l.failed("close", err)
 		}
 	}
@@ -327,8 +330,8 @@ func (l *Log) Close() error {
 	return err
 }
 
-// finish persists all state. The caller holds both locks.
-func (l *Log) finish() error {
+// writeFinal completes the indexes and takes the producer snapshot. The caller holds both locks.
+func (l *Log) writeFinal() error {
 	if err := l.removeDoomed(true); err != nil {
 		return err
 	}
@@ -346,6 +349,15 @@ func (l *Log) finish() error {
 			l.rolled = append(l.rolled, active) // a clean start trusts its indexes
 		}
 	}
+	return nil
+}
+
+// finish persists all state. The caller holds both locks.
+func (l *Log) finish() error {
+	if err := l.writeFinal(); err != nil {
+		return err
+	}
+	end := l.end.Load()
 	f := l.collect(end)
 	var err error
 	if f.epochs, err = l.epochs.SaveUnsynced(end); err != nil {
