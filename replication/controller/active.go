@@ -87,6 +87,7 @@ func (c *Controller) activate() error {
 			return err
 		}
 	}
+	c.probeLostLeader(nowMs)
 	return nil
 }
 

@@ -77,6 +77,8 @@ type Controller struct {
 	requests   map[quorum.Token]func(quorum.Message) // callbacks for the core's replies
 	lastToken  quorum.Token
 	lastAppend int64 // ms: when this node appended last, as a leader
+	// lostLeader has refused a connection as the quorum leader, and has not responded since.
+	lostLeader *quorum.NodeID
 
 	queue   chan *task
 	calls   chan func() // network and snapshot callbacks for Run

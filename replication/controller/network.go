@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -93,7 +92,7 @@ func (n *tcpNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 				_ = conn.Close() // nothing was sent
 				return
 			}
-			if !slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) }) {
+			if !connectionRefused(err) {
 				return
 			}
 		}
@@ -103,5 +102,8 @@ func (n *tcpNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 	})
 }
 
-// refusals are the connection-refused errors; 10061 is Windows' WSAECONNREFUSED.
-var refusals = []error{syscall.ECONNREFUSED, syscall.Errno(10061)}
+// connectionRefused reports whether the peer's host refused the connection.
+func connectionRefused(err error) bool {
+	const wsaeConnRefused = syscall.Errno(10061) // Windows
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeConnRefused)
+}

@@ -36,6 +36,20 @@ func (c *Controller) probe(nowMs int64) {
 	}
 }
 
+// probeLostLeader probes the previous leader's broker on activation, if that node's controller
+// listener refused connections. The refusal stands in for the overdue heartbeat.
+func (c *Controller) probeLostLeader(nowMs int64) {
+	lost := c.lostLeader
+	if c.lostLeader = nil; lost == nil || c.options.ProbeAfterMs == 0 {
+		return
+	}
+	for _, silent := range c.machine.Silent(0, nowMs) {
+		if silent.ID == metadata.BrokerID(*lost) {
+			c.probeBroker(silent)
+		}
+	}
+}
+
 // probeBroker fences a broker if all its listeners refuse connections.
 func (c *Controller) probeBroker(silent metadata.SilentBroker) {
 	c.network.Probe(silent, func() {

@@ -74,6 +74,9 @@ func (c *Controller) work(r quorum.Ready) error {
 
 func (c *Controller) leadershipChanged(now quorum.Leadership) {
 	c.leading = now
+	if now.Role == quorum.Follower && c.lostLeader != nil && *c.lostLeader != now.LeaderID {
+		c.lostLeader = nil // its successor probes it
+	}
 	c.tell("metadata quorum", zap.Stringer("role", now.Role), zap.Int32("epoch", int32(now.Epoch)), zap.Int32("leader", int32(now.LeaderID)))
 	if now.Role != quorum.Leader || c.active != nil { // a re-elected leader activates again
 		c.deactivate()

@@ -37,14 +37,27 @@ func (c *Controller) send(e quorum.Envelope) {
 	c.network.Ask(transport.Node{ID: int32(e.To), Host: e.Address.Host, Port: int(e.Address.Port)}, req, minVersion, func(resp kmsg.Response, err error) {
 		m, err := c.answered(req, resp, err)
 		c.call(func() {
+			if err == nil && c.lostLeader != nil && *c.lostLeader == e.To {
+				c.lostLeader = nil
+			}
 			if err != nil {
 				c.log.Debug("quorum request failed", zap.Int32("to", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
-				c.core.Failed(e.To, e.ID)
+				c.requestFailed(e, err)
 			} else if err := c.core.Response(e.To, e.ID, m); err != nil {
 				c.refused.Warn("unexpected quorum response", zap.Int32("from", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 			}
 		})
 	})
+}
+
+// requestFailed passes a failed request to the core.
+func (c *Controller) requestFailed(e quorum.Envelope, err error) {
+	if !connectionRefused(err) {
+		c.core.Failed(e.To, e.ID)
+	} else if c.core.ConnectionRefused(e.To, e.ID) {
+		c.log.Info("quorum leader refuses connections", zap.Int32("leader", int32(e.To)))
+		c.lostLeader = &e.To
+	}
 }
 
 // answered converts a response or error to a core message.

@@ -259,6 +259,8 @@ func (c *Core) follow(leaderID NodeID, epoch record.LeaderEpoch, endpoints []rec
 // success in the current epoch.
 func (c *Core) checked(k Known, handle func() error) error {
 	switch {
+	case k.Error == BrokerNotAvailable: // the peer is shutting down
+		return nil
 	case k.Epoch < 0 && k.Error != NoError: // a top-level error
 		return fmt.Errorf("a request was refused: %s", k.Error)
 	case k.Epoch < c.epoch || k.Error == UnknownLeaderEpoch:

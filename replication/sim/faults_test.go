@@ -29,6 +29,7 @@ var troubles = []struct {
 	{"a process is killed", func(w *world, n *node) {
 		if n.up && w.mayEnd(n) {
 			n.crash(false)
+			w.resetConnections(n)
 			n.restart(w.between(0, 2500))
 		}
 	}},

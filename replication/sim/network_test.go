@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,6 +13,10 @@ import (
 type links struct {
 	cut         map[link]bool
 	loss, twice float64
+	rejected    map[link]bool // a firewall refuses the connections
+	punctual    bool          // no message is late
+	// observe is called for each response that a node sends. May be nil.
+	observe func(by door, request kmsg.Request, responseBytes int)
 }
 
 // link is one direction between two nodes.
@@ -19,7 +24,7 @@ type link struct{ from, to int }
 
 // delay is how long a message is under way. Some are late, and so out of order.
 func (w *world) delay() int64 {
-	if w.random.IntN(50) == 0 {
+	if !w.links.punctual && w.random.IntN(50) == 0 {
 		return w.between(0, 300)
 	}
 	return w.between(0, 3)
@@ -49,8 +54,9 @@ func (w *world) carry(l link, arrive func()) {
 
 // Errors of requests.
 var (
+	errReset    = errors.New("connection reset")
 	errTimedOut = errors.New("timed out")
-	errRefused  = errors.New("connection refused")
+	errRefused  = error(syscall.ECONNREFUSED)
 )
 
 // A door is what a request comes in by.
@@ -77,11 +83,15 @@ func (w *world) request(from int, to *node, by door, request kmsg.Request, timeo
 	key, version, wire := request.Key(), request.GetVersion(), request.AppendTo(nil)
 	there, back := link{from, to.id}, link{to.id, from}
 	arrive := func(first bool) {
-		if !to.up {
+		if !to.up || w.links.rejected[there] {
 			if first {
 				w.carry(back, func() { answer(nil, errRefused) }) // by its operating system
 			}
 			return
+		}
+		if first {
+			to.inFlight = append(slices.DeleteFunc(to.inFlight, func(r inFlight) bool { return *r.done }),
+				inFlight{&done, func() { w.carry(back, func() { answer(nil, errReset) }) }})
 		}
 		to.turn(to.life, func() {
 			arrived := kmsg.RequestForKey(key)
@@ -92,6 +102,9 @@ func (w *world) request(from int, to *node, by door, request kmsg.Request, timeo
 			to.serve(by, arrived, func(body []byte, err error) {
 				if !first {
 					return
+				}
+				if w.links.observe != nil {
+					w.links.observe(by, request, len(body))
 				}
 				w.send(back, func() {
 					if err != nil {
@@ -113,6 +126,20 @@ func (w *world) request(from int, to *node, by door, request kmsg.Request, timeo
 		w.after(w.between(0, 600), func() { w.send(there, func() { arrive(false) }) })
 	}
 	w.after(timeoutMs, func() { answer(nil, errTimedOut) })
+}
+
+// inFlight is a request that has reached a node.
+type inFlight struct {
+	done  *bool
+	reset func()
+}
+
+// resetConnections fails a node's unanswered requests, as its host does when the process is killed.
+func (w *world) resetConnections(n *node) {
+	for _, r := range n.inFlight {
+		r.reset()
+	}
+	n.inFlight = nil
 }
 
 func (w *world) node(id int32) (*node, error) {

@@ -33,6 +33,8 @@ const (
 
 const clusterID = "sim"
 
+const ruleStarts = "a node starts"
+
 // node is one node of the cluster: its disk, which outlives it, and what runs while it is up.
 type node struct {
 	*world
@@ -51,7 +53,8 @@ type node struct {
 	dirs               logdir.Dirs
 	log                *zap.Logger
 	broker             *broker // nil without that role
-	wounded            bool    // it has lost what was not flushed, and the cluster does not know yet
+	inFlight           []inFlight
+	wounded            bool // it has lost what was not flushed, and the cluster does not know yet
 }
 
 func (n *node) steadyMs() int64 { return n.world.nowMs + n.steadyAheadMs }
@@ -189,7 +192,7 @@ func (n *node) start() {
 	n.note("node %d starts", n.id)
 	if err := n.open(); err != nil {
 		if n.disk.left == nil && n.disk.trouble == [2]trouble{} {
-			n.fail("a node starts", "node %d: %v", n.id, err)
+			n.fail(ruleStarts, "node %d: %v", n.id, err)
 		}
 		n.die("cannot start: %v", err)
 		return
@@ -229,6 +232,10 @@ func (n *node) open() error {
 		Network:   quorumNetwork{n, n.life}, Background: func(work func()) { n.do(n.between(0, n.lazyMs), work) },
 		Random: n.world, NowMs: n.wallMs, MonotonicMs: n.steadyMs, Log: n.log,
 	}
+	if n.measured {
+		o.Timing.FetchMaxBytes, o.Timing.MaxIdleIntervalMs, o.SegmentBytes = 1<<20, heartbeatMs/4, 1<<30
+		o.Snapshots = controller.SnapshotPolicy{MaxNewRecordBytes: 20 << 20, RetentionBytes: 100 << 20}
+	}
 	if n.balance {
 		o.Machine.LeaderBalanceIntervalMs = 700
 	}
@@ -246,7 +253,9 @@ func (n *node) open() error {
 	if n.controller, err = controller.Open(o); err != nil {
 		return err
 	}
-	n.controller.Subscribe(func(d *metadata.Delta) { n.published(n, d.Next) })
+	if !n.measured {
+		n.controller.Subscribe(func(d *metadata.Delta) { n.published(n, d.Next) })
+	}
 	return nil
 }
 

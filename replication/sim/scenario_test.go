@@ -20,6 +20,8 @@ type scenario struct {
 	flushed bool
 	balance bool // leaders go back to preferred replicas by themselves
 	lazyMs  int64
+	// measured: metadata fetches and snapshots have production sizes, and images are not compared.
+	measured bool
 
 	loss, twice float64 // messages that are lost, requests that arrive again
 	faultsMs    int64   // how often something goes wrong, about

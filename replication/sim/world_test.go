@@ -152,8 +152,8 @@ func newWorld(seed uint64, h harm, tracing bool) *world {
 	return w
 }
 
-// live is a cluster's life: it begins, is written to and read while things go wrong, and in the end all is healed.
-func (w *world) live() {
+// boot starts the nodes and creates the topic.
+func (w *world) boot() {
 	for id := 1; id <= w.nodeCount(); id++ {
 		n := &node{world: w, id: id}
 		w.nodes = append(w.nodes, n)
@@ -163,6 +163,11 @@ func (w *world) live() {
 		n.start()
 	}
 	w.createTopic()
+}
+
+// live boots the cluster, runs clients and faults, and finally heals all faults.
+func (w *world) live() {
+	w.boot()
 	w.links.loss, w.links.twice = w.loss, w.twice
 	for id := range w.producers {
 		w.startProducer(id + 1)
