@@ -1,38 +1,180 @@
 package server
 
-import "sync/atomic"
+import (
+	"container/list"
+	"sync"
+	"sync/atomic"
+	"time"
+)
 
-// budget counts the bytes that requests and answers hold over all connections. Only frames that are arriving wait for it. They get their
-// memory by steps, so that a claimed length costs nothing, and a frame that waits for its next step keeps what it has: it is stuck. Many of
-// them could wait for each other for ever. So, when the limit is reached, a frame is given room for all of it, and need not ask again, as long
-// as those that are not stuck hold little.
+// A lane is a share of a budget with its own admission rule. Normally only laneShared is used. The
+// others keep requests flowing when stalled uploads have filled it. They admit only whole frames,
+// which never wait again, so partly received frames cannot deadlock.
+type lane uint8
+
+const (
+	laneShared      lane = iota // frames, which grow as they arrive, and responses
+	laneEstablished             // connections that recently completed a frame of similar size
+	laneNewest                  // frames that just began to wait, ahead of a backlog of stalled ones
+	laneOldest                  // the longest waiter, so that none starves
+	lanes
+)
+
+var laneEighths = [lanes]int64{laneShared: 4, laneEstablished: 1, laneNewest: 1, laneOldest: 2}
+
+const (
+	newestFor   = 3 * shedInterval // outlasts the shedding of the lane's current holders
+	newestTried = 64               // bounds the work of one release
+)
+
+// A budget limits the memory of one class of requests across all connections.
 type budget struct {
-	limit   atomic.Int64
-	used    atomic.Int64
-	stuck   atomic.Int64 // the part of used that waiting frames hold
-	waiting atomic.Int64 // frames
+	limit     atomic.Int64
+	ceiling   atomic.Int64 // for memory that cannot wait; see take
+	held      [lanes]atomic.Int64
+	contended atomic.Bool  // laneShared overflowed since shed last checked
+	waiting   atomic.Int64 // waiters.Len()
+
+	mu      sync.Mutex
+	waiters list.List // of *reservation, oldest first
 }
 
-// take adds n bytes, and reports whether the sum is bearable.
-func (b *budget) take(n int) bool { return b.used.Add(int64(n))/2 < b.limit.Load() }
+// A reservation is a claim on the memory for a whole frame.
+type reservation struct {
+	bytes       int
+	established bool
+	since       time.Time
+	granted     chan struct{} // closed once lane is set
+	lane        lane
+	waiter      *list.Element // nil once granted
+}
 
-func (b *budget) release(n int) { b.used.Add(-int64(n)) }
+func (b *budget) setLimits(limit, ceiling int64) {
+	b.limit.Store(limit)
+	b.ceiling.Store(ceiling)
+	b.wake()
+}
 
-// short reports that frames wait.
-func (b *budget) short() bool { return b.waiting.Load() > 0 }
+func (b *budget) used() (bytes int64) {
+	for l := range lanes {
+		bytes += b.held[l].Load()
+	}
+	return bytes
+}
 
-// admit takes step bytes for a frame or, when memory is short, as many as the whole of it needs. It returns how many, 0 if the frame must wait.
-func (b *budget) admit(step, whole int) int {
+func (b *budget) overdrawn() bool { return b.used() > b.limit.Load() }
+
+// take charges memory that cannot wait, and reports whether the total is below the ceiling.
+func (b *budget) take(n int) bool { return b.held[laneShared].Add(int64(n)) < b.ceiling.Load() }
+
+// tryTake charges n bytes if they fit the lane. An empty laneOldest fits any size.
+func (b *budget) tryTake(l lane, n int) bool {
 	for {
-		limit, used, n := b.limit.Load(), b.used.Load(), step
-		if used >= limit {
-			n = whole
-			if used-b.stuck.Load()+min(int64(whole), limit/4) > limit/2 {
-				return 0
-			}
+		held := b.held[l].Load()
+		if held+int64(n) > b.limit.Load()/8*laneEighths[l] && (l != laneOldest || held > 0) {
+			return false
 		}
-		if b.used.CompareAndSwap(used, used+int64(n)) {
-			return n
+		if b.held[l].CompareAndSwap(held, held+int64(n)) {
+			return true
 		}
+	}
+}
+
+// release returns bytes to laneShared.
+func (b *budget) release(n int) {
+	b.held[laneShared].Add(-int64(n))
+	b.wake()
+}
+
+func (b *budget) wake() {
+	if b.waiting.Load() > 0 {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.grantLocked()
+	}
+}
+
+// reserve queues a reservation, which may be granted at once. The caller must cancel it eventually.
+func (b *budget) reserve(bytes int, established bool) *reservation {
+	r := &reservation{bytes: bytes, established: established, since: time.Now(), granted: make(chan struct{})}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.waiter = b.waiters.PushBack(r)
+	b.waiting.Add(1)
+	b.grantLocked()
+	return r
+}
+
+// cancel withdraws a waiting reservation or releases a granted one.
+func (b *budget) cancel(r *reservation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.waiter != nil {
+		b.dequeueLocked(r)
+	} else {
+		b.held[r.lane].Add(-int64(r.bytes))
+	}
+	b.grantLocked()
+}
+
+// grantLocked hands out free memory:
+//
+//  1. From the front of the queue, in order, until a waiter does not fit.
+//  2. From the back, to each waiter that fits a lane it is entitled to.
+func (b *budget) grantLocked() {
+	for e := b.waiters.Front(); e != nil; e = b.waiters.Front() {
+		if r := e.Value.(*reservation); !b.tryGrantLocked(r, laneShared) && !b.tryGrantLocked(r, laneOldest) {
+			break
+		}
+	}
+	now := time.Now()
+	for e, tried := b.waiters.Back(), 0; e != nil && tried < newestTried; tried++ {
+		r := e.Value.(*reservation)
+		e = e.Prev()
+		if b.tryGrantLocked(r, laneShared) || r.established && b.tryGrantLocked(r, laneEstablished) {
+			continue
+		}
+		if now.Sub(r.since) < newestFor {
+			b.tryGrantLocked(r, laneNewest)
+		}
+	}
+}
+
+func (b *budget) tryGrantLocked(r *reservation, l lane) bool {
+	if !b.tryTake(l, r.bytes) {
+		return false
+	}
+	b.dequeueLocked(r)
+	r.lane = l
+	close(r.granted)
+	return true
+}
+
+func (b *budget) dequeueLocked(r *reservation) {
+	b.waiters.Remove(r.waiter)
+	b.waiting.Add(-1)
+	r.waiter = nil
+}
+
+// largeFrame is the length above which a frame is charged to the budget for large requests.
+const largeFrame = 2 << 20
+
+// divideMemory splits Limits.QueuedBytes between the classes, so that neither large uploads nor
+// unauthenticated clients can delay ordinary requests.
+func (s *Server) divideMemory(total int64) {
+	total = min(total, 1<<60)
+	s.budget.setLimits(total/2, 2*total)
+	s.large.setLimits(total/16*7, total)
+	s.preLogin.setLimits(total/16, total)
+}
+
+func (c *Conn) budgetFor(frameLength int) *budget {
+	switch {
+	case c.awaitsLogin():
+		return &c.server.preLogin
+	case frameLength > largeFrame:
+		return &c.server.large
+	default:
+		return &c.server.budget
 	}
 }

@@ -34,12 +34,7 @@ type Conn struct {
 	frameCap    atomic.Int64 // bytes; beside Limits.FrameBytes; 0 for none
 	client      atomic.Pointer[ClientSoftware]
 
-	// arriving is for shed: where a frame that has not arrived whole has its memory from, nil if it is small or waits for more, and the bytes
-	// ever read.
-	arriving struct {
-		from  atomic.Pointer[budget]
-		bytes atomic.Int64
-	}
+	upload upload
 	// taken is for shed and Shutdown: bytes of answers ever written.
 	taken atomic.Int64
 
@@ -121,7 +116,9 @@ func (c *Conn) serve() {
 	if c.login.timeout > 0 {
 		defer time.AfterFunc(c.login.timeout, c.closeUnlessLoggedIn).Stop()
 	}
-	c.close(c.readLoop())
+	if c.handshake() {
+		c.close(c.readLoop())
+	}
 	c.queue.Lock()
 	for c.queue.writing {
 		c.queue.changed.Wait()
@@ -294,7 +291,11 @@ func (c *Conn) ready(r *Request) {
 	r.state = stateReady
 	r.owed = r.response.inMemory()
 	c.queue.owed += r.owed
-	c.server.budget.take(r.owed)
+	b := &c.server.budget
+	b.take(r.owed)
+	if b.overdrawn() {
+		c.server.startShedding(b)
+	}
 }
 
 // complete takes the reply of a Pending.
@@ -356,10 +357,7 @@ func (q *queue) pop() *Request {
 // drop forgets a request whose connection is closed; finishDropped does what must not be done under the lock. The queue is locked. The
 // frame is left to the garbage collector: with a Pending somebody may still read it.
 func (r *Request) drop() {
-	if r.charged > 0 {
-		r.budget().release(r.charged)
-		r.charged = 0
-	}
+	r.releaseMemory()
 	r.frame = nil
 	if r.owed > 0 {
 		r.Conn.queue.owed -= r.owed

@@ -147,7 +147,7 @@ func TestServer_LargeFrameGrowsWithWhatArrives(t *testing.T) {
 		c := dial()
 		c.Write(requestBytes(1, string(make([]byte, 90<<20)))[:100_000])
 		synctest.Wait()
-		if used := s.large.used.Load(); used == 0 || used > growth*100_000+readBufferBytes {
+		if used := s.large.used(); used == 0 || used > growth*100_000+readBufferBytes {
 			t.Errorf("%d bytes are taken for 100000 that arrived", used)
 		}
 	})
@@ -247,7 +247,7 @@ func TestServer_ClientThatNeverReads(t *testing.T) {
 		good.send(1, "")
 		good.receive()
 		synctest.Wait()
-		if used := s.budget.used.Load(); used != 0 {
+		if used := s.budget.used(); used != 0 {
 			t.Errorf("%d bytes of the budget are still taken", used)
 		}
 	})
@@ -306,7 +306,7 @@ func TestServer_QueuedBytesBound(t *testing.T) {
 		pendings <- func() { p.Complete(answer(r, "")) }
 		return Later(p)
 	})
-	onPipe(t, d, Limits{QueuedBytes: 100_000}, func(t *testing.T, s *Server, dial func() client) {
+	onPipe(t, d, Limits{QueuedBytes: 400_000}, func(t *testing.T, s *Server, dial func() client) {
 		body := string(make([]byte, 60_000))
 		clients := []client{dial(), dial(), dial(), dial()}
 		for _, c := range clients {
@@ -314,18 +314,17 @@ func TestServer_QueuedBytesBound(t *testing.T) {
 			synctest.Wait()
 		}
 		if n := len(pendings); n != 2 {
-			t.Fatalf("%d requests were read, want 2: the second passes the bound", n)
+			t.Fatalf("%d requests were read, want 2: one in laneShared, one in laneOldest", n)
 		}
 		for range clients {
 			(<-pendings)()
-			time.Sleep(longestWait) // fake time
 			synctest.Wait()
 		}
 		for _, c := range clients {
 			go c.expect(1, "")
 		}
 		synctest.Wait()
-		if used := s.budget.used.Load(); used != 0 {
+		if used := s.budget.used(); used != 0 {
 			t.Errorf("%d bytes of the budget are still taken", used)
 		}
 	})

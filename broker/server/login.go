@@ -1,7 +1,11 @@
 package server
 
 import (
+	"crypto/tls"
 	"errors"
+	"fmt"
+	"io"
+	"syscall"
 	"time"
 )
 
@@ -32,7 +36,36 @@ func (c *Conn) ExpectToken(key int16) { c.login.token, c.login.tokenKey = true, 
 func (c *Conn) CloseAfterReply() { c.login.finished = true }
 
 func (c *Conn) closeUnlessLoggedIn() {
-	if c.frameCap.Load() != 0 {
+	if c.awaitsLogin() {
 		c.close(errLoginTimeout)
 	}
+}
+
+func (c *Conn) awaitsLogin() bool { return c.frameCap.Load() != 0 }
+
+// handshakeTimeout equals the longest connection setup that Kafka's clients allow by default.
+const handshakeTimeout = 30 * time.Second
+
+var errHandshakeTimeout = errors.New("the TLS handshake timed out")
+
+// handshake completes the TLS handshake, if there is one. On failure it closes the connection.
+func (c *Conn) handshake() (ok bool) {
+	encrypted, isTLS := c.socket.(*tls.Conn)
+	if !isTLS {
+		return true
+	}
+	if c.server.draining.Load() { // Drain may have missed this connection
+		c.drain()
+	}
+	timeout := min(handshakeTimeout, c.server.limits.Load().IdleTimeout)
+	defer time.AfterFunc(timeout, func() { c.close(errHandshakeTimeout) }).Stop()
+	switch err := encrypted.Handshake(); {
+	case err == nil:
+		return true
+	case c.server.draining.Load(), errors.Is(err, io.EOF), errors.As(err, new(syscall.Errno)):
+		c.close(nil)
+	default:
+		c.close(fmt.Errorf("the TLS handshake failed: %w", err))
+	}
+	return false
 }

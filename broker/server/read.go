@@ -1,14 +1,11 @@
 package server
 
 import (
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"syscall"
 	"time"
 
 	"sluice/protocol/frame"
@@ -111,9 +108,9 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if err := c.awaitUnmuted(); err != nil { // before the frame takes memory
 		return nil, err
 	}
-	r := &Request{Conn: c, size: frame.LengthBytes + length}
+	r := &Request{Conn: c, size: frame.LengthBytes + length, budget: c.budgetFor(length)}
 	err = c.readFrame(r, length)
-	c.arriving.from.Store(nil)
+	c.upload.end()
 	if err == nil {
 		err = c.awaitUnmuted() // a response may have muted the connection meanwhile
 	}
@@ -196,39 +193,33 @@ func (c *Conn) readFrame(r *Request, length int) error {
 }
 
 // growFrame makes room for more of a frame of which have bytes have arrived. What is large is not copied again: it has room for all of the frame.
-func (c *Conn) growFrame(r *Request, length, have int) (err error) {
+func (c *Conn) growFrame(r *Request, length, have int) error {
 	step, whole := max(growth*have, readBufferBytes, min(c.reader.usual, trustedBytes)), capacity(length)
 	if step = capacity(step); step > min(whole, largeFrame) {
 		step = whole
 	}
-	from, taken := r.budget(), step
-	if length <= readBufferBytes { // costs next to nothing: heartbeats go on when memory is short
-		from.take(step)
-	} else {
-		if taken = from.admit(step, whole); taken == 0 {
-			if taken, err = c.awaitMemory(r, step, whole); err != nil {
-				return err
-			}
-		}
-		c.arriving.from.Store(from)
-	}
 	old, held := r.frame, r.charged
-	r.frame, r.charged = NewBuffer(taken), taken
+	switch {
+	case length <= readBufferBytes: // never waits, so heartbeats continue when memory is short
+		r.budget.take(step)
+		r.charged = step
+	case r.budget.tryTake(laneShared, step):
+		r.charged = step
+		c.upload.begin(r.budget, length)
+	default:
+		if err := c.awaitMemory(r, length); err != nil {
+			return err
+		}
+		r.charged, step = 0, whole
+		c.upload.begin(r.budget, length)
+	}
+	r.frame = NewBuffer(step)
 	if old != nil {
 		r.frame.B = append(r.frame.B, old.B...)
 		old.Free()
-		from.release(held)
+		r.budget.release(held)
 	}
 	return nil
-}
-
-// disconnected is why nothing more can be read: the client is gone, unless it and this broker did not come to terms about TLS.
-func (c *Conn) disconnected(err error) error {
-	encrypted, ok := c.socket.(*tls.Conn)
-	if !ok || encrypted.ConnectionState().HandshakeComplete || errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.As(err, new(syscall.Errno)) {
-		return errDisconnected
-	}
-	return errors.New("the TLS handshake failed: " + err.Error()) // not wrapped: a network error within would count as a client that went away
 }
 
 // fill reads at least one byte into the buffer. A caller asks for less than readBufferBytes.
@@ -253,7 +244,6 @@ func (c *Conn) read(p []byte) (int, error) {
 		n, err := c.receive(p)
 		if n > 0 {
 			r.activeAt = time.Now()
-			c.arriving.bytes.Add(int64(n))
 			c.stats.bytesIn.Add(int64(n))
 			return n, nil
 		}
@@ -261,7 +251,7 @@ func (c *Conn) read(p []byte) (int, error) {
 			continue
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
-			return 0, c.disconnected(err)
+			return 0, errDisconnected
 		}
 		if c.server.draining.Load() {
 			return 0, errDraining

@@ -20,10 +20,12 @@ type Request struct {
 	ReceivedAt time.Time // when the last byte of the frame had arrived
 	Token      bool      // the frame had no header; see Conn.ExpectToken
 
-	frame   *Buffer // under Body; nil once released
-	charged int     // bytes of the budget that the request holds until the reply is made
-	size    int     // of the frame
-	kind    replyKind
+	frame    *Buffer // under Body; nil once released
+	budget   *budget
+	reserved *reservation // set if the frame did not fit laneShared
+	charged  int          // bytes of the budget that the request holds until the reply is made
+	size     int          // of the frame
+	kind     replyKind
 
 	// Below: guarded by Conn.queue.
 	next       *Request
@@ -61,27 +63,25 @@ func (r *Request) Release() {
 // goroutine in which Dispatch runs.
 func (r *Request) Charge(n int) bool {
 	r.charged += n
-	return r.budget().take(n)
+	return r.budget.take(n)
 }
 
-// largeFrame is the length beyond which a frame does not keep others waiting for memory.
-const largeFrame = 2 << 20
-
-// budget is what the request is charged to.
-func (r *Request) budget() *budget {
-	if r.size > frame.LengthBytes+largeFrame {
-		return &r.Conn.server.large
+// releaseMemory returns what the request holds to its budget.
+func (r *Request) releaseMemory() {
+	if r.charged > 0 {
+		r.budget.release(r.charged)
+		r.charged = 0
 	}
-	return &r.Conn.server.budget
+	if r.reserved != nil {
+		r.budget.cancel(r.reserved)
+		r.reserved = nil
+	}
 }
 
 // recycle gives the frame back. The caller is the only one to touch the frame: the reader before the request is queued, or whoever
 // holds Conn.queue afterwards.
 func (r *Request) recycle() {
-	if r.charged > 0 {
-		r.budget().release(r.charged)
-		r.charged = 0
-	}
+	r.releaseMemory()
 	if r.frame != nil {
 		r.frame.Free()
 		r.Body = nil

@@ -112,8 +112,9 @@ type Server struct {
 	endings    *zap.Logger // why connections end; loses lines beyond endingsPerSecond
 	observer   Observer
 	limits     atomic.Pointer[Limits]
-	budget     budget // of all but large requests
-	large      budget
+	budget     budget // ordinary requests and all responses
+	large      budget // requests above largeFrame
+	preLogin   budget // requests of unauthenticated clients
 	shedding   atomic.Bool
 	admission  admission
 	throttleIP func(ip string) time.Duration
@@ -170,8 +171,7 @@ func New(o Options) *Server {
 func (s *Server) SetLimits(l Limits) {
 	limits := l.withDefaults()
 	s.limits.Store(limits)
-	s.budget.limit.Store(limits.QueuedBytes)
-	s.large.limit.Store(limits.QueuedBytes / 2)
+	s.divideMemory(limits.QueuedBytes)
 	s.admission.limitsChanged()
 	s.makeRoom()
 }

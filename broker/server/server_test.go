@@ -430,7 +430,7 @@ func TestServer_DoneIsCalledForDroppedAnswers(t *testing.T) {
 	if calls[0] != 1 || calls[1] != 1 || calls[2] != 2 {
 		t.Errorf("Done calls: %v, want one for each response", calls)
 	}
-	if used := s.budget.used.Load(); used != 0 {
+	if used := s.budget.used(); used != 0 {
 		t.Errorf("%d bytes of the budget are still taken", used)
 	}
 }

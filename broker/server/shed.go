@@ -2,98 +2,117 @@ package server
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 )
 
-// A client that sends half a large frame and no more holds its memory until it counts as idle, and so does one that does not read a large
-// answer. A few of them could use up the budget and make everybody else wait for ten minutes. So, while others wait for memory, frames that
-// arrive too slowly are given up, and answers that are taken too slowly.
+// A client that stops in the middle of a frame, or does not read its responses, would hold memory
+// until the idle timeout. While a budget is contended, the server sheds such connections.
 const (
 	shedInterval = time.Second
-	shedBytes    = 64 << 10 // by which a frame or what is taken of answers must grow in an interval, while others wait
+	shedBytes    = 64 << 10 // the least progress per interval
+	// uploadIntervals raises that minimum for a large frame, which must be on course to arrive
+	// within the clients' default request timeout.
+	uploadIntervals = 30
 )
 
 var (
-	errSlowFrame  = errors.New("its request arrives too slowly while others wait for memory (queued.max.request.bytes)")
-	errSlowReader = errors.New("it takes its answers too slowly while others wait for memory (queued.max.request.bytes)")
+	errSlowFrame  = errors.New("request upload stalled while memory is short (queued.max.request.bytes)")
+	errSlowReader = errors.New("client reads responses too slowly while memory is short (queued.max.request.bytes)")
 )
 
-// How long a frame waits before it asks for memory again: at first, and at most. Whoever frees memory need not know who waits.
-const (
-	shortestWait = 2 * time.Millisecond
-	longestWait  = 128 * time.Millisecond
-)
+// upload describes to shed the frame that a connection is receiving.
+type upload struct {
+	budget atomic.Pointer[budget] // nil if there is no frame, or it is small or waits for memory
+	serial atomic.Int64           // changes whenever a frame gets memory
+	length atomic.Int64
+}
 
-// awaitMemory is admit for a frame that has to wait. The error says why the connection ends meanwhile.
-func (c *Conn) awaitMemory(r *Request, step, whole int) (taken int, err error) {
-	s, b := c.server, r.budget()
-	held := int64(r.charged)
-	b.waiting.Add(1)
-	b.stuck.Add(held)
-	defer func() {
-		b.stuck.Add(-held)
-		b.waiting.Add(-1)
-	}()
-	c.arriving.from.Store(nil)
+func (u *upload) begin(b *budget, length int) {
+	u.serial.Add(1)
+	u.length.Store(int64(length))
+	u.budget.Store(b)
+}
+
+func (u *upload) end() { u.budget.Store(nil) }
+
+// awaitMemory blocks until r has a reservation for its whole frame.
+func (c *Conn) awaitMemory(r *Request, length int) error {
+	c.upload.end()
+	c.server.startShedding(r.budget)
+	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.usual)
+	select {
+	case <-r.reserved.granted:
+		c.reader.activeAt = time.Now()
+		return nil
+	case <-c.server.stop:
+		return errDraining
+	case <-c.ctx.Done():
+		return errDisconnected
+	}
+}
+
+// startShedding marks b as contended and ensures that shed runs.
+func (s *Server) startShedding(b *budget) {
+	b.contended.Store(true)
 	if s.shedding.CompareAndSwap(false, true) {
 		s.wait.Go(s.shed)
 	}
-	for wait := shortestWait; taken == 0; wait = min(2*wait, longestWait) {
-		if !s.pause(wait) {
-			return 0, errDraining
-		}
-		if c.ctx.Err() != nil {
-			return 0, errDisconnected
-		}
-		taken = b.admit(step, whole)
-	}
-	c.arriving.bytes.Add(shedBytes) // it was not the client that was slow
-	c.reader.activeAt = time.Now()
-	return taken, nil
 }
 
-// memoryIsShort reports that frames wait for memory.
-func (s *Server) memoryIsShort() bool { return s.budget.short() || s.large.short() }
+// progress is a connection's state at one instant.
+type progress struct {
+	uploadingTo               *budget
+	serial, bytesIn, bytesOut int64
+	backlogged                bool // holds more than shedBytes of responses
+}
 
-// shed runs while memory is short and closes the connections that hold some and do not get on.
+func (c *Conn) progress() progress {
+	c.queue.Lock()
+	defer c.queue.Unlock()
+	return progress{c.upload.budget.Load(), c.upload.serial.Load(), c.stats.bytesIn.Load(), c.taken.Load(), c.queue.owed > shedBytes}
+}
+
+// shed closes stalled connections once per interval, until no budget is contended.
 func (s *Server) shed() {
+	budgets := [...]*budget{&s.budget, &s.large, &s.preLogin}
 	for {
-		arriving, leaving := map[*Conn]int64{}, map[*Conn]int64{}
+		before := map[*Conn]progress{}
 		s.eachConn(func(c *Conn) {
-			if c.arriving.from.Load() != nil {
-				arriving[c] = c.arriving.bytes.Load()
-			}
-			if c.owed() > shedBytes {
-				leaving[c] = c.taken.Load()
+			if p := c.progress(); p.uploadingTo != nil || p.backlogged {
+				before[c] = p
 			}
 		})
 		if !s.pause(shedInterval) {
-			return // the server stops, and nobody waits any longer
-		}
-		if s.memoryIsShort() {
-			for c, was := range arriving {
-				if from := c.arriving.from.Load(); from != nil && from.short() && c.arriving.bytes.Load()-was < shedBytes {
-					c.close(errSlowFrame)
-				}
-			}
-			for c, was := range leaving {
-				if s.budget.short() && c.owed() > shedBytes && c.taken.Load()-was < shedBytes {
-					c.close(errSlowReader)
-				}
-			}
-			continue
-		}
-		s.shedding.Store(false)
-		// Whoever began to wait before the line above has left the work to this goroutine.
-		if !s.memoryIsShort() || !s.shedding.CompareAndSwap(false, true) {
 			return
+		}
+		contended := map[*budget]bool{}
+		for _, b := range budgets {
+			if b.contended.Swap(false) || b.waiting.Load() > 0 || b == &s.budget && b.overdrawn() {
+				contended[b] = true
+			}
+		}
+		if len(contended) == 0 {
+			break
+		}
+		for c, was := range before {
+			c.closeIfStalled(was, contended)
+		}
+	}
+	s.shedding.Store(false)
+	for _, b := range budgets {
+		if b.contended.Load() { // by a caller that still saw this goroutine running
+			s.startShedding(b)
 		}
 	}
 }
 
-// owed are the bytes of answers that the connection holds.
-func (c *Conn) owed() int {
-	c.queue.Lock()
-	defer c.queue.Unlock()
-	return c.queue.owed
+func (c *Conn) closeIfStalled(was progress, contended map[*budget]bool) {
+	switch now := c.progress(); {
+	case contended[now.uploadingTo] && now.serial == was.serial &&
+		now.bytesIn-was.bytesIn < max(shedBytes, c.upload.length.Load()/uploadIntervals):
+		c.close(errSlowFrame)
+	case contended[&c.server.budget] && was.backlogged && now.backlogged && now.bytesOut-was.bytesOut < shedBytes:
+		c.close(errSlowReader)
+	}
 }

@@ -11,11 +11,11 @@ import (
 
 // Half frames that use up the memory are given up once others need it; one that gets on is not.
 func TestShed_SlowFramesGiveWay(t *testing.T) {
-	onPipe(t, echo, Limits{QueuedBytes: 4 << 20}, func(t *testing.T, s *Server, dial func() client) {
+	onPipe(t, echo, Limits{QueuedBytes: 17 << 20}, func(t *testing.T, s *Server, dial func() client) {
 		half := make([]byte, 300_000)
 		binary.BigEndian.PutUint32(half, 2<<20)
 		var slow []client
-		for s.budget.used.Load() < s.budget.limit.Load() {
+		for range 2 {
 			c := dial()
 			go c.Write(half)
 			synctest.Wait()
@@ -37,12 +37,13 @@ func TestShed_SlowFramesGiveWay(t *testing.T) {
 			}
 		}()
 		start := time.Now()
-		body := string(make([]byte, 50_000))
+		body := string(make([]byte, 500_000))
 		go large.send(1, body)
 		large.expect(1, body)
 		if took := time.Since(start); took > 2*shedInterval {
 			t.Errorf("a request waited %v for memory", took)
 		}
+		time.Sleep(2 * shedInterval)
 		synctest.Wait()
 		if n := s.Connections(); n != 3 {
 			t.Errorf("%d connections are left, want those that send whole requests and the one that gets on", n)
@@ -65,8 +66,8 @@ func TestShed_HalfLargeFramesKeepToTheLimit(t *testing.T) {
 		other := dial()
 		body := string(make([]byte, 1_500_000))
 		round := int32(0)
-		for ; s.large.short(); round++ {
-			if used := s.budget.used.Load() + s.large.used.Load(); used > limit {
+		for ; s.large.waiting.Load() > 0; round++ {
+			if used := s.budget.used() + s.large.used(); used > limit {
 				t.Fatalf("%d bytes are held", used)
 			}
 			start := time.Now()
@@ -115,9 +116,9 @@ func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 		}
 		return echo(r)
 	})
-	onPipe(t, d, Limits{QueuedBytes: 4 << 20}, func(t *testing.T, s *Server, dial func() client) {
+	onPipe(t, d, Limits{QueuedBytes: 17 << 20}, func(t *testing.T, s *Server, dial func() client) {
 		var slow []client
-		for s.budget.used.Load() < s.budget.limit.Load() {
+		for range 2 {
 			c := dial()
 			c.send(1, "large")
 			synctest.Wait()
@@ -137,12 +138,13 @@ func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 		}()
 		other := dial()
 		start := time.Now()
-		body := string(make([]byte, 50_000))
+		body := string(make([]byte, 500_000))
 		go other.send(1, body)
 		other.expect(1, body)
 		if took := time.Since(start); took > 2*shedInterval {
 			t.Errorf("a request waited %v for memory", took)
 		}
+		time.Sleep(2 * shedInterval)
 		synctest.Wait()
 		if n := s.Connections(); n != 2 {
 			t.Errorf("%d connections are left, want the one that sent a request and the one that reads", n)

@@ -40,7 +40,7 @@ func TestMute_HoldsNoMemoryAndEndsAtIdleTimeout(t *testing.T) {
 		c.send(1, "100h")
 		go c.Write(requestBytes(2, string(make([]byte, 1<<20))))
 		synctest.Wait()
-		if used := s.budget.used.Load(); used != 0 {
+		if used := s.budget.used(); used != 0 {
 			t.Errorf("a muted connection holds %d bytes", used)
 		}
 		c.expectClosed()

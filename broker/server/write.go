@@ -37,6 +37,9 @@ type writer struct {
 
 // flushDue reports that answers should not wait for those of the next request.
 func (c *Conn) flushDue() bool {
+	if c.awaitsLogin() || c.server.budget.overdrawn() {
+		return true
+	}
 	q := &c.queue
 	q.Lock()
 	defer q.Unlock()

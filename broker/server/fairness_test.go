@@ -1,0 +1,128 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func (s *Server) memoryHeld() int64 { return s.budget.used() + s.large.used() + s.preLogin.used() }
+
+// stall opens connections that announce a frame and send only its first bytes.
+func stall(dial func() client, connections, announced, sent int) {
+	part := make([]byte, sent)
+	binary.BigEndian.PutUint32(part, uint32(announced))
+	for range connections {
+		go dial().Write(part)
+	}
+	synctest.Wait()
+}
+
+// roundTrip returns the fake time that a request of the given size takes.
+func (c client) roundTrip(size int) time.Duration {
+	c.t.Helper()
+	start := time.Now()
+	c.send(1, string(make([]byte, size)))
+	c.expect(1, "")
+	synctest.Wait()
+	return time.Since(start)
+}
+
+var acknowledging = dispatcherFunc(func(r *Request) Reply {
+	r.Conn.LoggedIn()
+	return Now(answer(r, ""))
+})
+
+func TestV33_StalledUploadsDoNotDelayOthers(t *testing.T) {
+	const limit = 96 << 20
+	for name, test := range map[string]struct{ connections, announced, sent, request int }{
+		"many":  {2000, 1 << 20, 300_000, 500_000},
+		"large": {60, 16 << 20, 3_000_000, 3_000_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onPipe(t, acknowledging, Limits{QueuedBytes: limit}, func(t *testing.T, s *Server, dial func() client) {
+				established := dial()
+				established.roundTrip(test.request)
+				stall(dial, test.connections, test.announced, test.sent)
+				for round := range 10 {
+					if held := s.memoryHeld(); held > limit {
+						t.Fatalf("round %d: %d bytes held", round, held)
+					}
+					if waited := established.roundTrip(test.request); waited > 0 {
+						t.Errorf("round %d: an established client waited %v", round, waited)
+					}
+					if waited := dial().roundTrip(test.request); waited > 2*shedInterval || round > 5 && waited > 0 {
+						t.Errorf("round %d: a new client waited %v", round, waited)
+					}
+					time.Sleep(shedInterval) // fake time
+				}
+				s.eachConn(func(c *Conn) { c.close(nil) })
+				synctest.Wait()
+				if held := s.memoryHeld(); held != 0 {
+					t.Errorf("%d bytes leaked", held)
+				}
+			})
+		})
+	}
+}
+
+// onListener is onPipe for a listener with its own settings.
+func onListener(t *testing.T, l ListenerConfig, limits Limits, f func(t *testing.T, s *Server, dial func() client)) {
+	synctest.Test(t, func(t *testing.T) {
+		ends := newPipeListener()
+		l.Listeners = []net.Listener{ends}
+		s := New(Options{Dispatcher: acknowledging, Limits: limits, Listeners: []ListenerConfig{l}})
+		s.Serve()
+		defer func() { _ = s.Shutdown(context.Background()) }()
+		f(t, s, func() client { return client{t, ends.dial()} })
+	})
+}
+
+func TestV32_UnfinishedLoginsHaveTheirOwnBudget(t *testing.T) {
+	const limit = 32 << 20
+	sasl := ListenerConfig{PreLoginFrameBytes: 512 << 10, LoginTimeout: 30 * time.Second}
+	onListener(t, sasl, Limits{QueuedBytes: limit}, func(t *testing.T, s *Server, dial func() client) {
+		stall(dial, 2000, 512<<10, 500_000)
+		if held := s.memoryHeld(); held > limit/16 {
+			t.Errorf("unauthenticated clients hold %d bytes", held)
+		}
+		c := dial()
+		if waited := c.roundTrip(100) + c.roundTrip(1<<20); waited > 0 {
+			t.Errorf("a login and a request waited %v", waited)
+		}
+		time.Sleep(sasl.LoginTimeout) // fake time
+		synctest.Wait()
+		if open, held := s.Connections(), s.memoryHeld(); open != 1 || held != 0 {
+			t.Errorf("after the deadline: %d connections, %d bytes", open, held)
+		}
+	})
+}
+
+func TestTLS_HandshakeDeadline(t *testing.T) {
+	onListener(t, ListenerConfig{TLS: &tls.Config{}}, Limits{}, func(t *testing.T, _ *Server, dial func() client) {
+		start := time.Now()
+		dial().expectClosed()
+		if open := time.Since(start); open != handshakeTimeout {
+			t.Errorf("closed after %v of fake time", open)
+		}
+	})
+}
+
+// Small requests never wait for memory, so their responses alone must trigger shedding.
+func TestShed_UnreadResponsesOverdrawTheBudget(t *testing.T) {
+	const limit = 4 << 20
+	d := dispatcherFunc(func(r *Request) Reply { return Now(answer(r, string(make([]byte, 200_000)))) })
+	onPipe(t, d, Limits{QueuedBytes: limit}, func(t *testing.T, s *Server, dial func() client) {
+		for range 100 {
+			dial().send(1, "")
+		}
+		time.Sleep(3 * shedInterval) // fake time
+		if held := s.memoryHeld(); held > limit {
+			t.Errorf("%d bytes held", held)
+		}
+	})
+}
