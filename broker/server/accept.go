@@ -35,7 +35,7 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 		}
 		switch s.admission.admit(&l.config, ip, s) {
 		case admitted:
-		case tooManyOfAddress:
+		case addressLimitReached:
 			s.observer.ConnectionRefused(l.config.Name)
 			s.log.Debug("too many connections from one address", zap.String("listener", l.config.Name), zap.String("address", ip))
 			socket.Close()
@@ -51,12 +51,12 @@ func (s *Server) acceptLoop(l *listener, bound net.Listener) {
 		}
 		s.start(l, socket, ip)
 		if l.config.InterBroker {
-			s.makeRoom()
+			s.evictExcess()
 		}
 	}
 }
 
-// pause waits, and is false when the server stops meanwhile.
+// pause sleeps for d. It returns false if the server stops first.
 func (s *Server) pause(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -71,7 +71,7 @@ func (s *Server) pause(d time.Duration) bool {
 // start serves one accepted socket.
 func (s *Server) start(l *listener, socket net.Conn, ip string) {
 	if tcp, ok := socket.(*net.TCPConn); ok && l.config.SendBufferBytes > 0 {
-		tcp.SetWriteBuffer(l.config.SendBufferBytes) // failing, the system's own size stays
+		tcp.SetWriteBuffer(l.config.SendBufferBytes) // best effort
 	}
 	if l.config.TLS != nil {
 		socket = tls.Server(socket, l.config.TLS)

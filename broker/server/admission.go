@@ -9,24 +9,26 @@ import (
 	"go.uber.org/zap"
 )
 
-// admission counts connections. Beyond the bound of a listener or that over all the acceptors wait, each with the socket it has accepted, and
-// further clients queue in the system's backlog; beyond the bound of its address a connection is closed; beyond the creation rate the
-// acceptors slow down. Clients cannot lock other brokers out: for those the bound over all makes room. All as in Apache Kafka.
+// admission enforces connection limits as Kafka does:
+//   - At a listener's or the broker's limit, acceptors block and clients wait in the backlog.
+//   - At an address's limit, the new connection is closed.
+//   - Above a creation rate, acceptors slow down.
+//   - The inter-broker listener is exempt from broker-wide limits.
 type admission struct {
 	mu          sync.Mutex
 	changed     sync.Cond
 	total       int
 	perListener map[string]int
 	perIP       map[string]int
-	toldAt      time.Time            // that clients wait
-	nextAt      map[string]time.Time // when the next connection may be created, under a creation rate; by listener, and over all under ""
+	warnedAt    time.Time            // of the last warning about the limit
+	nextAt      map[string]time.Time // earliest next connection by listener; "" is broker-wide
 }
 
 type verdict int
 
 const (
 	admitted verdict = iota
-	tooManyOfAddress
+	addressLimitReached
 	stopped
 )
 
@@ -35,7 +37,8 @@ func (a *admission) init() {
 	a.perListener, a.perIP, a.nextAt = map[string]int{}, map[string]int{}, map[string]time.Time{}
 }
 
-// admit waits until one more connection may exist and counts it, unless its address has its share or the server stops.
+// admit blocks until a connection slot is free and takes it, unless the address is at its limit or
+// the server stops.
 func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -45,7 +48,7 @@ func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 		}
 		limits := s.limits.Load()
 		if limit := limits.connectionsFrom(ip); limit >= 0 && a.perIP[ip] >= limit {
-			return tooManyOfAddress
+			return addressLimitReached
 		}
 		if below(a.perListener[l.Name], limits.Listeners[l.Name].Connections) && (l.InterBroker || below(a.total, limits.Connections)) {
 			a.total++
@@ -53,22 +56,22 @@ func (a *admission) admit(l *ListenerConfig, ip string, s *Server) verdict {
 			a.perIP[ip]++
 			return admitted
 		}
-		if now := time.Now(); now.Sub(a.toldAt) > tellWaitingEvery {
-			a.toldAt = now
-			s.log.Warn("as many connections are open as there may be, and further clients wait: see max.connections, and how many files the process may open (ulimit -n)",
+		if now := time.Now(); now.Sub(a.warnedAt) > limitWarningInterval {
+			a.warnedAt = now
+			s.log.Warn("connection limit reached; new clients wait (see max.connections and ulimit -n)",
 				zap.String("listener", l.Name), zap.Int("connections", a.total))
 		}
 		a.changed.Wait()
 	}
 }
 
-// tellWaitingEvery is how often the log says that clients wait for a connection.
-const tellWaitingEvery = time.Minute
+// limitWarningInterval rate-limits the warning that clients are waiting.
+const limitWarningInterval = time.Minute
 
-// below reports whether there may be one more than n. A limit of 0 is none, a negative one allows nothing.
+// below reports whether n is under limit. 0 is unlimited, and a negative limit allows nothing.
 func below(n, limit int) bool { return limit == 0 || n < limit }
 
-// connectionsFrom is how many connections one address may have; -1 for no bound.
+// connectionsFrom returns the connection limit of an address, or -1 if it has none.
 func (l *Limits) connectionsFrom(ip string) int {
 	if own, ok := l.ConnectionsPerIPOverrides[ip]; ok {
 		return max(own, 0)
@@ -96,22 +99,22 @@ func (a *admission) limitsChanged() {
 	a.changed.Broadcast()
 }
 
-// creationBurst is how many connections may come at once after a quiet time, in seconds of the rate.
+// creationBurst is how much unused creation rate can accumulate.
 const creationBurst = time.Second
 
-// creationDelay books one connection creation and says how long it must wait. The rate over all does not slow other brokers down.
+// creationDelay counts a new connection and returns how long it must wait.
 func (a *admission) creationDelay(l *ListenerConfig, now time.Time, limits *Limits) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delay := a.book(l.Name, now, limits.Listeners[l.Name].ConnectionCreationPerSecond)
+	delay := a.reserveCreation(l.Name, now, limits.Listeners[l.Name].ConnectionCreationPerSecond)
 	if !l.InterBroker {
-		delay = max(delay, a.book("", now, limits.ConnectionCreationPerSecond))
+		delay = max(delay, a.reserveCreation("", now, limits.ConnectionCreationPerSecond))
 	}
 	return delay
 }
 
-// book is creationDelay for one rate.
-func (a *admission) book(rate string, now time.Time, perSecond int) time.Duration {
+// reserveCreation is creationDelay for one rate.
+func (a *admission) reserveCreation(rate string, now time.Time, perSecond int) time.Duration {
 	if perSecond <= 0 {
 		return 0
 	}
@@ -123,11 +126,11 @@ func (a *admission) book(rate string, now time.Time, perSecond int) time.Duratio
 	return a.nextAt[rate].Sub(now)
 }
 
-var errMakesRoom = errors.New("it makes room: there are more connections than max.connections, and it was used least recently")
+var errEvicted = errors.New("evicted as least recently used (max.connections)")
 
-// makeRoom closes as many connections as there are above the bound over all, because another broker has come in or the bound was lowered. Those
-// that were answered last stay, and those of other brokers.
-func (s *Server) makeRoom() {
+// evictExcess closes the least recently used client connections above the broker-wide limit. An
+// inter-broker connection or a lowered limit can cause that excess.
+func (s *Server) evictExcess() {
 	limit := s.limits.Load().Connections
 	if limit == 0 || s.Connections() <= limit {
 		return
@@ -150,11 +153,11 @@ func (s *Server) makeRoom() {
 	})
 	slices.SortFunc(candidates, func(a, b candidate) int { return a.used.Compare(b.used) })
 	for _, c := range candidates[:min(max(excess, 0), len(candidates))] {
-		c.conn.close(errMakesRoom)
+		c.conn.close(errEvicted)
 	}
 }
 
-// lastUse is when the connection was last answered, or opened.
+// lastUse returns the time of the last response, or of the accept.
 func (c *Conn) lastUse() (at time.Time, closed bool) {
 	c.queue.Lock()
 	defer c.queue.Unlock()

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Beyond the bound of its address a connection is closed; the others go on, and a freed place can be taken again.
+// A connection above its address's limit is closed. Others continue, and a freed slot is reused.
 func TestV33_ConnectionsPerAddress(t *testing.T) {
 	s, address := startTCP(t, echo, Limits{ConnectionsPerIP: 3})
 	var open []client
@@ -37,7 +37,7 @@ func TestV33_ConnectionsPerAddress(t *testing.T) {
 	c.expect(1, "x")
 }
 
-// Beyond the bound over all, new connections wait until one ends.
+// At the broker-wide limit, new connections wait until one closes.
 func TestServer_MaxConnections(t *testing.T) {
 	onPipe(t, echo, Limits{Connections: 2}, func(t *testing.T, s *Server, dial func() client) {
 		first, _ := dial(), dial()
@@ -78,7 +78,7 @@ func onTwoListeners(t *testing.T, limits Limits, f func(t *testing.T, s *Server,
 	})
 }
 
-// Clients that take all connections do not lock other brokers out: the one that was used least recently makes room.
+// Clients cannot lock out other brokers: the least recently used connection is evicted.
 func TestServer_MaxConnectionsAndOtherBrokers(t *testing.T) {
 	for name, limit := range map[string]int{"two": 2, "none": -1} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestServer_MaxConnectionsAndOtherBrokers(t *testing.T) {
 	}
 }
 
-// A listener has bounds of its own, and a bound that is lowered closes what is above it.
+// A listener has its own limit, and lowering a limit closes the excess.
 func TestServer_ConnectionsOfAListener(t *testing.T) {
 	onTwoListeners(t, Limits{Connections: 5, Listeners: map[string]ListenerLimits{"CLIENTS": {Connections: 3}}}, func(t *testing.T, s *Server, dialClient, dialBroker func() client) {
 		var open []client
@@ -140,7 +140,7 @@ func TestServer_ConnectionsOfAListener(t *testing.T) {
 	})
 }
 
-// The creation rate over all does not slow other brokers down; that of their listener does.
+// Only its own creation rate applies to the inter-broker listener.
 func TestServer_ConnectionCreationRateOfAListener(t *testing.T) {
 	limits := Limits{ConnectionCreationPerSecond: 1, Listeners: map[string]ListenerLimits{"BROKERS": {ConnectionCreationPerSecond: 10}}}
 	onTwoListeners(t, limits, func(t *testing.T, s *Server, dialClient, dialBroker func() client) {

@@ -29,10 +29,10 @@ func NewBuffer(size int) *Buffer {
 	return &Buffer{B: make([]byte, 0, 1<<class)}
 }
 
-// classOf is the smallest class with room for size bytes.
+// classOf returns the smallest size class that holds size bytes.
 func classOf(size int) int { return max(bits.Len(uint(max(size, 1)-1)), smallestClass) }
 
-// capacity is how much room NewBuffer makes for size bytes.
+// capacity returns the capacity of NewBuffer(size).
 func capacity(size int) int {
 	if class := classOf(size); class <= largestClass {
 		return 1 << class
@@ -40,7 +40,7 @@ func capacity(size int) int {
 	return size
 }
 
-// Free gives the buffer to whoever asks next. Nobody may use it, or a slice of it, afterwards.
+// Free returns the buffer to the pool. Neither it nor a slice of it may be used afterwards.
 func (b *Buffer) Free() {
 	class := bits.Len(uint(cap(b.B))) - 1 // rounded down: append may have grown it to any size
 	if class < smallestClass || class > largestClass {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Connections have the send buffer that their listener is configured with; Linux doubles it for its own needs.
+// Connections get the listener's send buffer size, which Linux doubles.
 func TestServer_SendBuffer(t *testing.T) {
 	const configured, doubled = 40_000, 80_000
 	for _, test := range []struct {

@@ -1,10 +1,13 @@
-// Package server accepts connections and moves Kafka frames: it reads requests, hands them to a Dispatcher in order, and writes the
-// replies in the same order, within bounds. It knows no single API.
+// Package server accepts connections, reads Kafka request frames, passes them to a Dispatcher and
+// writes the responses. It has no knowledge of individual APIs.
 //
-// One goroutine per connection reads and dispatches. It also writes the answers that are ready, as long as it is their turn, so that a
-// plain request costs no hand-over between goroutines. Whoever completes an answer later writes it, if it is small and the socket takes it
-// without waiting; otherwise a goroutine of its own does, which ends with the last answer that is ready: a connection that waits, for a client
-// or for an answer, has one goroutine.
+// Invariants: a connection's requests are dispatched, and its responses written, in order. Frames
+// and unsent responses are charged to a memory budget.
+//
+// Concurrency: one reader goroutine per connection reads, dispatches and writes immediate
+// responses, so a simple request needs no handoff. The goroutine that completes a Pending writes it
+// inline if it is small and the write does not block. Otherwise a temporary writer goroutine runs
+// until no response is ready. queue.writing ensures a single writer.
 package server
 
 import (
@@ -20,7 +23,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// readBufferBytes is what a connection holds at most while it waits for the rest of a small frame, or for a large one to begin.
+// readBufferBytes is the largest read buffer that a connection holds while it waits for input.
 const readBufferBytes = 4 << 10
 
 // Conn is one client connection.
@@ -31,24 +34,22 @@ type Conn struct {
 	socket      net.Conn
 	ctx         context.Context
 	cancel      context.CancelFunc
-	frameCap    atomic.Int64 // bytes; beside Limits.FrameBytes; 0 for none
+	frameCap    atomic.Int64 // the frame limit before login; 0 afterwards
 	client      atomic.Pointer[ClientSoftware]
 
 	upload upload
-	// taken is for shed and Shutdown: bytes of answers ever written.
-	taken atomic.Int64
 
 	mutedUntil atomic.Int64 // nanoseconds after stats.openedAt; 0 if never muted
 
-	stats   connStats
-	login   login
-	reader  reader
-	writer  writer
-	offerer offerer
-	queue   queue
+	stats        connStats
+	login        login
+	reader       reader
+	writer       writer
+	directWriter directWriter
+	queue        queue
 }
 
-// ClientSoftware is what a client says it is.
+// ClientSoftware is the name and version that a client reports in ApiVersions.
 type ClientSoftware struct{ Name, Version string }
 
 // queue holds the requests whose replies are not written yet, in order.
@@ -56,11 +57,11 @@ type queue struct {
 	sync.Mutex
 	changed     sync.Cond // a reply was written, the writer ended or the connection was closed
 	first, last *Request
-	count       int       // requests in the list, and those the writer has taken out and not finished
-	owed        int       // bytes of answers in memory
-	writing     bool      // a goroutine writes; only it takes requests out, and it looks again before it ends
-	closed      bool      // nothing is added any more
-	sentAt      time.Time // when an answer was last written, or the connection opened
+	count       int       // requests in the list or being written
+	unsentBytes int       // bytes of responses in memory
+	writing     bool      // a writer is active; it alone dequeues, and rechecks before it exits
+	closed      bool      // no further request is queued
+	sentAt      time.Time // of the last write, or of the accept
 }
 
 func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
@@ -72,7 +73,7 @@ func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.queue.changed.L = &c.queue
 	c.reader.init(socket)
-	c.offerer.init(socket)
+	c.directWriter.init(socket)
 	return c
 }
 
@@ -88,8 +89,8 @@ func (c *Conn) LocalAddr() net.Addr { return c.socket.LocalAddr() }
 // RemoteAddr is the client's end of the connection.
 func (c *Conn) RemoteAddr() net.Addr { return c.socket.RemoteAddr() }
 
-// ServerName is the name of this broker that the client asked for in its TLS handshake: a DNS name, no address. Empty without TLS, or when
-// the client named none. It is called while a request is served, so after the handshake.
+// ServerName returns the TLS server name (SNI) that the client requested, or "". Call it only while
+// serving a request.
 func (c *Conn) ServerName() string {
 	if encrypted, ok := c.socket.(*tls.Conn); ok {
 		return encrypted.ConnectionState().ServerName
@@ -97,7 +98,7 @@ func (c *Conn) ServerName() string {
 	return ""
 }
 
-// ClientSoftware is what SetClientSoftware was last told, or empty.
+// ClientSoftware returns the value given to SetClientSoftware, or the zero value.
 func (c *Conn) ClientSoftware() ClientSoftware {
 	if client := c.client.Load(); client != nil {
 		return *client
@@ -105,13 +106,13 @@ func (c *Conn) ClientSoftware() ClientSoftware {
 	return ClientSoftware{}
 }
 
-// SetClientSoftware notes what the client says it is.
+// SetClientSoftware records the client's reported name and version.
 func (c *Conn) SetClientSoftware(s ClientSoftware) { c.client.Store(&s) }
 
-// LoggedIn lifts the listener's cap on frames of clients that have not shown who they are.
+// LoggedIn lifts the frame limit and the deadline for unauthenticated clients.
 func (c *Conn) LoggedIn() { c.frameCap.Store(0) }
 
-// serve runs the connection to its end.
+// serve runs the connection until it is closed and its writer has exited.
 func (c *Conn) serve() {
 	if c.login.timeout > 0 {
 		defer time.AfterFunc(c.login.timeout, c.closeUnlessLoggedIn).Stop()
@@ -126,43 +127,45 @@ func (c *Conn) serve() {
 	c.queue.Unlock()
 }
 
-// turnMost is how long a connection may work on requests that arrived together before others have their turn. The scheduler alone would let hundreds of such
-// connections have ten milliseconds each before a client that asks for one thing.
-const turnMost = 500 * time.Microsecond
+// timeSlice is how long a connection may process pipelined requests before yielding. The Go
+// scheduler alone would give each of hundreds of busy connections 10 ms.
+const timeSlice = 500 * time.Microsecond
 
-// readLoop reads and dispatches until the connection is to be closed, and says why; nil when there is nothing to say.
+// readLoop reads and dispatches requests. It returns the reason to close, or nil if there is
+// nothing to log.
 func (c *Conn) readLoop() (reason error) {
-	var turn time.Time // when it began to work without a pause
+	var sliceStart time.Time // start of the current time slice
 	for {
-		if !c.awaitRoom() {
+		if !c.awaitCapacity() {
 			return nil
 		}
 		r, err := c.nextRequest()
 		if err != nil {
 			return c.readEnded(err)
 		}
-		if turn.IsZero() {
-			turn = r.ReceivedAt
+		if sliceStart.IsZero() {
+			sliceStart = r.ReceivedAt
 		}
 		c.handle(r)
 		if c.login.finished {
 			return c.readEnded(errDraining)
 		}
-		// Answers of requests that arrived together leave together.
+		// Batch the responses to pipelined requests.
 		more := c.reader.frameBuffered()
 		if !more || c.flushDue() {
 			c.flush()
 		}
 		if !more {
-			turn = time.Time{}
-		} else if time.Since(turn) > turnMost {
+			sliceStart = time.Time{}
+		} else if time.Since(sliceStart) > timeSlice {
 			runtime.Gosched()
-			turn = time.Time{}
+			sliceStart = time.Time{}
 		}
 	}
 }
 
-// readEnded turns the end of reading into the reason to close. What was read before is answered first, unless the client is gone.
+// readEnded handles a read error. Unless the client disconnected, it waits until the outstanding
+// responses are written.
 func (c *Conn) readEnded(err error) (reason error) {
 	q := &c.queue
 	switch err {
@@ -177,7 +180,7 @@ func (c *Conn) readEnded(err error) (reason error) {
 		}
 		return nil
 	}
-	// The end takes its turn behind the replies that are still owed.
+	// Queue the close behind the outstanding responses.
 	q.Lock()
 	q.push(&Request{Conn: c, kind: replyHangup, reason: err, state: stateReady})
 	q.Unlock()
@@ -185,18 +188,19 @@ func (c *Conn) readEnded(err error) (reason error) {
 	q.Lock()
 	defer q.Unlock()
 	for !q.closed {
-		c.awaitAnswer()
+		c.awaitWrite()
 	}
 	return nil
 }
 
-// awaitRoom waits until the connection may have one more request in flight, and is false when it is closed.
-func (c *Conn) awaitRoom() bool {
+// awaitCapacity blocks until the in-flight limits allow another request. It returns false if the
+// connection is closed.
+func (c *Conn) awaitCapacity() bool {
 	limits := c.server.limits.Load()
 	q := &c.queue
 	q.Lock()
 	defer q.Unlock()
-	for (q.count >= limits.InFlight || q.owed >= limits.ResponseBytesPerConnection) && !q.closed {
+	for (q.count >= limits.InFlight || q.unsentBytes >= limits.ResponseBytesPerConnection) && !q.closed {
 		if q.writable() {
 			q.writing = true
 			q.Unlock()
@@ -204,29 +208,29 @@ func (c *Conn) awaitRoom() bool {
 			q.Lock()
 			continue
 		}
-		c.awaitAnswer()
+		c.awaitWrite()
 	}
 	return !q.closed
 }
 
-var errNothingToDo = errors.New("it has sent all that it may, and no answer was due for a long time (connections.max.idle.ms)")
+var errPausedTooLong = errors.New("no response completed while reading was paused (connections.max.idle.ms)")
 
-// awaitAnswer waits until answers are written or the connection is closed. Nobody reads meanwhile, and so nobody would learn that the client is gone: when
-// there is no answer to write for the idle time, the connection ends. The queue is locked.
-func (c *Conn) awaitAnswer() {
+// awaitWrite blocks until a response is written or the connection closes. A disconnect goes
+// unnoticed meanwhile, so the idle timeout bounds the wait. The caller holds the queue lock.
+func (c *Conn) awaitWrite() {
 	alarm := time.AfterFunc(c.server.limits.Load().IdleTimeout, func() {
 		c.queue.Lock()
 		writing := c.queue.writing
 		c.queue.Unlock()
 		if !writing {
-			c.close(errNothingToDo)
+			c.close(errPausedTooLong)
 		}
 	})
 	defer alarm.Stop()
 	c.queue.changed.Wait()
 }
 
-// handle dispatches one request and queues what became of it.
+// handle dispatches one request and queues its reply.
 func (c *Conn) handle(r *Request) {
 	reply := c.dispatch(r)
 	now := time.Now()
@@ -236,7 +240,7 @@ func (c *Conn) handle(r *Request) {
 	early := r.state == stateCompletedEarly
 	switch {
 	case reply.kind == replyLater && early:
-		// complete has left kind and response.
+		// complete has already set kind and response.
 	case reply.kind == replyLater:
 		r.state = stateWaiting
 	default:
@@ -246,7 +250,7 @@ func (c *Conn) handle(r *Request) {
 		}
 		r.kind, r.reason = reply.kind, reply.reason
 		if r.kind == replyHangup && r.reason == nil {
-			r.reason = hangup("no reply was made")
+			r.reason = hangup("the dispatcher returned no reply")
 		}
 		r.response = reply.response
 	}
@@ -265,7 +269,7 @@ func (c *Conn) handle(r *Request) {
 	if r.kind == replyNone && q.first == nil {
 		r.state = stateGone
 		q.Unlock()
-		r.over(now)
+		r.observe(now)
 		return
 	}
 	c.ready(r)
@@ -273,32 +277,32 @@ func (c *Conn) handle(r *Request) {
 	q.Unlock()
 }
 
-// dispatch calls the dispatcher and turns a panic into a hang-up: a fault in serving one client must not end the others.
+// dispatch calls the dispatcher. A panic closes only this connection.
 func (c *Conn) dispatch(r *Request) (reply Reply) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			c.server.log.Error("panic while serving a request", zap.Any("panic", fault), zap.Int16("api", r.Header.Key),
 				zap.Int16("version", r.Header.Version), zap.Stringer("remote", c.RemoteAddr()), zap.Stack("stack"))
-			r.frame = nil // left to the garbage collector: who knows what still uses it
+			r.frame = nil // not pooled: the handler may still reference it
 			reply = Hangup("internal error")
 		}
 	}()
 	return c.server.dispatcher.Dispatch(r)
 }
 
-// ready marks r to be written and charges its answer. The queue is locked.
+// ready marks r as writable and charges its response. The caller holds the queue lock.
 func (c *Conn) ready(r *Request) {
 	r.state = stateReady
-	r.owed = r.response.inMemory()
-	c.queue.owed += r.owed
+	r.unsentBytes = r.response.inMemory()
+	c.queue.unsentBytes += r.unsentBytes
 	b := &c.server.budget
-	b.take(r.owed)
+	b.take(r.unsentBytes)
 	if b.overdrawn() {
 		c.server.startShedding(b)
 	}
 }
 
-// complete takes the reply of a Pending.
+// complete stores the reply of a Pending and starts a writer if needed.
 func (r *Request) complete(kind replyKind, response Response, reason error) {
 	c := r.Conn
 	q := &c.queue
@@ -313,14 +317,14 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 		r.recycle()
 		c.ready(r)
 		start := q.writable()
-		atOnce := start && c.writesAtOnce(q.first)
+		inline := start && c.canWriteInline(q.first)
 		if start {
 			q.writing = true
 		}
 		q.Unlock()
 		switch {
-		case atOnce:
-			c.writeAtOnce()
+		case inline:
+			c.writeInline()
 		case start:
 			go c.writeReady()
 		}
@@ -330,7 +334,7 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 	}
 }
 
-// writable reports that the next answer can be written and nobody does it yet.
+// writable reports whether the next response is ready and no writer is active.
 func (q *queue) writable() bool {
 	return !q.writing && !q.closed && q.first != nil && q.first.state == stateReady
 }
@@ -354,15 +358,15 @@ func (q *queue) pop() *Request {
 	return r
 }
 
-// drop forgets a request whose connection is closed; finishDropped does what must not be done under the lock. The queue is locked. The
-// frame is left to the garbage collector: with a Pending somebody may still read it.
+// drop discards a request of a closed connection. The caller holds the queue lock, and calls
+// finishDropped after unlocking. The frame is not pooled, since a Pending may still read it.
 func (r *Request) drop() {
 	r.releaseMemory()
 	r.frame = nil
-	if r.owed > 0 {
-		r.Conn.queue.owed -= r.owed
-		r.Conn.server.budget.release(r.owed)
-		r.owed = 0
+	if r.unsentBytes > 0 {
+		r.Conn.queue.unsentBytes -= r.unsentBytes
+		r.Conn.server.budget.release(r.unsentBytes)
+		r.unsentBytes = 0
 	}
 	if r.state == stateWaiting {
 		r.completed = time.Now()
@@ -372,12 +376,12 @@ func (r *Request) drop() {
 
 func (r *Request) finishDropped() {
 	r.response.finish()
-	r.over(time.Now())
+	r.observe(time.Now())
 }
 
-// over reports that the request is done with.
-func (r *Request) over(now time.Time) {
-	if r.frameless() {
+// observe reports a finished request to the Observer.
+func (r *Request) observe(now time.Time) {
+	if r.isCloseMarker() {
 		return
 	}
 	r.Conn.server.observer.RequestFinished(r.Header.Key, Timing{
@@ -388,10 +392,10 @@ func (r *Request) over(now time.Time) {
 	})
 }
 
-// frameless is true of the mark that readEnded leaves in the queue.
-func (r *Request) frameless() bool { return r.size == 0 }
+// isCloseMarker reports whether r is the close marker that readEnded queues.
+func (r *Request) isCloseMarker() bool { return r.size == 0 }
 
-// close ends the connection, once; what is not written yet is dropped. The reason goes to the log unless it is nil.
+// close closes the connection, drops unsent responses and logs a non-nil reason. It is idempotent.
 func (c *Conn) close(reason error) {
 	q := &c.queue
 	q.Lock()
@@ -421,11 +425,11 @@ func (c *Conn) close(reason error) {
 	if errors.Is(reason, errIdle) {
 		level = zap.DebugLevel
 	}
-	if entry := c.server.endings.Check(level, "closing a connection"); entry != nil {
+	if entry := c.server.closeLog.Check(level, "closing a connection"); entry != nil {
 		entry.Write(zap.String("reason", reason.Error()), zap.String("listener", c.listener), zap.Stringer("remote", c.RemoteAddr()),
 			zap.String("software", c.ClientSoftware().Name))
 	}
 }
 
 // drain makes the reader stop between two requests.
-func (c *Conn) drain() { c.socket.SetReadDeadline(longAgo) }
+func (c *Conn) drain() { c.socket.SetReadDeadline(expiredDeadline) }

@@ -49,7 +49,7 @@ func onPipe(t *testing.T, d Dispatcher, limits Limits, f func(t *testing.T, s *S
 	})
 }
 
-// V33: lengths that no client sends, and what other protocols say first, close the connection at once; nobody else notices.
+// V33: an invalid length or another protocol closes only that connection.
 func TestV33_ForeignBytes(t *testing.T) {
 	_, address := startTCP(t, echo, Limits{})
 	good := dial(t, address)
@@ -77,7 +77,7 @@ func TestV33_ForeignBytes(t *testing.T) {
 	}
 }
 
-// Requests that came before a frame that cannot be are answered before the connection is closed, those that wait included.
+// Requests before a malformed frame get their responses, including pending ones, before the close.
 func TestServer_AnswersBeforeABadFrame(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply {
 		if string(r.Body) == "later" {
@@ -106,7 +106,7 @@ type recordingConn struct {
 func (r *recordingConn) Write(b []byte) (int, error) { return r.sent.Write(b) }
 func (r *recordingConn) Read([]byte) (int, error)    { return 0, io.EOF }
 
-// V33: 2000 sockets that send half a frame and fall silent cost about as much as idle ones, and others are served as ever.
+// V33: 2000 stalled partial frames cost about as much as idle connections.
 func TestV33_HalfFramesCostLittle(t *testing.T) {
 	const sockets = 2000
 	raiseFileLimit(t, 2*sockets+200)
@@ -194,7 +194,7 @@ func TestServer_WaitingForAnAnswerIsNotIdle(t *testing.T) {
 	})
 }
 
-// A client that goes away while the server does not read, and whose answers are far off, does not keep its connection until they come.
+// A client that disconnects while reading is paused is closed at the idle timeout.
 func TestServer_GoneBehindAFullQueue(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply {
 		p := r.Pending()
@@ -222,8 +222,7 @@ func TestServer_GoneBehindAFullQueue(t *testing.T) {
 	}
 }
 
-// A client that never reads costs its own connection only: it is not read beyond the bounds, and cut off when nothing was taken for the
-// write timeout.
+// A client that never reads is paused at the limits and closed at the write timeout.
 func TestServer_ClientThatNeverReads(t *testing.T) {
 	var dispatched atomic.Int64
 	d := dispatcherFunc(func(r *Request) Reply {
@@ -253,7 +252,7 @@ func TestServer_ClientThatNeverReads(t *testing.T) {
 	})
 }
 
-// A slow client that takes some bytes now and then is not cut off in the middle of a large answer.
+// A slow reader that makes progress is not closed during a large response.
 func TestServer_SlowReaderIsServed(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply { return Now(answer(r, string(make([]byte, 1<<20)))) })
 	onPipe(t, d, Limits{WriteTimeout: time.Minute, IdleTimeout: time.Hour}, func(t *testing.T, s *Server, dial func() client) {
@@ -272,7 +271,7 @@ func TestServer_SlowReaderIsServed(t *testing.T) {
 	})
 }
 
-// No more requests of a connection are in flight than the bound says; the next is read when one is answered.
+// Reading pauses at the in-flight limit and resumes after a response.
 func TestServer_InFlightBound(t *testing.T) {
 	pendings := make(chan func(), 100)
 	d := dispatcherFunc(func(r *Request) Reply {
@@ -298,7 +297,7 @@ func TestServer_InFlightBound(t *testing.T) {
 	})
 }
 
-// When requests in memory reach the bound over all connections, none is read until some are answered.
+// When the memory budget is used up, reading pauses until requests complete.
 func TestServer_QueuedBytesBound(t *testing.T) {
 	pendings := make(chan func(), 100)
 	d := dispatcherFunc(func(r *Request) Reply {
@@ -361,7 +360,7 @@ func TestServer_ThrottleMutesTheConnection(t *testing.T) {
 	})
 }
 
-// A stop lets what is in flight be answered, takes nothing new, and cuts off what does not end in time.
+// Shutdown completes requests in flight, accepts no new ones and closes the rest at its deadline.
 func TestServer_Shutdown(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply {
 		wait, _ := strconv.Atoi(string(r.Body))
@@ -399,7 +398,7 @@ func TestServer_Shutdown(t *testing.T) {
 	}
 }
 
-// A stop does not wait for a client that does not take its answers, but for one that takes them slowly.
+// Shutdown waits for a slow reader, but not for a stalled one.
 func TestServer_ShutdownWithoutAReader(t *testing.T) {
 	d := dispatcherFunc(func(r *Request) Reply { return Now(answer(r, string(make([]byte, 5<<20)))) })
 	onPipe(t, d, Limits{}, func(t *testing.T, s *Server, dial func() client) {
@@ -414,7 +413,7 @@ func TestServer_ShutdownWithoutAReader(t *testing.T) {
 		go func() { stopped <- s.Shutdown(ctx) }()
 		size := int64(frame.LengthBytes + 4 + 5<<20)
 		for range 5 {
-			time.Sleep(partingInterval * 3 / 4) // fake time
+			time.Sleep(shutdownWriteTimeout * 3 / 4) // fake time
 			n, err := io.CopyN(io.Discard, slow, size/5)
 			if err != nil {
 				t.Fatalf("the slow reader was cut off after %v, %d bytes into a part: %v", time.Since(start), n, err)
@@ -424,13 +423,13 @@ func TestServer_ShutdownWithoutAReader(t *testing.T) {
 		if err := <-stopped; err != nil {
 			t.Errorf("shutdown says %v", err)
 		}
-		if took := time.Since(start); took > 4*partingInterval {
+		if took := time.Since(start); took > 4*shutdownWriteTimeout {
 			t.Errorf("the stop took %v", took)
 		}
 	})
 }
 
-// A second server on the same address is told so in words.
+// Binding a used address returns AddressInUse.
 func TestServer_AddressInUse(t *testing.T) {
 	_, address := startTCP(t, echo, Limits{})
 	s := New(Options{Dispatcher: echo, Listeners: []ListenerConfig{{Name: "EXTERNAL", Addresses: []string{"127.0.0.1:0", address}}}})
@@ -441,7 +440,7 @@ func TestServer_AddressInUse(t *testing.T) {
 	}
 }
 
-// A server that gives its addresses back refuses connections until it listens again. Whoever has asked the system for a port keeps it.
+// After Release, connections are refused until Listen. Ephemeral ports stay bound.
 func TestServer_Release(t *testing.T) {
 	network := new(memnet.Network)
 	s := New(Options{Dispatcher: echo, Listen: network.Listen, Listeners: []ListenerConfig{
@@ -517,7 +516,7 @@ func TestServer_PreLoginFrameCap(t *testing.T) {
 	c.expect(2, "")
 }
 
-// A peer that comes again and again with nonsense does not fill the disk with our log.
+// Close reasons are sampled, so a misbehaving peer cannot flood the log.
 func TestClose_LogsFewReasonsASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.InfoLevel)
@@ -525,7 +524,7 @@ func TestClose_LogsFewReasonsASecond(t *testing.T) {
 		s := New(Options{Dispatcher: echo, Log: zap.New(core), Listeners: []ListenerConfig{{Name: "PIPE", Listeners: []net.Listener{ends}}}})
 		s.Serve()
 		attack := func() {
-			for range 3 * endingsPerSecond {
+			for range 3 * closeLogsPerSecond {
 				c := ends.dial()
 				c.Write([]byte("GET / HTTP/1.1\r\n\r\n"))
 				c.Close()
@@ -533,13 +532,13 @@ func TestClose_LogsFewReasonsASecond(t *testing.T) {
 			synctest.Wait()
 		}
 		attack()
-		if n := logs.FilterMessage("closing a connection").Len(); n != endingsPerSecond {
-			t.Errorf("%d lines, want %d", n, endingsPerSecond)
+		if n := logs.FilterMessage("closing a connection").Len(); n != closeLogsPerSecond {
+			t.Errorf("%d lines, want %d", n, closeLogsPerSecond)
 		}
 		time.Sleep(2 * time.Second) // of the bubble
 		attack()
-		if n := logs.FilterMessage("closing a connection").Len(); n != 2*endingsPerSecond {
-			t.Errorf("%d lines after a pause, want %d", n, 2*endingsPerSecond)
+		if n := logs.FilterMessage("closing a connection").Len(); n != 2*closeLogsPerSecond {
+			t.Errorf("%d lines after a pause, want %d", n, 2*closeLogsPerSecond)
 		}
 		if err := s.Shutdown(context.Background()); err != nil {
 			t.Error(err)

@@ -11,40 +11,38 @@ import (
 	"sluice/protocol/frame"
 )
 
-// firstStep is how much of a large frame must have arrived before more than the read buffer is spent on it, and growth by how much the
-// memory may run ahead of what has arrived, up to largeFrame; but a frame may have room from the start for as much as the frame before it filled,
-// up to trustedBytes. A claimed length costs nothing.
+// A frame's buffer grows with the bytes received, so a declared length alone costs no memory.
 const (
-	firstStep    = readBufferBytes - frame.LengthBytes
-	growth       = 8
-	trustedBytes = 1 << 20
+	firstStep    = readBufferBytes - frame.LengthBytes // received before the first allocation
+	growth       = 8                                   // ratio of allocated to received bytes
+	trustedBytes = 1 << 20                             // allocated at once if recent frames were as large
 )
 
-// burstBytes is read at once where that much may be waiting.
+// burstBytes is the read size when the socket probably has more data.
 const burstBytes = 64 << 10
 
-// armedFor is the part of a timeout by which a deadline may come late, so that it is not set anew for each read or write.
-const armedFor = 16
+// A deadline may fire late by 1/deadlineSlack of its timeout, so that it is not reset for every call.
+const deadlineSlack = 16
 
 var (
 	errIdle         = errors.New("idle")
-	errDraining     = errors.New("the broker stops")
-	errDisconnected = errors.New("the client is gone")
+	errDraining     = errors.New("the broker is shutting down")
+	errDisconnected = errors.New("the client disconnected")
 
-	longAgo = time.Unix(1, 0)
+	expiredDeadline = time.Unix(1, 0)
 )
 
 // reader is the part of a Conn that only its reader goroutine touches.
 type reader struct {
-	held     *Buffer // under buffer
-	buffer   []byte  // nil while there is nothing unread and the socket is empty
-	from, to int     // unread part of buffer
-	usual    int     // bytes of the frame before or, if it is more, half of what this was before
-	more     bool    // the last read did not find the end of what the socket has
-	socket   directReader
-	activeAt time.Time // when a byte was last read
-	armedAt  time.Time // the activeAt for which the deadline was last set
-	clientID *string   // of the request before
+	held         *Buffer // backs buffer
+	buffer       []byte  // nil while there is nothing unread and the socket is empty
+	from, to     int     // unread part of buffer
+	recentLength int     // decaying maximum of the previous frame lengths
+	more         bool    // the last read filled its buffer
+	socket       directReader
+	activeAt     time.Time // when a byte was last read
+	armedAt      time.Time // the activeAt for which the deadline was last set
+	clientID     *string   // of the previous request, reused to avoid an allocation
 }
 
 func (r *reader) init(socket net.Conn) {
@@ -52,11 +50,11 @@ func (r *reader) init(socket net.Conn) {
 	r.socket.init(socket, r)
 }
 
-// room is where to read to, behind what is unread, which is less than readBufferBytes. While the socket has more, and frames are not so
-// large that they are better read to where they belong, it is for several requests: they are read, and so answered, in one go.
+// room returns the free space after the unread bytes, which are fewer than readBufferBytes. For
+// small pipelined frames it enlarges the buffer, so that they are read and served as a batch.
 func (r *reader) room() []byte {
 	size := readBufferBytes
-	if r.more && r.usual <= burstBytes/2 {
+	if r.more && r.recentLength <= burstBytes/2 {
 		size = burstBytes
 	}
 	switch {
@@ -69,8 +67,8 @@ func (r *reader) room() []byte {
 	return r.buffer[r.to:]
 }
 
-// settle gives back what is not needed to wait for more.
-func (r *reader) settle() {
+// shrink shrinks or frees the buffer before the reader blocks.
+func (r *reader) shrink() {
 	r.more = false
 	switch {
 	case r.from == r.to:
@@ -80,7 +78,7 @@ func (r *reader) settle() {
 	}
 }
 
-// resize moves what is unread to a buffer of size bytes, to none if size is 0.
+// resize moves the unread bytes to a buffer of the given size. Size 0 frees the buffer.
 func (r *reader) resize(size int) {
 	unread, old := r.unread(), r.held
 	r.held, r.buffer = nil, nil
@@ -96,7 +94,7 @@ func (r *reader) resize(size int) {
 
 func (r *reader) unread() []byte { return r.buffer[r.from:r.to] }
 
-// frameBuffered reports whether a whole further frame is at hand.
+// frameBuffered reports whether the buffer holds another complete frame.
 func (r *reader) frameBuffered() bool { return frame.Complete(r.unread()) }
 
 // nextRequest reads one frame and its header.
@@ -130,7 +128,7 @@ func (c *Conn) nextRequest() (*Request, error) {
 	return r, nil
 }
 
-// frameLength reads up to the length of the next frame, and takes it out of the buffer.
+// frameLength reads and validates the next length prefix.
 func (c *Conn) frameLength() (int, error) {
 	r := &c.reader
 	for r.to-r.from < frame.LengthBytes {
@@ -144,14 +142,14 @@ func (c *Conn) frameLength() (int, error) {
 	}
 	length, err := frame.Length(r.unread(), maxBytes)
 	if err != nil {
-		return 0, fmt.Errorf("%w%s", err, foreign(r.unread()))
+		return 0, fmt.Errorf("%w%s", err, protocolHint(r.unread()))
 	}
 	r.from += frame.LengthBytes
 	return length, nil
 }
 
-// foreign guesses what speaks another protocol to us; such peers show up as absurd lengths.
-func foreign(b []byte) string {
+// protocolHint guesses the peer's protocol from an invalid length prefix.
+func protocolHint(b []byte) string {
 	switch first := binary.BigEndian.Uint32(b); {
 	case first>>16 == 0x1603:
 		return " (a TLS client on a plaintext listener?)"
@@ -188,13 +186,14 @@ func (c *Conn) readFrame(r *Request, length int) error {
 		have += n
 		r.frame.B = r.frame.B[:have]
 	}
-	in.usual = max(length, in.usual/2)
+	in.recentLength = max(length, in.recentLength/2)
 	return nil
 }
 
-// growFrame makes room for more of a frame of which have bytes have arrived. What is large is not copied again: it has room for all of the frame.
+// growFrame enlarges the buffer of a frame of which have bytes have arrived. Above largeFrame it
+// allocates the whole frame, to avoid further copies.
 func (c *Conn) growFrame(r *Request, length, have int) error {
-	step, whole := max(growth*have, readBufferBytes, min(c.reader.usual, trustedBytes)), capacity(length)
+	step, whole := max(growth*have, readBufferBytes, min(c.reader.recentLength, trustedBytes)), capacity(length)
 	if step = capacity(step); step > min(whole, largeFrame) {
 		step = whole
 	}
@@ -222,21 +221,22 @@ func (c *Conn) growFrame(r *Request, length, have int) error {
 	return nil
 }
 
-// fill reads at least one byte into the buffer. A caller asks for less than readBufferBytes.
+// fill reads at least one byte into the buffer, which has fewer than readBufferBytes unread.
 func (c *Conn) fill() error {
 	n, err := c.read(nil)
 	c.reader.to += n
 	return err
 }
 
-// read reads at least one byte into p or, if it is nil, behind what is unread. The error says why the connection ends.
+// read reads at least one byte into p, or into the buffer if p is nil. An error is the reason to
+// close the connection.
 func (c *Conn) read(p []byte) (int, error) {
 	r := &c.reader
 	for {
 		idle := c.server.limits.Load().IdleTimeout
-		if r.activeAt.Sub(r.armedAt) > idle/armedFor {
+		if r.activeAt.Sub(r.armedAt) > idle/deadlineSlack {
 			r.armedAt = r.activeAt
-			c.socket.SetReadDeadline(r.activeAt.Add(idle + idle/armedFor))
+			c.socket.SetReadDeadline(r.activeAt.Add(idle + idle/deadlineSlack))
 			if c.server.draining.Load() {
 				c.drain()
 			}
@@ -256,7 +256,7 @@ func (c *Conn) read(p []byte) (int, error) {
 		if c.server.draining.Load() {
 			return 0, errDraining
 		}
-		// A client that awaits an answer, or has just got one, is not idle.
+		// A client that awaits a response, or has just got one, is not idle.
 		c.queue.Lock()
 		if r.activeAt.Before(c.queue.sentAt) {
 			r.activeAt = c.queue.sentAt
@@ -272,7 +272,7 @@ func (c *Conn) read(p []byte) (int, error) {
 	}
 }
 
-// receive is read without the care for time.
+// receive is read without deadline handling.
 func (c *Conn) receive(p []byte) (int, error) {
 	if c.reader.socket.direct() {
 		return c.reader.socket.read(p)

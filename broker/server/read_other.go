@@ -4,7 +4,7 @@ package server
 
 import "net"
 
-// directReader is nothing on this system: what a connection waits for is read through net.Conn.
+// directReader is unavailable on this platform; reads go through net.Conn.
 type directReader struct{}
 
 func (*directReader) init(net.Conn, *reader)   {}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Frames of mixed sizes arrive whole however they are cut up on their way: the reader changes its buffer as they come.
+// Frames of mixed sizes arrive intact under any fragmentation, across buffer resizes.
 func TestServer_FramesInPieces(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	_, address := startTCP(t, echo, Limits{ResponseBytesPerConnection: 64 << 20})
@@ -60,23 +60,23 @@ func TestReader_Buffer(t *testing.T) {
 	arrive(100)
 	check("the first bytes", readBufferBytes)
 	take(90)
-	r.settle()
+	r.shrink()
 	check("waiting for the rest", readBufferBytes)
 	take(10)
-	r.settle()
+	r.shrink()
 	check("waiting for anything", 0)
 
-	r.usual, r.more = 10_000, true
+	r.recentLength, r.more = 10_000, true
 	arrive(readBufferBytes - 5)
 	check("more of medium frames", burstBytes)
 	take(readBufferBytes - 10)
 	arrive(1000)
 	take(1)
-	r.settle()
+	r.shrink()
 	check("waiting for a little, after much", readBufferBytes)
 	take(len(unread))
 
-	r.usual, r.more = 100_000, true
+	r.recentLength, r.more = 100_000, true
 	arrive(readBufferBytes)
 	check("more of large frames", readBufferBytes)
 	take(readBufferBytes - 7)

@@ -8,15 +8,15 @@ import (
 	"syscall"
 )
 
-// directReader reads from a plain TCP socket as net.TCPConn does, but that it learns when the socket is empty, before it waits: an idle
-// connection need not hold a buffer.
+// directReader reads a plain TCP socket. Unlike net.TCPConn it sees EAGAIN before blocking, so an
+// idle connection can release its buffer.
 type directReader struct {
 	conn    syscall.RawConn // nil: not a plain TCP socket
 	reader  *reader
 	attempt func(fd uintptr) bool
 
-	// Of one read.
-	target []byte // nil: the reader's room
+	// State of the current read.
+	target []byte // nil selects the reader's buffer
 	n      int
 	err    error
 }
@@ -38,10 +38,10 @@ func rawTCP(socket net.Conn) syscall.RawConn {
 	return conn
 }
 
-// direct reports whether read works.
+// direct reports whether the socket supports read.
 func (d *directReader) direct() bool { return d.conn != nil }
 
-// read reads at least one byte into p or, if it is nil, into the reader's room.
+// read reads at least one byte into p, or into the reader's buffer if p is nil.
 func (d *directReader) read(p []byte) (int, error) {
 	d.target, d.n, d.err = p, 0, nil
 	if err := d.conn.Read(d.attempt); err != nil {
@@ -50,7 +50,7 @@ func (d *directReader) read(p []byte) (int, error) {
 	return d.n, d.err
 }
 
-// try reads without waiting. It is false when there is nothing to read yet.
+// try reads without blocking. It returns false if no data is available.
 func (d *directReader) try(fd uintptr) bool {
 	p := d.target
 	if p == nil {
@@ -62,7 +62,7 @@ func (d *directReader) try(fd uintptr) bool {
 		case err == syscall.EINTR:
 			continue
 		case err == syscall.EAGAIN:
-			d.reader.settle()
+			d.reader.shrink()
 			return false
 		case err != nil:
 			d.err = err

@@ -2,23 +2,23 @@ package server
 
 import "io"
 
-// Response is one answer, ready to be written: Head, then Segments.
+// Response is an encoded response: Head, then Segments.
 type Response struct {
-	Head       *Buffer   // first bytes after the four-byte size (the response header, often the whole answer); freed by the server; may be nil
-	Segments   []Segment // what follows, in order
-	ThrottleMs int32     // after this answer nothing is read from the connection for so long (milliseconds)
-	Done       func()    // called once, when the answer has been written or dropped; may be nil. It must not block
+	Head       *Buffer   // the bytes after the length prefix; freed by the server; may be nil
+	Segments   []Segment // written in order
+	ThrottleMs int32     // how long to mute the connection after this response
+	Done       func()    // called once, after the write or drop; must not block; may be nil
 }
 
-// Segment is a piece of an answer: bytes, or a range of a file.
+// Segment is part of a response: bytes or a file range.
 type Segment struct {
-	Bytes  []byte      // the piece itself, unless Source is set
-	Source io.ReaderAt // where to read the piece from; a *os.File or another syscall.Conn over a file is sent without copying where the system can
+	Bytes  []byte      // used unless Source is set
+	Source io.ReaderAt // a file that implements syscall.Conn is sent with sendfile where possible
 	Offset int64       // first byte of Source
 	Length int64       // number of bytes of Source
 }
 
-// Size is the number of bytes that the answer has after its four-byte size.
+// Size returns the response's length, excluding the length prefix.
 func (r *Response) Size() int64 {
 	size := int64(r.inMemory())
 	for i := range r.Segments {
@@ -29,7 +29,7 @@ func (r *Response) Size() int64 {
 	return size
 }
 
-// inMemory is the part of Size that is not in files.
+// inMemory returns the part of Size that is not in files.
 func (r *Response) inMemory() int {
 	size := 0
 	if r.Head != nil {
@@ -43,7 +43,7 @@ func (r *Response) inMemory() int {
 	return size
 }
 
-// finish frees what the answer holds.
+// finish releases the response's resources.
 func (r *Response) finish() {
 	if r.Head != nil {
 		r.Head.Free()
@@ -57,32 +57,32 @@ func (r *Response) finish() {
 type replyKind uint8
 
 const (
-	replyHangup replyKind = iota // the zero Reply closes the connection: a forgotten answer must not leave a client waiting
+	replyHangup replyKind = iota // the zero Reply closes the connection: a forgotten response must not leave a client waiting
 	replyNow
 	replyLater
 	replyNone
 )
 
-// Reply is what a Dispatcher makes of one request.
+// Reply is a Dispatcher's outcome for one request.
 type Reply struct {
 	kind     replyKind
 	response Response
 	reason   error // of a hang-up
 }
 
-// Now answers at once.
+// Now responds immediately.
 func Now(r Response) Reply { return Reply{kind: replyNow, response: r} }
 
-// Later answers when the Pending of the request is completed. Answers to later requests of the connection wait for it.
+// Later responds when the request's Pending completes. Later responses queue behind it.
 func Later(*Pending) Reply { return Reply{kind: replyLater} }
 
 // None sends nothing, as for Produce with acks=0.
 func None() Reply { return Reply{kind: replyNone} }
 
-// Hangup closes the connection once the answers before this request are written. The reason goes to the log.
+// Hangup closes the connection once the earlier responses are written, and logs the reason.
 func Hangup(reason string) Reply { return Reply{kind: replyHangup, reason: hangup(reason)} }
 
-// hangup is the reason of a connection that ends because the dispatcher says so.
+// hangup is a close reason given by the dispatcher.
 type hangup string
 
 func (h hangup) Error() string { return string(h) }

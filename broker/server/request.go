@@ -6,8 +6,8 @@ import (
 	"sluice/protocol/frame"
 )
 
-// Dispatcher turns requests into replies. Dispatch is called in request order by the connection's reader goroutine. It must not wait
-// for other clients, nor for time to pass: such an answer is a Pending. A panic in it closes the connection.
+// Dispatcher serves requests. The connection's reader goroutine calls Dispatch in request order. To
+// wait for another client or a timer, Dispatch returns a Pending. A panic closes the connection.
 type Dispatcher interface {
 	Dispatch(r *Request) Reply
 }
@@ -16,28 +16,28 @@ type Dispatcher interface {
 type Request struct {
 	Conn       *Conn
 	Header     frame.RequestHeader
-	Body       []byte    // what follows the header; aliases the frame buffer, which is used again once the reply is made; see Release
-	ReceivedAt time.Time // when the last byte of the frame had arrived
+	Body       []byte    // aliases the frame buffer, which is reused after the reply or Release
+	ReceivedAt time.Time // when the frame was complete and the connection unmuted
 	Token      bool      // the frame had no header; see Conn.ExpectToken
 
-	frame    *Buffer // under Body; nil once released
+	frame    *Buffer // backs Body; nil once released
 	budget   *budget
 	reserved *reservation // set if the frame did not fit laneShared
-	charged  int          // bytes of the budget that the request holds until the reply is made
+	charged  int          // bytes held in laneShared
 	size     int          // of the frame
 	kind     replyKind
 
-	// Below: guarded by Conn.queue.
-	next       *Request
-	state      replyState
-	response   Response
-	reason     error // of a hang-up
-	dispatched time.Time
-	completed  time.Time
-	owed       int // bytes of the answer in memory, charged until it is written
+	// Conn.queue guards the remaining fields.
+	next        *Request
+	state       replyState
+	response    Response
+	reason      error // of a hang-up
+	dispatched  time.Time
+	completed   time.Time
+	unsentBytes int // response bytes in memory, charged until written
 }
 
-// replyState is how far the reply to a request has come. Dispatch returning and a Pending being completed happen in either order.
+// replyState tracks a request's reply. A Pending may complete before or after Dispatch returns.
 type replyState uint8
 
 const (
@@ -51,16 +51,16 @@ const (
 // Size returns the length of the request's frame, including its length prefix.
 func (r *Request) Size() int { return r.size }
 
-// Release says that nobody uses Body any more, ahead of the reply: a large frame need not stay in memory while the answer is awaited.
-// It is called by the goroutine in which Dispatch runs.
+// Release frees Body before the reply, so that a waiting request does not hold its frame. Call it
+// only from Dispatch.
 func (r *Request) Release() {
 	r.Body = nil
 	r.recycle()
 }
 
-// Charge counts n bytes that the request holds beside its frame, until its reply is made or Release is called, as part of what all
-// requests may hold together. It is false when that is far too much already: the request should be refused. It is called by the
-// goroutine in which Dispatch runs.
+// Charge adds n bytes to the request's share of the memory budget, until the reply or Release. If
+// it returns false, the budget is far exceeded and the caller should reject the request. Call it
+// only from Dispatch.
 func (r *Request) Charge(n int) bool {
 	r.charged += n
 	return r.budget.take(n)
@@ -78,8 +78,8 @@ func (r *Request) releaseMemory() {
 	}
 }
 
-// recycle gives the frame back. The caller is the only one to touch the frame: the reader before the request is queued, or whoever
-// holds Conn.queue afterwards.
+// recycle frees the frame. The caller is the reader before the request is queued, and holds
+// Conn.queue afterwards.
 func (r *Request) recycle() {
 	r.releaseMemory()
 	if r.frame != nil {
@@ -89,22 +89,22 @@ func (r *Request) recycle() {
 	r.frame = nil
 }
 
-// Pending makes the promise of an answer to this request.
+// Pending returns the handle that completes this request asynchronously.
 func (r *Request) Pending() *Pending { return (*Pending)(r) }
 
-// Pending is an answer that is not ready yet.
+// Pending is a response that is not ready yet.
 type Pending Request
 
-// Complete delivers the answer, from any goroutine, without blocking. Only the first call counts; a response that comes when the
-// connection is gone, or comes second, is dropped (and its Done called).
+// Complete delivers the response from any goroutine, without blocking. After the first call or a
+// close, it drops the response and calls its Done.
 func (p *Pending) Complete(response Response) {
 	(*Request)(p).complete(replyNow, response, nil)
 }
 
-// Omit ends the request without an answer.
+// Omit ends the request without a response.
 func (p *Pending) Omit() { (*Request)(p).complete(replyNone, Response{}, nil) }
 
-// Hangup closes the connection instead of answering, once the answers before this one are written.
+// Hangup closes the connection once the earlier responses are written.
 func (p *Pending) Hangup(reason string) {
 	(*Request)(p).complete(replyHangup, Response{}, hangup(reason))
 }

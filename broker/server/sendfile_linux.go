@@ -8,13 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sendfileStep bounds one sendfile call: the kernel reads the file in it, and other goroutines wait for the thread meanwhile.
+// sendfileStep bounds one sendfile call, which blocks its thread on disk reads.
 const sendfileStep = 4 << 20
 
-// sendfile sends what was put, then a range of a file, without the bytes passing through the process. The offset is explicit: other
-// connections send from the same open file. It is not handled when the source is not a file, or the connection not plain TCP.
+// sendfile flushes the buffered output, then sends a file range without copying. The offset is
+// explicit because connections share the descriptor. handled is false unless the source is a file
+// and the socket is plain TCP.
 func (c *Conn) sendfile(source io.ReaderAt, offset, length int64) (handled bool, err error) {
-	to := c.offerer.conn
+	to := c.directWriter.conn
 	if to == nil {
 		return false, nil
 	}
@@ -26,7 +27,7 @@ func (c *Conn) sendfile(source io.ReaderAt, offset, length int64) (handled bool,
 	if err != nil {
 		return false, nil //nolint:nilerr // a file without a descriptor is read and written instead
 	}
-	c.writer.corked = c.writer.corked || c.cork(true) == nil // some kernels do not know it of some sockets; then there are more packets
+	c.writer.corked = c.writer.corked || c.cork(true) == nil // best effort
 	if err := c.sendVectors(to); err != nil {
 		return true, err
 	}
@@ -37,26 +38,26 @@ func (c *Conn) sendfile(source io.ReaderAt, offset, length int64) (handled bool,
 		return true, &sourceError{err} // closed
 	}
 	if errors.Is(sendErr, unix.EINVAL) || errors.Is(sendErr, unix.ENOSYS) || errors.Is(sendErr, unix.EOPNOTSUPP) {
-		return true, c.copyFile(source, offset, length) // a file system without it
+		return true, c.copyFile(source, offset, length) // the file system lacks sendfile
 	}
 	return true, sendErr
 }
 
-// cork has the system hold back what does not fill a packet, or send it: most answers go on behind their file range for some bytes, for which a packet of their own, and
-// waking the client once more, costs more than these two calls.
+// cork sets TCP_CORK. Most responses have a few bytes after a file range, and a separate packet for
+// those costs more than two setsockopt calls.
 func (c *Conn) cork(on bool) error {
 	value := 0
 	if on {
 		value = 1
 	}
 	var optionErr error
-	if err := c.offerer.conn.Control(func(fd uintptr) { optionErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, value) }); err != nil {
+	if err := c.directWriter.conn.Control(func(fd uintptr) { optionErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, value) }); err != nil {
 		return err
 	}
 	return optionErr
 }
 
-// sendVectors writes what was put, and tells the kernel that more follows at once, so that it fills whole packets.
+// sendVectors flushes the buffered output with MSG_MORE.
 func (c *Conn) sendVectors(to syscall.RawConn) error {
 	w := &c.writer
 	w.seal()
@@ -86,7 +87,7 @@ func (w *writer) consume(n int) {
 	}
 }
 
-// sendRange sends length bytes of the file from offset, and returns what is left when it fails.
+// sendRange sends a file range and returns the unsent remainder.
 func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (int64, int64, error) {
 	err := c.whileProgress(to, func(fd int) (int64, bool, error) {
 		n, err := unix.Sendfile(fd, file, &offset, int(min(length, sendfileStep)))
@@ -104,8 +105,8 @@ func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (in
 	return offset, length, err
 }
 
-// whileProgress calls step with the socket until it is done, waits where the socket is full, and gives up when nothing is taken within
-// the write timeout.
+// whileProgress calls step until it is done, blocking while the socket is full. It fails after a
+// write timeout without progress.
 func (c *Conn) whileProgress(to syscall.RawConn, step func(fd int) (n int64, done bool, err error)) error {
 	for {
 		var moved int64
@@ -124,7 +125,7 @@ func (c *Conn) whileProgress(to syscall.RawConn, step func(fd int) (n int64, don
 					return true
 				}
 				moved += n
-				c.taken.Add(n)
+				c.stats.bytesOut.Add(n)
 				if done {
 					return true
 				}

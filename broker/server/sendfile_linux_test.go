@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An answer with a file range leaves whole: what follows the range is not held back until the system's patience ends.
+// The socket is uncorked after a file range, so the response's tail is not delayed.
 func TestServer_FileSegmentsAreNotHeldBack(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "segment")
 	if err := os.WriteFile(name, make([]byte, 2*sendfileBytes), 0o600); err != nil {

@@ -18,22 +18,22 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// Limits bound what clients can make the server hold. A zero field takes the default named beside it.
+// Limits bound the resources that clients can use. A zero field takes the default in its comment.
 type Limits struct {
-	FrameBytes                  int                       // one request frame, inclusive; socket.request.max.bytes; 104857600
-	InFlight                    int                       // requests of one connection that are not answered yet; beyond it the connection is not read; 128
-	ResponseBytesPerConnection  int                       // answers of one connection waiting to be written, file ranges not counted; beyond it the connection is not read; 1 MiB
-	QueuedBytes                 int64                     // request frames and answers in memory, over all connections; queued.max.request.bytes; 512 MiB
-	Connections                 int                       // over all listeners; max.connections; no bound; negative: only other brokers may connect
-	ConnectionsPerIP            int                       // max.connections.per.ip; no bound; negative: only addresses with an override may connect
-	ConnectionsPerIPOverrides   map[string]int            // textual IP address to bound; max.connections.per.ip.overrides
-	ConnectionCreationPerSecond int                       // accepted connections a second; max.connection.creation.rate; no bound
-	IdleTimeout                 time.Duration             // without a byte read or a reply owed; connections.max.idle.ms; 10 minutes
-	WriteTimeout                time.Duration             // without a byte of a reply being taken; IdleTimeout
-	Listeners                   map[string]ListenerLimits // by name; no bounds but those over all
+	FrameBytes                  int                       // socket.request.max.bytes; default 100 MiB
+	InFlight                    int                       // outstanding requests before reading pauses; default 128
+	ResponseBytesPerConnection  int                       // unsent bytes in memory before reading pauses; default 1 MiB
+	QueuedBytes                 int64                     // queued.max.request.bytes, including responses; default 512 MiB
+	Connections                 int                       // max.connections; default unlimited; negative admits only brokers
+	ConnectionsPerIP            int                       // max.connections.per.ip; default unlimited; negative admits only overrides
+	ConnectionsPerIPOverrides   map[string]int            // max.connections.per.ip.overrides, by IP address
+	ConnectionCreationPerSecond int                       // max.connection.creation.rate; default unlimited
+	IdleTimeout                 time.Duration             // connections.max.idle.ms; default 10 minutes
+	WriteTimeout                time.Duration             // longest write without progress; default IdleTimeout
+	Listeners                   map[string]ListenerLimits // additional limits, by listener name
 }
 
-// ListenerLimits are the bounds of one listener, each as the field of Limits that is named like it.
+// ListenerLimits are the per-listener equivalents of the same fields of Limits.
 type ListenerLimits struct{ Connections, ConnectionCreationPerSecond int }
 
 func (l Limits) withDefaults() *Limits {
@@ -61,19 +61,20 @@ func (l Limits) withDefaults() *Limits {
 // ListenerConfig describes one named listener.
 type ListenerConfig struct {
 	Name      string
-	Addresses []string       // host:port to bind; with port 0 in several, all get the port of the first
-	Listeners []net.Listener // already bound ones, beside Addresses
+	Addresses []string       // host:port to bind; all with port 0 share the port of the first
+	Listeners []net.Listener // already bound, in addition to Addresses
 	TLS       *tls.Config    // nil: plaintext
 
 	PreLoginFrameBytes int           // cap on frames until Conn.LoggedIn is called; 0 where clients need not log in
 	LoginTimeout       time.Duration // closes a connection that still has that cap; 0 for no deadline
-	SendBufferBytes    int           // of the system, for each connection; socket.send.buffer.bytes; 0 or less leaves it to the system
+	SendBufferBytes    int           // socket.send.buffer.bytes; 0 or less keeps the OS default
 
-	// InterBroker: other brokers come by it, and clients by another one. Beyond Limits.Connections a connection of a client is closed for them.
+	// InterBroker marks a listener dedicated to other brokers. At Limits.Connections, the server
+	// evicts a client connection to admit one of theirs.
 	InterBroker bool
 }
 
-// Options are what a Server is made of.
+// Options configure a Server.
 type Options struct {
 	Dispatcher Dispatcher
 	Listeners  []ListenerConfig
@@ -87,21 +88,21 @@ type Options struct {
 	ThrottleIP func(ip string) time.Duration
 }
 
-// Observer hears what the server does; it must not block.
+// Observer receives server events. Its methods must not block.
 type Observer interface {
 	ConnectionOpened(listener string)
 	ConnectionClosed(listener string)
-	// ConnectionRefused says that an accepted socket was closed at once because of a limit.
+	// ConnectionRefused reports a socket that was rejected because of a limit or quota.
 	ConnectionRefused(listener string)
-	// RequestFinished says that a request is over: its answer is written or dropped, or it has none.
+	// RequestFinished reports a request whose response was written, dropped or not required.
 	RequestFinished(key int16, t Timing)
 }
 
-// Timing says where the time of one request went.
+// Timing breaks down the latency of one request.
 type Timing struct {
 	Local  time.Duration // in the Dispatcher
-	Remote time.Duration // from there until a Pending was completed; 0 for answers that were ready at once
-	Send   time.Duration // from the complete answer until it was written, the wait for earlier answers included
+	Remote time.Duration // waiting for a Pending; 0 for an immediate response
+	Send   time.Duration // queued behind earlier responses, and being written
 	Bytes  int           // size of the request frame
 }
 
@@ -109,7 +110,7 @@ type Timing struct {
 type Server struct {
 	dispatcher Dispatcher
 	log        *zap.Logger
-	endings    *zap.Logger // why connections end; loses lines beyond endingsPerSecond
+	closeLog   *zap.Logger // sampled to closeLogsPerSecond
 	observer   Observer
 	limits     atomic.Pointer[Limits]
 	budget     budget // ordinary requests and all responses
@@ -132,17 +133,17 @@ type Server struct {
 
 type listener struct {
 	config ListenerConfig
-	bound  []net.Listener // those of the configuration, and then one for each of its addresses while they are bound
+	bound  []net.Listener // config.Listeners, then one per bound address
 }
 
 func (l *listener) isBound() bool {
 	return len(l.bound) == len(l.config.Listeners)+len(l.config.Addresses)
 }
 
-// endingsPerSecond bounds what peers can make the broker log: a port scanner, or a client that tries for ever what is not served.
-const endingsPerSecond = 10
+// closeLogsPerSecond keeps a port scanner or a retrying client from flooding the log.
+const closeLogsPerSecond = 10
 
-// New makes a server that listens nowhere yet.
+// New returns a server that is not listening yet.
 func New(o Options) *Server {
 	s := &Server{dispatcher: o.Dispatcher, log: o.Log, observer: o.Observer, listen: o.Listen, stop: make(chan struct{})}
 	if s.listen == nil {
@@ -152,10 +153,10 @@ func New(o Options) *Server {
 		s.log = zap.NewNop()
 	}
 	if s.observer == nil {
-		s.observer = nobody{}
+		s.observer = nopObserver{}
 	}
-	s.endings = s.log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-		return zapcore.NewSamplerWithOptions(c, time.Second, endingsPerSecond, 0)
+	s.closeLog = s.log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
+		return zapcore.NewSamplerWithOptions(c, time.Second, closeLogsPerSecond, 0)
 	}))
 	s.throttleIP, s.throttled = o.ThrottleIP, make(chan struct{}, maxThrottledSockets)
 	s.admission.init()
@@ -167,16 +168,17 @@ func New(o Options) *Server {
 	return s
 }
 
-// SetLimits changes the limits; open connections follow with their next request, and those above Limits.Connections are closed.
+// SetLimits changes the limits. They apply from each connection's next request, and connections
+// above Limits.Connections are closed.
 func (s *Server) SetLimits(l Limits) {
 	limits := l.withDefaults()
 	s.limits.Store(limits)
 	s.divideMemory(limits.QueuedBytes)
 	s.admission.limitsChanged()
-	s.makeRoom()
+	s.evictExcess()
 }
 
-// AddressInUse says that a listener's address is taken, most often by another broker.
+// AddressInUse is the error for a listener address that is already bound.
 type AddressInUse struct {
 	Listener, Address string
 	Err               error
@@ -188,13 +190,14 @@ func (a *AddressInUse) Error() string {
 
 func (a *AddressInUse) Unwrap() error { return a.Err }
 
-// IsAddressInUse reports whether err, of a bind, says that the address is taken.
+// IsAddressInUse reports whether a bind failed because the address is in use.
 func IsAddressInUse(err error) bool {
-	const windows = syscall.Errno(10048) // WSAEADDRINUSE, which package syscall does not take for EADDRINUSE
+	const windows = syscall.Errno(10048) // WSAEADDRINUSE, which does not match EADDRINUSE
 	return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, windows)
 }
 
-// Listen binds every address that is not bound yet. Connections queue up in the system until Serve. On an error nothing stays bound.
+// Listen binds every unbound address. Connections wait in the accept backlog until Serve. On error,
+// nothing stays bound.
 func (s *Server) Listen() error {
 	for _, l := range s.listeners {
 		if err := s.bind(l); err != nil {
@@ -233,8 +236,8 @@ func (s *Server) bind(l *listener) error {
 	return nil
 }
 
-// Release has connections refused until Listen binds the addresses again: who can connect takes the server for ready. Ports that the system has chosen
-// stay bound, as it would choose others.
+// Release unbinds the addresses until the next Listen, because clients treat an open port as
+// readiness. Ephemeral ports stay bound, since rebinding would change them.
 func (s *Server) Release() {
 	for _, l := range s.listeners {
 		if !l.isBound() || slices.ContainsFunc(l.config.Addresses, func(address string) bool { return strings.HasSuffix(address, ":0") }) {
@@ -248,7 +251,7 @@ func (s *Server) Release() {
 	}
 }
 
-// Addrs are the addresses that the named listener is bound to.
+// Addrs returns the bound addresses of the named listener.
 func (s *Server) Addrs(name string) []net.Addr {
 	var addrs []net.Addr
 	for _, l := range s.listeners {
@@ -261,7 +264,7 @@ func (s *Server) Addrs(name string) []net.Addr {
 	return addrs
 }
 
-// Serve begins to accept connections, and returns.
+// Serve starts accepting connections in the background.
 func (s *Server) Serve() {
 	for _, l := range s.listeners {
 		for _, bound := range l.bound {
@@ -274,7 +277,7 @@ func (s *Server) Serve() {
 	}
 }
 
-// Drain stops accepting and reading. Each connection is closed once every request that was read from it is answered.
+// Drain stops accepting and reading. Each connection closes after its outstanding responses.
 func (s *Server) Drain() {
 	if s.draining.CompareAndSwap(false, true) {
 		close(s.stop)
@@ -284,8 +287,8 @@ func (s *Server) Drain() {
 	}
 }
 
-// Shutdown drains and waits until the connections are closed; one to which nothing could be written for partingInterval is not waited for. When ctx
-// ends first the remaining ones are cut off and its error is returned. It returns when no goroutine of the server is left.
+// Shutdown drains the server and waits for all its goroutines. It closes a connection whose write
+// stalls for shutdownWriteTimeout. If ctx ends first, it closes the rest and returns ctx's error.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	done := make(chan struct{})
@@ -293,7 +296,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.wait.Wait()
 		close(done)
 	}()
-	tick := time.NewTicker(partingInterval)
+	tick := time.NewTicker(shutdownWriteTimeout)
 	defer tick.Stop()
 	for writing := s.writing(); ; {
 		select {
@@ -301,8 +304,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			now := s.writing()
-			for c, taken := range now {
-				if was, before := writing[c]; before && was == taken {
+			for c, written := range now {
+				if was, before := writing[c]; before && was == written {
 					c.close(errNotRead)
 				}
 			}
@@ -316,18 +319,18 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// partingInterval is how long nothing of an answer may be taken when the server stops. Most clients read within milliseconds, and one that does not must
-// not use up the time in which the broker has to hand over its partitions. One that reads slowly from buffers of megabytes is cut off, too, and asks again.
-const partingInterval = 3 * time.Second
+// shutdownWriteTimeout keeps a client that does not read from using up the time for a controlled
+// shutdown. A slow reader with large socket buffers may also be disconnected, and will retry.
+const shutdownWriteTimeout = 3 * time.Second
 
-// writing are the connections to which something is being written, with the bytes that each has taken.
+// writing returns the connections with a write in progress, and the bytes written to each.
 func (s *Server) writing() map[*Conn]int64 {
 	writing := map[*Conn]int64{}
 	s.eachConn(func(c *Conn) {
 		c.queue.Lock()
 		defer c.queue.Unlock()
 		if c.queue.writing {
-			writing[c] = c.taken.Load()
+			writing[c] = c.stats.bytesOut.Load()
 		}
 	})
 	return writing
@@ -341,7 +344,7 @@ func (s *Server) closeListeners() {
 	}
 }
 
-// eachConn calls f for every open connection; those added afterwards see draining by themselves.
+// eachConn calls f for every open connection. One accepted later checks draining itself.
 func (s *Server) eachConn(f func(*Conn)) {
 	s.open.Lock()
 	conns := make([]*Conn, 0, len(s.open.conns))
@@ -354,16 +357,16 @@ func (s *Server) eachConn(f func(*Conn)) {
 	}
 }
 
-// Connections is the number of open connections.
+// Connections returns the number of open connections.
 func (s *Server) Connections() int {
 	s.open.Lock()
 	defer s.open.Unlock()
 	return len(s.open.conns)
 }
 
-type nobody struct{}
+type nopObserver struct{}
 
-func (nobody) ConnectionOpened(string)       {}
-func (nobody) ConnectionClosed(string)       {}
-func (nobody) ConnectionRefused(string)      {}
-func (nobody) RequestFinished(int16, Timing) {}
+func (nopObserver) ConnectionOpened(string)       {}
+func (nopObserver) ConnectionClosed(string)       {}
+func (nopObserver) ConnectionRefused(string)      {}
+func (nopObserver) RequestFinished(int16, Timing) {}

@@ -136,7 +136,7 @@ func TestServer_AnswersRequests(t *testing.T) {
 	c.expect(4, "d")
 }
 
-// Frames of every size around the steps of reading arrive whole, and so do answers around the sizes that are copied, gathered and sent.
+// Requests and responses arrive intact at each buffer size boundary.
 func TestServer_FrameSizes(t *testing.T) {
 	_, address := startTCP(t, echo, Limits{})
 	c := dial(t, address)
@@ -435,7 +435,7 @@ func TestServer_DoneIsCalledForDroppedAnswers(t *testing.T) {
 	}
 }
 
-// waitUntil gives other goroutines and the kernel time to get somewhere.
+// waitUntil polls until a condition holds.
 func waitUntil(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	deadline := time.After(time.Minute)

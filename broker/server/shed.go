@@ -40,7 +40,7 @@ func (u *upload) end() { u.budget.Store(nil) }
 func (c *Conn) awaitMemory(r *Request, length int) error {
 	c.upload.end()
 	c.server.startShedding(r.budget)
-	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.usual)
+	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.recentLength)
 	select {
 	case <-r.reserved.granted:
 		c.reader.activeAt = time.Now()
@@ -70,7 +70,7 @@ type progress struct {
 func (c *Conn) progress() progress {
 	c.queue.Lock()
 	defer c.queue.Unlock()
-	return progress{c.upload.budget.Load(), c.upload.serial.Load(), c.stats.bytesIn.Load(), c.taken.Load(), c.queue.owed > shedBytes}
+	return progress{c.upload.budget.Load(), c.upload.serial.Load(), c.stats.bytesIn.Load(), c.stats.bytesOut.Load(), c.queue.unsentBytes > shedBytes}
 }
 
 // shed closes stalled connections once per interval, until no budget is contended.

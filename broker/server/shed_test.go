@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Half frames that use up the memory are given up once others need it; one that gets on is not.
+// Under contention, stalled uploads are closed and progressing ones are kept.
 func TestShed_SlowFramesGiveWay(t *testing.T) {
 	onPipe(t, echo, Limits{QueuedBytes: 17 << 20}, func(t *testing.T, s *Server, dial func() client) {
 		half := make([]byte, 300_000)
@@ -53,7 +53,7 @@ func TestShed_SlowFramesGiveWay(t *testing.T) {
 	})
 }
 
-// However many send a part of a very large frame, what they hold together keeps to the limit, and requests of other sizes do not wait at all.
+// Stalled large uploads stay within the budget and do not delay smaller requests.
 func TestShed_HalfLargeFramesKeepToTheLimit(t *testing.T) {
 	const limit, announced, attackers = 64 << 20, 16 << 20, 60
 	onPipe(t, echo, Limits{QueuedBytes: limit}, func(t *testing.T, s *Server, dial func() client) {
@@ -82,7 +82,7 @@ func TestShed_HalfLargeFramesKeepToTheLimit(t *testing.T) {
 	})
 }
 
-// Large frames that arrive side by side, and together are more than the limit, wait for each other and all arrive.
+// Concurrent large frames that together exceed the budget all complete.
 func TestShed_LargeFramesTakeTurns(t *testing.T) {
 	onPipe(t, echo, Limits{QueuedBytes: 16 << 20}, func(t *testing.T, s *Server, dial func() client) {
 		body := string(make([]byte, 5_000_000))
@@ -107,7 +107,7 @@ func TestShed_LargeFramesTakeTurns(t *testing.T) {
 	})
 }
 
-// Answers that are not read and use up the memory are given up once others need it; a connection that reads, if slowly, is not.
+// Under contention, a client that does not read is closed and a slow reader is kept.
 func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 	large := string(make([]byte, 2<<20))
 	d := dispatcherFunc(func(r *Request) Reply {

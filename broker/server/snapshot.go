@@ -26,6 +26,7 @@ type connStats struct {
 	openedAt time.Time
 	identity atomic.Pointer[identity]
 	bytesIn  atomic.Int64
+	bytesOut atomic.Int64
 }
 
 // Identify records the principal and client id for Snapshot. It allocates only if they changed.
@@ -42,7 +43,7 @@ func (s *Server) Snapshot() []ConnInfo {
 	s.eachConn(func(c *Conn) {
 		info := ConnInfo{
 			Listener: c.listener, RemoteAddr: c.RemoteAddr(), Software: c.ClientSoftware(),
-			OpenedAt: c.stats.openedAt, BytesIn: c.stats.bytesIn.Load(), BytesOut: c.taken.Load(),
+			OpenedAt: c.stats.openedAt, BytesIn: c.stats.bytesIn.Load(), BytesOut: c.stats.bytesOut.Load(),
 			Throttle: c.mutedFor(),
 		}
 		if id := c.stats.identity.Load(); id != nil {

@@ -17,7 +17,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// TestServer_TLS answers with the name that the client asked for in its TLS handshake, and says why there was none.
+// The dispatcher sees the SNI name, and a failed handshake is logged.
 func TestServer_TLS(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

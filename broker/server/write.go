@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	batchRequests = 64        // answers written together at most
-	batchBytes    = 256 << 10 // of them in memory, after which no further answer joins
-	outBytes      = 16 << 10  // small pieces are copied together up to this
-	copyBytes     = 2 << 10   // a piece up to this is copied rather than given to writev
-	sendfileBytes = 16 << 10  // a file range below this is read and copied: cheaper than a system call of its own
-	preadBytes    = 64 << 10  // step in which a file is read where sendfile is not possible
-	stepBytes     = shedBytes // a large piece is written in steps, so that it shows whether its reader gets on
+	batchRequests = 64        // most responses per batch
+	batchBytes    = 256 << 10 // in-memory bytes that end a batch
+	outBytes      = 16 << 10  // buffer that coalesces small segments
+	copyBytes     = 2 << 10   // larger segments go to writev uncopied
+	sendfileBytes = 16 << 10  // smaller file ranges are cheaper to copy
+	preadBytes    = 64 << 10  // read size when sendfile is unavailable
+	stepBytes     = shedBytes // write size, so that shed sees progress
 )
 
 // writer is the part of a Conn that only the goroutine that set queue.writing touches.
 type writer struct {
-	out     *Buffer     // pieces copied together; vectors point into it
-	from    int         // part of out before this is in vectors
-	vectors net.Buffers // what to write next, but for the end of out
-	array   [6][]byte   // under vectors, for the common case
+	out     *Buffer     // coalesced segments; vectors point into it
+	from    int         // out[:from] is already in vectors
+	vectors net.Buffers // pending output, followed by out[from:]
+	array   [6][]byte   // backs vectors in the common case
 	armedAt time.Time   // when the deadline was last set
-	corked  bool        // the system holds back what does not fill a packet
+	corked  bool        // TCP_CORK is set
 }
 
-// flushDue reports that answers should not wait for those of the next request.
+// flushDue reports whether to write the queued responses now instead of batching more.
 func (c *Conn) flushDue() bool {
 	if c.awaitsLogin() || c.server.budget.overdrawn() {
 		return true
@@ -43,10 +43,10 @@ func (c *Conn) flushDue() bool {
 	q := &c.queue
 	q.Lock()
 	defer q.Unlock()
-	return q.count >= batchRequests || q.owed >= batchBytes || (q.last != nil && q.last.state == stateReady && (q.last.kind == replyHangup || q.last.response.ThrottleMs > 0))
+	return q.count >= batchRequests || q.unsentBytes >= batchBytes || (q.last != nil && q.last.state == stateReady && (q.last.kind == replyHangup || q.last.response.ThrottleMs > 0))
 }
 
-// flush writes what is ready, unless another goroutine does so already.
+// flush writes the ready responses, unless a writer is active.
 func (c *Conn) flush() {
 	q := &c.queue
 	q.Lock()
@@ -59,7 +59,7 @@ func (c *Conn) flush() {
 	c.writeReady()
 }
 
-// writeReady writes every answer whose turn it is. The caller has set queue.writing.
+// writeReady writes responses until the next one is not ready. The caller has set queue.writing.
 func (c *Conn) writeReady() {
 	var taken [batchRequests]*Request
 	for {
@@ -75,8 +75,8 @@ func (c *Conn) writeReady() {
 	}
 }
 
-// take takes out the answers that are written together, as many as into has room for, and their bytes in memory. Where none is ready,
-// queue.writing ends.
+// take dequeues up to cap(into) ready responses and returns their in-memory size. If none is ready,
+// it clears queue.writing.
 func (q *queue) take(into []*Request) (batch []*Request, bytes int) {
 	q.Lock()
 	defer q.Unlock()
@@ -84,9 +84,9 @@ func (q *queue) take(into []*Request) (batch []*Request, bytes int) {
 		r := q.pop()
 		r.state = stateGone
 		into = append(into, r)
-		bytes += r.owed
+		bytes += r.unsentBytes
 		if throttle := r.response.ThrottleMs; throttle > 0 {
-			// Muted before the client has the answer, or its next request could slip through.
+			// Mute before writing, or the client's next request could slip through.
 			r.Conn.Mute(time.Duration(throttle) * time.Millisecond)
 		}
 	}
@@ -97,16 +97,16 @@ func (q *queue) take(into []*Request) (batch []*Request, bytes int) {
 	return into, bytes
 }
 
-// written settles what take has taken out.
+// written releases a batch after its write.
 func (c *Conn) written(bytes int, batch ...*Request) {
 	now := time.Now()
 	for _, r := range batch {
 		r.response.finish()
-		r.over(now)
+		r.observe(now)
 	}
 	q := &c.queue
 	q.Lock()
-	q.owed -= bytes
+	q.unsentBytes -= bytes
 	q.count -= len(batch)
 	q.sentAt = now
 	q.changed.Broadcast()
@@ -114,7 +114,7 @@ func (c *Conn) written(bytes int, batch ...*Request) {
 	c.server.budget.release(bytes)
 }
 
-// writeBatch writes answers. After an error the connection must end.
+// writeBatch writes responses. After an error the caller must close the connection.
 func (c *Conn) writeBatch(batch []*Request) (err error) {
 	w := &c.writer
 	w.out = NewBuffer(outBytes)
@@ -142,7 +142,7 @@ func (c *Conn) writeBatch(batch []*Request) (err error) {
 	return c.flushVectors()
 }
 
-// writeEnded turns an error of writing into the reason to close; nil when the client just went away.
+// writeEnded maps a write error to a close reason, or to nil if the client disconnected.
 func writeEnded(err error) error {
 	var network net.Error
 	var source *sourceError
@@ -157,9 +157,9 @@ func writeEnded(err error) error {
 	return err
 }
 
-var errNotRead = errors.New("the client does not take its answers")
+var errNotRead = errors.New("the client is not reading responses")
 
-// reset leaves nothing of a batch behind: an idle connection holds no buffer.
+// reset frees the batch's buffer, so that an idle connection holds none.
 func (w *writer) reset() {
 	w.out.Free()
 	*w = writer{armedAt: w.armedAt}
@@ -168,9 +168,9 @@ func (w *writer) reset() {
 func (c *Conn) putResponse(r *Response) error {
 	size := r.Size()
 	if size > maxResponseBytes {
-		return fmt.Errorf("answer of %d bytes does not fit a frame", size)
+		return fmt.Errorf("response of %d bytes does not fit a frame", size)
 	}
-	if err := c.makeRoom(frame.LengthBytes); err != nil {
+	if err := c.ensureSpace(frame.LengthBytes); err != nil {
 		return err
 	}
 	c.writer.out.B = binary.BigEndian.AppendUint32(c.writer.out.B, uint32(size))
@@ -194,14 +194,14 @@ func (c *Conn) putResponse(r *Response) error {
 	return nil
 }
 
-// maxResponseBytes is what the signed length in front of a frame can say.
+// maxResponseBytes is the largest value of the signed length prefix.
 const maxResponseBytes = 1<<31 - 1
 
-// put adds bytes to what is written next. Large pieces are not copied: they stay as they are until flushVectors.
+// put appends b to the output. A large b is not copied and must stay valid until flushVectors.
 func (c *Conn) put(b []byte) error {
 	w := &c.writer
 	if len(b) <= copyBytes {
-		if err := c.makeRoom(len(b)); err != nil {
+		if err := c.ensureSpace(len(b)); err != nil {
 			return err
 		}
 		w.out.B = append(w.out.B, b...)
@@ -215,18 +215,19 @@ func (c *Conn) put(b []byte) error {
 	return nil
 }
 
-// makeRoom sees to it that n bytes, at most outBytes, can be added to out without moving it: vectors point into it.
-func (c *Conn) makeRoom(n int) error {
+// ensureSpace flushes unless n more bytes, at most outBytes, fit in out. Reallocating out would
+// invalidate vectors.
+func (c *Conn) ensureSpace(n int) error {
 	if len(c.writer.out.B)+n <= cap(c.writer.out.B) {
 		return nil
 	}
 	return c.flushVectors()
 }
 
-// maxVectors is below what one writev or sendmsg takes (1024).
+// maxVectors is below IOV_MAX (1024).
 const maxVectors = 512
 
-// seal moves what was copied into the vectors.
+// seal appends the coalesced bytes to vectors.
 func (w *writer) seal() {
 	if w.from < len(w.out.B) {
 		w.vectors = append(w.vectors, w.out.B[w.from:])
@@ -234,7 +235,7 @@ func (w *writer) seal() {
 	}
 }
 
-// flushVectors writes all that was put.
+// flushVectors writes all pending output.
 func (c *Conn) flushVectors() error {
 	w := &c.writer
 	var err error
@@ -249,7 +250,7 @@ func (c *Conn) flushVectors() error {
 	return err
 }
 
-// sent empties the writer for the next pieces.
+// sent clears the pending output.
 func (w *writer) sent() {
 	w.out.B, w.from = w.out.B[:0], 0
 	w.vectors = w.array[:0]
@@ -259,7 +260,7 @@ func (c *Conn) write(b []byte) error {
 	for len(b) > 0 {
 		c.armWrite()
 		n, err := c.socket.Write(b[:min(len(b), stepBytes)])
-		c.taken.Add(int64(n))
+		c.stats.bytesOut.Add(int64(n))
 		if err != nil && !c.progressed(int64(n), err) {
 			return err
 		}
@@ -275,7 +276,7 @@ func (c *Conn) writeVectors() error {
 		for len(together) > 0 {
 			c.armWrite()
 			n, err := together.WriteTo(c.socket)
-			c.taken.Add(n)
+			c.stats.bytesOut.Add(n)
 			if err != nil && !c.progressed(n, err) {
 				return err
 			}
@@ -291,7 +292,7 @@ func (c *Conn) writeVectors() error {
 	return nil
 }
 
-// step splits the vectors before the first that is written in steps.
+// step splits vectors before the first one larger than stepBytes.
 func (w *writer) step() (together, rest net.Buffers) {
 	for i, v := range w.vectors {
 		if len(v) > stepBytes {
@@ -301,18 +302,18 @@ func (w *writer) step() (together, rest net.Buffers) {
 	return w.vectors, nil
 }
 
-// armWrite sets the deadline by which a byte must be taken.
+// armWrite extends the write deadline.
 func (c *Conn) armWrite() {
 	w := &c.writer
 	now := time.Now()
 	timeout := c.server.limits.Load().WriteTimeout
-	if now.Sub(w.armedAt) > timeout/armedFor {
+	if now.Sub(w.armedAt) > timeout/deadlineSlack {
 		w.armedAt = now
-		c.socket.SetWriteDeadline(now.Add(timeout + timeout/armedFor))
+		c.socket.SetWriteDeadline(now.Add(timeout + timeout/deadlineSlack))
 	}
 }
 
-// progressed reports that writing may go on after err: the deadline has passed, but the client takes what it is sent.
+// progressed reports whether err is a timeout after partial progress, so writing may continue.
 func (c *Conn) progressed(n int64, err error) bool {
 	if n <= 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
@@ -331,7 +332,7 @@ func (c *Conn) putFile(source io.ReaderAt, offset, length int64) error {
 	}
 	w := &c.writer
 	if length < sendfileBytes {
-		if err := c.makeRoom(int(length)); err != nil {
+		if err := c.ensureSpace(int(length)); err != nil {
 			return err
 		}
 		start := len(w.out.B)
@@ -365,13 +366,14 @@ func (c *Conn) copyFile(source io.ReaderAt, offset, length int64) error {
 	return nil
 }
 
-// sourceError says that the file under an answer failed. The connection ends: its client has been promised the bytes.
+// sourceError is a failed read of a response's file range. The connection must close, because the
+// response's length may already be sent.
 type sourceError struct{ err error }
 
 func (s *sourceError) Error() string { return "sending a log segment: " + s.err.Error() }
 func (s *sourceError) Unwrap() error { return s.err }
 
-var errTruncated = errors.New("truncated meanwhile")
+var errTruncated = errors.New("truncated during the send")
 
 func readRange(source io.ReaderAt, b []byte, offset int64) error {
 	n, err := source.ReadAt(b, offset)

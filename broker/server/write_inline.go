@@ -6,29 +6,30 @@ import (
 	"sluice/protocol/frame"
 )
 
-// atOnceBytes is the largest answer, with its size in front, that is written by whoever completes it: a socket that was read mostly has room for as much.
-const atOnceBytes = 16 << 10
+// inlineBytes is the largest frame that is written inline. It usually fits the socket buffer.
+const inlineBytes = 16 << 10
 
-// writesAtOnce reports whether whoever completes r may write it: to wake another goroutine for a small answer costs more than the answer, and comes later.
-func (c *Conn) writesAtOnce(r *Request) bool {
-	return c.offerer.direct() && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= atOnceBytes
+// canWriteInline reports whether the goroutine that completes r may write it. For a small response,
+// that is cheaper and faster than starting a writer.
+func (c *Conn) canWriteInline(r *Request) bool {
+	return c.directWriter.direct() && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= inlineBytes
 }
 
-// writeAtOnce writes the next answer as far as the socket takes it without waiting, and leaves the rest, and what has become ready meanwhile, to
-// a goroutine of its own. The caller has set queue.writing, and asked writesAtOnce.
-func (c *Conn) writeAtOnce() {
+// writeInline writes as much of the next response as possible without blocking, and starts a writer
+// for any rest. The caller has set queue.writing and checked canWriteInline.
+func (c *Conn) writeInline() {
 	var taken [1]*Request
 	batch, bytes := c.queue.take(taken[:0])
 	if len(batch) == 0 {
 		return // the connection was closed
 	}
-	r, out := batch[0], NewBuffer(atOnceBytes)
+	r, out := batch[0], NewBuffer(inlineBytes)
 	err := r.response.appendTo(out)
 	left := out.B
 	if err == nil {
 		c.armWrite()
-		n := c.offerer.offer(left)
-		c.taken.Add(int64(n))
+		n := c.directWriter.tryWrite(left)
+		c.stats.bytesOut.Add(int64(n))
 		left = left[n:]
 	}
 	if err != nil || len(left) > 0 {
@@ -37,12 +38,12 @@ func (c *Conn) writeAtOnce() {
 	}
 	out.Free()
 	c.written(bytes, r)
-	if c.queue.goesOn() {
+	if c.queue.keepWriting() {
 		go c.writeReady()
 	}
 }
 
-// writeRest ends what writeAtOnce has begun: left is the part of out that the socket has not taken, err why there is no answer to write.
+// writeRest finishes writeInline. left is the unwritten part of out, and err is an encoding error.
 func (c *Conn) writeRest(r *Request, bytes int, out *Buffer, left []byte, err error) {
 	if err == nil {
 		err = c.write(left)
@@ -55,8 +56,8 @@ func (c *Conn) writeRest(r *Request, bytes int, out *Buffer, left []byte, err er
 	c.writeReady()
 }
 
-// goesOn reports whether another answer is ready. Where none is, queue.writing ends.
-func (q *queue) goesOn() bool {
+// keepWriting reports whether another response is ready. If not, it clears queue.writing.
+func (q *queue) keepWriting() bool {
 	q.Lock()
 	defer q.Unlock()
 	if q.first != nil && q.first.state == stateReady {
@@ -67,7 +68,7 @@ func (q *queue) goesOn() bool {
 	return false
 }
 
-// appendTo adds the answer with its size in front.
+// appendTo appends the response with its length prefix.
 func (r *Response) appendTo(out *Buffer) error {
 	out.B = binary.BigEndian.AppendUint32(out.B, uint32(r.Size()))
 	if r.Head != nil {

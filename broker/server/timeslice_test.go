@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Connections that have sent many requests at once are served in turn, not one after the other: a client with a single request would wait for all of them.
+// Pipelining connections yield, so that a single request does not wait for all of them.
 func TestServer_ConnectionsTakeTurns(t *testing.T) {
 	const connections, requests = 4, 20
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
@@ -25,7 +25,7 @@ func TestServer_ConnectionsTakeTurns(t *testing.T) {
 			all.Done()
 			all.Wait()
 		}
-		for began := time.Now(); time.Since(began) <= turnMost; { //nolint:revive // it works
+		for began := time.Now(); time.Since(began) <= timeSlice; { //nolint:revive // it works
 		}
 		return Now(answer(r, ""))
 	}), Limits{})

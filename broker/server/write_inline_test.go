@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Whoever completes answers does not wait for the client to take them, and the client gets them whole and in order: what sockets hold is far less
-// than these.
+// Complete does not block on a full socket, and responses stay intact and in order.
 func TestPending_CompleteDoesNotWaitForTheClient(t *testing.T) {
 	const requests = 2000
 	body := strings.Repeat("0123456789abcdef", 1000)
