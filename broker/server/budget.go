@@ -16,11 +16,11 @@ const (
 	laneShared      lane = iota // frames, which grow as they arrive, and responses
 	laneEstablished             // connections that recently completed a frame of similar size
 	laneNewest                  // frames that just began to wait, ahead of a backlog of stalled ones
-	laneOldest                  // the longest waiter, so that none starves
+	laneFallback                // the oldest and the newest waiter in turn, of any size
 	lanes
 )
 
-var laneEighths = [lanes]int64{laneShared: 4, laneEstablished: 1, laneNewest: 1, laneOldest: 2}
+var laneEighths = [lanes]int64{laneShared: 4, laneEstablished: 1, laneNewest: 1, laneFallback: 2}
 
 const (
 	newestFor   = 3 * shedInterval // outlasts the shedding of the lane's current holders
@@ -35,8 +35,9 @@ type budget struct {
 	contended atomic.Bool  // laneShared overflowed since shed last checked
 	waiting   atomic.Int64 // waiters.Len()
 
-	mu      sync.Mutex
-	waiters list.List // of *reservation, oldest first
+	mu       sync.Mutex
+	waiters  list.List // of *reservation, oldest first
+	backNext bool      // laneFallback serves the back of waiters next
 }
 
 // A reservation is a claim on the memory for a whole frame.
@@ -67,11 +68,11 @@ func (b *budget) overdrawn() bool { return b.used() > b.limit.Load() }
 // take charges memory that cannot wait, and reports whether the total is below the ceiling.
 func (b *budget) take(n int) bool { return b.held[laneShared].Add(int64(n)) < b.ceiling.Load() }
 
-// tryTake charges n bytes if they fit the lane. An empty laneOldest fits any size.
+// tryTake charges n bytes if they fit the lane. An empty laneFallback fits any size.
 func (b *budget) tryTake(l lane, n int) bool {
 	for {
 		held := b.held[l].Load()
-		if held+int64(n) > b.limit.Load()/8*laneEighths[l] && (l != laneOldest || held > 0) {
+		if held+int64(n) > b.limit.Load()/8*laneEighths[l] && (l != laneFallback || held > 0) {
 			return false
 		}
 		if b.held[l].CompareAndSwap(held, held+int64(n)) {
@@ -119,13 +120,18 @@ func (b *budget) cancel(r *reservation) {
 
 // grantLocked hands out free memory:
 //
-//  1. From the front of the queue, in order, until a waiter does not fit.
+//  1. Alternately to the front and the back of the queue, until a waiter does not fit. So no frame
+//     starves, and one too large for the other lanes does not wait for a whole backlog.
 //  2. From the back, to each waiter that fits a lane it is entitled to.
 func (b *budget) grantLocked() {
 	for e := b.waiters.Front(); e != nil; e = b.waiters.Front() {
-		if r := e.Value.(*reservation); !b.tryGrantLocked(r, laneShared) && !b.tryGrantLocked(r, laneOldest) {
+		if b.backNext {
+			e = b.waiters.Back()
+		}
+		if r := e.Value.(*reservation); !b.tryGrantLocked(r, laneShared) && !b.tryGrantLocked(r, laneFallback) {
 			break
 		}
+		b.backNext = !b.backNext
 	}
 	now := time.Now()
 	for e, tried := b.waiters.Back(), 0; e != nil && tried < newestTried; tried++ {

@@ -70,6 +70,15 @@ func TestV33_StalledUploadsDoNotDelayOthers(t *testing.T) {
 	}
 }
 
+func TestBudget_OversizedFrameSkipsTheBacklog(t *testing.T) {
+	onPipe(t, acknowledging, Limits{QueuedBytes: 8 << 20}, func(t *testing.T, _ *Server, dial func() client) {
+		stall(dial, 60, 4<<20, 3_000_000)
+		if waited := dial().roundTrip(4_000_000); waited > 4*shedInterval {
+			t.Errorf("waited %v", waited)
+		}
+	})
+}
+
 // onListener is onPipe for a listener with its own settings.
 func onListener(t *testing.T, l ListenerConfig, limits Limits, f func(t *testing.T, s *Server, dial func() client)) {
 	synctest.Test(t, func(t *testing.T) {

@@ -136,6 +136,7 @@ func TestV33_HalfFramesCostLittle(t *testing.T) {
 
 func memoryInUse() int64 {
 	runtime.GC()
+	runtime.GC() // the second cycle empties the buffer pools
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapInuse + m.StackInuse)
@@ -313,7 +314,7 @@ func TestServer_QueuedBytesBound(t *testing.T) {
 			synctest.Wait()
 		}
 		if n := len(pendings); n != 2 {
-			t.Fatalf("%d requests were read, want 2: one in laneShared, one in laneOldest", n)
+			t.Fatalf("%d requests were read, want 2: one in laneShared, one in laneFallback", n)
 		}
 		for range clients {
 			(<-pendings)()
