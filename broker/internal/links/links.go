@@ -1,0 +1,99 @@
+// Package links tracks the connections between the nodes of one process, so that a test can isolate
+// a node from the others. Clients' connections are not affected.
+package links
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+)
+
+// errIsolated is deliberately not ECONNREFUSED, from which a controller concludes that the peer's
+// process has exited.
+var errIsolated = errors.New("the node is isolated by a test control")
+
+// Dialer has the signature of net.Dialer.DialContext.
+type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Network is safe for concurrent use.
+type Network struct {
+	mu       sync.Mutex
+	owners   map[string]int32 // by port, because one host has several names
+	isolated map[int32]bool
+	open     map[*link]struct{}
+}
+
+// New returns a network in which no node is isolated.
+func New() *Network {
+	return &Network{owners: map[string]int32{}, isolated: map[int32]bool{}, open: map[*link]struct{}{}}
+}
+
+// Listening records an address of a node.
+func (n *Network) Listening(node int32, address string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.owners[port(address)] = node
+}
+
+// SetIsolated closes and blocks a node's connections to and from other nodes, or allows them again.
+func (n *Network) SetIsolated(node int32, isolated bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.isolated[node] = isolated
+	for l := range n.open {
+		if n.blocks(l) {
+			l.Conn.Close()
+		}
+	}
+}
+
+// Isolated reports whether a node is isolated.
+func (n *Network) Isolated(node int32) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.isolated[node]
+}
+
+// Dialer wraps the dialer that a node uses for other nodes.
+func (n *Network) Dialer(from int32, dial Dialer) Dialer {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		l := &link{Conn: conn, network: n, from: from, port: port(address)}
+		if n.blocks(l) {
+			conn.Close()
+			return nil, errIsolated
+		}
+		n.open[l] = struct{}{}
+		return l, nil
+	}
+}
+
+func (n *Network) blocks(l *link) bool {
+	to := n.owners[l.port]
+	return l.from != to && (n.isolated[l.from] || n.isolated[to])
+}
+
+func port(address string) string {
+	_, port, _ := net.SplitHostPort(address) // the address has been bound or dialed
+	return port
+}
+
+type link struct {
+	net.Conn
+	network *Network
+	from    int32
+	port    string
+}
+
+func (l *link) Close() error {
+	l.network.mu.Lock()
+	delete(l.network.open, l)
+	l.network.mu.Unlock()
+	return l.Conn.Close()
+}
