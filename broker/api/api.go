@@ -29,9 +29,11 @@ import (
 	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/fault"
 	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
+	"sluice/broker/internal/trace"
 	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
@@ -85,6 +87,10 @@ type Deps struct {
 	// Clock schedules timers. If nil, New uses the system clock.
 	Clock clock.Clock
 
+	// Faults and Trace belong to the test controls. They may be nil.
+	Faults *fault.Set
+	Trace  *trace.Hub
+
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration
 }
@@ -102,6 +108,7 @@ type Handlers struct {
 	queues          txnflow.ProducerQueues
 	streamsTopics   autocreate.StreamsTopics
 	stopping        atomic.Bool
+	stopped         chan struct{} // closed when stopping is set
 }
 
 // New returns the handlers for the listener kind in deps.
@@ -117,7 +124,7 @@ func New(deps Deps) *Handlers {
 	}
 	deps.Clock = clock.OrSystem(deps.Clock)
 	h := &Handlers{
-		Deps: deps, stages: stages,
+		Deps: deps, stages: stages, stopped: make(chan struct{}),
 		table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener),
 	}
 	h.initTransactions()
@@ -157,7 +164,9 @@ func (h *Handlers) topicCreator() autocreate.Creator {
 // Stop completes every waiting Fetch with the data available and keeps later ones from waiting, so
 // that shutdown can drain the requests in flight.
 func (h *Handlers) Stop() {
-	h.stopping.Store(true)
+	if !h.stopping.Swap(true) {
+		close(h.stopped)
+	}
 	h.Waiting.Recheck()
 }
 

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/trace"
 	"sluice/broker/server"
 )
 
@@ -31,6 +32,8 @@ type Context struct {
 	row       *row
 	sink      func(Reply) // receives an asynchronous reply; nil sends it to the connection
 	usage     quotaUsage
+	span      *trace.Span // nil unless the request is traced
+	injection *injection  // nil unless a fault has hit the request
 	origin    origin
 	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it
 	completed atomic.Bool // complete has been called

@@ -9,12 +9,15 @@ import (
 // reply passes back up, whether the handler returns it or completes it later. A concern that
 // applies to all APIs belongs here, as one stage.
 var stages = []stage{
+	{origins: originNetwork, onRequest: beginTrace, onReply: endTrace},
 	{origins: originNetwork, onReply: logRequest},
 	{origins: originNetwork, onReply: countResponse},
 	{origins: originNetwork, onRequest: authenticate},
 	{origins: anyOrigin, onRequest: checkVersion},
 	{origins: anyOrigin, onRequest: startMetering, onReply: applyQuotas},
 	{origins: anyOrigin, onRequest: decodeBody},
+	{origins: originNetwork, onRequest: traceRequest},
+	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: forwardToController},
 }
 

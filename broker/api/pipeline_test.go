@@ -23,8 +23,8 @@ func insertStage(h *Handlers, s stage) {
 	h.stages = slices.Insert(slices.Clone(h.stages), len(h.stages)-1, s)
 }
 
-// trace adds a stage that records requests and replies, and returns a function that drains them.
-func trace(h *Handlers) (drain func() []string) {
+// stageLog adds a stage that records requests and replies, and returns a function that drains them.
+func stageLog(h *Handlers) (drain func() []string) {
 	origins := map[origin]string{originNetwork: "network", originForwarded: "forwarded", originInternal: "internal"}
 	events := make(chan string, 100)
 	insertStage(h, stage{
@@ -125,7 +125,7 @@ func TestPipeline_SeesEveryOrigin(t *testing.T) {
 			if test.channel {
 				h.Channel = backend.ChannelFunc(h.Call)
 			}
-			events := trace(h)
+			events := stageLog(h)
 			if entryPoints[test.entry](t, h, test.request) == nil {
 				t.Error("no response")
 			}
@@ -222,7 +222,7 @@ func TestPipeline_DelayedRequestKeepsItsPlace(t *testing.T) {
 // Earlier stages see a held reply once, when it resumes. A second completion is discarded.
 func TestPipeline_HeldReplyPassesOnce(t *testing.T) {
 	h := frontHandlers()
-	events := trace(h)
+	events := stageLog(h)
 	var resume func()
 	var delivered, discarded int
 	insertStage(h, stage{onReply: func(_ *Context, reply Reply, rest replyPath) Reply {

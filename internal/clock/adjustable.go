@@ -17,18 +17,24 @@ type Adjustable struct {
 }
 
 // NewAdjustable returns a clock that starts at the system time.
-func NewAdjustable() *Adjustable {
-	return &Adjustable{base: System(), pending: map[*adjustableTimer]time.Duration{}}
+func NewAdjustable() *Adjustable { return NewAdjustableFrom(nil) }
+
+// NewAdjustableFrom returns a clock that follows base, or the system clock if base is nil.
+func NewAdjustableFrom(base Clock) *Adjustable {
+	return &Adjustable{base: OrSystem(base), pending: map[*adjustableTimer]time.Duration{}}
 }
+
+// Offset returns the sum of all advances.
+func (a *Adjustable) Offset() time.Duration { return time.Duration(a.offset.Load()) }
 
 // NowMs implements Clock.
 func (a *Adjustable) NowMs() int64 {
-	return a.base.NowMs() + time.Duration(a.offset.Load()).Milliseconds()
+	return a.base.NowMs() + a.Offset().Milliseconds()
 }
 
 // Elapsed implements Clock.
 func (a *Adjustable) Elapsed() time.Duration {
-	return a.base.Elapsed() + time.Duration(a.offset.Load())
+	return a.base.Elapsed() + a.Offset()
 }
 
 // AfterFunc implements Clock.
@@ -42,13 +48,35 @@ func (a *Adjustable) AfterFunc(d time.Duration, f func()) Timer {
 // Advance moves wall-clock and monotonic time forward by d, which must not be negative. Timers
 // that become due fire in their own goroutines; Advance does not wait for them.
 func (a *Adjustable) Advance(d time.Duration) {
+	for _, f := range a.advance(d) {
+		go f()
+	}
+}
+
+// AdvanceAndWait is Advance, but returns only when the functions of those timers have returned.
+func (a *Adjustable) AdvanceAndWait(d time.Duration) {
+	var all sync.WaitGroup
+	for _, f := range a.advance(d) {
+		all.Go(f)
+	}
+	all.Wait()
+}
+
+func (a *Adjustable) advance(d time.Duration) (due []func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.offset.Add(int64(d))
 	now := a.Elapsed()
 	for t, deadline := range a.pending {
-		t.base.Reset(deadline - now)
+		if deadline > now {
+			t.base.Reset(deadline - now)
+			continue
+		}
+		t.base.Stop()
+		delete(a.pending, t)
+		due = append(due, t.f)
 	}
+	return due
 }
 
 type adjustableTimer struct {

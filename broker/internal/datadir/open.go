@@ -30,6 +30,11 @@ func directories(c *config.Broker, ephemeral bool) (dirs []string, metadataDir s
 	return Paths(c.LogDirs), Paths([]string{c.MetadataLogDir})[0]
 }
 
+// All returns the log directories and the metadata directory, sorted.
+func All(c *config.Broker, ephemeral bool) []string {
+	return slices.Sorted(slices.Values(withMetadataDir(directories(c, ephemeral))))
+}
+
 // Paths converts configured directories to the absolute, slash-separated paths that storage uses.
 func Paths(dirs []string) []string {
 	paths := make([]string, len(dirs))

@@ -52,7 +52,7 @@ func diverged(t *testing.T) (disk *vfs.Mem, saved, current string) {
 	write(t, disk, "saved", "kept-0/0.log", "deleted-0/0.log", "__cluster_metadata-0/0.log", checkpoint.HighWatermarkFile)
 	_, err := twoNodes(disk).Save(Snapshot{Name: "s"})
 	check(t, err)
-	write(t, disk, "foreign", "notes.txt", "node1/t-0/0.log", "nested-1/meta.properties")
+	write(t, disk, "foreign", "notes.txt", "node1/file", "nested-1/meta.properties")
 	saved = contents(disk, "/")
 	check(t, disk.RemoveAll("/n1/deleted-0"))
 	write(t, disk, "later", "kept-0/0.log", "kept-0/9.log", "added-0/0.log", "__cluster_metadata-0/0.log", checkpoint.CleanerOffsetFile)

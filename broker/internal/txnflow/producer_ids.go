@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,6 +24,10 @@ type ProducerIDs struct {
 	Image   func() *metadata.Image
 	Channel backend.Channel
 	Log     *zap.Logger
+	// Unused, if set, is the lowest ID that no node of this process has allocated. Lower blocks are
+	// skipped: after a snapshot restore the controller offers them again, while their producers may
+	// still be running.
+	Unused *atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -86,7 +91,7 @@ func (p *ProducerIDs) prefetchLocked() {
 	}
 	p.mu.allocating = true
 	go func() {
-		got, err := p.allocate()
+		got, err := p.allocateUnused()
 		if err != nil {
 			p.Log.Warn("AllocateProducerIds failed", zap.Error(err))
 		}
@@ -117,6 +122,18 @@ func (p *ProducerIDs) deliver(got block, err error) {
 			f(ids[i], nil)
 		case err != nil:
 			f(0, err)
+		}
+	}
+}
+
+func (p *ProducerIDs) allocateUnused() (block, error) {
+	for {
+		got, err := p.allocate()
+		if err != nil || p.Unused == nil {
+			return got, err
+		}
+		if unused := p.Unused.Load(); int64(got.next) >= unused && p.Unused.CompareAndSwap(unused, int64(got.end)) {
+			return got, nil
 		}
 	}
 }

@@ -1,0 +1,214 @@
+package api
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/fault"
+	"sluice/broker/internal/share"
+	"sluice/broker/internal/target"
+	"sluice/replication/metadata"
+)
+
+// injection is a fault that has hit a request.
+type injection struct {
+	*fault.Rule
+	failures kmsg.Response // for the targets that were removed from the request, or nil
+}
+
+// injectFault applies the part of a fault that precedes the handler. An injected error affects only
+// the matching targets; the handler serves the rest of the request.
+func injectFault(c *Context, in inbound) (Reply, bool) {
+	h := c.handlers
+	if !h.Faults.Armed() {
+		return Reply{}, false
+	}
+	rules := h.Faults.Candidates(fault.Header{Key: c.Key, Node: int32(h.NodeID), ClientID: c.ClientID, Internal: c.fromPeer()})
+	if len(rules) == 0 {
+		return Reply{}, false
+	}
+	if fetch, ok := in.request.(*kmsg.FetchRequest); ok && slices.ContainsFunc(rules, needsFullFetch) {
+		if fetch.SessionEpoch > 0 {
+			return Respond(&kmsg.FetchResponse{ErrorCode: kerr.InvalidFetchSessionEpoch.Code}), true
+		}
+		fetch.SessionEpoch = -1 // no session
+	}
+	rule := h.Faults.Hit(rules, h.targetsOf(in.request))
+	if rule == nil {
+		return Reply{}, false
+	}
+	c.injection = &injection{Rule: rule}
+	if rule.DelayMs > 0 {
+		c.delay(rule)
+	}
+	if rule.Drop == fault.DropBefore {
+		return c.injection.hangup(), true
+	}
+	if rule.Code != 0 && !c.removeFailing(in.request) {
+		return c.throttle(Respond(c.injection.failures), rule.ThrottleMs), true
+	}
+	return Reply{}, false
+}
+
+func (c *Context) delay(rule *fault.Rule) {
+	began := time.Now()
+	select {
+	case <-time.After(milliseconds(rule.DelayMs)):
+	case <-rule.Removed:
+	case <-c.handlers.stopped:
+	case <-c.Done():
+	}
+	c.usage.started += time.Since(began) // the wait does not count against the request quota
+	c.NowMs = c.handlers.NowMs()
+}
+
+// needsFullFetch reports whether a rule needs the partitions, which an incremental Fetch omits.
+func needsFullFetch(r *fault.Rule) bool {
+	return r.Group == "" && (r.SelectsPartitions() || r.Code != 0 && !isSessionError(r.Code))
+}
+
+// isSessionError reports whether clients expect the code at the top level of a fetch response.
+func isSessionError(code int16) bool {
+	return slices.Contains([]*kerr.Error{
+		kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError,
+		kerr.ShareSessionNotFound, kerr.InvalidShareSessionEpoch, kerr.ShareSessionLimitReached,
+	}, kerr.TypedErrorForCode(code))
+}
+
+// targetsOf returns the targets that a request names or implies.
+func (h *Handlers) targetsOf(request kmsg.Request) []target.Target {
+	named := target.Resolver(h.topicName).Of(request)
+	var implied []target.Target
+	switch r := request.(type) {
+	case *kmsg.MetadataRequest:
+		add := func(t *metadata.Topic) {
+			for i := range t.Partitions {
+				implied = append(implied, target.Target{Topic: t.Name, Partition: int32(i)})
+			}
+		}
+		image := h.Controller.Image()
+		if r.Topics == nil {
+			for t := range image.Topics() {
+				add(t)
+			}
+		}
+		seen := map[string]bool{}
+		for _, n := range named {
+			if t, ok := image.Topic(n.Topic); ok && !seen[n.Topic] {
+				seen[n.Topic] = true
+				add(t)
+			}
+		}
+	case *kmsg.ShareFetchRequest:
+		if h.checkShareMember(r.GroupID, r.MemberID) == nil {
+			for _, id := range h.Shares.SessionPartitions(*r.GroupID, *r.MemberID) {
+				implied = append(implied, target.Target{Group: *r.GroupID, Topic: h.topicName(id.Topic), Partition: id.Index})
+			}
+		}
+	}
+	return append(named, implied...)
+}
+
+// removeFailing takes the targets that fail out of the request, and reports whether the handler
+// must still run.
+func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
+	i := c.injection
+	match := i.Matches
+	partitions := func(t target.Target) bool { return t.Partition != target.NoPartition && i.Matches(t) }
+	switch r := request.(type) {
+	case *kmsg.MetadataRequest:
+		return true // the response must list the brokers; see failMetadata
+	case *kmsg.ProduceRequest:
+		serve = r.Acks == 0 // see finishFault
+	case *kmsg.FetchRequest:
+		if r.MaxWaitMillis = 0; !isSessionError(i.Code) {
+			match = partitions
+		}
+	case *kmsg.ShareFetchRequest:
+		if !isSessionError(i.Code) {
+			return true // the partitions must stay in the session; see injectedShareError
+		}
+	case *kmsg.ShareAcknowledgeRequest:
+		if !isSessionError(i.Code) {
+			match, serve = partitions, true // the session epoch must advance
+		}
+	}
+	var rest bool
+	i.failures, rest = target.Resolver(c.handlers.topicName).Split(request, match, i.Code)
+	return serve || rest
+}
+
+// injectedShareError returns the error with which a fault fails a partition of a ShareFetch, or nil.
+func (c *Context) injectedShareError(id share.ID) error {
+	i := c.injection
+	if i == nil || !i.Matches(target.Target{Group: i.Group, Topic: c.handlers.topicName(id.Topic), Partition: id.Index}) {
+		return nil
+	}
+	return kerr.ErrorForCode(i.Code)
+}
+
+// finishFault applies the part of a fault that follows the handler.
+func finishFault(c *Context, reply Reply, _ replyPath) Reply {
+	i := c.injection
+	if i == nil {
+		return reply
+	}
+	// As in Kafka, a failed Produce with acks=0 closes the connection.
+	if i.Drop == fault.DropAfter || i.failures != nil && reply.kind == replyNone {
+		reply.discard()
+		return i.hangup()
+	}
+	if i.failures != nil && reply.kind == replyRaw {
+		reply = c.decodeRaw(reply)
+	}
+	if i.failures != nil && reply.kind == replyRespond {
+		target.Merge(reply.response, i.failures)
+	}
+	if response, ok := reply.response.(*kmsg.MetadataResponse); ok && i.Code != 0 {
+		i.failMetadata(response)
+	}
+	return c.throttle(reply, i.ThrottleMs)
+}
+
+func (i *injection) hangup() Reply { return Hangup(fmt.Sprintf("injected fault %d", i.ID)) }
+
+// decodeRaw reads a raw reply into memory. The Fetch behind it did not wait, so this runs on the
+// connection's goroutine.
+func (c *Context) decodeRaw(reply Reply) Reply {
+	body, err := reply.body(c.Version)
+	if err != nil {
+		return Hangup(err.Error())
+	}
+	response, err := c.decodeResponse(body)
+	if err != nil {
+		return Hangup(err.Error())
+	}
+	return Respond(response)
+}
+
+func (i *injection) failMetadata(response *kmsg.MetadataResponse) {
+	if i.Code == kerr.RebootstrapRequired.Code {
+		response.ErrorCode = i.Code
+		return
+	}
+	for n := range response.Topics {
+		t := &response.Topics[n]
+		if t.Topic == nil {
+			continue
+		}
+		if i.Matches(target.Target{Topic: *t.Topic, Partition: target.NoPartition}) {
+			t.ErrorCode, t.Partitions = i.Code, nil
+		}
+		for n := range t.Partitions {
+			if p := &t.Partitions[n]; i.Matches(target.Target{Topic: *t.Topic, Partition: p.Partition}) {
+				if p.ErrorCode = i.Code; i.Code == kerr.LeaderNotAvailable.Code {
+					p.Leader = -1
+				}
+			}
+		}
+	}
+}
