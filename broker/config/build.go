@@ -176,6 +176,7 @@ func (b *Broker) fill(v values) {
 	b.AdminTrustedHosts = v.list("sluice.admin.trusted.hosts")
 	b.ScrubIntervalMs = v.int64("sluice.scrub.interval.ms")
 	b.ScrubBytesPerSecond = v.int64("sluice.scrub.bytes.per.second")
+	b.ConsoleAccess = v.text("sluice.console.access")
 	b.EphemeralMaxBytes = v.int64("sluice.ephemeral.max.bytes")
 	b.QueuedMaxRequestBytes = v.int64("queued.max.request.bytes")
 	b.MaxRequestPartitionSizeLimit = v.int32("max.request.partition.size.limit")

@@ -29,6 +29,7 @@ type Broker struct {
 	// Sluice only; the keys have the prefix "sluice.".
 	AdminUnrestricted bool
 	AdminTrustedHosts []string
+	ConsoleAccess     string // empty if unset
 	EphemeralMaxBytes int64
 
 	ScrubIntervalMs     int64
