@@ -63,12 +63,27 @@ func javaTransactions(version, slf4j string) client {
 	return c
 }
 
+// oldJava runs OldSmoke.java, for a client that predates message format v2.
+func oldJava(version, slf4j string) client {
+	c := java(version, slf4j, "none,gzip,snappy,lz4")
+	c.install[2] = strings.ReplaceAll(jvm, "Smoke.java", "OldSmoke.java")
+	c.command[len(c.command)-1] = "OldSmoke"
+	return c
+}
+
 func python(name, script, packages string) client {
 	return client{
 		name: name, dir: "python",
 		install: []string{"bash", "-c", venv, "install", name, packages},
 		command: []string{"../out/python/bin/python", script},
 	}
+}
+
+// pykafka needs a process for each broker version, because it caches API versions globally.
+func pykafka(brokerVersion string) client {
+	c := python("pykafka", "pykafka_smoke.py", "pykafka==2.8.0 python-snappy lz4 xxhash")
+	c.name, c.env = "pykafka-"+brokerVersion, []string{"BROKER_VERSION=" + brokerVersion}
+	return c
 }
 
 // kip848 is the same job with group.protocol=consumer.
@@ -92,6 +107,10 @@ var matrix = []client{
 	java("3.9.1", "1.7.36", "none,gzip,snappy,lz4,zstd"),
 	java("2.8.2", "1.7.30", "none,gzip,snappy,lz4,zstd"),
 	java("2.1.1", "1.7.25", "none,gzip,snappy,lz4,zstd"),
+	oldJava("0.10.2.2", "1.7.21"),
+	pykafka("0.9.0"),
+	pykafka("0.10.0"),
+	{name: "kafka-node", install: []string{"bash", "-c", "[ -d node_modules/kafka-node ] || npm install --silent --no-audit --no-fund --omit=optional"}, dir: "kafkanode", command: []string{"node", "smoke.js"}},
 	javaTransactions("4.4.0", "1.7.36"), // version 2 of transactions
 	javaTransactions("3.9.1", "1.7.36"),
 	javaTransactions("2.1.1", "1.7.25"),
