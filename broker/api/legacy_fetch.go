@@ -44,6 +44,9 @@ func (f *fetchCall) finishLegacy(mayWait bool) Reply {
 	if ok && mayWait && f.bytes == 0 && f.follower == partition.NoBroker && !f.answersNow() {
 		return f.park()
 	}
+	if f.overQuota() {
+		return f.withhold()
+	}
 	defer f.parts.free()
 	f.session.Finish(f.context.NowMs)
 	if !ok {

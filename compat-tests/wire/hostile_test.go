@@ -147,7 +147,7 @@ func TestV33_ForeignBytes(t *testing.T) {
 		"a negative key":              sized(header(-1, 0, false)),
 		"a version that nobody has":   sized(join(header(3, 99, true), pad)),
 		"a negative version":          sized(join(header(3, -1, false), pad)),
-		"a version that was dropped":  sized(join(header(1, 3, false), pad)),
+		"a version that was dropped":  sized(join(header(23, 1, false), pad)),
 		"an answer instead of a call": sized([]byte{0, 0, 0, 9, 0, 0, 0, 0}),
 	} {
 		t.Run(name, func(t *testing.T) {
