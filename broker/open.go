@@ -284,7 +284,7 @@ func (b *Broker) serveClients() error {
 	deps.Replicas = replicaTable{b.replicas}
 	deps.Waiting = b.waiting
 	deps.Sessions = fetchsession.New(b.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
-	deps.Listeners = advertise.NewResolver(b.advertised(), b.config.PublishedPort, int(b.config.ForwardedPort))
+	deps.Listeners = advertise.NewResolver(b.liveAdvertised(), b.config.PublishedPort, int(b.config.ForwardedPort))
 	deps.Deleted = &b.deleted
 	deps.Groups, deps.Transactions, deps.ProducerIDs = b.groups, b.transactions, b.producerIDs
 	deps.Shares, deps.ShareStates, deps.ShareOffsets = b.shares, b.shareStates, b.shareOffsets

@@ -23,7 +23,7 @@ import (
 //  3. A client that came through a published container port gets localhost and that port.
 //  4. Any other client gets the local address of its connection.
 type Resolver struct {
-	listeners map[string]config.Listener // by name
+	listeners func() []config.Listener
 	published published
 	gateways  func() []netip.Addr   // next hops of the default routes
 	subnets   func() []netip.Prefix // of the local interfaces
@@ -46,26 +46,25 @@ type published struct {
 var _ backend.Listeners = (*Resolver)(nil)
 
 // NewResolver returns a resolver for the advertised listeners. The ports apply to the first.
-func NewResolver(listeners []config.Listener, publishedPort, forwardedPort int) *Resolver {
-	a := &Resolver{listeners: map[string]config.Listener{}, gateways: cached(defaultGateways), subnets: cached(localSubnets), forwarded: forwardedPort}
-	for _, l := range listeners {
-		a.listeners[l.Name] = l
-	}
+func NewResolver(listeners func() []config.Listener, publishedPort, forwardedPort int) *Resolver {
+	a := &Resolver{listeners: listeners, gateways: cached(defaultGateways), subnets: cached(localSubnets), forwarded: forwardedPort}
 	a.published.active = publishedPort != 0 || inContainer(os.Getenv, os.Stat)
 	kernel, _ := os.ReadFile("/proc/sys/kernel/osrelease") // missing on other systems
 	a.published.offSubnet = inContainer(os.Getenv, os.Stat) && (publishedPort != 0 || isDesktopKernel(string(kernel)))
-	if len(listeners) > 0 {
-		a.published.listener, a.published.port = listeners[0].Name, publishedPort
+	if initial := listeners(); len(initial) > 0 {
+		a.published.listener, a.published.port = initial[0].Name, publishedPort
 	}
 	return a
 }
 
 // Advertised implements backend.Listeners.
 func (a *Resolver) Advertised(from backend.Arrival) (host string, port int32, ok bool) {
-	l, known := a.listeners[from.Listener]
-	if !known {
+	listeners := a.listeners()
+	i := slices.IndexFunc(listeners, func(l config.Listener) bool { return l.Name == from.Listener })
+	if i < 0 {
 		return "", 0, false
 	}
+	l := listeners[i]
 	if !l.Wildcard() {
 		return l.Host, int32(l.Port), true
 	}

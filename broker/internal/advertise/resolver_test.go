@@ -1,9 +1,11 @@
 package advertise
 
 import (
+	"maps"
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -60,7 +62,7 @@ func TestAdvertised(t *testing.T) {
 		{elsewhere, "FIXED", "172.18.0.2:19092", "172.18.0.1:50000", "other.example", "kafka.example:19092"},
 		{machine, "CONTROLLER", "127.0.0.1:9093", "127.0.0.1:50000", "", "none"},
 	} {
-		a := &Resolver{listeners: listeners, published: test.published, gateways: func() []netip.Addr {
+		a := &Resolver{listeners: func() []config.Listener { return slices.Collect(maps.Values(listeners)) }, published: test.published, gateways: func() []netip.Addr {
 			return []netip.Addr{netip.MustParseAddr("172.18.0.1"), netip.MustParseAddr("fe80::1")}
 		}}
 		got := "none"
@@ -71,7 +73,7 @@ func TestAdvertised(t *testing.T) {
 			t.Errorf("%+v: told %s", test, got)
 		}
 	}
-	a := &Resolver{listeners: listeners}
+	a := &Resolver{listeners: func() []config.Listener { return slices.Collect(maps.Values(listeners)) }}
 	if host, port, ok := a.Advertised(backend.Arrival{Listener: "PLAINTEXT", Local: pipeAddr{}, Remote: pipeAddr{}}); !ok || host != "localhost" || port != 9092 {
 		t.Errorf("over a network in memory: %s:%d, %t", host, port, ok)
 	}
