@@ -138,7 +138,7 @@ SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybo
 .PHONY: system-packages
 system-packages: ## install the Debian packages that the tests and linters need, if missing (root)
 	@missing=; for pair in $(SYSTEM_PACKAGES); do command -v $${pair%:*} > /dev/null || missing="$$missing $${pair#*:}"; done; \
-	  [ -z "$$missing" ] || { apt-get update -q && apt-get install -y -q $$missing; }
+	  [ -z "$$missing" ] || { apt-get update -q && apt-get install -y -q --no-install-recommends $$missing; }
 
 .PHONY: smoke-install
 smoke-install: ## install the smoke test's clients, except those matching SKIP
@@ -275,7 +275,7 @@ perf: ## build the load generator, compat-tests/bin/perf
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit damage platforms wire usage cluster eos frameworks packaging suites)
+FULL := $(addprefix full-,unit damage platforms wire usage cluster eos frameworks monitoring packaging suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -302,6 +302,10 @@ full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s
 
 full-frameworks: compat-frameworks ## Streams, Connect, MirrorMaker 2, Spring, Spark and consoles
+
+full-monitoring: build ## alert rules and dashboard queries, with promtool and Prometheus
+	$(MAKE) system-packages SYSTEM_PACKAGES=prometheus:prometheus
+	$(COMPAT) go test -count=1 ./monitoring
 
 full-packaging: ## install every Linux package and a release outside the checkout
 	packaging/test

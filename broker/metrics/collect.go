@@ -6,26 +6,28 @@ import (
 	"unicode/utf8"
 )
 
-// State is what is walked at scrape time rather than counted as it happens. The functions may be called by several scrapes at once.
+// State holds the sources that are read at scrape time. Each may be nil, and may be called
+// concurrently.
 type State struct {
 	Ready       func() error // nil while a produce would succeed
 	Directories func(yield func(Directory) bool)
 	Partitions  func(yield func(Partition) bool) // those with a replica on this broker
 	Groups      func(yield func(Group) bool)     // those this broker coordinates
-	Lags        func(yield func(Lag) bool)       // committed offsets of those groups, in partitions that this broker leads
+	Lags        func(yield func(Lag) bool)       // committed offsets of those groups
+	Quorum      func() Quorum
 	Cleaner     func() Cleaner
 	Scrubber    func() Scrubber
 	Share       func() Share
 	Replication func() Replication
-	// TransactionalIDs are how many this broker coordinates, by the state of their transaction.
+	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
 	TransactionalIDs func(yield func(state string, ids int) bool)
 	// Rebalances counts the rebalances since the start, by group type.
 	Rebalances func(yield func(groupType string, n int64) bool)
-	// Loads is how the coordinators of this broker have loaded their partitions, by the coordinator's name.
+	// Loads yields each coordinator's load statistics.
 	Loads func(yield func(coordinator string, l Loads) bool)
 }
 
-// Loads is how a coordinator has loaded partitions since the start.
+// Loads summarizes a coordinator's partition loads since the start.
 type Loads struct {
 	Partitions     int64
 	Total, Slowest time.Duration
@@ -46,14 +48,14 @@ type Partition struct {
 	LogStartOffset  int64
 	LogEndOffset    int64 // exclusive
 	HighWatermark   int64 // exclusive
-	LastStable      int64 // last stable offset, exclusive; of the leader's interest only
-	LateTransaction bool  // one that hangs is open; known to the leader only
+	LastStable      int64 // last stable offset, exclusive; leader only
+	LateTransaction bool  // has a hanging transaction; leader only
 	Leader          bool
 	UnderReplicated bool // known to the leader only
-	UnderMinISR     bool // fewer replicas in sync than acks=all needs
+	UnderMinISR     bool // the ISR is smaller than min.insync.replicas
 }
 
-// Replication is how this broker's leaders and followers do.
+// Replication summarizes this broker's leaders and followers.
 type Replication struct {
 	ISRShrinks, ISRExpands, ISRFailures int64 // since the start
 	FailedPartitions                    int64 // not fetched any more
@@ -62,7 +64,7 @@ type Replication struct {
 	CommittedTruncations                int64 // below the high watermark, since the start
 }
 
-// Cleaner is how far the compaction of logs is.
+// Cleaner is the progress of log compaction.
 type Cleaner struct {
 	DirtiestRatio           float64        // 0 to 1
 	LastRunMs               int64          // since 1970
@@ -84,9 +86,11 @@ type Lag struct {
 	Group, Topic string
 	Partition    int32
 	Records      int64
+	Unknown      bool // the high watermark is unavailable, so Records is meaningless
+	Committed    int64
 }
 
-// SetState tells where to find State. Without it the metrics of partitions and groups are missing.
+// SetState replaces the sources that scrapes read.
 func (b *Broker) SetState(s State) { b.state.Store(&s) }
 
 // collect writes all metrics of the table.
@@ -159,6 +163,9 @@ func (s *State) collect(emit page) {
 		emit.send(fetcherFailed, float64(r.FailedPartitions))
 		emit.send(fetcherMaxLag, float64(r.MaxLag))
 	}
+	if s.Quorum != nil {
+		s.Quorum().collect(emit)
+	}
 	if s.Share != nil {
 		s.Share().collect(emit)
 	}
@@ -206,12 +213,16 @@ func (s *State) collect(emit page) {
 	}
 	if s.Lags != nil {
 		for l := range s.Lags {
-			emit.send(groupLag, float64(max(l.Records, 0)), label(l.Group), strconv.Itoa(int(l.Partition)), l.Topic)
+			labels := []string{label(l.Group), strconv.Itoa(int(l.Partition)), l.Topic}
+			emit.send(groupCommitted, float64(l.Committed), labels...)
+			if !l.Unknown {
+				emit.send(groupLag, float64(max(l.Records, 0)), labels...)
+			}
 		}
 	}
 }
 
-// label makes a label of a name that clients choose: they need not keep to UTF-8, Prometheus does.
+// label escapes a client-supplied name that is not valid UTF-8, which Prometheus requires.
 func label(name string) string {
 	if utf8.ValidString(name) {
 		return name

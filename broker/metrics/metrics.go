@@ -1,5 +1,6 @@
-// Package metrics names every metric of the broker in one table, with unit and help, and hands out recorders whose hot paths cost about
-// as much as an atomic add. It hears the server as a server.Observer.
+// Package metrics defines every broker metric in one table and exports them to Prometheus. Counters
+// on hot paths are atomic adds; gauges are read from State at scrape time. All methods are safe for
+// concurrent use.
 package metrics
 
 import (
@@ -23,7 +24,7 @@ type Broker struct {
 	version   string
 }
 
-// New makes the metrics of one broker; version is what it calls itself.
+// New returns the metrics of one broker. version labels sluice_build_info.
 func New(version string) *Broker { return &Broker{version: version} }
 
 // Topic returns the recorder of one topic; nil, which records nothing, until the topic was added.
@@ -36,7 +37,8 @@ func (b *Broker) Topic(name string) *Topic {
 	return known
 }
 
-// AddTopic returns the recorder of a topic that exists, and makes it if need be. For names that do not exist clients could have any number made.
+// AddTopic returns a topic's recorder, creating it if needed. The topic must exist, or clients
+// could create unlimited series.
 func (b *Broker) AddTopic(name string) *Topic {
 	if b == nil {
 		return nil
@@ -79,14 +81,14 @@ func (t *Topic) ProduceFailed() {
 	}
 }
 
-// FetchFailed counts one partition whose fetch was answered with an error.
+// FetchFailed counts one partition error in a Fetch response.
 func (t *Topic) FetchFailed() {
 	if t != nil {
 		t.fetchFailures.Add(1)
 	}
 }
 
-// VerificationFailed counts one partition that a transaction may not write to, as its coordinator has said or as it has said nothing.
+// VerificationFailed counts one partition that the transaction coordinator failed to verify.
 func (t *Topic) VerificationFailed() {
 	if t != nil {
 		t.verificationFailures.Add(1)

@@ -65,6 +65,7 @@ func populated() *Broker {
 		Share: func() Share {
 			return Share{Acknowledged: map[string]int64{"accept": 1}, Partitions: []SharePartition{{Group: "g", Topic: "orders"}}}
 		},
+		Quorum: func() Quorum { return Quorum{Active: true, Replicas: []QuorumReplica{{ID: 1, Role: "voter"}}} },
 		Scrubber: func() Scrubber {
 			return Scrubber{Passes: 1, Damaged: []DamagedFile{{Topic: "orders", File: "/d1/orders-0/0.log", Offsets: 1}}}
 		},
@@ -99,12 +100,12 @@ sluice_topic_bytes_in_total{topic="orders"} 1100
 # HELP sluice_connections Open client connections.
 # TYPE sluice_connections gauge
 sluice_connections{listener="PLAINTEXT"} 1
-# HELP sluice_request_phase_seconds_total Time by phase: local in the handler, remote until replication, data or other members let the answer go, send until it is written, waiting for earlier answers included.
+# HELP sluice_request_phase_seconds_total Request time by phase: local (in the handler), remote (waiting for replication, data or other members) and send (waiting for earlier responses, and writing).
 # TYPE sluice_request_phase_seconds_total counter
 sluice_request_phase_seconds_total{api="Fetch",phase="local"} 0.001032
 sluice_request_phase_seconds_total{api="Fetch",phase="remote"} 1
 sluice_request_phase_seconds_total{api="Fetch",phase="send"} 0.002
-# HELP sluice_response_errors_total Error codes in responses, one for each place that has a code; NONE is success.
+# HELP sluice_response_errors_total Error codes in responses, counted once for each error field. NONE is success.
 # TYPE sluice_response_errors_total counter
 sluice_response_errors_total{api="Fetch",error="NONE"} 2
 sluice_response_errors_total{api="Fetch",error="UNKNOWN_SERVER_ERROR"} 1
@@ -116,42 +117,42 @@ sluice_groups{state="Stable",type="consumer"} 1
 # HELP sluice_group_rebalances_total Rebalances that this broker has started, by group type. The log has the cause of each.
 # TYPE sluice_group_rebalances_total counter
 sluice_group_rebalances_total{type="consumer"} 2
-# HELP sluice_group_lag_records High watermark minus committed offset, of groups that this broker coordinates and partitions that it leads; 0 when the commit is ahead.
+# HELP sluice_group_lag_records High watermark minus committed offset, at least 0, for groups that this broker coordinates. Absent if the high watermark is unavailable.
 # TYPE sluice_group_lag_records gauge
 sluice_group_lag_records{group="\"billing\\xff\"",partition="0",topic="orders"} 0
-# HELP sluice_ready 1 while a produce would succeed, as /ready on the admin port says, with the reason when not.
+# HELP sluice_ready 1 while /ready succeeds. For a broker, that means it can accept a Produce request.
 # TYPE sluice_ready gauge
 sluice_ready 0
-# HELP sluice_log_dir_offline 1 where a log directory has failed: nothing in it can be read or written.
+# HELP sluice_log_dir_offline 1 if the log directory has failed.
 # TYPE sluice_log_dir_offline gauge
 sluice_log_dir_offline{log_dir="/d1"} 0
 sluice_log_dir_offline{log_dir="/d2"} 1
-# HELP sluice_log_dir_full 1 where a log directory's volume has no space left to write to.
+# HELP sluice_log_dir_full 1 if the log directory's volume is full.
 # TYPE sluice_log_dir_full gauge
 sluice_log_dir_full{log_dir="/d1"} 1
 sluice_log_dir_full{log_dir="/d2"} 0
-# HELP sluice_log_dir_free_bytes Bytes that the broker may still write to the log directory's volume; missing where unknown.
+# HELP sluice_log_dir_free_bytes Free space on the log directory's volume. Absent if unknown.
 # TYPE sluice_log_dir_free_bytes gauge
 sluice_log_dir_free_bytes{log_dir="/d1"} 5
-# HELP sluice_last_stable_offset_lag_records High watermark minus last stable offset, of partitions that this broker leads: what readers of committed records wait for, as a transaction is open.
+# HELP sluice_last_stable_offset_lag_records High watermark minus last stable offset, on the leader: records that an open transaction hides from read_committed consumers.
 # TYPE sluice_last_stable_offset_lag_records gauge
 sluice_last_stable_offset_lag_records{partition="0",topic="orders"} 3
-# HELP sluice_partitions_with_late_transactions Partitions that this broker leads in which a transaction is open whose producer has written nothing for transaction.max.timeout.ms and five minutes: it hangs, and its coordinator will not end it.
+# HELP sluice_partitions_with_late_transactions Partitions led by this broker with a hanging transaction: one whose producer has been idle for transaction.max.timeout.ms plus five minutes.
 # TYPE sluice_partitions_with_late_transactions gauge
 sluice_partitions_with_late_transactions 1
-# HELP sluice_transaction_verification_failures_total Partitions that a transaction was about to write to and that its coordinator did not confirm as part of it, or add to it; each attempt counts.
+# HELP sluice_transaction_verification_failures_total Transactional writes for which the coordinator failed to verify or add the partition.
 # TYPE sluice_transaction_verification_failures_total counter
 sluice_transaction_verification_failures_total{topic="orders"} 1
-# HELP sluice_transactional_ids Transactional ids that this broker coordinates, by the state of their transaction: those that are Ongoing are active, in PrepareCommit and PrepareAbort end markers are being written.
+# HELP sluice_transactional_ids Transactional IDs that this broker coordinates, by state. Markers are being written in PrepareCommit and PrepareAbort.
 # TYPE sluice_transactional_ids gauge
 sluice_transactional_ids{state="Ongoing"} 4
-# HELP sluice_coordinator_partition_load_seconds_total Time that loading took, all partitions together; by the number of loads it is the average.
+# HELP sluice_coordinator_partition_load_seconds_total Total time spent loading coordinator partitions.
 # TYPE sluice_coordinator_partition_load_seconds_total counter
 sluice_coordinator_partition_load_seconds_total{coordinator="transaction"} 1.5
-# HELP sluice_cleaner_dirtiest_ratio Of all compacted logs, the largest part of bytes that wait for compaction, 0 to 1.
+# HELP sluice_cleaner_dirtiest_ratio The highest dirty ratio among compacted logs, from 0 to 1.
 # TYPE sluice_cleaner_dirtiest_ratio gauge
 sluice_cleaner_dirtiest_ratio 0.25
-# HELP sluice_cleaner_uncleanable_partitions Partitions that are not compacted any more because of what is in them.
+# HELP sluice_cleaner_uncleanable_partitions Partitions excluded from compaction after an error in their data.
 # TYPE sluice_cleaner_uncleanable_partitions gauge
 sluice_cleaner_uncleanable_partitions{log_dir="/d1"} 1
 `

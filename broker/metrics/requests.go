@@ -47,14 +47,14 @@ func (b *Broker) RequestFinished(key int16, t server.Timing) {
 	a.duration.observe(t.Local + t.Remote + t.Send)
 }
 
-// Throttled counts throttle time that a client was told.
+// Throttled counts throttle time returned to a client.
 func (b *Broker) Throttled(key int16, ms int32) {
 	if b != nil {
 		b.api(key).throttleMs.Add(int64(ms))
 	}
 }
 
-// Errored counts times error codes in a response; 0 is success.
+// Errored counts occurrences of an error code in a response; 0 is success.
 func (b *Broker) Errored(key, code int16, times int) {
 	if b == nil {
 		return
@@ -67,7 +67,7 @@ func (b *Broker) Errored(key, code int16, times int) {
 
 // A histogram has buckets at powers of two, so that an observation is a bit count and two adds.
 type histogram struct {
-	buckets  [durationBuckets + 1]atomic.Uint64 // observations above the bound before and up to the own one; the last is without bound
+	buckets  [durationBuckets + 1]atomic.Uint64 // not cumulative; the last bucket is unbounded
 	sumNanos atomic.Int64
 }
 

@@ -3,13 +3,14 @@ package metrics
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
-// Kind is how a metric behaves over time.
+// Kind is a Prometheus metric type.
 type Kind string
 
-// The kinds of Prometheus that are used here.
+// The metric types in use.
 const (
 	Counter   Kind = "counter"
 	Gauge     Kind = "gauge"
@@ -21,7 +22,7 @@ type Row struct {
 	Name   string
 	Kind   Kind
 	Unit   string
-	Labels []string // in the order of their names, as Prometheus has them
+	Labels []string // in the order that page.send takes their values
 	Help   string
 	Kafka  string // the nearest metric of Apache Kafka, by its JMX name; empty where there is none
 }
@@ -49,6 +50,16 @@ const (
 	logDirOffline
 	logDirFull
 	logDirFree
+	activeController
+	offlinePartitions
+	imbalancedPartitions
+	clusterBrokers
+	clusterTopics
+	clusterPartitions
+	quorumLeader
+	quorumElections
+	quorumLag
+	metadataApplied
 	logSize
 	logStartOffset
 	logEndOffset
@@ -91,6 +102,7 @@ const (
 	coordinatorLoadTime
 	coordinatorLoadMax
 	groupLag
+	groupCommitted
 	groupMembers
 	groupCount
 	groupRebalances
@@ -98,7 +110,7 @@ const (
 	rowCount
 )
 
-// table is THE list of metrics: what is exported, and docs/METRICS.md, are computed from it.
+// table lists every metric. The exporter and docs/METRICS.md are derived from it.
 var table = [rowCount]Row{
 	topicBytesIn: {"sluice_topic_bytes_in_total", Counter, "bytes", []string{"topic"},
 		"Record batches appended for producers, as stored; replication not counted.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},
@@ -107,21 +119,21 @@ var table = [rowCount]Row{
 	topicBytesOut: {"sluice_topic_bytes_out_total", Counter, "bytes", []string{"topic"},
 		"Record batches sent to consumers; replication not counted.", "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec"},
 	topicProduceFailures: {"sluice_topic_produce_failures_total", Counter, "partitions", []string{"topic"},
-		"Partitions of Produce requests that were answered with an error.", "kafka.server:type=BrokerTopicMetrics,name=FailedProduceRequestsPerSec"},
+		"Partitions that got an error in a Produce response.", "kafka.server:type=BrokerTopicMetrics,name=FailedProduceRequestsPerSec"},
 	topicFetchFailures: {"sluice_topic_fetch_failures_total", Counter, "partitions", []string{"topic"},
-		"Partitions of Fetch requests that were answered with an error.", "kafka.server:type=BrokerTopicMetrics,name=FailedFetchRequestsPerSec"},
+		"Partitions that got an error in a Fetch response.", "kafka.server:type=BrokerTopicMetrics,name=FailedFetchRequestsPerSec"},
 
 	requests: {"sluice_requests_total", Counter, "requests", []string{"api"},
-		"Requests that are over: answered, without an answer, or cut off with their connection.", "kafka.network:type=RequestMetrics,name=RequestsPerSec"},
+		"Completed requests, including those without a response and those whose connection closed.", "kafka.network:type=RequestMetrics,name=RequestsPerSec"},
 	requestBytes: {"sluice_request_bytes_total", Counter, "bytes", []string{"api"},
-		"Request frames, lengths included.", "kafka.network:type=RequestMetrics,name=RequestBytes"},
+		"Request bytes, including the size prefix.", "kafka.network:type=RequestMetrics,name=RequestBytes"},
 	requestDuration: {"sluice_request_duration_seconds", Histogram, "seconds", []string{"api"},
-		"From the last byte of a request to the last byte of its answer.", "kafka.network:type=RequestMetrics,name=TotalTimeMs"},
+		"Time from the last byte of a request to the last byte of its response.", "kafka.network:type=RequestMetrics,name=TotalTimeMs"},
 	requestPhase: {"sluice_request_phase_seconds_total", Counter, "seconds", []string{"api", "phase"},
-		"Time by phase: local in the handler, remote until replication, data or other members let the answer go, send until it is written, waiting for earlier answers included.",
+		"Request time by phase: local (in the handler), remote (waiting for replication, data or other members) and send (waiting for earlier responses, and writing).",
 		"kafka.network:type=RequestMetrics,name=LocalTimeMs, RemoteTimeMs, ResponseSendTimeMs"},
 	requestThrottle: {"sluice_request_throttle_seconds_total", Counter, "seconds", []string{"api"},
-		"Throttle time told to clients.", "kafka.network:type=RequestMetrics,name=ThrottleTimeMs"},
+		"Throttle time returned to clients.", "kafka.network:type=RequestMetrics,name=ThrottleTimeMs"},
 	quotaLimit: {"sluice_quota_limit", Gauge, "the quota's unit", []string{"client_id", "ip", "quota", "user"},
 		"The quota that applies to a recently active client.", ""},
 	quotaRate: {"sluice_quota_rate", Gauge, "the quota's unit", []string{"client_id", "ip", "quota", "user"},
@@ -129,7 +141,7 @@ var table = [rowCount]Row{
 	quotaThrottle: {"sluice_quota_throttle_seconds_total", Counter, "seconds", []string{"client_id", "ip", "quota", "user"},
 		"Throttle time that a quota has imposed on a client.", "kafka.server:type=Produce,name=throttle-time"},
 	responseErrors: {"sluice_response_errors_total", Counter, "codes", []string{"api", "error"},
-		"Error codes in responses, one for each place that has a code; NONE is success.", "kafka.network:type=RequestMetrics,name=ErrorsPerSec"},
+		"Error codes in responses, counted once for each error field. NONE is success.", "kafka.network:type=RequestMetrics,name=ErrorsPerSec"},
 
 	connections: {"sluice_connections", Gauge, "connections", []string{"listener"},
 		"Open client connections.", "kafka.server:type=socket-server-metrics,name=connection-count"},
@@ -139,13 +151,34 @@ var table = [rowCount]Row{
 		"Client connections closed at once because of max.connections.per.ip.", ""},
 
 	ready: {"sluice_ready", Gauge, "boolean", nil,
-		"1 while a produce would succeed, as /ready on the admin port says, with the reason when not.", "kafka.server:type=KafkaServer,name=BrokerState"},
+		"1 while /ready succeeds. For a broker, that means it can accept a Produce request.", "kafka.server:type=KafkaServer,name=BrokerState"},
 	logDirOffline: {"sluice_log_dir_offline", Gauge, "boolean", []string{"log_dir"},
-		"1 where a log directory has failed: nothing in it can be read or written.", "kafka.log:type=LogManager,name=LogDirectoryOffline"},
+		"1 if the log directory has failed.", "kafka.log:type=LogManager,name=LogDirectoryOffline"},
 	logDirFull: {"sluice_log_dir_full", Gauge, "boolean", []string{"log_dir"},
-		"1 where a log directory's volume has no space left to write to.", ""},
+		"1 if the log directory's volume is full.", ""},
 	logDirFree: {"sluice_log_dir_free_bytes", Gauge, "bytes", []string{"log_dir"},
-		"Bytes that the broker may still write to the log directory's volume; missing where unknown.", ""},
+		"Free space on the log directory's volume. Absent if unknown.", ""},
+
+	activeController: {"sluice_active_controller", Gauge, "boolean", nil,
+		"1 on the active controller, 0 on every other node.", "kafka.controller:type=KafkaController,name=ActiveControllerCount"},
+	offlinePartitions: {"sluice_offline_partitions", Gauge, "partitions", nil,
+		"Partitions without a leader. 0 except on the active controller.", "kafka.controller:type=KafkaController,name=OfflinePartitionsCount"},
+	imbalancedPartitions: {"sluice_imbalanced_partitions", Gauge, "partitions", nil,
+		"Partitions whose leader is not the preferred replica. 0 except on the active controller.", "kafka.controller:type=KafkaController,name=PreferredReplicaImbalanceCount"},
+	clusterBrokers: {"sluice_cluster_brokers", Gauge, "brokers", []string{"state"},
+		"Registered brokers, fenced or unfenced. 0 except on the active controller.", "kafka.controller:type=KafkaController,name=ActiveBrokerCount, FencedBrokerCount"},
+	clusterTopics: {"sluice_cluster_topics", Gauge, "topics", nil,
+		"Topics in the cluster. 0 except on the active controller.", "kafka.controller:type=KafkaController,name=GlobalTopicCount"},
+	clusterPartitions: {"sluice_cluster_partitions", Gauge, "partitions", nil,
+		"Partitions in the cluster. 0 except on the active controller.", "kafka.controller:type=KafkaController,name=GlobalPartitionCount"},
+	quorumLeader: {"sluice_quorum_leader_id", Gauge, "node ID", nil,
+		"The leader of the metadata quorum, or -1 if this node knows none.", "kafka.server:type=raft-metrics,name=current-leader"},
+	quorumElections: {"sluice_quorum_elections_total", Counter, "elections", nil,
+		"Quorum elections since the cluster was formed, failed ones included: the quorum epoch.", "kafka.server:type=raft-metrics,name=current-epoch"},
+	quorumLag: {"sluice_quorum_lag_records", Gauge, "records", []string{"node", "role"},
+		"Committed metadata records that a voter or observer lacks. Reported by the active controller.", "kafka.server:type=raft-metrics,name=high-watermark, log-end-offset"},
+	metadataApplied: {"sluice_metadata_applied_offset", Gauge, "offset", nil,
+		"The last metadata record that this node has applied.", "kafka.server:type=broker-metadata-metrics,name=last-applied-record-offset"},
 
 	logSize: {"sluice_log_size_bytes", Gauge, "bytes", []string{"partition", "topic"},
 		"Size of the partition's log segments on this broker.", "kafka.log:type=Log,name=Size"},
@@ -158,39 +191,39 @@ var table = [rowCount]Row{
 	partitionIsLeader: {"sluice_partition_leader", Gauge, "boolean", []string{"partition", "topic"},
 		"1 where this broker leads the partition, 0 where it follows. The sum is the leader count.", "kafka.server:type=ReplicaManager,name=LeaderCount"},
 	partitionUnderReplicated: {"sluice_partition_under_replicated", Gauge, "boolean", []string{"partition", "topic"},
-		"1 where this broker leads the partition and its in-sync replicas are fewer than its replicas.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
+		"1 if this broker leads the partition and some replica is outside the ISR.", "kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"},
 
 	partitionUnderMinISR: {"sluice_partition_under_min_isr", Gauge, "boolean", []string{"partition", "topic"},
-		"1 where this broker leads the partition and its in-sync replicas are fewer than writes with acks=all need.", "kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"},
+		"1 if this broker leads the partition and the ISR is smaller than min.insync.replicas.", "kafka.server:type=ReplicaManager,name=UnderMinIsrPartitionCount"},
 	incompleteReplicas: {"sluice_incomplete_replicas", Gauge, "replicas", nil,
 		"Replicas that were found to lack records at start-up and have not been restored. The log names the files.", ""},
 	committedTruncations: {"sluice_truncations_below_high_watermark_total", Counter, "truncations", nil,
 		"Truncations that removed committed records from a replica. The records are kept for sluice.truncated.retention.ms.", ""},
 	isrShrinks: {"sluice_isr_shrinks_total", Counter, "changes", nil,
-		"Changes by which followers that had fallen behind left the in-sync replicas of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
+		"ISR shrinks of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrShrinksPerSec"},
 	isrExpands: {"sluice_isr_expands_total", Counter, "changes", nil,
-		"Changes by which followers that had caught up joined the in-sync replicas of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrExpandsPerSec"},
+		"ISR expansions of partitions that this broker leads.", "kafka.server:type=ReplicaManager,name=IsrExpandsPerSec"},
 	isrFailures: {"sluice_isr_update_failures_total", Counter, "changes", nil,
-		"Changes of in-sync replicas that the controller did not make.", "kafka.server:type=ReplicaManager,name=FailedIsrUpdatesPerSec"},
+		"ISR changes that failed at the controller.", "kafka.server:type=ReplicaManager,name=FailedIsrUpdatesPerSec"},
 	fetcherFailed: {"sluice_replica_fetcher_failed_partitions", Gauge, "partitions", nil,
-		"Partitions that this broker's followers do not fetch any more because of an error, until their leader changes.", "kafka.server:type=ReplicaFetcherManager,name=FailedPartitionsCount"},
+		"Partitions that this broker stopped replicating after an error. A leader change resumes them.", "kafka.server:type=ReplicaFetcherManager,name=FailedPartitionsCount"},
 	fetcherMaxLag: {"sluice_replica_fetcher_max_lag_records", Gauge, "records", nil,
-		"Of this broker's followers, the largest number of records that one is behind its leader's high watermark.", "kafka.server:type=ReplicaFetcherManager,name=MaxLag"},
+		"The largest lag of this broker's followers behind their leader's high watermark.", "kafka.server:type=ReplicaFetcherManager,name=MaxLag"},
 
 	cleanerDirtiest: {"sluice_cleaner_dirtiest_ratio", Gauge, "ratio", nil,
-		"Of all compacted logs, the largest part of bytes that wait for compaction, 0 to 1.", "kafka.log:type=LogCleanerManager,name=max-dirty-percent"},
+		"The highest dirty ratio among compacted logs, from 0 to 1.", "kafka.log:type=LogCleanerManager,name=max-dirty-percent"},
 	cleanerLastRun: {"sluice_cleaner_last_run_timestamp_seconds", Gauge, "seconds", nil,
-		"When it was last looked for a log to compact, in seconds since 1970; 0 before the first time.", "kafka.log:type=LogCleanerManager,name=time-since-last-run-ms"},
+		"Unix time of the cleaner's last search for a log to compact; 0 before the first.", "kafka.log:type=LogCleanerManager,name=time-since-last-run-ms"},
 	cleanerUncleanable: {"sluice_cleaner_uncleanable_partitions", Gauge, "partitions", []string{"log_dir"},
-		"Partitions that are not compacted any more because of what is in them.", "kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count"},
+		"Partitions excluded from compaction after an error in their data.", "kafka.log:type=LogCleanerManager,name=uncleanable-partitions-count"},
 	cleanerLogs: {"sluice_cleaner_compactions_total", Counter, "logs", nil,
-		"Logs that were compacted; each time counts.", ""},
+		"Completed log compactions.", ""},
 	cleanerRead: {"sluice_cleaner_read_bytes_total", Counter, "bytes", nil,
-		"Bytes of segments that were read for compaction, twice where keys were learned too.", ""},
+		"Segment bytes read by compaction, for the offset map and for rewriting.", ""},
 	cleanerWritten: {"sluice_cleaner_written_bytes_total", Counter, "bytes", nil,
 		"Bytes of segments that compaction has written.", "kafka.log:type=LogCleaner,name=cleaner-recopy-percent"},
 	cleanerRemoved: {"sluice_cleaner_removed_records_total", Counter, "records", nil,
-		"Records that compaction has left out.", ""},
+		"Records removed by compaction.", ""},
 
 	shareSessions: {"sluice_share_sessions", Gauge, "sessions", nil,
 		"Open share sessions.", ""},
@@ -220,28 +253,30 @@ var table = [rowCount]Row{
 	damagedOffsets: {"sluice_damaged_offsets", Gauge, "offsets", []string{"topic", "partition", "file", "first_offset", "last_offset"},
 		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
 	lastStableOffsetLag: {"sluice_last_stable_offset_lag_records", Gauge, "records", []string{"partition", "topic"},
-		"High watermark minus last stable offset, of partitions that this broker leads: what readers of committed records wait for, as a transaction is open.",
+		"High watermark minus last stable offset, on the leader: records that an open transaction hides from read_committed consumers.",
 		"kafka.cluster:type=Partition,name=LastStableOffsetLag"},
 	lateTransactions: {"sluice_partitions_with_late_transactions", Gauge, "partitions", nil,
-		"Partitions that this broker leads in which a transaction is open whose producer has written nothing for transaction.max.timeout.ms and five minutes: it hangs, and its coordinator will not end it.",
+		"Partitions led by this broker with a hanging transaction: one whose producer has been idle for transaction.max.timeout.ms plus five minutes.",
 		"kafka.server:type=ReplicaManager,name=PartitionsWithLateTransactionsCount"},
 	verificationFailures: {"sluice_transaction_verification_failures_total", Counter, "partitions", []string{"topic"},
-		"Partitions that a transaction was about to write to and that its coordinator did not confirm as part of it, or add to it; each attempt counts.",
+		"Transactional writes for which the coordinator failed to verify or add the partition.",
 		"kafka.server:type=AddPartitionsToTxnManager,name=VerificationFailureRate"},
 	transactionalIDs: {"sluice_transactional_ids", Gauge, "ids", []string{"state"},
-		"Transactional ids that this broker coordinates, by the state of their transaction: those that are Ongoing are active, in PrepareCommit and PrepareAbort end markers are being written.",
+		"Transactional IDs that this broker coordinates, by state. Markers are being written in PrepareCommit and PrepareAbort.",
 		"kafka.server:type=TransactionMarkerChannelManager,name=LogAppendRetryQueueSize, UnknownDestinationQueueSize"},
 
 	coordinatorLoads: {"sluice_coordinator_partition_loads_total", Counter, "partitions", []string{"coordinator"},
-		"Partitions whose state a coordinator, group or transaction, has loaded.", ""},
+		"Partitions loaded by the group or transaction coordinator.", ""},
 	coordinatorLoadTime: {"sluice_coordinator_partition_load_seconds_total", Counter, "seconds", []string{"coordinator"},
-		"Time that loading took, all partitions together; by the number of loads it is the average.",
+		"Total time spent loading coordinator partitions.",
 		"kafka.server:type=group-coordinator-metrics, transaction-coordinator-metrics, name=partition-load-time-avg"},
 	coordinatorLoadMax: {"sluice_coordinator_partition_load_seconds_max", Gauge, "seconds", []string{"coordinator"},
-		"Time that the slowest load has taken since the start.",
+		"The longest coordinator partition load since the start.",
 		"kafka.server:type=group-coordinator-metrics, transaction-coordinator-metrics, name=partition-load-time-max"},
 	groupLag: {"sluice_group_lag_records", Gauge, "records", []string{"group", "partition", "topic"},
-		"High watermark minus committed offset, of groups that this broker coordinates and partitions that it leads; 0 when the commit is ahead.", ""},
+		"High watermark minus committed offset, at least 0, for groups that this broker coordinates. Absent if the high watermark is unavailable.", "kafka.consumer:type=consumer-fetch-manager-metrics,name=records-lag"},
+	groupCommitted: {"sluice_group_committed_offset", Gauge, "offset", []string{"group", "partition", "topic"},
+		"Committed offset of a group that this broker coordinates.", ""},
 	groupMembers: {"sluice_group_members", Gauge, "members", []string{"group", "state"},
 		"Members of a group that this broker coordinates, with the group's state.", "kafka.server:type=group-coordinator-metrics,name=group-count"},
 	groupCount: {"sluice_groups", Gauge, "groups", []string{"state", "type"},
@@ -251,7 +286,7 @@ var table = [rowCount]Row{
 		"kafka.server:type=group-coordinator-metrics,name=consumer-group-rebalance-count"},
 
 	buildInfo: {"sluice_build_info", Gauge, "constant", []string{"version"},
-		"Always 1; the label says what runs.", "kafka.server:type=app-info"},
+		"Always 1. The label holds the version.", "kafka.server:type=app-info"},
 }
 
 // WriteDoc writes docs/METRICS.md.
@@ -259,17 +294,20 @@ func WriteDoc(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# Metrics\n\n")
 	b.WriteString("Generated from `broker/metrics/table.go`; do not edit. The admin port serves them at `/metrics` in Prometheus' text format.\n")
-	b.WriteString("Beside these there are the usual `go_*` and, on Linux, `process_*` metrics.\n")
+	b.WriteString("It also serves the standard `go_*` and `process_*` metrics, which replace the JVM's.\n")
+	b.WriteString("[MONITORING.md](MONITORING.md) has alert rules and a dashboard.\n\n| metric | type, unit | labels | meaning |\n|---|---|---|---|\n")
+	var jmx []string
 	for _, row := range table {
-		fmt.Fprintf(&b, "\n## `%s`\n\n%s, in %s", row.Name, row.Kind, row.Unit)
-		if len(row.Labels) > 0 {
-			fmt.Fprintf(&b, ", by `%s`", strings.Join(row.Labels, "`, `"))
-		}
-		fmt.Fprintf(&b, ". %s\n", row.Help)
+		fmt.Fprintf(&b, "| `%s` | %s, %s | %s | %s |\n", row.Name, row.Kind, row.Unit, strings.Join(row.Labels, ", "), row.Help)
 		if row.Kafka != "" {
-			fmt.Fprintf(&b, "\nIn Apache Kafka: `%s`.\n", row.Kafka)
+			jmx = append(jmx, fmt.Sprintf("| `%s` | `%s` |\n", row.Kafka, row.Name))
 		}
 	}
+	b.WriteString("\n## Kafka's JMX metrics\n\nApply `rate()` to a counter for Kafka's `…PerSec`, and `sum()` to a per-partition gauge for its counts.\n")
+	b.WriteString("Sluice has no request thread pools, so `RequestHandlerAvgIdlePercent`, `NetworkProcessorAvgIdlePercent` and\n")
+	b.WriteString("`RequestQueueSize` have no counterpart; watch `process_cpu_seconds_total` and request durations instead.\n\n")
+	slices.Sort(jmx)
+	b.WriteString("| Apache Kafka | nearest Sluice metric |\n|---|---|\n" + strings.Join(jmx, ""))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
