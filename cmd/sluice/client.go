@@ -8,6 +8,7 @@ import (
 	"sluice/cmd/sluice/cli/doctor"
 	"sluice/cmd/sluice/cli/record"
 	"sluice/cmd/sluice/cli/wait"
+	"sluice/cmd/sluice/internal/quotacmd"
 )
 
 // The groups of commands in `sluice --help`.
@@ -24,6 +25,7 @@ func newClientCommands() []*cobra.Command {
 		record.NewConsumeCommand(),
 		admin.NewGroupCommand(),
 		admin.NewConfigCommand(),
+		quotacmd.NewCommand(),
 		admin.NewClusterCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(),

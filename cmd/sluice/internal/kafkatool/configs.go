@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/cli/connect"
+	"sluice/cmd/sluice/internal/quotacmd"
 )
 
 // entityType is a kind of resource with dynamic configs.
@@ -29,19 +30,15 @@ var entityTypes = map[string]entityType{
 
 type configsTool struct {
 	*invocation
-	typeName, name, add string
-	remove              []string
-	isDefault, all      bool
+	entitySelection
+	add    string
+	remove []string
+	all    bool
 }
 
 func configs(ctx context.Context, in *invocation) error {
 	t, f := &configsTool{invocation: in}, in.flags
-	f.StringVar(&t.typeName, "entity-type", "", "topics or brokers")
-	f.StringVar(&t.name, "entity-name", "", "a topic's name or a broker's id")
-	f.BoolVar(&t.isDefault, "entity-default", false, "the defaults of all brokers")
-	f.StringVar(&t.name, "topic", "", "a topic's name")
-	f.StringVar(&t.name, "broker", "", "a broker's id")
-	f.BoolVar(&t.isDefault, "broker-defaults", false, "the defaults of all brokers")
+	t.addFlags(in)
 	f.StringVar(&t.add, "add-config", "", "configs to set, as a=1,b=[x,y]")
 	f.StringSliceVar(&t.remove, "delete-config", nil, "configs to remove, as a,b")
 	f.BoolVar(&t.all, "all", false, "include static and default values")
@@ -51,26 +48,16 @@ func configs(ctx context.Context, in *invocation) error {
 	})
 }
 
-func (t *configsTool) entityType() (entityType, error) {
-	flag, err := t.oneOf("entity-type", "topic", "broker", "broker-defaults")
-	kind, ok := entityTypes[cmp.Or(t.typeName, strings.TrimSuffix(flag, "-defaults")+"s")]
-	switch {
-	case err != nil:
-	case !ok:
-		err = fmt.Errorf("--entity-type %s is not supported: want topics or brokers", t.typeName)
-	case t.isDefault && (t.name != "" || kind.resource != kmsg.ConfigResourceTypeBroker):
-		err = errors.New("--entity-default applies to brokers, and excludes a name")
-	}
-	return kind, err
-}
-
 func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
-	kind, err := t.entityType()
-	if err != nil {
+	if err := t.check(t.invocation); err != nil {
 		return err
 	}
-	names := []string{t.name}
-	if t.name == "" && !t.isDefault {
+	kind, isResource := entityTypes[t.types[0]]
+	if !isResource {
+		return t.describeQuotas(ctx, c)
+	}
+	names := t.names
+	if len(names) == 0 {
 		metadata, err := c.Admin.Metadata(ctx)
 		if err != nil {
 			return err
@@ -135,16 +122,31 @@ func describeConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigRes
 var addedConfig = regexp.MustCompile(`(?:\[[^\]]*\]|[^,])+`)
 
 func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
-	kind, typeErr := t.entityType()
-	added, addErr := parsePairs(addedConfig.FindAllString(t.add, -1))
-	if err := cmp.Or(typeErr, addErr); err != nil {
+	added, err := parsePairs(addedConfig.FindAllString(t.add, -1))
+	if err := cmp.Or(t.check(t.invocation), err); err != nil {
 		return err
 	}
-	if t.name == "" && !t.isDefault || len(added)+len(t.remove) == 0 {
+	if len(t.names) < len(t.types) || len(added)+len(t.remove) == 0 {
 		return errors.New("--alter needs --entity-name or --entity-default, and --add-config or --delete-config")
 	}
+	if kind, isResource := entityTypes[t.types[0]]; isResource {
+		err = t.alterResource(ctx, c, kind, added)
+	} else {
+		err = quotacmd.Alter(ctx, c, t.quotaFilter().Entity, added, t.remove)
+	}
+	switch {
+	case err != nil:
+	case t.names[0] == "":
+		t.printf("Completed updating default config for %s in the cluster.\n", t.types[0])
+	default:
+		t.printf("Completed updating config for %s %s.\n", strings.TrimSuffix(t.types[0], "s"), t.names[0])
+	}
+	return err
+}
+
+func (t *configsTool) alterResource(ctx context.Context, c *connect.Client, kind entityType, added map[string]string) error {
 	type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: t.name}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: t.names[0]}
 	for name, value := range added {
 		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(strings.Trim(value, "[] "))})
 	}
@@ -160,11 +162,6 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
 			return withMessage(err, *cmp.Or(result.ErrorMessage, new("")))
 		}
-	}
-	if t.isDefault {
-		t.printf("Completed updating default config for brokers in the cluster.\n")
-	} else {
-		t.printf("Completed updating config for %s %s.\n", kind.noun, t.name)
 	}
 	return nil
 }
