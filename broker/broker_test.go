@@ -131,7 +131,7 @@ func TestStart_Refuses(t *testing.T) {
 			"node.id": "1", "process.roles": "broker,controller", "controller.quorum.voters": "1@localhost:9093", "controller.listener.names": "CONTROLLER",
 			"listeners": "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:9093", "log.dirs": t.TempDir(),
 		}}, []string{"sluice format"}},
-		{"an authorizer", broker.Config{Dev: true, Ephemeral: true, Properties: map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}}, []string{"authorizer.class.name", "open"}},
+		{"a custom authorizer", broker.Config{Dev: true, Ephemeral: true, Properties: map[string]string{"authorizer.class.name": "com.example.Authorizer"}}, []string{"authorizer.class.name", "StandardAuthorizer"}},
 		{"nowhere to put data", broker.Config{Dev: true, Listen: "127.0.0.1:0"}, []string{"no data directory"}},
 		{"bad address", broker.Config{Dev: true, Ephemeral: true, Listen: "localhost:70000"}, []string{"listeners", "(from --listen)", "65535"}},
 		{"admin address in use", broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: taken.Address()}, []string{"the admin address " + taken.Address() + " is in use by another program", "--admin"}},

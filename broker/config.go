@@ -138,9 +138,6 @@ func (c Config) load() (*config.Broker, error) {
 		}
 		sources.Overrides["listeners"], sources.Flags["listeners"] = listeners, "--listen"
 	}
-	if class := setting(sources, "authorizer.class.name"); class != "" {
-		return nil, fmt.Errorf("authorizer.class.name=%s: there is no authorizer yet, and a broker that was meant to check access must not run open: take the setting out to run without one", class)
-	}
 	if c.PublishedPort < 0 || c.PublishedPort > 65535 {
 		return nil, fmt.Errorf("published port %d: want one from 1 to 65535", c.PublishedPort)
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/txnflow"
 	"sluice/broker/metrics"
+	"sluice/internal/acl"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -126,7 +128,7 @@ func (p *produceCall) refusal() error {
 			if !transactional {
 				continue
 			}
-			if p.request.TransactionID == nil {
+			if id := p.request.TransactionID; id == nil || !p.context.authorize(acl.Write, acl.TransactionalID, *id) {
 				return kerr.TransactionalIDAuthorizationFailed
 			}
 			if b := record.Batch(p.request.Topics[i].Partitions[j].Records); b.HasProducerID() {
@@ -236,9 +238,10 @@ func (p *produceCall) topic(i int) {
 		unknown = kerr.UnknownTopicID
 		registered, ok = image.TopicByID(asked.TopicID)
 	}
-	if !ok {
+	denied := p.context.requireTopic(acl.Write, asked.Topic, asked.TopicID, p.context.Version >= 13)
+	if denied != nil || !ok {
 		for j := range answered.Partitions {
-			p.fail(&answered.Partitions[j], nil, unknown)
+			p.fail(&answered.Partitions[j], nil, cmp.Or[error](denied, unknown))
 		}
 		return
 	}

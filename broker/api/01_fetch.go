@@ -88,6 +88,7 @@ type fetchCall struct {
 	context  *Context
 	request  *kmsg.FetchRequest
 	session  *fetchsession.Fetch
+	access   fetchAccess
 
 	follower           partition.BrokerID // partition.NoBroker for consumers
 	brokerEpoch        partition.BrokerEpoch
@@ -233,6 +234,9 @@ type found struct {
 // find looks for the replica of a partition. A topic or partition that does not exist is told when the fetch ends, and does not end it;
 // trouble with one that exists does. Kafka makes that difference too.
 func (f *fetchCall) find(part *fetchPart) bool {
+	if !f.authorized(part) {
+		return false
+	}
 	p := part.partition
 	known, ok := p.Handle.(*found)
 	if ok && known.offset == f.image.Offset() {

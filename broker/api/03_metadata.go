@@ -15,12 +15,14 @@ package api
 // named is the active one if it is a broker, there any live broker.
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/backend"
+	"sluice/internal/acl"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -32,16 +34,24 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 	if namesNothing(request) {
 		return Respond(metadataError(request, kerr.UnknownServerError))
 	}
-	mayCreate := h.Config().AutoCreateTopicsEnable && (request.Version < 4 || request.AllowAutoTopicCreation)
-	if mayCreate {
-		if missing := h.missingTopics(request); len(missing) > 0 {
+	if h.autoCreates(request) {
+		if missing := h.missingTopics(c, request); len(missing) > 0 {
 			return c.beside(func() kmsg.Response {
-				h.topicCreator().Create(c, missing, c.ClientID)
+				h.topicCreatorFor(c).Create(c, missing, c.ClientID)
 				return h.metadataResponse(c, request)
 			})
 		}
 	}
 	return Respond(h.metadataResponse(c, request))
+}
+
+func (h *Handlers) autoCreates(request *kmsg.MetadataRequest) bool {
+	return h.Config().AutoCreateTopicsEnable && (request.Version < 4 || request.AllowAutoTopicCreation)
+}
+
+// mayAutoCreate does not audit a denial: addByName does, if the topic is missing.
+func (c *Context) mayAutoCreate(topic string) bool {
+	return c.may(acl.Describe, acl.Topic, topic) && (c.mayCluster(acl.Create) || c.may(acl.Create, acl.Topic, topic))
 }
 
 func validMetadataRequest(request *kmsg.MetadataRequest) bool {
@@ -86,14 +96,14 @@ func asksByID(request *kmsg.MetadataRequest) bool {
 }
 
 // missingTopics returns the topics of a request that should be created automatically.
-func (h *Handlers) missingTopics(request *kmsg.MetadataRequest) []string {
+func (h *Handlers) missingTopics(c *Context, request *kmsg.MetadataRequest) []string {
 	if len(request.Topics) == 0 || asksByID(request) {
 		return nil
 	}
 	creator := h.topicCreator()
 	var missing []string
 	for i := range request.Topics {
-		if name := request.Topics[i].Topic; name != nil && creator.ShouldCreate(*name) {
+		if name := request.Topics[i].Topic; name != nil && c.mayAutoCreate(*name) && creator.ShouldCreate(*name) {
 			missing = append(missing, *name)
 		}
 	}
@@ -101,7 +111,10 @@ func (h *Handlers) missingTopics(request *kmsg.MetadataRequest) []string {
 }
 
 func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
-	m := metadataAnswer{clusterView: h.clusterView(c), version: request.Version}
+	m := metadataAnswer{
+		clusterView: h.clusterView(c), version: request.Version, context: c,
+		withOperations: request.IncludeTopicAuthorizedOperations, autoCreate: h.autoCreates(request),
+	}
 	response := kmsg.NewPtrMetadataResponse()
 	for b := range m.image.Brokers() {
 		if host, port, ok := m.endpoint(b); ok && !b.Fenced {
@@ -115,20 +128,15 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 	clusterID := m.image.ClusterID()
 	response.ClusterID = &clusterID
 	response.ControllerID = m.controller()
-	response.AuthorizedOperations = operationsNotAsked
-	if request.IncludeClusterAuthorizedOperations {
-		response.AuthorizedOperations = clusterOperations
-	}
-	m.operations = operationsNotAsked
-	if request.IncludeTopicAuthorizedOperations {
-		m.operations = topicOperations
-	}
+	response.AuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 
 	switch {
 	case request.Topics == nil || request.Version == 0 && len(request.Topics) == 0:
 		m.reserve(m.image.TopicCount())
 		for t := range m.image.Topics() {
-			m.add(t)
+			if c.may(acl.Describe, acl.Topic, t.Name) {
+				m.add(t)
+			}
 		}
 	case asksByID(request):
 		m.addByID(request)
@@ -142,10 +150,16 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 // metadataAnswer gathers the topics of one response.
 type metadataAnswer struct {
 	clusterView
-	version    int16
-	operations int32 // what to answer as the authorized operations of a topic
-	topics     []kmsg.MetadataResponseTopic
-	ids        []int32 // not used yet: the replica lists of partitions are cut off it
+	version        int16
+	context        *Context
+	withOperations bool
+	autoCreate     bool
+	topics         []kmsg.MetadataResponseTopic
+	ids            []int32 // not used yet: the replica lists of partitions are cut off it
+}
+
+func (m *metadataAnswer) operations(topic string) int32 {
+	return m.context.operations(m.withOperations, acl.Topic, topic)
 }
 
 func (m *metadataAnswer) reserve(topics int) {
@@ -160,11 +174,13 @@ func (m *metadataAnswer) addByID(request *kmsg.MetadataRequest) {
 			continue
 		}
 		seen[id] = true
-		if t, exists := m.image.TopicByID(id); exists {
+		err := m.context.requireTopicID(acl.Describe, id)
+		if t, exists := m.image.TopicByID(id); exists && err == nil {
 			m.add(t)
 			continue
 		}
-		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.UnknownTopicID.Code, TopicID: id, AuthorizedOperations: operationsNotAsked})
+		code := cmp.Or(m.context.code(err), kerr.UnknownTopicID.Code)
+		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, TopicID: id, AuthorizedOperations: operationsNotAsked})
 	}
 }
 
@@ -177,7 +193,12 @@ func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
 			continue
 		}
 		seen[*name] = true
-		if t, exists := m.image.Topic(*name); exists {
+		t, exists := m.image.Topic(*name)
+		if !m.context.authorize(acl.Describe, acl.Topic, *name) || !exists && m.autoCreate && !m.context.authorizeCreate(*name) {
+			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: operationsNotAsked})
+			continue
+		}
+		if exists {
 			m.add(t)
 			continue
 		}
@@ -185,13 +206,13 @@ func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
 		if metadata.ValidateTopicName(*name) != nil {
 			code = kerr.InvalidTopicException.Code
 		}
-		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, Topic: name, IsInternal: backend.IsInternalTopic(*name), AuthorizedOperations: m.operations})
+		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, Topic: name, IsInternal: backend.IsInternalTopic(*name), AuthorizedOperations: m.operations(*name)})
 	}
 }
 
 func (m *metadataAnswer) add(t *metadata.Topic) {
 	out := kmsg.MetadataResponseTopic{
-		Topic: &t.Name, TopicID: t.ID, IsInternal: backend.IsInternalTopic(t.Name), AuthorizedOperations: m.operations,
+		Topic: &t.Name, TopicID: t.ID, IsInternal: backend.IsInternalTopic(t.Name), AuthorizedOperations: m.operations(t.Name),
 		Partitions: make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions)),
 	}
 	for i := range t.Partitions {

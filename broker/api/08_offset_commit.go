@@ -1,11 +1,14 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 )
 
 // OffsetCommit, versions 0 to 10.
@@ -30,6 +33,7 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 	known.Topics = nil
 	var places [][]*kmsg.OffsetCommitResponseTopicPartition // of known.Topics, in response
 	image := h.Controller.Image()
+	requestDenied := c.require(acl.Read, acl.Group, request.Group)
 	for _, t := range request.Topics {
 		if len(t.Partitions) == 0 {
 			continue
@@ -40,12 +44,15 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 			t.Topic = h.topicName(t.TopicID)
 		}
 		topic, exists := image.Topic(t.Topic)
+		denied := cmp.Or(requestDenied, c.requireTopic(acl.Read, t.Topic, t.TopicID, c.Version >= firstCommitByTopicID))
 		asked := t.Partitions
 		t.Partitions = nil
 		var place []*kmsg.OffsetCommitResponseTopicPartition
 		for j, p := range asked {
 			results[j].Partition = p.Partition
 			switch {
+			case denied != nil:
+				results[j].ErrorCode = c.code(denied)
 			case !exists && c.Version >= firstCommitByTopicID:
 				results[j].ErrorCode = kerr.UnknownTopicID.Code
 			case !exists || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 )
 
 // OffsetFetch, versions 0 to 10. Version 0, which read ZooKeeper, is served like version 1.
@@ -60,18 +63,26 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 }
 
 func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, requireStable bool, done func(kmsg.OffsetFetchResponseGroup)) {
-	var unknown []kmsg.OffsetFetchRequestGroupTopic
+	if err := c.require(acl.Describe, acl.Group, asked.Group); err != nil {
+		done(failedOffsetFetch(c, &asked, err))
+		return
+	}
+	var refused []kmsg.OffsetFetchResponseGroupTopic
 	if asked.Topics != nil {
 		image := h.Controller.Image()
 		known := make([]kmsg.OffsetFetchRequestGroupTopic, 0, len(asked.Topics))
 		for _, t := range asked.Topics {
 			if c.Version >= firstFetchByTopicID {
 				if t.Topic = h.topicName(t.TopicID); t.Topic == "" {
-					unknown = append(unknown, t)
+					refused = append(refused, failedTopic(t, kerr.UnknownTopicID.Code))
 					continue
 				}
 			} else if topic, ok := image.Topic(t.Topic); ok {
 				t.TopicID = topic.ID
+			}
+			if !c.authorize(acl.Describe, acl.Topic, t.Topic) {
+				refused = append(refused, failedTopic(t, kerr.TopicAuthorizationFailed.Code))
+				continue
 			}
 			known = append(known, t)
 		}
@@ -83,23 +94,34 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 		return machine.Effects{}, nil
 	}, func(err error) {
 		switch {
-		case err != nil && c.Version < firstFetchGroupError:
-			fetched = kmsg.OffsetFetchResponseGroup{Group: asked.Group}
-			for _, t := range asked.Topics {
-				fetched.Topics = append(fetched.Topics, failedTopic(t, c.code(err)))
-			}
 		case err != nil:
-			fetched = kmsg.OffsetFetchResponseGroup{Group: asked.Group, ErrorCode: c.code(err)}
-		case fetched.ErrorCode == 0:
-			for _, t := range unknown {
-				fetched.Topics = append(fetched.Topics, failedTopic(t, kerr.UnknownTopicID.Code))
-			}
-			if asked.Topics == nil && c.Version >= firstFetchByTopicID {
+			fetched = failedOffsetFetch(c, &asked, err)
+		case fetched.ErrorCode != 0:
+		case asked.Topics != nil:
+			fetched.Topics = append(fetched.Topics, refused...)
+		default:
+			fetched.Topics = slices.DeleteFunc(fetched.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
+				return !c.may(acl.Describe, acl.Topic, t.Topic)
+			})
+			if c.Version >= firstFetchByTopicID {
 				h.nameByID(&fetched)
 			}
 		}
 		done(fetched)
 	})
+}
+
+// failedOffsetFetch reports a group's error, on each partition if the version has no other place.
+func failedOffsetFetch(c *Context, asked *kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
+	result := kmsg.OffsetFetchResponseGroup{Group: asked.Group}
+	if c.Version >= firstFetchGroupError {
+		result.ErrorCode = c.code(err)
+		return result
+	}
+	for _, t := range asked.Topics {
+		result.Topics = append(result.Topics, failedTopic(t, c.code(err)))
+	}
+	return result
 }
 
 // nameByID gives all topics their ids. Those that do not exist any more have none and are left out.

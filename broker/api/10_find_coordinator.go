@@ -11,6 +11,7 @@ import (
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share/sharestate"
+	"sluice/internal/acl"
 )
 
 // FindCoordinator, versions 0 to 6.
@@ -38,13 +39,29 @@ func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequ
 	if topic == "" || topic == backend.ShareStateTopic && (c.Version < firstShareCoordinator || !slices.ContainsFunc(request.CoordinatorKeys, isShareKey)) {
 		return Respond(h.coordinators(c, request, topic, kerr.InvalidRequest))
 	}
-	none := c.Version >= firstFindManyCoordinator && len(request.CoordinatorKeys) == 0
+	keys := request.CoordinatorKeys
+	if c.Version < firstFindManyCoordinator {
+		keys = []string{request.CoordinatorKey}
+	}
+	none := !slices.ContainsFunc(keys, func(key string) bool { return c.requireCoordinatorKey(topic, key) == nil })
 	if _, exists := h.Controller.Image().Topic(topic); exists || none {
 		return Respond(h.coordinators(c, request, topic, nil))
 	}
 	return c.beside(func() kmsg.Response {
 		return h.coordinators(c, request, topic, h.topicCreator().CreateInternal(c, topic))
 	})
+}
+
+func (c *Context) requireCoordinatorKey(topic, key string) error {
+	switch topic {
+	case group.Topic:
+		return c.require(acl.Describe, acl.Group, key)
+	case txn.Topic:
+		return c.require(acl.Describe, acl.TransactionalID, key)
+	case backend.ShareStateTopic:
+		return c.requireCluster(acl.ClusterAction)
+	}
+	return nil // an invalid key type
 }
 
 func isShareKey(key string) bool {
@@ -95,6 +112,12 @@ func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key str
 		if key = sharestate.CoordinatorKey(parsed); !ok {
 			failed = kerr.InvalidRequest
 		}
+	}
+	if err := c.requireCoordinatorKey(topicName, key); err != nil {
+		if found.ErrorCode = c.code(err); c.Version < firstFindManyCoordinator {
+			_, found.ErrorMessage = c.errorFor(err)
+		}
+		return found
 	}
 	if failed != nil {
 		found.ErrorCode, found.ErrorMessage = c.errorFor(failed)

@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/machine"
 )
 
 // DescribeGroups, versions 0 to 6.
@@ -15,35 +14,14 @@ import (
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by partition.
 
 func (h *Handlers) describeGroups(c *Context, request *kmsg.DescribeGroupsRequest) Reply {
-	reply, complete := c.PendingReply()
-	var size answerSize
-	results := make([]kmsg.DescribeGroupsResponseGroup, len(request.Groups))
-	all := newCountdown(len(results), func() {
-		if size.over() {
-			complete(answerTooLarge())
-			return
-		}
-		response := request.ResponseKind().(*kmsg.DescribeGroupsResponse)
-		response.Groups = results
-		complete(Respond(response))
-	})
-	for i, id := range request.Groups {
-		h.submitGroup(id, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
-			if !size.over() {
-				results[i] = m.DescribeGroup(id, c.Version)
-				size.add(describedGroupBytes(&results[i]))
-			}
-			return machine.Effects{}, nil
-		}, func(err error) {
-			switch {
-			case err != nil:
-				results[i] = kmsg.NewDescribeGroupsResponseGroup()
-				results[i].Group, results[i].ErrorCode = id, c.code(err)
-			case request.IncludeAuthorizedOperations && results[i].ErrorCode == 0:
-				results[i].AuthorizedOperations = groupOperations
-			}
-			all.done()
-		})
-	}
-	return reply
+	type result = kmsg.DescribeGroupsResponseGroup
+	return groupDescriber[result]{
+		enabled: true, allowEmptyID: true, includeOperations: request.IncludeAuthorizedOperations,
+		describe: func(m *group.Machine, id string) result { return m.DescribeGroup(id, c.Version) },
+		fields: func(g *result) groupFields {
+			return groupFields{&g.Group, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
+		},
+		size:    describedGroupBytes,
+		respond: func(groups []result) kmsg.Response { return &kmsg.DescribeGroupsResponse{Groups: groups} },
+	}.serve(c, request.Groups)
 }

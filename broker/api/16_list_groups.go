@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 )
 
 // ListGroups, versions 0 to 5.
@@ -30,7 +31,10 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 		if i := slices.IndexFunc(failed, func(err error) bool { return err != nil }); i >= 0 {
 			response.ErrorCode = c.code(failed[i])
 		} else {
-			response.Groups = slices.Concat(listed...)
+			seesAll := c.mayCluster(acl.Describe)
+			response.Groups = slices.DeleteFunc(slices.Concat(listed...), func(g kmsg.ListGroupsResponseGroup) bool {
+				return !seesAll && !c.may(acl.Describe, acl.Group, g.Group)
+			})
 		}
 		complete(response)
 	})

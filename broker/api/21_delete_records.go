@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 )
 
@@ -82,6 +83,9 @@ func lastNamed(request *kmsg.DeleteRecordsRequest) []kmsg.DeleteRecordsRequestTo
 }
 
 func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteRecordsRequestTopicPartition, a *kmsg.DeleteRecordsResponseTopicPartition) error {
+	if err := d.context.require(acl.Delete, acl.Topic, topic); err != nil {
+		return err
+	}
 	replica, err := h.Replicas.Get(topic, q.Partition)
 	if err != nil {
 		return err
@@ -95,6 +99,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 	}
 	a.LowWatermark = low
 	d.moved = true
+	d.context.auditChange(acl.Topic, topic, "deleted the records of partition %d before offset %d", q.Partition, wanted)
 	if low < wanted {
 		d.waiting = append(d.waiting, deleting{replica: replica, wanted: wanted, answer: a})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 )
 
@@ -26,6 +27,9 @@ import (
 const firstInitFenced = 4
 
 func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDRequest) Reply {
+	if err := c.requireProducer(request.TransactionalID); err != nil {
+		return Respond(initProducerIDError(c.code(err)))
+	}
 	const noProducerID, noProducerEpoch = -1, -1
 	if (request.ProducerID == noProducerID) != (request.ProducerEpoch == noProducerEpoch) {
 		return Respond(initProducerIDError(kerr.InvalidRequest.Code))
@@ -82,4 +86,14 @@ func initProducerIDError(code int16) *kmsg.InitProducerIDResponse {
 	response := kmsg.NewPtrInitProducerIDResponse()
 	response.ErrorCode, response.ProducerID, response.ProducerEpoch = code, -1, -1
 	return response
+}
+
+func (c *Context) requireProducer(transactionalID *string) error {
+	if transactionalID != nil {
+		return c.require(acl.Write, acl.TransactionalID, *transactionalID)
+	}
+	if c.mayCluster(acl.IdempotentWrite) || c.handlers.Authorizer.MayWriteSomeTopic(c.subject()) {
+		return nil
+	}
+	return c.requireCluster(acl.IdempotentWrite)
 }

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -31,7 +33,7 @@ func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeade
 			q, a := &asked.Partitions[j], &answered.Partitions[j]
 			a.Default()
 			a.Partition = q.Partition
-			end, err := h.endOfEpoch(asked.Topic, q)
+			end, err := h.endOfEpoch(c, asked.Topic, q)
 			a.ErrorCode = c.code(err)
 			a.LeaderEpoch, a.EndOffset = int32(end.LeaderEpoch), end.EndOffset
 		}
@@ -39,8 +41,11 @@ func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeade
 	return Respond(response)
 }
 
-func (h *Handlers) endOfEpoch(topic string, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (partition.EpochEnd, error) {
+func (h *Handlers) endOfEpoch(c *Context, topic string, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (partition.EpochEnd, error) {
 	unknown := partition.EpochEnd{LeaderEpoch: record.NoLeaderEpoch, EndOffset: record.NoOffset}
+	if !c.mayCluster(acl.ClusterAction) && !c.authorize(acl.Describe, acl.Topic, topic) {
+		return unknown, kerr.TopicAuthorizationFailed
+	}
 	replica, err := h.Replicas.Get(topic, q.Partition)
 	if err != nil {
 		return unknown, err

@@ -8,6 +8,7 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/internal/backend"
+	"sluice/internal/acl"
 )
 
 // AddPartitionsToTxn, versions 0 to 5.
@@ -28,6 +29,9 @@ const (
 func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToTxnRequest) Reply {
 	response := request.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	many := c.Version >= firstAddManyTransactions
+	if many && c.requireCluster(acl.ClusterAction) != nil {
+		return Respond(failed(request, kerr.ClusterAuthorizationFailed.Code, nil))
+	}
 	transactions := request.Transactions
 	if !many {
 		one := kmsg.NewAddPartitionsToTxnRequestTransaction()
@@ -72,7 +76,9 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 	result.Topics = make([]kmsg.AddPartitionsToTxnResponseTransactionTopic, len(asked.Topics))
 	partitions := make([]txn.TopicPartitions, 0, len(asked.Topics))
 	image := h.Controller.Image()
-	missing := false // or forbidden
+	fromClient := c.Version < firstAddManyTransactions
+	denied := fromClient && !c.authorize(acl.Write, acl.TransactionalID, asked.TransactionalID)
+	refused := denied
 	for i, t := range asked.Topics {
 		if len(t.Partitions) > 0 {
 			partitions = append(partitions, txn.TopicPartitions{Topic: t.Topic, Partitions: t.Partitions})
@@ -84,12 +90,14 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 			r := &result.Topics[i].Partitions[j]
 			r.Partition = p
 			switch {
-			case !mayJoin(t.Topic, c.Version):
+			case denied:
+				r.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
+			case !mayJoin(t.Topic, c.Version), fromClient && !c.authorize(acl.Write, acl.Topic, t.Topic):
 				r.ErrorCode = kerr.TopicAuthorizationFailed.Code
 			case !exists || p < 0 || int(p) >= len(topic.Partitions):
 				r.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			}
-			missing = missing || r.ErrorCode != 0
+			refused = refused || r.ErrorCode != 0
 		}
 	}
 	// setAll gives all partitions the code that it is told for each.
@@ -102,7 +110,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 		}
 	}
 	switch producer := producerOf(asked.ProducerID, asked.ProducerEpoch); {
-	case missing:
+	case refused:
 		setAll(func(_ string, p *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16 {
 			if p.ErrorCode == 0 {
 				return kerr.OperationNotAttempted.Code

@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/acl"
 )
 
 // AddOffsetsToTxn, versions 0 to 4.
@@ -20,6 +23,9 @@ import (
 
 func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequest) Reply {
 	response := request.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
+	if err := c.requireTxnGroup(request.TransactionalID, request.Group); err != nil {
+		return Respond(c.failed(request, err))
+	}
 	if request.TransactionalID == "" {
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return Respond(response)
@@ -37,4 +43,9 @@ func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequ
 		complete(response)
 	})
 	return reply
+}
+
+// requireTxnGroup checks the right to commit a group's offsets in a transaction.
+func (c *Context) requireTxnGroup(transactionalID, groupID string) error {
+	return cmp.Or(c.require(acl.Write, acl.TransactionalID, transactionalID), c.require(acl.Read, acl.Group, groupID))
 }

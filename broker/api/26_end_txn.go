@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 )
 
@@ -25,6 +26,10 @@ const (
 func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
 	response := request.ResponseKind().(*kmsg.EndTxnResponse)
 	response.ProducerID, response.ProducerEpoch = int64(record.NoProducerID), int16(record.NoProducerEpoch)
+	if err := c.require(acl.Write, acl.TransactionalID, request.TransactionalID); err != nil {
+		response.ErrorCode = c.code(err)
+		return Respond(response)
+	}
 	if request.TransactionalID == "" {
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return Respond(response)

@@ -1,12 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/txnflow"
+	"sluice/internal/acl"
 )
 
 // WriteTxnMarkers, versions 1 to 2.
@@ -33,6 +35,10 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 			count += len(t.Partitions)
 		}
 	}
+	var denied *kerr.Error
+	if !c.mayCluster(acl.Alter) && c.requireCluster(acl.ClusterAction) != nil {
+		denied = kerr.ClusterAuthorizationFailed
+	}
 	reply, complete := c.Pending()
 	all := newCountdown(count, func() {
 		response.Markers = answeredOnce(response.Markers)
@@ -49,7 +55,7 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 			for k, p := range t.Partitions {
 				result := &response.Markers[i].Topics[j].Partitions[k]
 				result.Partition = p
-				if refused := refusedMarker(&m); refused != nil {
+				if refused := cmp.Or(denied, refusedMarker(&m)); refused != nil {
 					result.ErrorCode = refused.Code
 					all.done()
 					continue

@@ -11,6 +11,7 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/txnflow"
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 )
 
@@ -40,6 +41,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 	known.Topics = nil
 	var places [][]*kmsg.TxnOffsetCommitResponseTopicPartition // of known.Topics, in response
 	image := h.Controller.Image()
+	requestDenied := c.requireTxnGroup(request.TransactionalID, request.Group)
 	for _, t := range request.Topics {
 		if len(t.Partitions) == 0 {
 			continue
@@ -51,12 +53,15 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 			t.Topic = h.topicName(t.TopicID)
 		}
 		topic, exists := image.Topic(t.Topic)
+		denied := cmp.Or(requestDenied, c.requireTopic(acl.Read, t.Topic, t.TopicID, byID))
 		asked := t.Partitions
 		t.Partitions = nil
 		var place []*kmsg.TxnOffsetCommitResponseTopicPartition
 		for j, p := range asked {
 			results[j].Partition = p.Partition
 			switch {
+			case denied != nil:
+				results[j].ErrorCode = c.code(denied)
 			case !exists && byID:
 				results[j].ErrorCode = kerr.UnknownTopicID.Code
 			case !exists || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
@@ -30,17 +31,17 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 			return Respond(describeConfigsError(request, kerr.InvalidRequest.Description))
 		}
 	}
-	return h.inTurn(c, len(request.Resources), func() Reply { return h.describeAll(request) })
+	return h.inTurn(c, len(request.Resources), func() Reply { return h.describeAll(c, request) })
 }
 
-func (h *Handlers) describeAll(request *kmsg.DescribeConfigsRequest) Reply {
+func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest) Reply {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	var size answerSize
 	for i := range request.Resources {
 		in := &request.Resources[i]
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
-		entries, rejected := h.describeResource(in)
+		entries, rejected := h.describeResource(c, in)
 		out.ErrorMessage = new(string) // empty rather than null, as Kafka has it here
 		if rejected != nil {
 			out.ErrorCode, out.ErrorMessage = rejected.Code, &rejected.Message
@@ -82,9 +83,13 @@ func invalidRequest(format string, args ...any) *metadata.Error {
 }
 
 // describeResource finds the configs of one resource.
-func (h *Handlers) describeResource(in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
+func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
 	snapshot, image, name, wanted := h.Config(), h.Controller.Image(), in.ResourceName, config.Wanted(in.ConfigNames)
-	own := image.Configs(metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: name})
+	resource := metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: name}
+	if denied := c.requireConfig(acl.DescribeConfigs, resource); denied != nil {
+		return nil, denied
+	}
+	own := image.Configs(resource)
 	switch metadata.ResourceType(in.ResourceType) {
 	case metadata.TopicResource:
 		if rejected := metadata.ValidateTopicName(name); rejected != nil {

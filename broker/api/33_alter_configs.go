@@ -23,7 +23,7 @@ func (h *Handlers) alterConfigs(c *Context, request *kmsg.AlterConfigsRequest) R
 		}
 		a.resources = append(a.resources, r)
 	}
-	verdicts := h.judge(&a)
+	verdicts := h.judge(c, &a)
 
 	left := *request
 	left.Resources = nil

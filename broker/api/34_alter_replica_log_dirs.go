@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/acl"
 	"sluice/replication/partition"
 )
 
@@ -28,6 +29,7 @@ import (
 func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLogDirsRequest) Reply {
 	order, wanted := directoriesAsked(request)
 	response := kmsg.NewPtrAlterReplicaLogDirsResponse()
+	denied := c.requireCluster(acl.Alter)
 	at := map[string]int{}
 	for _, asked := range order {
 		i, known := at[asked.topic]
@@ -39,8 +41,12 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 		}
 		p := kmsg.NewAlterReplicaLogDirsResponseTopicPartition()
 		p.Partition = asked.index
-		if err := h.Replicas.MoveReplica(asked.topic, asked.index, wanted[asked]); err != nil {
+		if denied != nil {
+			p.ErrorCode = c.code(denied)
+		} else if err := h.Replicas.MoveReplica(asked.topic, asked.index, wanted[asked]); err != nil {
 			p.ErrorCode = moveCode(c, err)
+		} else {
+			c.auditChange(acl.Topic, asked.topic, "started moving partition %d to %s", asked.index, wanted[asked])
 		}
 		response.Topics[i].Partitions = append(response.Topics[i].Partitions, p)
 	}

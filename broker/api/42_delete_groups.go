@@ -7,6 +7,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 )
 
 // DeleteGroups, versions 0 to 3.
@@ -24,9 +25,19 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 	all := newCountdown(len(ids), func() {
 		response := request.ResponseKind().(*kmsg.DeleteGroupsResponse)
 		response.Groups = results
+		for _, g := range results {
+			if g.ErrorCode == 0 {
+				c.auditChange(acl.Group, g.Group, "deleted")
+			}
+		}
 		complete(response)
 	})
 	for i, id := range ids {
+		if err := c.require(acl.Delete, acl.Group, id); err != nil {
+			results[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: c.code(err)}
+			all.done()
+			continue
+		}
 		hasShareState := false
 		h.submitGroup(id, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
 			hasShareState = m.HasShareState(id)

@@ -26,7 +26,7 @@ func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.Incremental
 		}
 		a.resources = append(a.resources, r)
 	}
-	verdicts := h.judge(&a)
+	verdicts := h.judge(c, &a)
 
 	left := *request
 	left.Resources = nil

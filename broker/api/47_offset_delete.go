@@ -1,11 +1,14 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 )
 
 // OffsetDelete, version 0 (KIP-496).
@@ -38,6 +41,10 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 		var place []*kmsg.OffsetDeleteResponseTopicPartition
 		for j, p := range asked {
 			results[j].Partition = p.Partition
+			if !c.authorize(acl.Read, acl.Topic, t.Topic) {
+				results[j].ErrorCode = kerr.TopicAuthorizationFailed.Code
+				continue
+			}
 			if !exists || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions) {
 				results[j].ErrorCode = kerr.UnknownTopicOrPartition.Code
 				continue
@@ -64,6 +71,9 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 		for i, place := range places {
 			for j, result := range place {
 				result.ErrorCode = deleted.Topics[i].Partitions[j].ErrorCode
+			}
+			if slices.ContainsFunc(place, func(p *kmsg.OffsetDeleteResponseTopicPartition) bool { return p.ErrorCode == 0 }) {
+				c.auditChange(acl.Group, known.Group, "deleted offsets of topic %s", known.Topics[i].Topic)
 			}
 		}
 		response.Topics = topics

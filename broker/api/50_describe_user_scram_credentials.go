@@ -48,3 +48,11 @@ func (h *Handlers) describeUserScramCredentials(_ *Context, request *kmsg.Descri
 	}
 	return Respond(response)
 }
+
+// describeUserScramCredentialsDenied repeats the error for each user, unnamed, as Kafka does.
+func describeUserScramCredentialsDenied(request kmsg.Request, code int16, _ *string) kmsg.Response {
+	users := len(request.(*kmsg.DescribeUserSCRAMCredentialsRequest).Users)
+	return &kmsg.DescribeUserSCRAMCredentialsResponse{
+		ErrorCode: code, Results: slices.Repeat([]kmsg.DescribeUserSCRAMCredentialsResponseResult{{ErrorCode: code}}, users),
+	}
+}

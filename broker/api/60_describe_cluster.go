@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/acl"
 )
 
 // Kinds of endpoints that DescribeCluster can ask for.
@@ -48,10 +50,7 @@ func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequ
 	response.EndpointType = brokerEndpoints
 	response.ClusterID = v.image.ClusterID()
 	response.ControllerID = v.controller()
-	response.ClusterAuthorizedOperations = operationsNotAsked
-	if request.IncludeClusterAuthorizedOperations {
-		response.ClusterAuthorizedOperations = clusterOperations
-	}
+	response.ClusterAuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	for b := range v.image.Brokers() {
 		host, port, ok := v.endpoint(b)
 		if !ok || b.Fenced && !request.IncludeFencedBrokers {
@@ -72,10 +71,7 @@ func (h *Handlers) describeControllers(c *Context, request *kmsg.DescribeCluster
 	image := h.Controller.Image()
 	response.EndpointType, response.ClusterID = controllerEndpoints, image.ClusterID()
 	response.ControllerID = int32(image.ControllerID())
-	response.ClusterAuthorizedOperations = operationsNotAsked
-	if request.IncludeClusterAuthorizedOperations {
-		response.ClusterAuthorizedOperations = clusterOperations
-	}
+	response.ClusterAuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	for controller := range image.Controllers() {
 		if at, ok := controller.Endpoints[c.Listener]; ok {
 			out := kmsg.NewDescribeClusterResponseBroker()

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 	"sluice/storage/producer"
 )
@@ -22,7 +23,7 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 		asked, answered := &request.Topics[i], &response.Topics[i]
 		answered.Topic = asked.Topic
 		answered.Partitions = make([]kmsg.DescribeProducersResponseTopicPartition, len(asked.Partitions))
-		code, message := h.topicError(image, asked.Topic)
+		code, message := h.topicError(c, image, asked.Topic)
 		for j, index := range asked.Partitions {
 			a := &answered.Partitions[j]
 			a.Default()
@@ -43,9 +44,12 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 }
 
 // topicError is what is wrong with a topic as a whole, 0 if nothing is.
-func (h *Handlers) topicError(image *metadata.Image, topic string) (code int16, message *string) {
+func (h *Handlers) topicError(c *Context, image *metadata.Image, topic string) (code int16, message *string) {
 	if err := metadata.ValidateTopicName(topic); err != nil {
 		return err.Code, &err.Message
+	}
+	if err := c.require(acl.Read, acl.Topic, topic); err != nil {
+		return c.errorFor(err)
 	}
 	if _, ok := image.Topic(topic); !ok {
 		return kerr.UnknownTopicOrPartition.Code, &kerr.UnknownTopicOrPartition.Description

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/acl"
 )
 
 // DescribeTransactions, version 0 (KIP-664).
@@ -24,6 +27,10 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 			described.TransactionalID, described.ErrorCode = id, c.code(err)
 			all.done()
 		}
+		if err := c.require(acl.Describe, acl.TransactionalID, id); err != nil {
+			fail(err)
+			continue
+		}
 		if id == "" {
 			fail(kerr.InvalidRequest)
 			continue
@@ -36,6 +43,9 @@ func (h *Handlers) describeTransactions(c *Context, request *kmsg.DescribeTransa
 				fail(err)
 				return
 			}
+			described.Topics = slices.DeleteFunc(described.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+				return !c.may(acl.Describe, acl.Topic, t.Topic)
+			})
 			all.done()
 		})
 	}

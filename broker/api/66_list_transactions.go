@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/acl"
 )
 
 // ListTransactions, versions 0 to 2 (KIP-664).
@@ -35,7 +36,9 @@ func (h *Handlers) listTransactions(c *Context, request *kmsg.ListTransactionsRe
 		if i := slices.IndexFunc(failed, func(err error) bool { return err != nil }); i >= 0 {
 			response.ErrorCode = c.code(failed[i])
 		} else {
-			response.TransactionStates = slices.Concat(listed...)
+			response.TransactionStates = slices.DeleteFunc(slices.Concat(listed...), func(t kmsg.ListTransactionsResponseTransactionState) bool {
+				return !c.may(acl.Describe, acl.TransactionalID, t.TransactionalID)
+			})
 		}
 		complete(response)
 	})

@@ -2,12 +2,15 @@ package api
 
 import (
 	"crypto/rand"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/authz"
+	"sluice/internal/acl"
 	"sluice/protocol/uuid"
 )
 
@@ -25,10 +28,16 @@ func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGrou
 	if !h.consumerGroupsEnabled() {
 		return Respond(&kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.UnsupportedVersion.Code})
 	}
+	if err := c.requireTopics(acl.Describe, slices.Values(request.SubscribedTopicNames)); err != nil {
+		return Respond(failed(request, c.code(err), nil))
+	}
 	heartbeat := &group.ConsumerHeartbeatRequest{
 		ConsumerGroupHeartbeatRequest: request,
 		ClientID:                      c.ClientID,
 		ClientHost:                    clientHost(c.RemoteAddr),
+	}
+	if !c.unrestricted() {
+		heartbeat.Viewer = topicViewer{h.Authorizer, c.subject()}
 	}
 	assignors, _ := h.Config().ConsumerAssignors()
 	response := heartbeat.Refusal(assignors)
@@ -59,4 +68,14 @@ func (h *Handlers) consumerGroupsEnabled() bool {
 func newMemberID() string {
 	id, _ := uuid.New(rand.Reader) // crypto/rand never fails
 	return id.String()
+}
+
+// topicViewer is a group.TopicViewer. It outlives the request, so it does not hold the Context.
+type topicViewer struct {
+	authorizer *authz.Authorizer
+	subject    acl.Subject
+}
+
+func (v topicViewer) MayDescribe(topic string) bool {
+	return v.authorizer.Decide(v.subject, acl.Describe.On(acl.Topic, topic)).Allowed
 }

@@ -3,11 +3,9 @@ package api
 import (
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/machine"
 )
 
 // ConsumerGroupDescribe, versions 0 to 1: the epochs, members and assignments of consumer groups.
@@ -19,44 +17,18 @@ import (
 // Differences from Apache Kafka: results are in request order; Kafka groups them by partition.
 
 func (h *Handlers) consumerGroupDescribe(c *Context, request *kmsg.ConsumerGroupDescribeRequest) Reply {
-	reply, complete := c.PendingReply()
-	var size answerSize
-	results := make([]kmsg.ConsumerGroupDescribeResponseGroup, len(request.Groups))
-	all := newCountdown(len(results), func() {
-		if size.over() {
-			complete(answerTooLarge())
-			return
-		}
-		complete(Respond(&kmsg.ConsumerGroupDescribeResponse{Groups: results}))
-	})
-	enabled := h.consumerGroupsEnabled()
-	for i, id := range request.Groups {
-		done := func(err error) {
-			switch {
-			case err != nil:
-				results[i] = kmsg.NewConsumerGroupDescribeResponseGroup()
-				results[i].Group, results[i].ErrorCode = id, c.code(err)
-			case request.IncludeAuthorizedOperations && results[i].ErrorCode == 0:
-				results[i].AuthorizedOperations = groupOperations
-			}
-			all.done()
-		}
-		switch {
-		case !enabled:
-			done(kerr.UnsupportedVersion)
-		case id == "":
-			done(kerr.InvalidGroupID)
-		default:
-			h.submitGroup(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
-				if !size.over() {
-					results[i] = m.DescribeConsumerGroup(id)
-					size.add(describedConsumerGroupBytes(&results[i]))
-				}
-				return machine.Effects{}, nil
-			}, done)
-		}
-	}
-	return reply
+	type result = kmsg.ConsumerGroupDescribeResponseGroup
+	return groupDescriber[result]{
+		enabled: h.consumerGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
+		describe: (*group.Machine).DescribeConsumerGroup,
+		fields: func(g *result) groupFields {
+			return groupFields{&g.Group, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
+		},
+		size:    describedConsumerGroupBytes,
+		respond: func(groups []result) kmsg.Response { return &kmsg.ConsumerGroupDescribeResponse{Groups: groups} },
+		topics:  consumerGroupTopics,
+		hidden:  hiddenAssignment,
+	}.serve(c, request.Groups)
 }
 
 func describedConsumerGroupBytes(g *kmsg.ConsumerGroupDescribeResponseGroup) int {
@@ -72,4 +44,13 @@ func describedConsumerGroupBytes(g *kmsg.ConsumerGroupDescribeResponseGroup) int
 		}
 	}
 	return n
+}
+
+func consumerGroupTopics(g *kmsg.ConsumerGroupDescribeResponseGroup) (topics []string) {
+	for _, m := range g.Members {
+		for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
 }

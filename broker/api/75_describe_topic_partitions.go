@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/backend"
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
@@ -25,6 +26,7 @@ func (h *Handlers) describeTopicPartitions(c *Context, request *kmsg.DescribeTop
 	}
 	p := partitionPage{
 		clusterView: h.clusterView(c),
+		context:     c,
 		response:    kmsg.NewPtrDescribeTopicPartitionsResponse(),
 		cursor:      cursor,
 		left:        max(min(int64(h.Config().MaxRequestPartitionSizeLimit), int64(request.ResponsePartitionLimit)), 1),
@@ -41,18 +43,25 @@ func (h *Handlers) describeTopicPartitions(c *Context, request *kmsg.DescribeTop
 	}
 	if all {
 		for t := range p.image.TopicsFrom(from) {
-			if !p.add(t.Name, t) {
+			if c.may(acl.Describe, acl.Topic, t.Name) && !p.add(t.Name, t) {
 				break
 			}
 		}
 		return Respond(p.response)
 	}
 	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
+	names = slices.Compact(names)
+	denied := removeDenied(&names, func(name string) bool { return c.authorize(acl.Describe, acl.Topic, name) })
+	for _, name := range names {
 		t, _ := p.image.Topic(name)
 		if !p.add(name, t) {
 			break
 		}
+	}
+	for _, name := range denied {
+		t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+		t.ErrorCode, t.Topic = kerr.TopicAuthorizationFailed.Code, &name
+		p.response.Topics = append(p.response.Topics, t)
 	}
 	return Respond(p.response)
 }
@@ -70,6 +79,7 @@ func describeTopicPartitionsError(request *kmsg.DescribeTopicPartitionsRequest, 
 // partitionPage fills one answer up to its limit.
 type partitionPage struct {
 	clusterView
+	context  *Context
 	response *kmsg.DescribeTopicPartitionsResponse
 	cursor   *kmsg.DescribeTopicPartitionsRequestCursor // where to begin; nil: at the start
 	left     int64                                      // partitions that still fit
@@ -82,7 +92,7 @@ func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 		return false
 	}
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, backend.IsInternalTopic(name), topicOperations
+	out.Topic, out.IsInternal, out.AuthorizedOperations = &name, backend.IsInternalTopic(name), p.context.operations(true, acl.Topic, name)
 	if t == nil {
 		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		if metadata.ValidateTopicName(name) != nil {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/kafkaerr"
+	"sluice/internal/acl"
 )
 
 // ShareGroupHeartbeat, version 1: joins, stays in or leaves a share group (KIP-932).
@@ -19,6 +21,9 @@ import (
 const maxShareJoinWait = 5 * time.Second
 
 func (h *Handlers) shareGroupHeartbeat(c *Context, request *kmsg.ShareGroupHeartbeatRequest) Reply {
+	if err := c.requireTopics(acl.Describe, slices.Values(request.SubscribedTopicNames)); err != nil {
+		return Respond(failed(request, c.code(err), nil))
+	}
 	heartbeat := &group.ShareHeartbeatRequest{ShareGroupHeartbeatRequest: request, ClientID: c.ClientID, ClientHost: clientHost(c.RemoteAddr)}
 	if err := cmp.Or(h.checkShareMember(&request.GroupID, &request.MemberID), heartbeat.Validate()); err != nil {
 		return Respond(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: c.code(err), ErrorMessage: kafkaerr.Message(err)})

@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/machine"
 )
 
 // ShareGroupDescribe, version 1: the epochs, members and assignments of share groups.
@@ -12,40 +11,18 @@ import (
 // Differences from Apache Kafka: results are in request order; Kafka groups them by partition.
 
 func (h *Handlers) shareGroupDescribe(c *Context, request *kmsg.ShareGroupDescribeRequest) Reply {
-	reply, complete := c.PendingReply()
-	var size answerSize
-	results := make([]kmsg.ShareGroupDescribeResponseGroup, len(request.GroupIDs))
-	all := newCountdown(len(results), func() {
-		if size.over() {
-			complete(answerTooLarge())
-			return
-		}
-		complete(Respond(&kmsg.ShareGroupDescribeResponse{Groups: results}))
-	})
-	for i, id := range request.GroupIDs {
-		done := func(err error) {
-			switch {
-			case err != nil:
-				results[i] = kmsg.NewShareGroupDescribeResponseGroup()
-				results[i].GroupID, results[i].ErrorCode = id, c.code(err)
-			case request.IncludeAuthorizedOperations && results[i].ErrorCode == 0:
-				results[i].AuthorizedOperations = groupOperations
-			}
-			all.done()
-		}
-		if err := h.checkShareGroup(id); err != nil {
-			done(err)
-			continue
-		}
-		h.submitGroup(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
-			if !size.over() {
-				results[i] = m.DescribeShareGroup(id)
-				size.add(describedShareGroupBytes(&results[i]))
-			}
-			return machine.Effects{}, nil
-		}, done)
-	}
-	return reply
+	type result = kmsg.ShareGroupDescribeResponseGroup
+	return groupDescriber[result]{
+		enabled: h.shareGroupsEnabled(), includeOperations: request.IncludeAuthorizedOperations,
+		describe: (*group.Machine).DescribeShareGroup,
+		fields: func(g *result) groupFields {
+			return groupFields{&g.GroupID, &g.ErrorCode, &g.ErrorMessage, &g.AuthorizedOperations}
+		},
+		size:    describedShareGroupBytes,
+		respond: func(groups []result) kmsg.Response { return &kmsg.ShareGroupDescribeResponse{Groups: groups} },
+		topics:  shareGroupTopics,
+		hidden:  hiddenAssignment,
+	}.serve(c, request.GroupIDs)
 }
 
 func describedShareGroupBytes(g *kmsg.ShareGroupDescribeResponseGroup) int {
@@ -61,4 +38,13 @@ func describedShareGroupBytes(g *kmsg.ShareGroupDescribeResponseGroup) int {
 		}
 	}
 	return n
+}
+
+func shareGroupTopics(g *kmsg.ShareGroupDescribeResponseGroup) (topics []string) {
+	for _, m := range g.Members {
+		for _, t := range m.Assignment.TopicPartitions {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
 }

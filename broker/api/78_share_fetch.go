@@ -38,6 +38,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 		return Respond(refusal(kerr.InvalidRequest))
 	}
 	fetch := h.shareFetchLimits(c, request)
+	fetch.Check = c.requireSharePartition
 	session, added, err := h.Shares.Begin(c.Context, update)
 	if errors.Is(err, kerr.ShareSessionLimitReached) {
 		return c.beside(func() kmsg.Response {
@@ -48,7 +49,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 	if err != nil {
 		return Respond(refusal(err))
 	}
-	parts.acknowledge(h.Controller.Image(), session, fetch.Settings, request.IsRenewAck)
+	parts.acknowledge(c, session, fetch.Settings, request.IsRenewAck)
 	closing := update.Epoch == share.CloseEpoch
 	if closing {
 		session.Close()

@@ -34,7 +34,7 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 			}
 		}
 	}
-	parts.acknowledge(h.Controller.Image(), session, settings, request.IsRenewAck)
+	parts.acknowledge(c, session, settings, request.IsRenewAck)
 	if request.ShareSessionEpoch == share.CloseEpoch {
 		session.Close()
 	}

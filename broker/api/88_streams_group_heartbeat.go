@@ -11,6 +11,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
@@ -30,16 +31,22 @@ func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupH
 	if !h.streamsGroupsEnabled() {
 		return Respond(group.StreamsHeartbeatError(kerr.UnsupportedVersion.Code, nil))
 	}
+	if err := c.require(acl.Read, acl.Group, request.Group); err != nil {
+		return Respond(group.StreamsHeartbeatError(c.code(err), nil))
+	}
 	heartbeat := &group.StreamsHeartbeatRequest{
 		StreamsGroupHeartbeatRequest: request,
 		ClientID:                     c.ClientID,
 		ClientHost:                   clientHost(c.RemoteAddr),
 	}
-	if refusal := heartbeat.Refusal(); refusal != nil {
-		return Respond(refusal)
-	}
 	if problem := topologyTopicsProblem(heartbeat); problem != "" {
 		return Respond(group.StreamsHeartbeatError(kerr.StreamsInvalidTopology.Code, &problem))
+	}
+	if err := c.requireTopics(acl.Describe, heartbeat.Topics()); err != nil {
+		return Respond(group.StreamsHeartbeatError(c.code(err), nil))
+	}
+	if refusal := heartbeat.Refusal(); refusal != nil {
+		return Respond(refusal)
 	}
 	reply, complete := c.Pending()
 	var result group.StreamsHeartbeatResult
@@ -52,9 +59,7 @@ func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupH
 			return
 		}
 		if len(result.MissingTopics) > 0 {
-			if failure := h.streamsTopics.Create(h.topicCreator(), h.NowMs(), request.Group, result.MissingTopics); failure != "" {
-				result.ReportCreationFailure(failure)
-			}
+			h.createStreamsTopics(c, request.Group, result)
 		}
 		complete(result.Response)
 	})
@@ -82,4 +87,19 @@ func topologyTopicsProblem(heartbeat *group.StreamsHeartbeatRequest) string {
 		return fmt.Sprintf("Topic names %.4000s are not valid topic names.", strings.Join(invalid, ","))
 	}
 	return ""
+}
+
+// createStreamsTopics starts creating the missing internal topics, if the client may create them all.
+func (h *Handlers) createStreamsTopics(c *Context, groupID string, result group.StreamsHeartbeatResult) {
+	var denied []string
+	for _, t := range result.MissingTopics {
+		if !c.authorizeCreate(t.Topic) {
+			denied = append(denied, t.Topic)
+		}
+	}
+	if denied != nil {
+		result.ReportCreationDenied(denied)
+	} else if failure := h.streamsTopics.Create(h.topicCreatorFor(c), h.NowMs(), groupID, result.MissingTopics); failure != "" {
+		result.ReportCreationFailure(failure)
+	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/sharestate"
+	"sluice/internal/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -26,8 +27,10 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 		response := &kmsg.DescribeShareGroupOffsetsResponse{}
 		for _, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
-			topics, err := h.shareTopicsToDescribe(asked)
-			g.ErrorCode, g.ErrorMessage = c.errorFor(err)
+			topics, err := h.shareTopicsToDescribe(c, asked)
+			if g.ErrorCode, g.ErrorMessage = c.errorFor(err); g.ErrorCode == kerr.GroupAuthorizationFailed.Code {
+				g.ErrorMessage = nil // as in Kafka
+			}
 			for _, t := range topics {
 				if !size.add(len(t.Name) + elementBytes*(1+len(t.Partitions))) {
 					return answerTooLarge()
@@ -40,15 +43,20 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 	})
 }
 
-func (h *Handlers) shareTopicsToDescribe(asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
+func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGroupOffsetsRequestGroup) (topics []logrecord.ShareTopic, err error) {
 	if !h.shareGroupsEnabled() {
 		return nil, kerr.UnsupportedVersion
+	}
+	if err := c.require(acl.Describe, acl.Group, asked.GroupID); err != nil {
+		return nil, err
 	}
 	if asked.Topics == nil {
 		if topics, err = h.ShareOffsets.Partitions(asked.GroupID); err != nil {
 			return nil, err
 		}
-		return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool { return h.topicName(t.ID) == "" }), nil
+		return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool {
+			return h.topicName(t.ID) == "" || !c.may(acl.Describe, acl.Topic, t.Name)
+		}), nil
 	}
 	for _, t := range asked.Topics {
 		id, _ := h.topicLayout(t.Topic)
@@ -67,6 +75,14 @@ func (h *Handlers) topicLayout(name string) (uuid.UUID, int32) {
 
 func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.ShareTopic) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
 	results := make([]kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, len(t.Partitions))
+	if err := c.require(acl.Describe, acl.Topic, t.Name); err != nil {
+		for i, index := range t.Partitions {
+			p := &results[i]
+			p.Partition, p.StartOffset, p.Lag = index, -1, -1
+			p.ErrorCode, p.ErrorMessage = c.errorFor(err)
+		}
+		return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Name, Partitions: results}
+	}
 	persister.Each(c, len(results), func(ctx context.Context, i int) {
 		state, lag, err := h.ShareOffsets.Describe(ctx, sharestate.Key{Group: groupID, Topic: t.ID, Partition: t.Partitions[i]})
 		p := &results[i]

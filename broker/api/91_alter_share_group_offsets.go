@@ -1,12 +1,15 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/sharestate"
+	"sluice/internal/acl"
 )
 
 // AlterShareGroupOffsets, version 0: sets start offsets of a share group without members, which
@@ -22,17 +25,20 @@ func (h *Handlers) alterShareGroupOffsets(c *Context, request *kmsg.AlterShareGr
 }
 
 func (h *Handlers) alterShareOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest) ([]kmsg.AlterShareGroupOffsetsResponseTopic, error) {
-	if err := h.checkShareGroup(request.GroupID); err != nil {
+	if err := h.checkShareGroup(c, acl.Read, request.GroupID); err != nil {
 		return nil, err
 	}
 	results, offsets := make([]kmsg.AlterShareGroupOffsetsResponseTopic, len(request.Topics)), map[sharestate.Key]int64{}
 	for i, t := range request.Topics {
 		id, count := h.topicLayout(t.Topic)
-		results[i].Topic, results[i].TopicID = t.Topic, id
+		denied := c.require(acl.Read, acl.Topic, t.Topic)
+		if results[i].Topic = t.Topic; denied == nil {
+			results[i].TopicID = id
+		}
 		for _, p := range t.Partitions {
 			result := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
-			if p.Partition < 0 || p.Partition >= count {
-				result.ErrorCode, result.ErrorMessage = c.errorFor(kerr.UnknownTopicOrPartition)
+			if denied != nil || p.Partition < 0 || p.Partition >= count {
+				result.ErrorCode, result.ErrorMessage = c.errorFor(cmp.Or[error](denied, kerr.UnknownTopicOrPartition))
 			} else {
 				offsets[sharestate.Key{Group: request.GroupID, Topic: id, Partition: p.Partition}] = p.StartOffset
 			}
@@ -46,6 +52,9 @@ func (h *Handlers) alterShareOffsets(c *Context, request *kmsg.AlterShareGroupOf
 		return nil, err
 	}
 	for _, t := range results {
+		if outcome, changed := outcomes[t.TopicID]; changed && outcome == nil {
+			c.auditChange(acl.Group, request.GroupID, "altered the share offsets of topic %s", t.Topic)
+		}
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				p.ErrorCode, p.ErrorMessage = c.detailedError(outcomes[t.TopicID])

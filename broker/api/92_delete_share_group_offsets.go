@@ -7,6 +7,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/kafkaerr"
+	"sluice/internal/acl"
 )
 
 // DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has for
@@ -22,15 +23,15 @@ func (h *Handlers) deleteShareGroupOffsets(c *Context, request *kmsg.DeleteShare
 }
 
 func (h *Handlers) deleteShareOffsets(c *Context, request *kmsg.DeleteShareGroupOffsetsRequest) ([]kmsg.DeleteShareGroupOffsetsResponseTopic, error) {
-	if err := h.checkShareGroup(request.GroupID); err != nil {
+	if err := h.checkShareGroup(c, acl.Delete, request.GroupID); err != nil {
 		return nil, err
 	}
-	named := map[string]bool{}
+	allowed := map[string]bool{}
 	for _, t := range request.Topics {
-		named[t.Topic] = true
+		allowed[t.Topic] = c.authorize(acl.Read, acl.Topic, t.Topic)
 	}
 	outcomes, err := h.ShareOffsets.Change(request.GroupID, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
-		return m.DeleteShareOffsets(nowMs, request.GroupID, func(topic string) bool { return named[topic] })
+		return m.DeleteShareOffsets(nowMs, request.GroupID, func(topic string) bool { return allowed[topic] })
 	})
 	if err != nil {
 		return nil, err
@@ -40,12 +41,17 @@ func (h *Handlers) deleteShareOffsets(c *Context, request *kmsg.DeleteShareGroup
 		id, _ := h.topicLayout(t.Topic)
 		outcome, hadState := outcomes[id]
 		switch {
+		case !allowed[t.Topic]:
+			outcome = kerr.TopicAuthorizationFailed
 		case hadState:
 			results[i].TopicID = id
 		case id.IsZero():
 			outcome = kerr.UnknownTopicOrPartition
 		default:
 			outcome = kafkaerr.New(kerr.UnknownTopicOrPartition, "There is no offset information to delete.")
+		}
+		if outcome == nil {
+			c.auditChange(acl.Group, request.GroupID, "deleted the share offsets of topic %s", t.Topic)
 		}
 		results[i].Topic = t.Topic
 		results[i].ErrorCode, results[i].ErrorMessage = c.detailedError(outcome)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
@@ -38,7 +40,7 @@ type alteration struct {
 }
 
 // judge returns for each resource whether it is settled here: rejected, or (for a logger) done. A nil entry is for the controller.
-func (h *Handlers) judge(a *alteration) []*verdict {
+func (h *Handlers) judge(c *Context, a *alteration) []*verdict {
 	named := make(map[metadata.ConfigResource]int, len(a.resources))
 	for i := range a.resources {
 		named[a.resources[i].ConfigResource]++
@@ -56,12 +58,12 @@ func (h *Handlers) judge(a *alteration) []*verdict {
 			case metadata.TopicResource, metadata.ClientMetricsResource, metadata.GroupResource:
 				continue
 			case metadata.BrokerResource:
-				if rejected = h.checkBrokerConfigs(r, a.incremental); rejected == nil {
+				if rejected = h.checkBrokerConfigs(c, r, a.incremental); rejected == nil {
 					continue
 				}
 			case metadata.BrokerLoggerResource:
 				if a.incremental {
-					rejected = h.alterLoggers(r, a.validateOnly)
+					rejected = h.alterLoggers(c, acl.AlterConfigs, r, a.validateOnly)
 					break
 				}
 				fallthrough
@@ -103,7 +105,11 @@ func (r *alteredResource) checkShape(incremental bool) *metadata.Error {
 }
 
 // checkBrokerConfigs checks what the dynamic configs of a broker, or of all brokers, are to become.
-func (h *Handlers) checkBrokerConfigs(r *alteredResource, incremental bool) *metadata.Error {
+func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incremental bool) *metadata.Error {
+	// The controller authorizes too, but validation opens the files that the request names.
+	if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
+		return denied
+	}
 	perBroker := r.Name != ""
 	if perBroker {
 		id, err := strconv.ParseInt(r.Name, 10, 32)
@@ -179,7 +185,10 @@ func (e *configEdit) apply(configs map[string]string) *metadata.Error {
 const rootLogger = "root"
 
 // alterLoggers sets log levels, all or none of those that the request names.
-func (h *Handlers) alterLoggers(r *alteredResource, validateOnly bool) *metadata.Error {
+func (h *Handlers) alterLoggers(c *Context, needs acl.Operation, r *alteredResource, validateOnly bool) *metadata.Error {
+	if denied := c.requireConfig(needs, r.ConfigResource); denied != nil {
+		return denied
+	}
 	id, err := strconv.ParseInt(r.Name, 10, 32)
 	if err != nil {
 		return invalidRequest("Node id must be an integer, but it is: %s", r.Name)
@@ -205,6 +214,7 @@ func (h *Handlers) alterLoggers(r *alteredResource, validateOnly bool) *metadata
 			level = *e.value
 		}
 		h.LogLevels.Set(e.name, level)
+		c.auditChange(acl.Cluster, acl.ClusterName, "set logger %s of node %d to %s", e.name, id, cmp.Or(level, "its default"))
 	}
 	return nil
 }

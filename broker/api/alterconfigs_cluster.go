@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
@@ -28,12 +29,16 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.In
 		}
 		switch {
 		case r.Type == metadata.BrokerLoggerResource:
-			verdicts[i] = &verdict{h.alterLoggers(&r, request.ValidateOnly)}
+			verdicts[i] = &verdict{h.alterLoggers(c, acl.ClusterAction, &r, request.ValidateOnly)}
 		case !r.known():
 			verdicts[i] = &verdict{&metadata.Error{Code: kerr.UnsupportedVersion.Code, Message: fmt.Sprintf("Unknown resource type %d.", int8(r.Type))}}
 		case named[r.ConfigResource] > 1:
 			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
 		default:
+			if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
+				verdicts[i] = &verdict{denied}
+				continue
+			}
 			left.Resources = append(left.Resources, *in)
 		}
 	}
@@ -71,6 +76,10 @@ func (h *Handlers) alterConfigsOfCluster(c *Context, request *kmsg.AlterConfigsR
 		case named[r.ConfigResource] > 1:
 			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
 		default:
+			if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
+				verdicts[i] = &verdict{denied}
+				continue
+			}
 			left.Resources = append(left.Resources, request.Resources[i])
 		}
 	}

@@ -77,11 +77,3 @@ func (v *clusterView) controller() int32 {
 	}
 	return -1
 }
-
-// The operations that may be done to a resource, as the bits that Metadata and the Describe requests answer with: 1 << code of the
-// operation. Without an authorizer everybody may do all of them.
-const (
-	operationsNotAsked int32 = -1 << 31
-	topicOperations    int32 = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11 // read, write, create, delete, alter, describe, describe configs, alter configs
-	clusterOperations  int32 = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12       // create, alter, describe, cluster action, describe configs, alter configs, idempotent write
-)

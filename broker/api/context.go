@@ -37,6 +37,8 @@ type Context struct {
 	origin    origin
 	passed    uint8       // stages that passed the request on; fixed once a stage or handler takes it
 	completed atomic.Bool // complete has been called
+
+	amend func(kmsg.Response) // see accessRule.screen
 }
 
 // Principal is the identity behind a request.

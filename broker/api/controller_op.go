@@ -60,7 +60,7 @@ func (c *Context) besideReply(work func() Reply) Reply {
 func (h *Handlers) do(c *Context, timeoutMs int64, op metadata.Op) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), time.Duration(max(timeoutMs, 0))*time.Millisecond)
 	defer cancel()
-	response, err := h.Controller.Do(ctx, op)
+	response, err := h.doAudited(ctx, c, op)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = &metadata.Error{Code: kerr.RequestTimedOut.Code} // without a message, as in Kafka
 	}

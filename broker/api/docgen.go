@@ -18,7 +18,7 @@ func WriteDoc(w io.Writer) error {
 	b.WriteString("answer differs from Apache Kafka's, stands at the top of the handler's file.\n\n")
 	b.WriteString("Brokers serve clients and each other; controllers serve the nodes of the cluster, and tools that ask them (`--bootstrap-controller`). What is\n")
 	b.WriteString("forwarded may be asked of any broker, and is done by the active controller.\n\n")
-	b.WriteString("| key | API | versions | served by | handler |\n|---:|---|---|---|---|\n")
+	b.WriteString("| key | API | versions | served by | [ACLs](ACLS.md) | handler |\n|---:|---|---|---|---|---|\n")
 	ordered := slices.Clone(rows)
 	slices.SortStableFunc(ordered, func(a, b row) int { return cmp.Compare(a.key, b.key) })
 	for i := range ordered {
@@ -29,7 +29,7 @@ func WriteDoc(w io.Writer) error {
 			continue
 		}
 		versions := fmt.Sprintf("%d–%d", row.min, row.max)
-		fmt.Fprintf(&b, "| %d | %s | %s | %s | `broker/api/%s` |\n", row.key, row.name, versions, row.servedBy(), row.file())
+		fmt.Fprintf(&b, "| %d | %s | %s | %s | %s | `broker/api/%s` |\n", row.key, row.name, versions, row.servedBy(), row.accessDoc(), row.file())
 	}
 	var missing []string
 	brokers, controllers := indexRows(rows, BrokerListener), indexRows(rows, ControllerListener)
@@ -45,6 +45,14 @@ func WriteDoc(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func (r *row) accessDoc() string {
+	broker, _ := r.access(BrokerListener)
+	if controller, _ := r.access(ControllerListener); controller.doc != broker.doc {
+		return broker.doc + ". On controllers: " + controller.doc
+	}
+	return broker.doc
 }
 
 func (r *row) servedBy() string {
@@ -63,7 +71,7 @@ func (r *row) servedBy() string {
 func (r *row) file() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%02d", r.key)
-	for _, letter := range strings.NewReplacer("ID", "Id", "SASL", "Sasl", "SCRAM", "Scram").Replace(r.name) {
+	for _, letter := range strings.NewReplacer("ID", "Id", "ACL", "Acl", "SASL", "Sasl", "SCRAM", "Scram").Replace(r.name) {
 		if letter >= 'A' && letter <= 'Z' {
 			b.WriteByte('_')
 		}

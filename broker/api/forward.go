@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"net/netip"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,18 +97,8 @@ func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 	header := frame.RequestHeader{Key: c.Key, Version: c.Version, CorrelationID: c.CorrelationID, ClientID: &c.ClientID}
 	envelope.RequestData = append(frame.AppendRequestHeader(make([]byte, 0, len(body)+len(c.ClientID)+16), header), body...)
 	envelope.RequestPrincipal = c.Principal.append(nil)
-	envelope.ClientHostAddress = addressBytes(c.RemoteAddr)
+	envelope.ClientHostAddress = hostAddress(c.RemoteAddr).AsSlice()
 	return envelope
-}
-
-// addressBytes returns the 4 or 16 bytes of an IP address, or 0.0.0.0 if a has none.
-func addressBytes(a net.Addr) []byte {
-	if a != nil {
-		if at, err := netip.ParseAddrPort(a.String()); err == nil {
-			return at.Addr().Unmap().AsSlice()
-		}
-	}
-	return make([]byte, 4)
 }
 
 // principalVersion is the version of a principal's bytes, which begin with it.

@@ -55,7 +55,3 @@ func (h *Handlers) topicName(id [16]byte) string {
 	}
 	return ""
 }
-
-// groupOperations are the operations that someone may do on a group when there is no authorizer: read, delete, describe, describe and
-// alter configs; a bit each, numbered as in Kafka's AclOperation.
-const groupOperations int32 = 1<<3 | 1<<6 | 1<<8 | 1<<10 | 1<<11

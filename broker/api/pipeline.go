@@ -19,6 +19,7 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: traceRequest},
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: forwardToController},
+	{origins: anyOrigin &^ originInternal, onRequest: checkAccess, onReply: reportScreened},
 }
 
 // origin is how a request reached this node. The values are bits, so they also form sets.

@@ -17,10 +17,10 @@ import (
 	"sluice/broker/server"
 )
 
-// insertStage adds a stage after decoding and before forwarding.
+// insertStage adds a stage after decoding, and before forwarding and authorization.
 func insertStage(h *Handlers, s stage) {
 	s.origins = anyOrigin
-	h.stages = slices.Insert(slices.Clone(h.stages), len(h.stages)-1, s)
+	h.stages = slices.Insert(slices.Clone(h.stages), len(h.stages)-2, s)
 }
 
 // stageLog adds a stage that records requests and replies, and returns a function that drains them.

@@ -15,8 +15,8 @@ import (
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/persister"
+	"sluice/internal/acl"
 	"sluice/protocol/uuid"
-	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
@@ -39,14 +39,21 @@ func (h *Handlers) checkShareMember(groupID, memberID *string) error {
 }
 
 // checkShareGroup performs the first checks of an administrative request.
-func (h *Handlers) checkShareGroup(groupID string) error {
+func (h *Handlers) checkShareGroup(c *Context, op acl.Operation, groupID string) error {
 	switch {
 	case !h.shareGroupsEnabled():
 		return kerr.UnsupportedVersion
+	case !c.authorize(op, acl.Group, groupID):
+		return kerr.GroupAuthorizationFailed
 	case groupID == "":
 		return kerr.InvalidGroupID
 	}
 	return nil
+}
+
+// requireSharePartition checks the right to fetch or acknowledge. Sessions do not cache it.
+func (c *Context) requireSharePartition(id share.ID) error {
+	return c.requireTopicID(acl.Read, id.Topic)
 }
 
 // detailedError is errorFor, but prefers a message that is attached to err.
@@ -91,9 +98,11 @@ func (p *sharePart) addAck(first, last int64, types []int8) {
 }
 
 // acknowledge applies the acknowledgements. It runs on the connection's reader, to keep their order.
-func (s *shareParts) acknowledge(image *metadata.Image, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
+func (s *shareParts) acknowledge(c *Context, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
 	for id, p := range s.byID {
-		_, _, p.ackErr = persister.Locate(image, id.Topic, id.Index)
+		if p.ackErr = c.requireSharePartition(id); p.ackErr == nil {
+			_, _, p.ackErr = persister.Locate(c.handlers.Controller.Image(), id.Topic, id.Index)
+		}
 		if !errors.Is(p.ackErr, kerr.UnknownTopicID) && !delivery.WellFormed(p.acks, mayRenew) {
 			p.ackErr = kerr.InvalidRequest
 		}

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -9,6 +11,7 @@ import (
 	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/sharestate"
+	"sluice/internal/acl"
 	"sluice/protocol/uuid"
 )
 
@@ -33,7 +36,8 @@ func (call *stateCall) add(topic uuid.UUID, index int32, s sharestate.State, res
 // runStateCall sends response once every partition is filled in. As in Kafka, a request without a
 // group, or with a topic that has no partitions, gets an empty response.
 func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Request, response kmsg.Response) Reply {
-	if call.group == "" || call.emptyTopic {
+	denied := c.requireCluster(acl.ClusterAction)
+	if denied == nil && (call.group == "" || call.emptyTopic) {
 		return Respond(request.ResponseKind())
 	}
 	reply, complete := c.PendingReply()
@@ -60,8 +64,8 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 			}
 			all.done()
 		}
-		if !exists || h.ShareStates == nil {
-			done(kerr.NotCoordinator)
+		if denied != nil || !exists || h.ShareStates == nil {
+			done(cmp.Or[error](denied, kerr.NotCoordinator))
 			continue
 		}
 		h.ShareStates.Submit(persister.StatePartition(topic, r.Key), func(m *sharestate.Machine, nowMs int64) (effects machine.Effects, err error) {

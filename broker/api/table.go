@@ -82,6 +82,11 @@ var rows = []row{
 	route(kmsg.DescribeClientQuotas, 0, 1, (*Handlers).describeClientQuotas),
 	route(kmsg.AlterClientQuotas, 0, 1, (*Handlers).alterClientQuotas).forwarded(alterClientQuotasFailed),
 
+	// ACLs.
+	route(kmsg.DescribeACLs, 1, 3, (*Handlers).describeACLs).on(BrokerListener | ControllerListener),
+	route(kmsg.CreateACLs, 1, 3, (*Handlers).createACLs).forwarded(createACLsFailed),
+	route(kmsg.DeleteACLs, 1, 3, (*Handlers).deleteACLs).forwarded(deleteACLsFailed),
+
 	// The metadata quorum.
 	route(kmsg.Fetch, 4, 18, (*Handlers).fetchMetadata).on(ControllerListener),
 	route(kmsg.Vote, 0, 2, (*Handlers).vote).on(ControllerListener),

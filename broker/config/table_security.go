@@ -3,8 +3,7 @@ package config
 // securityRows: TLS, SASL, tokens and authorization.
 var securityRows = []Row{
 	{Name: "authorizer.class.name", Type: String, Valid: NotNull,
-		Ignored: notServed("ACLs"),
-		Doc:     "The authorizer that decides who may do what; empty means that everybody may do everything."},
+		Doc: "Set to " + StandardAuthorizer + " to enforce ACLs. Any other class stops the start; empty allows everything."},
 	{Name: "principal.builder.class", Type: Class, Default: "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Update: PerBroker,
 		Ignored: javaPlugin,
 		Doc:     "The Java class that names the user of an authenticated connection."},

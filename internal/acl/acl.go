@@ -97,6 +97,16 @@ type Filter struct {
 	Permission      Permission
 }
 
+// Everything returns the filter that selects all bindings.
+func Everything() Filter {
+	return Filter{Type: AnyResource, Pattern: AnyPattern, Operation: AnyOperation, Permission: AnyPermission}
+}
+
+// Filter returns the filter that selects only b.
+func (b Binding) Filter() Filter {
+	return Filter{b.Type, b.Pattern, &b.Name, &b.Principal, &b.Host, b.Operation, b.Permission}
+}
+
 // Matches reports whether f selects b. Only the pattern type Match interprets wildcards and
 // prefixes; all other fields compare literally.
 func (f Filter) Matches(b Binding) bool {

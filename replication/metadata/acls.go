@@ -18,14 +18,23 @@ func (i *Image) ACLIndex() *acl.Index { return &i.security.aclIndex }
 // ACLs returns the ACLs that match a filter.
 func (i *Image) ACLs(filter acl.Filter) (matches []acl.Binding) {
 	for r := range i.AccessControlEntries() {
-		if b := bindingOf(r); filter.Matches(b) {
+		if b := ACLOf(r); filter.Matches(b) {
 			matches = append(matches, b)
 		}
 	}
 	return matches
 }
 
-func bindingOf(r *logrecord.AccessControlEntryRecord) acl.Binding {
+// ACL returns the ACL with an ID.
+func (i *Image) ACL(id uuid.UUID) (acl.Binding, bool) {
+	if r, found := i.security.acls.get(keyOf(id)); found {
+		return ACLOf(r), true
+	}
+	return acl.Binding{}, false
+}
+
+// ACLOf returns the ACL that a record stores.
+func ACLOf(r *logrecord.AccessControlEntryRecord) acl.Binding {
 	return acl.Binding{
 		Type: acl.ResourceType(r.ResourceType), Pattern: acl.PatternType(r.PatternType), Name: r.ResourceName,
 		Principal: r.Principal, Host: r.Host, Operation: acl.Operation(r.Operation), Permission: acl.Permission(r.PermissionType),
@@ -38,7 +47,7 @@ func (m *Machine) replayACL(r *logrecord.AccessControlEntryRecord) error {
 		return fmt.Errorf("an access control entry with id %s exists already", r.ID)
 	}
 	s.acls.put(m.edit, keyOf(r.ID), r)
-	s.aclIndex = s.aclIndex.With(bindingOf(r))
+	s.aclIndex = s.aclIndex.With(ACLOf(r))
 	m.touched.acls[r.ID] = struct{}{}
 	return nil
 }
@@ -50,7 +59,7 @@ func (m *Machine) replayRemoveACL(r *logrecord.RemoveAccessControlEntryRecord) e
 		return fmt.Errorf("no access control entry has id %s", r.ID)
 	}
 	s.acls.remove(m.edit, keyOf(r.ID))
-	s.aclIndex = s.aclIndex.Without(bindingOf(entry))
+	s.aclIndex = s.aclIndex.Without(ACLOf(entry))
 	m.touched.acls[r.ID] = struct{}{}
 	return nil
 }
@@ -141,7 +150,7 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 			}
 			for _, r := range candidates(filter) {
 				comparisons++
-				if b := bindingOf(r); filter.Matches(b) {
+				if b := ACLOf(r); filter.Matches(b) {
 					out.MatchingACLs = append(out.MatchingACLs, b.Deleted())
 					if !removed[r.ID] {
 						removed[r.ID] = true

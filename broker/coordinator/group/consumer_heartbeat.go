@@ -35,6 +35,7 @@ func (o *op) consumerHeartbeat(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGro
 	if err := o.admit(g, cfg, id, req); err != nil {
 		return nil, err
 	}
+	g.regexRefresh.viewer = req.Viewer
 	regexes := len(g.regexes)
 	resubscribed := o.putMember(g, cfg, id, req.applyTo(g.memberRecord(id)))
 	if len(g.regexes) > max(regexes, maxGroupRegexes) {

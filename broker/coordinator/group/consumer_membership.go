@@ -49,7 +49,9 @@ func (o *op) putMember(g *consumerGroup, cfg *ConsumerConfig, id string, next lo
 		}
 	}
 	o.advanceEpoch(g, why)
-	o.refreshRegexes(g)
+	if next.Classic == nil { // a classic join has no TopicViewer
+		o.refreshRegexes(g)
+	}
 	return resubscribed
 }
 

@@ -51,11 +51,17 @@ func expandedSize(re *syntax.Regexp) int {
 	return size
 }
 
+// TopicViewer limits a regex to the topics that a client may see. It is called on any goroutine.
+type TopicViewer interface {
+	MayDescribe(topic string) bool
+}
+
 // regexRefresh tracks the resolution of a group's regexes. A group has at most one RegexJob.
 type regexRefresh struct {
 	running bool
-	version int64 // the Topics.Version of the last result
-	backoff timer // scheduled after the log has refused a result
+	version int64       // the Topics.Version of the last result
+	backoff timer       // scheduled after the log has refused a result
+	viewer  TopicViewer // of the latest heartbeat, as in Kafka
 }
 
 // RegexJob asks, in machine.Effects.Outside, to match a group's regexes against all topic names,
@@ -64,6 +70,7 @@ type regexRefresh struct {
 type RegexJob struct {
 	group   *consumerGroup // only the machine reads more than its ID
 	topics  *Topics
+	viewer  TopicViewer
 	matches map[string][]string // by regex
 }
 
@@ -83,7 +90,7 @@ func (j *RegexJob) Run(proceed func() bool) bool {
 			if !proceed() {
 				return false
 			}
-			if re.FindString(name) == name {
+			if re.FindString(name) == name && (j.viewer == nil || j.viewer.MayDescribe(name)) {
 				j.matches[pattern] = append(j.matches[pattern], name)
 			}
 		}
@@ -101,7 +108,7 @@ func (o *op) refreshRegexes(g *consumerGroup) {
 	if len(g.regexes) == 0 || refresh.running || refresh.backoff.Scheduled() {
 		return
 	}
-	job := &RegexJob{group: g, topics: o.topics, matches: map[string][]string{}}
+	job := &RegexJob{group: g, topics: o.topics, viewer: refresh.viewer, matches: map[string][]string{}}
 	for regex := range g.regexes {
 		if refresh.version != o.topics.Version || g.isUnresolved(regex) {
 			job.matches[regex] = nil

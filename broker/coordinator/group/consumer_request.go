@@ -34,6 +34,8 @@ type ConsumerHeartbeatRequest struct {
 	ClientID    string
 	ClientHost  string
 	NewMemberID string // a random ID, used if the request has none
+
+	Viewer TopicViewer // nil lets regexes match every topic
 }
 
 // Refusal returns the error response to an invalid request, or nil. It needs no group state, so

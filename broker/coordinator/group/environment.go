@@ -20,7 +20,7 @@ type Environment struct {
 
 // Topics is an immutable snapshot of the cluster's topics, safe for concurrent use.
 type Topics struct {
-	// Version is the metadata offset at which a topic was last created, deleted or expanded.
+	// Version is the metadata offset of the last change to the topics, their sizes or the ACLs.
 	Version int64
 	ByName  func(name string) (TopicLayout, bool)
 	ByID    func(id uuid.UUID) (TopicLayout, bool)

@@ -28,9 +28,18 @@ type StreamsHeartbeatResult struct {
 
 // ReportCreationFailure tells the member why the missing topics could not be created.
 func (r StreamsHeartbeatResult) ReportCreationFailure(reason string) {
+	r.explainMissingTopics("Creation failed: " + reason)
+}
+
+// ReportCreationDenied tells the member which missing topics it may not create.
+func (r StreamsHeartbeatResult) ReportCreationDenied(topics []string) {
+	r.explainMissingTopics("Unauthorized to CREATE on topics " + strings.Join(topics, ", "))
+}
+
+func (r StreamsHeartbeatResult) explainMissingTopics(reason string) {
 	for i, s := range r.Response.Status {
 		if s.StatusCode == streams.MissingInternalTopics {
-			r.Response.Status[i] = *streams.Statusf(s.StatusCode, "%s; Creation failed: %s.", s.StatusDetail, reason)
+			r.Response.Status[i] = *streams.Statusf(s.StatusCode, "%s; %s.", s.StatusDetail, reason)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func NewGroups(n Node) *Groups {
 
 // Apply follows topic and leadership changes and removes the offsets of deleted topics.
 func (g *Groups) Apply(d *metadata.Delta) {
-	if changesLayouts(d) {
+	if changesLayouts(d) || len(d.ACLsChanged) > 0 { // ACLs limit what a regex matches
 		g.topics.Store(topicsOf(d.Next))
 	}
 	g.leadership.apply(d)

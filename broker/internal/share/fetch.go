@@ -23,6 +23,8 @@ type FetchRequest struct {
 	Settings           config.ShareDelivery
 	MinBytes, MaxBytes int64
 	MaxWait            time.Duration
+
+	Check func(ID) error // denies access to a partition; nil allows all
 }
 
 // Fetched is the result for one partition.
@@ -56,6 +58,11 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 	for i := range ids {
 		result := &f.results[i]
 		result.ID = ids[(turn%len(ids)+i)%len(ids)]
+		if r.Check != nil {
+			if result.Err = r.Check(result.ID); result.Err != nil {
+				continue
+			}
+		}
 		if r.MaxBytes < 0 {
 			result.Err = kerr.UnknownServerError // as in Kafka
 		} else if result.source, result.Err = l.open(s, result.ID); result.Err == nil {

@@ -1,0 +1,59 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/authz"
+	"sluice/internal/acl"
+)
+
+func TestRows_DeclareTheirAccessRule(t *testing.T) {
+	for _, row := range rows {
+		if rule, declared := row.access(BrokerListener); !declared || rule.doc == "" {
+			t.Errorf("%s has no entry in accessRules", row.name)
+		}
+	}
+}
+
+func TestCheckAccess(t *testing.T) {
+	static, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: map[string]string{"early.start.listeners": "early"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := Principal{Type: "User", Name: "root"}
+	const served = replyPending
+	for name, c := range map[string]struct {
+		key       kmsg.Key
+		origin    origin
+		principal Principal
+		listener  string
+		loaded    bool
+		want      replyKind
+	}{
+		"internal":                    {kmsg.Vote, originInternal, internalPrincipal, "", false, served},
+		"envelope naming the node":    {kmsg.Vote, originForwarded, internalPrincipal, "EARLY", true, replyRespond},
+		"API without a rule":          {kmsg.LeaderAndISR, originNetwork, root, "EARLY", true, replyHangup},
+		"login while loading":         {kmsg.SASLHandshake, originNetwork, Anonymous, "EARLY", false, served},
+		"client while loading":        {kmsg.DescribeConfigs, originNetwork, Anonymous, "EARLY", false, replyHangup},
+		"super user while loading":    {kmsg.Vote, originNetwork, root, "EARLY", false, served},
+		"late listener while loading": {kmsg.Vote, originNetwork, root, "LATE", false, replyHangup},
+		"late listener":               {kmsg.Vote, originNetwork, root, "LATE", true, served},
+	} {
+		h := &Handlers{Deps: Deps{
+			Config:     func() *config.Broker { return static },
+			Authorizer: authz.New(acl.Policy{SuperUsers: []acl.Principal{acl.UserNamed("root")}, AllowIfNoACL: !c.loaded}, nil),
+		}}
+		if c.loaded {
+			h.Authorizer.Load(func() *acl.Index { return new(acl.Index) })
+		}
+		reply, handled := checkAccess(&Context{
+			handlers: h, row: &row{key: int16(c.key), failed: failed}, origin: c.origin, Principal: c.principal, Listener: c.listener,
+		}, inbound{request: c.key.Request()})
+		if handled != (c.want != served) || handled && reply.kind != c.want {
+			t.Errorf("%s: handled %v with %+v", name, handled, reply)
+		}
+	}
+}
