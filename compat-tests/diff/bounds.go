@@ -70,7 +70,7 @@ func (sub subject) scenario(version int16) Scenario {
 			var pinned []change
 			for _, c := range changes(sample, r.prefix) {
 				switch {
-				case version < max(sub.since[c.field], sub.since[c.String()]), exempt(c.String()):
+				case version < max(sub.since[c.field], sub.since[c.String()]):
 				case r.report.pinned(r.scenario, c.String()) != nil:
 					pinned = append(pinned, c)
 				default:

@@ -32,8 +32,11 @@ func startBrokers(t testing.TB) [2]string {
 	return [2]string{kafka, startSluice(t)}
 }
 
+// moreSettings returns properties that override the defaults, given the listeners' addresses.
+type moreSettings func(broker, controller string) []string
+
 // startKafka starts Apache Kafka by the project's script, unless the address of one that runs is given.
-func startKafka(t testing.TB, running string) string {
+func startKafka(t testing.TB, running string, more ...moreSettings) string {
 	t.Helper()
 	if running != "" {
 		return running
@@ -57,6 +60,10 @@ func startKafka(t testing.TB, running string) string {
 	}
 	defer log.Close()
 	start := command("start", "1", fmt.Sprint(port))
+	for _, settings := range more {
+		lines := settings(fmt.Sprint("127.0.0.1:", port), fmt.Sprint("127.0.0.1:", port+101))
+		start.Env = append(start.Env, "KAFKA_REF_PROPS="+strings.Join(lines, "\n"))
+	}
 	start.Stdout, start.Stderr = log, log
 	if err := start.Run(); err != nil {
 		text, _ := os.ReadFile(log.Name())
@@ -67,7 +74,7 @@ func startKafka(t testing.TB, running string) string {
 
 // startSluice starts the built broker with the reference script's settings, from a properties file as Apache Kafka reads it, so that even the
 // sources of settings are the same.
-func startSluice(t testing.TB) string {
+func startSluice(t testing.TB, more ...moreSettings) string {
 	t.Helper()
 	if address := os.Getenv("DIFF_SLUICE"); address != "" {
 		return address
@@ -86,6 +93,9 @@ func startSluice(t testing.TB) string {
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 		"group.initial.rebalance.delay.ms=0",
+	}
+	for _, settings := range more {
+		lines = append(lines, settings(address, controller)...)
 	}
 	if err := os.WriteFile(config, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -43,7 +43,6 @@ var (
 	batches      = rule{equal: sameBatches}
 	counter      = rule{equal: bothPositive}
 	notPendingID = rule{leaveOut: func(e reflect.Value) bool { return !servedBySluice(int16(e.FieldByName("ApiKey").Int())) }}
-	notPending   = rule{leaveOut: func(e reflect.Value) bool { return exempt(textField("Name")(e)) }, sortBy: []string{"Name"}}
 )
 
 // rules is THE list of normalisations, by the path of the field. Everything that is not here is compared exactly, the order of lists included.
@@ -109,6 +108,11 @@ var rules = map[string]rule{
 	"StreamsGroupDescribeResponse.Groups":                    sorted("Group"),
 	"StreamsGroupDescribeResponse.Groups[].Members":          sorted("MemberID"),
 	"StreamsGroupHeartbeatResponse.PartitionsByUserEndpoint": sorted("UserEndpoint"),
+
+	// ACLs, which Kafka lists from hash maps.
+	"DescribeACLsResponse.Resources":            sorted("ResourceType", "ResourceName", "ResourcePatternType"),
+	"DescribeACLsResponse.Resources[].ACLs":     sorted("Principal", "Host", "Operation", "PermissionType"),
+	"DeleteACLsResponse.Results[].MatchingACLs": sorted("ResourceName", "ResourcePatternType", "Principal", "Host", "Operation", "PermissionType"),
 
 	// SCRAM users, which Kafka lists from hash maps.
 	"AlterUserSCRAMCredentialsResponse.Results":                      sorted("User"),
@@ -194,8 +198,8 @@ var rules = map[string]rule{
 
 	// What Sluice does not serve yet is in pending.md.
 	"ApiVersionsResponse.ApiKeys":           notPendingID,
-	"ApiVersionsResponse.SupportedFeatures": notPending,
-	"ApiVersionsResponse.FinalizedFeatures": notPending,
+	"ApiVersionsResponse.SupportedFeatures": sorted("Name"),
+	"ApiVersionsResponse.FinalizedFeatures": sorted("Name"),
 
 	// The offset of the metadata log at which the features were seen: each broker has written records of its own.
 	"ApiVersionsResponse.FinalizedFeaturesEpoch": counter,
@@ -266,9 +270,6 @@ func (n *normaliser) foreign(path string, e reflect.Value) bool {
 		if scenarioName.MatchString(name) && !strings.HasPrefix(name, n.prefix) {
 			return true
 		}
-		if field == "Topic" && exempt(name) {
-			return true
-		}
 	}
 	return false
 }
@@ -280,8 +281,12 @@ var (
 )
 
 func withoutChance(message string) string {
+	message = deniedRequest.ReplaceAllString(message, "Request … $1")
 	return activeController.ReplaceAllString(timeBounds.ReplaceAllString(message, "should be within […]"), "Local controller … ")
 }
+
+// deniedRequest matches a denial in which Kafka prints its request object, with ports and buffers.
+var deniedRequest = regexp.MustCompile(`^Request .* (needs \w+ permission\.)$`)
 
 // placeConfigs are configs whose values say where a broker listens and keeps its files.
 var placeConfigs = map[string]bool{"listeners": true, "advertised.listeners": true, "controller.quorum.voters": true, "log.dirs": true}

@@ -14,23 +14,6 @@ import (
 // pendingFile says what is not compared because Sluice does not serve it yet.
 const pendingFile = "../pending.md"
 
-// exemption is something beside the API's own scenarios that is not compared while Sluice does not serve the API.
-type exemption struct {
-	api  kmsg.Key
-	what string
-}
-
-// exemptions are by the name under which they are met: a feature, a topic, a change of a subject. The last is of no name, and for those who add the API.
-var exemptions = map[string]exemption{
-	"no rights": {kmsg.CreateACLs, "the answer to one who is not allowed to ask; each subject then gets the request of a principal without rights"},
-}
-
-// exempt says whether something is not compared yet. A second Apache Kafka serves every API, but the scenarios are not written for that.
-func exempt(name string) bool {
-	e, ok := exemptions[name]
-	return ok && (withItself() || !servedBySluice(int16(e.api)))
-}
-
 // pendingPage writes pending.md from what the two brokers advertise, from the list of scenarios, and from the list of the clients' tests.
 func pendingPage(tests []waiting.Entry) string {
 	var b strings.Builder
@@ -54,10 +37,6 @@ request whose fields are taken to their bounds, is in the list.
 			}
 		}
 		fmt.Fprintf(&b, "| %d | %s | %d–%d | %s | %s |\n", key, kmsg.NameForKey(key), k.min, k.max, ours, strings.Join(scenariosFor(key), "; "))
-	}
-	b.WriteString("\nNot compared either, until the API is served:\n\n| name | what it is | waits for |\n|---|---|---|\n")
-	for _, name := range slices.Sorted(maps.Keys(exemptions)) {
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", name, exemptions[name].what, exemptions[name].api.Name())
 	}
 	b.WriteString(`
 ## The clients' own tests
@@ -90,11 +69,6 @@ func overdue(tests []waiting.Entry) []string {
 	for _, e := range tests {
 		if isServed(e.For) {
 			list = append(list, fmt.Sprintf("%s:%d: %s of %s", e.File, e.Line, e.Tests, e.Suite))
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(exemptions)) {
-		if isServed(exemptions[name].api.Name()) {
-			list = append(list, "diff/pending.go: "+name)
 		}
 	}
 	return list

@@ -27,12 +27,12 @@ func TestOverdue(t *testing.T) {
 		served.Store(&[2]map[int16]versions{all, all})
 	}
 	serve(kmsg.Produce)
-	if list := overdue(tests); len(list) > 0 || !exempt("no rights") {
+	if list := overdue(tests); len(list) > 0 {
 		t.Errorf("before the API is served: %q", list)
 	}
 	serve(kmsg.Produce, kmsg.CreateACLs)
-	want := []string{"waiting.txt:3: TestACL of kgo", "needs.txt:4: Acl.* of kafka-own", "diff/pending.go: no rights"}
-	if list := overdue(tests); !slices.Equal(list, want) || exempt("no rights") {
+	want := []string{"waiting.txt:3: TestACL of kgo", "needs.txt:4: Acl.* of kafka-own"}
+	if list := overdue(tests); !slices.Equal(list, want) {
 		t.Errorf("overdue are %q, want %q", list, want)
 	}
 }

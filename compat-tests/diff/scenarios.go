@@ -9,7 +9,7 @@ import (
 
 // subjects is the list of APIs whose fields are taken to their bounds.
 func subjects() []subject {
-	return slices.Concat(recordSubjects, groupSubjects, consumerGroupSubjects, shareSubjects(), streamsGroupSubjects, transactionSubjects, adminSubjects, saslSubjects, clusterSubjects)
+	return slices.Concat(recordSubjects, groupSubjects, consumerGroupSubjects, shareSubjects(), streamsGroupSubjects, transactionSubjects, adminSubjects, saslSubjects, aclSubjects, clusterSubjects)
 }
 
 // scenarios is THE list: everything that is asked of both brokers at the versions that both serve.
