@@ -64,6 +64,7 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.openQuorum(background, metadataDir); err != nil {
 		return err
 	}
+	b.metrics.SetState(metrics.State{Ready: b.Ready, Quorum: inspect.Quorum{Controller: b.controller}.Metrics})
 	if b.role == nil {
 		b.controller.Subscribe(b.apply)
 		return nil
@@ -299,6 +300,7 @@ func (b *Broker) serveClients() error {
 	node := &inspect.Node{
 		ID: b.nodeID(), Ready: b.Ready, Config: b.settings.Broker, Image: b.controller.Image,
 		Replicas: b.replicas, Fetchers: b.fetchers, Scrubber: b.scrubber,
+		Quorum: inspect.Quorum{Controller: b.controller}, Peers: b.newPeers("metrics"),
 		Groups: b.groups.Runtime, Rebalances: b.groups.Rebalances, Transactions: b.transactions.Runtime,
 		Clock: b.clock, Log: b.log,
 	}

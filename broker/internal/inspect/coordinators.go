@@ -55,16 +55,3 @@ func (n *Node) groups(yield func(metrics.Group) bool) {
 	})
 	slices.Values(all)(yield)
 }
-
-func (n *Node) lags(yield func(metrics.Lag) bool) {
-	var all []metrics.Lag
-	walk(n, group.Topic, n.Groups, func(m *group.Machine) {
-		for c := range m.Commits() {
-			if r, err := n.Replicas.Get(c.Topic, c.Partition); err == nil {
-				lag := max(0, r.HighWatermark()-c.Offset)
-				all = append(all, metrics.Lag{Group: c.Group, Topic: c.Topic, Partition: c.Partition, Records: lag})
-			}
-		}
-	})
-	slices.Values(all)(yield)
-}

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
+	"sluice/broker/internal/backend"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
 	"sluice/internal/scrub"
@@ -28,6 +29,8 @@ type Node struct {
 	Ready        func() error
 	Config       func() *config.Broker
 	Image        func() *metadata.Image
+	Quorum       Quorum
+	Peers        backend.Peers
 	Replicas     *replica.Set
 	Fetchers     *fetcher.Set
 	Scrubber     *scrub.Scrubber
@@ -42,6 +45,7 @@ type Node struct {
 func (n *Node) Metrics() metrics.State {
 	return metrics.State{
 		Ready:            n.Ready,
+		Quorum:           n.Quorum.Metrics,
 		Directories:      n.directories,
 		Partitions:       n.partitions,
 		Replication:      n.replication,
