@@ -1,3 +1,4 @@
+// Package record has the commands that carry records: produce, consume, and perf, which measures both.
 package record
 
 import (
@@ -19,6 +20,7 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
 	"sluice/cmd/sluice/cli/output"
+	"sluice/internal/recordjson"
 )
 
 // consumeFlags are what consume was asked for.
@@ -107,7 +109,7 @@ func (o consumeFlags) check(position connect.Position) error {
 // printer makes bytes of a record.
 func (o consumeFlags) printer() (func(to []byte, r *kgo.Record) ([]byte, error), error) {
 	if o.format == output.JSON {
-		return appendJSON, nil
+		return recordjson.Append, nil
 	}
 	if o.layout == "" {
 		return func(to []byte, r *kgo.Record) ([]byte, error) { return append(append(to, r.Value...), '\n'), nil }, nil

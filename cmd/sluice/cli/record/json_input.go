@@ -10,13 +10,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/recordjson"
 	"sluice/internal/strictjson"
 )
 
-// jsonInput is a line of `produce --input json`: a jsonRecord that also accepts the forms that
+// jsonInput is a line of `produce --input json`: a recordjson.Line that also accepts the forms that
 // people write by hand.
 type jsonInput struct {
-	jsonRecord
+	recordjson.Line
 	Key       jsonText     `json:"key"`
 	Value     jsonText     `json:"value"`
 	Timestamp jsonText     `json:"timestamp"`

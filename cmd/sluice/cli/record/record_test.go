@@ -18,6 +18,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/recordjson"
 )
 
 // TestLatencies holds percentiles against a sorted list.
@@ -146,7 +147,7 @@ func FuzzJSON(f *testing.F) {
 		if year := record.Timestamp.Year(); record.Partition < 0 || year < 0 || year > 9999 {
 			return // not what a broker gives
 		}
-		written, err := appendJSON(nil, record)
+		written, err := recordjson.Append(nil, record)
 		if err != nil {
 			t.Fatal(err)
 		}
