@@ -54,11 +54,11 @@ func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
 	if header.ClientID != nil {
 		c.ClientID = *header.ClientID
 	}
-	c.row = c.handlers.controllerTable.find(c.Key)
+	c.row = c.envelopedRow()
 	switch {
 	case c.Key < 0 || c.Key > kmsg.MaxKey:
 		return nil, kerr.UnsupportedVersion
-	case c.row == nil || !c.row.fromEnvelope:
+	case c.row == nil:
 		return nil, kerr.InvalidRequest
 	}
 	return body, nil

@@ -29,6 +29,7 @@ import (
 	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/console/activity"
 	"sluice/broker/internal/fault"
 	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
@@ -90,6 +91,11 @@ type Deps struct {
 	// Faults and Trace belong to the test controls. They may be nil.
 	Faults *fault.Set
 	Trace  *trace.Hub
+
+	// Activity feeds the console's live view. May be nil.
+	Activity *activity.Monitor
+	// ConsoleReport describes this broker to a console. If nil, consoles' Envelopes are refused.
+	ConsoleReport func(query []byte) ([]byte, error)
 
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration

@@ -2,6 +2,7 @@ package api
 
 import (
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/console/relay"
 	"sluice/replication/metadata"
 )
 
@@ -13,10 +14,11 @@ type clusterView struct {
 	host     string // of this node on the listener
 	port     int32
 	reached  bool // whether this node is for clients on the listener at all
+	relayed  bool // the client is a console, which addresses brokers by ID
 }
 
 func (h *Handlers) clusterView(c *Context) clusterView {
-	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener}
+	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener, relayed: c.origin == originConsole}
 	a := backend.Arrival{Listener: c.Listener, Local: c.LocalAddr, Remote: c.RemoteAddr}
 	if c.Request != nil {
 		a.ServerName = c.Request.Conn.ServerName()
@@ -27,6 +29,9 @@ func (h *Handlers) clusterView(c *Context) clusterView {
 
 // endpoint is where the clients of the listener reach a broker; false when they cannot.
 func (v *clusterView) endpoint(b *metadata.Broker) (host string, port int32, ok bool) {
+	if v.relayed {
+		return relay.Host(int32(b.ID)), relay.Port, true
+	}
 	if b.ID == v.node {
 		return v.host, v.port, v.reached
 	}

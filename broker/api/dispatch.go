@@ -52,7 +52,7 @@ func (h *Handlers) newContext(r *server.Request) *Context {
 		NowMs:                 h.NowMs(),
 		Request:               r,
 		handlers:              h,
-		row:                   h.table.find(r.Header.Key),
+		row:                   h.networkRow(r.Header.Key, r.Conn.Listener()),
 		origin:                originNetwork,
 	}
 	if r.Header.ClientID != nil {

@@ -12,13 +12,15 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: beginTrace, onReply: endTrace},
 	{origins: originNetwork, onReply: logRequest},
 	{origins: originNetwork, onReply: countResponse},
+	{origins: originNetwork, onReply: watchThrottle},
 	{origins: originNetwork, onRequest: authenticate},
 	{origins: anyOrigin, onRequest: checkVersion},
 	{origins: anyOrigin, onRequest: startMetering, onReply: applyQuotas},
 	{origins: anyOrigin, onRequest: decodeBody},
 	{origins: originNetwork, onRequest: traceRequest},
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
-	{origins: originNetwork, onRequest: forwardToController},
+	{origins: originNetwork, onRequest: watchProduce},
+	{origins: originNetwork | originConsole, onRequest: forwardToController},
 	{origins: anyOrigin &^ originInternal, onRequest: checkAccess, onReply: reportScreened},
 }
 
@@ -33,8 +35,10 @@ const (
 	originForwarded
 	// originInternal is a request that this process makes on its own behalf.
 	originInternal
+	// originConsole is a request that a console makes on behalf of its user.
+	originConsole
 
-	anyOrigin = originNetwork | originForwarded | originInternal
+	anyOrigin = originNetwork | originForwarded | originInternal | originConsole
 )
 
 // A stage is one step of the pipeline. Either hook may be nil. Per-request state belongs in
