@@ -1,0 +1,159 @@
+# promtool unit tests. Each alert must fire for the cluster "bad" and stay silent for "ok".
+rule_files: [../../../examples/monitoring/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{cluster="ok",job="sluice"}', values: 1+0x30}
+      - {series: 'up{cluster="bad",job="sluice"}', values: 0+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceNodeDown",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_ready{cluster="ok"}', values: 1+0x30}
+      - {series: 'sluice_ready{cluster="bad"}', values: 0+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceNodeNotReady",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_active_controller{cluster="ok"}', values: 1+0x30}
+      - {series: 'sluice_active_controller{cluster="bad"}', values: 0+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceNoActiveController",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_quorum_elections_total{cluster="ok"}', values: 7+0x30}
+      - {series: 'sluice_quorum_elections_total{cluster="bad"}', values: 7+1x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceFrequentElections",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_quorum_lag_records{cluster="ok",role="voter"}', values: 1+0x30}
+      - {series: 'sluice_quorum_lag_records{cluster="bad",role="voter"}', values: 500+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceQuorumVoterLagging",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_offline_partitions{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_offline_partitions{cluster="bad"}', values: 2+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceOfflinePartitions",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_partition_under_min_isr{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_partition_under_min_isr{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceUnderMinISR",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_partition_under_replicated{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_partition_under_replicated{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceUnderReplicated",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_replica_fetcher_failed_partitions{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_replica_fetcher_failed_partitions{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceReplicaFetchFailed",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_log_dir_offline{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_log_dir_offline{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceLogDirOffline",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_log_dir_full{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_log_dir_full{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceLogDirFull",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_log_dir_free_bytes{cluster="ok"}', values: 100000-10x30}
+      - {series: 'sluice_log_dir_free_bytes{cluster="bad"}', values: 100000-1000x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceLogDirFillingUp",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_damaged_segments{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_damaged_segments{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceDamagedSegments",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_incomplete_replicas{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_incomplete_replicas{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceIncompleteReplicas",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_truncations_below_high_watermark_total{cluster="ok"}', values: 1+0x30}
+      - {series: 'sluice_truncations_below_high_watermark_total{cluster="bad"}', values: 0 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceCommittedRecordsTruncated",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_cleaner_uncleanable_partitions{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_cleaner_uncleanable_partitions{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceCompactionStopped",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_partitions_with_late_transactions{cluster="ok"}', values: 0+0x30}
+      - {series: 'sluice_partitions_with_late_transactions{cluster="bad"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceHangingTransaction",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_share_dead_letters_lost_total{cluster="ok"}', values: 1+0x30}
+      - {series: 'sluice_share_dead_letters_lost_total{cluster="bad"}', values: 0 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceDeadLettersLost",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_group_committed_offset{cluster="ok",group="g"}', values: 5+5x30}
+      - {series: 'sluice_group_committed_offset{cluster="bad",group="g"}', values: 5+0x30}
+      - {series: 'sluice_group_lag_records{cluster="ok",group="g"}', values: 9+0x30}
+      - {series: 'sluice_group_lag_records{cluster="bad",group="g"}', values: 9+0x30}
+      - {series: 'sluice_group_members{cluster="ok",group="g"}', values: 1+0x30}
+      - {series: 'sluice_group_members{cluster="bad",group="g"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceGroupStalled",cluster="bad"}', value: 1}]
