@@ -33,9 +33,7 @@ func (o *op) advanceEpoch(g *consumerGroup, why cause) {
 
 // updateTarget runs the assignor if the target is stale and the assignment interval has passed.
 func (o *op) updateTarget(g *consumerGroup, cfg *ConsumerConfig) {
-	ageMs := o.nowMs - g.target.TimestampMs // negative if the clock was set back
-	tooSoon := g.target.TimestampMs != 0 && ageMs >= 0 && ageMs < int64(cfg.AssignmentIntervalMs)
-	if g.target.Epoch >= g.current.Epoch || tooSoon {
+	if g.target.Epoch >= g.current.Epoch || o.tooSoonToAssign(g.target, cfg.AssignmentIntervalMs, len(g.members)) {
 		return
 	}
 	members := slices.SortedFunc(maps.Values(g.members), assignmentOrder)

@@ -46,9 +46,7 @@ func (o *op) advanceShareEpoch(g *shareGroup, why cause) (event string) {
 
 // updateShareTarget runs the assignor if the target is stale and the assignment interval has passed.
 func (o *op) updateShareTarget(g *shareGroup, cfg *ShareConfig) {
-	ageMs := o.nowMs - g.target.TimestampMs // negative if the clock was set back
-	tooSoon := g.target.TimestampMs != 0 && ageMs >= 0 && ageMs < int64(cfg.AssignmentIntervalMs)
-	if g.target.Epoch >= g.current.Epoch || tooSoon {
+	if g.target.Epoch >= g.current.Epoch || o.tooSoonToAssign(g.target, cfg.AssignmentIntervalMs, len(g.members)) {
 		return
 	}
 	ids := sortedKeys(g.members)

@@ -50,13 +50,12 @@ func (g *streamsGroup) bumpEpoch(o *op, next logrecord.StreamsGroupEpoch, why ca
 // updateTarget runs the assignor if the target is stale, or returns the reason for waiting. While
 // the topology cannot run, every member's target is empty.
 func (g *streamsGroup) updateTarget(o *op, cfg *StreamsConfig) (delay *streams.Status) {
-	ageMs := o.nowMs - g.target.TimestampMs // negative if the clock was set back
 	switch {
 	case g.initialDelay.Scheduled():
 		return streams.Statusf(streams.AssignmentDelayed, "Assignment delayed due to the configured initial rebalance delay.")
 	case g.target.Epoch >= g.current.Epoch:
 		return nil
-	case g.target.TimestampMs != 0 && ageMs >= 0 && ageMs < int64(cfg.AssignmentIntervalMs):
+	case o.tooSoonToAssign(g.target, cfg.AssignmentIntervalMs, len(g.members)):
 		return streams.Statusf(streams.AssignmentDelayed, "Assignment delayed due to the configured assignment interval.")
 	}
 	ids := sortedKeys(g.members)
