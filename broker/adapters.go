@@ -52,11 +52,13 @@ func (b *Broker) newFetchers() *fetcher.Set {
 		Replicas:    followers{b},
 		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(b.registration.Epoch()) },
 		Address:     b.brokerAddress,
-		Dial:        func(clientID string) fetcher.Client { return transport.New(b.fetchOptions(clientID)) },
-		Settings:    b.settings.Fetcher,
-		Throttle:    &b.replicas.FollowerThrottle,
-		NowMs:       b.clock.NowMs,
-		Log:         b.log.Named("fetcher"),
+		Dial: func(clientID string) fetcher.Client {
+			return slowClient{transport.New(b.fetchOptions(clientID)), b.slot}
+		},
+		Settings: b.settings.Fetcher,
+		Throttle: &b.replicas.FollowerThrottle,
+		NowMs:    b.clock.NowMs,
+		Log:      b.log.Named("fetcher"),
 	})
 }
 
@@ -71,7 +73,7 @@ func (b *Broker) transportOptions(clientID, listener string) transport.Options {
 
 // dialer returns the dialer for other nodes' listeners of the given name; nil means plain TCP.
 func (b *Broker) dialer(listener string) ssl.Dialer {
-	return b.sasl.Dialer(listener, b.tls.Dialer(listener, b.config.dial()))
+	return b.sasl.Dialer(listener, b.tls.Dialer(listener, b.dialPeer()))
 }
 
 // fetchOptions returns the transport options of replica fetchers. Only the protocol limits the

@@ -1,14 +1,14 @@
 package broker
 
 import (
-	"context"
 	"fmt"
 	"net"
-	"time"
+	"net/http"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/admin"
+	"sluice/broker/config"
 	"sluice/broker/internal/control"
 	"sluice/broker/internal/httpapi"
 	"sluice/broker/server"
@@ -18,12 +18,15 @@ import (
 // kafkaRelease is the release of Apache Kafka whose protocol, configs and formats these are.
 const kafkaRelease = "4.4"
 
-// openAdmin serves metrics and health, unless it is turned off.
+// openAdmin starts the admin server, unless it is off. The server outlives restarts of the node.
 func (b *Broker) openAdmin() error {
 	if b.config.Admin == "" || b.config.Admin == "off" {
 		return nil
 	}
-	logins, err := control.NewLogins(b.static, b.adminSecurity)
+	if b.scrape = b.metrics.Handler(); b != b.handle {
+		return nil
+	}
+	logins, err := control.NewLogins(b.static, b.currentAdminSecurity)
 	if err != nil {
 		return err
 	}
@@ -41,23 +44,29 @@ func (b *Broker) openAdmin() error {
 	case err != nil:
 		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
 	}
-	guard := control.Guard{Config: b.settings.Broker, Address: b.config.Admin, Logins: logins}
-	api := httpapi.New(guard, b.apiRoutes())
+	guard := control.Guard{Config: func() *config.Broker { return b.live().settings.Broker() }, Address: b.config.Admin, Logins: logins}
+	b.adminAPI = httpapi.New(guard, b.apiRoutes())
 	b.admin = admin.New(admin.Options{
-		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: api,
-		Listener: listener, Metrics: b.metrics.Handler(), Ready: b.Ready, Log: b.log,
+		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: b.adminAPI,
+		Listener: listener, Metrics: http.HandlerFunc(b.serveMetrics), Ready: b.Ready, Log: b.log,
 		TLS:     b.tls.Admin(b.static, logins.Listener()),
 		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
-	})
-	b.closers = append(b.closers, func() error {
-		api.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		return b.admin.Shutdown(ctx)
 	})
 	for pattern, handler := range control.Routes(guard, control.Node{InstanceID: b.instanceID, Reset: b.Reset}) {
 		b.admin.Handle(pattern, handler)
 	}
 	b.admin.Serve()
 	return nil
+}
+
+// currentAdminSecurity prefers a serving node, because a stopped one misses revocations.
+func (b *Broker) currentAdminSecurity() control.Security {
+	if node, err := b.servingNode(); err == nil {
+		return node.adminSecurity()
+	}
+	return b.live().adminSecurity()
+}
+
+func (b *Broker) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	b.live().scrape.ServeHTTP(w, r)
 }

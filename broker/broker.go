@@ -8,10 +8,10 @@ package broker
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,7 +20,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/admin"
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/internal/audit"
@@ -46,11 +45,12 @@ import (
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 	"sluice/storage/logdir"
-	"sluice/storage/vfs"
 )
 
 // Broker is one running node: a broker, a controller, or both (process.roles).
 type Broker struct {
+	*slot
+
 	config   Config
 	static   *config.Broker
 	settings *liveconfig.Settings
@@ -59,22 +59,19 @@ type Broker struct {
 	sasl     *authn.Authenticator
 	quotas   *quota.Enforcer
 	clock    clock.Clock
-	fs       vfs.FS
 
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
 	dirs       logdir.Dirs
-	instanceID string // random for each start
 	clusterID  string
 	controller *controller.Controller // an observer on nodes without the controller role
 	channel    *lifecycle.Channel
 	metrics    *metrics.Broker
-	admin      *admin.Server
+	scrape     http.Handler  // of metrics; nil without an admin server
 	peers      listenerGroup // controller listeners; server is nil if there are none
 	*role                    // nil on a controller-only node
 
-	cluster        atomic.Pointer[Cluster] // set once StartCluster has started every node
 	ready          atomic.Bool
 	hasStarted     atomic.Bool                     // stays set after Stop
 	opening        atomic.Pointer[replica.Opening] // progress of log recovery
@@ -87,12 +84,6 @@ type Broker struct {
 	applied struct { // the last applied metadata
 		sync.Mutex
 		image *metadata.Image
-	}
-
-	failure struct {
-		sync.Once
-		happened chan struct{}
-		err      error
 	}
 }
 
@@ -126,19 +117,34 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	if c.Log == nil {
 		c.Log = zap.NewNop()
 	}
-	began := time.Now()
 	static, err := c.load()
 	if err != nil {
 		return nil, err
 	}
-	b := &Broker{config: c, instanceID: rand.Text(), log: c.Log, clock: clock.OrSystem(c.clock)}
+	if err := c.recoverRestore(static); err != nil {
+		return nil, err
+	}
+	s := newControls(c, 1).slots[0]
+	b, err := s.start(ctx, c, static)
+	if err != nil {
+		return nil, errors.Join(err, s.retire())
+	}
+	return b, nil
+}
+
+// start runs a new incarnation of the node.
+func (s *slot) start(ctx context.Context, c Config, static *config.Broker) (_ *Broker, err error) {
+	began := time.Now()
+	b := &Broker{slot: s, config: c, log: c.Log, clock: clock.OrSystem(c.clock)}
+	if s.handle == nil {
+		s.handle = b
+	}
 	b.static = static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, c.nodes)), InstanceID: b.instanceID, AdminAddress: b.AdminAddress,
 	})
 	b.settings = liveconfig.New(b.static, c.Log)
 	b.warnAboutProfile()
 	b.openAuthorizer()
-	b.failure.happened = make(chan struct{})
 	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
 		return nil, err
 	}
@@ -155,6 +161,7 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 	}
 	b.hasStarted.Store(true)
 	b.ready.Store(true)
+	s.current.Store(b)
 	b.announce(time.Since(began))
 	return b, nil
 }
@@ -256,23 +263,25 @@ func (b *Broker) Err() error {
 // Stop shuts the node down: it hands over leadership, completes in-flight requests, flushes and
 // closes the logs, and marks the shutdown as clean. If ctx ends first, Stop aborts in-flight
 // requests and still performs the other steps.
-func (b *Broker) Stop(ctx context.Context) error {
-	err := b.stopServing(ctx)
+func (b *Broker) Stop(ctx context.Context) error { return b.controls.retire(ctx, b.slot) }
+
+// finishStop is the part of Stop that follows stopServing, whose error it takes for the log.
+func (b *Broker) finishStop(handover error) (err error) {
 	b.stopped.Do(func() {
 		b.stopBackground()
-		err = errors.Join(err, b.close())
-		b.log.Info("stopped", zap.Bool("cleanly", err == nil))
+		err = b.close()
+		b.log.Info("stopped", zap.Bool("cleanly", err == nil && handover == nil))
 	})
 	return err
 }
 
 // stopServing is the part of Stop that needs an active controller.
-func (b *Broker) stopServing(ctx context.Context) error {
+func (b *Broker) stopServing(ctx context.Context, hasQuorum bool) error {
 	var err error
 	b.servingStopped.Do(func() {
 		b.ready.Store(false)
 		if b.role != nil {
-			err = b.role.stop(ctx, b.nodeID(), b.Err() == nil, b.controller.Image())
+			err = b.role.stop(ctx, b.nodeID(), hasQuorum && b.Err() == nil, b.controller.Image())
 		}
 	})
 	return err

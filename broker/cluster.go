@@ -28,6 +28,7 @@ const MaxClusterNodes = 9
 // Cluster is several nodes in this process, each a broker and a controller, that make up one Kafka cluster.
 type Cluster struct {
 	nodes    []*Broker
+	controls *Controls
 	failed   chan struct{} // closed when a node fails
 	once     sync.Once
 	stopping chan struct{} // closed by Stop
@@ -53,32 +54,38 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	cluster := &Cluster{nodes: make([]*Broker, n), failed: make(chan struct{}), stopping: make(chan struct{})}
+	statics := make([]*config.Broker, n)
+	for i := 0; i < n && err == nil; i++ {
+		statics[i], err = configs[i].load()
+	}
+	if err == nil {
+		err = c.recoverRestore(statics...)
+	}
+	if err != nil {
+		closeBound(configs)
+		return nil, err
+	}
+	cluster := &Cluster{controls: newControls(c, n), nodes: make([]*Broker, n), failed: make(chan struct{}), stopping: make(chan struct{})}
 	failures := make([]error, n)
 	starting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var all sync.WaitGroup
 	for i := range configs {
 		all.Go(func() { // concurrently: no node is ready before a majority runs
-			if cluster.nodes[i], failures[i] = Start(starting, configs[i]); failures[i] != nil {
+			if cluster.nodes[i], failures[i] = cluster.controls.slots[i].start(starting, configs[i], statics[i]); failures[i] != nil {
 				cancel()
 			}
 		})
 	}
 	all.Wait()
 	if err := errors.Join(failures...); err != nil {
-		for i := range configs {
-			for _, l := range configs[i].bound { // still open if the node failed early
-				_ = l.Close()
-			}
-		}
+		closeBound(configs)
 		stopped, cancelStop := context.WithCancel(context.Background())
 		cancelStop()
 		_ = cluster.Stop(stopped) // the start error is the one to report
 		return nil, cmp.Or(firstCause(failures), err)
 	}
 	for _, b := range cluster.nodes {
-		b.cluster.Store(cluster)
 		go func() {
 			select {
 			case <-b.Failed():
@@ -88,6 +95,15 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 		}()
 	}
 	return cluster, nil
+}
+
+// closeBound closes the listeners that ofCluster bound and a failed start may have left open.
+func closeBound(configs []Config) {
+	for _, c := range configs {
+		for _, l := range c.bound {
+			_ = l.Close()
+		}
+	}
 }
 
 // firstCause returns the error that cancelled the other nodes.
@@ -244,27 +260,13 @@ func (c *Cluster) Err() error {
 // Stop shuts down the brokers one at a time while the quorum still runs, then closes all nodes.
 func (c *Cluster) Stop(ctx context.Context) error {
 	c.stopped.Do(func() { close(c.stopping) })
-	var err error
-	for _, b := range c.nodes {
-		if b != nil {
-			err = errors.Join(err, b.stopServing(ctx))
-		}
-	}
-	failures := make([]error, len(c.nodes))
-	var all sync.WaitGroup
-	for i, b := range c.nodes {
-		if b != nil {
-			all.Go(func() { failures[i] = b.Stop(ctx) })
-		}
-	}
-	all.Wait()
-	return errors.Join(err, errors.Join(failures...))
+	return c.controls.retire(ctx, c.controls.slots...)
 }
 
 // ActiveController returns the active controller, or nil if there is none.
 func (c *Cluster) ActiveController() *Broker {
 	for _, b := range c.nodes {
-		if b.controller.Active() {
+		if b.live().controller.Active() {
 			return b
 		}
 	}

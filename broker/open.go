@@ -40,9 +40,11 @@ import (
 func (b *Broker) open(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.Background())
 	b.cancel = cancel
-	b.fs = cmp.Or(b.config.disk, vfs.OS())
-	if b.config.Ephemeral {
-		b.fs = datadir.NewEphemeralFS(b.static.EphemeralMaxBytes)
+	if b == b.handle {
+		b.fs = cmp.Or(b.config.disk, vfs.OS())
+		if b.config.Ephemeral {
+			b.fs = datadir.NewEphemeralFS(b.static.EphemeralMaxBytes)
+		}
 	}
 	dirs, metadataDir, err := datadir.Open(b.fs, b.static, datadir.Options{
 		AutoFormat: b.config.Dev || b.config.AutoFormat || b.config.Ephemeral, Ephemeral: b.config.Ephemeral,
@@ -132,7 +134,7 @@ func (b *Broker) bind() error {
 func (b *Broker) bindGroup(listeners []server.ListenerConfig, throttleIP func(string) time.Duration) (listenerGroup, error) {
 	f := listenerGroup{handlers: &dispatcher{}}
 	f.server = server.New(server.Options{
-		Dispatcher: f.handlers, Listeners: listeners, Listen: b.config.listen, Limits: listener.Limits(b.static),
+		Dispatcher: f.handlers, Listeners: listeners, Listen: b.listen, Limits: listener.Limits(b.static),
 		Log: b.log, Observer: b.metrics, ThrottleIP: throttleIP,
 	})
 	if err := f.listen(); err != nil {
@@ -222,6 +224,7 @@ func (b *Broker) sharedDeps() api.Deps {
 		Metrics:     b.metrics,
 		Controller:  clusterController{b.controller}, KRaftVersion: b.controller.KRaftVersion,
 		Features:  feature.Served(),
+		Trace:     &b.controls.trace,
 		LogLevels: liveconfig.NewLogLevels(b.config.LogLevel),
 	}
 }
@@ -256,9 +259,11 @@ func (b *Broker) openPartitions() {
 // openCoordinators creates the coordinators in dependency order: the marker writer needs the
 // group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
 func (b *Broker) openCoordinators() {
-	node := coordhost.Node{Settings: b.settings, Replicas: b.replicas, Image: b.controller.Image, Clock: b.clock, Log: b.log}
-	b.groups = coordhost.NewGroups(node)
-	b.producerIDs = &txnflow.ProducerIDs{NodeID: b.nodeID(), Image: node.Image, Channel: b.channel, Log: b.log}
+	node := coordhost.Node{Settings: b.settings, Replicas: b.replicas, Image: b.controller.Image, Clock: b.expiryClock(), Log: b.log}
+	forGroups := node
+	forGroups.Clock = sessionClock{b.clock, node.Clock}
+	b.groups = coordhost.NewGroups(forGroups)
+	b.producerIDs = &txnflow.ProducerIDs{NodeID: b.nodeID(), Image: node.Image, Channel: b.channel, Log: b.log, Unused: &b.controls.nextProducerID}
 	markers := &txnflow.MarkerWriter{
 		NodeID: b.nodeID(), Peers: b.newPeers("transaction-markers"), Replicas: replicaTable{b.replicas},
 		Groups: b.groups, Waiting: b.waiting, Image: node.Image, NowMs: b.clock.NowMs, Log: b.log,
@@ -280,6 +285,7 @@ func (r *role) closeCoordinators() error {
 func (b *Broker) serveClients() error {
 	deps := b.sharedDeps()
 	deps.Channel = b.channel
+	deps.Faults = &b.controls.faults
 	deps.TopicPeers = b.newPeers("topic-propagation")
 	deps.Peers = b.newPeers("transaction-partitions")
 	deps.Replicas = replicaTable{b.replicas}

@@ -14,6 +14,7 @@ import (
 // Ready returns nil if a produce request would succeed. Otherwise it returns the reason: the node
 // is starting, stopping or fenced, or a log directory is offline or full.
 func (b *Broker) Ready() error {
+	b = b.live()
 	if err := b.serving(); err != nil || b.role == nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -18,22 +17,35 @@ var ErrResetRefused = control.ErrResetRefused
 // Reset empties the cluster without a restart. It deletes all topics (and with them groups,
 // transactions and producer state), dynamic configs, ACLs, credentials and quotas, and returns when
 // they are gone. Node ids, the cluster id and features stay. Clients stay connected; requests in
-// flight fail as they do when a topic is deleted.
+// flight fail as they do when a topic is deleted. Reset also removes injected faults, and heals and
+// starts the nodes that Controls has isolated, slowed or stopped.
 //
 // Reset requires Config.Dev. The admin port's access rule does not apply: the caller owns the broker.
 func (b *Broker) Reset(ctx context.Context) error {
 	if !b.config.Dev {
 		return ErrResetRefused
 	}
+	if b.controls.usable() != nil {
+		return b.reset(ctx)
+	}
+	return b.controls.exclusively(ctx, func() error {
+		if err := b.controls.undo(ctx); err != nil {
+			return fmt.Errorf("reset: %w", err)
+		}
+		return b.live().reset(ctx)
+	})
+}
+
+func (b *Broker) reset(ctx context.Context) error {
 	if err := b.serving(); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	began := time.Now()
 	topics := b.controller.Image().TopicCount()
-	nodes, active := []*Broker{b}, b
-	if c := b.cluster.Load(); c != nil {
-		if nodes, active = c.nodes, c.ActiveController(); active == nil {
-			return errors.New("reset: no node is the active controller at the moment")
+	nodes, active := b.localNodes(), b
+	for _, node := range nodes {
+		if node.controller.Active() {
+			active = node
 		}
 	}
 	if _, err := active.controller.Do(ctx, metadata.Reset()); err != nil {
@@ -45,14 +57,14 @@ func (b *Broker) Reset(ctx context.Context) error {
 			return fmt.Errorf("reset: node %d: %w", node.NodeID(), err)
 		}
 		if node.role != nil {
-			node.deleted.Clear() // nobody waits for these to be gone
+			node.deleted.Clear() // so that clients can recreate them immediately
 		}
 	}
 	b.log.Info("reset", zap.Int("topics", topics), zap.Duration("took", time.Since(began)))
 	return nil
 }
 
-// awaitMetadata returns when this node has acted on the metadata up to an offset, or serves no more.
+// awaitMetadata returns when this node has applied the metadata up to offset, or has stopped.
 func (b *Broker) awaitMetadata(ctx context.Context, offset int64) error {
 	for b.ready.Load() && b.controller.AppliedOffset() < offset {
 		select {

@@ -10,11 +10,12 @@ import (
 // controls stop or restart, so a handler must call servingNode on each request and keep none of
 // the node's components.
 func (b *Broker) apiRoutes() []httpapi.Route {
-	return slices.Concat[[]httpapi.Route]()
+	return slices.Concat(b.controlRoutes())
 }
 
 // servingNode returns this node if it is serving, or else another one in this process that is.
 func (b *Broker) servingNode() (*Broker, error) {
+	b = b.live()
 	err := b.serving()
 	if err == nil {
 		return b, nil
@@ -28,9 +29,11 @@ func (b *Broker) servingNode() (*Broker, error) {
 }
 
 // localNodes returns the cluster's nodes in this process, stopped ones included.
-func (b *Broker) localNodes() []*Broker {
-	if c := b.cluster.Load(); c != nil {
-		return c.nodes
+func (b *Broker) localNodes() (nodes []*Broker) {
+	for _, s := range b.controls.slots {
+		if node := s.current.Load(); node != nil {
+			nodes = append(nodes, node)
+		}
 	}
-	return []*Broker{b}
+	return nodes
 }

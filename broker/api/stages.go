@@ -69,5 +69,8 @@ func forwardToController(c *Context, in inbound) (Reply, bool) {
 	if !c.row.forward || c.handlers.Channel == nil {
 		return Reply{}, false
 	}
+	if c.injection != nil { // the fault may have removed part of the request
+		in.body = in.request.AppendTo(nil)
+	}
 	return c.handlers.forward(c, in), true
 }

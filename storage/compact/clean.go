@@ -125,9 +125,26 @@ const (
 // StateOf returns a log's state for Assess. cleanedTo is the cleaner checkpoint, or -1.
 func StateOf(log *partlog.Log, highWatermark, cleanedTo int64) State {
 	segments, active := log.Closed()
-	return State{
+	s := State{
 		LogStartOffset: log.LogStartOffset(), LogEndOffset: log.LogEndOffset(), LastStableOffset: log.LastStableOffset(highWatermark),
 		CleanedTo: cleanedTo, Segments: describe(segments), ActiveBaseOffset: active,
+	}
+	for i := range s.Segments {
+		segment := &s.Segments[i]
+		segment.FirstTimestampMs = backdated(segment.FirstTimestampMs, log.AgedMs(segment.BaseOffset))
+		segment.LargestTimestampMs = backdated(segment.LargestTimestampMs, log.AgedMs(s.next(i)-1))
+	}
+	return s
+}
+
+// backdated applies partlog.Log.Age to a timestamp, if there is one.
+func backdated(timestamp func() (int64, error), agedMs int64) func() (int64, error) {
+	if agedMs == 0 {
+		return timestamp
+	}
+	return func() (int64, error) {
+		ms, err := timestamp()
+		return min(ms, max(1, ms-agedMs)), err
 	}
 }
 

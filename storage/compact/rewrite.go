@@ -77,8 +77,9 @@ func (w *rewriter) fill(old []*segment.Segment, next int64) error {
 
 // batch buffers a batch's retained records.
 func (w *rewriter) batch(b record.Batch) error {
-	retention := record.Retention{Keep: w.keep, KeepEmpty: w.keepEmpty(b), DeleteHorizonMs: w.task.NowMs + w.task.DeleteRetentionMs}
-	w.horizonPassed = b.HasDeleteHorizon() && b.BaseTimestamp() <= w.task.NowMs
+	nowMs := w.task.NowMs + w.task.Log.AgedMs(-1)
+	retention := record.Retention{Keep: w.keep, KeepEmpty: w.keepEmpty(b), DeleteHorizonMs: nowMs + w.task.DeleteRetentionMs}
+	w.horizonPassed = b.HasDeleteHorizon() && b.BaseTimestamp() <= nowMs
 	if b.IsControl() {
 		idle, err := w.txns.control(b)
 		if err != nil {

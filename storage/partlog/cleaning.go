@@ -33,6 +33,7 @@ func (l *Log) Truncated() (offset int64, ok bool) {
 
 // noteTruncation records a truncation for Truncated.
 func (l *Log) noteTruncation(offset int64) {
+	l.truncateAgings(offset)
 	if !l.truncatedSince || offset < l.truncatedTo {
 		l.truncatedTo, l.truncatedSince = offset, true
 	}

@@ -119,6 +119,8 @@ type Log struct {
 	truncatedTo    int64
 	truncatedSince bool
 
+	agings atomic.Pointer[[]aging] // see Age; replaced under mu, never modified
+
 	manifestSum uint32                    // checksum of the manifest on disk
 	unverified  map[*segment.Segment]bool // left out of the manifest
 }

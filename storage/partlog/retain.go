@@ -81,12 +81,12 @@ func (l *Log) beyondTime(c *Config) deletable {
 	if c.RetentionMs < 0 {
 		return none
 	}
-	return func(s *segment.Segment, _ int64) (bool, error) {
+	return func(s *segment.Segment, next int64) (bool, error) {
 		if s.Size() == 0 {
 			return true, nil // emptied by compaction
 		}
 		newest, err := s.LargestTimestamp()
-		return l.nowMs-newest > c.RetentionMs, err
+		return l.nowMs-newest+l.AgedMs(next-1) > c.RetentionMs, err
 	}
 }
 
