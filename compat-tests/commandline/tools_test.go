@@ -37,6 +37,8 @@ var toolSession = []string{
 	"configs --describe --topic orders --all",
 	"configs --alter --entity-type brokers --entity-default --add-config log.retention.ms=1000000",
 	"configs --describe --entity-type brokers",
+	"configs --alter --entity-type users --entity-name alice --entity-type clients --entity-default --add-config producer_byte_rate=10485760",
+	"configs --describe --entity-type users --entity-type clients",
 	"topics --delete --topic orders",
 	"topics --list --exclude-internal",
 	"cluster cluster-id",
