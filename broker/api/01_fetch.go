@@ -51,6 +51,7 @@ func (h *Handlers) fetchMetadata(c *Context, request *kmsg.FetchRequest) Reply {
 
 func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 	f := newFetchCall(h, c, request)
+	f.limitToQuota()
 	if request.IsolationLevel < int8(partition.ReadUncommitted) || request.IsolationLevel > int8(partition.ReadCommitted) {
 		return f.refuse(kerr.UnknownServerError)
 	}

@@ -47,6 +47,9 @@ func (f *fetchCall) refuse(err *kerr.Error) Reply {
 
 // finish ends the session's part and encodes the answer.
 func (f *fetchCall) finish() Reply {
+	if f.overQuota() {
+		return f.withhold()
+	}
 	body := &fetchBody{version: f.context.Version, all: f.parts}
 	for i := range f.parts.all {
 		part := &f.parts.all[i]

@@ -8,6 +8,7 @@ import (
 
 	"sluice/broker/internal/quota"
 	"sluice/broker/server"
+	"sluice/internal/acl"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
@@ -40,11 +41,13 @@ func (c *Context) quotaExempt() bool {
 		session := c.session()
 		return session != nil && !session.Authenticated()
 	case kmsg.AddPartitionsToTxn:
-		return c.Version >= 4
-	case kmsg.SASLHandshake, kmsg.SASLAuthenticate, kmsg.WriteTxnMarkers, kmsg.Envelope,
+		return c.Version >= 4 && c.mayCluster(acl.ClusterAction)
+	case kmsg.SASLHandshake, kmsg.SASLAuthenticate:
+		return true
+	case kmsg.WriteTxnMarkers, kmsg.Envelope,
 		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState,
 		kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
-		return true
+		return c.mayCluster(acl.ClusterAction)
 	default:
 		return false
 	}
@@ -110,7 +113,7 @@ func capFetch(q quota.Quota, maxBytes int64) int64 {
 
 // limitToQuota exempts a follower from client quotas, and caps a consumer's fetch size.
 func (f *fetchCall) limitToQuota() {
-	if f.follower != partition.NoBroker {
+	if f.follower != partition.NoBroker && f.context.mayCluster(acl.ClusterAction) {
 		f.context.usage.metered = false
 	} else if q, limited := f.context.quota(quota.Fetch); limited {
 		f.maxBytes = int(capFetch(q, int64(f.maxBytes)))

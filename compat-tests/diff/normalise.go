@@ -119,6 +119,12 @@ var rules = map[string]rule{
 	"DescribeUserSCRAMCredentialsResponse.Results":                   sorted("User"),
 	"DescribeUserSCRAMCredentialsResponse.Results[].CredentialInfos": sorted("Mechanism"),
 
+	// Quotas, which Kafka lists from hash maps.
+	"AlterClientQuotasResponse.Entries":             sorted("Entity"),
+	"AlterClientQuotasResponse.Entries[].Entity":    sorted("Type"),
+	"DescribeClientQuotasResponse.Entries":          sorted("Entity"),
+	"DescribeClientQuotasResponse.Entries[].Values": sorted("Key"),
+
 	// Where the two listen and keep their files.
 	"MetadataResponse.Brokers[].Port":               port,
 	"FindCoordinatorResponse.Port":                  port,

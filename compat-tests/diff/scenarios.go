@@ -9,7 +9,7 @@ import (
 
 // subjects is the list of APIs whose fields are taken to their bounds.
 func subjects() []subject {
-	return slices.Concat(recordSubjects, groupSubjects, consumerGroupSubjects, shareSubjects(), streamsGroupSubjects, transactionSubjects, adminSubjects, saslSubjects, aclSubjects, clusterSubjects)
+	return slices.Concat(recordSubjects, groupSubjects, consumerGroupSubjects, shareSubjects(), streamsGroupSubjects, transactionSubjects, adminSubjects, saslSubjects, quotaSubjects, aclSubjects, clusterSubjects)
 }
 
 // scenarios is THE list: everything that is asked of both brokers at the versions that both serve.
@@ -48,5 +48,5 @@ func unasked() []int16 {
 
 // stories are the scenarios of many steps.
 func stories() []Scenario {
-	return slices.Concat(produceStories(), fetchStories(), groupStories(), consumerGroupStories(), shareStories(), streamsGroupStories(), transactionStories(), adminStories())
+	return slices.Concat(produceStories(), fetchStories(), groupStories(), consumerGroupStories(), shareStories(), streamsGroupStories(), transactionStories(), adminStories(), quotaStories())
 }

@@ -72,7 +72,7 @@ var edges = map[string][]string{
 	"broker/api": {
 		"broker/internal/audit", "broker/internal/authz", "internal/acl",
 		"broker/internal/kafkaerr", "broker/internal/share", "broker/internal/share/...", "protocol/logrecord",
-		"broker/internal/authn", "internal/scram",
+		"broker/internal/authn", "broker/internal/quota", "internal/scram",
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/messageset", "broker/internal/txnflow", "internal/clock",
 		"internal/assert", "protocol/...", "replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/fetchsession", "broker/metrics", "broker/server",
@@ -82,6 +82,7 @@ var edges = map[string][]string{
 	"broker":                           {"..."},
 	"broker/internal/advertise":        {"broker/internal/backend", "broker/config"},
 	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord"},
+	"broker/internal/quota":            {"broker/config", "broker/metrics", "internal/clock", "replication/metadata"},
 	"broker/internal/authz":            {"broker/internal/audit", "internal/acl"},
 	"broker/internal/audit":            {"internal/acl", "internal/clock"},
 	"broker/internal/datadir":          {"broker/config", "broker/internal/authn", "protocol/logrecord", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
@@ -109,7 +110,8 @@ var edges = map[string][]string{
 	"cmd/sluice":                    {"..."},
 	"cmd/sluice/dump":               {"protocol/...", "storage/..."},
 	"cmd/sluice/internal/imageenv":  {"broker/config", "internal/properties", "internal/textfile"},
-	"cmd/sluice/internal/kafkatool": {"internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "internal/properties", "internal/textfile", "protocol/uuid"},
+	"cmd/sluice/internal/kafkatool": {"internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "cmd/sluice/internal/quotacmd", "internal/properties", "internal/textfile", "protocol/uuid"},
+	"cmd/sluice/internal/quotacmd":  {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},
 	// The commands that talk to any cluster know of this broker only how it reads properties files.
 	"cmd/sluice/cli/exit":      {},
 	"cmd/sluice/cli/output":    {"cmd/sluice/cli/exit"},
@@ -153,6 +155,7 @@ var modules = map[string][]string{
 	"broker/api":                       {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker":                           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker/internal/authn":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/sasl", "go.uber.org/zap"},
+	"broker/internal/quota":            {"go.uber.org/zap"},
 	"broker/internal/audit":            {"go.uber.org/zap"},
 	"broker/internal/datadir":          {"go.uber.org/zap"},
 	"broker/internal/inspect":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
@@ -183,6 +186,7 @@ var modules = map[string][]string{
 	"cmd/sluice/cli/wait":              {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/doctor":            {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/kafkatool":    {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/quotacmd":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 }
 
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
