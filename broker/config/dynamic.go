@@ -21,7 +21,7 @@ var clusterWideListenerKeys = []string{"max.connections", "max.connection.creati
 // CheckDynamic checks all dynamic configs of this broker (perBroker) or of all brokers as they would be after a change, and returns the
 // snapshot that they would make. The error is an *Invalid.
 func (b *Broker) CheckDynamic(configs map[string]string, perBroker bool) (*Broker, error) {
-	if err := checkDynamic(configs, perBroker); err != nil {
+	if err := b.checkDynamic(configs, perBroker); err != nil {
 		return nil, err
 	}
 	l := b.layers
@@ -45,11 +45,11 @@ func (b *Broker) CheckDynamic(configs map[string]string, perBroker bool) (*Broke
 // UsableDynamic returns those of a broker's (perBroker) or all brokers' stored dynamic configs that are in force: the valid ones.
 func (b *Broker) UsableDynamic(stored map[string]string, perBroker bool) map[string]string {
 	var passedOver []Warning
-	return usable(stored, perBroker, &passedOver)
+	return b.usable(stored, perBroker, &passedOver)
 }
 
 // checkDynamic checks each config for itself.
-func checkDynamic(configs map[string]string, perBroker bool) error {
+func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 	refuse := func(keys []string, message string) error {
 		if len(keys) == 0 {
 			return nil
@@ -62,6 +62,8 @@ func checkDynamic(configs map[string]string, perBroker bool) error {
 		row := brokerTable.byName[key]
 		_, base, forListener := splitListenerKey(key)
 		switch {
+		case key == "advertised.listeners" && b.values.bool("sluice.dynamic.advertised.listeners"):
+			perBrokerOnly = append(perBrokerOnly, key)
 		case row != nil && row.Update == ReadOnly:
 			readOnly = append(readOnly, key)
 		case row != nil && slices.Contains(perListenerOnly, key):

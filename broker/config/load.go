@@ -156,8 +156,8 @@ func family(key string) []string {
 func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning) {
 	l := b.layers
 	var warnings []Warning
-	l.cluster = usable(cluster, false, &warnings)
-	l.own = usable(own, true, &warnings)
+	l.cluster = b.usable(cluster, false, &warnings)
+	l.own = b.usable(own, true, &warnings)
 	for {
 		l.set = maps.Clone(l.static)
 		overrideDynamic(l.set, l.cluster)
@@ -195,10 +195,10 @@ func overrideDynamic(values, stronger map[string]string) {
 	}
 }
 
-func usable(stored map[string]string, perBroker bool, warnings *[]Warning) map[string]string {
+func (b *Broker) usable(stored map[string]string, perBroker bool, warnings *[]Warning) map[string]string {
 	kept := make(map[string]string, len(stored))
 	for _, key := range slices.Sorted(maps.Keys(stored)) {
-		err := checkDynamic(map[string]string{key: stored[key]}, perBroker)
+		err := b.checkDynamic(map[string]string{key: stored[key]}, perBroker)
 		if err != nil {
 			*warnings = append(*warnings, Warning{Key: key, Source: sourceDynamic, Message: err.Error()})
 			continue

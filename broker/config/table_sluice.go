@@ -13,6 +13,8 @@ var sluiceRows = []Row{
 		Doc: "What the console offers: nothing, metadata, also record contents (read), or also changes (write). If unset, write in the dev profile and metadata otherwise."},
 	{Name: "sluice.controls.enable", Type: Boolean, NoDefault: true, Internal: true,
 		Doc: "Enables the test controls: faults, node controls, the clock, snapshots and the trace; if unset, only in the dev profile."},
+	{Name: "sluice.dynamic.advertised.listeners", Type: Boolean, Default: "false", Internal: true,
+		Doc: "Allows advertised.listeners as a per-broker dynamic config, as Kafka did with ZooKeeper. For a single broker: other nodes keep advertising its static addresses."},
 	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
 		Doc: "The bytes that an in-memory node (--ephemeral) stores before it behaves like a full disk; if unset, a quarter of the available memory."},
 	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
