@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -210,7 +211,11 @@ func askSettled[R kmsg.Response](r *Run, step string, version int16, build func(
 		answers := r.exchange(version, build)
 		before := r.norm.clone()
 		differences := r.norm.compare(answers[0], answers[1])
-		if len(differences) > 0 && time.Now().Before(deadline) {
+		unexcused := func(d difference) bool {
+			f := found{scenario: r.scenario, step: fmt.Sprintf("%s v%d", step, version), difference: d}
+			return !slices.ContainsFunc(r.report.excuses, func(e *excuse) bool { return e.covers(f) })
+		}
+		if slices.ContainsFunc(differences, unexcused) && time.Now().Before(deadline) {
 			r.norm.restore(before)
 			time.Sleep(5 * time.Millisecond)
 			continue

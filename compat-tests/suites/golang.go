@@ -37,8 +37,6 @@ var goSuites = []suite{
 				`password="admin-secret" user_adminplain="admin-secret";`,
 			"listener.name.sasl.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 			"listener.name.sasl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
-		},
-		kafkaOnly: []string{
 			authorizer, allowed,
 			"super.users=User:ANONYMOUS;User:adminplain;User:adminscram256;User:adminscram512",
 		},

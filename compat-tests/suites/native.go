@@ -29,8 +29,7 @@ cd src; cargo test -q --no-run --tests`,
 	},
 	{
 		name: "librdkafka", client: "librdkafka", version: "2.15.1", source: "the copy in @confluentinc/kafka-javascript 1.10.1", budget: 25 * time.Minute, brokers: 3,
-		settings:  []string{"num.partitions=4"},
-		kafkaOnly: []string{authorizer, allowed, "super.users=User:admin"},
+		settings: []string{"num.partitions=4", authorizer, allowed, "super.users=User:admin"},
 		install: packages + `packages zlib1g-dev libzstd-dev libssl-dev libcurl4-openssl-dev rapidjson-dev
 npm pack --silent @confluentinc/kafka-javascript@1.10.1; tar xzf confluentinc-kafka-javascript-1.10.1.tgz; mv package/deps/librdkafka src; rm -r package
 cd src; ./configure --disable-gssapi; make libs; make -C tests build`,

@@ -11,19 +11,19 @@ node --test --test-reporter=junit --test-reporter-destination="$OUT/junit.xml" -
 var nodeSuites = []suite{
 	{
 		name: "kafkajs", client: "KafkaJS", version: "2.2.4", own: true, source: "suites/node/kafkajs.test.mjs", core: true, budget: 6 * time.Minute, brokers: 1,
-		kafkaOnly: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
-		install:   `npm init -y; npm install --no-audit --no-fund kafkajs@2.2.4`,
-		run:       nodeTests("kafkajs.test.mjs"),
-		parse:     junit,
-		audit:     nodeAudit,
+		settings: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
+		install:  `npm init -y; npm install --no-audit --no-fund kafkajs@2.2.4`,
+		run:      nodeTests("kafkajs.test.mjs"),
+		parse:    junit,
+		audit:    nodeAudit,
 	},
 	{
 		name: "platformatic", client: "@platformatic/kafka", version: "2.12.1", own: true, source: "suites/node/platformatic.test.mjs", core: true, budget: 6 * time.Minute, brokers: 1,
-		kafkaOnly: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
-		install:   `npm init -y; npm install --no-audit --no-fund @platformatic/kafka@2.12.1 "node-linux-$(node -p process.arch)@22.23.5"`, // it asks for Node 22
-		run:       nodeTests("platformatic.test.mjs"),
-		parse:     junit,
-		audit:     nodeAudit,
+		settings: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
+		install:  `npm init -y; npm install --no-audit --no-fund @platformatic/kafka@2.12.1 "node-linux-$(node -p process.arch)@22.23.5"`, // it asks for Node 22
+		run:      nodeTests("platformatic.test.mjs"),
+		parse:    junit,
+		audit:    nodeAudit,
 	},
 	{
 		name: "kafka-javascript", client: "@confluentinc/kafka-javascript", version: "1.10.1", own: true, source: "suites/node/kafka-javascript.test.mjs", budget: 8 * time.Minute, brokers: 1,

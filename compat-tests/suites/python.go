@@ -14,8 +14,7 @@ python -m pytest -q -p no:cacheprovider --timeout "${AUDIT_TIMEOUT:-90}" --timeo
 var pythonSuites = []suite{
 	{
 		name: "kafka-python", client: "kafka-python", version: "3.0.12", source: "its sdist", core: true, budget: 10 * time.Minute, brokers: 1,
-		settings:  []string{"node.id=0", "controller.quorum.voters=0@127.0.0.1:9193", "group.min.session.timeout.ms=100"},
-		kafkaOnly: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
+		settings: []string{"node.id=0", "controller.quorum.voters=0@127.0.0.1:9193", "group.min.session.timeout.ms=100", authorizer, allowed, "super.users=User:ANONYMOUS"},
 		install: venv + `pip install -q pytest pytest-mock pytest-timeout lz4 python-snappy zstandard crc32c kafka-python==3.0.12
 pip download -q --no-deps --no-binary :all: kafka-python==3.0.12; tar xzf kafka_python-3.0.12.tar.gz; mv kafka_python-3.0.12 src
 touch src/test/__init__.py; cp "$HERE/python/service.py" src/test/`,
@@ -26,11 +25,11 @@ python -m pytest test/integration --ignore test/integration/test_ssl_integration
 	},
 	{
 		name: "confluent-kafka", client: "confluent-kafka-python", version: "2.16.1", own: true, source: "suites/python/test_confluent.py", core: true, budget: 8 * time.Minute, brokers: 1,
-		kafkaOnly: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
-		install:   venv + `pip install -q confluent-kafka==2.16.1 pytest pytest-timeout`,
-		run:       pytest("test_confluent.py"),
-		parse:     junit,
-		audit:     pytestAudit,
+		settings: []string{authorizer, allowed, "super.users=User:ANONYMOUS"},
+		install:  venv + `pip install -q confluent-kafka==2.16.1 pytest pytest-timeout`,
+		run:      pytest("test_confluent.py"),
+		parse:    junit,
+		audit:    pytestAudit,
 	},
 	{
 		name: "aiokafka", client: "aiokafka", version: "0.14.0", own: true, source: "suites/python/test_aiokafka.py", budget: 8 * time.Minute, brokers: 1,

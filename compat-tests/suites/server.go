@@ -127,7 +127,7 @@ func startKafka(s *suite, here, dir string) (stop func() error, err error) {
 	run := func(args ...string) error {
 		cmd := exec.Command(kafka, args...)
 		cmd.Env = append(os.Environ(), "KAFKA_REF_RUN="+filepath.Join(dir, "kafka"),
-			"KAFKA_REF_PROPS="+strings.Join(slices.Concat([]string{onlyController}, s.settings, s.kafkaOnly), "\n"))
+			"KAFKA_REF_PROPS="+strings.Join(slices.Concat([]string{onlyController}, s.settings), "\n"))
 		for node := 2; node <= s.brokers; node++ {
 			cmd.Env = append(cmd.Env, fmt.Sprintf("KAFKA_REF_PROPS_%d=%s", node, strings.Join(brokerOnly(node), "\n")))
 		}

@@ -23,8 +23,8 @@ type suite struct {
 	// ownBrokers says that the tests start their brokers themselves: $SERVER says which, $SLUICE is the binary. $OUT still holds what an interrupted run
 	// left there when it is to go on.
 	ownBrokers bool
-	// settings are lines of server.properties for both servers; only Apache Kafka gets kafkaOnly, which Sluice refuses to start with today.
-	settings, kafkaOnly []string
+	// settings are lines of server.properties for both servers.
+	settings []string
 	// needs is a suite whose install this one builds on: $NEEDS is that one's folder.
 	needs string
 	// install is a bash script that runs once, in the suite's folder in the cache, with the network: it fetches and compiles. $HERE is this
