@@ -84,7 +84,7 @@ var edges = map[string][]string{
 	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord"},
 	"broker/internal/quota":            {"broker/config", "broker/metrics", "internal/clock", "replication/metadata"},
 	"broker/internal/authz":            {"broker/internal/audit", "internal/acl"},
-	"broker/internal/audit":            {"internal/acl", "internal/clock"},
+	"broker/internal/audit":            {"broker/config", "internal/scram", "protocol/logrecord", "protocol/uuid", "replication/metadata", "internal/acl", "internal/clock"},
 	"broker/internal/datadir":          {"broker/config", "broker/internal/authn", "protocol/logrecord", "broker/internal/feature", "broker/internal/kraft", "protocol/uuid", "replication/controller", "replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs"},
 	"broker/internal/control":          {"broker/config"},
 	"broker/internal/feature":          {"replication/metadata"},
@@ -110,13 +110,14 @@ var edges = map[string][]string{
 	"cmd/sluice":                    {"..."},
 	"cmd/sluice/dump":               {"protocol/...", "storage/..."},
 	"cmd/sluice/internal/imageenv":  {"broker/config", "internal/properties", "internal/textfile"},
-	"cmd/sluice/internal/kafkatool": {"internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "cmd/sluice/internal/quotacmd", "internal/properties", "internal/textfile", "protocol/uuid"},
+	"cmd/sluice/internal/kafkatool": {"cmd/sluice/internal/aclcmd", "internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "cmd/sluice/internal/quotacmd", "internal/properties", "internal/textfile", "protocol/uuid"},
+	"cmd/sluice/internal/aclcmd":    {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/acl"},
 	"cmd/sluice/internal/quotacmd":  {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},
 	// The commands that talk to any cluster know of this broker only how it reads properties files.
 	"cmd/sluice/cli/exit":      {},
 	"cmd/sluice/cli/output":    {"cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/connect":   {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/properties", "internal/textfile"},
-	"cmd/sluice/cli/admin":     {"internal/acl", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
+	"cmd/sluice/cli/admin":     {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/strictjson", "internal/textfile"},
 	"cmd/sluice/cli/record":    {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
 	"cmd/sluice/cli/wait":      {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":     {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},
@@ -186,6 +187,7 @@ var modules = map[string][]string{
 	"cmd/sluice/cli/wait":              {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/doctor":            {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/kafkatool":    {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/aclcmd":       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/quotacmd":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 }
 
