@@ -2,19 +2,39 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"go.uber.org/zap"
 
+	"sluice/broker/config"
 	"sluice/broker/internal/authn"
 	"sluice/broker/internal/control"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )
 
+// User is an account of a development broker.
+type User struct{ Name, Password string }
+
+// requireLogin applies Config.Users to the listeners.
+func (c Config) requireLogin(sources config.Sources) error {
+	switch {
+	case len(c.Users) == 0:
+		return nil
+	case !c.Dev:
+		return errors.New("--user is for the dev profile: configure SASL listeners, and create users with `sluice format --add-scram`")
+	}
+	return authn.RequireLogin(sources)
+}
+
 func (b *Broker) newAuthenticator(ctx context.Context) (*authn.Authenticator, error) {
+	var users []authn.StaticUser
+	for _, u := range b.config.Users {
+		users = append(users, authn.StaticUser(u))
+	}
 	return authn.New(ctx, authn.Options{
-		Config: b.static, Environ: b.config.Environment,
+		Config: b.static, Environ: b.config.Environment, Users: users,
 		Credentials: func() authn.Credentials { return b.controller.Image() }, MetadataNowMs: b.clock.NowMs,
 		Clock: clock.System(), Log: b.log, Audit: b.audit,
 	})

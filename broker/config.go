@@ -55,6 +55,9 @@ type Config struct {
 	// ForwardedPort is the near port of a tunnel, such as kubectl port-forward, to the first client
 	// listener. If that is a wildcard listener, its loopback clients get this port. 0: no tunnel.
 	ForwardedPort uint16
+	// Users, with Dev, makes every client listener require SASL. The users log in by PLAIN or SCRAM,
+	// and nodes log in to each other as the first.
+	Users []User
 	// Admin is the HOST:PORT of the admin HTTP server. Empty or "off" disables it.
 	Admin string
 	// AdminFallback selects a free port, instead of failing, when the port of Admin is in use.
@@ -140,6 +143,9 @@ func (c Config) load() (*config.Broker, error) {
 	}
 	if c.PublishedPort < 0 || c.PublishedPort > 65535 {
 		return nil, fmt.Errorf("published port %d: want one from 1 to 65535", c.PublishedPort)
+	}
+	if err := c.requireLogin(sources); err != nil {
+		return nil, err
 	}
 	loaded, warnings, err := config.Load(sources)
 	for _, w := range warnings {

@@ -77,6 +77,10 @@ var rows = []row{
 	route(kmsg.SASLAuthenticate, 0, 2, (*Handlers).saslAuthenticate).on(BrokerListener | ControllerListener),
 	route(kmsg.DescribeUserSCRAMCredentials, 0, 0, (*Handlers).describeUserScramCredentials).on(BrokerListener | ControllerListener),
 	route(kmsg.AlterUserSCRAMCredentials, 0, 0, (*Handlers).alterUserScramCredentials).forwarded(alterUserScramCredentialsFailed),
+	route(kmsg.CreateDelegationToken, 1, 3, (*Handlers).createDelegationToken).on(BrokerListener | ControllerListener).enveloped(),
+	route(kmsg.RenewDelegationToken, 1, 2, (*Handlers).renewDelegationToken).on(BrokerListener | ControllerListener).enveloped(),
+	route(kmsg.ExpireDelegationToken, 1, 2, (*Handlers).expireDelegationToken).on(BrokerListener | ControllerListener).enveloped(),
+	route(kmsg.DescribeDelegationToken, 1, 3, (*Handlers).describeDelegationToken).on(BrokerListener | ControllerListener),
 
 	// Quotas.
 	route(kmsg.DescribeClientQuotas, 0, 1, (*Handlers).describeClientQuotas),

@@ -182,6 +182,9 @@ func splitListenerKey(key string) (rest, base string, ok bool) {
 			return rest, m, true
 		}
 	}
+	if strings.HasPrefix(rest, "oauthbearer.sasl.") {
+		return rest, strings.TrimPrefix(rest, "oauthbearer."), true
+	}
 	return rest, rest, true
 }
 

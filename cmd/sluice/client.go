@@ -26,6 +26,7 @@ func newClientCommands() []*cobra.Command {
 		admin.NewGroupCommand(),
 		admin.NewConfigCommand(),
 		quotacmd.NewCommand(),
+		admin.NewUserCommand(),
 		admin.NewClusterCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(),

@@ -41,6 +41,7 @@ type serveFlags struct {
 	published string
 	admin     string
 	set       []string
+	users     []string
 	logLevel  string
 	logFormat string
 	clusterID string
@@ -100,6 +101,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
 	flags.Lookup("forwarded-port").DefValue = ""
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
+	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&f.clusterID, "cluster-id", "", "the `ID` of the cluster to create in an empty data directory (default a new one)")
@@ -261,6 +263,9 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		return c, err
 	}
 	c.AdminFallback = c.Dev && !f.adminSet
+	if c.Users, err = parseUsers(f.users); err != nil {
+		return c, err
+	}
 	if c.Overrides, err = parseSettings(f.set); err != nil {
 		return c, err
 	}

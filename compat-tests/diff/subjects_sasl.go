@@ -6,7 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// saslSubjects run on a PLAINTEXT listener. Package clients compares logins.
+// saslSubjects run on a PLAINTEXT listener. Package clients compares logins, and the token APIs
+// after a login.
 var saslSubjects = []subject{
 	{
 		key:   kmsg.SASLHandshake,
@@ -33,6 +34,33 @@ var saslSubjects = []subject{
 					Name: r.name(fmt.Sprint("u", n)), Mechanism: 1, Iterations: 4096, Salt: []byte("salt"), SaltedPassword: []byte("salted"),
 				}},
 			}
+		},
+	},
+	{
+		key: kmsg.CreateDelegationToken,
+		valid: func(*Run, *side, int16, int) kmsg.Request {
+			return &kmsg.CreateDelegationTokenRequest{
+				OwnerPrincipalType: new("User"), MaxLifetimeMillis: -1,
+				Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "User", PrincipalName: "a"}},
+			}
+		},
+	},
+	{
+		key: kmsg.RenewDelegationToken,
+		valid: func(*Run, *side, int16, int) kmsg.Request {
+			return &kmsg.RenewDelegationTokenRequest{HMAC: []byte("mac"), RenewTimeMillis: 1}
+		},
+	},
+	{
+		key: kmsg.ExpireDelegationToken,
+		valid: func(*Run, *side, int16, int) kmsg.Request {
+			return &kmsg.ExpireDelegationTokenRequest{HMAC: []byte("mac"), ExpiryPeriodMillis: 1}
+		},
+	},
+	{
+		key: kmsg.DescribeDelegationToken,
+		valid: func(*Run, *side, int16, int) kmsg.Request {
+			return &kmsg.DescribeDelegationTokenRequest{Owners: []kmsg.DescribeDelegationTokenRequestOwner{{PrincipalType: "User", PrincipalName: "a"}}}
 		},
 	},
 }

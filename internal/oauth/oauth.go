@@ -14,8 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/sasl"
-	sasloauth "github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
@@ -25,6 +23,8 @@ import (
 const (
 	// MaxTokenBytes limits an access token.
 	MaxTokenBytes = 64 << 10
+	// DefaultRefreshFactor is Kafka's default of sasl.login.refresh.window.factor.
+	DefaultRefreshFactor = 0.8
 
 	requestTimeout = 10 * time.Second
 	maxRedirects   = 5
@@ -32,14 +32,6 @@ const (
 
 // A Source returns a current access token.
 type Source func(context.Context) (string, error)
-
-// Mechanism returns the client side of OAUTHBEARER.
-func (s Source) Mechanism(extensions map[string]string) sasl.Mechanism {
-	return sasloauth.Oauth(func(ctx context.Context) (sasloauth.Auth, error) {
-		token, err := s(ctx)
-		return sasloauth.Auth{Token: token, Extensions: extensions}, err
-	})
-}
 
 // File reads the token from a file for each login, so that another process can replace it.
 func File(path string) Source {
@@ -129,5 +121,5 @@ func describe(err error) error {
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return fmt.Errorf("the token endpoint responded with status %d %.64q", refusal.Response.StatusCode, refusal.ErrorCode)
 	}
-	return errors.New("cannot get a token from the token endpoint: " + err.Error())
+	return errors.New("the token request failed: " + err.Error())
 }

@@ -45,6 +45,7 @@ type Options struct {
 	Config        *config.Broker
 	Environ       []string // KAFKA_OPTS may name a JAAS file
 	Credentials   func() Credentials
+	Users         []StaticUser
 	MetadataNowMs func() int64 // the clock of the timestamps in delegation tokens
 	Clock         clock.Clock
 	Log           *zap.Logger
@@ -105,6 +106,9 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 	}
 	c := o.Config
 	var err error
+	if o.Credentials, err = o.withStaticUsers(); err != nil {
+		return nil, err
+	}
 	for _, l := range c.Listeners {
 		if err = a.addMappingRules(c, l); err == nil && l.SecurityProtocol.UsesSASL() {
 			a.listeners[l.Name], err = o.newListener(ctx, l.Name)

@@ -68,6 +68,9 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.class)
 		}
 	}
+	if len(o.Users) > 0 {
+		modules = slices.Insert(modules, 0, o.staticModule())
+	}
 	return modules, nil
 }
 

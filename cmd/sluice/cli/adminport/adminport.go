@@ -61,7 +61,7 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader) (*
 	case errors.Is(err, io.EOF):
 		return nil, exit.With(exit.Unreachable, fmt.Errorf("%s hangs up on HTTP: is it the port for Kafka's clients? The broker logs its admin port when it is ready", c.Address))
 	case err != nil:
-		return nil, exit.With(exit.Unreachable, fmt.Errorf("the admin port does not answer at %s: %w", request.URL, err))
+		return nil, exit.With(exit.Unreachable, fmt.Errorf("the admin port does not answer: %s: %w", request.URL, err))
 	case response.StatusCode >= http.StatusMultipleChoices:
 		return nil, c.refusal(request, response)
 	}

@@ -50,6 +50,9 @@ func (c *Client) Explain(err error) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		switch code.Code {
 		case kerr.SaslAuthenticationFailed.Code:
+			if s := c.Target.Security; s.Mechanism == mechanismBearer || s.User == "" {
+				return fmt.Errorf("%s refused the access token: `sluice doctor` with the same flags examines it", where)
+			}
 			return fmt.Errorf("%s refused the login of %s: check the user, the password and --sasl-mechanism", where, c.Target.Security.User)
 		case kerr.UnsupportedSaslMechanism.Code:
 			return fmt.Errorf("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)

@@ -3,7 +3,9 @@ package connect
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
+	"os"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -20,8 +22,6 @@ const (
 	mechanismScram256 = "SCRAM-SHA-256"
 	mechanismScram512 = "SCRAM-SHA-512"
 	mechanismBearer   = "OAUTHBEARER"
-
-	tokenRefreshFactor = 0.8
 )
 
 // defaultMechanism returns the mechanism that the other settings imply, or "" for no login.
@@ -117,7 +117,7 @@ func (s Security) tokenSource() (oauth.Source, error) {
 	secret, err := s.password()
 	return oauth.Grant{
 		URL: s.TokenURL, ClientID: s.User, ClientSecret: secret, Scope: s.Scope,
-		RefreshFactor: tokenRefreshFactor, HTTP: oauth.NewHTTPClient(nil),
+		RefreshFactor: oauth.DefaultRefreshFactor, HTTP: oauth.NewHTTPClient(nil),
 	}.Source(), err
 }
 
@@ -128,15 +128,25 @@ func (s Security) password() (string, error) {
 	return ReadPasswordFile(s.PasswordFile)
 }
 
-// ReadPasswordFile returns the first line of a file, which must not be empty.
+// ReadPasswordFile is ReadPassword for a file.
 func ReadPasswordFile(path string) (string, error) {
-	content, err := textfile.ReadFile(path, maxCredentialBytes)
+	file, err := os.Open(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the password: %w", err)
 	}
+	defer func() { _ = file.Close() }() // only read
+	return ReadPassword(file, path)
+}
+
+// ReadPassword returns the first line of r, which must not be empty. Errors refer to r by name.
+func ReadPassword(r io.Reader, name string) (string, error) {
+	content, err := textfile.ReadAll(r, maxCredentialBytes)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the password: %s: %w", name, err)
+	}
 	password, _, _ := strings.Cut(string(content), "\n")
 	if password = strings.TrimSuffix(password, "\r"); password == "" {
-		return "", fmt.Errorf("the first line of %s is empty: it should be the password", path)
+		return "", fmt.Errorf("the first line of %s is empty: it should be the password", name)
 	}
 	return password, nil
 }

@@ -99,9 +99,13 @@ func listenerTrouble(e *endpoint) (problem, change string) {
 	case isController:
 		return e.Address + " is a controller's listener: it has none of the APIs that clients need", "use the port of the broker's listener, which is 9092 by default"
 	case wantsLogin:
-		return fmt.Sprintf("%s closes the connection when it is asked for the brokers: it wants a login", e.Address), "log in by --sasl-user and --sasl-mechanism (security.protocol=SASL_PLAINTEXT or SASL_SSL), or use a listener without a login"
+		return fmt.Sprintf("%s closes the connection when it is asked for the brokers: it wants a login", e.Address),
+			e.login.advice("log in by --sasl-user and --sasl-mechanism (security.protocol=SASL_PLAINTEXT or SASL_SSL), or use a listener without a login")
 	case refusedLogin:
-		return fmt.Sprintf("%s refuses the login (%s)", e.Address, e.Detail), "correct the user, the password or the mechanism"
+		return fmt.Sprintf("%s refuses the login (%s)", e.Address, e.Detail),
+			e.login.advice("correct the user, the password or the mechanism")
+	case noToken:
+		return fmt.Sprintf("cannot log in to %s (%s)", e.Address, e.Detail), "check --sasl-token-file, or --sasl-token-url with the client id, secret and scope"
 	case silent:
 		return e.Address + " accepts connections and does not answer in time", "look whether the broker hangs or is overloaded, or wait longer by --timeout"
 	case hangsUp:

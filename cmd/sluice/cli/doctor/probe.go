@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/cli/connect"
+	"sluice/internal/oauth"
 )
 
 // trouble is the step at which an address failed, as a person would say it.
@@ -37,6 +38,7 @@ const (
 	isController  trouble = "controller"
 	wantsLogin    trouble = "wants a login"
 	refusedLogin  trouble = "login refused"
+	noToken       trouble = "no token"
 	fails         trouble = "fails"
 	otherCluster  trouble = "another cluster"
 	otherBroker   trouble = "another broker"
@@ -308,9 +310,11 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 		}
 		return
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
-		e.failed(refusedLogin, err)
+		e.failed(refusedLogin, err).login = p.examineLogin(ctx, there, err)
+	case errors.Is(err, oauth.ErrNoToken):
+		e.failed(noToken, err)
 	case errors.As(err, new(*kgo.ErrFirstReadEOF)), errors.Is(err, io.EOF):
-		e.failed(wantsLogin, err)
+		e.failed(wantsLogin, err).login = p.examineLogin(ctx, there, err)
 	case timedOut(err):
 		e.failed(silent, err)
 	default:

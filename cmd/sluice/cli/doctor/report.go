@@ -59,7 +59,8 @@ type endpoint struct {
 	Detail      string       `json:"detail,omitempty"` // of the trouble
 
 	unconnected []string // of IPs
-	answer      *answer  // nil with a trouble
+	login       *loginFailure
+	answer      *answer // nil with a trouble
 }
 
 // certificate is what a TLS listener showed.

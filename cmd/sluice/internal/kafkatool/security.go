@@ -9,15 +9,17 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/ssl"
 	"sluice/cmd/sluice/cli/connect"
+	"sluice/internal/oauth"
 )
 
 // takeSecurity consumes the Java client's security properties. It stores the SASL account in login
-// and returns the options for TLS.
+// and returns the options for TLS and OAUTHBEARER.
 func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 	protocol, err := takeChoice(s, "security.protocol", "plaintext", map[string]struct{ tls, sasl bool }{
 		"plaintext": {}, "ssl": {tls: true}, "sasl_plaintext": {sasl: true}, "sasl_ssl": {tls: true, sasl: true},
@@ -25,29 +27,52 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	mechanism, jaas, stores := s.take("sasl.mechanism", "GSSAPI"), s.take("sasl.jaas.config", ""), ssl.ClientSettings(s.take)
-	if protocol.sasl {
-		if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, mechanism) {
-			return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", mechanism)
-		}
-		options := jaasOptions(jaas)
-		login.Mechanism, login.User, login.Password = mechanism, options["username"], options["password"]
-		if login.User == "" || login.Password == "" {
-			return nil, errors.New("sasl.jaas.config must have a username and a password")
-		}
-	}
-	if login.TLS = protocol.tls; !login.TLS {
-		return nil, nil
+	stores := ssl.ClientSettings(s.take)
+	options, err := takeSASL(s, protocol.sasl, login)
+	if login.TLS = protocol.tls; err != nil || !login.TLS {
+		return options, err
 	}
 	loaded, err := ssl.Load(stores)
 	if err != nil {
 		return nil, err
 	}
-	return []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	return append(options, kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address) // the dialer reports a malformed address
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: defaultTimeout}, Config: loaded.Client(host)}
 		return dialer.DialContext(ctx, network, address)
-	})}, nil
+	})), nil
+}
+
+// takeSASL consumes the sasl.* properties, which count only if enabled.
+func takeSASL(s settings, enabled bool, login *connect.Security) ([]kgo.Opt, error) {
+	mechanism, options := s.take("sasl.mechanism", "GSSAPI"), jaasOptions(s.take("sasl.jaas.config", ""))
+	switch {
+	case !enabled:
+		return nil, nil
+	case mechanism == "OAUTHBEARER":
+		source, err := takeTokenSource(s, options)
+		return []kgo.Opt{kgo.SASL(source.Mechanism(oauth.Extensions(options)))}, err
+	case !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, mechanism):
+		return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism)
+	case options["username"] == "" || options["password"] == "":
+		return nil, errors.New("sasl.jaas.config must have a username and a password")
+	}
+	login.Mechanism, login.User, login.Password = mechanism, options["username"], options["password"]
+	login.DelegationToken = strings.EqualFold(options["tokenauth"], "true")
+	return nil, nil
+}
+
+func takeTokenSource(s settings, options map[string]string) (oauth.Source, error) {
+	const handlerKey = "sasl.login.callback.handler.class"
+	if class := s.take(handlerKey, ""); class != "" && !strings.HasPrefix(class, "org.apache.kafka.common.security.oauthbearer.") {
+		return nil, fmt.Errorf("%s=%s: Sluice cannot run Java classes", handlerKey, class)
+	}
+	take := func(key string) string { return s.take("sasl.oauthbearer."+key, "") }
+	return oauth.FromJAAS(oauth.Grant{
+		URL: take("token.endpoint.url"), Scope: take("scope"),
+		ClientID: take("client.credentials.client.id"), ClientSecret: take("client.credentials.client.secret"),
+		RefreshFactor: oauth.DefaultRefreshFactor, HTTP: oauth.NewHTTPClient(nil),
+	}, options)
 }
 
 var (

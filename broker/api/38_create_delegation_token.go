@@ -1,0 +1,83 @@
+package api
+
+// CreateDelegationToken (key 38): issues a token that logs in by SCRAM as its owner (KIP-48).
+//
+// Versions 1–3: 2 is flexible; 3 can name another owner (KIP-373).
+
+import (
+	"cmp"
+	"crypto/rand"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/authn"
+	"sluice/internal/acl"
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+func (h *Handlers) createDelegationToken(c *Context, request *kmsg.CreateDelegationTokenRequest) Reply {
+	requester := c.subject().Principal
+	owner := requester
+	if name := request.OwnerPrincipalName; name != nil && *name != "" {
+		owner = acl.Principal{Type: *cmp.Or(request.OwnerPrincipalType, new("")), Name: *name}
+	}
+	named := func(r *kmsg.CreateDelegationTokenResponse) kmsg.Response {
+		r.PrincipalType, r.PrincipalName = owner.Type, owner.Name
+		r.TokenRequesterPrincipalType, r.TokenRequesterPrincipalName = requester.Type, requester.Name
+		return r
+	}
+	if refusal := c.checkTokenRequest(request, owner); refusal != nil {
+		return Respond(named(&kmsg.CreateDelegationTokenResponse{
+			ErrorCode: refusal.Code, IssueTimestamp: noTokenTimestamp, ExpiryTimestamp: noTokenTimestamp, MaxTimestamp: noTokenTimestamp,
+		}))
+	}
+	if !c.onController() {
+		return h.passTokenRequest(c, request)
+	}
+	token := logrecord.DelegationTokenRecord{Owner: owner.String(), Requester: requester.String()}
+	for _, renewer := range request.Renewers {
+		token.Renewers = append(token.Renewers, acl.UserNamed(renewer.PrincipalName).String())
+	}
+	return c.beside(func() kmsg.Response {
+		response, err := h.issueToken(c, token, request.MaxLifetimeMillis)
+		if err != nil {
+			response = &kmsg.CreateDelegationTokenResponse{ErrorCode: c.code(err)}
+		}
+		return named(response)
+	})
+}
+
+func (c *Context) checkTokenRequest(request *kmsg.CreateDelegationTokenRequest, owner acl.Principal) *kerr.Error {
+	switch {
+	case !c.mayUseTokenAPIs():
+		return kerr.DelegationTokenRequestNotAllowed
+	case owner != c.subject().Principal && !c.authorize(acl.CreateTokens, acl.User, owner.String()):
+		return kerr.DelegationTokenAuthorizationFailed
+	case slices.ContainsFunc(request.Renewers, func(r kmsg.CreateDelegationTokenRequestRenewer) bool { return r.PrincipalType != "User" }):
+		return kerr.InvalidPrincipalType
+	}
+	return nil
+}
+
+func (h *Handlers) issueToken(c *Context, token logrecord.DelegationTokenRecord, lifetimeMs int64) (*kmsg.CreateDelegationTokenResponse, error) {
+	s := h.Config().DelegationTokens()
+	if s.Secret == "" {
+		return nil, &metadata.Error{Code: kerr.DelegationTokenAuthDisabled.Code}
+	}
+	id, err := uuid.New(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	token.TokenID = id.String()
+	untyped, err := h.do(c, defaultTimeoutMs, metadata.CreateDelegationToken(token, s.ExpiryMs, cappedPeriod(lifetimeMs, s.MaxLifetimeMs)))
+	if err != nil {
+		return nil, err
+	}
+	response := untyped.(*kmsg.CreateDelegationTokenResponse)
+	response.TokenID, response.HMAC = token.TokenID, authn.TokenHMAC(s.Secret, token.TokenID)
+	return response, nil
+}

@@ -1,0 +1,145 @@
+package bearer
+
+import (
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"go.uber.org/zap"
+
+	"sluice/internal/clock"
+	"sluice/internal/oauth"
+	"sluice/internal/oauth/oauthtest"
+)
+
+type claims = map[string]any
+
+func newValidator(t testing.TB, url string, c clock.Clock) *Validator {
+	t.Helper()
+	keys, err := OpenKeySet(t.Context(), KeySetOptions{URL: url, Refresh: time.Hour, HTTP: oauth.NewHTTPClient(nil), Clock: c, Log: zap.NewNop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Validator{Keys: keys, Audiences: []string{"x", oauthtest.Audience}, Issuer: oauthtest.Issuer, SubjectClaim: "sub", Skew: time.Hour}
+}
+
+// expect checks that a token of alice fails with the given text or, if that is empty, passes.
+func expect(t *testing.T, v *Validator, token, want string) {
+	t.Helper()
+	subject, lifetime, err := v.Validate(t.Context(), token, time.Now())
+	if want == "" && (err != nil || subject != "alice" || lifetime <= 0) || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		t.Errorf("got %q, %v, %v; want error %q", subject, lifetime, err, want)
+	}
+}
+
+func encode(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
+
+func TestValidate_Claims(t *testing.T) {
+	p, now := oauthtest.Start(t, time.Hour), time.Now().Unix()
+	v := newValidator(t, p.JWKSURL, clock.System())
+	for want, all := range map[string][]claims{
+		"":              {nil, {"aud": []string{"a", "x"}}, {"exp": now - 60}, {"nbf": now + 60}, {"exp": float64(now) + 100.5}},
+		"expired":       {{"exp": now - 7200}, {"exp": 0}},
+		"no exp":        {{"exp": nil}, {"exp": nil, "EXP": now + 60}},
+		"no iat":        {{"iat": nil}},
+		"no sub":        {{"sub": nil}, {"sub": " "}},
+		"not valid yet": {{"nbf": now + 7200}, {"iat": now + 7200}},
+		"issuer":        {{"iss": nil}, {"iss": oauthtest.Issuer + "/"}},
+		"audience":      {{"aud": nil}, {"aud": []string{}}, {"aud": "Kafka"}},
+		"malformed":     {{"exp": "never"}, {"sub": 1}},
+		"exceeds":       {{"padding": strings.Repeat("x", oauth.MaxTokenBytes)}},
+	} {
+		for _, overrides := range all {
+			expect(t, v, p.Token("alice", overrides), want)
+		}
+	}
+	v.SubjectClaim = "name"
+	expect(t, v, p.Token("42", claims{"name": "alice"}), "")
+}
+
+func TestValidate_Signatures(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	v := newValidator(t, p.JWKSURL, clock.System())
+	alice, bob := strings.Split(p.Token("alice", nil), "."), strings.Split(p.Token("bob", nil), ".")
+	unsigned := encode(`{"alg":"none"}`) + "." + alice[1] + "."
+	expect(t, v, bob[0]+"."+alice[1]+"."+bob[2], "signature is invalid")
+	expect(t, v, alice[0]+"."+alice[1]+".", "signature is invalid")
+	expect(t, v, unsigned, "not a JWT signed")
+	expect(t, v, encode(`{"alg":"HS256"}`)+"."+alice[1]+"."+alice[2], "not a JWT signed")
+	expect(t, v, oauthtest.Start(t, time.Hour).Token("alice", nil), "has no key")
+
+	unsecured := &Validator{Unsecured: true, SubjectClaim: "sub", ScopeClaim: "aud", Scopes: []string{oauthtest.Audience}}
+	expect(t, unsecured, unsigned, "")
+	expect(t, unsecured, strings.Join(alice, "."), "accepts only")
+	unsecured.Scopes = append(unsecured.Scopes, "admin")
+	expect(t, unsecured, unsigned, "scope")
+}
+
+func TestKeySet_Rotation(t *testing.T) {
+	p, now := oauthtest.Start(t, time.Hour), clock.NewAdjustable()
+	v, old := newValidator(t, p.JWKSURL, now), p.Token("alice", nil)
+	p.Rotate()
+	expect(t, v, p.Token("alice", nil), "")
+	for range 20 {
+		expect(t, v, old, "has no key")
+	}
+	if n := p.KeyRequests.Load(); n != 2 {
+		t.Errorf("%d requests for the keys, want 2", n)
+	}
+	p.Down.Store(true)
+	now.Advance(minReloadInterval)
+	expect(t, v, old, "has no key")
+	expect(t, v, p.Token("alice", nil), "")
+}
+
+func TestKeySet_RefreshesAFile(t *testing.T) {
+	p, path := oauthtest.Start(t, time.Hour), filepath.Join(t.TempDir(), "keys.json")
+	synctest.Test(t, func(t *testing.T) {
+		publish := func(document string) {
+			if err := os.WriteFile(path, []byte(document), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(minReloadInterval + time.Second)
+		}
+		publish("\ufeff" + string(p.KeySet()))
+		v, token := newValidator(t, "file:"+filepath.ToSlash(path), clock.System()), p.Token("alice", nil)
+		go v.Keys.Run(t.Context())
+		publish(`{"keys":[`)
+		expect(t, v, token, "")
+		publish(`{"keys":[]}`)
+		expect(t, v, token, "has no key")
+	})
+}
+
+func TestParseKeySet_SkipsUnusableKeys(t *testing.T) {
+	rsaKey := func(bytes int, use string) string {
+		return `{"kty":"RSA","e":"AQAB","use":"` + use + `","n":"` + encode(strings.Repeat("\xff", bytes)) + `"}`
+	}
+	keys, err := parseKeySet([]byte(`{"keys":[{"kty":"new"},null,{"kty":"oct","k":"AAAA"},` + rsaKey(128, "sig") + "," + rsaKey(256, "enc") + "," + rsaKey(256, "sig") + "]}"))
+	if err != nil || len(keys) != 1 {
+		t.Errorf("%d keys, %v", len(keys), err)
+	}
+}
+
+func FuzzValidate(f *testing.F) {
+	trusted, other := oauthtest.Start(f, time.Hour), oauthtest.Start(f, time.Hour)
+	v := newValidator(f, trusted.JWKSURL, clock.System())
+	f.Add(`{"alg":"`+string(jose.ES256)+`"}`, `{"sub":"a","exp":1e12,"iat":1,"scope":["a",{}]}`, strings.Repeat("s", 64))
+	f.Add(`{"alg":"none"}`, string(other.KeySet()), "")
+	f.Fuzz(func(t *testing.T, header, payload, signature string) {
+		token := encode(header) + "." + encode(payload) + "." + encode(signature)
+		if _, err := v.payload(t.Context(), token); err == nil {
+			t.Fatal("accepted a forged signature")
+		}
+		unsecured := Validator{Unsecured: true, SubjectClaim: "sub", ScopeClaim: "scope", Scopes: []string{"a"}}
+		if subject, lifetime, err := unsecured.Validate(t.Context(), token, time.Now()); err == nil && (subject == "" || lifetime <= 0) {
+			t.Fatal(subject, lifetime)
+		}
+		_, _ = parseKeySet([]byte(payload))
+	})
+}

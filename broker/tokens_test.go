@@ -1,0 +1,108 @@
+package broker_test
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+	"sluice/internal/oauth"
+)
+
+// startWithLogins starts a cluster in memory, and returns a function that connects to it.
+func startWithLogins(t *testing.T, c broker.Config, nodes int) func(sasl.Mechanism) *kgo.Client {
+	t.Helper()
+	c.Dev, c.Ephemeral, c.Network = true, true, new(memnet.Network)
+	c.Users = []broker.User{{Name: "alice", Password: "secret"}}
+	cluster, err := broker.StartCluster(t.Context(), c, nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cluster.Stop(context.Background()) })
+	return func(m sasl.Mechanism) *kgo.Client {
+		cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(c.Network.DialContext), kgo.SASL(m))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return cl
+	}
+}
+
+func TestDelegationToken_Expires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		connect := startWithLogins(t, broker.Config{Overrides: map[string]string{
+			"delegation.token.secret.key": "key", "delegation.token.expiry.time.ms": "10000",
+			"delegation.token.max.lifetime.ms": "15000", "delegation.token.expiry.check.interval.ms": "40000",
+		}}, 3)
+		ctx, alice := t.Context(), kadm.NewClient(connect(scram.Auth{User: "alice", Pass: "secret"}.AsSha512Mechanism()))
+		token, err := alice.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		holder := connect(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism())
+		for _, step := range []struct {
+			second       time.Duration
+			login, renew error
+		}{
+			{8, nil, nil},
+			{12, nil, nil},
+			{16, kerr.SaslAuthenticationFailed, kerr.DelegationTokenExpired},
+			{60, kerr.SaslAuthenticationFailed, kerr.DelegationTokenNotFound},
+		} {
+			<-time.After(time.Until(token.IssueTimestamp.Add(step.second * time.Second)))
+			expiry, err := alice.RenewDelegationToken(ctx, token.HMAC, time.Hour)
+			if !errors.Is(err, step.renew) || err == nil && !expiry.Equal(token.MaxTimestamp) {
+				t.Errorf("renewal at second %d: %v, %v", step.second, expiry, err)
+			}
+			if err := holder.Ping(ctx); !errors.Is(err, step.login) {
+				t.Errorf("request at second %d: %v", step.second, err)
+			}
+		}
+	})
+}
+
+func TestV32_NodesAndClientsOutliveTheirTokens(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		settings := map[string]string{
+			"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "min.insync.replicas": "3",
+			"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER", "sasl.mechanism.controller.protocol": "OAUTHBEARER",
+		}
+		for _, listener := range []string{"plaintext", "controller"} {
+			settings[fmt.Sprintf("listener.name.%s.oauthbearer.sasl.jaas.config", listener)] =
+				`org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node" unsecuredLoginLifetimeSeconds="10";`
+		}
+		source, err := oauth.Unsecured(map[string]string{"unsecuredLoginStringClaim_sub": "bob", "unsecuredLoginLifetimeSeconds": "10"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		core, logs := observer.New(zap.WarnLevel)
+		cl := startWithLogins(t, broker.Config{Overrides: settings, Log: zap.New(core)}, 3)(source.Mechanism(nil))
+		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil {
+			t.Fatal(err)
+		}
+		logs.TakeAll()
+		for range 35 {
+			<-time.After(time.Second)
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, line := range logs.All() {
+			t.Errorf("%s %v", line.Message, line.ContextMap())
+		}
+	})
+}

@@ -1,0 +1,41 @@
+package oauth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/sasl"
+	sasloauth "github.com/twmb/franz-go/pkg/sasl/oauth"
+)
+
+// ErrNoToken marks a login that failed in its Source.
+var ErrNoToken = errors.New("no access token")
+
+// Mechanism returns the client side of OAUTHBEARER. A refused token is
+// kerr.SaslAuthenticationFailed, as a wrong password is for the other mechanisms.
+func (s Source) Mechanism(extensions map[string]string) sasl.Mechanism {
+	return mechanism{sasloauth.Oauth(func(ctx context.Context) (sasloauth.Auth, error) {
+		token, err := s(ctx)
+		if err != nil {
+			return sasloauth.Auth{}, fmt.Errorf("%w: %w", ErrNoToken, err)
+		}
+		return sasloauth.Auth{Token: token, Extensions: extensions}, nil
+	})}
+}
+
+type mechanism struct{ sasl.Mechanism }
+
+func (m mechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	_, message, err := m.Mechanism.Authenticate(ctx, host)
+	return m, message, err
+}
+
+// Challenge implements sasl.Session. A server sends a challenge only to report an error.
+func (mechanism) Challenge(challenge []byte) (done bool, response []byte, err error) {
+	if len(challenge) > 0 {
+		return false, nil, fmt.Errorf("%#.200q: %w", challenge, kerr.SaslAuthenticationFailed)
+	}
+	return true, nil, nil
+}

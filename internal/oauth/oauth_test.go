@@ -1,0 +1,41 @@
+package oauth
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/oauth/oauthtest"
+)
+
+func TestGrant(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	source := func(url, secret string, factor float64) Source {
+		return Grant{URL: url, ClientID: "a", ClientSecret: secret, RefreshFactor: factor, HTTP: NewHTTPClient(nil)}.Source()
+	}
+	get := func(s Source) string {
+		token, err := s(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return token
+	}
+	if _, err := source(p.TokenURL, "hunter2", 0)(t.Context()); err == nil || !strings.Contains(err.Error(), "invalid_client") || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("wrong secret: %v", err)
+	}
+	elsewhere := httptest.NewServer(http.RedirectHandler(p.TokenURL, http.StatusTemporaryRedirect))
+	defer elsewhere.Close()
+	if _, err := source(elsewhere.URL, oauthtest.Secret, 0)(t.Context()); err == nil || !strings.Contains(err.Error(), "another origin") {
+		t.Errorf("redirect: %v", err)
+	}
+	caching, eager := source(p.TokenURL, oauthtest.Secret, DefaultRefreshFactor), source(p.TokenURL, oauthtest.Secret, 0)
+	if first := get(caching); first != get(caching) {
+		t.Error("a fresh token was replaced")
+	}
+	first, second := get(eager), get(eager)
+	if p.Down.Store(true); first == second || get(eager) != second {
+		t.Error("want a new token when one is due, and the last one during an outage")
+	}
+}
