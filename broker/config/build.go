@@ -94,6 +94,7 @@ func build(l layers) (*Broker, []error) {
 	}
 	b.fitMemory()
 	b.topic = b.Topic(nil)
+	b.consumerGroup = new(b.ConsumerGroup(nil))
 	return b, nil
 }
 

@@ -17,6 +17,9 @@ type ConsumerGroup struct {
 
 // ConsumerGroup combines a group's own configs with the broker's.
 func (b *Broker) ConsumerGroup(overrides map[string]string) ConsumerGroup {
+	if len(overrides) == 0 && b.consumerGroup != nil {
+		return *b.consumerGroup
+	}
 	policy := strings.ToLower(b.values.text("group.consumer.migration.policy"))
 	assignors, _ := b.ConsumerAssignors()
 	return ConsumerGroup{

@@ -158,6 +158,8 @@ type Broker struct {
 	layers layers
 	values values
 	topic  *Topic // what a topic without overrides has
+
+	consumerGroup *ConsumerGroup // of a group without overrides; every heartbeat reads it
 }
 
 // ListenerLimits bound the connections of one listener. What it has not set for itself, as listener.name.NAME.max.connections, is that of the

@@ -84,13 +84,16 @@ const (
 type releasePolicy struct {
 	last, released uint64 // cumulative allocations at the last check and the last release
 	untilFollowUp  int
+	// scannable is the size of the pointer-holding heap and the stacks after the last release. A
+	// collection's cost grows with it, so a large heap needs more garbage to justify one.
+	scannable uint64
 }
 
 func (p *releasePolicy) due(allocated uint64) bool {
 	idle := allocated-p.last < idleMaxBytes
 	p.last = allocated
 	switch {
-	case idle && allocated-p.released > releaseMinBytes:
+	case idle && allocated-p.released > max(releaseMinBytes, p.scannable):
 		p.released, p.untilFollowUp = allocated, followUpIntervals
 		return true
 	case idle && p.untilFollowUp > 0:
@@ -114,13 +117,16 @@ func collectWhenIdle(ctx context.Context) {
 		if policy.due(allocatedBytes()) {
 			runtime.GC() // pooled buffers survive one collection
 			debug.FreeOSMemory()
+			policy.scannable = runtimeMetric("/gc/scan/total:bytes")
 		}
 	}
 }
 
 // allocatedBytes is the cumulative size of heap allocations.
-func allocatedBytes() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
+func allocatedBytes() uint64 { return runtimeMetric("/gc/heap/allocs:bytes") }
+
+func runtimeMetric(name string) uint64 {
+	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
 	return sample[0].Value.Uint64()
 }

@@ -36,3 +36,12 @@ func TestReleasePolicy_RepeatsOnceAfterABurst(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasePolicy_LargeHeapIgnoresATrickle(t *testing.T) {
+	policy := releasePolicy{scannable: 200 << 20}
+	for interval := range uint64(402) {
+		if got := policy.due(interval * 512 << 10); got != (interval == 401) {
+			t.Errorf("interval %d: due = %t", interval, got)
+		}
+	}
+}

@@ -21,8 +21,8 @@ func runCrowd(ctx context.Context, args []string) error {
 	partitions := fs.Int("partitions", 50_000, "partitions, each with one record")
 	conns := fs.Int("conns", 10_000, "idle connections")
 	groups := fs.Int("groups", 1000, "consumer groups")
-	settle := fs.Duration("settle", 30*time.Second, "pause before the measurement")
-	window := fs.Duration("window", time.Minute, "length of the measurement")
+	settle := fs.Duration("settle", 20*time.Second, "pause before each measurement")
+	window := fs.Duration("window", 40*time.Second, "length of each measurement")
 	if err := fs.Parse(args); err != nil {
 		return err
 	}
@@ -41,6 +41,18 @@ func runCrowd(ctx context.Context, args []string) error {
 			return fmt.Errorf("connection %d: %w", i, err)
 		}
 	}
+	res := newResult("crowd", &c, map[string]any{"partitions": *partitions, "conns": *conns, "groups": *groups})
+	measure := func(name string) error {
+		if err := sleepFor(ctx, *settle); err != nil {
+			return err
+		}
+		used, err := broker.cpuDuring(func() error { return sleepFor(ctx, *window) })
+		res.lower(name, 100*used.Seconds()/window.Seconds(), "% of a core")
+		return err
+	}
+	if err := measure("idle_cpu_without_groups"); err != nil {
+		return err
+	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...))
 	if err != nil {
 		return err
@@ -52,15 +64,9 @@ func runCrowd(ctx context.Context, args []string) error {
 			cancel(holdMembership(ctx, cl, topics[i%len(topics)]))
 		})
 	}
-	if err := sleepFor(ctx, *settle); err != nil {
+	if err := measure("idle_cpu"); err != nil {
 		return err
 	}
-	used, err := broker.cpuDuring(func() error { return sleepFor(ctx, *window) })
-	if err != nil {
-		return err
-	}
-	res := newResult("crowd", &c, map[string]any{"partitions": *partitions, "conns": *conns, "groups": *groups})
-	res.lower("idle_cpu", 100*used.Seconds()/window.Seconds(), "% of a core")
 	res.lower("rss_idle", broker.rssMiB(), "MiB")
 	res.lower("rss_peak", broker.memory("VmHWM"), "MiB")
 	return res.emit(c.json)

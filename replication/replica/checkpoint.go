@@ -49,22 +49,50 @@ func checkpointedStart(r *Replica, l *partlog.Log) (int64, bool) {
 func offsetsIn(d *directory, replicas func() []*Replica, name string) offsets {
 	checkpoint := checkpointed[name]
 	collected := d.ofUnopened(checkpoint.found(d.dir)) // first, so that a log opened concurrently is not missed
-	collect := func(r *Replica, l *partlog.Log) {
-		delete(collected, r.partition())
-		if at, keep := checkpoint.offset(r, l); keep {
-			collected[r.partition()] = at
-		}
-	}
 	for _, r := range replicas() {
-		m, now := r.move.Load(), r.current.Load()
-		switch {
-		case now.dir == d:
-			collect(r, now.log)
-		case m != nil && m.dir == d:
-			collect(r, m.log)
+		if l := r.logIn(d); l != nil {
+			delete(collected, r.partition())
+			if at, keep := checkpoint.offset(r, l); keep {
+				collected[r.partition()] = at
+			}
 		}
 	}
 	return collected
+}
+
+// logIn returns the replica's current or future log in d, or nil.
+func (r *Replica) logIn(d *directory) *partlog.Log {
+	switch m, now := r.move.Load(), r.current.Load(); {
+	case now.dir == d:
+		return now.log
+	case m != nil && m.dir == d:
+		return m.log
+	default:
+		return nil
+	}
+}
+
+// unchangedLocked reports whether a checkpoint is known to be current. It spares an idle broker from
+// building a map of all partitions every few seconds.
+func (c *checkpointer) unchangedLocked(name string, d *directory) bool {
+	written, known := d.written[name]
+	if !known || d.hasUnopened() {
+		return false
+	}
+	offset, entries := checkpointed[name].offset, 0
+	for r := range c.set.table.eachUsable {
+		l := r.logIn(d)
+		if l == nil {
+			continue
+		}
+		if at, keep := offset(r, l); keep {
+			if before, ok := written[r.partition()]; !ok || before != at {
+				return false
+			}
+			entries++
+		}
+	}
+	return entries == len(written)
 }
 
 // The keys of checkpointed and directory.written.
@@ -87,6 +115,9 @@ func (c *checkpointer) write(name string, d *directory) error {
 }
 
 func (c *checkpointer) writeLocked(name string, d *directory) error {
+	if c.unchangedLocked(name, d) {
+		return nil
+	}
 	return d.checkpoint(name, offsetsIn(d, c.set.table.usable, name), func(next offsets) error { return checkpointed[name].write(d.dir, next) })
 }
 

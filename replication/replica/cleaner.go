@@ -56,14 +56,15 @@ func newCleaner(s *Set) *cleaner.Cleaner {
 	})
 }
 
-// cleanerLogs leaves out full directories: compaction needs space before it frees any.
+// cleanerLogs returns the compacted logs. It leaves out full directories: compaction needs space
+// before it frees any.
 func (s *Set) cleanerLogs() (logs []cleaner.Log) {
 	full := map[*directory]bool{}
 	for _, d := range s.dirs {
 		full[d] = d.offlineError() != nil || s.full(d)
 	}
-	for _, r := range s.table.usable() {
-		if !full[r.directory()] {
+	for r := range s.table.eachUsable {
+		if r.config.Load().Log.Compact && !full[r.directory()] {
 			logs = append(logs, cleanerLog{r})
 		}
 	}

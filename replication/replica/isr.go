@@ -68,7 +68,7 @@ func (r *Replica) propose(p *partition.Proposal) {
 // shrink proposes to remove the followers that have lagged for replica.lag.time.max.ms.
 func (u *isrUpdater) shrink() {
 	nowMs, lagTimeMaxMs, epoch := u.set.lagClockMs(u.set.options.NowMs()), u.set.lagTimeMaxMs.Load(), u.set.brokerEpoch()
-	for _, r := range u.set.table.usable() {
+	for r := range u.set.table.eachUsable {
 		r.writer.Lock()
 		var p *partition.Proposal
 		if state := r.writer.state; state.Leads() && r.Gone() == nil {

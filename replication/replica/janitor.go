@@ -10,7 +10,7 @@ type janitor struct{ set *Set }
 // retain applies the retention settings.
 func (j *janitor) retain() {
 	moved := false
-	for _, r := range j.set.table.usable() {
+	for r := range j.set.table.eachUsable {
 		if m := r.move.Load(); m != nil {
 			// An error stops the future log, and the move's next step handles it.
 			_, _ = m.log.Retain(j.set.options.NowMs(), r.HighWatermark())
@@ -59,7 +59,7 @@ func (j *janitor) removeDeleted() {
 
 // flushDue flushes the logs whose flush.ms has passed.
 func (j *janitor) flushDue() {
-	for _, r := range j.set.table.usable() {
+	for r := range j.set.table.eachUsable {
 		if !r.log().FlushDue(j.set.options.NowMs()) {
 			continue
 		}
@@ -72,7 +72,7 @@ func (j *janitor) flushDue() {
 // expireProducers forgets the sequences of idle producers.
 func (j *janitor) expireProducers() {
 	expirationMs := j.set.options.Broker().ProducerIDExpirationMs
-	for _, r := range j.set.table.usable() {
+	for r := range j.set.table.eachUsable {
 		r.log().SetProducerIDExpiration(expirationMs)
 		r.log().ExpireProducers(j.set.options.NowMs())
 	}

@@ -98,13 +98,15 @@ func (tt *topicTable) replicas() []*Replica {
 }
 
 // usable lists the replicas that are neither deleted nor offline.
-func (tt *topicTable) usable() []*Replica {
-	all := tt.replicas()
-	usable := all[:0]
-	for _, r := range all {
-		if r.Gone() == nil {
-			usable = append(usable, r)
+func (tt *topicTable) usable() []*Replica { return slices.Collect(tt.eachUsable) }
+
+// eachUsable iterates over the usable replicas, by topic and partition.
+func (tt *topicTable) eachUsable(yield func(*Replica) bool) {
+	for _, t := range tt.sorted() {
+		for _, r := range t.replicas {
+			if r != nil && r.Gone() == nil && !yield(r) {
+				return
+			}
 		}
 	}
-	return usable
 }
