@@ -57,7 +57,7 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 				if err != nil {
 					return err
 				}
-				c.Environment = settings.Environ
+				c.Environment, f.SCRAM = settings.Environ, append(settings.SCRAM, f.SCRAM...)
 				if settings.Formatted && f.IgnoreFormatted {
 					return nil // start scripts pass a new random id on every restart
 				}

@@ -22,6 +22,7 @@ const (
 	imageCommandTimeout = time.Minute      // for one *_COMMAND variable
 	createTopicsTimeout = 10 * time.Minute // for enough brokers to join
 	createTopicsBackoff = 500 * time.Millisecond
+	leaderBalanceDelay  = 5 * time.Second // Kafka's, in ZooKeeper mode
 )
 
 // addImageFlag defines the flag that the image's scripts pass. Outside a container, variables such
@@ -60,11 +61,14 @@ func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Co
 		return c, image, err
 	}
 	c.Environment, c.ClusterID = image.Environ, cmp.Or(c.ClusterID, image.ClusterID)
-	if !c.Ephemeral && (f.config != "" || image.InitialControllers != "") {
+	if c.Ephemeral && len(image.SCRAM) > 0 {
+		log.Warn("container settings", zap.String("problem", "with --ephemeral, the configured users get no SCRAM credentials"))
+	}
+	if !c.Ephemeral && (f.config != "" || image.InitialControllers != "" || len(image.SCRAM) > 0) {
 		quiet := c
 		quiet.Log = nil // the start logs the same warnings
 		_, err = broker.Format(quiet, broker.Formatting{
-			ClusterID: c.ClusterID, IgnoreFormatted: true,
+			ClusterID: c.ClusterID, IgnoreFormatted: true, SCRAM: image.SCRAM,
 			Standalone: image.Standalone, InitialControllers: image.InitialControllers, NoInitialControllers: image.Formatted,
 		})
 	}
@@ -78,9 +82,19 @@ func finishImageStart(ctx context.Context, b *broker.Broker, image imageenv.Sett
 		log.Warn("KAFKA_CREATE_TOPICS: waiting for more brokers", zap.Any("topics", pending))
 		go retryTopics(ctx, b, pending, log)
 	}
-	if image.ZooKeeper { // Testcontainers waits for this line in ZooKeeper mode
-		fmt.Printf("[KafkaServer id=%d] started (kafka.server.KafkaServer)\n", b.NodeID())
+	if image.ZooKeeper {
+		printZooKeeperLogLines(b.NodeID())
 	}
+}
+
+// printZooKeeperLogLines prints the lines that Testcontainers waits for in ZooKeeper mode. Rust's
+// module starts kafka-configs at the second line, and assumes at the third that it has finished.
+func printZooKeeperLogLines(nodeID int32) {
+	fmt.Printf("[KafkaServer id=%d] started (kafka.server.KafkaServer)\n", nodeID)
+	fmt.Println("[for Testcontainers] Creating new log file")
+	time.AfterFunc(leaderBalanceDelay, func() {
+		fmt.Println("[for Testcontainers] Checking need to trigger auto leader balancing")
+	})
 }
 
 func retryTopics(ctx context.Context, b *broker.Broker, pending []imageenv.Topic, log *zap.Logger) {

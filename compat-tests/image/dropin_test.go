@@ -155,3 +155,36 @@ func TestImage_Bitnami(t *testing.T) {
 		c.stop()
 	}
 }
+
+// Two brokers replicate over SCRAM, with credentials from Bitnami's variables.
+func TestImage_BitnamiSCRAM(t *testing.T) {
+	c := run(t, newRoot(t), []string{
+		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=IN",
+		"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=1@localhost:9111,2@localhost:9112", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512",
+		"KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_PASSWORDS=b", `KAFKA_INTER_BROKER_PASSWORD="x,y]`, "KAFKA_CONTROLLER_PASSWORD=z",
+	}, "sh", "-c", `for n in 1 2; do
+KAFKA_CFG_NODE_ID=$n KAFKA_CFG_LOG_DIRS=/tmp/$n KAFKA_CFG_LISTENERS=IN://localhost:909$n,CONTROLLER://:911$n /run.sh --admin off &
+done; wait`)
+	c.waitForLog("(?s)(" + started + ".*){2}")
+	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
+		login := " --sasl-user a --sasl-mechanism " + mechanism
+		c.must("sh", "-ec", "export SLUICE_SASL_PASSWORD=b; sluice topic create "+mechanism+" --replication-factor 2 --config min.insync.replicas=2"+login+
+			"; echo replicated | sluice produce "+mechanism+login)
+		c.wantFailure("SLUICE_SASL_PASSWORD=c sluice cluster describe" + login)
+		c.wantOutput("! SLUICE_SASL_PASSWORD=b sluice cluster describe -b localhost:9111 2>&1"+login, "(?i)mechanism|password")
+	}
+}
+
+func TestImage_DebeziumCommands(t *testing.T) {
+	c := run(t, newRoot(t), []string{"NODE_ROLE=combined", "PORT=9095"}, "start")
+	c.waitForLog(started)
+	const broker = "KAFKA_BROKER=localhost:9095 "
+	c.wantOutput(broker+"create-topic -p 2 -c compact prices", "Created")
+	c.wantOutput("kafka-topics --bootstrap-server localhost:9095 --describe", "PartitionCount: 2.*cleanup.policy=compact")
+	c.wantOutput("KAFKA_PORT_9092_TCP=tcp://localhost:9095 /docker-entrypoint.sh list-topics", "^prices\n$")
+	c.wantOutput("echo tea:3 | sluice produce prices -K : -b localhost:9095; "+broker+"watch-topic -a -k -m 1 prices --max-messages 1", "tea\t3")
+	c.wantOutput("/docker-entrypoint.sh echo other", "other")
+	c.wantFailure("watch-topic -a")
+	c.wantFailure("create-topic -x prices")
+	c.stop()
+}

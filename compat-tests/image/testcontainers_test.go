@@ -65,3 +65,20 @@ func TestImage_TestcontainersModules(t *testing.T) {
 		})
 	}
 }
+
+// Rust's Confluent module learns the host's port after the start, and then advertises it.
+func TestImage_TestcontainersRustConfluent(t *testing.T) {
+	c := run(t, newRoot(t), []string{
+		"KAFKA_ZOOKEEPER_CONNECT=localhost:2181", "KAFKA_BROKER_ID=1", "KAFKA_INTER_BROKER_LISTENER_NAME=BROKER",
+		"KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9093,BROKER://0.0.0.0:9092", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+		"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9093,BROKER://localhost:9092",
+	}, "/bin/bash", "-c", `echo clientPort=2181 > zookeeper.properties; zookeeper-server-start zookeeper.properties &
+d=/etc/confluent/docker; . $d/bash-config && $d/configure && $d/launch`)
+	c.waitForLog("Creating new log file")
+	const alter = "kafka-configs --alter --bootstrap-server 0.0.0.0:9092 --entity-type brokers --entity-name 1 --add-config advertised.listeners="
+	c.wantFailure(alter + "[PLAINTEXT://0.0.0.0:1]")
+	c.wantOutput(alter+"[PLAINTEXT://127.0.0.7:9093,BROKER://localhost:9092]", "Completed")
+	c.waitForLog("Checking need to trigger auto leader balancing")
+	c.wantOutput("sluice cluster describe -b localhost:9093", `127\.0\.0\.7:9093`)
+	c.wantRoundTrip("localhost:9093")
+}

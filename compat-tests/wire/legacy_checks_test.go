@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,4 +48,28 @@ func TestLegacyQuotas(t *testing.T) {
 	sluicetest.Until(t, time.Minute, "Fetch v2 is throttled", func() bool {
 		return sluicetest.Ask[*kmsg.FetchResponse](consumer, fetchRequest("t", [16]byte{}, 0, 0), 2).ThrottleMillis > 0
 	})
+}
+
+func TestLegacyAuthorization(t *testing.T) {
+	c := sluicetest.Dial(t, own(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"--set", "allow.everyone.if.no.acl.found=true").Address)
+	r := &legacyRun{t, c, map[string]string{}}
+	createTopic(t, c, "t", 1)
+	produce(c, "t", 0, batch(t, plain(), values(1000, "secret")...))
+	sluicetest.Ask[*kmsg.CreateACLsResponse](c, &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:*", Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: kmsg.ACLPermissionTypeDeny,
+	}}}, 1)
+	sluicetest.Until(t, time.Minute, "the ACL applies", func() bool { return fetch(c, "t", 0, 0).ErrorCode != none })
+
+	for version := range int16(4) {
+		r.produce(fmt.Sprint(version), min(version, 2), "t", oldMessage(0, 0, 0, nil, nil))
+		r.fetch(fmt.Sprint(version), version, "t", 0, 1<<20)
+	}
+	r.listOffset("t", latest, 1)
+	for step, got := range r.results {
+		if !slices.Contains([]string{"error 29, offset -1, time -1", "error 29, end -1", "error 29, []"}, got) {
+			t.Errorf("%s: got %s, want TOPIC_AUTHORIZATION_FAILED and no data", step, got)
+		}
+	}
 }

@@ -109,7 +109,7 @@ var edges = map[string][]string{
 	// L6: the command line
 	"cmd/sluice":                    {"..."},
 	"cmd/sluice/dump":               {"protocol/...", "storage/..."},
-	"cmd/sluice/internal/imageenv":  {"broker/config", "internal/properties", "internal/textfile"},
+	"cmd/sluice/internal/imageenv":  {"broker/config", "internal/scram", "internal/properties", "internal/textfile"},
 	"cmd/sluice/internal/kafkatool": {"cmd/sluice/internal/aclcmd", "internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "cmd/sluice/internal/quotacmd", "internal/properties", "internal/textfile", "protocol/uuid"},
 	"cmd/sluice/internal/aclcmd":    {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/acl"},
 	"cmd/sluice/internal/quotacmd":  {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},

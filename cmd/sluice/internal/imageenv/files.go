@@ -67,10 +67,24 @@ func (t *translation) bitnamiConfigDir() string {
 	return cmp.Or(t.vars["KAFKA_MOUNTED_CONF_DIR"], bitnamiConfigDir)
 }
 
+// debeziumConfigFile prefers the file of the node's role in KRaft mode, which CLUSTER_ID selects.
+func (t *translation) debeziumConfigFile() string {
+	role := t.vars["NODE_ROLE"]
+	if role != "broker" && role != "controller" {
+		role = "server"
+	}
+	if name := "/kafka/config/kraft/" + role + ".properties"; t.vars["CLUSTER_ID"] != "" && t.exists(name) {
+		return name
+	}
+	return debeziumConfigFile
+}
+
 func (t *translation) readConfigFile() error {
 	for _, name := range configFiles {
 		if path.Dir(name) == bitnamiConfigDir {
 			name = path.Join(t.bitnamiConfigDir(), path.Base(name))
+		} else if name == debeziumConfigFile {
+			name = t.debeziumConfigFile()
 		}
 		values, err := t.readProperties(name)
 		if err != nil {

@@ -27,11 +27,12 @@ type Settings struct {
 	Environ            []string // the input, with one plain KAFKA_* variable for each config
 	ConfigFile         string   // a mounted server.properties, if there is one
 	ClusterID          string
-	InitialControllers string  // the first voters of a dynamic quorum
-	Standalone         bool    // the node is the only voter of a new dynamic quorum
-	Formatted          bool    // a log directory already belongs to a cluster
-	ZooKeeper          bool    // the settings were written for a ZooKeeper broker
-	Topics             []Topic // to create once the broker is ready
+	InitialControllers string   // the first voters of a dynamic quorum
+	Standalone         bool     // the node is the only voter of a new dynamic quorum
+	Formatted          bool     // a log directory already belongs to a cluster
+	ZooKeeper          bool     // the settings were written for a ZooKeeper broker
+	Topics             []Topic  // to create once the broker is ready
+	SCRAM              []string // initial credentials, in the syntax of --add-scram
 	Warnings           []string
 }
 
@@ -55,15 +56,16 @@ func Translate(c Container) (Settings, error) {
 	for _, step := range []func() error{
 		t.rejectInitScripts, t.readFileVariables, t.runCommands, t.readConfigFile, t.collectConfigs,
 		t.configureNode, t.configureListeners, t.configureTLS, t.configureSASL, t.configureStorage,
-		t.parseTopics,
+		t.rejectPolicies, t.parseTopics,
 	} {
 		if err := step(); err != nil {
 			return Settings{}, err
 		}
 	}
-	t.Environ = slices.DeleteFunc(slices.Clone(c.Environ), func(v string) bool {
-		return strings.HasPrefix(v, "KAFKA_") && !strings.HasPrefix(v, "KAFKA_OPTS=") // it may name a JAAS file
-	})
+	t.Environ = slices.DeleteFunc(slices.Clone(c.Environ), func(v string) bool { return strings.HasPrefix(v, "KAFKA_") })
+	if options := t.vars["KAFKA_OPTS"]; options != "" { // it may name a JAAS file
+		t.Environ = append(t.Environ, "KAFKA_OPTS="+options)
+	}
 	for _, key := range slices.Sorted(maps.Keys(t.configs)) {
 		t.Environ = append(t.Environ, variableName(key)+"="+t.configs[key])
 	}
@@ -114,6 +116,16 @@ func split(text, separators string) []string {
 		}
 	}
 	return items
+}
+
+// rejectPolicies refuses Java plugins that restrict clients. The broker would only warn about them.
+func (t *translation) rejectPolicies() error {
+	for _, key := range policyConfigs {
+		if t.get(key) != "" {
+			return fmt.Errorf("%s: Sluice cannot run Java classes, so this policy would not be enforced: remove the setting", key)
+		}
+	}
+	return nil
 }
 
 // rejectInitScripts refuses hooks that edit another image's files, possibly to secure the broker.

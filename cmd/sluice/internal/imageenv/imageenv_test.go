@@ -30,6 +30,9 @@ func mount(dir string) pairs { return pairs{"/proc/self/mounts": "/dev/sda " + d
 
 const bitnamiTLS = "KAFKA_CFG_LISTENERS=PLAINTEXT://:9092,MY_TLS://:9093 KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,MY_TLS:SSL "
 
+const bitnamiSASL = "KAFKA_CFG_LISTENERS=MY_SASL://:1,CONTROLLER://:2 KAFKA_CFG_INTER_BROKER_LISTENER_NAME=MY_SASL " +
+	"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=MY_SASL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b "
+
 // Each translation must also be a valid broker configuration without unknown keys.
 func TestTranslate(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -77,6 +80,23 @@ func TestTranslate(t *testing.T) {
 			env:  `KAFKA_CFG_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2 KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=x;y"z`,
 			want: pairs{"listener.name.sasl_plaintext.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_a="x" user_b="y\"z";`},
 		},
+		"bitnami controller listener": {
+			env: bitnamiSASL + "KAFKA_CFG_SASL_ENABLED_MECHANISMS_FILE=/m", files: pairs{"/m": "PLAIN,SCRAM-SHA-512"},
+			want: pairs{"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "listener.name.controller.sasl.enabled.mechanisms": "PLAIN"},
+		},
+		"bitnami users on a used volume": {
+			env: bitnamiSASL, files: pairs{defaultLogDir + "/meta.properties": "cluster.id=a"}, warning: "keeps its SCRAM credentials",
+		},
+		"session limit of a listener with an underscore": {
+			env:  bitnamiSASL + "KAFKA_LISTENER_NAME_MY_SASL_CONNECTIONS_MAX_REAUTH_MS=5",
+			want: pairs{"listener.name.my_sasl.connections.max.reauth.ms": "5"},
+		},
+		"unused client authentication": {env: "KAFKA_SSL_CLIENT_AUTH=required", warning: "no listener uses it"},
+		"debezium's KRaft file keeps its bind address": {
+			env:   "CLUSTER_ID=a KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:1",
+			files: pairs{"/kafka/config/kraft/server.properties": "listeners=PLAINTEXT://127.0.0.1:1"},
+			want:  pairs{"listeners": "PLAINTEXT://127.0.0.1:1"},
+		},
 		"wurstmeister": {
 			env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=-1 HOSTNAME_COMMAND=hostname KAFKA_ADVERTISED_PORT=19092 HOSTNAME=h", files: mount("/kafka"),
 			want:    pairs{"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://box:19092", "log.dirs": "/kafka/kafka-logs-h"},
@@ -122,20 +142,30 @@ func TestTranslate(t *testing.T) {
 
 func TestTranslate_StopsTheStart(t *testing.T) {
 	for env, want := range (pairs{
-		"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b":              "without a login",
-		"KAFKA_CLIENT_PASSWORDS_FILE=/missing":                       "/missing",
-		"KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a":   "has 1 entries",
-		"KAFKA_LISTENERS=SSL://:1 KAFKA_SSL_KEY_CREDENTIALS=missing": "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/missing",
-		bitnamiTLS + "KAFKA_TLS_TYPO_CLIENT_AUTH=required":           "KAFKA_TLS_TYPO_CLIENT_AUTH",
-		bitnamiTLS + "KAFKA_TLS_TYPE=DER":                            "want JKS or PEM",
-		"CUSTOM_INIT_SCRIPT=true":                                    "not supported",
-		"RACK_COMMAND=missing":                                       "RACK_COMMAND failed",
-		"KAFKA_CREATE_TOPICS=a:x:1":                                  `"a:x:1"`,
-		"KAFKA_LOG_DIRS=/old":                                        "ZooKeeper cluster",
+		"KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=b":                    "without a login",
+		"KAFKA_CLIENT_PASSWORDS_FILE=/missing":                             "/missing",
+		"KAFKA_LISTENERS=SASL_PLAINTEXT://:1 KAFKA_CLIENT_USERS=a":         "has 1 entries",
+		"KAFKA_LISTENERS=SSL://:1 KAFKA_SSL_KEY_CREDENTIALS=missing":       "KAFKA_SSL_KEY_CREDENTIALS: open /etc/kafka/secrets/missing",
+		bitnamiTLS + "KAFKA_TLS_TYPO_CLIENT_AUTH=required":                 "KAFKA_TLS_TYPO_CLIENT_AUTH",
+		bitnamiTLS + "KAFKA_TLS_TYPE=DER":                                  "want JKS or PEM",
+		bitnamiSASL + "KAFKA_CFG_LISTENERS=PLAINTEXT://:1,CONTROLLER://:2": "without a login",
+		"KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME=Policy":                      "would not be enforced",
+		"CUSTOM_INIT_SCRIPT=true":                                          "not supported",
+		"RACK_COMMAND=missing":                                             "RACK_COMMAND failed",
+		"KAFKA_CREATE_TOPICS=a:x:1":                                        `"a:x:1"`,
+		"KAFKA_LOG_DIRS=/old":                                              "ZooKeeper cluster",
 	}) {
 		if _, err := translate(pairs{"/old/meta.properties": "version=0"}, strings.Fields(env)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", env, err, want)
 		}
+	}
+}
+
+func TestTranslate_MountedJAASFileReplacesPlainUsers(t *testing.T) {
+	const file = "/bitnami/kafka/config/kafka_jaas.conf"
+	s, err := translate(pairs{file: ""}, strings.Fields(bitnamiSASL)...)
+	if env := strings.Join(s.Environ, "\n"); err != nil || !strings.Contains(env, "login.config="+file) || strings.Contains(env, "user_a") {
+		t.Errorf("got %s, %v", env, err)
 	}
 }
 

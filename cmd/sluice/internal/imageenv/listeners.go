@@ -6,11 +6,21 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"sluice/broker/config"
 )
 
 // configureListeners completes the listeners as the other images' default files would.
 func (t *translation) configureListeners() error {
-	explicit := t.anySet([]string{"KAFKA_LISTENERS", "KAFKA_CFG_LISTENERS"}) || t.file["listeners"] != ""
+	explicit := t.anySet([]string{"KAFKA_LISTENERS", "KAFKA_CFG_LISTENERS"})
+	if !explicit && t.file["listeners"] != "" {
+		explicit = true
+		// Listeners derived from the advertised ones bind all interfaces. Only Apache's image lets
+		// them replace those of a file.
+		if t.configs["listeners"] != "" && t.ConfigFile != apacheConfigFile {
+			t.configs["listeners"] = t.file["listeners"]
+		}
+	}
 	for _, key := range []string{"listeners", "advertised.listeners", "controller.listener.names", "controller.quorum.voters"} {
 		if t.configs[key] = strings.Join(split(t.configs[key], ","), ","); t.configs[key] == "" {
 			delete(t.configs, key)
@@ -61,15 +71,16 @@ func (t *translation) controllerPort() string {
 }
 
 // restoreListenerPrefixes repairs per-listener keys whose listener name has an underscore, which
-// the variable mapping turns into a dot. The broker would otherwise ignore their TLS settings.
+// the variable mapping turns into a dot. The broker would otherwise ignore their settings.
 func (t *translation) restoreListenerPrefixes() {
 	for _, name := range t.listenerNames("listeners") {
 		prefix := listenerPrefix(name)
 		dotted := strings.ReplaceAll(prefix, "_", ".")
 		for key, value := range maps.Clone(t.configs) {
 			rest, ok := strings.CutPrefix(key, dotted)
+			known, _, _ := config.ListConfig(rest)
 			// With listeners A and A_SSL, listener.name.a.ssl.client.auth belongs to A.
-			if ok && dotted != prefix && (strings.HasPrefix(rest, "ssl.") || strings.Contains(rest, "sasl.")) {
+			if ok && dotted != prefix && (known || strings.Contains(rest, "sasl.")) {
 				delete(t.configs, key)
 				t.configs[prefix+rest] = value
 			}

@@ -18,6 +18,7 @@ func (t *translation) configureNode() error {
 	if !t.ZooKeeper || t.hasQuorum() {
 		return nil
 	}
+	t.setDefault("sluice.dynamic.advertised.listeners", "true")
 	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, start every node with an empty volume and " +
 		"KAFKA_CONTROLLER_QUORUM_VOTERS=1@HOST1:29093,2@HOST2:29093,3@HOST3:29093 (broker ids and host names). " +
 		"Where they are set, add CONTROLLER://:29093 to KAFKA_LISTENERS and CONTROLLER:PLAINTEXT to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")

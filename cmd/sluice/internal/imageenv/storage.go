@@ -18,12 +18,17 @@ func (t *translation) configureStorage() error {
 		return err
 	}
 	t.ClusterID = cmp.Or(t.vars["CLUSTER_ID"], t.vars["KAFKA_CLUSTER_ID"], t.vars["KAFKA_KRAFT_CLUSTER_ID"], stored, defaultClusterID)
+	if t.Formatted && len(t.SCRAM) > 0 {
+		t.SCRAM = nil
+		t.warnf("the volume keeps its SCRAM credentials: users and passwords changed in the environment apply only to PLAIN")
+	}
 	if t.Formatted || !t.hasRole("controller") || t.get("controller.quorum.voters") != "" {
 		return nil
 	}
 	if t.InitialControllers = t.vars["KAFKA_INITIAL_CONTROLLERS"]; t.InitialControllers == "" {
 		servers := t.list("controller.quorum.bootstrap.servers")
-		t.Standalone = len(servers) == 1 && strings.HasPrefix(servers[0], "localhost:")
+		// Without a file, a broker that formats itself takes a single server to be this node.
+		t.Standalone = len(servers) == 1 && (strings.HasPrefix(servers[0], "localhost:") || t.ConfigFile == "" && len(t.SCRAM) > 0)
 		if len(servers) > 1 {
 			t.warnf("controller.quorum.bootstrap.servers alone does not make new controllers one quorum: " +
 				"set KAFKA_CONTROLLER_QUORUM_VOTERS or KAFKA_INITIAL_CONTROLLERS")

@@ -44,11 +44,15 @@ var bitnamiVariables = []string{
 var notConfigs = []string{
 	// Translated by this package.
 	"KAFKA_CREATE_TOPICS*", "KAFKA_*_COMMAND",
+	// Read by Debezium's client commands.
+	"KAFKA_BROKER",
 	// Irrelevant without a JVM.
 	"KAFKA_HOME", "KAFKA_DEBUG", "KAFKA_ENABLE_KRAFT",
 	// Injected by Kubernetes and Docker links for a service named kafka.
 	"KAFKA_*SERVICE_HOST", "KAFKA_*SERVICE_PORT*", "KAFKA_*PORT_*_TCP*",
 }
+
+var policyConfigs = []string{"create.topic.policy.class.name", "alter.config.policy.class.name"}
 
 // secretsDir holds the files that secretFiles name.
 const secretsDir = "/etc/kafka/secrets"
@@ -70,8 +74,9 @@ var secretFiles = []struct {
 const ConfluentConfigFile = "/etc/kafka/kafka.properties"
 
 const (
-	apacheConfigFile = "/mnt/shared/config/server.properties"
-	bitnamiConfigDir = "/bitnami/kafka/config"
+	apacheConfigFile   = "/mnt/shared/config/server.properties"
+	debeziumConfigFile = "/kafka/config/server.properties"
+	bitnamiConfigDir   = "/bitnami/kafka/config"
 )
 
 // configFiles are the paths where users mount a server.properties. The first with settings wins.
@@ -80,7 +85,8 @@ var configFiles = []string{
 	bitnamiConfigDir + "/server.properties",
 	"/opt/bitnami/kafka/config/server.properties",
 	"/opt/kafka/config/server.properties", // wurstmeister
-	"/kafka/config/server.properties",     // Debezium
+	debeziumConfigFile,
+	"/etc/kafka/docker/server.properties", // apache/kafka's defaults
 	ConfluentConfigFile,
 }
 

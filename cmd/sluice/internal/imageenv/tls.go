@@ -15,7 +15,7 @@ func (t *translation) configureTLS() error {
 	}
 	listeners := t.listenersUsing("SSL")
 	if len(listeners) == 0 {
-		if t.get("ssl.keystore.location") != "" || t.anySet(bitnamiTLSVariables) {
+		if t.hasTLSConfigs() || t.anySet(bitnamiTLSVariables) {
 			t.warnf("TLS is configured but no listener uses it: all traffic is plaintext. Map a listener to SSL in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")
 		}
 		return nil
@@ -24,6 +24,18 @@ func (t *translation) configureTLS() error {
 		return t.applyBitnamiTLS(listeners)
 	}
 	return nil
+}
+
+// hasTLSConfigs reports whether a key store or client authentication is set, for any listener.
+func (t *translation) hasTLSConfigs() bool {
+	for _, configs := range []map[string]string{t.configs, t.file} {
+		for key, value := range configs {
+			if value != "" && value != "none" && (strings.Contains(key, "ssl.keystore.") || strings.HasSuffix(key, ".client.auth")) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (t *translation) applySecretFiles() error {

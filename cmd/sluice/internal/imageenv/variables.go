@@ -12,7 +12,7 @@ import (
 
 // readFileVariables resolves Bitnami's NAME_FILE form.
 func (t *translation) readFileVariables() error {
-	for _, name := range bitnamiVariables {
+	for _, name := range append([]string{"KAFKA_CFG_SASL_ENABLED_MECHANISMS"}, bitnamiVariables...) {
 		if file := t.vars[name+"_FILE"]; file != "" {
 			value, err := t.readText(file)
 			if err != nil {
