@@ -5,7 +5,7 @@ package api
 //
 // Versions 0–1: 1 is flexible.
 //
-// Differences from Apache Kafka: entries are in request order, and NaN is rejected.
+// Differences from Apache Kafka: entries are in request order.
 
 import (
 	"cmp"

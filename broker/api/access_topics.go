@@ -119,11 +119,11 @@ func (c *Context) checkDeletion(t kmsg.DeleteTopicsRequestTopic) (*string, error
 	return t.Topic, err
 }
 
-// topicCreatorFor is topicCreator for topics that a client causes to be created. On a secured node
-// it forwards the client's identity, so the controller authorizes and audits that client.
+// topicCreatorFor is topicCreator for topics that a client causes to be created. It forwards the
+// client's identity if the controller must authorize, audit or throttle that client.
 func (h *Handlers) topicCreatorFor(c *Context) autocreate.Creator {
 	creator := h.topicCreator()
-	if c.origin != originInternal && (h.Authorizer != nil || h.Audit != nil) {
+	if c.origin != originInternal && (h.Authorizer != nil || h.Audit != nil || c.mutationQuota(0) != nil) {
 		creator.Channel = backend.ChannelFunc(func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 			return h.pass(&Context{
 				Context: ctx, Principal: c.Principal, RemoteAddr: c.RemoteAddr, ClientID: c.ClientID,

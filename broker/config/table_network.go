@@ -45,5 +45,5 @@ var networkRows = []Row{
 		Ignored: boundedByBytes,
 		Doc:     "How many requests may wait for execution before the broker stops reading from sockets."},
 	{Name: "queued.max.request.bytes", Type: Long, Default: "-1",
-		Doc: "How many bytes of requests, and of answers that wait to be written, the broker may hold before it stops reading from sockets; the request with which it gets there still comes in. Requests of more than 2 MiB have half as much for themselves, and the others do not wait for them. -1 leaves the bound to the broker: 512 MiB."},
+		Doc: "Memory for requests and unsent responses over all connections; -1 selects a share of the available memory. LIMITS.md describes how it is divided."},
 }

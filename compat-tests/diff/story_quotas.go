@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +22,7 @@ func quotaValidation(r *Run) {
 	keys := []string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate", "other"}
 	for _, entity := range entities {
 		for _, key := range keys {
-			for _, value := range []float64{-1, 0, 0.5, 1, 1 << 31, 1e19} {
+			for _, value := range []float64{-1, 0, 0.5, 1, 1 << 31, 1e19, math.Inf(1), math.Inf(-1)} {
 				request := alterQuota(entity, quotaOp{Key: key, Value: value})
 				request.ValidateOnly = true
 				ask[*kmsg.AlterClientQuotasResponse](r, fmt.Sprintf("%s: %s=%v", entity, key, value), 1, same(request))

@@ -126,7 +126,9 @@ func checkQuotaValue(key string, value float64, forIP bool) *Error {
 	switch d, known := quotaDefinitions[key]; {
 	case !known || d.forIP != forIP:
 		return reject(kerr.InvalidRequest, "Invalid configuration key %s", key)
-	case value <= 0 || math.IsNaN(value):
+	case math.IsNaN(value) || math.IsInf(value, 0):
+		return reject(kerr.InvalidRequest, "Quota %s must be a finite number", key)
+	case value <= 0:
 		return reject(kerr.InvalidRequest, "Quota %s must be greater than 0", key)
 	case d.integerType == "":
 	case value > d.max:

@@ -36,7 +36,7 @@ type match struct {
 func newRules(quotas iter.Seq[*metadata.ClientQuota], key string) rules {
 	r := rules{}
 	for q := range quotas {
-		if limit := q.Values[key]; limit > 0 { // also skips NaN, which Kafka may have stored
+		if limit := q.Values[key]; limit > 0 { // also skips NaN, which an older Kafka may have stored
 			r[entityOf(q)] = min(limit, math.MaxInt64)
 		}
 	}
