@@ -55,6 +55,7 @@ func (b *Broker) openAdmin() error {
 	for pattern, handler := range control.Routes(guard, control.Node{InstanceID: b.instanceID, Reset: b.Reset}) {
 		b.admin.Handle(pattern, handler)
 	}
+	b.newConsole().Mount(b.admin.Handle)
 	b.admin.Serve()
 	return nil
 }

@@ -68,6 +68,7 @@ type Broker struct {
 	controller *controller.Controller // an observer on nodes without the controller role
 	channel    *lifecycle.Channel
 	metrics    *metrics.Broker
+	console    consoleState
 	scrape     http.Handler  // of metrics; nil without an admin server
 	peers      listenerGroup // controller listeners; server is nil if there are none
 	*role                    // nil on a controller-only node

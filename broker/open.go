@@ -55,6 +55,7 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
 	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
+	b.closers = append(b.closers, b.console.close)
 	b.metrics = metrics.New(b.config.Version)
 	b.metrics.SetQuotas(b.quotas.Metrics)
 	if err := b.bind(); err != nil {
@@ -297,6 +298,7 @@ func (b *Broker) serveClients() error {
 	deps.Shares, deps.ShareStates, deps.ShareOffsets = b.shares, b.shareStates, b.shareOffsets
 	started := b.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return b.clock.Elapsed() - started }
+	deps.Activity, deps.ConsoleReport = &b.console.activity, b.consoleReport()
 	deps.CheckSSL = b.tls.Check
 	b.clients.handlers.Handlers = api.New(deps)
 	b.closers = append(b.closers, func() error {

@@ -10,7 +10,7 @@ import (
 // controls stop or restart, so a handler must call servingNode on each request and keep none of
 // the node's components.
 func (b *Broker) apiRoutes() []httpapi.Route {
-	return slices.Concat(b.controlRoutes())
+	return slices.Concat(b.controlRoutes(), b.consoleRoutes())
 }
 
 // servingNode returns this node if it is serving, or else another one in this process that is.

@@ -1,0 +1,87 @@
+package console
+
+import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// configKinds maps a kind of resource to its type, and to the source of values set on the resource.
+var configKinds = map[string]struct {
+	resource kmsg.ConfigResourceType
+	source   kmsg.ConfigSource
+}{
+	"topic":  {kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig},
+	"broker": {kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig},
+	"group":  {kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig},
+}
+
+var errConfigKind = badRequest("kind must be topic, broker or group")
+
+type configResource struct {
+	Kind string `query:"kind" json:"-" doc:"topic, broker or group."`
+	Name string `query:"name" json:"-"`
+}
+
+type config struct {
+	Key        string  `json:"key"`
+	Value      *string `json:"value"`
+	Default    bool    `json:"default"`
+	Overridden bool    `json:"overridden" doc:"Set on this resource."`
+	ReadOnly   bool    `json:"read_only"`
+	Sensitive  bool    `json:"sensitive"`
+	Doc        string  `json:"doc"`
+}
+
+func (c *call) describeConfigs(q configResource) (configs []config, err error) {
+	kind, known := configKinds[q.Kind]
+	if !known {
+		return nil, errConfigKind
+	}
+	request := kmsg.DescribeConfigsRequest{
+		Resources:            []kmsg.DescribeConfigsRequestResource{{ResourceType: kind.resource, ResourceName: q.Name}},
+		IncludeDocumentation: true,
+	}
+	response, err := request.RequestWith(c, c.client)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, errorOf(r.ErrorCode, r.ErrorMessage))
+		for _, e := range r.Configs {
+			configs = append(configs, config{
+				Key: e.Name, Value: e.Value, ReadOnly: e.ReadOnly, Sensitive: e.IsSensitive, Doc: textOf(e.Documentation),
+				Default: e.Source == kmsg.ConfigSourceDefaultConfig, Overridden: e.Source == kind.source,
+			})
+		}
+	}
+	return configs, err
+}
+
+type configChange struct {
+	configResource
+	Key   string  `json:"key"`
+	Value *string `json:"value" doc:"Null removes the override."`
+}
+
+func (c *call) alterConfig(q configChange) (empty, error) {
+	kind, known := configKinds[q.Kind]
+	if !known {
+		return empty{}, errConfigKind
+	}
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: q.Key, Value: q.Value, Op: kmsg.IncrementalAlterConfigOpSet}
+	if q.Value == nil {
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	}
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kind.resource, ResourceName: q.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
+	}}}
+	response, err := request.RequestWith(c, c.client)
+	if err != nil {
+		return empty{}, err
+	}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, errorOf(r.ErrorCode, r.ErrorMessage))
+	}
+	return empty{}, err
+}

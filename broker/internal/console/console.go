@@ -1,0 +1,66 @@
+// Package console is the web console: the embedded pages in web/, and the JSON routes behind them.
+//
+// The console is a Kafka client. Each HTTP request gets its own client, whose requests package
+// relay runs as the logged-in user, so ACLs apply as they do on the wire. What Kafka's APIs do not
+// offer cheaply comes from each broker's report, and is shown only for resources that the user
+// could describe.
+//
+// The package keeps no state and runs no goroutine between requests.
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sluice/broker/internal/console/relay"
+	"sluice/broker/internal/httpapi"
+	"sluice/replication/metadata"
+)
+
+// Level is a value of sluice.console.access.
+type Level string
+
+// The levels. Each includes those before it.
+const (
+	Off      Level = "off"
+	Metadata Level = "metadata"
+	Read     Level = "read"
+	Write    Level = "write"
+)
+
+func (l Level) require(needed Level) error {
+	order := []Level{Off, Metadata, Read, Write}
+	if slices.Index(order, l) < slices.Index(order, needed) {
+		return fmt.Errorf("this needs sluice.console.access=%s, and the node has %s", needed, l)
+	}
+	return nil
+}
+
+// Console connects the routes to the node that serves them.
+type Console struct {
+	Level   Level
+	Version string
+	// Node returns a running node. It is called for each request.
+	Node func() (Node, error)
+	// Controls and Tour report whether the test controls and the guided tour are available.
+	Controls, Tour bool
+}
+
+// Node is the console's way into the cluster.
+type Node struct {
+	ID    int32
+	Image *metadata.Image
+	Link  func(ctx context.Context, broker int32) (relay.Link, error)
+}
+
+type settings struct {
+	Version  string `json:"version"`
+	Access   Level  `json:"access"`
+	Controls bool   `json:"controls"`
+	Tour     bool   `json:"tour"`
+}
+
+func (c Console) settings(context.Context, httpapi.Empty) (settings, error) {
+	return settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour}, nil
+}

@@ -1,0 +1,227 @@
+package console_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker"
+	"sluice/broker/internal/console/relay"
+	"sluice/protocol/frame"
+)
+
+// fill creates a topic with a partition on each broker, and the record "hello" in both.
+func (c cluster) fill(topic string) {
+	c.Helper()
+	c.expect(1, "POST topic?topic="+topic+` {"partitions":2,"replication_factor":1}`, 200)
+	for p := range 2 {
+		c.expect(1, fmt.Sprintf(`POST record?topic=%s {"partition":%d,"value":{"base64":"aGVsbG8="}}`, topic, p), 200, `"offset":"0"`)
+	}
+}
+
+func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		for node := range c.nodes {
+			c.expect(node, "GET topics", 200, `"records":"2"`, `"unreachable":[]`)
+			c.expect(node, "POST records/search?topic=t&text=ELL", 200, `{"partition":0,"offset":"0"`, `{"partition":1,"offset":"0"`)
+			c.expect(node, "GET cluster", 200, `"id":1,"state":"up"`, `"id":2,"state":"up"`, `"id":0,"role":"leader"`)
+			c.expect(node, "GET configs?kind=broker&name=2", 200, `"key":"node.id","value":"2"`)
+		}
+		c.expect(1, "GET live?discover=true", 200, `"flows":[]`)
+		producer := c.kafka(kgo.ClientID("shop"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1})
+		c.expect(1, "GET live?topic=t", 200, `"shop","topic":"t","partition":0,"records":1`, `"shop","topic":"t","partition":1,"records":1`)
+		c.expect(0, "GET clients", 200, `"client_id":"shop"`, `"software":"kgo`)
+
+		c.nodes[2].Stop(c.Context())
+		settle()
+		c.expect(1, "GET live?topic=t", 200, `"id":2,"state":"fenced"`, `"offline":1`)
+		c.expect(1, "POST records/search?topic=t", 503, "is unavailable")
+	})
+}
+
+func TestUnreachableAdvertisedAddress(t *testing.T) {
+	config := broker.Config{Dev: true, Overrides: map[string]string{"advertised.listeners": "PLAINTEXT://outside.invalid:1"}}
+	withNodes(t, []broker.Config{config}, func(c cluster) {
+		c.expect(0, "POST topic?topic=t", 200)
+		c.expect(0, `POST record?topic=t {"key":{"base64":"/w=="},"headers":[{"key":"h","value":{"base64":""}}]}`, 200)
+		c.expect(0, "GET records/export?topic=t", 200, `"keyBase64":"/w==","value":null,"headers":[{"key":"h","value":""}]}`)
+	})
+}
+
+func TestAccessLevels(t *testing.T) {
+	for level, want := range map[string][4]int{
+		"off": {404, 403, 403, 403}, "": {200, 200, 403, 403}, "read": {200, 200, 404, 403}, "write": {200, 200, 404, 200},
+	} {
+		config := broker.Config{AutoFormat: true, Listen: "localhost:0"}
+		if level != "" {
+			config.Overrides = map[string]string{"sluice.console.access": level}
+		}
+		withNodes(t, []broker.Config{config}, func(c cluster) {
+			c.expect(0, "GET /", want[0])
+			c.expect(0, "GET topics", want[1])
+			for _, line := range []string{"GET record?topic=t", "POST records/search?topic=t", "GET records/export?topic=t"} {
+				c.expect(0, line, want[2])
+			}
+			c.expect(0, "POST topic?topic=t", want[3])
+		})
+	}
+}
+
+func TestBadInput(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		for line, status := range map[string]int{
+			"GET topic?topic=missing":                     404,
+			"GET topic":                                   400,
+			"POST topic?topic=t":                          409,
+			"POST topic?topic=a/b":                        400,
+			`POST topic?topic=u {"replication_factor":9}`: 400,
+			`PUT topic/partitions?topic=t {"count":1}`:    400,
+			`PUT configs?kind=topic&name=t {"key":"retention.ms","value":"x"}`: 400,
+			"GET configs?kind=other":                  400,
+			"GET record?topic=t&offset=7":             404,
+			"GET record?topic=t&offset=-5":            404,
+			"GET record?topic=t&partition=-1":         404,
+			"POST records/search?topic=t&partition=2": 404,
+			"POST records/search?topic=t&from=x":      400,
+			`POST record?topic=t {"partition":2}`:     404,
+			"GET group?group=..":                      404,
+			"GET queue?queue=missing":                 404,
+			`DELETE acl {"operation":"ANY"}`:          400,
+			`PUT user {"user":"u"}`:                   400,
+			`PUT quota {"key":"x","value":1}`:         400,
+		} {
+			c.expect(1, line, status, `{"error":`)
+		}
+		c.expect(1, `POST record?topic=t {"value":{"base64":"`+strings.Repeat("A", 2<<20)+`"}}`, 400, "MESSAGE_TOO_LARGE")
+		c.expect(1, `POST records/search?topic=t {"within":[{"partition":0,"start":"9","end":"-9223372036854775808"}]}`, 200, `"records":[]`)
+		c.expect(1, "GET topics", 200, "!missing")
+	})
+}
+
+func TestTransactions(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		producer := c.kafka(kgo.TransactionalID("tx"), kgo.ProducerBatchCompression(kgo.GzipCompression()))
+		producer.BeginTransaction()
+		producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: []byte(strings.Repeat("undone", 100))})
+		c.expect(2, "GET transactions", 200, `"id":"tx","state":"Ongoing"`, `"topic":"t"`)
+		producer.EndTransaction(c.Context(), kgo.TryAbort)
+		settle()
+		c.expect(2, "GET transactions", 200, "!tx")
+		c.expect(2, "GET records/export?topic=t", 200, "undone")
+		c.expect(2, "GET records/export?topic=t&committed=true", 200, "hello", "!undone")
+	})
+}
+
+func TestGroupsOfEveryType(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		for kind, options := range map[string][]kgo.Opt{
+			"classic":  {kgo.ConsumerGroup("classic")},
+			"consumer": {kgo.ConsumerGroup("consumer"), kgo.ServerSideBalancer()},
+			"share":    {kgo.ShareGroup("share")},
+		} {
+			member := c.kafka(append(options, kgo.ConsumeTopics("t"))...)
+			for range 10 {
+				settle()
+			}
+			group, reset := "group?group="+kind, "PUT group/offsets?group="+kind
+			c.expect(1, "GET "+group, 200, `"type":"`+kind, `"assignment":[{"topic":"t","partition":0},{"topic":"t","partition":1}]`)
+			c.expect(1, reset+` {"topic":"t","to":"oldest"}`, 409)
+			member.Close()
+			c.expect(2, reset+` {"topic":"t","to":"oldest"}`, 200)
+			c.expect(1, "GET "+group, 200, `"lag":"2"`)
+			c.expect(2, reset+` {"topic":"t","partition":1,"to":"offset","at":"99"}`, 200)
+			c.expect(1, "GET groups", 200, `"topics":[{"topic":"t","lag":"1"}]`)
+			c.expect(1, "DELETE "+group, 200)
+		}
+
+		join := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+		join.Group, join.MemberID, join.RebalanceTimeoutMillis, join.ProcessID = "app", "m", 1000, new("p")
+		join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+		join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},
+		}
+		for id := 1; id <= 2; id++ { // one of them is the coordinator
+			join.RequestWith(c.Context(), c.kafka().Broker(id))
+		}
+		c.expect(1, "GET group?group=app", 200, `"type":"streams"`, `"assignment":[{"topic":"t","partition":0}`)
+	})
+}
+
+func TestACLsApplyOnEveryBroker(t *testing.T) {
+	withCluster(t, secured, func(c cluster) {
+		admin, alice := c.as("admin"), c.as("alice")
+		admin.fill("open")
+		admin.fill("hidden")
+		grant := `acl {"principal":"User:alice","host":"*","permission":"ALLOW","resource_type":"TOPIC","pattern":"LITERAL","resource":"open","operation":"%s"}`
+		c.expect(1, "GET topics", 401)
+		admin.expect(0, "GET topics", 503, "console of a broker")
+		admin.expect(1, fmt.Sprintf("POST "+grant, "DESCRIBE"), 200)
+		alice.expect(1, "GET topics", 200, "open", "!hidden")
+		alice.expect(1, "GET live?discover=true", 200, "open", "!hidden")
+		admin.kafka(kgo.ClientID("backoffice")).ProduceSync(c.Context(), &kgo.Record{Topic: "open"})
+		alice.expect(1, "GET live?topic=hidden&topic=open", 200, "!hidden", "!backoffice")
+		admin.expect(1, "GET live?topic=open", 200, "backoffice")
+		for _, line := range []string{
+			"GET topic?topic=hidden", "GET record?topic=open&partition=0", "GET record?topic=open&partition=1",
+			"GET records/export?topic=open", "POST topic?topic=new", "DELETE topic?topic=open", "DELETE records?topic=open",
+			"POST record?topic=open", "GET configs?kind=topic&name=open", "GET clients", "GET cluster", "GET acls",
+			"GET users", "GET quotas", fmt.Sprintf("POST "+grant, "READ"),
+		} {
+			alice.expect(1, line, 403)
+		}
+		admin.expect(1, fmt.Sprintf("POST "+grant, "READ"), 200)
+		alice.expect(1, "GET records/export?topic=open", 200, `"partition":0`, `"partition":1`)
+		admin.expect(1, fmt.Sprintf("DELETE "+grant, "READ"), 200)
+		admin.expect(1, "GET acls", 200, "DESCRIBE", "!READ")
+	})
+}
+
+func TestRelayRefusals(t *testing.T) {
+	withCluster(t, secured, func(c cluster) {
+		for _, test := range []struct {
+			peer    string
+			kind    relay.Kind
+			request kmsg.Request
+			want    error
+		}{
+			{"admin", relay.KafkaRequest, new(kmsg.MetadataRequest), nil},
+			{"admin", relay.KafkaRequest, &kmsg.CreateDelegationTokenRequest{Version: 1}, kerr.InvalidRequest},
+			{"alice", relay.KafkaRequest, new(kmsg.MetadataRequest), kerr.ClusterAuthorizationFailed},
+			{"alice", relay.ReportQuery, new(kmsg.MetadataRequest), kerr.ClusterAuthorizationFailed},
+		} {
+			var pool relay.Pool
+			link, err := pool.Link(c.Context(), 1, c.as(test.peer).logIn)
+			if err == nil {
+				_, err = link.Send(c.Context(), relay.User{Name: "admin"}, test.kind, encode(test.request)[frame.LengthBytes:])
+			}
+			if pool.Close(); err != test.want {
+				c.Errorf("%s sending %T: got %v, want %v", test.peer, test.request, err, test.want)
+			}
+		}
+	})
+}
+
+func encode(r kmsg.Request) []byte { return kmsg.NewRequestFormatter().AppendRequest(nil, r, 0) }
+
+func (c cluster) logIn(ctx context.Context) (net.Conn, error) {
+	conn, err := c.network.DialContext(ctx, "tcp", c.nodes[1].Address())
+	if err != nil {
+		return nil, err
+	}
+	conn.Write(encode(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}))
+	conn.Write(encode(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + c.user + "\x00secret")}))
+	settle()
+	_, err = conn.Read(make([]byte, 1024))
+	return conn, err
+}

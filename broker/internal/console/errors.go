@@ -1,0 +1,78 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/httpapi"
+	"sluice/internal/queue"
+)
+
+// statusOfError lists the Kafka errors that withStatus does not classify by rule.
+var statusOfError = map[int16]int{
+	kerr.UnknownTopicOrPartition.Code: http.StatusNotFound,
+	kerr.GroupIDNotFound.Code:         http.StatusNotFound,
+	kerr.ResourceNotFound.Code:        http.StatusNotFound,
+	kerr.TopicAlreadyExists.Code:      http.StatusConflict,
+	kerr.NonEmptyGroup.Code:           http.StatusConflict,
+	kerr.UnknownServerError.Code:      http.StatusInternalServerError,
+}
+
+// withStatus gives a Kafka error the matching HTTP status.
+func withStatus(err error) error {
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):
+		return errors.New("a broker did not respond")
+	case errors.Is(err, queue.ErrNotFound):
+		return httpapi.Errorf(http.StatusNotFound, "%w", err)
+	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters):
+		return httpapi.Errorf(http.StatusConflict, "%w", err)
+	case !ok:
+		return err
+	case statusOfError[kafka.Code] != 0:
+		return httpapi.Errorf(statusOfError[kafka.Code], "%w", err)
+	case strings.HasSuffix(kafka.Message, "_AUTHORIZATION_FAILED"):
+		return httpapi.Errorf(http.StatusForbidden, "%w", err)
+	case kafka.Retriable:
+		return err
+	}
+	return badRequest("%w", err)
+}
+
+func badRequest(format string, args ...any) error {
+	return httpapi.Errorf(http.StatusBadRequest, format, args...)
+}
+
+// explain replaces the generic description of a Kafka error with a specific message, if there is one.
+func explain(err error, message string) error {
+	kafka, ok := errors.AsType[*kerr.Error](err)
+	if !ok || message == "" {
+		return err
+	}
+	specific := *kafka
+	specific.Description = message
+	return &specific
+}
+
+func explainf(err error, format string, args ...any) error {
+	return explain(err, fmt.Sprintf(format, args...))
+}
+
+// errorOf returns the error of a response, or nil for code 0.
+func errorOf(code int16, message *string) error {
+	return explain(kerr.ErrorForCode(code), textOf(message))
+}
+
+func textOf(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

@@ -1,0 +1,81 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/console/scan"
+	"sluice/protocol/compress"
+)
+
+const (
+	// A fetch asks for fetchBytesPerOffset for each offset that it needs, up to maxFetchOffsets.
+	fetchBytesPerOffset = 1 << 10
+	maxFetchOffsets     = 1 << 10
+	// maxDecompressedBytes bounds the records of one fetch, and so the largest readable batch.
+	maxDecompressedBytes = 64 << 20
+)
+
+// decompressor fails once the batches of a response exceed its budget.
+type decompressor struct{ budget int }
+
+func (d *decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if codec == kgo.CodecNone {
+		return src, nil
+	}
+	out, err := compress.Decompress(nil, compress.Codec(codec), src, d.budget)
+	d.budget -= len(out)
+	return out, err
+}
+
+// fetcher reads a topic from its leaders. With committed, it omits aborted transactions.
+func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch {
+	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
+		if err := checkPartition(t, &r.Partition); err != nil {
+			return nil, 0, err
+		}
+		leader := t.Partitions[r.Partition].Leader
+		if leader < 0 {
+			return nil, 0, explainf(kerr.LeaderNotAvailable, "Partition %d has no leader.", r.Partition)
+		}
+		wanted := kmsg.NewFetchRequestTopicPartition()
+		wanted.Partition, wanted.FetchOffset = r.Partition, r.Start
+		wanted.PartitionMaxBytes = int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset
+		request := kmsg.NewPtrFetchRequest()
+		request.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+		options := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: r.Partition, Offset: r.Start}
+		if committed {
+			request.IsolationLevel, options.IsolationLevel = 1, kgo.ReadCommitted()
+		}
+		response, err := request.RequestWith(ctx, c.client.Broker(int(leader)))
+		if err != nil {
+			return nil, 0, err
+		}
+		if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+			return nil, 0, cmp.Or(kerr.ErrorForCode(response.ErrorCode), fmt.Errorf("broker %d throttled the fetch", leader))
+		}
+		fetched := &response.Topics[0].Partitions[0]
+		if fetched.ErrorCode == kerr.OffsetOutOfRange.Code { // retention overtook the scan
+			starts, err := c.admin.ListStartOffsets(ctx, *t.Topic)
+			return nil, max(r.Start, starts[*t.Topic][r.Partition].Offset), err
+		}
+		decoded, next := kgo.ProcessFetchPartition(options, fetched, &decompressor{maxDecompressedBytes}, nil)
+		if next > r.Start { // the next fetch retries a batch that did not fit
+			return decoded.Records, next, nil
+		}
+		return nil, next, decoded.Err
+	}
+}
+
+// checkPartition accepts nil, which stands for any or all partitions.
+func checkPartition(t kmsg.MetadataResponseTopic, partition *int32) error {
+	if partition != nil && (*partition < 0 || int(*partition) >= len(t.Partitions)) {
+		return explainf(kerr.UnknownTopicOrPartition, "Topic %s has no partition %d.", *t.Topic, *partition)
+	}
+	return nil
+}

@@ -1,0 +1,126 @@
+package console
+
+import (
+	"fmt"
+	"time"
+
+	"sluice/internal/queue"
+)
+
+type queueName struct {
+	Queue string `query:"queue" json:"-"`
+}
+
+type queueStatus struct {
+	Name            string   `json:"name"`
+	Topics          []string `json:"topics"`
+	DeadLetterTopic string   `json:"dead_letter_topic"`
+	Consumers       int      `json:"consumers"`
+	Ready           int64    `json:"ready,string" doc:"Includes records that the broker has not looked at yet."`
+	InFlight        int64    `json:"in_flight,string"`
+	Delayed         int64    `json:"delayed,string"`
+	Blocked         int64    `json:"blocked,string"`
+	Dead            int64    `json:"dead,string"`
+	OldestAgeMs     int64    `json:"oldest_age_ms"`
+	Problems        []string `json:"problems"`
+}
+
+func newQueueStatus(d queue.Description) queueStatus {
+	s := queueStatus{
+		Name: d.Name, Topics: d.Topics, DeadLetterTopic: d.DeadLetterTopic, Consumers: d.Consumers,
+		Ready: d.Ready + d.Unscanned, InFlight: d.InFlight, Delayed: d.Delayed, Blocked: d.Blocked,
+		Dead: d.Dead, OldestAgeMs: d.OldestAgeMs,
+	}
+	if d.Error != "" {
+		s.Problems = append(s.Problems, d.Error)
+	}
+	for _, p := range d.Partitions {
+		if p.Problem != "" {
+			s.Problems = append(s.Problems, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, p.Problem))
+		}
+	}
+	return s
+}
+
+func (c *call) queues() *queue.Client { return queue.NewClient(c.client) }
+
+func (c *call) listQueues(empty) (statuses []queueStatus, err error) {
+	described, err := c.queues().List(c)
+	for _, d := range described {
+		statuses = append(statuses, newQueueStatus(d))
+	}
+	return statuses, err
+}
+
+func (c *call) describeQueue(q queueName) (queueStatus, error) {
+	d, err := c.queues().Describe(c, q.Queue)
+	return newQueueStatus(d), err
+}
+
+type queueCreation struct {
+	queueName
+	Topic         string `json:"topic,omitempty"`
+	FIFO          bool   `json:"fifo,omitempty"`
+	MaxDeliveries int    `json:"max_deliveries,omitempty"`
+	DelayMs       uint32 `json:"delay_ms,omitempty"`
+	BackoffMs     uint32 `json:"backoff_ms,omitempty"`
+}
+
+func (c *call) createQueue(q queueCreation) (empty, error) {
+	_, err := c.queues().Create(c, queue.Spec{
+		Name: q.Queue, Topic: q.Topic, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
+		Delay: time.Duration(q.DelayMs) * time.Millisecond, Backoff: time.Duration(q.BackoffMs) * time.Millisecond,
+	})
+	return empty{}, err
+}
+
+func (c *call) deleteQueue(q queueName) (empty, error) {
+	_, err := c.queues().Delete(c, q.Queue)
+	return empty{}, err
+}
+
+type queueSide struct {
+	queueName
+	Dead bool `query:"dead" json:"-" doc:"The dead letters instead of the pending records."`
+}
+
+type queuedRecord struct {
+	kafkaRecord
+	Topic      string `json:"topic"`
+	State      string `json:"state"`
+	Deliveries int    `json:"deliveries"`
+	DueMs      int64  `json:"due_ms"`
+}
+
+func (c *call) peekQueue(q queueSide) (records []queuedRecord, err error) {
+	peek := c.queues().Peek
+	if q.Dead {
+		peek = c.queues().PeekDead
+	}
+	messages, err := peek(c, q.Queue, pageRecords)
+	for _, m := range messages {
+		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, max(0, m.Due.UnixMilli())})
+	}
+	return records, err
+}
+
+func (c *call) purgeQueue(q queueSide) (empty, error) {
+	purge := c.queues().Purge
+	if q.Dead {
+		purge = c.queues().PurgeDead
+	}
+	_, err := purge(c, q.Queue)
+	return empty{}, err
+}
+
+type redrive struct {
+	queueName
+	Max int64 `json:"max"`
+}
+
+func (c *call) redrive(q redrive) (queue.Progress, error) {
+	if q.Max < 1 {
+		return queue.Progress{}, badRequest("max must be at least 1")
+	}
+	return c.queues().Redrive(c, q.Queue, queue.RedriveOptions{Max: q.Max})
+}

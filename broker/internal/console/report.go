@@ -1,0 +1,117 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"sluice/broker/internal/console/activity"
+	"sluice/broker/internal/console/relay"
+	"sluice/broker/server"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+// reportQuery selects the parts of a report. Brokers of different releases exchange queries and
+// reports, so their fields may be added to but not changed.
+type reportQuery struct {
+	Topics    []string `json:"topics,omitempty"`
+	AllTopics bool     `json:"all_topics,omitempty"`
+	Activity  bool     `json:"activity,omitempty"`
+	Clients   bool     `json:"clients,omitempty"`
+}
+
+// report is one broker's state, not yet filtered by the user's permissions.
+type report struct {
+	Logs      map[string]map[int32]logState `json:"logs,omitempty"` // by topic and partition
+	Flows     []activity.Flow               `json:"flows,omitempty"`
+	Throttles []activity.Throttle           `json:"throttles,omitempty"`
+	Clients   []client                      `json:"clients,omitempty"`
+}
+
+type logState struct {
+	Start         int64 `json:"start,omitempty"`
+	HighWatermark int64 `json:"high,omitempty"`
+	End           int64 `json:"end,omitempty"`
+	Bytes         int64 `json:"bytes,omitempty"`
+}
+
+// Reporter responds to the consoles' queries on one broker.
+type Reporter struct {
+	Image       func() *metadata.Image
+	Replicas    *replica.Set
+	Activity    *activity.Monitor
+	Connections func() []server.ConnInfo
+}
+
+// Report takes the data of a relay.ReportQuery and returns that of the response.
+func (r Reporter) Report(query []byte) ([]byte, error) {
+	var q reportQuery
+	if err := json.Unmarshal(query, &q); err != nil {
+		return nil, err
+	}
+	out, image := report{Logs: map[string]map[int32]logState{}}, r.Image()
+	if q.AllTopics {
+		for t := range image.Topics() {
+			out.Logs[t.Name] = r.logs(t)
+		}
+	}
+	for _, name := range q.Topics {
+		if t, ok := image.Topic(name); ok && out.Logs[name] == nil {
+			out.Logs[name] = r.logs(t)
+		}
+	}
+	if q.Activity {
+		out.Flows, out.Throttles = r.Activity.Read()
+		out.Flows = slices.DeleteFunc(out.Flows, func(f activity.Flow) bool { return len(q.Topics) > 0 && out.Logs[f.Topic] == nil })
+	}
+	if q.Clients {
+		out.Clients = clientsOf(r.Connections())
+	}
+	return json.Marshal(out)
+}
+
+func (r Reporter) logs(t *metadata.Topic) map[int32]logState {
+	logs := map[int32]logState{}
+	for i := range int32(len(t.Partitions)) {
+		if log, err := r.Replicas.Get(t.Name, i); err == nil {
+			logs[i] = logState{log.LogStartOffset(), log.HighWatermark(), log.LogEndOffset(), log.SizeBytes()}
+		}
+	}
+	return logs
+}
+
+// reports holds the report of each broker that responded.
+type reports map[int32]report
+
+func (c *call) reports(q reportQuery) (all reports, unreachable []int32) {
+	return askBrokers(c, func(ctx context.Context, broker int32) (r report, err error) {
+		query, err := json.Marshal(q)
+		if err != nil {
+			return r, err
+		}
+		link, err := c.node.Link(ctx, broker)
+		if err != nil {
+			return r, err
+		}
+		response, err := link.Send(ctx, c.user, relay.ReportQuery, query)
+		if err == nil {
+			err = json.Unmarshal(response, &r)
+		}
+		return r, err
+	})
+}
+
+// log returns the most advanced replica of a partition, which is the leader if that is reachable.
+func (all reports) log(topic string, partition int32) (best logState, known bool) {
+	for _, r := range all {
+		if log, ok := r.Logs[topic][partition]; ok {
+			known = true
+			best = logState{
+				max(best.Start, log.Start), max(best.HighWatermark, log.HighWatermark),
+				max(best.End, log.End), max(best.Bytes, log.Bytes),
+			}
+		}
+	}
+	return best, known
+}

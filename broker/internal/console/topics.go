@@ -1,0 +1,165 @@
+package console
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+type topicName struct {
+	Topic string `query:"topic" json:"-"`
+}
+
+type topicSummary struct {
+	Name              string `json:"name"`
+	Internal          bool   `json:"internal"`
+	PartitionCount    int    `json:"partition_count"`
+	ReplicationFactor int    `json:"replication_factor"`
+	UnderReplicated   int    `json:"under_replicated"`
+	Offline           int    `json:"offline"`
+	Records           int64  `json:"records,string" doc:"Retained offsets, including markers and compacted records."`
+	Bytes             int64  `json:"bytes" doc:"Of one replica of each partition."`
+}
+
+type topic struct {
+	topicSummary
+	Partitions []partition `json:"partitions"`
+}
+
+type partition struct {
+	Index         int32          `json:"index"`
+	Leader        int32          `json:"leader"`
+	LeaderEpoch   int32          `json:"leader_epoch"`
+	Start         int64          `json:"start,string"`
+	HighWatermark int64          `json:"high_watermark,string" doc:"-1 if no replica is reachable."`
+	Bytes         int64          `json:"bytes"`
+	Replicas      []replicaState `json:"replicas"`
+}
+
+type replicaState struct {
+	Broker int32 `json:"broker"`
+	InSync bool  `json:"in_sync"`
+	End    int64 `json:"end,string" doc:"The log end offset, or -1 if the broker is unreachable."`
+}
+
+type topicList struct {
+	Topics      []topicSummary `json:"topics"`
+	Unreachable []int32        `json:"unreachable"`
+}
+
+// metadata returns the named topics or, without names, all that the user may describe.
+func (c *call) metadata(names ...string) ([]kmsg.MetadataResponseTopic, error) {
+	var request kmsg.MetadataRequest
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(c, c.home)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(response.Topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(textOf(a.Topic), textOf(b.Topic)) })
+	for _, t := range response.Topics {
+		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	}
+	return response.Topics, nil
+}
+
+// topicMetadata fails unless the topic exists and the user may describe it.
+func (c *call) topicMetadata(name string) (t kmsg.MetadataResponseTopic, err error) {
+	topics, err := c.metadata(name)
+	if err != nil {
+		return t, err
+	}
+	if len(topics) != 1 || topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		return t, explainf(kerr.UnknownTopicOrPartition, "Topic %q does not exist.", name)
+	}
+	return topics[0], kerr.ErrorForCode(topics[0].ErrorCode)
+}
+
+func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
+	t := topic{topicSummary: topicSummary{Name: textOf(m.Topic), Internal: m.IsInternal, PartitionCount: len(m.Partitions)}}
+	for _, mp := range m.Partitions {
+		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
+		if log, known := all.log(t.Name, p.Index); known {
+			p.Start, p.HighWatermark, p.Bytes = log.Start, log.HighWatermark, log.Bytes
+			t.Records += max(0, log.HighWatermark-log.Start)
+			t.Bytes += log.Bytes
+		}
+		for _, broker := range mp.Replicas {
+			r := replicaState{Broker: broker, InSync: slices.Contains(mp.ISR, broker), End: -1}
+			if log, known := all[broker].Logs[t.Name][p.Index]; known {
+				r.End = log.End
+			}
+			p.Replicas = append(p.Replicas, r)
+		}
+		if mp.Leader < 0 {
+			t.Offline++
+		} else if len(mp.ISR) < len(mp.Replicas) {
+			t.UnderReplicated++
+		}
+		t.ReplicationFactor = max(t.ReplicationFactor, len(mp.Replicas))
+		t.Partitions = append(t.Partitions, p)
+	}
+	return t
+}
+
+func (c *call) listTopics(empty) (list topicList, err error) {
+	topics, err := c.metadata()
+	if err != nil {
+		return list, err
+	}
+	var all reports
+	all, list.Unreachable = c.reports(reportQuery{AllTopics: true})
+	for _, t := range topics {
+		list.Topics = append(list.Topics, newTopic(t, all).topicSummary)
+	}
+	return list, nil
+}
+
+func (c *call) describeTopic(q topicName) (topic, error) {
+	t, err := c.topicMetadata(q.Topic)
+	if err != nil {
+		return topic{}, err
+	}
+	all, _ := c.reports(reportQuery{Topics: []string{q.Topic}})
+	return newTopic(t, all), nil
+}
+
+type topicCreation struct {
+	topicName
+	Partitions        *int32             `json:"partitions,omitempty"`
+	ReplicationFactor *int16             `json:"replication_factor,omitempty"`
+	Configs           map[string]*string `json:"configs,omitempty"`
+}
+
+func (c *call) createTopic(q topicCreation) (empty, error) {
+	partitions, replicas := *cmp.Or(q.Partitions, new(int32(-1))), *cmp.Or(q.ReplicationFactor, new(int16(-1)))
+	created, err := c.admin.CreateTopic(c, partitions, replicas, q.Configs, q.Topic)
+	return empty{}, explain(err, created.ErrMessage)
+}
+
+func (c *call) deleteTopic(q topicName) (empty, error) {
+	deleted, err := c.admin.DeleteTopic(c, q.Topic)
+	return empty{}, explain(err, deleted.ErrMessage)
+}
+
+type partitionCount struct {
+	topicName
+	Count int32 `json:"count" doc:"The new total."`
+}
+
+func (c *call) growTopic(q partitionCount) (empty, error) {
+	results, err := c.admin.UpdatePartitions(c, int(q.Count), q.Topic)
+	return empty{}, cmp.Or(err, explain(results[q.Topic].Err, results[q.Topic].ErrMessage))
+}
+
+func (c *call) deleteRecords(q topicName) (empty, error) {
+	ends, err := c.admin.ListEndOffsets(c, q.Topic)
+	if err = cmp.Or(err, ends.Error()); err != nil {
+		return empty{}, err
+	}
+	results, err := c.admin.DeleteRecords(c, ends.Offsets())
+	return empty{}, cmp.Or(err, results.Error())
+}

@@ -1,0 +1,41 @@
+// Formats values for display. 64-bit integers arrive as strings and never become a Number here.
+
+const integers = new Intl.NumberFormat('en')
+const compacts = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 })
+
+/** A negative value is unknown. @param {string | number | bigint} n */
+export const integer = (n) => BigInt(n) < 0n ? '–' : integers.format(BigInt(n))
+
+/** @param {number} n */
+export const compact = (n) => compacts.format(n)
+
+/** @param {number} n @param {string} noun */
+export const plural = (n, noun) => `${integer(n)} ${noun}${n === 1 ? '' : 's'}`
+
+/** @template T @param {T[]} items @param {(item: T) => string | number | bigint} value */
+export const sum = (items, value) => items.reduce((total, item) => total + BigInt(value(item)), 0n)
+
+/** @param {number} n */
+export function bytes(n) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, n)) / 10))
+  return `${Number((n / 1024 ** power).toFixed(1))} ${units[power]}`
+}
+
+/** @param {number} ms */
+export function duration(ms) {
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 })
+  const [unit, size] = units.find(([, size]) => ms >= size) ?? ['ms', 1]
+  return `${Number((Math.max(0, ms) / size).toFixed(1))} ${unit}`
+}
+
+/** Local time, as 2026-01-31 14:05:09.123. @param {string | number} ms */
+export function timestamp(ms) {
+  const local = new Date(Number(ms) - new Date(Number(ms)).getTimezoneOffset() * 60_000)
+  if (Number(ms) < 0) return '–'
+  return Number.isNaN(local.getTime()) ? String(ms) : local.toISOString().replace('T', ' ').slice(0, -1)
+}
+
+/** As "orders 0, 1 · payments 2". @param {{ topic: string, partition: number }[]} list */
+export const partitions = (list) => [...Map.groupBy(list, (p) => p.topic)]
+  .map(([topic, group]) => `${topic} ${group.map((p) => p.partition).join(', ')}`).join(' · ') || '–'

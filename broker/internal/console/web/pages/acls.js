@@ -1,0 +1,60 @@
+// ACLs. Each is created or deleted on its own, so running clients keep the others.
+
+import { api } from '../lib/api.js'
+import { h } from '../lib/dom.js'
+import { ask, dangerButton } from '../ui/dialog.js'
+import { actions, list } from '../ui/table.js'
+import { addButton, badge, emptyState, pageHeader } from '../ui/widgets.js'
+
+/** @import { Page } from '../lib/page.js' */
+
+/** @type {Record<string, string[]>} */
+const OPERATIONS = {
+  TOPIC: ['READ', 'WRITE', 'CREATE', 'DELETE', 'ALTER', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'],
+  GROUP: ['READ', 'DELETE', 'DESCRIBE', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS'],
+  CLUSTER: ['DESCRIBE', 'CREATE', 'ALTER', 'CLUSTER_ACTION', 'DESCRIBE_CONFIGS', 'ALTER_CONFIGS', 'IDEMPOTENT_WRITE'],
+  TRANSACTIONAL_ID: ['WRITE', 'DESCRIBE'],
+  DELEGATION_TOKEN: ['DESCRIBE'],
+  USER: ['CREATE_TOKENS', 'DESCRIBE_TOKENS'],
+}
+
+/** @param {Page} page */
+export default (page) => page.show({
+  load: () => api('GET /console/acls'),
+  header: (loaded) => pageHeader('ACLs', 'What each principal may do. DENY wins over ALLOW.',
+    loaded?.enabled && page.writable && addButton('Create ACL', () => create(page))),
+  body: ({ enabled, acls }) => list(page, acls, {
+    noun: 'ACLs',
+    empty: enabled
+      ? emptyState('shield', 'No ACLs yet', 'Only super users have access, unless allow.everyone.if.no.acl.found is set.')
+      : emptyState('shield', 'ACLs are off', ['Every client may do everything. To enforce ACLs, set ', h('code', {}, 'authorizer.class.name'), '.']),
+    columns: [
+      { label: 'Principal', value: (a) => a.principal },
+      { label: 'Permission', value: (a) => a.permission, cell: (a) => badge(a.permission === 'ALLOW' ? 'good' : 'bad', a.permission) },
+      { label: 'Operation', value: (a) => a.operation },
+      { label: 'Type', value: (a) => a.resource_type },
+      { label: 'Resource', value: (a) => a.resource, classes: 'mono' },
+      { label: 'Pattern', value: (a) => a.pattern },
+      { label: 'Host', value: (a) => a.host },
+      actions((a) => dangerButton(page, 'Delete', 'Delete this ACL?',
+        `${a.permission} ${a.operation} on ${a.resource_type} ${a.resource} for ${a.principal}.`,
+        () => api('DELETE /console/acl', { body: a }))),
+    ],
+  }),
+})
+
+/** @param {Page} page */
+const create = (page) => ask(page, {
+  title: 'Create an ACL',
+  verb: 'Create',
+  fields: ({ resource_type = 'TOPIC' }) => [
+    { name: 'principal', label: 'Principal', placeholder: 'User:alice', required: true, half: true },
+    { name: 'host', label: 'Host', value: '*', required: true, half: true },
+    { name: 'resource_type', label: 'Resource type', options: Object.keys(OPERATIONS) },
+    resource_type !== 'CLUSTER' && { name: 'resource', label: 'Name', placeholder: '* for all', required: true, half: true },
+    resource_type !== 'CLUSTER' && { name: 'pattern', label: 'Pattern', options: ['LITERAL', 'PREFIXED'], half: true },
+    { name: 'permission', label: 'Permission', options: ['ALLOW', 'DENY'], half: true },
+    { name: 'operation', label: 'Operation', options: [...OPERATIONS[resource_type], 'ALL'], half: true },
+  ],
+  submit: (values) => api('POST /console/acl', { body: { resource: 'kafka-cluster', pattern: 'LITERAL', ...values } }),
+})

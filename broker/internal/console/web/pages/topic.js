@@ -1,0 +1,88 @@
+// One topic: its records, partitions, groups and configs.
+
+import { api } from '../lib/api.js'
+import { bytes, integer } from '../lib/format.js'
+import { recordBrowser } from '../records/browser.js'
+import { produce } from '../records/produce.js'
+import { configList } from '../ui/configs.js'
+import { ask, dangerButton } from '../ui/dialog.js'
+import { actions, list, numeric } from '../ui/table.js'
+import { addButton, backLink, badge, button, offsetLink, pageHeader, row, stats, tabs } from '../ui/widgets.js'
+import { groupList } from './groups.js'
+import { health } from './topics.js'
+
+/** @import { Page } from '../lib/page.js' */
+/** @import { Partition, Topic } from '../types.js' */
+
+/** @param {Page} page */
+export default function (page) {
+  const { name = '', tab = 'records' } = page.params
+  const query = { topic: name }
+  const resource = /** @type {const} */ ({ kind: 'topic', name })
+  const records = tab === 'records' ? recordBrowser(page, name) : undefined
+  return page.show({
+    load: () => Promise.all([
+      api('GET /console/topic', { query }),
+      tab === 'groups' && api('GET /console/groups'),
+      tab === 'configs' && api('GET /console/configs', { query: resource }),
+    ]),
+    header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded && page.writable && [
+      dangerButton(page, 'Delete records', `Delete all records of ${name}?`, 'The topic stays. This cannot be undone.',
+        () => api('DELETE /console/records', { query }).then(() => records?.refresh())),
+      dangerButton(page, 'Delete topic', `Delete ${name}?`, 'Its records are deleted too. This cannot be undone.',
+        () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics'))),
+      addButton('Produce', () => produce(page, name, () => records?.refresh())),
+    ]),
+    body: ([topic, groups, configs]) => [
+      stats({
+        Records: integer(topic.records),
+        Size: bytes(topic.bytes),
+        Partitions: topic.partition_count,
+        Replicas: topic.replication_factor,
+        Health: health(topic),
+      }),
+      tabs(page, { records: 'Records', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }),
+      records?.render(topic),
+      tab === 'partitions' && partitionList(page, topic),
+      groups && groupList(page, groups.groups.flatMap((g) =>
+        g.topics.filter((t) => t.topic === name).map((t) => ({ ...g, lag: t.lag })))),
+      configs && configList(page, resource, configs),
+    ],
+  })
+}
+
+/** @param {Page} page @param {Topic} topic */
+const partitionList = (page, topic) => list(page, topic.partitions, {
+  noun: 'partitions',
+  tools: page.writable && button('Add partitions', () => grow(page, topic)),
+  columns: [
+    { label: 'Partition', value: (p) => p.index },
+    { label: 'Leader', value: (p) => p.leader, cell: (p) => p.leader < 0 ? badge('bad', 'none') : `Broker ${p.leader}` },
+    {
+      label: 'Replicas',
+      cell: (p) => row(p.replicas.map((r) => r.in_sync ? badge('good', r.broker) : badge('warn', `${r.broker} out of sync`))),
+    },
+    numeric('Leader epoch', (p) => p.leader_epoch),
+    { label: 'Start offset', classes: 'number', cell: (p) => offsetLink(topic.name, p.index, p.start) },
+    numeric('High watermark', (p) => p.high_watermark),
+    numeric('Size', (p) => p.bytes, bytes),
+    actions((p) => page.settings.controls && p.replicas.length > 1 && button('Move leader', () => moveLeader(page, topic, p))),
+  ],
+})
+
+/** @param {Page} page @param {Topic} topic */
+const grow = (page, { name, partition_count }) => ask(page, {
+  title: `Add partitions to ${name}`,
+  text: 'Keys will map to other partitions, and the count cannot be lowered again.',
+  verb: 'Add',
+  fields: () => [{ name: 'count', label: 'New total', type: 'number', value: String(partition_count + 1), required: true }],
+  submit: ({ count }) => api('PUT /console/topic/partitions', { query: { topic: name }, body: { count: Number(count) } }),
+})
+
+/** @param {Page} page @param {Topic} topic @param {Partition} partition */
+const moveLeader = (page, { name }, { index, leader, replicas }) => ask(page, {
+  title: `Move the leader of partition ${index}`,
+  verb: 'Move',
+  fields: () => [{ name: 'node', label: 'To broker', options: replicas.filter((r) => r.broker !== leader).map((r) => String(r.broker)) }],
+  submit: ({ node }) => api('POST /leader', { body: { topic: name, partition: index, node: Number(node) } }),
+})

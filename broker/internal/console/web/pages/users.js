@@ -1,0 +1,46 @@
+// SCRAM users.
+
+import { api } from '../lib/api.js'
+import { ask, dangerButton } from '../ui/dialog.js'
+import { actions, list, numeric } from '../ui/table.js'
+import { addButton, button, emptyState, pageHeader } from '../ui/widgets.js'
+
+/** @import { Page } from '../lib/page.js' */
+
+/** @param {Page} page */
+export default (page) => page.show({
+  header: () => pageHeader('Users', 'SCRAM credentials stored in the cluster.',
+    page.writable && addButton('Create user', () => setPassword(page))),
+  load: () => api('GET /console/users'),
+  body: (credentials) => list(page, credentials, {
+    noun: 'users',
+    empty: emptyState('user', 'No SCRAM users', 'Users of PLAIN, OAuth and client certificates are defined elsewhere and not listed.'),
+    columns: [
+      { label: 'User', value: (c) => c.user },
+      { label: 'Mechanism', value: (c) => c.mechanism },
+      numeric('Iterations', (c) => c.iterations),
+      actions(({ user, mechanism }) => page.writable && [
+        button('Change password', () => setPassword(page, { user, mechanism })),
+        dangerButton(page, 'Delete', `Delete ${user}?`, `The user can no longer log in with ${mechanism}.`,
+          () => api('DELETE /console/user', { body: { user, mechanism } })),
+      ]),
+    ],
+  }),
+})
+
+/** @param {Page} page @param {{ user: string, mechanism: string }} [existing] */
+const setPassword = (page, existing) => ask(page, {
+  title: existing ? `Change the password of ${existing.user}` : 'Create a user',
+  verb: 'Save',
+  fields: () => [
+    !existing && { name: 'user', label: 'Name', required: true, half: true },
+    !existing && { name: 'mechanism', label: 'Mechanism', options: ['SCRAM-SHA-256', 'SCRAM-SHA-512'], half: true },
+    { name: 'password', label: 'Password', type: 'password', autocomplete: 'new-password', required: true },
+  ],
+  async submit(values) {
+    const others = existing ? [] : await api('GET /console/users')
+    if (others.some((c) => c.user === values.user && c.mechanism === values.mechanism)) throw new Error('This user already exists.')
+    await api('PUT /console/user', { body: { ...existing, ...values } })
+    return 'Saved.'
+  },
+})

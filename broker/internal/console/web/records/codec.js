@@ -1,0 +1,74 @@
+// Converts between a record's bytes and text. JSON is re-indented token by token and never
+// re-serialized, so numbers keep every digit.
+
+/** Deeper levels of JSON are not indented further, which keeps the output linear in the input. */
+const MAX_INDENT = 32
+
+/** @param {string} base64 */
+export const fromBase64 = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0))
+
+/** @param {Uint8Array} bytes */
+export const toBase64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''))
+
+/** @param {Uint8Array} bytes */
+export const toHex = (bytes) => Array.from(bytes, (b) => b.toString(16).padStart(2, '0')).join(' ')
+
+/** @param {string} text */
+export function fromHex(text) {
+  const digits = text.replace(/\s/g, '')
+  if (digits.length % 2 !== 0 || /[^\da-f]/i.test(digits)) throw new Error('Hex needs pairs of the digits 0–9 and a–f.')
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16))
+}
+
+/**
+ * Returns undefined unless the bytes are printable UTF-8.
+ * @param {Uint8Array} bytes
+ * @param {boolean} [truncated] the bytes may end inside a character
+ */
+export function toText(bytes, truncated = false) {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: truncated })
+    return /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
+  } catch {
+    return undefined
+  }
+}
+
+/** @param {Uint8Array} bytes */
+export function hexDump(bytes) {
+  const lines = []
+  for (let at = 0; at < bytes.length; at += 16) {
+    const line = bytes.subarray(at, at + 16)
+    const ascii = String.fromCharCode(...line).replace(/[^ -~]/g, '.')
+    lines.push(`${at.toString(16).padStart(8, '0')}  ${toHex(line).padEnd(47)}  ${ascii}`)
+  }
+  return lines.join('\n')
+}
+
+/** Reports whether text is a JSON object or array. @param {string} text */
+export function isJSON(text) {
+  try {
+    return JSON.parse(text) instanceof Object
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Splits valid JSON into tokens whose texts add up to the indented document.
+ * @param {string} json
+ * @returns {{ text: string, kind?: 'key' | 'string' | 'literal' }[]}
+ */
+export function indentJSON(json) {
+  let depth = 0
+  const newline = (/** @type {number} */ level) => `\n${'  '.repeat(Math.min(level, MAX_INDENT))}`
+  const tokens = json.match(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g) ?? []
+  return tokens.map((text, i) => {
+    if (text === '{' || text === '[') return { text: text + newline(++depth) }
+    if (text === '}' || text === ']') return { text: newline(--depth) + text }
+    if (text === ',') return { text: text + newline(depth) }
+    if (text === ':') return { text: ': ' }
+    if (text[0] === '"') return { text, kind: tokens[i + 1] === ':' ? 'key' : 'string' }
+    return { text, kind: 'literal' }
+  })
+}

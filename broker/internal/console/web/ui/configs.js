@@ -1,0 +1,59 @@
+// The config editor of topics, brokers and groups.
+
+import { api } from '../lib/api.js'
+import { h } from '../lib/dom.js'
+import { bytes, duration } from '../lib/format.js'
+import { ask, dangerButton } from './dialog.js'
+import { actions, list, paramToggle } from './table.js'
+import { badge, button, emptyState, muted } from './widgets.js'
+
+/** @import { Config } from '../types.js' */
+/** @typedef {{ kind: 'topic' | 'broker' | 'group', name: string }} Resource */
+
+/** @param {import('../lib/page.js').Page} page @param {Resource} resource @param {Config[]} configs */
+export function configList(page, resource, configs) {
+  /** @param {string} key @param {string | null} value */
+  const alter = (key, value) => api('PUT /console/configs', { query: resource, body: { key, value } })
+  /** @param {Config} c */
+  const edit = (c) => ask(page, {
+    title: c.key,
+    text: c.doc,
+    verb: 'Save',
+    fields: () => [{ name: 'value', label: 'Value', value: c.value ?? '', type: c.sensitive ? 'password' : 'text' }],
+    submit: ({ value }) => alter(c.key, value),
+  })
+  const add = () => ask(page, {
+    title: 'Set a config',
+    verb: 'Save',
+    fields: () => [{ name: 'key', label: 'Key', required: true }, { name: 'value', label: 'Value' }],
+    submit: ({ key, value }) => alter(key, value),
+  })
+  return list(page, configs.filter((c) => !page.params.changed || !c.default), {
+    noun: 'configs',
+    tools: [paramToggle(page, 'changed', 'Hide defaults'), page.writable && button('Set config', add)],
+    empty: emptyState('search', 'Only defaults', 'No config differs from its default.'),
+    columns: [
+      { label: 'Key', value: (c) => c.key, cell: (c) => h('code', { title: c.doc }, c.key) },
+      { label: 'Value', value: (c) => c.value ?? '', cell: valueCell, classes: 'wrap' },
+      { label: 'Source', value: source, cell: (c) => c.overridden ? badge('info', source(c)) : muted(source(c)) },
+      actions((c) => page.writable && !c.read_only && [
+        c.overridden && dangerButton(page, 'Reset', `Reset ${c.key}?`, 'The inherited value applies at once.', () => alter(c.key, null)),
+        button('Edit', () => edit(c)),
+      ]),
+    ],
+  })
+}
+
+/** @param {Config} c */
+function source(c) {
+  if (c.overridden) return 'override'
+  return c.default ? 'default' : 'broker setting'
+}
+
+/** @param {Config} config */
+function valueCell({ key, value, sensitive }) {
+  if (!value) return muted(sensitive ? 'hidden' : '–')
+  const n = Number(value)
+  const format = (key.endsWith('.ms') && duration) || (key.endsWith('.bytes') && bytes)
+  return [h('code', {}, value), format && n >= 1000 && Number.isSafeInteger(n) && muted(` · ${format(n)}`)]
+}

@@ -1,0 +1,50 @@
+// Form fields, and the parsing of what users type into them.
+
+import { h } from '../lib/dom.js'
+
+/**
+ * @typedef {object} Field
+ * @property {string} name
+ * @property {string} label
+ * @property {string} [value]
+ * @property {string} [type] of an input
+ * @property {string[] | Record<string, string>} [options] makes a select: values, or labels by value
+ * @property {number} [rows] makes a textarea
+ * @property {string} [placeholder]
+ * @property {string} [autocomplete]
+ * @property {boolean} [required]
+ * @property {boolean} [half] of a dialog's width
+ */
+/** @typedef {Record<string, string>} Values */
+
+/** @param {Field} field @param {string} [form] keeps IDs unique when two forms are open */
+export function field({ label, value, options, half, ...rest }, form = 'page') {
+  const attributes = { id: `${form}-${rest.name}`, autocomplete: 'off', spellcheck: 'false', ...rest }
+  let control
+  if (options) {
+    const pairs = Array.isArray(options) ? options.map((o) => [o, o || 'Any']) : Object.entries(options)
+    control = h('select', attributes, pairs.map(([v, text]) => h('option', { value: v, 'data-key': v, selected: v === value }, text)))
+  } else {
+    control = rest.rows ? h('textarea', attributes, value) : h('input', { ...attributes, value })
+  }
+  return h(half ? 'div.field.half' : 'div.field', { 'data-key': label }, h('label', { for: attributes.id }, label), control)
+}
+
+/** @param {HTMLFormElement} form @returns {Values} */
+export const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value)]))
+
+/** Returns a submit handler. @param {(values: Values) => unknown} handle */
+export const onSubmit = (handle) => (/** @type {Event} */ event) => {
+  event.preventDefault()
+  handle(valuesOf(/** @type {HTMLFormElement} */ (event.currentTarget)))
+}
+
+/** @param {string | undefined} text */
+export const optionalNumber = (text) => text ? Number(text) : undefined
+
+/** Parses lines of the form key=value. @param {string} text @returns {[string, string][]} */
+export const parsePairs = (text) => text.split('\n').filter((line) => line.trim()).map((line) => {
+  const at = line.indexOf('=')
+  if (at < 0) throw new Error(`Expected key=value, got “${line}”.`)
+  return [line.slice(0, at).trim(), line.slice(at + 1)]
+})

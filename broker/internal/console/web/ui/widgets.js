@@ -1,0 +1,89 @@
+// Small stateless elements that the pages share.
+
+import { queryString } from '../lib/api.js'
+import { h } from '../lib/dom.js'
+import { icon } from './icons.js'
+
+/** @import { Query } from '../lib/api.js' */
+/** @import { Content } from '../lib/dom.js' */
+/** @import { IconName } from './icons.js' */
+/** @typedef {'good' | 'warn' | 'bad' | 'info' | 'violet' | 'neutral'} Tone */
+
+/** @param {string} path @param {Query} [query] */
+export const href = (path, query = {}) => `#${path}${queryString(query)}`
+
+/** @param {'topic' | 'group' | 'queue'} kind @param {string} name */
+export const link = (kind, name) => h('a', { href: href(`/${kind}`, { name }), title: name }, name)
+
+/** @param {string} topic @param {number} partition @param {string} offset */
+export const offsetLink = (topic, partition, offset) => offset.startsWith('-')
+  ? '–'
+  : h('a', { href: href('/topic', { name: topic, partition, from: 'offset', at: offset }) }, offset)
+
+/** @param {Content[]} content */
+export const row = (...content) => h('div.row', {}, ...content)
+
+/** @param {Content[]} content */
+export const card = (...content) => h('div.card', {}, ...content)
+
+/** @param {Content[]} content */
+export const cardBar = (...content) => h('div.card-bar.row', {}, ...content)
+
+/** @param {string} text */
+export const muted = (text) => h('span.muted', {}, text)
+
+/** @param {Tone} tone @param {string | number} text */
+export const badge = (tone, text) => h(`span.badge.${tone}`, {}, text)
+
+/** @type {Map<string, Tone>} */
+const STATE_TONES = new Map([
+  ['Stable', 'good'], ['up', 'good'], ['ready', 'good'], ['Empty', 'neutral'], ['Ongoing', 'info'],
+  ['in-flight', 'info'], ['Dead', 'bad'], ['dead', 'bad'], ['fenced', 'bad'], ['unreachable', 'bad'],
+  ['stopped', 'bad'], ['isolated', 'bad'],
+])
+
+/** The state of a broker, group, transaction or queued record. @param {string} state */
+export const stateBadge = (state) => badge(STATE_TONES.get(state) ?? 'warn', state)
+
+/** @param {Content} label @param {() => unknown} onclick @param {string} [classes] such as "primary.small" */
+export const button = (label, onclick, classes = '') => h(`button.${classes}`, { type: 'button', onclick }, label)
+
+/** @param {string} label @param {() => unknown} onclick */
+export const addButton = (label, onclick) => button([icon('plus'), label], onclick, 'primary')
+
+/** @param {Content} label @param {boolean} pressed @param {() => unknown} onclick @param {string} [classes] */
+export const toggle = (label, pressed, onclick, classes = '') =>
+  h(`button.${classes}`, { type: 'button', 'aria-pressed': String(pressed), onclick }, label)
+
+/** @param {Tone} tone @param {string} text */
+export const notice = (tone, text) => h(`div.notice.${tone}`, { role: tone === 'bad' && 'alert' }, text)
+
+/** @param {number[]} brokers */
+export const unreachableNotice = (brokers) => brokers.length > 0 &&
+  notice('warn', `No response from broker ${brokers.join(', ')}. This page may be incomplete.`)
+
+/** @param {IconName} symbol @param {string} title @param {Content} hint */
+export const emptyState = (symbol, title, hint) =>
+  h('div.empty', {}, icon(symbol), h('h2', {}, title), h('p.muted', {}, hint))
+
+/** @param {string} title @param {Content} subtitle @param {Content[]} actions */
+export const pageHeader = (title, subtitle, ...actions) =>
+  h('div.page-header', {}, h('div', {}, h('h1', {}, title), h('div.muted', {}, subtitle)), row(...actions))
+
+/** @param {string} path @param {string} label */
+export const backLink = (path, label) => h('a', { href: href(path) }, `← ${label}`)
+
+/** @param {Record<string, Content>} values by label */
+export const stats = (values) => h('dl.card.stats', {},
+  Object.entries(values).map(([label, value]) => h('div', {}, h('dt', {}, label), h('dd', {}, value))))
+
+/**
+ * Links to the tabs of a resource's page. The first tab is the default.
+ * @param {import('../lib/page.js').Page} page
+ * @param {Record<string, string>} labels by the value of the tab parameter
+ */
+export const tabs = ({ path, params }, labels) => h('nav.tabs', { 'aria-label': 'Sections' },
+  Object.entries(labels).map(([tab, label], i) => h('a', {
+    href: href(path, { name: params.name, tab }),
+    'aria-current': (params.tab ? params.tab === tab : i === 0) && 'page',
+  }, label)))
