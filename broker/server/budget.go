@@ -32,7 +32,7 @@ type budget struct {
 	limit     atomic.Int64
 	ceiling   atomic.Int64 // for memory that cannot wait; see take
 	held      [lanes]atomic.Int64
-	contended atomic.Bool  // laneShared overflowed since shed last checked
+	contended atomic.Bool  // memory ran out since shed last checked
 	waiting   atomic.Int64 // waiters.Len()
 
 	mu       sync.Mutex

@@ -79,6 +79,16 @@ func TestBudget_OversizedFrameSkipsTheBacklog(t *testing.T) {
 	})
 }
 
+func TestShed_SparesASlowUploadWhileNobodyWaits(t *testing.T) {
+	onPipe(t, acknowledging, Limits{QueuedBytes: 8 << 20}, func(t *testing.T, s *Server, dial func() client) {
+		stall(dial, 1, 4<<20, 3_000_000)
+		time.Sleep(time.Minute) // fake time
+		if s.Connections() != 1 {
+			t.Error("the connection was closed")
+		}
+	})
+}
+
 // onListener is onPipe for a listener with its own settings.
 func onListener(t *testing.T, l ListenerConfig, limits Limits, f func(t *testing.T, s *Server, dial func() client)) {
 	synctest.Test(t, func(t *testing.T) {

@@ -39,8 +39,10 @@ func (u *upload) end() { u.budget.Store(nil) }
 // awaitMemory blocks until r has a reservation for its whole frame.
 func (c *Conn) awaitMemory(r *Request, length int) error {
 	c.upload.end()
-	c.server.startShedding(r.budget)
 	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.recentLength)
+	if r.budget.waiting.Load() > 0 {
+		c.server.startShedding(r.budget)
+	}
 	select {
 	case <-r.reserved.granted:
 		c.reader.activeAt = time.Now()

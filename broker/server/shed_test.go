@@ -15,7 +15,7 @@ func TestShed_SlowFramesGiveWay(t *testing.T) {
 		half := make([]byte, 300_000)
 		binary.BigEndian.PutUint32(half, 2<<20)
 		var slow []client
-		for range 2 {
+		for range 3 { // fills laneShared and laneFallback
 			c := dial()
 			go c.Write(half)
 			synctest.Wait()
@@ -37,7 +37,7 @@ func TestShed_SlowFramesGiveWay(t *testing.T) {
 			}
 		}()
 		start := time.Now()
-		body := string(make([]byte, 500_000))
+		body := string(make([]byte, 1_500_000))
 		go large.send(1, body)
 		large.expect(1, body)
 		if took := time.Since(start); took > 2*shedInterval {
@@ -118,7 +118,7 @@ func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 	})
 	onPipe(t, d, Limits{QueuedBytes: 17 << 20}, func(t *testing.T, s *Server, dial func() client) {
 		var slow []client
-		for range 2 {
+		for range 4 { // nearly the whole budget
 			c := dial()
 			c.send(1, "large")
 			synctest.Wait()
@@ -138,7 +138,7 @@ func TestShed_UnreadAnswersGiveWay(t *testing.T) {
 		}()
 		other := dial()
 		start := time.Now()
-		body := string(make([]byte, 500_000))
+		body := string(make([]byte, 1_500_000))
 		go other.send(1, body)
 		other.expect(1, body)
 		if took := time.Since(start); took > 2*shedInterval {
