@@ -112,7 +112,8 @@ func TestV34_GreedyClientsGetTheirQuota(t *testing.T) {
 				q, c := userQuota(kind, limit)
 				unmuted, total := make([]time.Duration, connections), 0.0
 				for ; c.now < duration; c.now = slices.Min(unmuted) {
-					ms, admitted := int32(0), true
+					var ms int32
+					admitted := true
 					if kind == Produce {
 						ms = q.Record(size)
 					} else {
