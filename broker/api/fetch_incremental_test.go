@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api"
+	"sluice/broker/internal/quota"
+	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -178,6 +181,53 @@ func TestIncrementalFetch_EvictionEndsTheWait(t *testing.T) {
 				t.Error("the evicted session's fetch waits, but no change can wake it")
 			}
 		})
+	})
+}
+
+func TestIncrementalFetch_ThrottledResponseLosesNothing(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 3)
+		w.apply(&logrecord.ClientQuotaRecord{Entity: []logrecord.QuotaEntity{{EntityType: "client-id"}}, QuotaKey: "consumer_byte_rate", Value: 10})
+		quotas, err := quota.New(w.broker.Quotas(), clock.System())
+		if err != nil {
+			t.Fatal(err)
+		}
+		quotas.Apply(w.image.Load().ClientQuotas())
+		w.handlers.Quotas = quotas
+		producer, consumer := w.dial(), w.openSession(-1, 3)
+		consumer.round(consumer.next(0), func() {})
+		for i := range int32(3) {
+			producer.appendTo(i)
+		}
+		emptied := 0
+		for range 20 {
+			if r := consumer.round(consumer.next(500), func() {}); r.ThrottleMillis > 0 && len(r.Topics) == 0 {
+				emptied++
+			}
+		}
+		if emptied == 0 || !slices.Equal(consumer.offsets, []int64{1, 1, 1}) {
+			t.Errorf("offsets %v after %d throttled responses", consumer.offsets, emptied)
+		}
+	})
+}
+
+// A throttled follower gets no records. No change of the replica announces the end of the throttle.
+func TestIncrementalFetch_ThrottledFollowerResumes(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.topics["t"] = map[string]string{"leader.replication.throttled.replicas": "*"}
+		w.createFollowed(2)
+		w.shrink(1)
+		follower := w.openSession(2, 2)
+		w.set.LeaderThrottle.Set(100, 2, 1000)
+		w.set.LeaderThrottle.Took(1000, nowMs())
+		w.dial().appendTo(0)
+		rounds := 0
+		for ; follower.offsets[0] == 0 && rounds < 100; rounds++ {
+			follower.round(follower.next(500), func() {})
+		}
+		if rounds < 2 || follower.offsets[0] != 1 {
+			t.Errorf("the follower is at offset %d after %d rounds", follower.offsets[0], rounds)
+		}
 	})
 }
 

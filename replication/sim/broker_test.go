@@ -198,7 +198,7 @@ func (b *broker) step() (nextMs int64) {
 	if !b.asking {
 		b.changeISRs()
 	}
-	if !b.assigning {
+	if !b.assigning && !b.measured { // polling scans every partition, and one directory needs no assignment
 		b.assignDirectories()
 	}
 	return nextMs

@@ -14,8 +14,8 @@ import (
 
 var brokersFlag = flag.String("brokers", "10", "cluster sizes of TestClusterSize, comma separated")
 
-// leadersPerBroker gives each broker 300 replicas.
-const leadersPerBroker = 100
+// leadersPerBroker keeps the topic of 100 brokers within the record limit of one CreateTopics.
+const leadersPerBroker = 90
 
 // controllerWork counts what the controllers served and committed.
 type controllerWork struct {
@@ -59,8 +59,8 @@ func TestClusterSize(t *testing.T) {
 	t.Log("| brokers | event | requests | AlterPartition | KiB sent | metadata records |")
 	for size := range strings.SplitSeq(*brokersFlag, ",") {
 		brokers, err := strconv.Atoi(size)
-		if err != nil || brokers < 3 || brokers > 250 {
-			t.Fatalf("-brokers: %q is not a number from 3 to 250", size)
+		if err != nil || brokers < 3 || brokers > 100 {
+			t.Fatalf("-brokers: %q is not a number from 3 to 100", size)
 		}
 		w := quietWorld(1, scenario{brokers: brokers, controllers: 3, apart: true, partitions: brokers * leadersPerBroker, measured: true})
 		report := func(event string, maxRecords int64, done func() bool) controllerWork {
