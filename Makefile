@@ -245,6 +245,11 @@ proof-sim: ## run SEEDS (10000) cluster simulations on one core
 	GOMAXPROCS=1 go test -count=1 -timeout 0 ./replication/sim -run 'TestCluster$$' -seeds $(SEEDS)
 
 FAILOVERS ?= 3
+SOAK ?= 1h
+.PHONY: proof-soak
+proof-soak: build ## churn topics, groups and connections for SOAK (1h); memory, descriptors and goroutines must stay flat
+	$(COMPAT) go test -count=1 -timeout 0 ./cluster -run TestSoak -v -args -soak $(SOAK)
+
 .PHONY: proof-failover
 proof-failover: build ## measure producer stalls over FAILOVERS (3) leader and controller kills, compared with Kafka
 	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestFailover -v -args -failovers $(FAILOVERS)
@@ -296,7 +301,7 @@ full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, f
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/...
 
 full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node roles, mixed quorum, groups under faults, three-node differential test and a rolling restart
-	$(MAKE) proof-rolling ROUNDS=1
+	$(MAKE) proof-rolling proof-soak ROUNDS=1 SOAK=10s
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s

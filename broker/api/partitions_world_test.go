@@ -164,6 +164,7 @@ func replicaConfig(t *config.Topic) *replica.TopicConfig {
 	c.Log.MaxMessageBytes, c.Log.SegmentBytes, c.Log.LogAppendTime = t.MaxMessageBytes, t.SegmentBytes, t.MessageTimestampLogAppendTime
 	c.Log.Delete, c.Log.Compact, c.Log.RetentionMs = t.CleanupPolicyDelete, t.CleanupPolicyCompact, t.RetentionMs
 	c.Log.FlushMessages = t.FlushMessages
+	c.ThrottledLeaders = replica.ParseThrottled(t.LeaderReplicationThrottledReplicas)
 	return c
 }
 
