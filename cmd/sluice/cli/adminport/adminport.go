@@ -104,7 +104,11 @@ func (c *Client) refusal(request *http.Request, response *http.Response) error {
 	if response.StatusCode == http.StatusUnauthorized && request.Header.Get("Authorization") == "" {
 		text += " (see --sasl-user, --sasl-token-file and --tls-cert)"
 	}
-	return fmt.Errorf("%s says: %s", c.Address, text)
+	err = fmt.Errorf("%s says: %s", c.Address, text)
+	if response.StatusCode == http.StatusNotFound && problem.Error != "" {
+		return exit.With(exit.NotFound, err)
+	}
+	return err
 }
 
 func readText(response *http.Response) (string, error) {
