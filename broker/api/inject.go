@@ -55,14 +55,14 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 }
 
 func (c *Context) delay(rule *fault.Rule) {
-	began := time.Now()
+	began := c.handlers.Clock.Elapsed()
 	select {
 	case <-time.After(milliseconds(rule.DelayMs)):
 	case <-rule.Removed:
 	case <-c.handlers.stopped:
 	case <-c.Done():
 	}
-	c.usage.started += time.Since(began) // the wait does not count against the request quota
+	c.usage.started += c.handlers.Clock.Elapsed() - began // the wait does not count against the request quota
 	c.NowMs = c.handlers.NowMs()
 }
 
@@ -118,7 +118,6 @@ func (h *Handlers) targetsOf(request kmsg.Request) []target.Target {
 func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
 	i := c.injection
 	match := i.Matches
-	partitions := func(t target.Target) bool { return t.Partition != target.NoPartition && i.Matches(t) }
 	switch r := request.(type) {
 	case *kmsg.MetadataRequest:
 		return true // the response must list the brokers; see failMetadata
@@ -126,15 +125,11 @@ func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
 		serve = r.Acks == 0 // see finishFault
 	case *kmsg.FetchRequest:
 		if r.MaxWaitMillis = 0; !isSessionError(i.Code) {
-			match = partitions
+			match = func(t target.Target) bool { return t.Partition != target.NoPartition && i.Matches(t) }
 		}
-	case *kmsg.ShareFetchRequest:
+	case *kmsg.ShareFetchRequest, *kmsg.ShareAcknowledgeRequest:
 		if !isSessionError(i.Code) {
-			return true // the partitions must stay in the session; see injectedShareError
-		}
-	case *kmsg.ShareAcknowledgeRequest:
-		if !isSessionError(i.Code) {
-			match, serve = partitions, true // the session epoch must advance
+			return true // the session must advance; see injectedShareError
 		}
 	}
 	var rest bool
@@ -142,7 +137,7 @@ func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
 	return serve || rest
 }
 
-// injectedShareError returns the error with which a fault fails a partition of a ShareFetch, or nil.
+// injectedShareError returns the error with which a fault fails a share partition, or nil.
 func (c *Context) injectedShareError(id share.ID) error {
 	i := c.injection
 	if i == nil || !i.Matches(target.Target{Group: i.Group, Topic: c.handlers.topicName(id.Topic), Partition: id.Index}) {

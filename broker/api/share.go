@@ -51,9 +51,10 @@ func (h *Handlers) checkShareGroup(c *Context, op acl.Operation, groupID string)
 	return nil
 }
 
-// requireSharePartition checks the right to fetch or acknowledge. Sessions do not cache it.
+// requireSharePartition checks the right to fetch or acknowledge, then applies an injected fault.
+// Sessions do not cache the result.
 func (c *Context) requireSharePartition(id share.ID) error {
-	return c.requireTopicID(acl.Read, id.Topic)
+	return cmp.Or(c.requireTopicID(acl.Read, id.Topic), c.injectedShareError(id))
 }
 
 // detailedError is errorFor, but prefers a message that is attached to err.
