@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,7 +74,7 @@ func (w *Window) Acknowledge(nowMs int64, rules Rules, member string, acks []Ack
 		for r, t := range a.runs {
 			r.First = max(r.First, w.StartOffset())
 			tally[t] += max(0, r.Len())
-			w.edit(r, func(s *status) { w.apply(nowMs, rules, s, t) })
+			w.edit(r, func(s *span) { w.apply(nowMs, rules, s, t) })
 		}
 	}
 	w.tidy()
@@ -105,27 +106,29 @@ func (w *Window) checkHeld(rules Rules, member string, a Ack) error {
 	return nil
 }
 
-func (w *Window) apply(nowMs int64, rules Rules, s *status, ackType int8) {
+func (w *Window) apply(nowMs int64, rules Rules, s *span, ackType int8) {
 	switch ackType {
 	case Gap:
 		w.move(s, archived)
 	case Accept:
 		w.move(s, acknowledged)
-	case Release, Reject:
-		w.fail(rules, s, ackType == Reject)
+	case Release:
+		w.fail(rules, s, Exhausted)
+	case Reject:
+		w.fail(rules, s, Rejected)
 	case Renew:
 		s.expiresMs = nowMs + rules.LockMs
 	}
 }
 
-// fail ends an unsuccessful delivery.
-func (w *Window) fail(rules Rules, s *status, rejected bool) {
+// fail ends an unsuccessful delivery. Exhausted applies only at the delivery limit.
+func (w *Window) fail(rules Rules, s *span, cause Cause) {
 	switch {
-	case !rejected && s.deliveries < rules.DeliveryLimit:
+	case cause == Exhausted && s.deliveries < rules.DeliveryLimit:
 		w.move(s, available)
 	case rules.DeadLetters:
 		w.move(s, archiving)
-		s.rejected = rejected
+		s.cause = cause
 	default:
 		w.move(s, archived)
 	}
@@ -134,18 +137,20 @@ func (w *Window) fail(rules Rules, s *status, rejected bool) {
 // ReleaseAll releases a member's records. Their deliveries count, or a record that crashes its
 // consumer would never reach the delivery limit.
 func (w *Window) ReleaseAll(rules Rules, member string) {
-	w.release(rules, func(s *status) bool { return s.holder == member })
+	w.release(rules, math.MaxInt64, func(s *span) bool { return s.holder == member })
 }
 
 // Expire releases the records whose locks have timed out, and returns their number.
 func (w *Window) Expire(nowMs int64, rules Rules) int64 {
-	return w.release(rules, func(s *status) bool { return s.expiresMs <= nowMs })
+	return w.release(rules, nowMs, func(s *span) bool { return s.expiresMs <= nowMs })
 }
 
-func (w *Window) release(rules Rules, matches func(*status) bool) (released int64) {
-	for i := range w.spans {
-		if s := &w.spans[i]; s.state == acquired && matches(&s.status) {
-			w.fail(rules, &s.status, false)
+// release fails the matching locks, none of which expires after byMs.
+func (w *Window) release(rules Rules, byMs int64, matches func(*span) bool) (released int64) {
+	for p, s := range w.where(func(t *summary) bool { return t.locked > 0 && t.expiresMs <= byMs }) {
+		if s.state == acquired && matches(s) {
+			w.fail(rules, s, Exhausted)
+			p.dirty = true
 			released += s.Len()
 		}
 	}
@@ -154,11 +159,4 @@ func (w *Window) release(rules Rules, matches func(*status) bool) (released int6
 }
 
 // Deadline returns when the next lock times out, or false if there is no lock.
-func (w *Window) Deadline() (atMs int64, ok bool) {
-	for i := range w.spans {
-		if s := &w.spans[i]; s.state == acquired && (!ok || s.expiresMs < atMs) {
-			atMs, ok = s.expiresMs, true
-		}
-	}
-	return atMs, ok
-}
+func (w *Window) Deadline() (atMs int64, ok bool) { return w.total.expiresMs, w.total.locked > 0 }

@@ -7,7 +7,7 @@ import "cmp"
 const maxOvershoot = 20_000
 
 // Extent is a run of offsets that the caller has read and that are delivered or skipped together.
-// It is normally a record batch. A caller that chooses among records passes smaller extents.
+// It is a record batch, or the end of one.
 type Extent struct {
 	Range
 	Skip bool // archive it without a delivery or a dead letter
@@ -30,7 +30,8 @@ type Grant struct {
 // Next returns the offsets that the caller must read to acquire maxRecords below endOffset, or
 // false if none can be acquired.
 func (w *Window) Next(rules Rules, maxRecords, endOffset int64) (wanted Range, ok bool) {
-	for _, s := range w.overlapping(Range{0, endOffset - 1}) {
+	for _, whole := range w.overlapping(Range{0, endOffset - 1}) {
+		s := *whole
 		s.Last = min(s.Last, endOffset-1)
 		if s.deliveries == 0 {
 			s.Last = min(s.Last, w.StartOffset()+rules.Window-1)
@@ -43,7 +44,9 @@ func (w *Window) Next(rules Rules, maxRecords, endOffset int64) (wanted Range, o
 			wanted.First, ok = s.First, true
 		}
 		wanted.Last = s.First + n - 1
-		maxRecords -= n
+		if maxRecords -= n; maxRecords == 0 {
+			break
+		}
 	}
 	return wanted, ok
 }
@@ -58,7 +61,7 @@ func (w *Window) Acquire(nowMs int64, rules Rules, d Demand, readOffset int64, e
 			continue
 		}
 		before := choice.taken
-		more := choice.offer(e.Range, w.overlapping(e.Range))
+		more := choice.offer(w, e.Range)
 		if choice.taken > before {
 			w.end = max(w.end, e.Last+1)
 		}
@@ -66,10 +69,16 @@ func (w *Window) Acquire(nowMs int64, rules Rules, d Demand, readOffset int64, e
 			break
 		}
 	}
+	return w.lock(nowMs, &choice)
+}
+
+// lock acquires the chosen records.
+func (w *Window) lock(nowMs int64, choice *selection) []Grant {
 	for _, g := range choice.grants {
-		w.edit(g.Range, func(s *status) {
+		w.end = max(w.end, g.Last+1)
+		w.edit(g.Range, func(s *span) {
 			s.state, s.deliveries, s.cohort = acquired, g.Deliveries, cmp.Or(s.cohort, g.Len())
-			s.holder, s.expiresMs = d.Member, nowMs+rules.LockMs
+			s.holder, s.expiresMs = choice.Member, nowMs+choice.rules.LockMs
 		})
 	}
 	if w.provisional && len(choice.grants) > 0 {
@@ -88,7 +97,7 @@ func (w *Window) skip(next int64, extents []Extent) {
 		if e.Skip {
 			gone.Last = e.Last
 		}
-		w.edit(gone, func(s *status) {
+		w.edit(gone, func(s *span) {
 			if s.state == available {
 				w.move(s, archived)
 			}
@@ -109,8 +118,9 @@ type selection struct {
 }
 
 // offer takes what it may from one extent and reports whether it wants more.
-func (c *selection) offer(extent Range, spans []span) bool {
-	for _, s := range spans {
+func (c *selection) offer(w *Window, extent Range) bool {
+	for _, whole := range w.overlapping(extent) {
+		s := *whole
 		if !s.acquirable() {
 			continue
 		}

@@ -19,11 +19,11 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 		switch restored.state {
 		case acknowledged, archived:
 		case archiving:
-			restored.rejected = b.Deliveries < rules.DeliveryLimit // the cause is not saved
+			restored.cause = likelyCause(rules, b.Deliveries)
 		default:
 			restored.state, restored.cohort = available, r.Len()
 		}
-		w.edit(r, func(s *status) { *s = restored })
+		w.edit(r, func(s *span) { s.status = restored })
 		w.end = max(w.end, r.Last+1)
 	}
 	w.tidy()
@@ -37,8 +37,8 @@ func (w *Window) Unsaved() (Revision, bool) { return w.revision, w.revision > w.
 func (w *Window) Changes() logrecord.ShareState {
 	_, finished := w.Counts()
 	write := logrecord.ShareState{StartOffset: w.StartOffset(), Completed: int32(min(finished, math.MaxInt32))}
-	for i := range w.spans {
-		if s := &w.spans[i]; s.unsaved != 0 {
+	for _, s := range w.where(hasUnsaved) {
+		if s.unsaved != 0 {
 			write.Batches = append(write.Batches, logrecord.ShareBatch{First: s.First, Last: s.Last, State: int8(s.state), Deliveries: s.deliveries})
 		}
 	}
@@ -48,27 +48,50 @@ func (w *Window) Changes() logrecord.ShareState {
 // Saved records that the changes up to a revision are durable.
 func (w *Window) Saved(r Revision) {
 	w.saved = max(w.saved, r)
-	for i := range w.spans {
-		if w.spans[i].unsaved <= r {
-			w.spans[i].unsaved = 0
+	for p, s := range w.where(hasUnsaved) {
+		if s.unsaved <= r {
+			s.unsaved, p.dirty = 0, true
 		}
 	}
 	w.tidy()
+}
+
+func hasUnsaved(t *summary) bool { return t.unsaved > 0 }
+
+// Cause is why a record was given up.
+type Cause int8
+
+// The causes of a dead letter.
+const (
+	Exhausted Cause = iota // it reached the delivery limit
+	Rejected               // by a consumer
+	Expired                // its TTL passed
+)
+
+// likelyCause guesses the cause, which is not saved.
+func likelyCause(rules Rules, deliveries int16) Cause {
+	switch {
+	case deliveries == 0:
+		return Expired
+	case deliveries < rules.DeliveryLimit:
+		return Rejected
+	}
+	return Exhausted
 }
 
 // Dead is a run of records that wait for their dead letters.
 type Dead struct {
 	Range
 	Deliveries int16
-	Rejected   bool // by a consumer; otherwise they reached the delivery limit
+	Cause      Cause
 }
 
 // DeadLetters returns the first maxRecords records whose dead letters are due.
 func (w *Window) DeadLetters(maxRecords int64) (due []Dead) {
-	for i := 0; i < len(w.spans) && maxRecords > 0; i++ {
-		if s := &w.spans[i]; s.state == archiving && s.unsaved == 0 {
+	for _, s := range w.where(func(t *summary) bool { return t.archiving > 0 && maxRecords > 0 }) {
+		if s.state == archiving && s.unsaved == 0 {
 			n := min(s.Len(), maxRecords)
-			due = append(due, Dead{Range{s.First, s.First + n - 1}, s.deliveries, s.rejected})
+			due = append(due, Dead{Range{s.First, s.First + n - 1}, s.deliveries, s.cause})
 			maxRecords -= n
 		}
 	}
@@ -78,7 +101,7 @@ func (w *Window) DeadLetters(maxRecords int64) (due []Dead) {
 // Archive finishes records that DeadLetters returned.
 func (w *Window) Archive(done []Dead) {
 	for _, d := range done {
-		w.edit(d.Range, func(s *status) { w.move(s, archived) })
+		w.edit(d.Range, func(s *span) { w.move(s, archived) })
 	}
 	w.tidy()
 }

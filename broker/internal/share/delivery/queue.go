@@ -1,0 +1,215 @@
+package delivery
+
+// The share coordinator stores at most 50,000 ranges per share partition. A queue therefore touches
+// new records only while summary.ranges is below a limit, or within headOffsets of the start offset,
+// which guarantees progress. Skips stop first, because deliveries join the ranges that they leave.
+const (
+	headOffsets       = 2_000
+	maxSkipRanges     = 30_000
+	maxDeliveryRanges = 45_000
+)
+
+// Queue chooses which of a Window's records to deliver. It is an index over the log and the window
+// and has no saved state of its own, so it can be rebuilt at any time.
+//
+// A record leaves the index, and unblocks its key, only once its end is saved. A new leader can thus
+// never deliver a record again after its successor.
+//
+// Its times are wall-clock times, like record timestamps. The caller must call Advance after every
+// change of the Queue or its Window.
+type Queue struct {
+	Policy *Policy
+	window *Window
+	entries
+	next     int64    // the first offset that has not been scanned
+	unwanted []Range  // scanned offsets without an entry, yet to be skipped
+	barrier  Revision // nothing is decided until it is saved
+
+	ids       sightings
+	recalled  bool // next has been rewound to find the IDs before the start offset
+	scannedMs int64
+	events    Events
+}
+
+// Events counts what a queue has done with records other than deliver them.
+type Events struct{ Duplicates, Expired, ForgottenIDs int64 }
+
+// Watch returns a new, empty Queue that replaces any earlier one, or nil for a nil policy.
+func (w *Window) Watch(policy *Policy) *Queue {
+	if w.watched, w.journal = policy != nil, nil; policy == nil {
+		return nil
+	}
+	return &Queue{Policy: policy, window: w, next: w.StartOffset(), barrier: w.revision, recalled: policy.DedupWindowMs == 0}
+}
+
+// Advance applies the window's saved changes and the passage of time. It returns the events since
+// the last call.
+func (q *Queue) Advance(nowMs int64, rules Rules) (events Events) {
+	w := q.window
+	before := w.revision
+	for ; len(w.journal) > 0 && w.journal[0].revision <= w.saved; w.journal = w.journal[1:] {
+		q.apply(nowMs, w.journal[0])
+	}
+	q.compact()
+	if q.wake(nowMs); q.barrier <= w.saved {
+		room := q.room(maxSkipRanges)
+		q.expire(rules, &room)
+		q.skipUnwanted(&room)
+	}
+	if w.revision != before {
+		w.tidy()
+	}
+	events, q.events = q.events, Events{}
+	return events
+}
+
+// WakeAt returns when Advance is next due, or false if no record waits for a time.
+func (q *Queue) WakeAt() (atMs int64, ok bool) { return q.wakeMs, q.wakeMs != never }
+
+func (q *Queue) apply(nowMs int64, c change) {
+	switch c.to {
+	case acknowledged, archived:
+		for s := range q.within(c.Range) {
+			q.remove(nowMs, s)
+		}
+	case available:
+		// A record without an entry was acquired under other settings, and is unwanted now.
+		next := c.First
+		for s := range q.within(c.Range) {
+			q.drop(Range{next, s.offset - 1})
+			s.delivered, s.dueMs, next = true, q.Policy.retryAt(nowMs, c.deliveries), s.offset+1
+			q.place(nowMs, s)
+		}
+		q.drop(Range{next, min(c.Last, q.next-1)})
+	case acquired, archiving: // the entries stay busy
+	}
+}
+
+// drop finishes available records. It saves them as accepted on their first delivery, so that they
+// form one range with their neighbours.
+func (q *Queue) drop(r Range) {
+	q.window.edit(r, func(s *span) {
+		if s.state == available {
+			s.deliveries = max(s.deliveries, 1)
+			q.window.move(s, acknowledged)
+		}
+	})
+}
+
+// room is how many more ranges an operation may add beyond the head.
+type room struct{ ranges, headEnd int64 }
+
+func (q *Queue) room(limit int64) room {
+	return room{limit - q.window.total.ranges, q.window.StartOffset() + headOffsets}
+}
+
+// fit returns the start of r that may be touched record by record, and charges for it.
+func (m *room) fit(r Range) Range {
+	r.Last = min(r.Last, max(m.headEnd, r.First+max(m.ranges, 0))-1)
+	m.ranges -= r.Len()
+	return r
+}
+
+// run returns up to limit consecutive offsets in the phase of the entry at first.
+func (q *Queue) run(first, limit int64) Range {
+	r, p := Range{first, first - 1}, q.slot(first).phase
+	for s := range q.within(Range{first, first + limit - 1}) {
+		if s.phase != p || s.offset != r.Last+1 {
+			break
+		}
+		r.Last++
+	}
+	return r
+}
+
+func (q *Queue) setBusy(r Range) {
+	for s := range q.within(r) {
+		q.set(s, busy)
+	}
+}
+
+func (q *Queue) expire(rules Rules, room *room) {
+	for at := q.first(expired, 0); at != never; at = q.first(expired, 0) {
+		r := q.run(at, headOffsets)
+		if r = room.fit(r); r.Len() == 0 {
+			return
+		}
+		q.setBusy(r)
+		if q.events.Expired += r.Len(); q.Policy.DropExpired || !rules.DeadLetters {
+			q.drop(r)
+		} else {
+			q.window.edit(r, func(s *span) { q.window.fail(rules, s, Expired) })
+		}
+	}
+}
+
+// skipUnwanted drops unwanted records as deliveries reach them. Dropping them when they are scanned
+// would fragment the saved state across the whole look-ahead.
+func (q *Queue) skipUnwanted(room *room) {
+	for frontier := q.first(fresh, 0); len(q.unwanted) > 0 && q.unwanted[0].First < frontier; {
+		r := &q.unwanted[0]
+		s := q.window.at(r.First)
+		part := Range{r.First, min(r.Last, s.Last)}
+		if s.state == available {
+			if room.fit(Range{r.First, r.First}).Len() == 0 {
+				return
+			}
+			q.drop(part)
+		}
+		if r.First = part.Last + 1; r.Len() == 0 {
+			q.unwanted = q.unwanted[1:]
+		}
+	}
+}
+
+// Deliverable reports whether a record is due and unblocked.
+func (q *Queue) Deliverable() bool {
+	return q.counts[fresh]+q.counts[retry] > 0 && q.barrier <= q.window.saved
+}
+
+// Acquire locks the oldest deliverable records, never more than d.MaxRecords. Rules.Window limits
+// the number of locks. lockNowMs is on the Window's clock.
+func (q *Queue) Acquire(lockNowMs int64, rules Rules, d Demand) []Grant {
+	w := q.window
+	if d.Exact, d.MaxRecords = true, min(d.MaxRecords, rules.Window-w.total.locked); d.MaxRecords <= 0 || !q.Deliverable() {
+		return nil
+	}
+	choice, room := selection{Demand: d, rules: rules, windowEnd: q.next}, q.room(maxDeliveryRanges)
+	for nextFresh, nextRetry := q.first(fresh, 0), q.first(retry, 0); min(nextFresh, nextRetry) != never; {
+		r := q.run(min(nextFresh, nextRetry), choice.MaxRecords-choice.taken)
+		if nextRetry < nextFresh {
+			nextRetry = q.first(retry, r.Last+1)
+		} else if r, nextFresh = room.fit(r), never; r.Len() > 0 {
+			nextFresh = q.first(fresh, r.Last+1)
+		}
+		if !choice.offer(w, r) {
+			break
+		}
+	}
+	for _, g := range choice.grants {
+		q.setBusy(g.Range)
+	}
+	return w.lock(lockNowMs, &choice)
+}
+
+// Revoke undoes grants whose records were not sent, so that the delivery does not count. If the
+// records are gone from the log, it finishes them instead.
+func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
+	for _, g := range grants {
+		q.window.edit(g.Range, func(s *span) {
+			switch {
+			case s.state != acquired || s.holder != member || s.deliveries != g.Deliveries:
+			case gone:
+				q.window.move(s, acknowledged)
+			default:
+				if s.status = (status{deliveries: g.Deliveries - 1, cohort: s.cohort}); s.deliveries == 0 {
+					s.cohort = 0
+				}
+				for e := range q.within(s.Range) {
+					q.place(nowMs, e)
+				}
+			}
+		})
+	}
+	q.window.tidy()
+}
