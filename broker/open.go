@@ -319,6 +319,7 @@ func (b *Broker) serveClients() error {
 		return err
 	}
 	b.clients.server.Serve()
+	b.shares.Go(b.shareOffsets.Queues.Sweep)
 	return nil
 }
 

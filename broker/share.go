@@ -28,11 +28,12 @@ func (b *Broker) openShares(node coordhost.Node) {
 		Waiting: b.waiting, State: state, Brokers: b.newBrokers("dead-letters"), Controller: b.channel,
 		Clock: b.clock, Log: b.log,
 	})
-	b.shareOffsets = &shareadmin.Offsets{Lifetime: b.shares.Lifetime(), Groups: b.groups, State: state, Log: b.log}
+	queues := &shareadmin.Queues{Leader: b.shares, Groups: b.groups, Brokers: b.newBrokers("queues")}
+	b.shareOffsets = &shareadmin.Offsets{Lifetime: b.shares.Lifetime(), Groups: b.groups, State: state, Queues: queues, Log: b.log}
 }
 
 // anyBroker is a backend.Peers that also reaches this broker, without a connection. It must only be
-// used for work that a client request has started, because the handlers exist only from then on.
+// used once the broker serves clients, because the handlers exist only from then on.
 type anyBroker struct {
 	self   metadata.BrokerID
 	local  *dispatcher

@@ -17,7 +17,7 @@ import (
 // 2: the record-limit acquire mode (KIP-1206); renewal of locks (KIP-1222).
 //
 // The response lists the partitions that are new to the session or have records, an error or
-// acknowledgements. Records are file ranges, as in Fetch.
+// acknowledgements. Records are file ranges, as in Fetch, or a queue's excerpts.
 //
 // Differences from Apache Kafka: the acknowledgements are saved before records are acquired.
 
@@ -64,7 +64,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 			for _, f := range session.Fetch(fetch) {
 				if f.Err != nil || len(f.Grants) > 0 {
 					parts.get(f.ID).Fetched = f
-					h.traffic(h.topicName(f.Topic)).Fetched(f.Records.Bytes)
+					h.traffic(h.topicName(f.Topic)).Fetched(f.Bytes())
 				}
 			}
 		}

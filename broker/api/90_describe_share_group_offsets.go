@@ -37,6 +37,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 				}
 				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
 			}
+			h.inspectQueue(c, request, &g)
 			response.Groups = append(response.Groups, g)
 		}
 		return Respond(response)

@@ -6,8 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/sharestate"
 	"sluice/internal/acl"
 )
@@ -45,9 +43,7 @@ func (h *Handlers) alterShareOffsets(c *Context, request *kmsg.AlterShareGroupOf
 			results[i].Partitions = append(results[i].Partitions, result)
 		}
 	}
-	outcomes, err := h.ShareOffsets.Change(request.GroupID, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
-		return m.AlterShareOffsets(nowMs, request.GroupID, offsets)
-	})
+	outcomes, err := h.moveShareOffsets(c, request, offsets)
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func (c *Context) encodeShareFetch(parts *shareParts, lockMs int32) Reply {
 	}
 	options := RawOptions{Done: func() {
 		for _, p := range parts.byID {
-			p.Records.Close()
+			p.Close()
 		}
 	}}
 	if b.failed != nil {
@@ -59,8 +59,11 @@ func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
 	}
 	leader, epoch := c.leaderHint(p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)
 	dst = append(kbin.AppendInt32(kbin.AppendInt32(dst, leader), epoch), noTaggedFields)
-	dst = kbin.AppendUvarint(dst, uint32(p.Records.Bytes)+1)
-	if p.Records.Bytes > 0 {
+	dst = kbin.AppendUvarint(dst, uint32(p.Bytes())+1)
+	if len(p.Excerpts) > 0 {
+		b.segments = append(b.segments, server.Segment{Bytes: dst}, server.Segment{Bytes: p.Excerpts})
+		dst = dst[len(dst):]
+	} else if p.Records.Bytes > 0 {
 		b.segments = append(b.segments, server.Segment{Bytes: dst},
 			server.Segment{Source: p.Records.Source(), Offset: p.Records.Position, Length: p.Records.Bytes})
 		dst = dst[len(dst):]

@@ -13,6 +13,7 @@ type ShareGroup struct {
 	InitializeRetryMs    int32
 	MaxSize              int
 	Eager                bool // the dev profile sets the timings: assign new partitions without delay
+	Queue                bool // it uses a queue feature
 }
 
 // ShareGroup combines a group's own configs with the broker's.
@@ -24,6 +25,7 @@ func (b *Broker) ShareGroup(overrides map[string]string) ShareGroup {
 		InitializeRetryMs:    b.values.int32("group.share.initialize.retry.interval.ms"),
 		MaxSize:              b.values.int("group.share.max.size"),
 		Eager:                b.FromProfile("group.share.heartbeat.interval.ms") && overrides["share.heartbeat.interval.ms"] == "",
+		Queue:                b.Queue(overrides) != nil,
 	}
 }
 

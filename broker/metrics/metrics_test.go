@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/queue/queuewire"
 )
 
 // populated is a broker with something in each metric.
@@ -63,7 +64,7 @@ func populated() *Broker {
 			return Replication{ISRShrinks: 5, ISRExpands: 4, ISRFailures: 1, FailedPartitions: 2, MaxLag: 7}
 		},
 		Share: func() Share {
-			return Share{Acknowledged: map[string]int64{"accept": 1}, Partitions: []SharePartition{{Group: "g", Topic: "orders"}}}
+			return Share{Acknowledged: map[string]int64{"accept": 1}, Partitions: []SharePartition{{Group: "g", Topic: "orders", Queue: &queuewire.Counts{Ready: 1}}}}
 		},
 		Quorum: func() Quorum { return Quorum{Active: true, Replicas: []QuorumReplica{{ID: 1, Role: "voter"}}} },
 		Scrubber: func() Scrubber {

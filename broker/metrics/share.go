@@ -1,12 +1,18 @@
 package metrics
 
-import "fmt"
+import (
+	"fmt"
+
+	"sluice/internal/queue/queuewire"
+)
 
 // Share is the state of share-group delivery on this broker. Counts are of records since the start.
 type Share struct {
 	Sessions                                   int
 	Acknowledged                               map[string]int64 // by acknowledgement type
 	LockTimeouts, DeadLetters, LostDeadLetters int64
+	Duplicates, Expired, ForgottenIDs          int64
+	IndexBytes                                 int64
 	Partitions                                 []SharePartition
 }
 
@@ -15,6 +21,8 @@ type SharePartition struct {
 	Group, Topic string
 	Partition    int32
 	Locked, Lag  int64
+	DeadLetters  int64             // since it was loaded
+	Queue        *queuewire.Counts // nil for a plain share group
 }
 
 func (s Share) collect(emit page) {
@@ -22,11 +30,29 @@ func (s Share) collect(emit page) {
 	emit.send(shareLockTimeouts, float64(s.LockTimeouts))
 	emit.send(shareDeadLetters, float64(s.DeadLetters))
 	emit.send(shareLostDeadLetters, float64(s.LostDeadLetters))
+	emit.send(queueDuplicates, float64(s.Duplicates))
+	emit.send(queueExpired, float64(s.Expired))
+	emit.send(queueForgottenIDs, float64(s.ForgottenIDs))
+	emit.send(queueIndexBytes, float64(s.IndexBytes))
 	for ackType, records := range s.Acknowledged {
 		emit.send(shareAcknowledged, float64(records), ackType)
 	}
 	for _, p := range s.Partitions {
 		emit.send(shareLocked, float64(p.Locked), label(p.Group), fmt.Sprint(p.Partition), p.Topic)
 		emit.send(shareLag, float64(p.Lag), label(p.Group), fmt.Sprint(p.Partition), p.Topic)
+		if p.Queue != nil {
+			p.collectQueue(emit)
+		}
 	}
+}
+
+func (p SharePartition) collectQueue(emit page) {
+	q, group, partition := p.Queue, label(p.Group), fmt.Sprint(p.Partition)
+	for state, records := range map[string]int64{
+		"ready": q.Ready, "in_flight": q.InFlight, "delayed": q.Delayed, "blocked": q.Blocked, "dying": q.Dying, "unscanned": q.Unscanned,
+	} {
+		emit.send(queueRecords, float64(records), group, partition, state, p.Topic)
+	}
+	emit.send(queueOldestAge, float64(q.OldestAgeMs)/1000, group, partition, p.Topic)
+	emit.send(queueDeadLetters, float64(p.DeadLetters), group, partition, p.Topic)
 }

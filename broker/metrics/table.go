@@ -88,6 +88,13 @@ const (
 	shareLostDeadLetters
 	shareLocked
 	shareLag
+	queueRecords
+	queueOldestAge
+	queueDeadLetters
+	queueDuplicates
+	queueExpired
+	queueForgottenIDs
+	queueIndexBytes
 	scrubPasses
 	scrubLastPass
 	scrubBytes
@@ -238,7 +245,21 @@ var table = [rowCount]Row{
 	shareLocked: {"sluice_share_locked_records", Gauge, "records", []string{"group", "partition", "topic"},
 		"Records that members of a share group hold.", ""},
 	shareLag: {"sluice_share_lag_records", Gauge, "records", []string{"group", "partition", "topic"},
-		"Unfinished records of a share partition, while its group has a session on the partition's leader.", ""},
+		"Unfinished records of a share partition, while its group is a queue or has a session on the partition's leader.", ""},
+	queueRecords: {"sluice_queue_records", Gauge, "records", []string{"group", "partition", "state", "topic"},
+		"Unfinished records of a queue: ready, in_flight, delayed, blocked, dying or unscanned.", ""},
+	queueOldestAge: {"sluice_queue_oldest_record_age_seconds", Gauge, "seconds", []string{"group", "partition", "topic"},
+		"Age of a queue's first unfinished record, or 0.", ""},
+	queueDeadLetters: {"sluice_queue_dead_letters_total", Counter, "records", []string{"group", "partition", "topic"},
+		"Dead letters that the partition's current leader has written for a queue.", ""},
+	queueDuplicates: {"sluice_queue_duplicate_records_total", Counter, "records", nil,
+		"Records that queues found to be duplicates.", ""},
+	queueExpired: {"sluice_queue_expired_records_total", Counter, "records", nil,
+		"Records that queues dropped or dead-lettered after their TTL.", ""},
+	queueForgottenIDs: {"sluice_queue_forgotten_ids_total", Counter, "ids", nil,
+		"Deduplication IDs that a limit evicted before their window ended.", ""},
+	queueIndexBytes: {"sluice_queue_index_bytes", Gauge, "bytes", nil,
+		"Estimated memory of all queues' look-ahead and deduplication IDs.", ""},
 
 	scrubPasses: {"sluice_scrub_passes_total", Counter, "passes", nil,
 		"Completed scrubber passes over all logs.", ""},

@@ -61,16 +61,16 @@ var edges = map[string][]string{
 
 	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
 	"broker/server":       {"internal/assert", "protocol/frame"},
-	"broker/config":       {"internal/acl", "internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
+	"broker/config":       {"broker/internal/share/route", "internal/queue/queuewire", "internal/acl", "internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":      {"internal/assert", "internal/clock"},
 	"broker/fetchsession": {"broker/delayed", "internal/assert", "protocol/uuid"},
-	"broker/metrics":      {"broker/server"}, // it implements server.Observer
+	"broker/metrics":      {"internal/queue/queuewire", "broker/server"}, // it implements server.Observer
 	"broker/admin":        {},
 	"broker/memnet":       {},
 	"broker/ssl":          {"broker/config", "internal/textfile"},
 	"broker/coordinator":  {"internal/assert", "internal/clock", "broker/coordinator/machine", "protocol/compress", "protocol/logrecord", "protocol/record"},
 	"broker/api": {
-		"broker/internal/audit", "broker/internal/authz", "internal/acl",
+		"internal/queue/queuewire", "broker/internal/audit", "broker/internal/authz", "internal/acl",
 		"broker/internal/kafkaerr", "broker/internal/share", "broker/internal/share/...", "protocol/logrecord",
 		"broker/internal/authn", "broker/internal/quota", "internal/scram",
 		"broker/internal/autocreate", "broker/internal/backend", "broker/internal/codec", "broker/internal/messageset", "broker/internal/txnflow", "internal/clock",
@@ -99,11 +99,18 @@ var edges = map[string][]string{
 	"broker/internal/messageset":       {"protocol/compress", "protocol/record"},
 	"broker/internal/coordhost":        {"broker/internal/share/sharestate", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/internal/backend", "broker/internal/feature", "broker/internal/liveconfig", "broker/internal/txnflow", "internal/assert", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "replication/replica"},
 	"broker/internal/txnflow":          {"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "internal/clock", "protocol/record", "replication/metadata", "replication/partition"},
-	"broker/internal/share":            {"broker/config", "broker/coordinator/group", "broker/delayed", "broker/internal/backend", "broker/internal/kafkaerr", "broker/internal/share/delivery", "broker/internal/share/persister", "broker/internal/share/sharestate", "broker/metrics", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "storage/partlog"},
+	"broker/internal/share":            {"broker/internal/share/excerpt", "internal/queue/queuewire", "protocol/compress", "broker/config", "broker/coordinator/group", "broker/delayed", "broker/internal/backend", "broker/internal/kafkaerr", "broker/internal/share/delivery", "broker/internal/share/persister", "broker/internal/share/sharestate", "broker/metrics", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "storage/partlog"},
 	"broker/internal/share/persister":  {"broker/coordinator/machine", "broker/internal/backend", "broker/internal/kafkaerr", "broker/internal/share/sharestate", "internal/clock", "protocol/uuid", "replication/metadata"},
-	"broker/internal/share/shareadmin": {"broker/coordinator/group", "broker/coordinator/machine", "broker/internal/backend", "broker/internal/kafkaerr", "broker/internal/share/persister", "broker/internal/share/sharestate", "internal/clock", "protocol/logrecord", "protocol/uuid"},
+	"broker/internal/share/shareadmin": {"broker/internal/share", "internal/queue/queuewire", "replication/metadata", "broker/coordinator/group", "broker/coordinator/machine", "broker/internal/backend", "broker/internal/kafkaerr", "broker/internal/share/persister", "broker/internal/share/sharestate", "internal/clock", "protocol/logrecord", "protocol/uuid"},
 	"broker/internal/kafkaerr":         {},
-	"broker/internal/share/delivery":   {"broker/internal/kafkaerr", "protocol/logrecord"},
+	"broker/internal/share/delivery":   {"broker/config", "broker/internal/share/route", "internal/queue/queuewire", "protocol/record", "broker/internal/kafkaerr", "protocol/logrecord"},
+	"broker/internal/share/route":      {"protocol/record"},
+	"broker/internal/share/excerpt":    {"broker/internal/share/delivery", "protocol/compress", "protocol/record"},
+	"internal/queue":                   {"internal/clock", "internal/queue/queuewire"},
+	"internal/queue/queuewire":         {},
+	"internal/queue/queuetest":         {"broker", "broker/memnet", "internal/clock", "internal/queue"},
+	"cmd/sluice/internal/queuecmd":     {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/clock", "internal/queue", "internal/recordjson"},
+	"examples/queue/go":                {},
 	"broker/internal/share/sharestate": {"broker/coordinator/machine", "broker/internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
 
 	// L6: the command line
@@ -174,6 +181,12 @@ var modules = map[string][]string{
 	"broker/internal/share/shareadmin": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/kafkaerr":         {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/share/delivery":   {"github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/share/excerpt":    {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr"},
+	"internal/queue":                   {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/queue/queuewire":         {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/queue/queuetest":         {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/queuecmd":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
+	"examples/queue/go":                {"github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/share/sharestate": {"github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/dump":                  {"github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice":                       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go", "go.uber.org/zap", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sys"},
@@ -193,6 +206,7 @@ var modules = map[string][]string{
 
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
 var pure = []string{
+	"broker/internal/share/route",
 	"internal/acl",
 	"broker/internal/kafkaerr", "broker/internal/share/delivery", "broker/internal/share/sharestate",
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord", "internal/batchscan",

@@ -109,13 +109,28 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if s.Topic != "" && !s.FromBeginning {
 		list = c.admin.ListCommittedOffsets
 	}
-	return q, retry(ctx, func() error { // creates the group, and so comes last
+	err := retry(ctx, func() error { // creates the group, and so comes last
 		offsets, err := offsetsOf(list(ctx, q.Topic))
 		if err != nil {
 			return err
 		}
 		return c.moveStart(ctx, s.Name, offsets, false)
 	})
+	if err != nil {
+		return q, err
+	}
+	return q, retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
+}
+
+// checkServed returns a retriable error until every partition's leader has the queue's configs.
+func (c *Client) checkServed(ctx context.Context, name string) error {
+	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
+	for _, p := range partitions {
+		if p.err != nil {
+			return fmt.Errorf("the queue was created, but is not served yet: %w: %w", kerr.LeaderNotAvailable, p.err)
+		}
+	}
+	return err
 }
 
 // checkNew finds the mistakes that would leave a queue half created.

@@ -46,7 +46,7 @@ type redrive struct {
 	backlog
 	sources   []Partition
 	originals cursor
-	started   time.Time
+	pace      clock.Clock // started with the run
 	done      Progress
 
 	// The next transaction.
@@ -89,7 +89,7 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 }
 
 func (r *redrive) run(ctx context.Context) error {
-	r.started, r.done.Remaining = time.Now(), r.count()
+	r.pace, r.done.Remaining = clock.System(), r.count()
 	limit := chunkRecords
 	if r.PerSecond > 0 {
 		limit = min(limit, max(1, r.PerSecond/10))
@@ -156,8 +156,8 @@ func (r *redrive) flush(ctx context.Context) error {
 		return nil
 	}
 	if r.PerSecond > 0 {
-		due := r.started.Add(time.Duration(r.done.Moved) * time.Second / time.Duration(r.PerSecond))
-		_ = clock.Sleep(ctx, clock.System(), time.Until(due)) // ctx is checked below
+		due := time.Duration(r.done.Moved) * time.Second / time.Duration(r.PerSecond)
+		_ = clock.Sleep(ctx, r.pace, due-r.pace.Elapsed()) // ctx is checked below
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -101,6 +101,9 @@ func (m *Machine) AlterShareOffsets(nowMs int64, id string, offsets map[logrecor
 	if err != nil {
 		return nil, o.effects, err
 	}
+	if o.env.Share(id).Queue { // a new state epoch fences the leaders' writes
+		o.write(g, logrecord.KeyShareGroupEpoch, "", &logrecord.ShareGroupEpoch{Epoch: g.current.Epoch + 1, MetadataHash: g.current.MetadataHash})
+	}
 	byTopic, topics := map[uuid.UUID][]int32{}, shareTopics{}
 	for key := range offsets {
 		byTopic[key.Topic] = append(byTopic[key.Topic], key.Partition)

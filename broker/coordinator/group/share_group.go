@@ -19,6 +19,7 @@ type ShareConfig struct {
 	InitializeRetryMs    int32 // how long an unfinished ShareChange blocks the next one
 	MaxSize              int
 	Eager                bool // new partitions wait for neither the heartbeat nor the assignment interval
+	Queue                bool // partition leaders change its state even while it has no members
 }
 
 // defaultShareConfig returns Kafka's defaults.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +17,8 @@ import (
 	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/delivery"
 	"sluice/internal/clock"
+	"sluice/internal/queue/queuewire"
+	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
@@ -29,73 +30,60 @@ const (
 	deadLetterTimeout  = 20 * time.Second
 	// letterOverhead is an upper bound for a dead letter's framing and headers, less the group ID.
 	letterOverhead = 600
+	// headerOverhead is the same for one copied header.
+	headerOverhead = 10
 )
 
+var causes = [...]string{
+	delivery.Exhausted: "Offset delivery count exceeded the threshold.",
+	delivery.Rejected:  "Offset rejected by client.",
+	delivery.Expired:   "Offset expired.",
+}
+
 // bury writes dead letters (KIP-1191) and archives their records. As in Kafka, the records are
-// archived even if the dead letters cannot be written.
+// archived even if the dead letters cannot be written, unless the group's are lossless.
 func (p *sharePartition) bury(from *delivery.Window, due []delivery.Dead) {
 	l := p.leader
-	settings := l.Settings(p.key.Group)
+	settings, features := l.Settings(p.key.Group), l.QueueSettings(p.key.Group)
 	out := &letterWriter{source: p, topic: settings.DeadLetterTopic}
-	out.err = out.retry(out.prepare)
-	for _, d := range due {
-		out.lost += d.Len()
-		next := d.First
-		if settings.DeadLetterCopy && out.err == nil {
-			err := p.eachRecord(d.Range, func(r record.Record) { out.add(d, r); next = r.Offset + 1 })
-			if err == nil {
-				continue
-			}
-			p.logger().Warn("failed to read records; their dead letters have no key or value", zap.Error(err))
-		}
-		for ; next <= d.Last; next++ {
-			out.add(d, record.Record{Offset: next})
-		}
+	out.lossless = features != nil && features.Lossless && out.topic != ""
+	if out.err = out.retry(out.prepare); out.err == nil {
+		out.write(due, settings.DeadLetterCopy || out.lossless)
 	}
-	out.flush()
 	if p.ctx.Err() != nil {
 		return // the next leader starts again
 	}
-	if out.err != nil {
-		l.lostDeadLetters.Add(out.lost)
-		p.logger().Error("failed to write dead letters; archiving the records without them", zap.Error(out.err),
-			zap.String("dead_letter_topic", out.topic), zap.Int64("first_offset", due[0].First), zap.Int64("records", out.lost))
+	var held error
+	log := p.logger().WithLazy(zap.Error(out.err), zap.String("dead_letter_topic", out.topic), zap.Int64("first_offset", max(due[0].First, out.written)))
+	if written, lost := below(due, out.written); out.err != nil && out.lossless {
+		due, held = written, fmt.Errorf("cannot write dead letters to %s: %w", out.topic, out.err)
+	} else if out.err != nil {
+		l.lostDeadLetters.Add(lost)
+		log.Error("failed to write dead letters; archiving the records without them", zap.Int64("records", lost))
 	}
+	first := false
 	p.update(func(w *delivery.Window) {
-		if w == from {
+		if first, p.buryErr = p.buryErr == nil, held; w == from {
 			w.Archive(due)
 		}
 	})
+	if held != nil {
+		if first {
+			log.Error("failed to write dead letters; keeping the records and retrying")
+		}
+		_ = clock.Sleep(p.ctx, l.Clock, deadLetterBackoff) // schedule checks ctx
+	}
 }
 
-// eachRecord reads the data records in a range, one batch at a time.
-func (p *sharePartition) eachRecord(in delivery.Range, f func(record.Record)) error {
-	for next := in.First; next <= in.Last; {
-		_, slice, err := p.replica.Read(p.query(next, 1, false))
-		if err != nil || slice.Bytes == 0 {
-			return cmp.Or[error](err, kerr.OffsetNotAvailable)
+// below returns the records below an offset, and the number of the others.
+func below(due []delivery.Dead, offset int64) (part []delivery.Dead, others int64) {
+	for _, d := range due {
+		others += d.Len()
+		if d.Last = min(d.Last, offset-1); d.Len() > 0 {
+			part, others = append(part, d), others-d.Len()
 		}
-		raw := make([]byte, slice.Bytes)
-		_, err = io.ReadFull(io.NewSectionReader(slice.File, slice.Position, slice.Bytes), raw)
-		slice.Close()
-		b, _, malformed := record.Split(raw)
-		if err = cmp.Or(err, malformed); err != nil || !b.ValidCRC() {
-			return cmp.Or[error](err, kerr.CorruptMessage)
-		}
-		for r, err := range b.Records(0) {
-			if err != nil {
-				return err
-			}
-			if r.Offset > in.Last || b.IsControl() {
-				break
-			}
-			if r.Offset >= next {
-				f(r)
-			}
-		}
-		next = max(next+1, b.NextOffset())
 	}
-	return nil
+	return part, others
 }
 
 // letterWriter produces dead letters in batches. After an error it discards the rest.
@@ -104,17 +92,20 @@ type letterWriter struct {
 	topic    string
 	maxBytes int
 	batch    *record.Builder
-	lost     int64 // records that have no dead letter yet
-	err      error
+	lossless bool
+	// The source offsets after the last record in batch, and after the last one written.
+	added, written int64
+	err            error
 }
 
+// retry repeats a step as Kafka does. Lossless dead letters are retried by bury, without a limit.
 func (w *letterWriter) retry(step func(context.Context) error) error {
 	p := w.source
 	for attempt := 0; ; attempt++ {
 		ctx, cancel := context.WithTimeout(p.ctx, 2*deadLetterTimeout)
 		err := step(ctx)
 		cancel()
-		if !kerr.IsRetriable(err) || attempt+1 == deadLetterAttempts || clock.Sleep(p.ctx, p.leader.Clock, deadLetterBackoff<<attempt) != nil {
+		if !kerr.IsRetriable(err) || w.lossless || attempt+1 == deadLetterAttempts || clock.Sleep(p.ctx, p.leader.Clock, deadLetterBackoff<<attempt) != nil {
 			return err
 		}
 	}
@@ -165,29 +156,68 @@ func (w *letterWriter) create(ctx context.Context) error {
 	return nil
 }
 
-// add appends the dead letter of a record. A copy that the target cannot hold is left out.
+func (w *letterWriter) write(due []delivery.Dead, withCopy bool) {
+	if withCopy {
+		err := w.addCopies(due)
+		if err == nil || w.lossless {
+			w.flush()
+			w.err = cmp.Or(w.err, err)
+			return
+		}
+		w.source.logger().Warn("failed to read records; their dead letters have no key or value", zap.Error(err))
+	}
+	for _, d := range due {
+		for offset := max(d.First, w.added); offset <= d.Last; offset++ {
+			w.add(d, record.Record{Offset: offset})
+		}
+	}
+	w.flush()
+}
+
+func (w *letterWriter) addCopies(due []delivery.Dead) error {
+	log := newLogReader(w.source.replica, w.source.query(0, readAheadBytes, false))
+	defer log.close()
+	ranges := make([]delivery.Range, len(due))
+	for i, d := range due {
+		ranges[i] = d.Range
+	}
+	return log.records(ranges, func(i int, r record.Record) bool {
+		w.add(due[i], r)
+		return w.err == nil
+	})
+}
+
+// add appends the dead letter of a record. A copy that the target cannot hold is left out, or
+// compressed if it must be lossless.
 func (w *letterWriter) add(d delivery.Dead, r record.Record) {
-	p, message := w.source, "Offset delivery count exceeded the threshold."
-	if d.Rejected {
-		message = "Offset rejected by client."
+	p, options := w.source, record.Unattributed()
+	var headers []record.Header
+	if w.lossless {
+		headers = append(slices.Clip(r.Headers), record.Header{Key: queuewire.TimestampHeader, Value: fmt.Append(nil, r.TimestampMs)})
 	}
 	size := letterOverhead + len(p.key.Group) + len(r.Key) + len(r.Value)
-	if record.HeaderBytes+size > w.maxBytes {
+	for _, h := range headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	if tooLarge := record.HeaderBytes+size > w.maxBytes; tooLarge && w.lossless {
+		options.Codec = compress.Zstd
+	} else if tooLarge {
 		r.Key, r.Value = nil, nil
 	}
 	if w.batch != nil && w.batch.SizeBytes()+size > w.maxBytes {
 		w.flush()
 	}
 	if w.batch == nil {
-		w.batch = record.NewBuilder(record.Unattributed())
+		w.batch = record.NewBuilder(options)
 	}
 	header := func(name string, value any) record.Header {
-		return record.Header{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)}
+		return record.Header{Key: queuewire.DeadLetterPrefix + name, Value: fmt.Append(nil, value)}
 	}
-	w.batch.Add(record.Record{TimestampMs: p.leader.Clock.NowMs(), Key: r.Key, Value: r.Value, Headers: []record.Header{
+	w.batch.Add(record.Record{TimestampMs: p.leader.logNowMs(), Key: r.Key, Value: r.Value, Headers: append(headers,
 		header("topic", p.topic), header("partition", p.key.Partition), header("offset", r.Offset),
-		header("group", p.key.Group), header("delivery.count", d.Deliveries), header("message", message),
-	}})
+		header("group", p.key.Group), header("delivery.count", d.Deliveries), header("message", causes[d.Cause]),
+	)})
+	w.added = r.Offset + 1
 }
 
 func (w *letterWriter) flush() {
@@ -200,7 +230,8 @@ func (w *letterWriter) flush() {
 		return
 	}
 	if w.err = w.retry(func(ctx context.Context) error { return w.produce(ctx, b) }); w.err == nil {
-		w.lost -= int64(b.Count())
+		w.written = w.added
+		w.source.deadLetters.Add(int64(b.Count()))
 		w.source.leader.deadLetters.Add(int64(b.Count()))
 	}
 }

@@ -30,11 +30,24 @@ type FetchRequest struct {
 // Fetched is the result for one partition.
 type Fetched struct {
 	ID
-	Err     error
-	Grants  []delivery.Grant
-	Records partlog.Slice // whole batches that cover Grants; the caller closes it
+	Err      error
+	Grants   []delivery.Grant
+	Records  partlog.Slice // whole batches that cover Grants
+	Excerpts []byte        // or else batches cut down to Grants
 
 	source *sharePartition
+	unread bool // Grants come from a queue, and readQueued adds their records
+	buffer *[]byte
+}
+
+// Bytes returns the size of the batches.
+func (f *Fetched) Bytes() int64 { return f.Records.Bytes + int64(len(f.Excerpts)) }
+
+// Close releases the batches once they are sent.
+func (f *Fetched) Close() {
+	f.Records.Close()
+	recycle(f.buffer)
+	f.Excerpts, f.buffer = nil, nil
 }
 
 // fetch is a delayed.Operation that acquires records.
@@ -65,7 +78,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 		}
 		if r.MaxBytes < 0 {
 			result.Err = kerr.UnknownServerError // as in Kafka
-		} else if result.source, result.Err = l.open(s, result.ID); result.Err == nil {
+		} else if result.source, result.Err = l.open(s.ctx, s.group, result.ID); result.Err == nil {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
 		}
 	}
@@ -76,6 +89,7 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 			f.Ready(delayed.AnyKey)
 		}
 	}
+	f.readQueued()
 	return f.results
 }
 
@@ -91,8 +105,11 @@ func (f *fetch) Ready(key delayed.Key) bool {
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]
-		if r.Err == nil && enough && (key == delayed.AnyKey || key == r.source.wakeKey || key == delayed.Key(r.source.replica.Serial())) {
-			r.Err = f.acquire(r)
+		if r.Err == nil && (key == delayed.AnyKey || key == r.source.wakeKey || key == delayed.Key(r.source.replica.Serial())) {
+			var isQueue bool // a queue does not know its records' sizes, and ignores MinBytes
+			if isQueue, r.Err = f.acquireQueued(r); r.Err == nil && !isQueue && enough {
+				r.Err = f.acquire(r)
+			}
 		}
 		healthy = healthy || r.Err == nil
 		moved = moved || errors.Is(r.Err, kerr.NotLeaderForPartition)
@@ -121,7 +138,7 @@ func (f *fetch) read(p *sharePartition) (wanted delivery.Range, slice partlog.Sl
 	}
 	found, logStart := false, p.replica.LogStartOffset()
 	p.update(func(w *delivery.Window) {
-		if !p.stale {
+		if !p.stale && p.queue == nil {
 			w.Truncate(logStart)
 			wanted, found = w.Next(rulesOf(f.Settings), f.MaxRecords, end)
 		}
@@ -150,7 +167,7 @@ func (f *fetch) acquire(r *Fetched) error {
 			return err
 		}
 		p.update(func(w *delivery.Window) {
-			if !p.stale && f.session.ctx.Err() == nil {
+			if !p.stale && p.queue == nil && f.session.ctx.Err() == nil {
 				r.Grants = w.Acquire(p.leader.nowMs(), rulesOf(f.Settings), f.Demand, wanted.First, batches.extents)
 			}
 		})
@@ -161,9 +178,7 @@ func (f *fetch) acquire(r *Fetched) error {
 		batches.narrow(&slice, r.Grants[0].First, r.Grants[len(r.Grants)-1].Last)
 		slice.Keep()
 		r.Records, f.acquired, f.MaxBytes = slice, true, f.MaxBytes-slice.Bytes
-		for _, g := range r.Grants {
-			f.MaxRecords -= g.Len()
-		}
+		f.MaxRecords -= countOf(r.Grants)
 		break
 	}
 	return nil

@@ -3,8 +3,8 @@
 // changes with the share coordinator and writes dead letters.
 //
 // Invariants: a share partition lives for one leader epoch and has at most one state RPC in
-// flight. An acknowledgement succeeds only once it is saved. Fetches read only batch headers; the
-// records are sent from the log's files.
+// flight. An acknowledgement succeeds only once it is saved. Unless the group is a queue, fetches
+// read only batch headers, and the records are sent from the log's files.
 //
 // Concurrency: Leader is safe for concurrent use. Leader.mu is taken before sharePartition.mu.
 // Neither is held during I/O or while waking fetches.
@@ -27,9 +27,9 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share/delivery"
+	"sluice/broker/internal/share/excerpt"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/sharestate"
-	"sluice/broker/metrics"
 	"sluice/internal/clock"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -64,6 +64,11 @@ type Leader struct {
 
 	acknowledged                               [len(delivery.Tally{})]atomic.Int64
 	lockTimeouts, deadLetters, lostDeadLetters atomic.Int64
+	duplicates, expired, forgottenIDs          atomic.Int64
+	indexBytes                                 atomic.Int64 // of all queues
+
+	excerpts         excerpt.Cache
+	queuesConfigured chan struct{}
 
 	mu                          sync.Mutex
 	groups                      map[string]*shareGroup
@@ -71,7 +76,7 @@ type Leader struct {
 	lastKey                     delayed.Key
 }
 
-// shareGroup keeps its partitions loaded while it has a session on this broker.
+// shareGroup keeps its partitions loaded while it has a session on this broker, or is a queue.
 type shareGroup struct {
 	sessions   map[string]*Session // by member ID
 	partitions map[ID]*sharePartition
@@ -83,13 +88,19 @@ const firstKey delayed.Key = 1 << 63
 
 // NewLeader returns a Leader without sessions.
 func NewLeader(o Options) *Leader {
-	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey}
+	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: make(chan struct{}, 1)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
 // Lifetime returns a context that ends with Close.
 func (l *Leader) Lifetime() context.Context { return l.ctx }
+
+// Go runs background work that Close cancels and waits for.
+func (l *Leader) Go(work func(context.Context)) { l.workers.Go(func() { work(l.ctx) }) }
+
+// QueuesConfigured signals that a group may have become a queue, or a topic may delete on ack.
+func (l *Leader) QueuesConfigured() <-chan struct{} { return l.queuesConfigured }
 
 // Settings returns a group's current configuration.
 func (l *Leader) Settings(groupID string) config.ShareDelivery {
@@ -111,8 +122,16 @@ func rulesOf(s config.ShareDelivery) delivery.Rules {
 // nowMs is monotonic, so that setting the system time expires no lock.
 func (l *Leader) nowMs() int64 { return l.Clock.Elapsed().Milliseconds() }
 
+// group returns a group's entry, which it creates if needed. The caller holds l.mu.
+func (l *Leader) group(id string) *shareGroup {
+	if l.groups[id] == nil {
+		l.groups[id] = &shareGroup{sessions: map[string]*Session{}, partitions: map[ID]*sharePartition{}, users: map[ID]int{}}
+	}
+	return l.groups[id]
+}
+
 // open returns a share partition, which may still be loading.
-func (l *Leader) open(s *Session, id ID) (*sharePartition, error) {
+func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartition, error) {
 	name, at, err := persister.Locate(l.Image(), id.Topic, id.Index)
 	if err != nil {
 		return nil, err
@@ -123,10 +142,10 @@ func (l *Leader) open(s *Session, id ID) (*sharePartition, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if at.Leader != l.NodeID || replica.TopicID() != id.Topic || l.ctx.Err() != nil || s.ctx.Err() != nil {
+	if at.Leader != l.NodeID || replica.TopicID() != id.Topic || l.ctx.Err() != nil || ctx.Err() != nil {
 		return nil, kerr.NotLeaderForPartition
 	}
-	g := l.groups[s.group]
+	g := l.group(groupID)
 	if p := g.partitions[id]; p != nil {
 		if p.ctx.Err() == nil && p.leaderEpoch >= at.LeaderEpoch {
 			return p, nil
@@ -135,7 +154,7 @@ func (l *Leader) open(s *Session, id ID) (*sharePartition, error) {
 	}
 	l.lastKey++
 	p := &sharePartition{
-		leader: l, key: sharestate.Key{Group: s.group, Topic: id.Topic, Partition: id.Index},
+		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
 		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey,
 	}
 	p.ctx, p.cancel = context.WithCancelCause(l.ctx)
@@ -177,14 +196,41 @@ func (l *Leader) loaded() (all []*sharePartition) {
 	return all
 }
 
-// Apply closes the share partitions whose topic is gone or whose leader epoch has ended.
+// Apply closes the share partitions whose topic is gone or whose leader epoch has ended, and
+// passes config changes to the others.
 func (l *Leader) Apply(d *metadata.Delta) {
+	l.reconfigure(d)
 	if len(d.TopicsChanged)+len(d.TopicsDeleted) == 0 {
 		return
 	}
 	for _, p := range l.loaded() {
 		if _, at, err := persister.Locate(l.Image(), p.key.Topic, p.key.Partition); err != nil || at.LeaderEpoch != p.leaderEpoch {
 			p.close(cmp.Or[error](err, kerr.NotLeaderForPartition))
+			l.evict(p)
+		}
+	}
+}
+
+func (l *Leader) reconfigure(d *metadata.Delta) {
+	groups, all := map[string]bool{}, len(d.FeaturesChanged) > 0
+	for _, r := range d.ConfigsChanged {
+		if all = all || r.Type == metadata.BrokerResource; r.Type == metadata.GroupResource {
+			groups[r.Name] = true
+		} else if !l.Config().DeletesOnAck(d.Next.Configs(r)) {
+			continue
+		}
+		select {
+		case l.queuesConfigured <- struct{}{}:
+		default:
+		}
+	}
+	if !all && len(groups) == 0 {
+		return
+	}
+	for _, p := range l.loaded() {
+		if all || groups[p.key.Group] {
+			p.update(p.configure)
+			p.wake()
 			l.evict(p)
 		}
 	}
@@ -197,31 +243,4 @@ func (l *Leader) Close() {
 		p.close(kerr.NotLeaderForPartition)
 	}
 	l.workers.Wait()
-}
-
-// Metrics returns the current counters and the state of each loaded share partition.
-func (l *Leader) Metrics() metrics.Share {
-	m := metrics.Share{
-		Acknowledged: map[string]int64{}, LockTimeouts: l.lockTimeouts.Load(),
-		DeadLetters: l.deadLetters.Load(), LostDeadLetters: l.lostDeadLetters.Load(),
-	}
-	for i, name := range [len(l.acknowledged)]string{"gap", "accept", "release", "reject", "renew"} {
-		m.Acknowledged[name] = l.acknowledged[i].Load()
-	}
-	for _, p := range l.loaded() {
-		end, err := p.replica.Readable(p.query(0, 0, false))
-		p.mu.Lock()
-		if err == nil && p.window != nil {
-			locked, finished := p.window.Counts()
-			m.Partitions = append(m.Partitions, metrics.SharePartition{
-				Group: p.key.Group, Topic: p.topic, Partition: p.key.Partition,
-				Locked: locked, Lag: max(0, end-p.window.StartOffset()-finished),
-			})
-		}
-		p.mu.Unlock()
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	m.Sessions = l.sessions
-	return m
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,6 +46,9 @@ type sharePartition struct {
 	waiters          []waiter         // by ascending revision
 	timer            clock.Timer      // nil unless armed
 	timerAtMs        int64
+	reloads          int // a load that began before the last reload does not end stale
+	deadLetters      atomic.Int64
+	queueState
 }
 
 // waiter is an acknowledgement that waits for its revision to be saved.
@@ -76,20 +80,22 @@ func (p *sharePartition) reload() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stale = true
+	p.reloads++
 	p.schedule()
 }
 
 func (p *sharePartition) idle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.syncing && !p.burying
+	return !p.syncing && !p.burying && p.queue == nil
 }
 
 func (p *sharePartition) close(cause error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cancel(cause)
-	p.window = nil
+	p.window, p.queue = nil, nil
+	p.advance(false)
 	p.settle(math.MaxUint64, cause)
 	p.disarm()
 }
@@ -102,21 +108,23 @@ func (p *sharePartition) failure() error {
 	return kerr.NotLeaderForPartition
 }
 
-// schedule starts whatever the window needs. The caller holds p.mu, as for the next two methods.
+// schedule starts whatever the window needs. The caller holds p.mu, as for the next four methods.
 func (p *sharePartition) schedule() {
 	if p.ctx.Err() != nil {
 		return
 	}
-	l, unsaved := p.leader, false
+	unsaved := false
 	if w := p.window; w != nil {
+		p.scheduleQueue()
 		_, unsaved = w.Unsaved()
-		if atMs, locked := w.Deadline(); locked && (p.timer == nil || atMs < p.timerAtMs) {
-			p.disarm()
-			p.timer, p.timerAtMs = l.Clock.AfterFunc(time.Duration(atMs-l.nowMs())*time.Millisecond, p.expire), atMs
+		if atMs, locked := w.Deadline(); locked {
+			p.arm(atMs)
 		}
 		if !p.burying {
 			if due := w.DeadLetters(maxDeadLetters); due != nil {
 				p.spawn(&p.burying, func() { p.bury(w, due) })
+			} else {
+				p.buryErr = nil
 			}
 		}
 	}
@@ -125,7 +133,25 @@ func (p *sharePartition) schedule() {
 	case unsaved:
 		p.spawn(&p.syncing, func() { p.sync(p.save) })
 	case p.stale:
-		p.spawn(&p.syncing, func() { p.sync(p.load) })
+		reloads := p.reloads
+		p.spawn(&p.syncing, func() { p.sync(func() error { return p.load(reloads) }) })
+	}
+}
+
+// arm makes the timer fire no later than atMs.
+func (p *sharePartition) arm(atMs int64) {
+	if l := p.leader; p.timer == nil || atMs < p.timerAtMs {
+		p.disarm()
+		p.timer, p.timerAtMs = l.Clock.AfterFunc(time.Duration(atMs-l.nowMs())*time.Millisecond, p.expire), atMs
+	}
+}
+
+// notifySaved sends the outcome of saving all changes so far.
+func (p *sharePartition) notifySaved(outcome chan<- error) {
+	if revision, unsaved := p.window.Unsaved(); unsaved {
+		p.waiters = append(p.waiters, waiter{revision, outcome})
+	} else {
+		outcome <- nil
 	}
 }
 
@@ -163,6 +189,7 @@ func (p *sharePartition) expire() {
 		p.disarm()
 		l.lockTimeouts.Add(w.Expire(l.nowMs(), rules))
 	})
+	p.wake()
 }
 
 // sync runs a load or a save. After a transient failure, schedule starts it again.
@@ -201,13 +228,14 @@ func (p *sharePartition) save() error {
 	p.savedStart = write.StartOffset
 	p.update(func(w *delivery.Window) {
 		w.Saved(revision)
+		p.advance(false) // a back-off starts before its release is confirmed
 		p.settle(revision, nil)
 	})
 	return nil
 }
 
 // load reads the saved state, which also fences earlier leaders. It keeps a window that matches.
-func (p *sharePartition) load() error {
+func (p *sharePartition) load(reloads int) error {
 	l := p.leader
 	saved, err := l.State.Do(p.ctx, sharestate.Request{Op: sharestate.Read, Key: p.key, State: sharestate.State{LeaderEpoch: int32(p.leaderEpoch)}})
 	if err != nil {
@@ -227,8 +255,10 @@ func (p *sharePartition) load() error {
 	if p.ctx.Err() == nil && (p.window == nil || saved.StateEpoch != p.stateEpoch || saved.StartOffset != p.savedStart) {
 		p.settle(math.MaxUint64, kerr.InvalidRecordState)
 		p.window, p.stateEpoch, p.savedStart = w, saved.StateEpoch, saved.StartOffset
+		p.queue = nil
+		p.configure(w)
 	}
-	p.stale = false
+	p.stale = p.reloads != reloads
 	return nil
 }
 

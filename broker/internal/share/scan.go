@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share/delivery"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
@@ -22,9 +23,13 @@ const (
 var scanBuffers = sync.Pool{New: func() any { return new([readAheadBytes]byte) }}
 
 func (p *sharePartition) query(offset int64, maxBytes int, committed bool) partition.ReadQuery {
+	return readQuery(p.leaderEpoch, offset, maxBytes, committed)
+}
+
+func readQuery(epoch record.LeaderEpoch, offset int64, maxBytes int, committed bool) partition.ReadQuery {
 	q := partition.ReadQuery{
 		Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, Isolation: partition.ReadUncommitted,
-		LeaderEpoch: p.leaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch,
+		LeaderEpoch: epoch, LastFetchedEpoch: record.NoLeaderEpoch,
 	}
 	if committed {
 		q.Isolation = partition.ReadCommitted
@@ -36,6 +41,12 @@ func (p *sharePartition) query(offset int64, maxBytes int, committed bool) parti
 type batchIndex struct {
 	extents []delivery.Extent
 	bounds  []int64 // batch i has the slice's bytes from bounds[i] to bounds[i+1]
+	records int64
+	gaps    bool // compaction has removed records
+}
+
+func (x batchIndex) holdsAll(r delivery.Range) bool {
+	return !x.gaps && len(x.extents) > 0 && x.extents[len(x.extents)-1].Last >= r.Last
 }
 
 // narrow cuts a slice down to the batches that hold the offsets first to last.
@@ -51,7 +62,7 @@ func (x batchIndex) narrow(s *partlog.Slice, first, last int64) {
 func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed bool) (x batchIndex, err error) {
 	var aborted abortedTransactions
 	if committed && p.replica.HasAborted(wanted.First) {
-		if aborted, err = p.abortedIn(s, wanted.First); err != nil {
+		if aborted, err = abortedIn(p.replica, s, wanted.First); err != nil {
 			return x, err
 		}
 	}
@@ -80,7 +91,8 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 			Range: delivery.Range{First: max(next, b.BaseOffset()), Last: b.LastOffset()},
 			Skip:  aborted.includes(b) || b.Count() == 0,
 		})
-		x.bounds = append(x.bounds, at+size)
+		x.bounds, x.records = append(x.bounds, at+size), x.records+int64(b.Count())
+		x.gaps = x.gaps || b.BaseOffset() > next || b.Count() <= b.LastOffsetDelta()
 		next, ahead = b.NextOffset(), ahead[min(size, int64(len(ahead))):]
 	}
 	return x, nil
@@ -89,12 +101,12 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 // abortedTransactions holds each producer's aborted transactions by ascending first offset.
 type abortedTransactions map[record.ProducerID][]int64
 
-func (p *sharePartition) abortedIn(s *partlog.Slice, from int64) (abortedTransactions, error) {
+func abortedIn(replica backend.Replica, s *partlog.Slice, from int64) (abortedTransactions, error) {
 	end, err := s.UpperBound()
 	if err != nil {
 		return nil, replicaError(err)
 	}
-	list, err := p.replica.AbortedTransactions(from, end)
+	list, err := replica.AbortedTransactions(from, end)
 	aborted := abortedTransactions{}
 	for _, t := range list {
 		aborted[t.ProducerID] = append(aborted[t.ProducerID], t.FirstOffset)

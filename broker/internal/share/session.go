@@ -86,13 +86,10 @@ func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session
 }
 
 func (l *Leader) newSession(connection context.Context, r SessionRequest) *Session {
-	if l.groups[r.Group] == nil {
-		l.groups[r.Group] = &shareGroup{sessions: map[string]*Session{}, partitions: map[ID]*sharePartition{}, users: map[ID]int{}}
-	}
 	s := &Session{leader: l, group: r.Group, member: r.Member, has: map[ID]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.detach = context.AfterFunc(connection, s.Close)
-	l.groups[r.Group].sessions[r.Member] = s
+	l.group(r.Group).sessions[r.Member] = s
 	l.sessions++
 	return s
 }
@@ -176,8 +173,8 @@ func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []deliv
 		for ackType, records := range tally {
 			l.acknowledged[ackType].Add(records)
 		}
-		if revision, unsaved := w.Unsaved(); err == nil && unsaved {
-			p.waiters = append(p.waiters, waiter{revision, outcome})
+		if err == nil {
+			p.notifySaved(outcome)
 		} else {
 			outcome <- err
 		}

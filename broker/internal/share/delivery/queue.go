@@ -129,13 +129,14 @@ func (q *Queue) setBusy(r Range) {
 }
 
 func (q *Queue) expire(rules Rules, room *room) {
-	for at := q.first(expired, 0); at != never; at = q.first(expired, 0) {
+	drop := q.Policy.DropExpired || !rules.DeadLetters
+	for at := q.first(expired, 0); at != never && (drop || !rules.HoldExpired); at = q.first(expired, 0) {
 		r := q.run(at, headOffsets)
 		if r = room.fit(r); r.Len() == 0 {
 			return
 		}
 		q.setBusy(r)
-		if q.events.Expired += r.Len(); q.Policy.DropExpired || !rules.DeadLetters {
+		if q.events.Expired += r.Len(); drop {
 			q.drop(r)
 		} else {
 			q.window.edit(r, func(s *span) { q.window.fail(rules, s, Expired) })

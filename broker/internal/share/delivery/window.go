@@ -32,6 +32,7 @@ type Rules struct {
 	Window        int64 // first deliveries stop this many offsets after the start offset
 	Renew         bool
 	DeadLetters   bool
+	HoldExpired   bool // a Queue does not dead-letter expired records for now
 }
 
 // Range is a run of offsets.

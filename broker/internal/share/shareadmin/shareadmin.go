@@ -1,10 +1,11 @@
 // Package shareadmin carries out the operations that span the group coordinator and the share
-// coordinator: initializing, describing, altering and deleting a share group's offsets.
+// coordinator: initializing, describing, altering and deleting a share group's offsets. It also
+// runs the queue operations that span brokers: inspection, purging and delete on ack.
 //
 // Invariant: the group coordinator commits its intent before the share coordinator is asked, so a
 // crash leaves no state that the group does not know of.
 //
-// Concurrency: Offsets is safe for concurrent use. Its methods block.
+// Concurrency: Offsets and Queues are safe for concurrent use. Their methods block.
 package shareadmin
 
 import (
@@ -40,6 +41,7 @@ type Offsets struct {
 	Lifetime context.Context // ends at shutdown; a change outlives its client's connection
 	Groups   backend.Groups
 	State    *persister.Client
+	Queues   *Queues
 	Log      *zap.Logger
 }
 

@@ -1,0 +1,55 @@
+package group
+
+import "slices"
+
+// Reader is a group that consumes a topic, or has a position in it.
+type Reader struct {
+	Group           []byte
+	Topic           string
+	Share           bool
+	QueuePartitions int32           // if the group is a queue, its partitions below this have state
+	Committed       map[int32]int64 // by partition, unless Share
+}
+
+// Readers returns the readers of the given topics, and every queue as a reader of its topics.
+func (m *Machine) Readers(topics []string) (readers []Reader) {
+	for _, id := range sortedKeys(m.groups) {
+		if g, ok := m.groups[id].(*shareGroup); ok {
+			readers = m.appendShareReaders(readers, g, topics)
+			continue
+		}
+		for _, topic := range topics {
+			offsets := m.offsets.byGroup[id][topic]
+			if g := m.groups[id]; len(offsets) == 0 && (isEmpty(g) || !g.isSubscribedTo(topic)) {
+				continue
+			}
+			r := Reader{Group: []byte(id), Topic: topic, Committed: map[int32]int64{}}
+			current, _ := m.env.Topics().ByName(topic)
+			for partition, c := range offsets {
+				if c.topicID == current.ID || c.topicID == [16]byte{} {
+					r.Committed[partition] = c.offset
+				}
+			}
+			readers = append(readers, r)
+		}
+	}
+	return readers
+}
+
+func (m *Machine) appendShareReaders(readers []Reader, g *shareGroup, topics []string) []Reader {
+	names, isQueue := sortedKeys(g.topics), m.env.Share(g.id).Queue
+	for _, t := range g.partitions.all() {
+		names = append(names, t.Name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		r := Reader{Group: []byte(g.id), Topic: name, Share: true}
+		if t, exists := m.env.Topics().ByName(name); exists && isQueue {
+			r.QueuePartitions = g.partitions.initialized.prefix(t.ID)
+		}
+		if isQueue || slices.Contains(topics, name) {
+			readers = append(readers, r)
+		}
+	}
+	return readers
+}

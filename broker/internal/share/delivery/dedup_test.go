@@ -1,0 +1,48 @@
+package delivery
+
+import (
+	"math/rand/v2"
+	"testing"
+	"unsafe"
+
+	"sluice/internal/queue/queuewire"
+)
+
+// The ring agrees with a map while it grows, shrinks and wraps its serials.
+func TestSightings(t *testing.T) {
+	rng, last := rand.New(rand.NewPCG(1, 1)), map[digest]int64{}
+	var s sightings
+	s.resize(minSightings)
+	s.first, s.next = 1<<31-500, 1<<31-500
+	for i, nowMs := 0, int64(1); i < 200_000; i, nowMs = i+1, nowMs+int64(1+i/20_000%2*50) {
+		id := digest{rng.Uint64N(3000), rng.Uint64N(3)}
+		lost := s.makeRoom(nowMs-5000, true)
+		if at, seen := s.add(id, nowMs); lost || seen != (last[id] > max(0, nowMs-5000)) || seen && at != last[id] {
+			t.Fatalf("at %d: seen %v at %d, want %d; lost %v", nowMs, seen, at, last[id], lost)
+		}
+		last[id] = nowMs
+	}
+}
+
+func TestSightings_AreBounded(t *testing.T) {
+	for mayGrow, size := range map[bool]uint64{true: DedupHorizon, false: minSightings} {
+		var s sightings
+		for i := range size + 10 {
+			if lost := s.makeRoom(-1, mayGrow); lost != (i >= size) {
+				t.Fatalf("ID %d of %d: lost %v", i, size, lost)
+			}
+			s.add(digest{i}, 0)
+		}
+	}
+	if unsafe.Sizeof(block{}) > blockBytes || unsafe.Sizeof(sighting{})+4 > sightingBytes {
+		t.Error("the memory estimate is too low")
+	}
+}
+
+func TestDuration(t *testing.T) {
+	for text, want := range map[string]int64{"": 7, "0": 0, "15": 15, "-1": 7, "1s": 7, "99999999999999999999999": queuewire.MaxDurationMs} {
+		if got := duration([]byte(text), 7); got != want {
+			t.Errorf("%q is %d, want %d", text, got, want)
+		}
+	}
+}

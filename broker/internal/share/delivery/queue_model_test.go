@@ -1,0 +1,293 @@
+package delivery_test
+
+import (
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/share/delivery"
+	"sluice/broker/internal/share/sharestate"
+	"sluice/protocol/record"
+)
+
+var seeds = flag.Uint64("seeds", 128, "runs of TestQueueModel; each 128 cover all combinations of features")
+
+// job is the model's view of one offset.
+type job struct {
+	record.Record
+	id               string
+	present, wanted  bool // in the log; and neither filtered out nor a duplicate
+	dueMs, expiresMs int64
+	holder           string
+	untilMs, retryMs int64
+	deliveries       int16
+	accepted, dead   bool
+	durable          bool // its acceptance is saved
+}
+
+// queueModel runs a queue against the real share coordinator.
+type queueModel struct {
+	model
+	features config.Queue
+	q        *delivery.Queue
+	jobs     []*job
+	latest   map[string]int64 // the last offset delivered, by key
+}
+
+func newQueueModel(t *testing.T, seed uint64, features config.Queue, rules delivery.Rules) *queueModel {
+	m := &queueModel{features: features, latest: map[string]int64{}}
+	m.model = model{t: t, rng: rand.New(rand.NewPCG(seed, 1)), coordinator: newCoordinator(), w: delivery.New(0), rules: rules}
+	m.do(sharestate.Initialize, sharestate.State{})
+	m.rebuild()
+	return m
+}
+
+func (m *queueModel) rebuild() { m.q = m.w.Watch(delivery.NewPolicy(m.features, "g", "t")) }
+
+func (m *queueModel) produce() {
+	f := &m.features
+	j := &job{id: fmt.Sprint(m.rng.IntN(30)), present: m.rng.IntN(10) > 0, dueMs: m.nowMs + f.DelayMs, expiresMs: math.MaxInt64}
+	j.Record = record.Record{Offset: int64(len(m.jobs)), TimestampMs: m.nowMs, Headers: []record.Header{{Key: "id", Value: []byte(j.id)}}}
+	kind := m.rng.IntN(5)
+	if kind > 0 {
+		j.Key = fmt.Appendf(nil, "%d.%d", kind, m.rng.IntN(3))
+	}
+	if delay := m.rng.Int64N(3000); f.DelayHeader != "" && m.rng.IntN(5) == 0 {
+		j.dueMs, j.Headers = m.nowMs+delay, append(j.Headers, record.Header{Key: "delay", Value: fmt.Append(nil, delay)})
+	}
+	if ttl := 1 + m.rng.Int64N(2000); f.TTLHeader != "" && m.rng.IntN(3) == 0 {
+		j.expiresMs, j.Headers = m.nowMs+ttl, append(j.Headers, record.Header{Key: "ttl", Value: fmt.Append(nil, ttl)})
+	}
+	if j.wanted = j.present && (f.FilterKeys == nil || kind == 1 || kind == 2); !j.wanted {
+		j.id = ""
+	}
+	j.wanted = j.wanted && !slices.ContainsFunc(m.jobs, func(o *job) bool { return o.id == j.id && m.nowMs-o.TimestampMs < f.DedupWindowMs })
+	m.jobs = append(m.jobs, j)
+}
+
+func (m *queueModel) scan(offsets int64, pressure delivery.Pressure) bool {
+	scan, ok := m.q.NextScan(int64(len(m.jobs)), pressure)
+	if ok && scan.Recall {
+		since := m.jobs[scan.From].TimestampMs - m.features.DedupWindowMs
+		m.q.Rewind(int64(slices.IndexFunc(m.jobs, func(j *job) bool { return j.TimestampMs >= since })))
+	} else if ok {
+		var items []delivery.Item
+		end := min(scan.From+offsets, int64(len(m.jobs)))
+		for _, j := range m.jobs[scan.From:end] {
+			if item, routed := m.q.Policy.Classify(m.nowMs, &j.Record); routed && j.present {
+				items = append(items, item)
+			}
+		}
+		m.q.Index(m.nowMs, items, end, pressure)
+	}
+	return ok
+}
+
+func (m *queueModel) save() {
+	if m.inFlight != nil {
+		m.inFlight()
+	}
+	revision, _ := m.w.Unsaved()
+	write, accepted := m.w.Changes(), slices.DeleteFunc(slices.Clone(m.jobs), func(j *job) bool { return !j.accepted })
+	m.inFlight = func() {
+		m.do(sharestate.Write, write)
+		for _, j := range accepted {
+			j.durable = true
+		}
+		if m.rng.IntN(5) > 0 { // otherwise the response is lost
+			m.w.Saved(revision)
+		}
+	}
+}
+
+func (m *queueModel) over(j *job) bool {
+	return !j.wanted || j.durable || j.dead || m.features.DropExpired && j.expiresMs <= m.nowMs && j.untilMs <= m.nowMs
+}
+
+func (m *queueModel) acquire(member string) {
+	grants := m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: member, MaxRecords: 1 + m.rng.Int64N(12)})
+	if locked, _ := m.w.Counts(); locked > m.rules.Window {
+		m.t.Fatalf("%d locks", locked)
+	}
+	if m.rng.IntN(10) == 0 {
+		m.q.Revoke(m.nowMs, member, grants, false)
+		return
+	}
+	for _, g := range grants {
+		for _, j := range m.jobs[g.First : g.Last+1] {
+			if !j.wanted || j.accepted || j.dead || m.nowMs < max(j.dueMs, j.retryMs, j.untilMs) || m.nowMs >= j.expiresMs {
+				m.t.Fatalf("delivered at %d: %+v", m.nowMs, j)
+			}
+			key := string(j.Key)
+			precedes := func(o *job) bool { return string(o.Key) == key && !m.over(o) }
+			if m.features.KeyOrder && j.Key != nil && (m.latest[key] > j.Offset || slices.ContainsFunc(m.jobs[:j.Offset], precedes)) {
+				m.t.Fatalf("out of order: %+v", j)
+			}
+			m.latest[key], j.holder, j.untilMs, j.deliveries = j.Offset, member, m.nowMs+m.rules.LockMs, g.Deliveries
+			j.retryMs = j.untilMs + m.backoff(j)
+		}
+	}
+}
+
+func (m *queueModel) backoff(j *job) int64 {
+	return min(m.features.BackoffMs<<(j.deliveries-1), m.features.BackoffMaxMs)
+}
+
+func (m *queueModel) acknowledge(member string) {
+	for _, j := range m.jobs {
+		if j.holder != member || j.untilMs <= m.nowMs || m.rng.IntN(3) == 0 {
+			continue
+		}
+		kind := []int8{delivery.Accept, delivery.Accept, delivery.Accept, delivery.Release, delivery.Release, delivery.Reject}[m.rng.IntN(6)]
+		m.ack(member, j.Offset, kind)
+		j.untilMs, j.retryMs, j.accepted = 0, m.nowMs+m.backoff(j), kind == delivery.Accept
+	}
+}
+
+func (m *queueModel) ack(member string, offset int64, kind int8) {
+	ack := delivery.Ack{Range: delivery.Range{First: offset, Last: offset}, Types: []int8{kind}}
+	if _, err := m.w.Acknowledge(m.nowMs, m.rules, member, []delivery.Ack{ack}); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+func (m *queueModel) tick() {
+	m.nowMs += m.rng.Int64N(40)
+	m.w.Expire(m.nowMs, m.rules)
+	due := m.w.DeadLetters(m.rng.Int64N(10))
+	for _, d := range due {
+		for _, j := range m.jobs[d.First : d.Last+1] {
+			if j.dead = true; !j.wanted || j.accepted || d.Cause == delivery.Expired && m.nowMs < j.expiresMs {
+				m.t.Fatalf("dead letter for %+v", j)
+			}
+		}
+	}
+	m.w.Archive(due)
+}
+
+func (m *queueModel) step(size int) {
+	switch member, n := fmt.Sprint(m.rng.IntN(3)), m.rng.IntN(200); {
+	case n == 0:
+		m.failOver()
+		for _, j := range m.jobs {
+			j.untilMs, j.retryMs, j.accepted = 0, 0, j.durable
+		}
+		m.rebuild()
+	case n < 3: // a config change
+		m.rebuild()
+	case n < 25:
+		m.tick()
+	case n < 55:
+		m.save()
+	case n < 90:
+		m.scan(1+m.rng.Int64N(60), delivery.Relaxed)
+	case n < 120:
+		m.acquire(member)
+	case n < 160 && len(m.jobs) < size:
+		m.produce()
+	default:
+		m.acknowledge(member)
+	}
+	m.q.Advance(m.nowMs, m.rules)
+}
+
+// Under every combination of features, with restarts, leader changes and lost responses: nothing is
+// lost, keys stay in order, and no record is delivered early, expired, unrouted or as a duplicate.
+func TestQueueModel(t *testing.T) {
+	const size = 300
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			var f config.Queue
+			for bit, enable := range []func(){
+				func() { f.KeyOrder = true },
+				func() { f.BackoffMs, f.BackoffMaxMs = 50, 150 },
+				func() { f.DelayMs, f.DelayHeader = 30, "delay" },
+				func() { f.DedupHeader, f.DedupWindowMs = "id", 200 },
+				func() { f.FilterKeys = []string{"1.*", "2.#"} },
+				func() { f.TTLHeader = "ttl" },
+				func() { f.DropExpired = true },
+			} {
+				if seed>>bit&1 == 1 {
+					enable()
+				}
+			}
+			m := newQueueModel(t, seed, f, delivery.Rules{LockMs: 100, DeliveryLimit: int16(2 + seed%5), Window: 20, DeadLetters: true})
+			for steps, unsaved := 0, true; unsaved || m.w.StartOffset() < size; _, unsaved = m.w.Unsaved() {
+				if m.step(size); steps == 100_000 {
+					t.Fatalf("stalled at offset %d: %+v", m.w.StartOffset(), m.q.Status(m.nowMs, size, 3))
+				}
+				steps++
+			}
+			for _, j := range m.jobs {
+				if !m.over(j) {
+					t.Fatalf("lost %+v", j)
+				}
+			}
+			if s := m.q.Status(m.nowMs, size, 3); s.Total() != 0 {
+				t.Errorf("a drained queue has %+v", s)
+			}
+		})
+	}
+}
+
+// drain accepts everything that can be delivered now, and returns the number of records.
+func (m *queueModel) drain(pressure delivery.Pressure) (accepted int64) {
+	for progress := true; progress; {
+		progress = m.scan(delivery.MaxScan, pressure)
+		m.q.Advance(m.nowMs, m.rules)
+		var acks []delivery.Ack
+		for _, g := range m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: "m", MaxRecords: 2000}) {
+			acks, accepted = append(acks, delivery.Ack{Range: g.Range, Types: []int8{delivery.Accept}}), accepted+g.Len()
+		}
+		if _, err := m.w.Acknowledge(m.nowMs, m.rules, "m", acks); err != nil {
+			m.t.Fatal(err)
+		}
+		if revision, unsaved := m.w.Unsaved(); unsaved {
+			m.do(sharestate.Write, m.w.Changes()) // fails beyond the coordinator's limit
+			m.w.Saved(revision)
+			progress = true
+		}
+		if m.q.Advance(m.nowMs, m.rules); m.q.Bytes() > 24<<20 {
+			m.t.Fatalf("the look-ahead takes %d bytes", m.q.Bytes())
+		}
+	}
+	return accepted
+}
+
+func TestLookAhead(t *testing.T) {
+	const size, most = 150_000, delivery.LookAhead + delivery.MaxScan
+	for name, c := range map[string]struct {
+		delayEvery, routeEvery, atLeast, atMost int64
+		pressure                                delivery.Pressure
+	}{
+		"one waiting record":      {size, 1, delivery.LookAhead - 1, most, delivery.Relaxed},
+		"with a filter":           {size, 2, delivery.LookAhead/2 - 1, most, delivery.Tight},
+		"alternating states":      {2, 1, 44_000, 47_000, delivery.Relaxed},
+		"without a memory budget": {size, 1, 1999, 2000 + delivery.MaxScan, delivery.Full},
+	} {
+		t.Run(name, func(t *testing.T) {
+			features := config.Queue{DelayHeader: "delay", KeyOrder: true, FilterKeys: []string{"0.*"}}
+			m := newQueueModel(t, 0, features, delivery.Rules{LockMs: 100, DeliveryLimit: 5, Window: 2000})
+			for i := range int64(size) {
+				j := &job{present: true, Record: record.Record{Offset: i, Key: fmt.Appendf(nil, "%d.%d", i%c.routeEvery, i)}}
+				if m.jobs = append(m.jobs, j); i%c.delayEvery == 0 {
+					j.Headers = []record.Header{{Key: "delay", Value: []byte("1000")}}
+				}
+			}
+			early := m.drain(c.pressure)
+			if at, _ := m.q.WakeAt(); early < c.atLeast || early > c.atMost || at != 1000 {
+				t.Errorf("%d records overtook the waiting ones, which wake at %d", early, at)
+			}
+			m.failOver()
+			m.rebuild()
+			m.nowMs = 1000
+			if total := early + m.drain(c.pressure); total != size/c.routeEvery || m.w.StartOffset() != size {
+				t.Errorf("%d records delivered, start offset %d", total, m.w.StartOffset())
+			}
+		})
+	}
+}

@@ -1,0 +1,38 @@
+package share
+
+import (
+	"sluice/broker/internal/share/delivery"
+	"sluice/broker/metrics"
+	"sluice/internal/queue/queuewire"
+)
+
+// Metrics returns the current counters and the state of each loaded share partition.
+func (l *Leader) Metrics() metrics.Share {
+	m := metrics.Share{
+		Acknowledged: map[string]int64{}, LockTimeouts: l.lockTimeouts.Load(),
+		DeadLetters: l.deadLetters.Load(), LostDeadLetters: l.lostDeadLetters.Load(),
+		Duplicates: l.duplicates.Load(), Expired: l.expired.Load(), ForgottenIDs: l.forgottenIDs.Load(), IndexBytes: l.indexBytes.Load(),
+	}
+	for i, name := range [len(l.acknowledged)]string{"gap", "accept", "release", "reject", "renew"} {
+		m.Acknowledged[name] = l.acknowledged[i].Load()
+	}
+	for _, p := range l.loaded() {
+		var counts *queuewire.Counts
+		_, _ = p.withQueue(func(q *delivery.Queue) { counts = new(q.Status(l.Clock.NowMs(), p.readable, 0).Counts) })
+		end, err := p.replica.Readable(p.query(0, 0, false))
+		p.mu.Lock()
+		if err == nil && p.window != nil {
+			locked, finished := p.window.Counts()
+			m.Partitions = append(m.Partitions, metrics.SharePartition{
+				Group: p.key.Group, Topic: p.topic, Partition: p.key.Partition,
+				Locked: locked, Lag: max(0, end-p.window.StartOffset()-finished),
+				Queue: counts, DeadLetters: p.deadLetters.Load(),
+			})
+		}
+		p.mu.Unlock()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	m.Sessions = l.sessions
+	return m
+}

@@ -1,0 +1,55 @@
+package queue_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/internal/queue"
+	"sluice/internal/queue/queuetest"
+	"sluice/internal/queue/queuewire"
+)
+
+func TestACLs(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		ctx := w.Context()
+		// A resource without ACLs allows everything, so the first grant takes all other rights away.
+		allow := func(on *kadm.ACLBuilder, operations ...kadm.ACLOperation) {
+			results, err := w.Admin.CreateACLs(ctx, on.Allow("User:ANONYMOUS").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operations...))
+			w.Must(err)
+			w.Must(results[0].Err)
+		}
+		w.Create(queue.Spec{Name: "q", TTL: time.Second})
+		w.Send("q", "secret")
+		allow(kadm.NewACLs().Topics("q"), kadm.OpAlterConfigs)
+		w.Equal(w.Counts("q", "").Topics, "[]")
+
+		allow(kadm.NewACLs().Topics("q"), kadm.OpDescribe)
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Peek(ctx, "q", 1))
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Purge(ctx, "q"))
+		w.Take(w.Worker("q", "q"), "", 0)
+		w.Counts("q", "dying=1")
+
+		allow(kadm.NewACLs().Topics("q"), kadm.OpRead)
+		w.Take(w.Worker("q", "q"), "", 0)
+		w.Counts("q", "dead=1")
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Redrive(ctx, "q", queue.RedriveOptions{}))
+		w.Counts("q", "dead=1")
+
+		allow(kadm.NewACLs().Groups("q"), kadm.OpDescribeConfigs)
+		wantError(w, kerr.GroupAuthorizationFailed)(w.Queues.Describe(ctx, "q"))
+
+		for _, served := range []string{"1", "0"} { // the call between brokers needs CLUSTER_ACTION
+			call := kmsg.NewPtrReadShareGroupStateSummaryRequest()
+			queuewire.Put(&call.UnknownTags, struct{}{})
+			response, err := call.RequestWith(ctx, w.Kafka.Broker(1))
+			w.Must(err)
+			w.Equal(response.UnknownTags.Len(), served)
+			allow(kadm.NewACLs().Clusters(), kadm.OpAlter)
+		}
+	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+}

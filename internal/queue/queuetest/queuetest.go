@@ -1,0 +1,175 @@
+// Package queuetest runs tests of queues against embedded brokers in a testing/synctest bubble, so
+// that delays and timeouts take no real time.
+package queuetest
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+	"sluice/internal/clock"
+	"sluice/internal/queue"
+)
+
+// World is a cluster with its clients. Its methods fail the test on an error.
+type World struct {
+	*testing.T
+	Cluster *broker.Cluster
+	Kafka   *kgo.Client
+	Admin   *kadm.Client
+	Queues  *queue.Client
+	Network *memnet.Network
+}
+
+// Run starts a cluster with broker configs of the form KEY=VALUE.
+func Run(t *testing.T, nodes int, test func(*World), configs ...string) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &World{T: t, Network: new(memnet.Network)}
+		overrides := Pairs(append(configs, "offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "transaction.state.log.num.partitions=1")...)
+		var err error
+		w.Cluster, err = broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: w.Network, Overrides: overrides}, nodes)
+		w.Must(err)
+		t.Cleanup(func() { w.Must(w.Cluster.Stop(context.Background())) })
+		w.Kafka = w.Client()
+		w.Admin, w.Queues = kadm.NewClient(w.Kafka), queue.NewClient(w.Kafka)
+		test(w)
+	})
+}
+
+// Pairs parses KEY=VALUE strings.
+func Pairs(list ...string) map[string]string {
+	pairs := map[string]string{}
+	for _, pair := range list {
+		key, value, _ := strings.Cut(pair, "=")
+		pairs[key] = value
+	}
+	return pairs
+}
+
+// Must fails the test if the last of a call's results is an error.
+func (w *World) Must(results ...any) {
+	w.Helper()
+	if err := results[len(results)-1]; err != nil {
+		w.Fatal(err)
+	}
+}
+
+// Equal compares a value with its expected default format.
+func (w *World) Equal(got any, want string) {
+	w.Helper()
+	if fmt.Sprint(got) != want {
+		w.Fatalf("got %v, want %s", got, want)
+	}
+}
+
+// Pass lets the bubble's time pass.
+func (w *World) Pass(d time.Duration) { w.Must(clock.Sleep(w.Context(), clock.System(), d)) }
+
+// Client returns a client that is closed with the test.
+func (w *World) Client(options ...kgo.Opt) *kgo.Client {
+	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.Cluster.Addresses()...), kgo.Dialer(w.Network.DialContext), kgo.MetadataMinAge(100*time.Millisecond))...)
+	w.Must(err)
+	w.Cleanup(cl.Close)
+	return cl
+}
+
+// Create creates a queue with additional group configs.
+func (w *World) Create(spec queue.Spec, configs ...string) {
+	w.Helper()
+	spec.Configs = Pairs(configs...)
+	w.Must(w.Queues.Create(w.Context(), spec))
+}
+
+// Set sets a config of a group or a topic.
+func (w *World) Set(kind kmsg.ConfigResourceType, name, key, value string) {
+	w.Helper()
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kind, ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
+	}}}
+	response, err := request.RequestWith(w.Context(), w.Kafka)
+	w.Must(err)
+	w.Must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
+}
+
+// Records parses jobs of the form "[KEY:]VALUE [HEADER=VALUE]...".
+func Records(topic string, jobs ...string) (records []*kgo.Record) {
+	for _, job := range jobs {
+		fields := strings.Fields(job)
+		r := &kgo.Record{Topic: topic, Value: []byte(fields[0])}
+		if key, value, ok := strings.Cut(fields[0], ":"); ok {
+			r.Key, r.Value = []byte(key), []byte(value)
+		}
+		for _, header := range fields[1:] {
+			key, value, _ := strings.Cut(header, "=")
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: key, Value: []byte(value)})
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+// Send produces Records.
+func (w *World) Send(topic string, jobs ...string) {
+	w.Helper()
+	w.Must(w.Kafka.ProduceSync(w.Context(), Records(topic, jobs...)...).FirstErr())
+}
+
+// Counts checks a queue's counts that are not zero, such as "ready=1 dead=2".
+func (w *World) Counts(name, want string) queue.Description {
+	w.Helper()
+	d, err := w.Queues.Describe(w.Context(), name)
+	w.Must(err)
+	got, names := d.Error, strings.Fields("ready in-flight delayed blocked dying unscanned dead")
+	for i, n := range []int64{d.Ready, d.InFlight, d.Delayed, d.Blocked, d.Dying, d.Unscanned, d.Dead} {
+		if n != 0 {
+			got += fmt.Sprintf(" %s=%d", names[i], n)
+		}
+	}
+	w.Equal(strings.TrimSpace(got), want)
+	return d
+}
+
+// Worker returns a share consumer.
+func (w *World) Worker(group, topic string, options ...kgo.Opt) *kgo.Client {
+	return w.Client(append(options, kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(100*time.Millisecond))...)
+}
+
+// Poll returns the records that one poll gets within two seconds.
+func (w *World) Poll(worker *kgo.Client) []*kgo.Record {
+	ctx, cancel := context.WithTimeout(w.Context(), 2*time.Second)
+	defer cancel()
+	return worker.PollFetches(ctx).Records()
+}
+
+// Take checks the values of one Poll and acknowledges the records, unless status is 0.
+func (w *World) Take(worker *kgo.Client, want string, status kgo.AckStatus) []*kgo.Record {
+	w.Helper()
+	var values []string
+	records := w.Poll(worker)
+	for _, r := range records {
+		if values = append(values, string(r.Value)); status != 0 {
+			r.Ack(status)
+		}
+	}
+	w.Must(worker.FlushAcks(w.Context()))
+	w.Equal(strings.Join(values, " "), want)
+	synctest.Wait()
+	return records
+}
+
+// Restart stops a node and starts it again with its data.
+func (w *World) Restart(node int32) {
+	w.Helper()
+	w.Must(w.Cluster.Controls().StopNode(w.Context(), node))
+	w.Must(w.Cluster.Controls().StartNode(w.Context(), node))
+}
