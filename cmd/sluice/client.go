@@ -8,6 +8,7 @@ import (
 	"sluice/cmd/sluice/cli/doctor"
 	"sluice/cmd/sluice/cli/record"
 	"sluice/cmd/sluice/cli/wait"
+	"sluice/cmd/sluice/internal/queuecmd"
 	"sluice/cmd/sluice/internal/quotacmd"
 )
 
@@ -24,6 +25,7 @@ func newClientCommands() []*cobra.Command {
 		record.NewProduceCommand(),
 		record.NewConsumeCommand(),
 		admin.NewGroupCommand(),
+		queuecmd.NewCommand(),
 		admin.NewConfigCommand(),
 		quotacmd.NewCommand(),
 		admin.NewUserCommand(),

@@ -31,6 +31,7 @@ func TestACLs(t *testing.T) {
 		allow(kadm.NewACLs().Topics("q"), kadm.OpDescribe)
 		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Peek(ctx, "q", 1))
 		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Purge(ctx, "q"))
+		w.Pass(2 * time.Second)
 		w.Take(w.Worker("q", "q"), "", 0)
 		w.Counts("q", "dying=1")
 
