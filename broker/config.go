@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/demo"
 	"sluice/broker/internal/listener"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
@@ -78,6 +79,7 @@ type Config struct {
 	profile map[string]string       // overrides of the dev profile for a node of a Cluster
 	nodes   int                     // in this process, for a node of a Cluster; otherwise 0
 	bound   map[string]net.Listener // listeners bound in advance, by configured address
+	demo    *demo.Demo              // serves the guided tour, for a node of a Demo
 	disk    vfs.FS                  // replaces the system's file system
 	clock   clock.Clock             // replaces the system clock
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
 	"sluice/broker/internal/console"
@@ -33,12 +34,15 @@ func (b *Broker) newConsole() console.Console {
 	}
 	return console.Console{
 		Level: cmp.Or(console.Level(b.static.ConsoleAccess), level), Version: b.config.Version,
-		Node: b.consoleNode, Controls: b.controlsEnabled() == nil,
+		Node: b.consoleNode, Controls: b.controlsEnabled() == nil, Tour: b.config.demo != nil,
 	}
 }
 
 func (b *Broker) consoleRoutes() []httpapi.Route {
-	return b.newConsole().Routes()
+	if b.config.demo == nil {
+		return b.newConsole().Routes()
+	}
+	return slices.Concat(b.newConsole().Routes(), b.config.demo.Routes())
 }
 
 // consoleNode picks the node of this process with the newest metadata, since others may be isolated.

@@ -23,9 +23,6 @@ const curve = (at) => Array.from({ length: CURVE_POINTS + 1 }, (_, i) => at(i / 
 /** @param {DOMRect} box */
 const middle = (box) => box.y + box.height / 2
 
-/** Where a log's newest record is. @param {DOMRect} log @returns {Point} */
-export const head = (log) => [log.right - 4, middle(log)]
-
 /**
  * An S-curve from one box to another on its right. It is empty in the stacked, narrow layout.
  * @param {DOMRect | undefined} from @param {DOMRect | undefined} to

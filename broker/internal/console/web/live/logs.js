@@ -14,6 +14,9 @@
 
 const BLOCK_PX = 8
 
+/** @param {DOMRect} box @param {number} records in the log @returns {import('./geometry.js').Point} */
+export const newestBlock = (box, records) => [Math.min(box.x + records * BLOCK_PX, box.right - 2 * BLOCK_PX), box.y + box.height / 2]
+
 /** @param {CanvasRenderingContext2D} pen @param {Palette} palette @param {Strip} strip */
 export function drawLogs(pen, palette, { start, watermark, recent, readers, replicas }) {
   const newest = Math.max(...replicas.map((r) => r.end))

@@ -2,8 +2,8 @@
 
 import { h } from '../lib/dom.js'
 import { SAMPLE_MS } from './feed.js'
-import { along, head, hop, measure, mix, wire } from './geometry.js'
-import { drawLogs } from './logs.js'
+import { along, hop, measure, mix, wire } from './geometry.js'
+import { drawLogs, newestBlock } from './logs.js'
 import { partitionName, partitionsOf } from './model.js'
 
 /** @import { Anchors, Point } from './geometry.js' */
@@ -69,10 +69,12 @@ export class Painter {
     const partitions = partitionsOf(frame)
     for (const move of moves) {
       if (move.kind === 'append') continue
-      const path = pathOf(move, anchors, partitions.get(move.partition)?.leader)
+      const path = pathOf(move, anchors, partitions.get(move.partition))
       const [colour, delayMs] = FLIGHTS[move.kind]
       const count = path.length > 0 ? Math.min(MAX_DOTS_PER_MOVE, Math.ceil(Math.log2(1 + move.records))) : 0
-      for (let i = 0; i < count; i++) this.#dots.push({ path, colour, startMs: now + delayMs + SAMPLE_MS * i / count })
+      for (let i = 0; i < count; i++) {
+        this.#dots.push({ path, colour, startMs: now + delayMs + SAMPLE_MS * (i + Math.random() / 2) / count })
+      }
     }
   }
 
@@ -118,10 +120,11 @@ function wiresOf({ frame }, anchors) {
   return new Path2D(paths.filter((path) => path.length > 0).map((path) => `M${path.join(' ')}`).join(''))
 }
 
-/** @param {Move} move @param {Anchors} anchors @param {number | undefined} leader @returns {Point[]} */
-function pathOf({ kind, actor, partition }, anchors, leader) {
-  const [lane, log] = [anchors.get(`lane ${partition}`), anchors.get(`log ${partition} ${leader}`)]
-  if (!log) return []
+/** @param {Move} move @param {Anchors} anchors @param {import('../types.js').Partition | undefined} state @returns {Point[]} */
+function pathOf({ kind, actor, partition }, anchors, state) {
+  const [lane, log] = [anchors.get(`lane ${partition}`), anchors.get(`log ${partition} ${state?.leader}`)]
+  if (!log || !state) return []
+  const head = (/** @type {DOMRect} */ box) => newestBlock(box, Number(state.high_watermark) - Number(state.start))
   if (kind === 'copy') {
     const follower = anchors.get(`log ${partition} ${actor}`)
     return follower ? hop(head(log), head(follower)) : []

@@ -13,6 +13,8 @@ import { partitionName, rate } from './model.js'
 
 const MAX_ROWS = 32
 const MAX_PRODUCERS = 8
+/** How long the latest event stays below the picture. */
+const NEWS_MS = 8000
 
 /** @param {Page} page @param {Sample} sample */
 export function stage(page, sample) {
@@ -23,6 +25,7 @@ export function stage(page, sample) {
   const ordered = flows.toSorted((a, b) => position(a.topic) - position(b.topic) || a.client_id.localeCompare(b.client_id))
   const producers = [...new Set(ordered.map((f) => f.client_id))]
   const readers = groups.toSorted((a, b) => position(a.offsets[0]?.topic) - position(b.offsets[0]?.topic))
+  const latest = sample.events.find((e) => sample.frame.time_ms - e.timeMs < NEWS_MS)
   return card(
     h('div.stage-frame', {}, h('div.stage', {},
       side('Producers', 'No recent writes', producers.slice(0, MAX_PRODUCERS).map((id) => producerCard(sample, id)),
@@ -36,7 +39,8 @@ export function stage(page, sample) {
       h('canvas', { 'aria-hidden': 'true' }))),
     cardBar(Object.entries({
       info: 'Leader’s log', good: 'Follower’s copy', warn: 'Not committed', watermark: 'High watermark', 'violet.pointer': 'Group offset',
-    }).map(([classes, label]) => h(`span.legend.${classes}`, {}, label))))
+    }).map(([classes, label]) => h(`span.legend.${classes}`, {}, label)),
+    h('div.push.latest', { role: 'status' }, latest && badge(latest.tone, latest.text))))
 }
 
 /** @param {string} title @param {string} none @param {HTMLElement[]} cards @param {number} [omitted] */
@@ -90,5 +94,4 @@ export const eventLog = ({ events }) => card(
   cardBar(h('h2', {}, 'Events')),
   h('div.events', { role: 'group', 'aria-label': 'Events', tabindex: 0 },
     events.map((e) => h(`p.${e.tone}`, {}, h('code.muted', {}, timestamp(e.timeMs).slice(11, 19)), e.text)),
-    events.length === 0 && muted('Elections, ISR changes, rebalances and throttling appear here as they happen.')),
-  h('div.visually-hidden', { role: 'status' }, events[0]?.text))
+    events.length === 0 && muted('Elections, ISR changes, rebalances and throttling appear here as they happen.')))

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/demo"
+)
+
+// Demo is the cluster of `sluice demo`: three in-memory nodes with sample traffic, whose console
+// offers a guided tour.
+type Demo struct {
+	*Cluster
+	clients *demo.Demo
+}
+
+// StartDemo is StartCluster for a Demo. It implies c.Dev and c.Ephemeral.
+func StartDemo(ctx context.Context, c Config) (*Demo, error) {
+	overrides := demo.BrokerConfigs()
+	maps.Copy(overrides, c.Overrides)
+	c.Dev, c.Ephemeral, c.Overrides, c.demo = true, true, overrides, demo.New()
+	cluster, err := StartCluster(ctx, c, 3)
+	if err != nil {
+		return nil, err
+	}
+	d := &Demo{cluster, c.demo}
+	if err := d.clients.Start(ctx, kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(c.dial())); err != nil {
+		return nil, errors.Join(err, d.Stop(ctx))
+	}
+	return d, nil
+}
+
+// Stop ends the traffic and shuts down the nodes.
+func (d *Demo) Stop(ctx context.Context) error {
+	d.clients.Stop()
+	return d.Cluster.Stop(ctx)
+}

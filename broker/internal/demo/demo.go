@@ -1,0 +1,167 @@
+// Package demo runs the clients of `sluice demo`: sample traffic, and the producers and consumers
+// of the console's guided tour. They are ordinary Kafka clients, so faults and quotas affect them.
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// BrokerConfigs make failures visible within seconds, and keep the in-memory logs small.
+func BrokerConfigs() map[string]string {
+	const mebibyte = "1048576"
+	return map[string]string{
+		"replica.lag.time.max.ms": "5000", "broker.session.timeout.ms": "4000", "min.insync.replicas": "2",
+		"leader.imbalance.check.interval.seconds": "20", "quota.window.num": "2",
+		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3",
+		"share.coordinator.state.topic.num.partitions": "3",
+		"offsets.topic.segment.bytes":                  mebibyte, "share.coordinator.state.topic.segment.bytes": mebibyte,
+	}
+}
+
+// Demo is safe for concurrent use. Its routes fail until Start has been called.
+type Demo struct {
+	ctx     context.Context // ends with Stop
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	connect   []kgo.Opt
+	clients   []*kgo.Client
+	admin     *kgo.Client
+	producers map[string]*kgo.Client // of the tour
+	steps     map[string]*stepState  // those visited
+}
+
+// New returns a Demo that has not started.
+func New() *Demo {
+	d := &Demo{producers: map[string]*kgo.Client{}, steps: map[string]*stepState{}}
+	d.ctx, d.cancel = context.WithCancel(context.Background())
+	return d
+}
+
+// Start creates the sample topics and starts their traffic. ctx bounds only the start.
+func (d *Demo) Start(ctx context.Context, connect ...kgo.Opt) (err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.connect = connect
+	if d.admin, err = d.newClientLocked("demo-admin"); err != nil {
+		return err
+	}
+	for name, options := range tourProducers {
+		if d.producers[name], err = d.newClientLocked("tour-"+name, options...); err != nil {
+			return err
+		}
+	}
+	return d.startTrafficLocked(ctx)
+}
+
+// Stop closes all clients.
+func (d *Demo) Stop() {
+	d.cancel()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, client := range d.clients {
+		d.running.Go(client.Close)
+	}
+	d.clients, d.admin = nil, nil
+	d.running.Wait()
+}
+
+func (d *Demo) newClientLocked(id string, options ...kgo.Opt) (*kgo.Client, error) {
+	const retryAfter = 250 * time.Millisecond
+	client, err := kgo.NewClient(slices.Concat(d.connect, options, []kgo.Opt{
+		kgo.ClientID(id), kgo.WithContext(d.ctx), kgo.FetchMaxWait(time.Second),
+		kgo.MetadataMinAge(retryAfter), kgo.RetryBackoffFn(func(int) time.Duration { return retryAfter }),
+		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	})...)
+	if err == nil {
+		d.clients = append(d.clients, client)
+	}
+	return client, err
+}
+
+// topic is a topic with the groups that read it.
+type topic struct {
+	name       string
+	partitions int32
+	groups     []group
+}
+
+type group struct {
+	name    string
+	members int
+	share   bool
+	work    time.Duration // per record
+}
+
+func (d *Demo) createLocked(ctx context.Context, t topic) error {
+	configs := map[string]*string{"segment.bytes": new("1048576"), "retention.bytes": new("4194304")}
+	_, err := kadm.NewClient(d.admin).CreateTopic(ctx, t.partitions, -1, configs, t.name)
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("creating topic %s: %w", t.name, err)
+	}
+	return nil
+}
+
+// consumeLocked starts the members of a topic's groups. Only share groups use the result of process.
+func (d *Demo) consumeLocked(ctx context.Context, t topic, process func(consumer string, r *kgo.Record) kgo.AckStatus) error {
+	for _, g := range t.groups {
+		options := []kgo.Opt{
+			kgo.ConsumerGroup(g.name), kgo.HeartbeatInterval(time.Second), kgo.AutoCommitInterval(300 * time.Millisecond),
+		}
+		if g.share {
+			options = []kgo.Opt{kgo.ShareGroup(g.name), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict()}
+			if err := shareFromEarliest(ctx, d.admin, g.name); err != nil {
+				return fmt.Errorf("configuring group %s: %w", g.name, err)
+			}
+		}
+		for i := range g.members {
+			id := fmt.Sprintf("%s-%d", g.name, i+1)
+			client, err := d.newClientLocked(id, append(options, kgo.ConsumeTopics(t.name))...)
+			if err != nil {
+				return err
+			}
+			d.running.Go(func() {
+				for d.ctx.Err() == nil { // the client retries after errors, which a demo provokes
+					client.PollRecords(d.ctx, 1).EachRecord(func(r *kgo.Record) {
+						d.pause(g.work)
+						r.Ack(process(id, r))
+					})
+				}
+			})
+		}
+	}
+	return nil
+}
+
+func shareFromEarliest(ctx context.Context, client *kgo.Client, group string) error {
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
+	}}}
+	response, err := request.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
+}
+
+// pause returns false if the demo stops first.
+func (d *Demo) pause(duration time.Duration) bool {
+	select {
+	case <-time.After(duration):
+		return true
+	case <-d.ctx.Done():
+		return false
+	}
+}
