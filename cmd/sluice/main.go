@@ -69,7 +69,7 @@ Exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reach
 	// Not cobra's Version: with its templates comes every method of the program, a sixth of its size.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
 	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "A broker of your own:"}, &cobra.Group{ID: clusterGroup, Title: "Any cluster:"}, &cobra.Group{Title: "This program:"})
-	own := []*cobra.Command{serve, newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), reset.NewCommand()}
+	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), reset.NewCommand()}
 	for _, cmd := range append(own, controlcmd.NewCommands()...) {
 		cmd.GroupID = brokerGroup
 		root.AddCommand(cmd)
