@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type Controls struct {
 	trace  trace.Hub
 	links  *links.Network
 	clock  atomic.Pointer[clock.Adjustable] // replaced by a restore
+	aging  sync.RWMutex                     // held while the logs and the clock advance
 
 	// nextProducerID survives a restore, so that a new producer never shares the ID of an old one.
 	nextProducerID atomic.Int64

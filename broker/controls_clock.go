@@ -8,7 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/share"
 	"sluice/internal/clock"
+	"sluice/replication/replica"
 )
 
 // maxClockOffset keeps deadlines within the range of a time.Duration.
@@ -39,12 +42,14 @@ func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
 		if err != nil {
 			return err
 		}
+		c.aging.Lock()
 		for _, s := range c.slots {
 			if b := s.current.Load(); b.ready.Load() {
 				err = errors.Join(err, b.replicas.Age(d.Milliseconds()))
 			}
 		}
 		now.AdvanceAndWait(d)
+		c.aging.Unlock()
 		c.log.Info("clock advanced", zap.Duration("by", d), zap.Duration("offset", now.Offset()))
 		nodes := c.reachable()
 		for _, b := range nodes { // first, because an open transaction holds back compaction
@@ -76,3 +81,23 @@ type sessionClock struct {
 }
 
 func (c sessionClock) NowMs() int64 { return c.wall.NowMs() }
+
+// logTime returns nil unless the clock can be advanced.
+func (b *Broker) logTime() share.LogTime {
+	if b.controlsEnabled() != nil {
+		return nil
+	}
+	return agedLogTime{b.clock, b.controls}
+}
+
+type agedLogTime struct {
+	clock.Clock
+	controls *Controls
+}
+
+// LeadMs implements share.LogTime: the advances before an append are those that did not age it.
+func (t agedLogTime) LeadMs(r backend.Replica, offset int64) int64 {
+	t.controls.aging.RLock()
+	defer t.controls.aging.RUnlock()
+	return t.controls.clock.Load().Offset().Milliseconds() - r.(*replica.Replica).AgedMs(offset)
+}

@@ -310,6 +310,33 @@ func TestControls_Clock(t *testing.T) {
 	}
 }
 
+func TestControls_ShareGroups(t *testing.T) {
+	inLab(t, 1, func(l lab) {
+		l.ok(l.first.Reset(l.ctx))
+		q := newQueue(l.T, l.client(), 1, "sluice.share.delay.ms=3600000")
+		q.produce(q.cl, 1)
+		l.ok(l.AdvanceClock(l.ctx, 50*time.Minute))
+		q.produce(q.cl, 1)
+		l.ok(l.AdvanceClock(l.ctx, 20*time.Minute))
+		q.fetch("a", 9, "0-0x1") // the second record is only 20 minutes old
+		l.ok(l.AdvanceClock(l.ctx, time.Minute))
+		q.fetch("b", 9, "0-0x2") // a's lock has expired
+
+		l.inject(broker.Fault{API: "ShareFetch", Group: "g", Topic: "t", Error: "KAFKA_STORAGE_ERROR", Count: 1})
+		q.fetch("b", 9, "KAFKA_STORAGE_ERROR KAFKA_STORAGE_ERROR", acked(0, 0, 1))
+		q.fetch("b", 9, "", acked(0, 0, 1))
+		l.ok(l.AdvanceClock(l.ctx, 40*time.Minute))
+		q.fetch("b", 9, "1-1x1")
+
+		joined, err := q.beat(0)
+		l.ok(errors.Join(err, l.Rebalance(l.ctx, "g")))
+		l.eventually("the next epoch", func() bool {
+			r, err := q.beat(joined.MemberEpoch)
+			return err == nil && r.MemberEpoch > joined.MemberEpoch
+		})
+	})
+}
+
 func TestControls_Snapshots(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		inLab(t, nodes, func(l lab) {

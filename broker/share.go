@@ -26,7 +26,7 @@ func (b *Broker) openShares(node coordhost.Node) {
 	b.shares = share.NewLeader(share.Options{
 		NodeID: b.nodeID(), Config: b.settings.Broker, Image: node.Image, Replicas: replicaTable{b.replicas},
 		Waiting: b.waiting, State: state, Brokers: b.newBrokers("dead-letters"), Controller: b.channel,
-		Clock: b.clock, Log: b.log,
+		Clock: node.Clock, LogTime: b.logTime(), Log: b.log,
 	})
 	queues := &shareadmin.Queues{Leader: b.shares, Groups: b.groups, Brokers: b.newBrokers("queues")}
 	b.shareOffsets = &shareadmin.Offsets{Lifetime: b.shares.Lifetime(), Groups: b.groups, State: state, Queues: queues, Log: b.log}

@@ -52,6 +52,7 @@ type Options struct {
 	Brokers    backend.Peers // for dead letters; reaches this broker too
 	Controller backend.Channel
 	Clock      clock.Clock
+	LogTime    LogTime // nil if record timestamps follow Clock
 	Log        *zap.Logger
 }
 

@@ -30,12 +30,6 @@ func (l *Leader) pressure() delivery.Pressure {
 	return delivery.Relaxed
 }
 
-// clockTime converts the timestamp of the record at an offset to the time of Options.Clock.
-func (p *sharePartition) clockTime(_, timestampMs int64) int64 { return timestampMs }
-
-// logNowMs returns the timestamp that a record appended now would get.
-func (l *Leader) logNowMs() int64 { return l.Clock.NowMs() }
-
 // lookAhead performs one step of a queue's scan. After a failure, schedule starts it again.
 func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, committed bool) {
 	l := p.leader

@@ -244,7 +244,7 @@ func (p *sharePartition) load(reloads int) error {
 	settings := l.Settings(p.key.Group)
 	w := delivery.Restore(rulesOf(settings), saved)
 	if saved.StartOffset == sharestate.Unset {
-		start, err := p.offsetAt(settings.ResetTimestamp(l.Clock.NowMs()))
+		start, err := p.offsetAt(settings.ResetTimestamp(l.logNowMs()))
 		if err != nil {
 			return err
 		}
