@@ -278,3 +278,35 @@ TOPIC:t deleted the records of partition 0 before offset 0
 		t.Errorf("got\n%swant\n%s", &got, want)
 	}
 }
+
+func TestACL_StreamsTopicsNeedTheClientsRights(t *testing.T) {
+	g := startGuarded(t)
+	join := streamsJoin(1)
+	join.Group = "streams"
+	_, err := g.adm.CreateTopics(t.Context(), 1, 1, nil, join.Topology.Subtopologies[0].SourceTopics...)
+	g.must(err)
+	g.add(acl.Allow, acl.Alter, acl.Cluster, acl.ClusterName)
+	g.add(acl.Allow, acl.Read, acl.Topic, "*")
+	conn := g.dial("node:9092")
+	status := func() string {
+		return fmt.Sprint(g.expect(conn, join, nil).(*kmsg.StreamsGroupHeartbeatResponse).Status)
+	}
+	until(t, "the denial", func(context.Context) (bool, error) { return strings.Contains(status(), "Unauthorized to CREATE"), nil })
+	g.add(acl.Allow, acl.Create, acl.Topic, "*")
+	until(t, "the internal topics", func(context.Context) (bool, error) { return !strings.Contains(status(), "missing"), nil })
+}
+
+func TestACL_UnusableSettingsStopTheStart(t *testing.T) {
+	for key, value := range map[string]string{
+		"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:a;admin",
+		"allow.everyone.if.no.acl.found": "yes", "early.start.listeners": "MISSING",
+	} {
+		_, err := broker.Start(t.Context(), broker.Config{
+			Dev: true, Ephemeral: true, Network: new(memnet.Network), Overrides: map[string]string{key: value},
+			Properties: map[string]string{"authorizer.class.name": config.StandardAuthorizer},
+		})
+		if err == nil || !strings.Contains(err.Error(), key) {
+			t.Errorf("%s=%s: %v", key, value, err)
+		}
+	}
+}

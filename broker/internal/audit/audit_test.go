@@ -13,6 +13,8 @@ import (
 
 	"sluice/internal/acl"
 	"sluice/internal/clock"
+	"sluice/protocol/logrecord"
+	"sluice/replication/metadata"
 )
 
 func TestLog_ClientTextCannotForgeALine(t *testing.T) {
@@ -60,4 +62,17 @@ func TestLog_RateLimits(t *testing.T) {
 			t.Error("denials do not name the missing ACL")
 		}
 	})
+}
+
+func TestOperation_ATimeoutDoesNotHideAChange(t *testing.T) {
+	core, logs := observer.New(zap.InfoLevel)
+	m := metadata.NewMachine(metadata.Settings{})
+	audited := New(zap.New(core), clock.System()).Operation(Actor{}, m.Image)
+	op := audited.Observe(func(*metadata.Machine, int64) (metadata.Result, error) {
+		return metadata.Result{Records: []logrecord.ClusterRecord{&logrecord.UnregisterBrokerRecord{BrokerID: 4}}}, nil
+	})
+	audited.Finish(false)
+	if _, err := op(m, 0); err != nil || logs.FilterField(zap.String("detail", "unconfirmed: unregistered broker 4")).Len() != 1 {
+		t.Errorf("%v, %v", logs.All(), err)
+	}
 }
