@@ -30,9 +30,7 @@ func (h *Handlers) alterShareOffsets(c *Context, request *kmsg.AlterShareGroupOf
 	for i, t := range request.Topics {
 		id, count := h.topicLayout(t.Topic)
 		denied := c.require(acl.Read, acl.Topic, t.Topic)
-		if results[i].Topic = t.Topic; denied == nil {
-			results[i].TopicID = id
-		}
+		results[i].Topic, results[i].TopicID = t.Topic, id
 		for _, p := range t.Partitions {
 			result := kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition}
 			if denied != nil || p.Partition < 0 || p.Partition >= count {

@@ -80,7 +80,7 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.DeleteACLs:                   onCluster(acl.Alter),
 	kmsg.DescribeUserSCRAMCredentials: onCluster(acl.Describe).refusedBy(describeUserScramCredentialsDenied),
 	kmsg.AlterUserSCRAMCredentials:    onCluster(acl.Alter),
-	kmsg.DescribeClientQuotas:         onCluster(acl.DescribeConfigs),
+	kmsg.DescribeClientQuotas:         onCluster(acl.DescribeConfigs).refusedBy(codeOnly),
 	kmsg.AlterClientQuotas:            onCluster(acl.AlterConfigs),
 	kmsg.CreateDelegationToken:        inHandler("CREATE_TOKENS on the owner, if that is another user"),
 	kmsg.RenewDelegationToken:         inHandler("none; the principal must be the token's owner, requester or renewer"),

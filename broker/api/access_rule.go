@@ -65,6 +65,10 @@ func (r accessRule) refusedBy(refuse func(kmsg.Request, int16, *string) kmsg.Res
 	return r
 }
 
+func codeOnly(request kmsg.Request, code int16, _ *string) kmsg.Response {
+	return failed(request, code, nil)
+}
+
 // access returns the row's rule on a kind of listener.
 func (r *row) access(kind ListenerKind) (rule accessRule, declared bool) {
 	if kind == ControllerListener {

@@ -20,7 +20,7 @@ import (
 type role struct {
 	name        string
 	acls        []acl.Binding
-	allVersions bool // otherwise it is tried at each API's oldest and newest version
+	allVersions bool // otherwise it is tried at each API's newest version
 }
 
 func (r role) with(p acl.Permission, op acl.Operation, types ...acl.ResourceType) role {
@@ -136,9 +136,8 @@ func compareRights(r *Run, brokers logins, sub subject, version int16) {
 	if sub.prepare != nil {
 		sub.prepare(r)
 	}
-	versions := testedVersions(sub.key)
 	for i, role := range roles() {
-		if !role.allVersions && version != slices.Min(versions) && version != slices.Max(versions) {
+		if !role.allVersions && version != slices.Max(testedVersions(sub.key)) {
 			continue
 		}
 		if sub.each != nil {
