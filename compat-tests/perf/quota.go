@@ -37,14 +37,18 @@ func runQuota(ctx context.Context, args []string) error {
 	defer load.Wait()
 	loading, stop := context.WithCancel(ctx)
 	defer stop()
-	for range *clients { // every consumer reads all records, so together they want more than the quota
+	for i := range 2 * *clients {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.ClientID(t.name), kgo.DefaultProduceTopic(t.name),
-			kgo.ConsumeTopics(t.name), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+			kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		load.Go(func() { produceGreedily(loading, cl, &produced) })
+		if i < *clients { // separate clients, because a throttled one pauses all its requests
+			load.Go(func() { produceGreedily(loading, cl, &produced) })
+			continue
+		}
+		cl.AddConsumeTopics(t.name) // each reads all records, so together they want more than the quota
 		load.Go(func() {
 			for loading.Err() == nil {
 				cl.PollFetches(loading).EachRecord(func(r *kgo.Record) { consumed.Add(int64(len(r.Value))) })

@@ -30,11 +30,20 @@ type sensor struct {
 	throttled float64 // total of the throttle times
 }
 
+// setLimit scales the bucket to a lowered limit, so that usage within the old one is not debt.
+func (s *sensor) setLimit(limit float64) {
+	if limit < s.limit {
+		s.spent *= limit / s.limit
+	}
+	s.limit = limit
+}
+
 // A limiter holds the rules and sensors of one Kind.
 type limiter struct {
 	clock       clock.Clock
 	window      window
 	maxThrottle float64
+	byteRate    bool
 	rules       atomic.Pointer[rules]
 
 	mu      sync.Mutex
@@ -49,7 +58,7 @@ func (l *limiter) setRules(r rules) {
 	defer l.mu.Unlock()
 	for _, e := range l.sensors {
 		s := e.Value.(*sensor)
-		if s.limit = r[s.rule]; s.limit == 0 {
+		if s.setLimit(r[s.rule]); s.limit == 0 {
 			l.removeLocked(e)
 		}
 	}
@@ -69,6 +78,7 @@ func (l *limiter) update(m match, f func(s *sensor, now float64) float64) (throt
 	}
 	l.recent.MoveToFront(e)
 	s := e.Value.(*sensor)
+	s.setLimit(m.limit)
 	s.spent = max(s.spent-(now-s.usedAt)*m.limit, 0)
 	delay := min(f(s, now), l.maxThrottle)
 	throttleMs = int32(min(math.Ceil(delay*1000), math.MaxInt32))

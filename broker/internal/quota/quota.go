@@ -1,6 +1,6 @@
 // Package quota enforces client quotas on one node. It selects the rule that applies to a client,
-// measures the client's usage and returns throttle times, with Kafka's formulas (KIP-13, KIP-55,
-// KIP-124, KIP-599, KIP-612). Callers mute the connections.
+// measures the client's usage and returns throttle times (KIP-13, KIP-55, KIP-124, KIP-599,
+// KIP-612). Callers mute the connections.
 //
 // Invariants: a client without a quota has no state and takes no lock. State is bounded by
 // maxSensors per Kind.
@@ -60,6 +60,7 @@ func New(s config.QuotaSettings, c clock.Clock) (*Enforcer, error) {
 		l := &e.limiters[kind]
 		l.clock, l.maxThrottle = c, math.Inf(1)
 		l.window = window{float64(s.Windows), float64(s.WindowSeconds)}
+		l.byteRate = kind == Produce || kind == Fetch
 		if kind == Request || kind == connection {
 			l.maxThrottle = l.window.sampleSeconds
 		}
@@ -124,25 +125,38 @@ type Quota struct {
 // Burst returns how much an idle client can use at once without being throttled.
 func (q Quota) Burst() float64 { return q.limit * q.limiter.window.minSeconds() }
 
-// maxDebtWindows keeps the throttle time for old usage below the clients' default request timeout.
-const maxDebtWindows = 2
+// maxDebtSeconds bounds how long past excess throttles a client.
+const maxDebtSeconds = 300
 
-// Record adds usage that has already happened and returns the throttle time. The window alone
-// forgets excess usage, which lets large requests on several connections exceed the quota
-// indefinitely, so a token bucket carries that debt forward.
+// delay returns the pause after which the usage, including extra, is within the quota.
+//
+// Byte rates use a token bucket. It has the burst and the first throttle time of Kafka's sampled
+// window, but the window makes greedy clients oscillate and miss their quota in both directions.
+func (q Quota) delay(s *sensor, extra, now float64) float64 {
+	if q.limiter.byteRate {
+		return max(s.spent+extra-q.Burst(), 0) / q.limit
+	}
+	return s.rate.delay(extra, q.limit, now)
+}
+
+func (q Quota) add(s *sensor, amount, now float64) {
+	s.rate.add(amount, now)
+	s.spent = min(s.spent+amount, q.Burst()+maxDebtSeconds*q.limit)
+}
+
+// Record adds usage that has already happened and returns the throttle time.
 func (q Quota) Record(amount float64) (throttleMs int32) {
 	return q.limiter.update(q.match, func(s *sensor, now float64) float64 {
-		s.rate.add(amount, now)
-		burst := q.limit * q.limiter.window.seconds()
-		s.spent = min(s.spent+amount, (1+maxDebtWindows)*burst)
-		return max(s.rate.delay(0, q.limit, now), (s.spent-burst)/q.limit)
+		delay := q.delay(s, amount, now)
+		q.add(s, amount, now)
+		return delay
 	})
 }
 
 // Charge adds usage without throttling. It counts toward the next throttle time.
 func (q Quota) Charge(amount float64) {
 	q.limiter.update(q.match, func(s *sensor, now float64) float64 {
-		s.rate.add(amount, now)
+		q.add(s, amount, now)
 		return 0
 	})
 }
@@ -151,10 +165,10 @@ func (q Quota) Charge(amount float64) {
 // admitted, with a throttle time, whenever the client is within its quota.
 func (q Quota) TryRecord(amount float64) (throttleMs int32, admitted bool) {
 	throttleMs = q.limiter.update(q.match, func(s *sensor, now float64) float64 {
-		delay := s.rate.delay(amount, q.limit, now)
-		admitted = delay == 0 || amount > q.Burst() && s.rate.delay(0, q.limit, now) == 0
+		delay := q.delay(s, amount, now)
+		admitted = delay == 0 || amount > q.Burst() && q.delay(s, 0, now) == 0
 		if admitted {
-			s.rate.add(amount, now)
+			q.add(s, amount, now)
 		}
 		return delay
 	})

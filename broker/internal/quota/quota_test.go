@@ -98,16 +98,16 @@ func TestRecord_ThrottleTime(t *testing.T) {
 		if got := q.Record(test.amount); got != test.want {
 			t.Errorf("%+v: throttled for %d ms", test, got)
 		}
-		if c.now = 22 * time.Second; q.Record(0) != 0 {
-			t.Errorf("%+v: still throttled after two windows", test)
+		if c.now = maxDebtSeconds * time.Second; q.Record(0) != 0 {
+			t.Errorf("%+v: still throttled after the longest debt", test)
 		}
 	}
 }
 
 func TestV34_GreedyClientsGetTheirQuota(t *testing.T) {
-	const limit, duration = 100_000, 10 * time.Minute
+	const limit, duration = 100_000, 15 * time.Minute
 	for _, kind := range []Kind{Produce, Fetch} {
-		for _, size := range []float64{1000, 16_000, 100_000} {
+		for _, size := range []float64{1000, 16_000, 100_000, 600_000} {
 			for _, connections := range []int{1, 4} {
 				q, c := userQuota(kind, limit)
 				unmuted, total := make([]time.Duration, connections), 0.0
@@ -124,7 +124,7 @@ func TestV34_GreedyClientsGetTheirQuota(t *testing.T) {
 					}
 					unmuted[slices.Index(unmuted, c.now)] += time.Duration(ms+1) * time.Millisecond
 				}
-				if ratio := total / c.now.Seconds() / limit; math.Abs(ratio-1) > 0.1 {
+				if ratio := total / c.now.Seconds() / limit; math.Abs(ratio-1) > 0.05 {
 					t.Errorf("%s, %d connections, %v bytes: %.2f of the quota", keys[kind], connections, size, ratio)
 				}
 			}
@@ -140,6 +140,17 @@ func TestTryRecord_OversizedAmountProgresses(t *testing.T) {
 	}
 	if _, admitted := q.TryRecord(2000); admitted {
 		t.Error("admitted over the quota")
+	}
+}
+
+func TestApply_LoweredLimitCreatesNoDebt(t *testing.T) {
+	e, _ := enforcing()
+	for _, limit := range []float64{1e9, 100} {
+		e.Apply(slices.Values([]*metadata.ClientQuota{rule("user", Fetch, limit)}))
+		q, _ := e.Find(Fetch, "u", "c")
+		if ms, admitted := q.TryRecord(limit); !admitted {
+			t.Errorf("limit %v: throttled for %d ms", limit, ms)
+		}
 	}
 }
 
