@@ -69,7 +69,7 @@ func TestSecure_BadStart(t *testing.T) {
 		settings map[string]string
 		want     string
 	}{
-		"no certificate": {nil, "listener SSL: it has no certificate: set ssl.keystore.location"},
+		"no certificate": {nil, "listener SSL: no certificate: set ssl.keystore.location"},
 		"no such file":   {map[string]string{"ssl.keystore.location": "nowhere", "ssl.keystore.password": "x"}, "listener SSL: ssl.keystore.location: stat nowhere"},
 		"SASL":           {map[string]string{"listener.security.protocol.map": "SSL:SASL_PLAINTEXT"}, "GSSAPI, which is not supported"},
 	} {

@@ -46,7 +46,7 @@ func get(t *testing.T, url string) (int, string) {
 	return response.StatusCode, string(body)
 }
 
-// Each path answers in its form; readiness follows the hook and gives its reason.
+// Each route has its format, and /ready reports the hook's reason.
 func TestServer_Paths(t *testing.T) {
 	var notReady error
 	_, url := start(t, Options{
@@ -93,7 +93,7 @@ func TestServer_HeaderBound(t *testing.T) {
 	}
 }
 
-// A server that never served can be shut down, and gives its port back.
+// Shutdown releases the port even if Serve was never called.
 func TestServer_NeverServed(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

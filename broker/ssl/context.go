@@ -1,4 +1,5 @@
-// Package ssl serves and dials TLS as the ssl.* settings say. Kafka calls TLS by its old name, and so do its settings and this package.
+// Package ssl builds server and client TLS configurations from Kafka's ssl.* settings, and reloads
+// them when they change.
 package ssl
 
 import (
@@ -13,16 +14,16 @@ import (
 	"sluice/broker/config"
 )
 
-// Context is what the settings of one listener come to: certificates, trust and versions, for both ends of a connection.
+// Context is a listener's loaded certificates, trust store and protocol versions. It is immutable.
 type Context struct {
 	settings     config.SSLSettings
-	certificates []tls.Certificate // of this node; there may be none
-	trusted      *x509.CertPool    // nil: whom the system trusts
+	certificates []tls.Certificate // this node's; may be empty
+	trusted      *x509.CertPool    // nil: the system's authorities
 	server       *tls.Config
-	base         *tls.Config // what connections to other nodes have in common
+	base         *tls.Config // the template for outgoing connections
 }
 
-// Load reads the key store and the trust store and checks the settings. Its errors name the setting to change, and hold no secret.
+// Load reads the stores and validates the settings. Errors name the setting and contain no secret.
 func Load(settings config.SSLSettings) (*Context, error) {
 	c := &Context{settings: settings}
 	var err error
@@ -40,7 +41,7 @@ func Load(settings config.SSLSettings) (*Context, error) {
 		return nil, err
 	}
 	if a := settings.EndpointIdentificationAlgorithm; a != "" && !strings.EqualFold(a, "https") {
-		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s: there is https, or nothing for no check", a)
+		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s: want https, or empty to disable the check", a)
 	}
 	c.server, c.base = common.Clone(), &common
 	c.server.ClientCAs = c.trusted
@@ -48,16 +49,16 @@ func Load(settings config.SSLSettings) (*Context, error) {
 	return c, nil
 }
 
-// protocols are the versions of TLS by the names that Java has for them, from tls.VersionTLS10 on.
+// protocols are Java's names of the TLS versions, starting at tls.VersionTLS10.
 var protocols = []string{"TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}
 
-// versions returns the oldest and the newest of the enabled protocols, between which none may be left out.
+// versions returns the range of the enabled protocols, which must be contiguous.
 func versions(enabled []string) (oldest, newest uint16, err error) {
 	if len(enabled) == 0 {
 		return tls.VersionTLS12, tls.VersionTLS13, nil
 	}
 	if i := slices.IndexFunc(enabled, func(name string) bool { return !slices.Contains(protocols, name) }); i >= 0 {
-		return 0, 0, fmt.Errorf("ssl.enabled.protocols: %q is not among %s", enabled[i], strings.Join(protocols, ", "))
+		return 0, 0, fmt.Errorf("ssl.enabled.protocols: %q is not one of %s", enabled[i], strings.Join(protocols, ", "))
 	}
 	count := 0
 	for i, name := range protocols {
@@ -68,12 +69,12 @@ func versions(enabled []string) (oldest, newest uint16, err error) {
 		}
 	}
 	if int(newest-oldest) != count-1 {
-		return 0, 0, fmt.Errorf("ssl.enabled.protocols=%s: a version between the oldest and the newest cannot be left out", strings.Join(enabled, ","))
+		return 0, 0, fmt.Errorf("ssl.enabled.protocols=%s: the versions must be contiguous", strings.Join(enabled, ","))
 	}
 	return oldest, newest, nil
 }
 
-// limitCiphers leaves only the named cipher suites. Go's library uses all of TLS 1.3 or none.
+// limitCiphers enables only the named suites. crypto/tls cannot disable single TLS 1.3 suites.
 func limitCiphers(c *tls.Config, names []string) error {
 	if len(names) == 0 {
 		return nil
@@ -94,17 +95,17 @@ func limitCiphers(c *tls.Config, names []string) error {
 	}
 	switch {
 	case len(unknown) > 0:
-		return fmt.Errorf("ssl.cipher.suites: %q is not known", unknown[0])
+		return fmt.Errorf("ssl.cipher.suites: unknown suite %q", unknown[0])
 	case named == nil:
 		c.MaxVersion = min(c.MaxVersion, tls.VersionTLS12)
 	case left != nil && c.MaxVersion >= tls.VersionTLS13:
-		return fmt.Errorf("ssl.cipher.suites: those of TLS 1.3 are used all or none: name %s, too, or leave out %s", strings.Join(left, " and "), strings.Join(named, " and "))
+		return fmt.Errorf("ssl.cipher.suites: TLS 1.3 suites are enabled all or none: add %s, or remove %s", strings.Join(left, " and "), strings.Join(named, " and "))
 	}
 	if c.CipherSuites == nil {
 		c.MinVersion = max(c.MinVersion, tls.VersionTLS13)
 	}
 	if c.MinVersion > c.MaxVersion {
-		return errors.New("ssl.cipher.suites: none of them is for a version in ssl.enabled.protocols")
+		return errors.New("ssl.cipher.suites: no suite matches a version in ssl.enabled.protocols")
 	}
 	return nil
 }
@@ -113,14 +114,14 @@ func limitCiphers(c *tls.Config, names []string) error {
 func (c *Context) Client(host string) *tls.Config {
 	to := c.base.Clone()
 	to.ServerName = host
-	to.InsecureSkipVerify = true // VerifyConnection does it, for names that only the subject has, too
+	to.InsecureSkipVerify = true // VerifyConnection verifies, and also accepts a common name
 	to.VerifyConnection = func(s tls.ConnectionState) error { return c.verify(s.PeerCertificates, host) }
 	return to
 }
 
-// verify checks another node's certificates and, where ssl.endpoint.identification.algorithm says so, that they are for the host dialed.
+// verify checks a peer's chain and, if endpoint identification is on, its host name.
 func (c *Context) verify(chain []*x509.Certificate, host string) error {
-	if err := c.vouch(chain); err != nil {
+	if err := c.verifyChain(chain); err != nil {
 		return err
 	}
 	if c.settings.EndpointIdentificationAlgorithm == "" {
@@ -128,46 +129,46 @@ func (c *Context) verify(chain []*x509.Certificate, host string) error {
 	}
 	leaf := *chain[0]
 	if len(leaf.DNSNames) == 0 && leaf.Subject.CommonName != "" {
-		leaf.DNSNames = []string{leaf.Subject.CommonName} // as Java does, and keytool makes them
+		leaf.DNSNames = []string{leaf.Subject.CommonName} // as in Java; keytool omits alternative names by default
 	}
 	return leaf.VerifyHostname(host)
 }
 
-// vouch checks certificates of another node, its own first.
-func (c *Context) vouch(chain []*x509.Certificate) error {
+// verifyChain checks a chain, leaf first, against the trust store.
+func (c *Context) verifyChain(chain []*x509.Certificate) error {
 	options := x509.VerifyOptions{Roots: c.trusted, Intermediates: x509.NewCertPool()}
-	for _, above := range chain[1:] {
-		options.Intermediates.AddCert(above)
+	for _, issuer := range chain[1:] {
+		options.Intermediates.AddCert(issuer)
 	}
 	_, err := chain[0].Verify(options)
 	return err
 }
 
-// trusts says why a node with these settings would refuse another one with those of other.
-func (c *Context) trusts(other *Context) error {
+// checkTrusts returns why a node with c would reject a node with other, or nil.
+func (c *Context) checkTrusts(other *Context) error {
 	for _, one := range other.certificates {
 		chain := make([]*x509.Certificate, len(one.Certificate))
 		for i, der := range one.Certificate {
-			chain[i], _ = x509.ParseCertificate(der) // it has been parsed before
+			chain[i], _ = x509.ParseCertificate(der) // validated by Load
 		}
-		if err := c.vouch(chain); err != nil {
-			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not vouch for the certificate of %s: %w", one.Leaf.Subject, err)
+		if err := c.verifyChain(chain); err != nil {
+			return fmt.Errorf("brokers would refuse each other: ssl.truststore.* does not trust the certificate of %s: %w", one.Leaf.Subject, err)
 		}
 	}
 	return nil
 }
 
-// replaces says why a context must not take the place of an older one while the broker runs: clients and other nodes know the name.
-func (c *Context) replaces(old *Context) error {
+// checkReplaces returns why c may not replace old at run time, or nil. Peers rely on the old names.
+func (c *Context) checkReplaces(old *Context) error {
 	switch {
 	case len(old.certificates) == 0:
 		return nil
 	case len(c.certificates) == 0:
-		return errors.New("the key store of a listener cannot be taken away while the broker runs")
+		return errors.New("the key store of a listener cannot be removed while the broker runs")
 	}
 	was, is := old.certificates[0].Leaf, c.certificates[0].Leaf
 	if name := is.Subject.String(); !c.settings.AllowDNChanges && !strings.EqualFold(name, was.Subject.String()) {
-		return fmt.Errorf("the new certificate is for %s, the one in use for %s (see ssl.allow.dn.changes)", name, was.Subject)
+		return fmt.Errorf("the new certificate is for %s, the current one for %s (see ssl.allow.dn.changes)", name, was.Subject)
 	}
 	if c.settings.AllowSANChanges {
 		return nil
@@ -175,7 +176,7 @@ func (c *Context) replaces(old *Context) error {
 	names := alternativeNames(is)
 	for _, name := range alternativeNames(was) {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("the new certificate lacks the alternative name %s of the one in use (see ssl.allow.san.changes)", name)
+			return fmt.Errorf("the new certificate lacks the alternative name %s of the current one (see ssl.allow.san.changes)", name)
 		}
 	}
 	return nil

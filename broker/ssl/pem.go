@@ -13,10 +13,11 @@ import (
 	"github.com/youmark/pkcs8"
 )
 
-// pemEntry finds entries of PEM as Kafka does. In a properties file they often stand on one line, which encoding/pem would not take.
+// pemEntry matches a PEM block. Like Kafka, and unlike encoding/pem, it accepts one on a single
+// line.
 var pemEntry = regexp.MustCompile(`-+BEGIN\s+([^-]+?)\s*-+\s+(?:[^\r\n:]*:[^\r\n]*[\r\n]+)*([a-zA-Z0-9/+=\s]*)-+END\s`)
 
-// pemBlocks returns the contents of the entries whose kind ends with the given words.
+// pemBlocks decodes the blocks whose type ends with kind.
 func pemBlocks(text, kind string) (blocks [][]byte, kinds []string, err error) {
 	for _, m := range pemEntry.FindAllStringSubmatch(text, -1) {
 		if !strings.HasSuffix(m[1], kind) {
@@ -37,7 +38,7 @@ func certificatesOf(text string) ([]*x509.Certificate, error) {
 		return nil, err
 	}
 	if blocks == nil {
-		return nil, errors.New("there is no BEGIN CERTIFICATE in it")
+		return nil, errors.New("found no BEGIN CERTIFICATE")
 	}
 	var found []*x509.Certificate
 	for _, block := range blocks {
@@ -50,14 +51,14 @@ func certificatesOf(text string) ([]*x509.Certificate, error) {
 	return found, nil
 }
 
-// keyPair reads the one private key of a text and the certificates of another, which may be the same.
+// keyPair parses a private key and its chain, which may be in the same text.
 func keyPair(key, chain, password string) (tls.Certificate, error) {
 	blocks, kinds, err := pemBlocks(key, "PRIVATE KEY")
 	if err != nil {
 		return tls.Certificate{}, err
 	}
 	if len(blocks) != 1 {
-		return tls.Certificate{}, fmt.Errorf("there are %d private keys in it, want one", len(blocks))
+		return tls.Certificate{}, fmt.Errorf("found %d private keys, want one", len(blocks))
 	}
 	private, err := privateKey(blocks[0], kinds[0], password)
 	if err != nil {
@@ -82,14 +83,14 @@ func privateKey(block []byte, kind, password string) (any, error) {
 		}
 		key, err := pkcs8.ParsePKCS8PrivateKey(block, []byte(password))
 		if err != nil {
-			return nil, fmt.Errorf("ssl.key.password does not open the private key: %w", err)
+			return nil, fmt.Errorf("ssl.key.password does not decrypt the private key: %w", err)
 		}
 		return key, nil
 	}
 	return x509.ParsePKCS8PrivateKey(block)
 }
 
-// pair joins a private key with its certificate, the first of chain, and those that vouch for it.
+// pair combines a private key with its chain, leaf first.
 func pair(key any, chain []*x509.Certificate) (tls.Certificate, error) {
 	signer, ok := key.(crypto.Signer)
 	if !ok {
@@ -99,7 +100,7 @@ func pair(key any, chain []*x509.Certificate) (tls.Certificate, error) {
 		return tls.Certificate{}, errors.New("the private key has no certificate")
 	}
 	if public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(chain[0].PublicKey) {
-		return tls.Certificate{}, errors.New("the first certificate is not that of the private key")
+		return tls.Certificate{}, errors.New("the first certificate does not match the private key")
 	}
 	one := tls.Certificate{PrivateKey: signer, Leaf: chain[0]}
 	for _, c := range chain {

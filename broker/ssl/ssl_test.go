@@ -20,7 +20,7 @@ import (
 	"sluice/broker/config"
 )
 
-// settings are what a broker has that is configured by these keys.
+// settings returns a listener's settings for the given configs.
 func settings(t testing.TB, keys map[string]string) config.SSLSettings {
 	t.Helper()
 	b, _, err := config.Load(config.Sources{Profile: config.DevProfile(), File: keys})
@@ -56,7 +56,7 @@ var (
 	trustJKS  = []string{"truststore.location=testdata/trust.jks", "truststore.password=" + password}
 )
 
-// TestLoad has each way to name a store, and what is wrong with the others.
+// TestLoad covers each way to configure a store, and the common mistakes.
 func TestLoad(t *testing.T) {
 	oneLine := func(file string) string { return strings.Join(strings.Fields(text(t, file)), " ") }
 	for name, test := range map[string]struct {
@@ -84,40 +84,40 @@ func TestLoad(t *testing.T) {
 
 		"no such file":            {keysOf("keystore.location=nowhere.p12", "keystore.password=x"), "ssl.keystore.location: stat nowhere.p12"},
 		"no such trust":           {keysOf("truststore.location=nowhere.p12"), "ssl.truststore.location: stat nowhere.p12"},
-		"no file":                 {keysOf("keystore.location=testdata", "keystore.password=x"), "testdata is no regular file"},
+		"no file":                 {keysOf("keystore.location=testdata", "keystore.password=x"), "testdata is not a regular file"},
 		"too large a file":        {keysOf("keystore.type=PEM", "keystore.location="+large(t)), "has more than 16777216 bytes"},
-		"trust of a key store":    {keysOf("truststore.location=testdata/broker.p12", "truststore.password="+password), "it holds a private key"},
+		"trust of a key store":    {keysOf("truststore.location=testdata/broker.p12", "truststore.password="+password), "holds a private key"},
 		"no password":             {ownPKCS12[:1], "ssl.keystore.password"},
 		"password for nothing":    {ownPKCS12[1:], "ssl.keystore.location"},
 		"trust password alone":    {trustJKS[1:], "ssl.truststore.location"},
 		"wrong password":          {keysOf("keystore.location=testdata/broker.p12", "keystore.password=guess"), "the password is wrong"},
 		"wrong password of JKS":   {keysOf("keystore.location=testdata/broker.jks", "keystore.password=guess"), "the password is wrong"},
 		"wrong password of trust": {keysOf("truststore.location=testdata/trust.p12", "truststore.password=guess"), "the password is wrong"},
-		"trust JKS, no password":  {trustJKS[:1], "only with its password"},
-		"key opens otherwise":     {keysOf("keystore.location=testdata/other-key-password.jks", "keystore.password="+password), "does not open with ssl.key.password"},
-		"JKS without a key":       {keysOf("keystore.location=testdata/trust.jks", "keystore.password="+password), "it holds no private key"},
+		"trust JKS, no password":  {trustJKS[:1], "needs its password"},
+		"key opens otherwise":     {keysOf("keystore.location=testdata/other-key-password.jks", "keystore.password="+password), "of node with ssl.key.password"},
+		"JKS without a key":       {keysOf("keystore.location=testdata/trust.jks", "keystore.password="+password), "holds no private key"},
 		"PKCS #12 without a key":  {keysOf("keystore.location=testdata/trust.p12", "keystore.password="+password), "ssl.keystore.location=testdata/trust.p12"},
-		"PEM with a password":     {keysOf("keystore.type=PEM", "keystore.location=testdata/broker.pem", "keystore.password=x"), "ssl.key.password opens the private key"},
-		"PEM without a key":       {keysOf("keystore.type=PEM", "keystore.location=testdata/chain.pem"), "there are 0 private keys"},
+		"PEM with a password":     {keysOf("keystore.type=PEM", "keystore.location=testdata/broker.pem", "keystore.password=x"), "use ssl.key.password"},
+		"PEM without a key":       {keysOf("keystore.type=PEM", "keystore.location=testdata/chain.pem"), "found 0 private keys"},
 		"PEM without a chain":     {keysOf("keystore.type=PEM", "keystore.location=testdata/key.pem"), "no BEGIN CERTIFICATE"},
-		"PEM of two minds":        {keysOf("keystore.type=PEM", "keystore.key="+text(t, "key.pem"), "keystore.certificate.chain="+text(t, "authority.pem")), "not that of the private key"},
+		"PEM of two minds":        {keysOf("keystore.type=PEM", "keystore.key="+text(t, "key.pem"), "keystore.certificate.chain="+text(t, "authority.pem")), "does not match the private key"},
 		"PEM text as JKS":         {keysOf("keystore.key=x", "keystore.certificate.chain=y"), "ssl.keystore.type=PEM"},
 		"PEM key alone":           {keysOf("keystore.type=PEM", "keystore.key=x"), "not ssl.keystore.certificate.chain"},
 		"PEM chain alone":         {keysOf("keystore.type=PEM", "keystore.certificate.chain=x"), "not ssl.keystore.key"},
-		"PEM twice":               {keysOf("keystore.type=PEM", "keystore.key=x", "keystore.certificate.chain=x", "keystore.location=x"), "leave one of them out"},
+		"PEM twice":               {keysOf("keystore.type=PEM", "keystore.key=x", "keystore.certificate.chain=x", "keystore.location=x"), "set only one"},
 		"encrypted, no password":  {keysOf("keystore.type=PEM", "keystore.location=testdata/encrypted.pem"), "ssl.key.password is not set"},
-		"encrypted, a wrong one":  {keysOf("keystore.type=PEM", "keystore.location=testdata/encrypted.pem", "key.password=guess"), "ssl.key.password does not open"},
+		"encrypted, a wrong one":  {keysOf("keystore.type=PEM", "keystore.location=testdata/encrypted.pem", "key.password=guess"), "ssl.key.password does not decrypt"},
 		"trust text as JKS":       {keysOf("truststore.certificates=x"), "ssl.truststore.type=PEM"},
-		"trust text twice":        {keysOf("truststore.type=PEM", "truststore.certificates=x", "truststore.location=x"), "leave one of them out"},
-		"trust PEM with password": {keysOf("truststore.type=PEM", "truststore.location=testdata/authority.pem", "truststore.password=x"), "which has none"},
+		"trust text twice":        {keysOf("truststore.type=PEM", "truststore.certificates=x", "truststore.location=x"), "set only one"},
+		"trust PEM with password": {keysOf("truststore.type=PEM", "truststore.location=testdata/authority.pem", "truststore.password=x"), "does not apply to"},
 		"trust PEM without one":   {keysOf("truststore.type=PEM", "truststore.location=testdata/key.pem"), "no BEGIN CERTIFICATE"},
-		"a gap":                   {keysOf("enabled.protocols=TLSv1.1,TLSv1.3"), "cannot be left out"},
-		"SSLv3":                   {keysOf("enabled.protocols=SSLv3"), `"SSLv3" is not among`},
-		"no such suite":           {keysOf("cipher.suites=ROT13"), `"ROT13" is not known`},
-		"some of TLS 1.3":         {keysOf("cipher.suites=TLS_AES_256_GCM_SHA384"), "name TLS_AES_128_GCM_SHA256 and TLS_CHACHA20_POLY1305_SHA256, too, or leave out TLS_AES_256_GCM_SHA384"},
-		"PEM by no type":          {keysOf("keystore.location=testdata/broker.pem", "keystore.password=x"), "for PEM, ssl.keystore.type"},
-		"suite of another time":   {keysOf("enabled.protocols=TLSv1.3", "cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"), "none of them is for a version"},
-		"other identification":    {keysOf("endpoint.identification.algorithm=LDAPS"), "there is https"},
+		"a gap":                   {keysOf("enabled.protocols=TLSv1.1,TLSv1.3"), "must be contiguous"},
+		"SSLv3":                   {keysOf("enabled.protocols=SSLv3"), `"SSLv3" is not one of`},
+		"no such suite":           {keysOf("cipher.suites=ROT13"), `unknown suite "ROT13"`},
+		"some of TLS 1.3":         {keysOf("cipher.suites=TLS_AES_256_GCM_SHA384"), "add TLS_AES_128_GCM_SHA256 and TLS_CHACHA20_POLY1305_SHA256, or remove TLS_AES_256_GCM_SHA384"},
+		"PEM by no type":          {keysOf("keystore.location=testdata/broker.pem", "keystore.password=x"), "for PEM, set ssl.keystore.type"},
+		"suite of another time":   {keysOf("enabled.protocols=TLSv1.3", "cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"), "no suite matches a version"},
+		"other identification":    {keysOf("endpoint.identification.algorithm=LDAPS"), "want https"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Load(settings(t, keys(test.keys...)))
@@ -131,7 +131,7 @@ func TestLoad(t *testing.T) {
 	}
 }
 
-// large is a file without an end, almost.
+// large returns a file above the size limit.
 func large(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "large.pem")
@@ -233,8 +233,8 @@ func handshake(t *testing.T, server, client *Source, host string) (tls.Connectio
 	return state, errors.Join(err, <-served)
 }
 
-// TestServer_ForeignCertificate: whoever shows a certificate that nobody vouches for is refused, also where none is needed. Go's client keeps such a one
-// back unless it is made to show it.
+// An untrusted certificate is rejected even where certificates are optional. Go's client must be
+// forced to present it.
 func TestServer_ForeignCertificate(t *testing.T) {
 	foreign, err := keyStore(config.KeyStore{Location: "testdata/subject-only.p12", Password: password})
 	if err != nil {
@@ -250,7 +250,7 @@ func TestServer_ForeignCertificate(t *testing.T) {
 	}
 }
 
-// TestSource_Brokers: brokers that have the same stores must get on with each other, before a change, after it and in between.
+// Brokers must trust each other before, during and after a rolling change of stores.
 func TestSource_Brokers(t *testing.T) {
 	inForce := settings(t, keys(slices.Concat(ownPKCS12, trustJKS)...))
 	open := func(s config.SSLSettings) (*Source, error) {
@@ -276,16 +276,16 @@ func TestSource_Brokers(t *testing.T) {
 	}
 }
 
-// TestNewSource_WithoutACertificate: a listener needs one, who only dials does not.
+// A served listener needs a certificate; one that is only dialed does not.
 func TestNewSource_WithoutACertificate(t *testing.T) {
 	s := settings(t, nil)
 	_, err := NewSource(Use{Listener: "SSL", Served: true}, func() config.SSLSettings { return s }, func() int64 { return 0 }, zap.NewNop())
-	if err == nil || !strings.Contains(err.Error(), "listener SSL: it has no certificate: set ssl.keystore.location") {
+	if err == nil || !strings.Contains(err.Error(), "listener SSL: no certificate: set ssl.keystore.location") {
 		t.Errorf("error %v", err)
 	}
 }
 
-// TestSource_Renewal exchanges the file of a key store under a listener.
+// TestSource_Renewal replaces the key store of a running listener.
 func TestSource_Renewal(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "store")
 	changes := 0
@@ -319,7 +319,7 @@ func TestSource_Renewal(t *testing.T) {
 	if works() {
 		t.Error("the files are looked at for each connection")
 	}
-	now += lookIntervalMs
+	now += pollIntervalMs
 	if !works() {
 		t.Error("the new certificate is not used")
 	}
@@ -328,7 +328,7 @@ func TestSource_Renewal(t *testing.T) {
 		if err := server.Check(inForce); err != nil {
 			t.Errorf("with %s, other settings of the broker cannot be changed: %v", bad, err)
 		}
-		now += lookIntervalMs
+		now += pollIntervalMs
 		logged.TakeAll()
 		for range 2 {
 			if !works() {
@@ -340,7 +340,7 @@ func TestSource_Renewal(t *testing.T) {
 		}
 	}
 
-	// What could not be read is tried again, though the file looks the same: it may have been the disk.
+	// A failed load is retried even if the file is unchanged, because the error may be transient.
 	put("broker.p12")
 	info, err := os.Stat(file)
 	if err != nil {
@@ -351,17 +351,17 @@ func TestSource_Renewal(t *testing.T) {
 		if err := errors.Join(os.WriteFile(file, []byte(content), 0o600), os.Chtimes(file, info.ModTime(), info.ModTime())); err != nil {
 			t.Fatal(err)
 		}
-		now += lookIntervalMs
+		now += pollIntervalMs
 		logged.TakeAll()
 		if !works() {
 			t.Error("the listener is broken")
 		}
 	}
-	if logged.FilterMessage("new certificates or trust store").Len() != 1 {
+	if logged.FilterMessage("reloaded TLS stores").Len() != 1 {
 		t.Error("the file is not read again")
 	}
 
-	// Settings count at once, and are checked beforehand by whoever takes them in.
+	// Changed settings apply immediately; Check validates them first.
 	next := inForce
 	next.Keystore.Location = "testdata/renamed.p12"
 	if err := server.Check(next); err == nil || !strings.Contains(err.Error(), "ssl.allow.dn.changes") {
@@ -380,7 +380,7 @@ func TestSource_Renewal(t *testing.T) {
 		t.Errorf("the allowed change is not in force: %v", err)
 	}
 	next.Keystore = config.KeyStore{Type: "JKS"}
-	if err := server.Check(next); err == nil || !strings.Contains(err.Error(), "cannot be taken away") {
+	if err := server.Check(next); err == nil || !strings.Contains(err.Error(), "cannot be removed") {
 		t.Errorf("no key store: %v", err)
 	}
 }

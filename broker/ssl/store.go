@@ -17,22 +17,22 @@ import (
 	"sluice/internal/textfile"
 )
 
-// typePEM is the type of a store that holds text; the others are files of Java.
+// typePEM is the only textual store type.
 const typePEM = "PEM"
 
-// keyStore reads this node's private keys with their certificates; none when no store is named.
+// keyStore loads the private keys and their chains. It returns none if no store is configured.
 func keyStore(s config.KeyStore) ([]tls.Certificate, error) {
 	switch {
 	case s.Key != "" || s.CertificateChain != "":
 		switch {
 		case s.Type != typePEM:
-			return nil, fmt.Errorf("ssl.keystore.key and ssl.keystore.certificate.chain are for ssl.keystore.type=PEM, which is %s", s.Type)
+			return nil, fmt.Errorf("ssl.keystore.key and ssl.keystore.certificate.chain need ssl.keystore.type=PEM, not %s", s.Type)
 		case s.Key == "":
 			return nil, errors.New("ssl.keystore.certificate.chain is set, but not ssl.keystore.key")
 		case s.CertificateChain == "":
 			return nil, errors.New("ssl.keystore.key is set, but not ssl.keystore.certificate.chain")
 		case s.Location != "":
-			return nil, errors.New("both ssl.keystore.location and ssl.keystore.key are set: leave one of them out")
+			return nil, errors.New("both ssl.keystore.location and ssl.keystore.key are set: set only one")
 		}
 		one, err := keyPair(s.Key, s.CertificateChain, s.KeyPassword)
 		if err != nil {
@@ -51,7 +51,7 @@ func keyStore(s config.KeyStore) ([]tls.Certificate, error) {
 	var found []tls.Certificate
 	switch {
 	case s.Type == typePEM && s.Password != "":
-		return nil, errors.New("ssl.keystore.password is not for ssl.keystore.type=PEM, where ssl.key.password opens the private key")
+		return nil, errors.New("ssl.keystore.password does not apply to ssl.keystore.type=PEM: use ssl.key.password")
 	case s.Type == typePEM:
 		found = make([]tls.Certificate, 1)
 		found[0], err = keyPair(string(content), string(content), s.KeyPassword)
@@ -68,7 +68,7 @@ func keyStore(s config.KeyStore) ([]tls.Certificate, error) {
 	return found, nil
 }
 
-// trustStore reads the certificates that are trusted; nil, for those that the system trusts, when no store is named.
+// trustStore loads the trusted certificates. Without a store it returns nil: the system's.
 func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 	var found []*x509.Certificate
 	var err error
@@ -77,9 +77,9 @@ func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 	case s.Certificates != "":
 		switch {
 		case s.Type != typePEM:
-			return nil, fmt.Errorf("ssl.truststore.certificates is for ssl.truststore.type=PEM, which is %s", s.Type)
+			return nil, fmt.Errorf("ssl.truststore.certificates needs ssl.truststore.type=PEM, not %s", s.Type)
 		case s.Location != "":
-			return nil, errors.New("both ssl.truststore.location and ssl.truststore.certificates are set: leave one of them out")
+			return nil, errors.New("both ssl.truststore.location and ssl.truststore.certificates are set: set only one")
 		}
 		found, err = certificatesOf(s.Certificates)
 	case s.Location == "" && s.Password != "":
@@ -102,10 +102,10 @@ func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 		}
 	}
 	if s.Type == typePEM && s.Password != "" {
-		return nil, errors.New("ssl.truststore.password is not for ssl.truststore.type=PEM, which has none")
+		return nil, errors.New("ssl.truststore.password does not apply to ssl.truststore.type=PEM")
 	}
 	if err == nil && len(found) == 0 {
-		err = errors.New("it holds no trusted certificate")
+		err = errors.New("the store holds no trusted certificate")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
@@ -117,17 +117,17 @@ func trustStore(s config.TrustStore) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// maxStoreBytes is more than all authorities of the world take.
+// maxStoreBytes is far above the size of any CA bundle.
 const maxStoreBytes = 16 << 20
 
-// readStore reads a file that a client may have named: it may be anything.
+// readStore accepts only a bounded regular file, because a dynamic config can name any path.
 func readStore(path, storeType string) ([]byte, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	case info.Size() > maxStoreBytes:
 		return nil, fmt.Errorf("%s has more than %d bytes", path, maxStoreBytes)
 	case storeType == typePEM:
@@ -136,14 +136,14 @@ func readStore(path, storeType string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// isJKS tells Java's own format from PKCS #12. As with Java, ssl.keystore.type need not say which of them a file has.
+// isJKS distinguishes JKS from PKCS #12. As in Java, the configured type need not match.
 func isJKS(content []byte) bool { return bytes.HasPrefix(content, []byte{0xfe, 0xed, 0xfe, 0xed}) }
 
-// openJKS reads a file of Java's own format. The library's errors say nothing of use to whoever has mistyped a password.
+// openJKS parses a JKS file.
 func openJKS(content []byte, password string) (keystore.KeyStore, error) {
 	store := keystore.New(keystore.WithOrderedAliases())
 	if password == "" {
-		return store, errors.New("a JKS file is opened only with its password")
+		return store, errors.New("a JKS file needs its password")
 	}
 	if err := store.Load(bytes.NewReader(content), []byte(password)); err != nil {
 		return store, fmt.Errorf("the password is wrong, or the file is damaged: %w", err)
@@ -163,7 +163,7 @@ func keysOfJKS(content []byte, password, keyPassword string) ([]tls.Certificate,
 		}
 		entry, err := store.GetPrivateKeyEntry(alias, []byte(keyPassword))
 		if err != nil {
-			return nil, fmt.Errorf("the private key of %s does not open with ssl.key.password, or, where that is not set, with ssl.keystore.password: %w", alias, err)
+			return nil, fmt.Errorf("cannot decrypt the private key of %s with ssl.key.password (default ssl.keystore.password): %w", alias, err)
 		}
 		key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
 		if err != nil {
@@ -184,7 +184,7 @@ func keysOfJKS(content []byte, password, keyPassword string) ([]tls.Certificate,
 		found = append(found, one)
 	}
 	if found == nil {
-		return nil, errors.New("it holds no private key")
+		return nil, errors.New("the store holds no private key")
 	}
 	return found, nil
 }
@@ -224,7 +224,7 @@ func keysOfPKCS12(content []byte, password string) ([]tls.Certificate, error) {
 	return []tls.Certificate{one}, err
 }
 
-// issuers returns a certificate and those of others that vouch for it, each by the next. A store may hold trusted ones beside them.
+// issuers builds the chain of leaf from others, which may include unrelated certificates.
 func issuers(leaf *x509.Certificate, others []*x509.Certificate) []*x509.Certificate {
 	chain := []*x509.Certificate{leaf}
 	for last := leaf; last != nil && !bytes.Equal(last.RawIssuer, last.RawSubject); {
@@ -249,7 +249,7 @@ func trustOfPKCS12(content []byte, password string) ([]*x509.Certificate, error)
 	case notKeyStore != nil:
 		return nil, pkcs12Error(err)
 	case len(others) > 0: // the library does not say which of them are trusted
-		return nil, errors.New("it holds a private key: name a file that has nothing but trusted certificates (keytool -importcert makes one)")
+		return nil, errors.New("the store holds a private key: use a file with only trusted certificates (keytool -importcert makes one)")
 	}
 	return []*x509.Certificate{leaf}, nil // Java trusts the certificate of a private key, too
 }
@@ -258,5 +258,5 @@ func pkcs12Error(err error) error {
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return errors.New("the password is wrong")
 	}
-	return fmt.Errorf("it is no store that can be read, neither PKCS #12 nor JKS (for PEM, ssl.keystore.type or ssl.truststore.type must say so): %w", err)
+	return fmt.Errorf("the file is neither PKCS #12 nor JKS (for PEM, set ssl.keystore.type or ssl.truststore.type): %w", err)
 }

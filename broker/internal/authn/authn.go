@@ -54,11 +54,12 @@ type Options struct {
 
 // Authenticator holds the authentication settings of a node.
 type Authenticator struct {
-	listeners map[string]*listener
-	logins    map[string]sasl.Mechanism // by the listener that this node dials
-	mappings  map[string]certname.Rules // by SSL listener
-	clock     clock.Clock
-	audit     *audit.Log
+	listeners   map[string]*listener
+	logins      map[string]sasl.Mechanism // by the listener that this node dials
+	mappings    map[string]certname.Rules // by SSL listener
+	credentials func() Credentials
+	clock       clock.Clock
+	audit       *audit.Log
 }
 
 type listener struct {
@@ -73,8 +74,8 @@ type mechanism struct {
 	lifetime time.Duration // 0: sessions never expire
 	start    func() exchange
 
-	checkPassword func(user, password string) (revoked func() bool, ok bool) // PLAIN and SCRAM
-	validator     *bearer.Validator                                          // OAUTHBEARER
+	checkPassword func(user, password string) (Login, bool) // PLAIN and SCRAM
+	validator     *bearer.Validator                         // OAUTHBEARER
 }
 
 // limit caps the lifetime of a login at connections.max.reauth.ms.
@@ -109,6 +110,7 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 	if o.Credentials, err = o.withStaticUsers(); err != nil {
 		return nil, err
 	}
+	a.credentials = o.Credentials
 	for _, l := range c.Listeners {
 		if err = a.addMappingRules(c, l); err == nil && l.SecurityProtocol.UsesSASL() {
 			a.listeners[l.Name], err = o.newListener(ctx, l.Name)
@@ -204,11 +206,11 @@ func (o Options) newMechanism(ctx context.Context, listener, name string) (*mech
 			return nil, fmt.Errorf(`%w by PLAIN: set %s=%s required user_NAME="PASSWORD";`, errUnusable, settings.JAASKey, plainModule)
 		}
 		m.start = func() exchange { return &plainExchange{users: users} }
-		m.checkPassword = func(user, password string) (func() bool, bool) { return nil, users.match(user, password) }
+		m.checkPassword = func(user, password string) (Login, bool) { return Login{}, users.match(user, password) }
 	default:
 		variant := scram.Named(name)
 		m.start = func() exchange { return newScramExchange(variant, o.account) }
-		m.checkPassword = func(user, password string) (func() bool, bool) { return o.checkScramPassword(variant, user, password) }
+		m.checkPassword = func(user, password string) (Login, bool) { return o.checkScramPassword(variant, user, password) }
 	}
 	return m, err
 }

@@ -101,6 +101,18 @@ func TestJAASFile(t *testing.T) {
 	}
 }
 
+func TestJAASFile_AsUsersWriteIt(t *testing.T) {
+	if sections, err := parseJAASFile(strings.ReplaceAll(jaasFile, "\n", "\r")); len(sections) != 2 {
+		t.Errorf("CR line ends: %v, %v", sections, err)
+	}
+	if _, err := parseJAASFile("# users\n" + jaasFile); !strings.Contains(fmt.Sprint(err), "comments start with //") {
+		t.Errorf("shell comment: %v", err)
+	}
+	if path := jaasPath([]string{`KAFKA_OPTS=-Djava.security.auth.login.config="/my files/jaas.conf" -Da="b"`}); path != "/my files/jaas.conf" {
+		t.Errorf("quoted path: %q", path)
+	}
+}
+
 func TestSession_Expires(t *testing.T) {
 	o, now := options(t, "listener.name.s.plain.connections.max.reauth.ms=3600000"), clock.NewAdjustable()
 	o.Clock = now

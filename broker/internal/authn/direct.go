@@ -11,8 +11,19 @@ import (
 // A Login is the result of checking credentials outside SASL, for the admin port.
 type Login struct {
 	Identity
-	// Revoked reports whether the credential has since been changed or deleted. It may be nil.
-	Revoked func() bool
+	// The SCRAM credential that matched, if any:
+	variant   scram.Mechanism
+	storedKey []byte
+}
+
+// Revoked reports whether the SCRAM credential of a login has been changed or deleted.
+func (a *Authenticator) Revoked(l Login) bool {
+	return l.variant.Valid() && !l.matches(a.credentials())
+}
+
+func (l Login) matches(credentials Credentials) bool {
+	current := credentials.ScramCredential(l.User, int8(l.variant))
+	return current != nil && hmac.Equal(current.StoredKey, l.storedKey)
 }
 
 // Accepts reports which kinds of credentials a listener's mechanisms can check.
@@ -29,8 +40,9 @@ func (a *Authenticator) CheckPassword(listener, user, password string) (Login, e
 		if m.checkPassword == nil || user == "" || password == "" {
 			continue
 		}
-		if revoked, ok := m.checkPassword(user, password); ok {
-			return Login{Identity: m.limit(Identity{User: user}), Revoked: revoked}, nil
+		if login, ok := m.checkPassword(user, password); ok {
+			login.Identity = m.limit(Identity{User: user})
+			return login, nil
 		}
 	}
 	return Login{Identity: Identity{User: user}}, errors.New("unknown user or wrong password")
@@ -54,16 +66,13 @@ func (a *Authenticator) mechanisms(listener string) map[string]*mechanism {
 	return nil
 }
 
-func (o Options) checkScramPassword(m scram.Mechanism, user, password string) (revoked func() bool, ok bool) {
+func (o Options) checkScramPassword(m scram.Mechanism, user, password string) (Login, bool) {
 	account, err := o.account(m, user, false)
 	if err != nil {
-		return nil, false
+		return Login{}, false
 	}
 	salted, err := m.SaltPassword(password, account.salt, account.iterations)
 	storedKey, _ := m.Keys(salted)
-	revoked = func() bool {
-		current := o.Credentials().ScramCredential(user, int8(m))
-		return current == nil || !hmac.Equal(current.StoredKey, storedKey)
-	}
-	return revoked, err == nil && !revoked()
+	login := Login{Identity: account.identity, variant: m, storedKey: storedKey}
+	return login, err == nil && login.matches(o.Credentials())
 }

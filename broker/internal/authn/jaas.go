@@ -15,7 +15,7 @@ type loginModule struct {
 }
 
 var (
-	jaasSpace  = regexp.MustCompile(`^(?:\s|//.*|/\*(?s:.*?)\*/)*`)
+	jaasSpace  = regexp.MustCompile(`^(?:\s|//[^\r\n]*|/\*(?s:.*?)\*/)*`)
 	jaasWord   = regexp.MustCompile(`^(?:"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|[^\s"'=;{}/]+)`)
 	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
 )
@@ -42,6 +42,9 @@ func parseJAASFile(text string) (map[string][]loginModule, error) {
 	p := &jaasParser{text: text}
 	sections := map[string][]loginModule{}
 	for p.err == nil && p.rest() != "" {
+		if strings.HasPrefix(p.rest(), "#") {
+			p.fail("a section name; comments start with //")
+		}
 		name := p.word("a section name")
 		if _, repeated := sections[name]; repeated {
 			p.fail("a unique section name")

@@ -2,6 +2,7 @@ package authn
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,6 +75,9 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 	return modules, nil
 }
 
+// jvmOption matches one word of KAFKA_OPTS. A quoted value may contain spaces.
+var jvmOption = regexp.MustCompile(`(?:="[^"]*"|='[^']*'|\S)+`)
+
 // jaasPath returns the JAAS file that KAFKA_OPTS names, or "".
 func jaasPath(environ []string) (path string) {
 	for _, variable := range environ {
@@ -81,7 +85,7 @@ func jaasPath(environ []string) (path string) {
 		if !ok {
 			continue
 		}
-		for option := range strings.FieldsSeq(options) {
+		for _, option := range jvmOption.FindAllString(options, -1) {
 			if value, ok := strings.CutPrefix(strings.Trim(option, `"'`), "-Djava.security.auth.login.config="); ok {
 				path = strings.TrimPrefix(strings.TrimLeft(value, `="'`), "file:")
 			}

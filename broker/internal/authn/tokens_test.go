@@ -3,6 +3,10 @@ package authn
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +81,25 @@ func TestOAuth_UnsignedTokensOnlyOnRequest(t *testing.T) {
 	}
 	if logInBy(t, newSession(t, oauthOptions(t, oauthtest.Start(t, time.Hour), unsecuredJAAS)), source.Mechanism(nil)) == nil {
 		t.Error("a listener with a JWKS accepted an unsigned token")
+	}
+}
+
+func TestOAuth_NodeLogsInWithAPrivateProvider(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	keys := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(p.KeySet()) }))
+	defer keys.Close()
+	with := func(trust string) Options {
+		return oauthOptions(t, p, jwksKey+"="+keys.URL, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms=0",
+			"inter.broker.listener.name=S", "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.oauthbearer.token.endpoint.url="+p.TokenURL,
+			fmt.Sprintf("listener.name.s.oauthbearer.sasl.jaas.config=%s required clientId=node clientSecret=%q %s;", bearerModule, oauthtest.Secret, trust))
+	}
+	if _, err := New(t.Context(), with("")); !strings.Contains(fmt.Sprint(err), "certificate") {
+		t.Errorf("untrusted provider: %v", err)
+	}
+	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: keys.Certificate().Raw})
+	s := newSession(t, with(fmt.Sprintf("ssl.truststore.type=PEM ssl.truststore.certificates=%q", authority)))
+	if err := logInBy(t, s, s.node.logins["S"]); err != nil || s.Identity().User != "node" {
+		t.Error(s.Identity(), err)
 	}
 }
 

@@ -23,6 +23,8 @@ type Security struct {
 	Started       bool // until then, the credentials in the metadata are missing or stale
 }
 
+var errStarting = &refusal{http.StatusServiceUnavailable, "the node is starting and cannot check credentials yet"}
+
 // Logins authenticates callers as one Kafka listener would. It is safe for concurrent use.
 type Logins struct {
 	listener config.Listener
@@ -111,7 +113,11 @@ func (l *Logins) identify(c *config.Broker, r *http.Request) (login, error) {
 		}
 		return l.checkCredentials(c, r, given)
 	}
-	if found, ok := l.sessions.find(sessionID(r)); ok {
+	node, id := l.node(), sessionID(r)
+	if id != "" && !node.Started {
+		return login{}, errStarting
+	}
+	if found, ok := l.sessions.find(id, node.Authenticator); ok {
 		return found, l.checkConnection(c, r)
 	}
 	return login{}, nil
@@ -135,7 +141,7 @@ func (l *Logins) check(c *config.Broker, r *http.Request, mechanism string, veri
 	}
 	node := l.node()
 	if !node.Started {
-		return login{}, &refusal{http.StatusServiceUnavailable, "the node is starting and cannot check credentials yet"}
+		return login{}, errStarting
 	}
 	err = l.attempts.try(r.Context(), remoteAddr(r), func() (err error) {
 		found.Login, err = verify(node.Authenticator)

@@ -56,12 +56,12 @@ func (s *sessions) add(l authn.Login) (string, error) {
 }
 
 // find returns the login of a live session. It ends a session whose password has changed.
-func (s *sessions) find(id string) (login, bool) {
+func (s *sessions) find(id string, a *authn.Authenticator) (login, bool) {
 	b := s.lookUp(id)
 	if b == nil {
 		return login{}, false
 	}
-	if b.Revoked != nil && b.Revoked() {
+	if a.Revoked(b.Login) {
 		b.end()
 	}
 	return b.login, b.session.Err() == nil

@@ -26,9 +26,9 @@ const (
 
 // Provider serves a key set and a token endpoint. A token's subject is the client id.
 type Provider struct {
-	JWKSURL, TokenURL          string
-	KeyRequests, TokenRequests atomic.Int64
-	Down                       atomic.Bool // makes every request fail
+	JWKSURL, TokenURL string
+	KeyRequests       atomic.Int64
+	Down              atomic.Bool // makes every request fail
 
 	t        testing.TB
 	lifetime time.Duration
@@ -94,7 +94,6 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 		_ = json.NewEncoder(w).Encode(map[string]string{"error": "invalid_client", "error_description": r.FormValue("client_secret")})
 	default:
-		p.TokenRequests.Add(1)
 		_ = json.NewEncoder(w).Encode(map[string]any{"access_token": p.Token(id, nil), "token_type": "Bearer", "expires_in": int(p.lifetime.Seconds())})
 	}
 }

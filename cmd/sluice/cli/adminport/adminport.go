@@ -41,6 +41,7 @@ func (c *Client) Ask(ctx context.Context, method, path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	defer func() { _ = response.Body.Close() }() // only read
 	return readText(response)
 }
 
@@ -93,6 +94,7 @@ func (c *Client) withoutLogin() *Client {
 }
 
 func (c *Client) refusal(request *http.Request, response *http.Response) error {
+	defer func() { _ = response.Body.Close() }() // only read
 	text, err := readText(response)
 	if err != nil {
 		return err
@@ -112,7 +114,6 @@ func (c *Client) refusal(request *http.Request, response *http.Response) error {
 }
 
 func readText(response *http.Response) (string, error) {
-	defer func() { _ = response.Body.Close() }() // only read
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxTextBytes))
 	if err != nil {
 		return "", exit.With(exit.Unreachable, fmt.Errorf("cannot read the admin port's response: %w", err))

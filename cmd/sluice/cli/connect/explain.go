@@ -53,6 +53,9 @@ func (c *Client) Explain(err error) error {
 			if s := c.Target.Security; s.Mechanism == mechanismBearer || s.User == "" {
 				return fmt.Errorf("%s refused the access token: `sluice doctor` with the same flags examines it", where)
 			}
+			if password, _ := c.Target.Security.password(); password != strings.TrimSpace(password) {
+				return fmt.Errorf("%s refused the login of %s: the password starts or ends with white space, which counts as part of it", where, c.Target.Security.User)
+			}
 			return fmt.Errorf("%s refused the login of %s: check the user, the password and --sasl-mechanism", where, c.Target.Security.User)
 		case kerr.UnsupportedSaslMechanism.Code:
 			return fmt.Errorf("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)

@@ -54,7 +54,7 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 	}
 	kind, isResource := entityTypes[t.types[0]]
 	if !isResource {
-		return t.describeQuotas(ctx, c)
+		return cmp.Or(t.describeQuotas(ctx, c), t.describeScram(ctx, c))
 	}
 	names := t.names
 	if len(names) == 0 {
@@ -131,6 +131,8 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 	}
 	if kind, isResource := entityTypes[t.types[0]]; isResource {
 		err = t.alterResource(ctx, c, kind, added)
+	} else if t.countScram(added) > 0 {
+		err = t.alterScram(ctx, c, added)
 	} else {
 		err = quotacmd.Alter(ctx, c, t.quotaFilter().Entity, added, t.remove)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/cli/connect"
+	"sluice/internal/oauth"
 	"sluice/internal/properties"
 )
 
@@ -129,7 +130,7 @@ func retry(ctx context.Context, attempt func(context.Context) error) error {
 	for {
 		err := attempt(ctx)
 		code, refused := errors.AsType[*kerr.Error](err)
-		if err == nil || refused && !code.Retriable || isCertificateError(err) {
+		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) {
 			return err
 		}
 		select {

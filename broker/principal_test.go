@@ -1,0 +1,77 @@
+package broker_test
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
+)
+
+func TestTLS_PrincipalOnBothPorts(t *testing.T) {
+	const mapping = `RULE:^CN=(.*)\.test$/$1/U`
+	for _, test := range []struct {
+		rules, clientAuth string
+		certificate       bool
+		kafka, admin      string
+	}{
+		{mapping, "required", true, "<nil>", "200"},
+		{"DEFAULT", "required", true, "AUTHORIZATION_FAILED", "403 User:CN=broker.test"},
+		{mapping, "requested", false, "AUTHORIZATION_FAILED", "403 User:ANONYMOUS"},
+		{mapping, "none", true, "AUTHORIZATION_FAILED", "403 User:ANONYMOUS"},
+		{mapping, "required", false, "no connection", "401 login required"},
+		{"RULE:^CN=other$/BROKER/", "requested", true, "no connection", "401 login failed"},
+	} {
+		b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Admin: "127.0.0.1:0", Overrides: map[string]string{
+			"listeners": "SSL://127.0.0.1:0", "inter.broker.listener.name": "SSL",
+			"ssl.keystore.type": "PEM", "ssl.keystore.location": "ssl/testdata/broker.pem",
+			"ssl.truststore.type": "PEM", "ssl.truststore.location": "ssl/testdata/authority.pem",
+			"ssl.client.auth": test.clientAuth, "ssl.principal.mapping.rules": test.rules,
+			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:BROKER",
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = b.Stop(context.Background()) })
+		secure := clientTLS(t)
+		if !test.certificate {
+			secure.Certificates = nil
+		}
+		if kafka, admin := createOverTLS(t, b, secure), resetOverTLS(t, b, secure); !strings.Contains(kafka, test.kafka) || !strings.HasPrefix(admin, test.admin) {
+			t.Errorf("%+v: got %q and %q", test, kafka, admin)
+		}
+	}
+}
+
+func createOverTLS(t *testing.T, b *broker.Broker, secure *tls.Config) string {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.DialTLSConfig(secure))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if cl.Ping(t.Context()) != nil {
+		return "no connection"
+	}
+	_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t")
+	return fmt.Sprint(err)
+}
+
+func resetOverTLS(t *testing.T, b *broker.Broker, secure *tls.Config) string {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true}}
+	response, err := client.Post("https://"+b.AdminAddress()+"/reset", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, _ := io.ReadAll(response.Body)
+	return fmt.Sprintf("%d %s", response.StatusCode, body)
+}
