@@ -31,6 +31,7 @@ func TestDirectory_ThereAndBack(t *testing.T) {
 	written := observe(t, k.address, groups...)
 	levels := finalized(t, k.address)
 	unserved := describeUnserved(t, k.address)
+	quotas := runQuota(t, k.address, "list")
 	k.stop()
 	verify(t, k)
 
@@ -44,6 +45,11 @@ func TestDirectory_ThereAndBack(t *testing.T) {
 			t.Errorf("%s is finalized at level %d, was %d", name, level, levels[name])
 		}
 	}
+	if got := runQuota(t, s.Address, "list"); got != quotas {
+		t.Errorf("Sluice has the quotas\n%s\nwant\n%s", got, quotas)
+	}
+	runQuota(t, s.Address, "set", "--default-user", "request_percentage=1000.5")
+	quotas = runQuota(t, s.Address, "list")
 	writeMore(t, s.Address, "by Sluice")
 	written = observe(t, s.Address, groups...)
 	s.Stop()
@@ -57,6 +63,9 @@ func TestDirectory_ThereAndBack(t *testing.T) {
 	if after := describeUnserved(t, k.address); after != unserved {
 		t.Errorf("what Sluice does not serve is\n%s\nwas\n%s", after, unserved)
 	}
+	if got := runQuota(t, k.address, "list"); got != quotas {
+		t.Errorf("Apache Kafka has the quotas\n%s\nwant\n%s", got, quotas)
+	}
 	writeMore(t, k.address, "by Apache Kafka again")
 	written = observe(t, k.address, groups...)
 	k.stop()
@@ -65,6 +74,15 @@ func TestDirectory_ThereAndBack(t *testing.T) {
 	s.Launch()
 	s.WaitReady()
 	observe(t, s.Address, groups...).mustBe(t, "after Apache Kafka again, by Sluice", written)
+}
+
+func runQuota(t *testing.T, address string, args ...string) string {
+	t.Helper()
+	out, code := sluicetest.Run(t, nil, append(append([]string{"quota"}, args...), "-b", address)...)
+	if code != 0 {
+		t.Fatalf("quota %v: exit code %d: %s", args, code, out)
+	}
+	return out
 }
 
 // verify checks every file of the directory, which was left by a clean stop.
