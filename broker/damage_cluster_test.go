@@ -109,10 +109,19 @@ func (c *diskCluster) stop() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	err := (&Cluster{nodes: c.nodes, stopping: make(chan struct{})}).Stop(ctx)
+	running := slices.DeleteFunc(slices.Clone(c.nodes), func(b *Broker) bool { return b == nil })
+	errs := make([]error, len(running))
+	for i, b := range running {
+		errs[i] = b.stopServing(ctx, true)
+	}
+	var all sync.WaitGroup
+	for i, b := range running {
+		all.Go(func() { errs[i] = errors.Join(errs[i], b.Stop(ctx)) })
+	}
+	all.Wait()
 	clear(c.nodes)
 	c.clients = nil
-	return err
+	return errors.Join(errs...)
 }
 
 func (c *diskCluster) client(options ...kgo.Opt) *kgo.Client {
