@@ -60,7 +60,7 @@ func startMetering(c *Context, _ inbound) (Reply, bool) {
 	}
 	c.usage.metered = true
 	if _, c.usage.timed = c.quota(quota.Request); c.usage.timed {
-		c.usage.started = time.Since(c.Request.ReceivedAt)
+		c.usage.started = c.Request.Elapsed()
 	}
 	if kmsg.Key(c.Key) == kmsg.Produce {
 		c.chargeProduce()
@@ -85,7 +85,7 @@ func (c *Context) chargeRequestTime() {
 		return
 	}
 	if q, limited := c.quota(quota.Request); limited {
-		q.Charge(100 * (time.Since(c.Request.ReceivedAt) - c.usage.started).Seconds())
+		q.Charge(100 * (c.Request.Elapsed() - c.usage.started).Seconds())
 	}
 }
 

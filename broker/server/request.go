@@ -51,6 +51,9 @@ const (
 // Size returns the length of the request's frame, including its length prefix.
 func (r *Request) Size() int { return r.size }
 
+// Elapsed returns the real time since ReceivedAt.
+func (r *Request) Elapsed() time.Duration { return time.Since(r.ReceivedAt) }
+
 // Release frees Body before the reply, so that a waiting request does not hold its frame. Call it
 // only from Dispatch.
 func (r *Request) Release() {
