@@ -5,8 +5,6 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"sluice/broker/internal/demo"
 )
 
@@ -27,7 +25,7 @@ func StartDemo(ctx context.Context, c Config) (*Demo, error) {
 		return nil, err
 	}
 	d := &Demo{cluster, c.demo}
-	if err := d.clients.Start(ctx, kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(c.dial())); err != nil {
+	if err := d.clients.Start(ctx, cluster.Addresses(), c.dial()); err != nil {
 		return nil, errors.Join(err, d.Stop(ctx))
 	}
 	return d, nil

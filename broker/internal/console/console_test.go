@@ -139,7 +139,7 @@ func TestGroupsOfEveryType(t *testing.T) {
 			c.expect(1, reset+` {"topic":"t","to":"oldest"}`, 409)
 			member.Close()
 			c.expect(2, reset+` {"topic":"t","to":"oldest"}`, 200)
-			c.expect(1, "GET "+group, 200, `"lag":"2"`)
+			c.expect(1, "GET "+group, 200, `"lag":"2"`, `!"age_ms":-1`)
 			c.expect(2, reset+` {"topic":"t","partition":1,"to":"offset","at":"99"}`, 200)
 			c.expect(1, "GET groups", 200, `"topics":[{"topic":"t","lag":"1"}]`)
 			c.expect(1, "DELETE "+group, 200)

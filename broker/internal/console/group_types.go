@@ -169,7 +169,7 @@ func (b groupBatch) fetchOffsets(c coordinator) error {
 			}
 			for _, p := range t.Partitions {
 				if p.ErrorCode == 0 && t.Topic != "" {
-					g.Offsets = append(g.Offsets, groupOffset{topicPartition{t.Topic, p.Partition}, p.Offset, -1, -1})
+					g.addOffset(topicPartition{t.Topic, p.Partition}, p.Offset, -1)
 				}
 			}
 		}
@@ -191,7 +191,7 @@ func (b groupBatch) fetchShareOffsets(c coordinator) error {
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode == 0 {
-					g.Offsets = append(g.Offsets, groupOffset{topicPartition{t.Topic, p.Partition}, p.StartOffset, -1, p.Lag})
+					g.addOffset(topicPartition{t.Topic, p.Partition}, p.StartOffset, p.Lag)
 				}
 			}
 		}

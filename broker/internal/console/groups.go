@@ -52,6 +52,11 @@ type groupOffset struct {
 	Committed int64 `json:"committed,string" doc:"For a share group, the start offset."`
 	End       int64 `json:"end,string"`
 	Lag       int64 `json:"lag,string"`
+	AgeMs     int64 `json:"age_ms" doc:"Of the next unread record."`
+}
+
+func (g *group) addOffset(p topicPartition, committed, lag int64) {
+	g.Offsets = append(g.Offsets, groupOffset{topicPartition: p, Committed: committed, Lag: lag, End: -1, AgeMs: -1})
 }
 
 // groups describes the selected groups, sorted by name and without lag.
@@ -97,7 +102,7 @@ func (g *group) addAssigned() {
 	for _, m := range g.Members {
 		slices.SortFunc(m.Assignment, topicPartition.compare)
 		for _, p := range m.Assignment {
-			g.Offsets = append(g.Offsets, groupOffset{p, -1, -1, -1})
+			g.addOffset(p, -1, -1)
 		}
 	}
 	slices.SortStableFunc(g.Offsets, func(a, b groupOffset) int { return a.compare(b.topicPartition) })
@@ -174,6 +179,7 @@ func (c *call) describeGroup(q groupName) (group, error) {
 	switch {
 	case len(groups) > 0:
 		c.setLags(groups)
+		c.setAges(groups[0].Offsets)
 		return groups[0], groups[0].err
 	case len(unreachable) > 0:
 		return group{}, fmt.Errorf("the group was not found, but broker %d did not list its groups", unreachable[0])

@@ -102,7 +102,7 @@ func (c *call) reports(q reportQuery) (all reports, unreachable []int32) {
 	})
 }
 
-// log returns the most advanced replica of a partition, which is the leader if that is reachable.
+// log returns the highest values among a partition's replicas, so it works without a leader too.
 func (all reports) log(topic string, partition int32) (best logState, known bool) {
 	for _, r := range all {
 		if log, ok := r.Logs[topic][partition]; ok {

@@ -55,6 +55,11 @@ func (c *call) metadata(names ...string) ([]kmsg.MetadataResponseTopic, error) {
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
+	return c.requestMetadata(request)
+}
+
+// requestMetadata returns the topics and their partitions in order.
+func (c *call) requestMetadata(request kmsg.MetadataRequest) ([]kmsg.MetadataResponseTopic, error) {
 	response, err := request.RequestWith(c, c.home)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -49,11 +50,12 @@ func New() *Demo {
 	return d
 }
 
-// Start creates the sample topics and starts their traffic. ctx bounds only the start.
-func (d *Demo) Start(ctx context.Context, connect ...kgo.Opt) (err error) {
+// Start creates the sample topics and starts their traffic. ctx bounds only the start, and a
+// nil dial means TCP.
+func (d *Demo) Start(ctx context.Context, brokers []string, dial func(context.Context, string, string) (net.Conn, error)) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.connect = connect
+	d.connect = []kgo.Opt{kgo.SeedBrokers(brokers...), kgo.Dialer(dial)}
 	if d.admin, err = d.newClientLocked("demo-admin"); err != nil {
 		return err
 	}

@@ -32,8 +32,11 @@ type Pool struct {
 // listener. Link connects at once, so that a Kafka client sees a dial error and tries another broker.
 func (p *Pool) Link(ctx context.Context, node int32, dial func(context.Context) (net.Conn, error)) (Link, error) {
 	connect := func(ctx context.Context) (net.Conn, error) {
-		if conn := p.take(node); conn != nil {
-			return conn, nil
+		for conn := p.take(node); conn != nil; conn = p.take(node) {
+			if login, ok := conn.(interface{ ExpiresSoon() bool }); !ok || !login.ExpiresSoon() {
+				return conn, nil
+			}
+			conn.Close()
 		}
 		return dial(ctx)
 	}

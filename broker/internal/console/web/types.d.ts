@@ -210,6 +210,7 @@ export type GroupList = {
 }
 
 export type GroupOffset = {
+  age_ms: number
   committed: string
   end: string
   lag: string

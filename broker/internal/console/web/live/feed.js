@@ -30,8 +30,21 @@ export function feed(page, topics, groups) {
       topic: discover || topics.length > 0 ? topics : model?.frame.topics.map((t) => t.name),
       group: groups ?? model?.frame.groups.map((g) => g.name),
     }
-    const [frame, nodes] = await Promise.all([api('GET /console/live', { query }), loadNodes(page)])
+    const nodes = await loadNodes(page)
+    const frame = await api('GET /console/live', { query }).catch((error) => outage(nodes) ?? Promise.reject(error))
     model = advance(model, frame)
     return { ...model, nodes }
   }
+}
+
+/**
+ * If the controls took most nodes down, returns a frame that still has the buttons to restore them.
+ * @param {import('../ui/nodes.js').Nodes} nodes
+ * @returns {import('../types.js').Frame | undefined}
+ */
+function outage(nodes) {
+  const down = [...nodes.values()].filter((n) => !n.running || n.isolated).length
+  if (down === 0 || 2 * down < nodes.size) return undefined
+  const brokers = [...nodes.keys()].map((id) => ({ id, state: 'unreachable', controller: false }))
+  return { time_ms: Date.now(), brokers, topics: [], groups: [], flows: [], throttles: [] }
 }

@@ -73,7 +73,7 @@ export const LESSONS = [
     title: 'The key chooses the partition',
     text: `This topic has three partitions. The producer hashes each key, so one key always lands in the same partition
       and keeps its order. Records in different partitions have no order. Send each key a few times.`,
-    actions: Object.fromEntries(['red', 'green', 'blue'].map((key) => [`Send key “${key}”`, sends({ key })])),
+    actions: Object.fromEntries(['red', 'yellow', 'green'].map((key) => [`Send key “${key}”`, sends({ key })])),
   },
   {
     id: 'isr',

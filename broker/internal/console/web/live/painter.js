@@ -10,6 +10,8 @@ import { partitionName, partitionsOf } from './model.js'
 /** @import { Palette } from './logs.js' */
 /** @import { Model, Move } from './model.js' */
 
+/** A transition lasts as long as the gap between the last two samples, up to this. */
+const MAX_SPAN_MS = 3000
 const FLIGHT_MS = 800
 const MAX_DOTS_PER_MOVE = 4
 /** The colour of each kind of move, and its delay, which shows cause before effect. */
@@ -41,12 +43,13 @@ export class Painter {
     Object.assign(pen.canvas, { width: width * devicePixelRatio, height: height * devicePixelRatio })
     pen.scale(devicePixelRatio, devicePixelRatio)
     const animated = !reducedMotion.matches && model.moves.length > 0
-    if (animated) this.#launch(model, anchors, startMs)
+    const spanMs = Math.max(SAMPLE_MS, Math.min(MAX_SPAN_MS, 1000 * (model.history.at(-1)?.seconds ?? 0)))
+    if (animated) this.#launch(model, anchors, startMs, spanMs)
     this.#drawn = new Map()
 
     const draw = () => {
       const now = performance.now()
-      const progress = animated ? Math.min(1, (now - startMs) / SAMPLE_MS) : 1
+      const progress = animated ? Math.min(1, (now - startMs) / spanMs) : 1
       /** @type {Tween} */
       const tween = (key, target) => {
         const value = mix(from.get(key) ?? Number(target), Number(target), progress)
@@ -64,8 +67,8 @@ export class Painter {
     draw()
   }
 
-  /** @param {Model} model @param {Anchors} anchors @param {number} now */
-  #launch({ frame, moves }, anchors, now) {
+  /** @param {Model} model @param {Anchors} anchors @param {number} now @param {number} spanMs */
+  #launch({ frame, moves }, anchors, now, spanMs) {
     const partitions = partitionsOf(frame)
     for (const move of moves) {
       if (move.kind === 'append') continue
@@ -73,7 +76,7 @@ export class Painter {
       const [colour, delayMs] = FLIGHTS[move.kind]
       const count = path.length > 0 ? Math.min(MAX_DOTS_PER_MOVE, Math.ceil(Math.log2(1 + move.records))) : 0
       for (let i = 0; i < count; i++) {
-        this.#dots.push({ path, colour, startMs: now + delayMs + SAMPLE_MS * (i + Math.random() / 2) / count })
+        this.#dots.push({ path, colour, startMs: now + delayMs + spanMs * (i + Math.random() / 2) / count })
       }
     }
   }

@@ -33,7 +33,7 @@ export function stage(page, sample) {
       h('div.grid', {},
         h('div.lane', {}, h('span'), brokers.map((b) => brokerCard(page, sample, b))),
         topics.map((t) => topicLanes(t, brokers, Math.floor(MAX_ROWS / topics.length))),
-        topics.length === 0 && emptyState('topic', 'No topics to show',
+        topics.length === 0 && brokers.some((b) => b.state === 'up') && emptyState('topic', 'No topics to show',
           ['Produce a record and watch it arrive, or run ', h('code', {}, 'sluice demo'), ' for sample traffic.'])),
       side('Consumers', 'No groups', readers.map((g) => groupCard(sample, g))),
       h('canvas', { 'aria-hidden': 'true' }))),

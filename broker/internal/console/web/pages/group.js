@@ -1,7 +1,7 @@
 // One group: its offsets, members and configs.
 
 import { api } from '../lib/api.js'
-import { integer, partitions } from '../lib/format.js'
+import { duration, integer, partitions } from '../lib/format.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
 import { optionalNumber } from '../ui/form.js'
@@ -66,6 +66,7 @@ function offsetList(page, { offsets, members, type }) {
       },
       numeric('High watermark', (o) => o.end),
       numeric('Lag', (o) => o.lag),
+      numeric('Behind by', (o) => o.age_ms, (ms) => ms < 0 ? '–' : duration(ms)),
     ],
   })
 }

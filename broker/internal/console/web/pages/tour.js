@@ -36,7 +36,7 @@ export default async function (page) {
   const next = LESSONS[LESSONS.indexOf(lesson) + 1]
   const header = () => h('div.stack', {},
     pageHeader('Guided tour', 'How Kafka works, shown on this running cluster.',
-      h('a.button.primary', { href: next ? href('/tour', { step: next.id }) : href('/') }, next ? 'Next step →' : 'Finish')),
+      h('a.button', { href: next ? href('/tour', { step: next.id }) : href('/') }, next ? 'Next step →' : 'Finish')),
     h('nav.tabs.steps', { 'aria-label': 'Steps' }, LESSONS.map((l, i) =>
       h('a', { href: href('/tour', { step: l.id }), 'aria-current': l === lesson && 'step' }, `${i + 1}. ${l.label}`))))
 
@@ -50,10 +50,12 @@ export default async function (page) {
     load: () => Promise.all([sample(), api('GET /demo/steps/{step}', { path })]),
     rendered: ([live]) => painter.paint(live),
     body: ([live, { deliveries }]) => [
-      h('div.card.stack.lesson', {}, h('h2', {}, lesson.title), h('p', {}, lesson.text),
-        row(live.frame.topics.flatMap((t) => Object.keys(lesson.actions).map((label) =>
-          h('button', { 'aria-disabled': String(busy), onclick: () => run(label, t) }, label)))),
-        h(`div.notice.${outcome.tone}`, { role: 'status' }, outcome.text)),
+      h('div.card.pair.lesson', {},
+        h('div.stack', {}, h('h2', {}, lesson.title), h('p', {}, lesson.text)),
+        h('div.stack', {},
+          row(live.frame.topics.flatMap((t) => Object.keys(lesson.actions).map((label) =>
+            h('button.primary', { 'aria-disabled': String(busy), onclick: () => run(label, t) }, label)))),
+          h(`div.notice.${outcome.tone}`, { role: 'status' }, outcome.text))),
       stage(page, live),
       h('div.pair', {}, received(deliveries), eventLog(live)),
     ],

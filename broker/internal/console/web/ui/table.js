@@ -45,7 +45,8 @@ const heading = ({ label, classes }, content = label, order) =>
  */
 export function table(label, rows, columns, headings = columns.map((c) => heading(c))) {
   /** @param {T} r */
-  const cells = (r) => columns.map((c) => h(`td.${c.classes ?? ''}`, {}, c.cell ? c.cell(r) : String(c.value?.(r)) || '–'))
+  const cells = (r) => columns.map((c) =>
+    h(`td.${c.classes ?? ''}`, { 'data-label': c.label }, c.cell ? c.cell(r) : String(c.value?.(r)) || '–'))
   return h('div.scroller', { role: 'group', 'aria-label': label, tabindex: 0 },
     h('table', {}, h('thead', {}, h('tr', {}, headings)), h('tbody', {}, rows.map((r) => h('tr', {}, cells(r))))))
 }
@@ -101,6 +102,6 @@ function matching(rows, columns, filter) {
 function sort(rows, { value = () => '' }) {
   return rows.sort((left, right) => {
     const [a, b] = [value(left), value(right)]
-    return typeof a === 'string' ? collator.compare(a, String(b)) : Number(a > b) - Number(a < b)
+    return typeof a === 'string' || typeof b === 'string' ? collator.compare(String(a), String(b)) : Number(a > b) - Number(a < b)
   })
 }

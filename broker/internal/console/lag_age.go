@@ -1,0 +1,41 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/console/scan"
+)
+
+// maxAgedPartitions limits the fetches of setAges to the partitions with the most lag.
+const maxAgedPartitions = 16
+
+// setAges looks up how old the next unread records are. An age stays unknown if the user may not
+// read the topic, or if the record cannot be fetched in time.
+func (c *call) setAges(offsets []groupOffset) {
+	var lagging []*groupOffset
+	for i := range offsets {
+		if offsets[i].Lag > 0 {
+			lagging = append(lagging, &offsets[i])
+		}
+	}
+	slices.SortFunc(lagging, func(a, b *groupOffset) int { return cmp.Compare(b.Lag, a.Lag) })
+	ctx, cancel := context.WithTimeout(c, brokerTimeout)
+	defer cancel()
+	for _, o := range lagging[:min(len(lagging), maxAgedPartitions)] {
+		// Asking first keeps denied fetches out of the audit log.
+		request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &o.Topic}}, IncludeTopicAuthorizedOperations: true}
+		topics, err := c.requestMetadata(request)
+		if err != nil || len(topics) != 1 || topics[0].AuthorizedOperations&(1<<kmsg.ACLOperationRead) == 0 {
+			continue
+		}
+		records, _, _ := c.fetcher(topics[0], false)(ctx, scan.Range{Partition: o.Partition, Start: o.Committed, End: o.Committed + 1})
+		if len(records) > 0 && records[0].Timestamp.UnixMilli() >= 0 {
+			o.AgeMs = max(0, time.Since(records[0].Timestamp).Milliseconds())
+		}
+	}
+}
