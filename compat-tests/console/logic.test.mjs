@@ -1,0 +1,44 @@
+// The front end's modules that need no browser.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { integer, timestamp } from '../../broker/internal/console/web/lib/format.js'
+import { advance, rate } from '../../broker/internal/console/web/live/model.js'
+import { fromHex, indentJSON, toText } from '../../broker/internal/console/web/records/codec.js'
+
+const indent = (json) => indentJSON(json).map((t) => t.text).join('')
+
+test('JSON is indented as JSON.stringify would, but keeps its numbers', () => {
+  const value = { 'a":': ['x\\', {}, [], null, { b: '{,}' }], c: -1.5 }
+  assert.equal(indent(JSON.stringify(value)), JSON.stringify(value, null, 2))
+  assert.equal(indent('[9223372036854775807,1.0]'), '[\n  9223372036854775807,\n  1.0\n]')
+  assert.ok(indent('['.repeat(5000) + ']'.repeat(5000)).length < 1e6)
+})
+
+test('bytes are text only if they are printable UTF-8', () => {
+  assert.equal(toText(fromHex('61 c3 a9 0a')), 'aé\n')
+  assert.equal(toText(fromHex('61c3'), true), 'a')
+  for (const hex of ['61c3', '0061', 'ff']) assert.equal(toText(fromHex(hex)), undefined)
+  for (const hex of ['6', 'zz']) assert.throws(() => fromHex(hex))
+})
+
+test('extreme integers are shown exactly', () => {
+  assert.equal(integer('9223372036854775807'), '9,223,372,036,854,775,807')
+  assert.equal(timestamp('9223372036854775807'), '9223372036854775807')
+})
+
+const frame = (time_ms, leader, ends, members = []) => ({
+  time_ms, brokers: [], flows: [], throttles: [],
+  groups: [{ name: 'g', state: 'Stable', members, offsets: [] }],
+  topics: [{ name: 't', partitions: [{ index: 0, leader, replicas: ends.map((end, broker) => ({ broker, end, in_sync: end !== '-1' })) }] }],
+})
+
+test('frames yield rates and events', () => {
+  let model = advance(undefined, frame(0, 0, ['9007199254740992', '9007199254740992']))
+  model = advance(model, frame(500, 1, ['-1', '9007199254740995'], [{}]))
+  assert.equal(rate(model, 'append'), 6)
+  assert.deepEqual(model.events.map((e) => e.text),
+    ['t-0 elected broker 1 as leader', 'Broker 0 left the ISR of t-0', 'g rebalanced to 1 member'])
+  model = advance(model, frame(1000, 1, ['9007199254740995', '9007199254740995'], [{}]))
+  assert.deepEqual(model.moves, [], 'a replica that comes back has not copied its whole log')
+})

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict'
+import { readFile } from 'node:fs/promises'
+import { withSluice } from './fixture.mjs'
+import { until } from './harness.mjs'
+
+const test = withSluice('serve', '--nodes', '3', '--ephemeral')
+const START = Date.parse('2020-01-01T00:00Z')
+
+async function fill(sluice, topic, partitions, records) {
+  await sluice.api('POST', `/console/topic?topic=${topic}`, { partitions, configs: { 'retention.ms': '-1' } })
+  await sluice.cli(['produce', topic, '--input', 'json', '-z', 'zstd'], records.map((r) => JSON.stringify(r)).join('\n'))
+}
+const numbered = (length) => Array.from({ length }, (_, i) =>
+  ({ key: `k${i}`, value: `v${i}`, headers: { id: `h${i}` }, timestamp: new Date(START + i * 60_000).toISOString() }))
+const shows = (tab, values) => until(async () => String(await tab.column(5)) === String(values))
+
+test('newest first, paging, seeking, searching and export', async (tab, sluice) => {
+  const records = numbered(300)
+  const values = records.map((r) => r.value)
+  await fill(sluice, 'many', 3, records)
+  await tab.go('/topic?name=many')
+  await tab.press('Load more')
+  await until(async () => (await tab.column(5)).length >= 100)
+  assert.deepEqual((await tab.column(5)).slice(0, 100), values.slice(200).reverse())
+  await tab.fill({ 'Start from': 'Time', 'Local time': '2020-01-01T04:55' })
+  await tab.press('Search')
+  await shows(tab, values.slice(295))
+  await tab.fill({ 'Start from': 'Offset', Offset: '17', Partition: '1' })
+  await until(async () => (await tab.column(3))[0] === '17' && (await tab.column(2)).every((p) => p === '1'))
+
+  await tab.go('/topic?name=many&text=k123&in=value')
+  await tab.sees('0 records · searched 300 of 300')
+  for (const [text, part] of [['K101', 'Key'], ['v102', 'Value'], ['h103', 'Headers']]) {
+    await tab.fill({ Contains: text, In: part })
+    await shows(tab, [`v${text.slice(1)}`])
+  }
+  await tab.page.reload()
+  const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.page.getByText('Export').click()])
+  const consumed = await sluice.cli(['consume', 'many', '--until-end', '-o', 'json'])
+  assert.equal(await readFile(await download.path(), 'utf8'), consumed.match(/.*"v103".*\n/)[0])
+}, { timezoneId: 'UTC' })
+
+test('a search can be cancelled and resumed', async (tab, sluice) => {
+  await fill(sluice, 'paused', 1, numbered(60))
+  await tab.go('/topic?name=paused')
+  await tab.sees('50 records')
+  await tab.page.route(/records\/search/, () => {}) // holds the request
+  await tab.press('Load more')
+  await tab.page.getByRole('progressbar').waitFor()
+  await tab.press('Cancel')
+  await tab.page.unrouteAll()
+  await tab.press('Load more')
+  await tab.sees('60 records')
+})
+
+test('live tail', async (tab, sluice) => {
+  await fill(sluice, 'tailed', 2, numbered(1))
+  await tab.go('/topic?name=tailed')
+  await tab.press('Live tail')
+  for (const value of ['second', 'third']) await sluice.cli(['produce', 'tailed', value])
+  await shows(tab, ['third', 'second', 'v0'])
+})
+
+test('integers stay exact, and a resent record keeps its bytes', async (tab, sluice) => {
+  const headers = [{ key: 'a=b', valueBase64: '/wA=' }, { key: 'none', value: null }]
+  await fill(sluice, 'exact', 1, [{ keyBase64: 'f/////////8=', value: '{"id":9007199254740993}', headers }])
+  await tab.go('/topic?name=exact')
+  await tab.press('View')
+  await tab.sees('"id": 9007199254740993')
+  await tab.sees('00000000 7f ff ff')
+  await tab.press('Int64')
+  await tab.sees('9223372036854775807')
+  await tab.submit('Edit and resend', { Value: 'edited' })
+  await tab.submit('Produce', { Key: 'gone', 'Value format': 'Null' })
+  const lines = (await sluice.cli(['consume', 'exact', '--until-end', '-o', 'json'])).trim().split('\n')
+  const [original, copy, tombstone] = lines.map((line) => JSON.parse(line))
+  assert.deepEqual([copy.keyBase64, copy.value, copy.headers], [original.keyBase64, 'edited', headers])
+  assert.deepEqual([tombstone.key, tombstone.value], ['gone', null])
+})

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict'
+import { withSluice } from './fixture.mjs'
+import { until } from './harness.mjs'
+
+const test = withSluice('demo')
+
+/** The body gets a function that presses a button and returns the reported outcome. */
+const step = (id, body) => test(`tour: ${id}`, async (tab) => {
+  await tab.go(`/tour?step=${id}`)
+  await body(tab, async (label) => {
+    await tab.press(label)
+    const outcome = tab.page.locator('.lesson .notice:not(.neutral)')
+    assert.match(await outcome.getAttribute('class'), /info/, await outcome.textContent())
+    return outcome.textContent()
+  })
+})
+
+step('basics', async (tab, run) => {
+  assert.match(await run('Send a record'), /partition 0, offset 0/)
+  await run('Send five')
+  await tab.row('record 1record 2record 3record 4record 5record 6').waitFor()
+  await tab.page.getByRole('link', { name: 'Next step' }).click()
+  await tab.sees('The key chooses the partition')
+})
+
+step('keys', async (tab, run) => {
+  const partitions = []
+  const labels = await tab.page.locator('.lesson button').allTextContents()
+  for (const label of [...labels, ...labels]) partitions.push((await run(label)).match(/partition (\d)/)[1])
+  assert.deepEqual(partitions.slice(0, 3), partitions.slice(3))
+  assert.equal(new Set(partitions).size, 3, String(partitions))
+})
+
+step('isr', async (tab, run) => {
+  await run('Slow a follower')
+  assert.match(await run('Send with acks=all'), /offset 0/)
+  await run('Stall the follower')
+  assert.match(await run('Send with acks=1'), /offset 1/)
+  await tab.sees('left the ISR of tour.isr-0')
+  await tab.row('record 2').waitFor()
+  await run('Restore')
+  await tab.sees('joined the ISR of tour.isr-0')
+})
+
+step('failover', async (tab, run) => {
+  await run('Send a record')
+  assert.match(await run('Stop the leader'), /has stopped/)
+  await tab.sees('tour.failover-0 elected broker')
+  assert.match(await run('Send a record'), /offset 1/)
+  await tab.row('record 2').waitFor()
+  await run('Restore')
+  await tab.sees('joined the ISR')
+})
+
+step('retries', async (tab, run) => {
+  assert.match(await run('Send without idempotence'), /grew by 2 records/)
+  assert.match(await run('Send with idempotence'), /grew by 1 record\./)
+  await tab.row(/record 1record 1 againrecord 2$/).waitFor()
+})
+
+step('queue', async (tab, run) => {
+  await tab.sees('share · 3 members')
+  await tab.sees('classic · 3 members')
+  await tab.page.getByText(/Rebalance$/).waitFor({ state: 'hidden' })
+  await run('Send 12 jobs')
+  await until(async () => await tab.page.locator('.chips .badge').count() === 24)
+  const consumers = await tab.column(1)
+  assert.equal(consumers.filter((c) => c.startsWith('log-reader')).length, 1)
+  assert.ok(consumers.filter((c) => c.startsWith('queue-worker')).length > 1)
+})
+
+step('pressure', async (tab, run) => {
+  await run('Send a burst')
+  await tab.sees(/^lag [1-9]/)
+  await run('Send a burst under a quota')
+  await tab.sees('tour-idempotent is throttled')
+})
