@@ -278,9 +278,30 @@ perf-local: build perf ## measure startup time, memory and reset time, compared 
 perf: ## build the load generator, compat-tests/bin/perf
 	cd compat-tests && go build -o bin/perf ./perf
 
+# ---- the console
+
+.PHONY: console-install console-test console-types console-screenshots perf-console
+console-install: ## install the browser tests' npm packages and, if missing, Chromium (root)
+	command -v "$${CHROMIUM:-chromium}" > /dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends chromium fonts-inter; }
+	cd compat-tests/console && npm install --no-package-lock --no-audit --no-fund --loglevel error
+
+console-test: build console-install ## test the console and the guided tour in Chromium
+	$(COMPAT) node --test --test-concurrency=2 --test-reporter=spec console/*.test.mjs
+
+console-types: ## regenerate the front end's types from the routes of /api/v1
+	UPDATE_CONSOLE_TYPES=1 go test -count=1 ./broker -run TestConsoleTypes
+
+SCREENSHOTS := live-light tour-dark record-light queue-dark
+console-screenshots: build console-install ## retake the pictures in docs/CONSOLE.md
+	$(COMPAT) node console/screenshots.mjs ../docs/images $(SCREENSHOTS)
+	pngquant --force --nofs --strip --ext .png $(SCREENSHOTS:%=docs/images/%.png)
+
+perf-console: build console-install ## measure page loads with 5,000 topics, and the CPU cost of an open console
+	$(COMPAT) node console/measure.mjs
+
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit damage platforms wire usage cluster eos frameworks monitoring packaging suites)
+FULL := $(addprefix full-,unit damage platforms wire usage console cluster eos frameworks monitoring packaging suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -299,6 +320,8 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/...
+
+full-console: console-test ## the console in a browser
 
 full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node roles, mixed quorum, groups under faults, three-node differential test and a rolling restart
 	$(MAKE) proof-rolling proof-soak ROUNDS=1 SOAK=10s

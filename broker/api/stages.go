@@ -44,7 +44,7 @@ func checkVersion(c *Context, _ inbound) (Reply, bool) {
 	switch row := c.row; {
 	case row.min <= c.Version && c.Version <= row.max:
 		return Reply{}, false
-	case row.key == int16(kmsg.ApiVersions) && c.origin == originNetwork:
+	case row.key == int16(kmsg.ApiVersions) && c.origin&(originNetwork|originConsole) != 0:
 		c.Version = 0
 		return Respond(unsupportedApiVersions(row)), true
 	default:

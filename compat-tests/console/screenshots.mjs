@@ -1,11 +1,12 @@
-// Usage: node screenshots.mjs DIRECTORY [PATTERN]
+// Usage: node screenshots.mjs DIRECTORY [PATTERN...]
 //
 // Saves each page of the demo as PAGE-light.png, PAGE-dark.png and PAGE-narrow.png, or only the
-// files whose names match PATTERN.
+// files whose names match a PATTERN.
 
 import { PAGES, launch, openTab, start, until } from './harness.mjs'
 
-const [directory, pattern = ''] = process.argv.slice(2)
+const [directory, ...patterns] = process.argv.slice(2)
+const pattern = patterns.join('|')
 const VARIANTS = { light: {}, dark: { colorScheme: 'dark' }, narrow: { viewport: { width: 390, height: 900 } } }
 
 const [demo, browser] = await Promise.all([start('demo'), launch()])
