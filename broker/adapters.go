@@ -53,7 +53,7 @@ func (b *Broker) newFetchers() *fetcher.Set {
 		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(b.registration.Epoch()) },
 		Address:     b.brokerAddress,
 		Dial: func(clientID string) fetcher.Client {
-			return slowClient{transport.New(b.fetchOptions(clientID)), b.slot}
+			return slowClient{versionedClient{transport.New(b.fetchOptions(clientID)), b.controller.Image}, b.slot}
 		},
 		Settings: b.settings.Fetcher,
 		Throttle: &b.replicas.FollowerThrottle,

@@ -42,8 +42,10 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 			continue
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, row.max
-		response.ApiKeys = append(response.ApiKeys, key)
+		key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, h.maxVersion(row)
+		if key.MaxVersion >= key.MinVersion {
+			response.ApiKeys = append(response.ApiKeys, key)
+		}
 	}
 	for _, feature := range h.Features {
 		if request.Version < 4 && feature.Min == 0 {

@@ -29,6 +29,22 @@ func (h *Handlers) channel(ctx context.Context, request kmsg.Request) (kmsg.Resp
 	return h.Channel.Request(ctx, request)
 }
 
+// versionedChannel is a channel that knows which versions the active controller supports.
+type versionedChannel interface {
+	MaxVersion(key int16) (version int16, known bool)
+}
+
+// maxVersion returns the newest version of an API that this node can serve now. A request is
+// forwarded in the client's version, so an older controller lowers the limit (KIP-590).
+func (h *Handlers) maxVersion(r *row) int16 {
+	if channel, ok := h.Channel.(versionedChannel); ok && r.forward {
+		if version, known := channel.MaxVersion(r.key); known {
+			return min(r.max, version)
+		}
+	}
+	return r.max
+}
+
 // mapTimeout maps an expired deadline to REQUEST_TIMED_OUT without a message, as in Kafka.
 func mapTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -101,15 +101,28 @@ func (m *Machine) feature(name string) (Feature, bool) {
 	return Feature{}, false
 }
 
-// replayFeature refuses a level that the table of features does not have: this program would act on records that it does not understand.
-func (m *Machine) replayFeature(r *logrecord.FeatureLevelRecord) error {
-	f, known := m.feature(r.Name)
+// CheckFeatureLevel returns an error that names the remedy if table does not support a finalized
+// level. Level 0 means that the feature is disabled.
+func CheckFeatureLevel(table []Feature, name string, level int16) error {
+	var supported Feature // an unknown feature supports only level 0
+	if i := slices.IndexFunc(table, func(f Feature) bool { return f.Name == name }); i >= 0 {
+		supported = table[i]
+	}
 	switch {
-	case r.FeatureLevel == 0:
-	case !known:
-		return fmt.Errorf("the cluster has finalized level %d of feature %q, which this version does not know", r.FeatureLevel, r.Name)
-	case r.FeatureLevel < f.Min || r.FeatureLevel > f.Max:
-		return fmt.Errorf("the cluster has finalized level %d of feature %q; this version supports %d to %d", r.FeatureLevel, r.Name, f.Min, f.Max)
+	case level > supported.Max:
+		return fmt.Errorf("the cluster has finalized level %d of feature %q, but this version supports at most %d: "+
+			"run a newer Sluice, or lower the level with `sluice cluster features downgrade`", level, name, supported.Max)
+	case level != 0 && level < supported.Min:
+		return fmt.Errorf("the cluster has finalized level %d of feature %q, but this version needs at least %d: "+
+			"raise the level with `sluice cluster features upgrade` while Kafka runs the cluster", level, name, supported.Min)
+	}
+	return nil
+}
+
+// replayFeature rejects an unsupported level, because the records after it could be misread.
+func (m *Machine) replayFeature(r *logrecord.FeatureLevelRecord) error {
+	if err := CheckFeatureLevel(m.settings.Features, r.Name, r.FeatureLevel); err != nil {
+		return err
 	}
 	if r.FeatureLevel == 0 {
 		m.next.features.remove(m.edit, r.Name)

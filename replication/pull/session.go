@@ -43,6 +43,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 		return nil
 	}
 	request.ReplicaState.ID, request.ReplicaState.Epoch = int32(p.settings.Replica), int64(p.settings.BrokerEpoch())
+	request.ReplicaID = request.ReplicaState.ID // its place before version 15
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = limits.MaxWaitMs, limits.MinBytes, limits.MaxBytes
 	request.SessionID, request.SessionEpoch = p.id, p.epoch
 	if len(p.session) == 0 {

@@ -197,12 +197,17 @@ func (c *connection) encode(req kmsg.Request, pending *call) []byte {
 	return frame.PutLength(b)
 }
 
+// supported returns the node's range for an API, or -1 to -1 if it lacks the API.
+func (c *connection) supported(key int16) versions {
+	if known, ok := c.versions[key]; ok {
+		return known
+	}
+	return versions{-1, -1}
+}
+
 // negotiate sets the version of req.
 func (c *connection) negotiate(req kmsg.Request, minVersion int16) error {
-	known, ok := c.versions[req.Key()]
-	if !ok {
-		known = versions{-1, -1}
-	}
+	known := c.supported(req.Key())
 	newest := min(known.max, req.MaxVersion())
 	if own := req.GetVersion(); own != 0 {
 		newest = min(newest, own)

@@ -135,6 +135,23 @@ func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, 
 	return connection.request(ctx, req, minVersion)
 }
 
+// MaxVersion returns the newest version of an API that a node supports, or -1 if it lacks the API.
+// known is false unless a connection to the node is established.
+func (c *Client) MaxVersion(node int32, key int16) (version int16, known bool) {
+	c.open.Lock()
+	existing := c.open.connections[node]
+	c.open.Unlock()
+	if existing == nil {
+		return 0, false
+	}
+	select {
+	case <-existing.ready:
+		return existing.supported(key).max, true
+	default:
+		return 0, false
+	}
+}
+
 // connection returns the connection to a node and counts the caller. It replaces a connection that
 // is broken, is about to expire or has an outdated address.
 func (c *Client) connection(to Node) (*connection, error) {

@@ -202,7 +202,7 @@ func (b *Broker) refusal(err error, req *kmsg.BrokerRegistrationRequest) (explai
 		return fmt.Errorf("the log directories belong to the cluster %s, the controllers to another: point this node at its own cluster's controllers, "+
 			"correct a damaged %s/%s, or give it empty directories (%w)", req.ClusterID, b.dirs[0].Path(), checkpoint.MetaPropertiesFile, err), true
 	case kerr.UnsupportedVersion:
-		return fmt.Errorf("the cluster has finalized a feature at a level that this program does not support: see the controller's log for which (%w)", err), true
+		return fmt.Errorf("the cluster has finalized an unsupported feature level: `sluice migrate check` names it and the remedy (%w)", err), true
 	case kerr.InvalidRegistration:
 		return fmt.Errorf("the controller does not accept the log directories: is one of them a copy of another broker's? (%w)", err), true
 	}

@@ -63,6 +63,16 @@ func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Respo
 	}
 }
 
+// MaxVersion returns the newest version of an API that a remote active controller supports, or -1
+// if it lacks the API. known is false while there is no connection to one.
+func (c *Channel) MaxVersion(key int16) (version int16, known bool) {
+	leader, _, known := c.Quorum.Leader()
+	if !known {
+		return 0, false
+	}
+	return c.Remote.MaxVersion(leader.ID, key)
+}
+
 var errNoController = errors.New("no active controller is known")
 
 // errDeposed aborts an attempt whose target is no longer the active controller.
