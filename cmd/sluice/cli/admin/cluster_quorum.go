@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
 	"sluice/cmd/sluice/cli/output"
 )
@@ -50,7 +49,7 @@ type quorumMember struct {
 }
 
 func newQuorumDescribeCommand() *cobra.Command {
-	var f connect.Flags
+	var f quorumFlags
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "describe",
@@ -58,10 +57,10 @@ func newQuorumDescribeCommand() *cobra.Command {
 		Long: `Show who leads the metadata quorum (the active controller), who votes, who observes, and how far each is. LAG is in records,
 BEHIND the time since a node last had all that the leader had.`,
 		Example: `  sluice cluster quorum describe
-  sluice cluster quorum describe -o json`,
+  sluice cluster quorum describe --bootstrap-controller kafka1:9093 -o json`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := client(cmd, &f)
+			c, ctx, done, err := f.open(cmd)
 			if err != nil {
 				return err
 			}
@@ -85,12 +84,12 @@ type quorum struct {
 	nodes []kmsg.DescribeQuorumResponseNode // whose addresses are known: none before Kafka 3.9
 }
 
-func askQuorum(ctx context.Context, c *connect.Client) (quorum, error) {
+func askQuorum(ctx context.Context, c quorumClient) (quorum, error) {
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = append(req.Topics, topic)
-	resp, err := req.RequestWith(ctx, c.Client)
+	resp, err := req.RequestWith(ctx, c.route)
 	if err != nil {
 		return quorum{}, c.Explain(err)
 	}
@@ -151,7 +150,7 @@ func (d describedQuorum) write(w io.Writer) error {
 }
 
 func newQuorumAddCommand() *cobra.Command {
-	var f connect.Flags
+	var f quorumFlags
 	cmd := &cobra.Command{
 		Use:   "add ID@HOST:PORT[:DIRECTORY-ID]",
 		Short: "Make a controller that observes a voter",
@@ -167,7 +166,7 @@ Voters can be added and removed where they stand in the metadata log (kraft.vers
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := client(cmd, &f)
+			c, ctx, done, err := f.open(cmd)
 			if err != nil {
 				return err
 			}
@@ -191,7 +190,7 @@ Voters can be added and removed where they stand in the metadata log (kraft.vers
 			l := kmsg.NewAddRaftVoterRequestListener()
 			l.Name, l.Host, l.Port = q.listenerName(), v.host, v.port
 			req.Listeners = append(req.Listeners, l)
-			resp, err := req.RequestWith(ctx, c.Client)
+			resp, err := req.RequestWith(ctx, c.route)
 			if err != nil {
 				return c.Explain(err)
 			}
@@ -217,7 +216,7 @@ func (q quorum) listenerName() string {
 }
 
 func newQuorumRemoveCommand() *cobra.Command {
-	var f connect.Flags
+	var f quorumFlags
 	cmd := &cobra.Command{
 		Use:   "remove ID[:DIRECTORY-ID]",
 		Short: "Take a controller's vote away",
@@ -237,7 +236,7 @@ same ID, as after a disk was replaced.`,
 					return err
 				}
 			}
-			c, ctx, done, err := client(cmd, &f)
+			c, ctx, done, err := f.open(cmd)
 			if err != nil {
 				return err
 			}
@@ -253,7 +252,7 @@ same ID, as after a disk was replaced.`,
 			}
 			req := kmsg.NewPtrRemoveRaftVoterRequest()
 			req.VoterID, req.VoterDirectoryID = int32(id), directory
-			resp, err := req.RequestWith(ctx, c.Client)
+			resp, err := req.RequestWith(ctx, c.route)
 			if err != nil {
 				return c.Explain(err)
 			}

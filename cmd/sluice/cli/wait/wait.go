@@ -27,7 +27,7 @@ const attemptMax = 5 * time.Second
 func NewCommand() *cobra.Command {
 	var f connect.Flags
 	var admin string
-	var quiet bool
+	var quiet, inSync bool
 	cmd := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until a broker is ready; a health check",
@@ -51,8 +51,8 @@ Docker, systemd and Kubernetes expect of a health check.`,
 			began := time.Now()
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 			defer cancel()
-			onlyAdmin := admin != "" && !cmd.Flags().Changed("bootstrap-server") && f.Context == ""
-			if err := untilReady(ctx, func() error { return ready(ctx, f, admin, onlyAdmin) }); exit.Code(err) == exit.Usage {
+			onlyAdmin := admin != "" && !cmd.Flags().Changed("bootstrap-server") && f.Context == "" && !inSync
+			if err := untilReady(ctx, func() error { return ready(ctx, f, admin, onlyAdmin, inSync) }); exit.Code(err) == exit.Usage {
 				return err
 			} else if err != nil {
 				return exit.With(exit.Failed, fmt.Errorf("not ready within %v: %w", f.Timeout, err))
@@ -70,6 +70,7 @@ Docker, systemd and Kubernetes expect of a health check.`,
 	}
 	cmd.Flags().StringVar(&admin, "admin", "", "ask the admin port on `HOST:PORT`")
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when the broker is ready")
+	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, as between the steps of a rolling restart")
 	f.Add(cmd)
 	return cmd
 }
@@ -98,7 +99,7 @@ func untilReady(ctx context.Context, ask func() error) error {
 	}
 }
 
-func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin bool) error {
+func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin, inSync bool) error {
 	deadline, _ := ctx.Deadline()
 	f.Timeout = max(min(time.Until(deadline), attemptMax), time.Millisecond)
 	if admin != "" {
@@ -128,12 +129,15 @@ func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin bool) e
 		return errors.New("the cluster has no controller yet")
 	}
 	for _, t := range m.Topics.Sorted() {
-		if !t.IsInternal {
+		if !t.IsInternal && !inSync {
 			continue
 		}
 		for _, p := range t.Partitions.Sorted() {
 			if p.Leader < 0 || errors.Is(p.Err, kerr.LeaderNotAvailable) {
 				return fmt.Errorf("%s, partition %d, has no leader yet", t.Topic, p.Partition)
+			}
+			if inSync && len(p.ISR) < len(p.Replicas) {
+				return fmt.Errorf("%s, partition %d, is under-replicated: replicas %v, ISR %v", t.Topic, p.Partition, p.Replicas, p.ISR)
 			}
 		}
 	}
