@@ -1,7 +1,8 @@
-// Package logrecord holds what is inside the records of Kafka's internal topics, byte for byte as Apache Kafka 4.4 writes
-// it: cluster metadata (__cluster_metadata, KIP-631) and consumer groups (__consumer_offsets).
+// Package logrecord encodes and decodes the records of Kafka's internal topics, byte for byte as
+// Apache Kafka 4.4 does: __cluster_metadata (KIP-631), __consumer_offsets, __transaction_state and
+// __share_group_state. Types and fields are named after Kafka's schemas.
 //
-// Structures and fields have the names of Kafka's published schemas, in Go's spelling.
+// Malformed input returns an error and never panics. The package has no mutable state.
 package logrecord
 
 import (
@@ -43,10 +44,12 @@ const (
 	KeyUnregisterController      int16 = 29
 )
 
-// frameVersion is the version of the envelope around each record: frame version, type and version as unsigned varints.
+// frameVersion is the version of the envelope around each record: frame version, type and version
+// as unsigned varints.
 const frameVersion = 1
 
-// ClusterRecord is one record of the cluster metadata log. The implementations are the …Record structures of this package.
+// ClusterRecord is one record of the cluster metadata log. The implementations are the …Record
+// structures of this package.
 type ClusterRecord interface {
 	// Key is the type, one of the Key… constants.
 	Key() int16
@@ -56,7 +59,8 @@ type ClusterRecord interface {
 	code(c *coder, version int16)
 }
 
-// NewClusterRecord returns an empty record of the type, all fields at their defaults, or nil if there is no such type.
+// NewClusterRecord returns an empty record of the type, all fields at their defaults, or nil if
+// there is no such type.
 func NewClusterRecord(key int16) ClusterRecord {
 	switch key {
 	case KeyRegisterBroker:
@@ -117,14 +121,15 @@ func NewClusterRecord(key int16) ClusterRecord {
 	return nil
 }
 
-// ParseCluster reads the value of a record of the cluster metadata log. The result shares no memory with value. A type
-// or version that Kafka 4.4 does not have is an error: a controller that skipped it would disagree with the others.
+// ParseCluster reads the value of a record of the cluster metadata log. The result shares no memory
+// with value. A type or version that Kafka 4.4 does not have is an error: a controller that skipped
+// it would disagree with the others.
 func ParseCluster(value []byte) (ClusterRecord, error) {
 	r, _, err := ParseClusterVersion(value)
 	return r, err
 }
 
-// ParseClusterVersion is ParseCluster for those who also want the version that the record was written in.
+// ParseClusterVersion is like ParseCluster, but also returns the record's version.
 func ParseClusterVersion(value []byte) (ClusterRecord, int16, error) {
 	c := coder{r: kbin.Reader{Src: value}}
 	frame, key, version := c.r.Uvarint(), c.r.Uvarint(), c.r.Uvarint()
@@ -151,8 +156,8 @@ func ParseClusterVersion(value []byte) (ClusterRecord, int16, error) {
 	return r, int16(version), nil
 }
 
-// AppendCluster appends the value of a record of the cluster metadata log to dst. It panics if the type has no such
-// version, or if a field is set that the version lacks and that would be lost.
+// AppendCluster appends the value of a record of the cluster metadata log to dst. It panics if the
+// type has no such version, or if a field is set that the version lacks and that would be lost.
 func AppendCluster(dst []byte, r ClusterRecord, version int16) []byte {
 	assert.That(version >= 0 && version <= r.MaxVersion(), "cluster record type %d has no version %d", r.Key(), version)
 	dst = kbin.AppendUvarint(dst, frameVersion)

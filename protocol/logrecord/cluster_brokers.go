@@ -22,7 +22,7 @@ func (c *coder) endpoint(e *Endpoint) {
 	c.tags(0, &e.UnknownTags)
 }
 
-// FeatureRange is which levels of a feature a node supports, both ends inclusive.
+// FeatureRange is the inclusive range of a feature's levels that a node supports.
 type FeatureRange struct {
 	Name                string
 	MinSupportedVersion int16
@@ -43,7 +43,7 @@ func (c *coder) featureRange(f *FeatureRange) {
 // NewRegisterBrokerRecord returns a record with the schema's defaults: a broker begins fenced.
 func NewRegisterBrokerRecord() *RegisterBrokerRecord { return &RegisterBrokerRecord{Fenced: true} }
 
-// RegisterBrokerRecord announces a broker, with the epoch that this registration has. NewRegisterBrokerRecord has its defaults.
+// RegisterBrokerRecord registers a broker. NewRegisterBrokerRecord sets its defaults.
 type RegisterBrokerRecord struct {
 	BrokerID             int32
 	IsMigratingZkBroker  bool // v2+: false since Kafka 4.0
@@ -54,7 +54,7 @@ type RegisterBrokerRecord struct {
 	Rack                 *string // nil = none
 	Fenced               bool
 	InControlledShutdown bool        // v1+
-	LogDirs              []uuid.UUID // v3+: that are online
+	LogDirs              []uuid.UUID // v3+: online directories
 	CordonedLogDirs      []uuid.UUID // v4+: nil = not reported
 	UnknownTags          Tags
 }
@@ -89,7 +89,7 @@ func (r *RegisterBrokerRecord) code(c *coder, version int16) {
 	)
 }
 
-// UnregisterBrokerRecord removes a broker for good.
+// UnregisterBrokerRecord removes a broker's registration.
 type UnregisterBrokerRecord struct {
 	BrokerID    int32
 	BrokerEpoch int64
@@ -108,7 +108,8 @@ func (r *UnregisterBrokerRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// FenceBrokerRecord fences a broker. Current metadata versions write BrokerRegistrationChangeRecord instead.
+// FenceBrokerRecord fences a broker. Current metadata versions write BrokerRegistrationChangeRecord
+// instead.
 type FenceBrokerRecord struct {
 	ID          int32
 	Epoch       int64
@@ -127,7 +128,8 @@ func (r *FenceBrokerRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// UnfenceBrokerRecord unfences a broker. Current metadata versions write BrokerRegistrationChangeRecord instead.
+// UnfenceBrokerRecord unfences a broker. Current metadata versions write
+// BrokerRegistrationChangeRecord instead.
 type UnfenceBrokerRecord struct {
 	ID          int32
 	Epoch       int64
@@ -146,7 +148,7 @@ func (r *UnfenceBrokerRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// BrokerRegistrationChangeRecord changes a broker's registration: what is absent stays.
+// BrokerRegistrationChangeRecord updates a broker's registration. Absent fields are unchanged.
 type BrokerRegistrationChangeRecord struct {
 	BrokerID             int32
 	BrokerEpoch          int64       // of the registration that is changed
@@ -174,7 +176,7 @@ func (r *BrokerRegistrationChangeRecord) code(c *coder, version int16) {
 	)
 }
 
-// RegisterControllerRecord announces a controller.
+// RegisterControllerRecord registers a controller.
 type RegisterControllerRecord struct {
 	ControllerID     int32
 	IncarnationID    uuid.UUID
@@ -199,7 +201,7 @@ func (r *RegisterControllerRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// UnregisterControllerRecord removes a controller for good.
+// UnregisterControllerRecord removes a controller's registration.
 type UnregisterControllerRecord struct {
 	ControllerID int32
 	UnknownTags  Tags

@@ -53,9 +53,9 @@ type DelegationTokenRecord struct {
 	Owner               string
 	Requester           string
 	Renewers            []string
-	IssueTimestamp      int64 // ms since 1970
-	MaxTimestamp        int64 // ms since 1970; it cannot be renewed beyond
-	ExpirationTimestamp int64 // ms since 1970; it must be renewed before
+	IssueTimestamp      int64 // Unix ms
+	MaxTimestamp        int64 // Unix ms; the limit for renewals
+	ExpirationTimestamp int64 // Unix ms
 	TokenID             string
 	UnknownTags         Tags
 }

@@ -22,7 +22,7 @@ func NewProducerIDsRecord() *ProducerIDsRecord { return &ProducerIDsRecord{Broke
 // ConfigRecord sets or deletes one dynamic config of a resource.
 type ConfigRecord struct {
 	ResourceType int8   // 2 topic, 4 broker, 8 broker logger, 16 client metrics, 32 group
-	ResourceName string // of brokers the id, "" for the default of all brokers
+	ResourceName string // for brokers, the id or "" for the cluster default
 	Name         string
 	Value        *string // nil = delete
 	UnknownTags  Tags
@@ -65,7 +65,8 @@ func (r *ClientQuotaRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// FeatureLevelRecord finalizes the level of a feature; level 0 removes it. The first record of every log is the one of metadata.version.
+// FeatureLevelRecord finalizes a feature level; 0 disables the feature. Every log starts with the
+// one for metadata.version.
 type FeatureLevelRecord struct {
 	Name         string
 	FeatureLevel int16
@@ -84,7 +85,8 @@ func (r *FeatureLevelRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// ProducerIDsRecord hands a block of producer ids to a broker. NewProducerIDsRecord has its defaults.
+// ProducerIDsRecord allocates a block of producer ids to a broker. NewProducerIDsRecord sets its
+// defaults.
 type ProducerIDsRecord struct {
 	BrokerID       int32
 	BrokerEpoch    int64
@@ -105,9 +107,10 @@ func (r *ProducerIDsRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// BeginTransactionRecord begins a transaction of metadata records (KIP-868): what follows takes effect at its end.
+// BeginTransactionRecord begins a metadata transaction (KIP-868), whose records take effect when it
+// commits.
 type BeginTransactionRecord struct {
-	Name        *string // what it is for; nil = not said
+	Name        *string // optional description
 	UnknownTags Tags
 }
 
@@ -140,7 +143,7 @@ func (r *EndTransactionRecord) code(c *coder, version int16) {
 
 // AbortTransactionRecord drops the metadata records since BeginTransactionRecord.
 type AbortTransactionRecord struct {
-	Reason      *string // nil = not said
+	Reason      *string // optional
 	UnknownTags Tags
 }
 
@@ -171,7 +174,8 @@ func (r *NoOpRecord) code(c *coder, version int16) {
 	c.tags(version, &r.UnknownTags)
 }
 
-// ZkMigrationStateRecord was a step of a migration from ZooKeeper; logs from before Kafka 4.0 may have it.
+// ZkMigrationStateRecord was a step of a migration from ZooKeeper; logs from before Kafka 4.0 may
+// have it.
 type ZkMigrationStateRecord struct {
 	ZkMigrationState int8 // 0 none, 1 migration, 2 before the migration, 3 after it
 	UnknownTags      Tags

@@ -2,7 +2,7 @@ package logrecord
 
 import "sluice/protocol/uuid"
 
-// What PartitionChangeRecord holds where nothing changes.
+// The "no change" values of PartitionChangeRecord.
 const (
 	NoLeaderChange         int32 = -2
 	NoLeaderRecoveryChange int8  = -1
@@ -100,7 +100,8 @@ func (r *PartitionRecord) code(c *coder, version int16) {
 	)
 }
 
-// PartitionChangeRecord changes a partition: what is absent stays. The zero value does not mean "no change"; NewPartitionChangeRecord does.
+// PartitionChangeRecord updates a partition. Absent fields are unchanged. Start from
+// NewPartitionChangeRecord: the zero value is not an empty change.
 type PartitionChangeRecord struct {
 	PartitionID            int32
 	TopicID                uuid.UUID

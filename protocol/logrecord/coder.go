@@ -10,8 +10,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// Tags are tagged fields that this version of the program does not know, kept so that a record is written again as it was
-// read. Ordered by tag.
+// Tags holds unknown tagged fields in tag order, so that a record round-trips unchanged.
 type Tags []Tag
 
 // Tag is one tagged field.
@@ -20,19 +19,19 @@ type Tag struct {
 	Value []byte
 }
 
-// maxStringBytes is the largest string in any of these records: the flexible encoding could say more, Kafka refuses it.
+// maxStringBytes is Kafka's limit on a string's length, although the flexible encoding allows more.
 const maxStringBytes = 1<<15 - 1
 
-// coder walks the fields of a record in wire order, in one of two directions: it appends them to dst, or it takes them
-// off r. One list of fields a record thus serves both, and they cannot drift apart. All records are flexible (KIP-482).
+// coder visits a record's fields in wire order, either encoding to dst or decoding from r. One
+// field list serves both directions. All records use the flexible encoding (KIP-482).
 type coder struct {
 	writing bool
 	dst     []byte
 	r       kbin.Reader
-	err     error // first fault when reading
+	err     error // first decoding error
 }
 
-// fail notes the first fault and makes all further reads yield zeros.
+// fail records the first error. Later reads return zero values.
 func (c *coder) fail(format string, args ...any) {
 	if c.err == nil {
 		c.err = fmt.Errorf(format, args...)
@@ -104,8 +103,8 @@ func (c *coder) uuid(v *uuid.UUID) {
 	*v = uuid.UUID(c.r.Uuid())
 }
 
-// length codes the length of a string, byte string or array, -1 meaning null. min is the least size of one element.
-// What is read is at most what the rest of the input can hold, so that it may be allocated.
+// length codes the length of a string, byte string or array; -1 is null. min is the minimum element
+// size. A decoded length is bounded by the remaining input, so it is safe to allocate.
 func (c *coder) length(n, min int) int {
 	if c.writing {
 		c.dst = kbin.AppendUvarint(c.dst, uint32(n+1))
@@ -184,8 +183,8 @@ func (c *coder) nullableUUIDs(v *[]uuid.UUID) { codeList(c, v, true, 16, c.uuid)
 
 func (c *coder) strings(v *[]string) { codeList(c, v, false, 1, c.string) }
 
-// codeList codes an array. Where it may be null nil stands for null; where it may not, nil is written as empty. min is
-// the least number of bytes of an element.
+// codeList codes an array. nil is encoded as null if the array is nullable, and as empty otherwise.
+// min is the minimum element size in bytes.
 func codeList[T any](c *coder, v *[]T, nullable bool, min int, each func(*T)) {
 	n := len(*v)
 	if nullable && *v == nil {
@@ -210,18 +209,18 @@ func codeList[T any](c *coder, v *[]T, nullable bool, min int, each func(*T)) {
 type tagged struct {
 	tag   uint32
 	since int16  // first version of the record that has it
-	set   bool   // it differs from its default and is to be written
+	set   bool   // differs from its default, so it is written
 	name  string // for the assertion
 	code  func(*coder)
 }
 
-// absent asserts that a field which the version being written does not have is at its default, for it would be lost.
+// absent asserts that a field missing from the target version has its default value.
 func (c *coder) absent(set bool, name string) {
 	assert.That(!c.writing || !set, "%s is set but the version to be written does not have it", name)
 }
 
-// tags codes the tagged fields that end a record or structure: the known ones, which must be in the order of their tags,
-// merged with those that were not known when it was read.
+// tags codes the trailing tagged fields. It merges the known fields, which must be in tag order,
+// with the preserved unknown ones.
 func (c *coder) tags(version int16, unknown *Tags, known ...tagged) {
 	if c.writing {
 		c.writeTags(version, *unknown, known)
@@ -300,7 +299,7 @@ func (c *coder) writeTag(tag uint32, value []byte) {
 	c.dst = append(c.dst, value...)
 }
 
-// insertSize puts the size of what was written since start in front of it.
+// insertSize prefixes the bytes written since start with their size.
 func (c *coder) insertSize(start int) {
 	size := len(c.dst) - start
 	var room [5]byte
@@ -310,7 +309,7 @@ func (c *coder) insertSize(start int) {
 	copy(c.dst[start:], prefix)
 }
 
-// complete is the error of a finished reading: of a field, of input that ran out, or of bytes left over.
+// complete returns the decoding error, if any: an invalid field, truncated input or trailing bytes.
 func (c *coder) complete() error {
 	switch {
 	case c.err != nil:

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The types of records in __consumer_offsets that this package knows: the version at the start of a key tells them apart.
-// 3 and above belong to the newer group protocols.
+// The classic record types of __consumer_offsets, identified by the key's version. Types from 3
+// belong to the newer group protocols.
 const (
-	KeyOffsetCommitLegacy int16 = 0 // the key is as that of 1; Kafka before 0.9 wrote it
+	KeyOffsetCommitLegacy int16 = 0 // same key as type 1; written before Kafka 0.9
 	KeyOffsetCommit       int16 = 1
 	KeyGroupMetadata      int16 = 2
 )
@@ -22,28 +22,28 @@ const (
 	maxGroupMetadataValue int16 = 4
 	// expiringOffsetCommitValue is the one version that has an expiry.
 	expiringOffsetCommitValue int16 = 1
-	// writtenGroupMetadataValue is what Kafka 4.4 writes: nothing in version 4 is worth a downgrade that fails.
+	// writtenGroupMetadataValue is the version that Kafka 4.4 writes, so that downgrades work.
 	writtenGroupMetadataValue int16 = 3
 )
 
 // GroupKey is the key of a record in __consumer_offsets.
 type GroupKey struct {
-	Type      int16 // one of the Key… constants, or one that this package does not know: then nothing else is set
+	Type      int16 // a Key… constant; for an unknown type, no other field is set
 	Group     string
 	Topic     string // offset commits only
 	Partition int32  // offset commits only
 }
 
-// Known says whether this package can parse the value that belongs to the key.
+// Known reports whether this package can parse the key's value.
 func (k GroupKey) Known() bool { return k.Type >= KeyOffsetCommitLegacy && k.Type <= KeyGroupMetadata }
 
-// IsOffsetCommit says whether the record is a committed offset.
+// IsOffsetCommit reports whether the record is a committed offset.
 func (k GroupKey) IsOffsetCommit() bool {
 	return k.Type == KeyOffsetCommit || k.Type == KeyOffsetCommitLegacy
 }
 
-// ParseGroupKey reads the key of a record in __consumer_offsets. A type from the future is no error; see GroupKey.Known.
-// The result shares no memory with key. A null value beside it is a tombstone: it deletes what the key names.
+// ParseGroupKey decodes a key of __consumer_offsets. An unknown type is not an error; see
+// GroupKey.Known. The result shares no memory with key.
 func ParseGroupKey(key []byte) (GroupKey, error) {
 	if len(key) < 2 {
 		return GroupKey{}, fmt.Errorf("group record key of %d bytes", len(key))
@@ -78,8 +78,9 @@ func AppendGroupMetadataKey(dst []byte, group string) []byte {
 	return k.AppendTo(dst)
 }
 
-// ParseOffsetCommitValue reads a committed offset, in any version. Fields that the version lacks have Kafka's defaults:
-// -1 for the leader epoch and for the expiry. The result shares no memory with value.
+// ParseOffsetCommitValue reads a committed offset, in any version. Fields that the version lacks
+// have Kafka's defaults: -1 for the leader epoch and for the expiry. The result shares no memory
+// with value.
 func ParseOffsetCommitValue(value []byte) (kmsg.OffsetCommitValue, error) {
 	var v kmsg.OffsetCommitValue
 	if err := checkValueVersion(value, maxOffsetCommitValue); err != nil {
@@ -97,8 +98,9 @@ func ParseOffsetCommitValue(value []byte) (kmsg.OffsetCommitValue, error) {
 	return v, nil
 }
 
-// AppendOffsetCommitValue appends a committed offset, in the version that Kafka chooses for its fields (v.Version is
-// ignored): 1 with an expiry (ExpireTimestamp above 0), otherwise 4, the one with a topic id.
+// AppendOffsetCommitValue appends a committed offset, in the version that Kafka chooses for its
+// fields (v.Version is ignored): 1 with an expiry (ExpireTimestamp above 0), otherwise 4, the one
+// with a topic id.
 func AppendOffsetCommitValue(dst []byte, v kmsg.OffsetCommitValue) []byte {
 	v.Version = maxOffsetCommitValue
 	if v.ExpireTimestamp > 0 {
@@ -107,9 +109,10 @@ func AppendOffsetCommitValue(dst []byte, v kmsg.OffsetCommitValue) []byte {
 	return v.AppendTo(dst)
 }
 
-// ParseGroupMetadataValue reads the state of a classic group, in any version. Fields that the version lacks have Kafka's
-// defaults: -1 for the time of the last state change, and for a rebalance timeout. Members' subscriptions and
-// assignments are copies: the result shares no memory with value.
+// ParseGroupMetadataValue reads the state of a classic group, in any version. Fields that the
+// version lacks have Kafka's defaults: -1 for the time of the last state change, and for a
+// rebalance timeout. Members' subscriptions and assignments are copies: the result shares no memory
+// with value.
 func ParseGroupMetadataValue(value []byte) (kmsg.GroupMetadataValue, error) {
 	var v kmsg.GroupMetadataValue
 	if err := checkValueVersion(value, maxGroupMetadataValue); err != nil {
@@ -132,7 +135,8 @@ func ParseGroupMetadataValue(value []byte) (kmsg.GroupMetadataValue, error) {
 	return v, nil
 }
 
-// AppendGroupMetadataValue appends the state of a classic group in the version that Kafka writes, 3 (v.Version is ignored).
+// AppendGroupMetadataValue appends the state of a classic group in the version that Kafka writes, 3
+// (v.Version is ignored).
 func AppendGroupMetadataValue(dst []byte, v kmsg.GroupMetadataValue) []byte {
 	v.Version = writtenGroupMetadataValue
 	return v.AppendTo(dst)

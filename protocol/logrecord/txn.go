@@ -7,24 +7,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KeyTransaction is the one type of record in __transaction_state: the version at the start of a key.
+// KeyTransaction is the only record type of __transaction_state, identified by the key's version.
 const KeyTransaction int16 = 0
 
-// maxTransactionValue is the newest version of the value. 1 is flexible, and the first that can say of version 2 of transactions what there
-// is to say (KIP-890).
+// maxTransactionValue is the newest value version. Version 1 is flexible and adds the fields of
+// KIP-890.
 const maxTransactionValue int16 = 1
 
 // TransactionKey is the key of a record in __transaction_state.
 type TransactionKey struct {
-	Type            int16  // KeyTransaction, or one that this package does not know: then nothing else is set
-	TransactionalID string // whose transactions the record is about
+	Type            int16  // for an unknown type, no other field is set
+	TransactionalID string // the producer's transactional.id
 }
 
-// Known says whether this package can parse the value that belongs to the key.
+// Known reports whether this package can parse the key's value.
 func (k TransactionKey) Known() bool { return k.Type == KeyTransaction }
 
-// ParseTransactionKey reads the key of a record in __transaction_state. A type from the future is no error; see TransactionKey.Known.
-// The result shares no memory with key. A null value beside it is a tombstone: it deletes what the key names.
+// ParseTransactionKey decodes a key of __transaction_state. An unknown type is not an error; see
+// TransactionKey.Known. The result shares no memory with key.
 func ParseTransactionKey(key []byte) (TransactionKey, error) {
 	if len(key) < 2 {
 		return TransactionKey{}, fmt.Errorf("transaction record key of %d bytes", len(key))
@@ -47,8 +47,9 @@ func AppendTransactionKey(dst []byte, transactionalID string) []byte {
 	return k.AppendTo(dst)
 }
 
-// ParseTransactionValue reads the state of a transactional id, in any version. Fields that the version lacks have Kafka's defaults: -1 for
-// the previous and the next producer id, and version 0 of transactions. The result shares no memory with value.
+// ParseTransactionValue reads the state of a transactional id, in any version. Fields that the
+// version lacks have Kafka's defaults: -1 for the previous and the next producer id, and version 0
+// of transactions. The result shares no memory with value.
 func ParseTransactionValue(value []byte) (kmsg.TxnMetadataValue, error) {
 	v := kmsg.NewTxnMetadataValue()
 	if err := checkValueVersion(value, maxTransactionValue); err != nil {
@@ -60,5 +61,5 @@ func ParseTransactionValue(value []byte) (kmsg.TxnMetadataValue, error) {
 	return v, nil
 }
 
-// AppendTransactionValue appends the state of a transactional id, in the version that v says.
+// AppendTransactionValue appends the state of a transactional id in version v.Version.
 func AppendTransactionValue(dst []byte, v kmsg.TxnMetadataValue) []byte { return v.AppendTo(dst) }

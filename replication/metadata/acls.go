@@ -44,7 +44,7 @@ func ACLOf(r *logrecord.AccessControlEntryRecord) acl.Binding {
 func (m *Machine) replayACL(r *logrecord.AccessControlEntryRecord) error {
 	s := &m.next.security
 	if _, found := s.acls.get(keyOf(r.ID)); found {
-		return fmt.Errorf("an access control entry with id %s exists already", r.ID)
+		return fmt.Errorf("duplicate ACL id %s", r.ID)
 	}
 	s.acls.put(m.edit, keyOf(r.ID), r)
 	s.aclIndex = s.aclIndex.With(ACLOf(r))

@@ -6,7 +6,7 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// OpenTransaction is the offset at which a transaction begins that the log does not end, -1 when there is none.
+// OpenTransaction returns the start offset of the unfinished metadata transaction, or -1.
 func (m *Machine) OpenTransaction() int64 {
 	if m.transaction == nil {
 		return -1
@@ -14,8 +14,8 @@ func (m *Machine) OpenTransaction() int64 {
 	return m.transaction.startOffset
 }
 
-// ActivationRecords is what a new active controller writes first: the bootstrap records if the log has none yet, and the end of a
-// transaction that its predecessor left open. It has no response.
+// ActivationRecords returns a new active controller's first operation: it aborts any open
+// transaction, and writes the bootstrap records if the log has none. It has no response.
 func ActivationRecords(bootstrap []logrecord.ClusterRecord) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		var records []logrecord.ClusterRecord
@@ -32,7 +32,8 @@ func ActivationRecords(bootstrap []logrecord.ClusterRecord) Op {
 				levels[f.Name] = f.FeatureLevel
 			}
 		}
-		// One atomic batch, for readers that know no transactions, or else a transaction, as Kafka has it.
+		// As in Kafka, use a transaction if metadata.version has them, and one atomic batch
+		// otherwise.
 		transactional := levels[FeatureMetadataVersion] >= levelTransactions
 		if transactional {
 			name := "Bootstrap records"

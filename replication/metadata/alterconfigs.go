@@ -10,8 +10,8 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// IncrementalAlterConfigs changes single configs of resources. The response is a *kmsg.IncrementalAlterConfigsResponse with one answer a
-// resource, in the order of the request.
+// IncrementalAlterConfigs changes individual configs. The response is a
+// *kmsg.IncrementalAlterConfigsResponse with one result per resource, in request order.
 func IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
@@ -37,8 +37,8 @@ func IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) Op {
 	}
 }
 
-// AlterConfigs replaces all configs of resources. The response is a *kmsg.AlterConfigsResponse with one answer a resource, in the order of
-// the request.
+// AlterConfigs replaces all configs of each resource. The response is a *kmsg.AlterConfigsResponse
+// with one result per resource, in request order.
 func AlterConfigs(req *kmsg.AlterConfigsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
@@ -64,7 +64,7 @@ func AlterConfigs(req *kmsg.AlterConfigsRequest) Op {
 	}
 }
 
-// replacement sets what the request names and removes what it does not.
+// replacement returns the edits that set the requested configs and delete the others.
 func (m *Machine) replacement(r ConfigResource, configs []kmsg.AlterConfigsRequestResourceConfig) []configEdit {
 	before := m.next.configsOf(r)
 	wanted := map[string]*string{}
@@ -75,7 +75,7 @@ func (m *Machine) replacement(r ConfigResource, configs []kmsg.AlterConfigsReque
 	for _, c := range configs {
 		value, pending := wanted[c.Name]
 		if !pending {
-			continue // named before
+			continue // duplicate
 		}
 		now, set := before[c.Name]
 		if unchanged := set == (value != nil) && (value == nil || *value == now); !unchanged || r.Type == BrokerResource {
@@ -104,7 +104,7 @@ func newAlteration(resources int) *alteration {
 
 func (a *alteration) count(r ConfigResource) { a.named[r]++ }
 
-// run works on one resource of the request. A resource that is named more than once is rejected, and answered once.
+// run handles one resource. A duplicated resource is rejected with a single result.
 func (a *alteration) run(m *Machine, r ConfigResource, edits func() ([]configEdit, *Error)) (rejected *Error, answered bool) {
 	if !knownResource(r.Type) {
 		return reject(kerr.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type)), false

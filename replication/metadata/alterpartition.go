@@ -10,7 +10,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// AlterPartition is how a leader reports its ISR and that it has recovered from an unclean election. The response is a
+// AlterPartition applies a leader's changes to its ISR and recovery state. The response is a
 // *kmsg.AlterPartitionResponse.
 func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
@@ -61,7 +61,7 @@ func (m *Machine) alterPartition(leader BrokerID, t *Topic, in *kmsg.AlterPartit
 		}
 		p = next
 		if r.Leader != logrecord.NoLeaderChange && BrokerID(r.Leader) != leader {
-			answer.ErrorCode = kerr.NewLeaderElected.Code // the change completes a reassignment that the leader is not part of
+			answer.ErrorCode = kerr.NewLeaderElected.Code // the completed reassignment removed the leader
 			return r
 		}
 	}
@@ -73,7 +73,7 @@ func (m *Machine) alterPartition(leader BrokerID, t *Topic, in *kmsg.AlterPartit
 	return r
 }
 
-// proposedISR reads both forms of the request; the older one knows no broker epochs.
+// proposedISR reads the ISR from either request format; the older one has no broker epochs.
 func proposedISR(in *kmsg.AlterPartitionRequestTopicPartition) (isr []BrokerID, epochs []BrokerEpoch) {
 	for _, id := range in.NewISR {
 		isr, epochs = append(isr, BrokerID(id)), append(epochs, NoBrokerEpoch)
@@ -92,7 +92,7 @@ func (m *Machine) checkAlterPartition(leader BrokerID, t *Topic, in *kmsg.AlterP
 	sorted := sortedIDs(isr)
 	switch {
 	case in.LeaderEpoch > int32(p.LeaderEpoch), in.PartitionEpoch > int32(p.PartitionEpoch):
-		return kerr.NotController // the leader has heard from a controller that this one has not
+		return kerr.NotController // the leader has newer metadata than this controller
 	case in.LeaderEpoch < int32(p.LeaderEpoch):
 		return kerr.FencedLeaderEpoch
 	case leader != p.Leader:

@@ -10,8 +10,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// AssignReplicasToDirs is how a broker tells in which of its log directories replicas lie (KIP-858). The response is a
-// *kmsg.AssignReplicasToDirsResponse.
+// AssignReplicasToDirs records the log directories of a broker's replicas (KIP-858). The response
+// is a *kmsg.AssignReplicasToDirsResponse.
 func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		if m.next.metadataVersion() < levelDirectories {
@@ -19,7 +19,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 		}
 		b, known := m.next.brokers.get(BrokerID(req.BrokerID))
 		if !known || b.Epoch != BrokerEpoch(req.BrokerEpoch) {
-			return Result{}, described(kerr.StaleBrokerEpoch)
+			return Result{}, withDefaultMessage(kerr.StaleBrokerEpoch)
 		}
 		resp := req.ResponseKind().(*kmsg.AssignReplicasToDirsResponse)
 		var records []logrecord.ClusterRecord
@@ -71,15 +71,15 @@ func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, direc
 	case index < 0 || int(index) >= len(t.Partitions):
 		return nil, kerr.UnknownTopicOrPartition
 	case !slices.Contains(t.Partitions[index].Replicas, b.ID):
-		return nil, kerr.NotLeaderForPartition // its name in Kafka now: NOT_LEADER_OR_FOLLOWER
+		return nil, kerr.NotLeaderForPartition // NOT_LEADER_OR_FOLLOWER
 	}
 	mayLead := m.mayLead(m.next.active)
 	change := m.newPartitionChange(t, index, func(p Partition, id BrokerID) bool {
-		// Where the log was may be gone, with its leader: then it is found by this, and may lead again from here on.
+		// A replica whose directory was offline becomes electable again in an online one.
 		return mayLead(p, id) || id == b.ID && m.next.active(id) && b.Online(directory)
 	})
 	if !b.Online(change.directories[b.ID]) {
-		change.uncleanlyShutDown = b.ID // what could lead is gone with its directory: this log may have been begun anew. Apache Kafka keeps it eligible
+		change.uncleanlyShutDown = b.ID // the log may have been recreated empty; Kafka keeps it in the ELR
 	}
 	change.directories[b.ID] = directory
 	if r := change.build(); r != nil {
@@ -88,8 +88,8 @@ func (m *Machine) assignDirectory(b *Broker, topic uuid.UUID, index int32, direc
 	return nil, nil
 }
 
-// AssignsDirectories reports whether the cluster's metadata version has room for the log directories of replicas.
+// AssignsDirectories reports whether metadata.version supports directory assignments.
 func (i *Image) AssignsDirectories() bool { return i.metadataVersion() >= levelDirectories }
 
-// CordonsDirectories reports whether log directories can be closed for new replicas (KIP-1066), as far as the cluster's metadata version goes.
+// CordonsDirectories reports whether metadata.version supports cordoned log directories (KIP-1066).
 func (i *Image) CordonsDirectories() bool { return i.metadataVersion() >= levelCordoned }

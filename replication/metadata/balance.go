@@ -6,33 +6,34 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// maxElectionsAtOnce bounds the elections of one balancing, as in Kafka: the next follows at once.
-const maxElectionsAtOnce = 1000
+// maxElectionsPerOp limits the elections per operation, as in Kafka. The next operation follows
+// immediately.
+const maxElectionsPerOp = 1000
 
-// A recurring is work that the active controller does by itself from time to time.
-type recurring struct {
+// A periodicTask is background work of the active controller.
+type periodicTask struct {
 	intervalMs int64 // 0: never
 	nextMs     int64
 	work       func(m *Machine) []logrecord.ClusterRecord
 }
 
-// recurringWork is what the machine does by itself: partitions go back to their preferred leaders (auto.leader.rebalance.enable), and those
-// without a leader, where a topic allows unclean elections, get one.
-func recurringWork(s Settings) []recurring {
-	return []recurring{
+// periodicTasks returns the preferred leader election (auto.leader.rebalance.enable) and the
+// unclean election for leaderless partitions whose topics allow it.
+func periodicTasks(s Settings) []periodicTask {
+	return []periodicTask{
 		{intervalMs: s.LeaderBalanceIntervalMs, work: (*Machine).balanceLeaders},
 		{intervalMs: s.UncleanElectionIntervalMs, work: (*Machine).electUncleanLeaders},
 	}
 }
 
-// nextWorkMs is when recurring work is due at the earliest, math.MaxInt64 when there is none to do. A cluster of one broker has none: what is not
-// led by that broker cannot be led at all.
-func (m *Machine) nextWorkMs() int64 {
+// nextTaskMs returns when the next task is due, or math.MaxInt64. A single-broker cluster has no
+// tasks, because no other broker could lead.
+func (m *Machine) nextTaskMs() int64 {
 	next := int64(math.MaxInt64)
 	if m.next.brokers.len() < 2 {
 		return next
 	}
-	for _, r := range m.recurring {
+	for _, r := range m.periodicTask {
 		if r.intervalMs > 0 {
 			next = min(next, r.nextMs)
 		}
@@ -40,9 +41,9 @@ func (m *Machine) nextWorkMs() int64 {
 	return next
 }
 
-// workDue returns the first recurring work that is due, -1 for none.
-func (m *Machine) workDue(nowMs int64) int {
-	for i, r := range m.recurring {
+// dueTask returns the index of the first due task, or -1.
+func (m *Machine) dueTask(nowMs int64) int {
+	for i, r := range m.periodicTask {
 		if r.intervalMs > 0 && r.nextMs <= nowMs && m.next.brokers.len() > 1 {
 			return i
 		}
@@ -50,36 +51,36 @@ func (m *Machine) workDue(nowMs int64) int {
 	return -1
 }
 
-// schedule is what recurring work tells of the next time.
+// schedule is the next run time of a periodic task.
 type schedule struct {
 	work   int
 	nextMs int64
 }
 
-// doWork runs recurring work once.
-func (m *Machine) doWork(i int, nowMs int64) Result {
-	records := m.recurring[i].work(m)
-	next := nowMs + m.recurring[i].intervalMs
-	if len(records) >= maxElectionsAtOnce {
+// runTask runs one periodic task.
+func (m *Machine) runTask(i int, nowMs int64) Result {
+	records := m.periodicTask[i].work(m)
+	next := nowMs + m.periodicTask[i].intervalMs
+	if len(records) >= maxElectionsPerOp {
 		next = nowMs
 	}
 	return Result{Records: records, Splittable: true, schedule: &schedule{i, next}}
 }
 
 func (m *Machine) balanceLeaders() []logrecord.ClusterRecord {
-	return m.electSome(func(t *Topic, p *Partition) (election, bool) {
+	return m.electBatch(func(t *Topic, p *Partition) (election, bool) {
 		return electPreferred, len(p.Replicas) > 0 && p.Leader != p.Replicas[0]
 	})
 }
 
 func (m *Machine) electUncleanLeaders() []logrecord.ClusterRecord {
-	return m.electSome(func(t *Topic, p *Partition) (election, bool) {
+	return m.electBatch(func(t *Topic, p *Partition) (election, bool) {
 		return electUnclean, p.Leader == NoBroker && m.uncleanElection(t.Name)
 	})
 }
 
-// electSome elects leaders of partitions, at most maxElectionsAtOnce, where that changes something.
-func (m *Machine) electSome(of func(*Topic, *Partition) (how election, concerned bool)) []logrecord.ClusterRecord {
+// electBatch runs up to maxElectionsPerOp elections that change a partition.
+func (m *Machine) electBatch(of func(*Topic, *Partition) (how election, concerned bool)) []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
 	for _, t := range m.next.topics.all() {
 		for i := range t.Partitions {
@@ -90,7 +91,7 @@ func (m *Machine) electSome(of func(*Topic, *Partition) (how election, concerned
 			b := m.newPartitionChange(t, int32(i), m.mayLead(m.next.active))
 			b.election = how
 			if r := b.build(); r != nil {
-				if records = append(records, r); len(records) == maxElectionsAtOnce {
+				if records = append(records, r); len(records) == maxElectionsPerOp {
 					return records
 				}
 			}

@@ -121,18 +121,19 @@ func (m *Machine) replayUnregisterController(r *logrecord.UnregisterControllerRe
 	return nil
 }
 
-// active reports whether a broker is registered and neither fenced nor on its way out.
+// active reports whether a broker is registered, unfenced and not in controlled shutdown.
 func (s *state) active(id BrokerID) bool {
 	b, found := s.brokers.get(id)
 	return found && !b.Fenced && !b.InControlledShutdown
 }
 
-// activeOf returns those of the brokers that are active.
+// activeOf filters brokers to the active ones.
 func (s *state) activeOf(brokers []BrokerID) []BrokerID {
 	return slices.DeleteFunc(slices.Clone(brokers), func(id BrokerID) bool { return !s.active(id) })
 }
 
-// defaultDirectory is the directory that a new replica on a broker is recorded with: its only one, or none yet when it has several to choose from.
+// defaultDirectory returns the directory for a new replica: the broker's only one, or unassigned if
+// it has several.
 func (s *state) defaultDirectory(id BrokerID) uuid.UUID {
 	b, found := s.brokers.get(id)
 	switch {
@@ -146,7 +147,7 @@ func (s *state) defaultDirectory(id BrokerID) uuid.UUID {
 	return DirectoryUnassigned
 }
 
-// Online reports whether a directory of the broker is usable, as far as the metadata says.
+// Online reports whether the metadata lists a directory of the broker as online.
 func (b *Broker) Online(directory uuid.UUID) bool {
 	switch directory {
 	case DirectoryUnassigned, DirectoryMigrating:
@@ -161,15 +162,15 @@ func (b *Broker) Online(directory uuid.UUID) bool {
 	return found
 }
 
-// takesReplicas reports whether the broker has a directory that is not cordoned.
-func (b *Broker) takesReplicas() bool {
+// hasUncordonedDirectory reports whether the broker has a directory that is not cordoned.
+func (b *Broker) hasUncordonedDirectory() bool {
 	if len(b.Directories) == 0 || b.CordonedDirectories == nil {
 		return true
 	}
 	return slices.ContainsFunc(b.Directories, func(d uuid.UUID) bool { return !slices.Contains(b.CordonedDirectories, d) })
 }
 
-// mayLead returns whether a replica may lead, given which brokers count as alive.
+// mayLead returns a predicate for electable replicas, given the live brokers.
 func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) bool {
 	return func(p Partition, id BrokerID) bool {
 		b, found := m.next.brokers.get(id)
@@ -182,7 +183,7 @@ func (m *Machine) mayLead(alive func(BrokerID) bool) func(Partition, BrokerID) b
 func (m *Machine) usableBrokers() []usableBroker {
 	var usable []usableBroker
 	for id, b := range m.next.brokers.all() {
-		if !m.shuttingDown(id) && b.takesReplicas() {
+		if !m.shuttingDown(id) && b.hasUncordonedDirectory() {
 			usable = append(usable, usableBroker{id, b.Rack, b.Fenced})
 		}
 	}

@@ -49,7 +49,7 @@ func (q MutationQuota) charge(partitions int) *Error {
 	if q == nil || q(partitions) {
 		return nil
 	}
-	return wordless(kerr.ThrottlingQuotaExceeded)
+	return withoutMessage(kerr.ThrottlingQuotaExceeded)
 }
 
 // AlterClientQuotas sets and removes quotas (KIP-546). Each entity succeeds or fails as a whole.

@@ -1,6 +1,6 @@
 package metadata
 
-// ResourceType tells the kinds of resources with configs apart, with Kafka's ids.
+// ResourceType is Kafka's id for a kind of config resource.
 type ResourceType int8
 
 // The kinds of resources that the metadata log keeps configs for.
@@ -12,14 +12,15 @@ const (
 	GroupResource         ResourceType = 32
 )
 
-// A ConfigResource is something that has configs. A BrokerResource without a name is the cluster-wide default of all brokers.
+// A ConfigResource identifies the owner of a set of configs. A BrokerResource with an empty name is
+// the cluster-wide default.
 type ConfigResource struct {
 	Type ResourceType
 	Name string
 }
 
-// A ConfigValidator knows which values the config table allows. The maps hold all values that the resource itself would have after the change.
-// An error's text goes to the client as it is; the code is INVALID_CONFIG unless the error is an *Error.
+// A ConfigValidator validates configs. Each map holds all of a resource's overrides after the
+// change. The client receives the error's text, with INVALID_CONFIG unless the error is an *Error.
 type ConfigValidator interface {
 	// ValidateTopicConfigs checks the overrides of one topic.
 	ValidateTopicConfigs(configs map[string]string) error
@@ -27,14 +28,14 @@ type ConfigValidator interface {
 	ValidateGroupConfigs(configs map[string]string) error
 	// ValidateClientMetricsConfigs checks one client metrics subscription.
 	ValidateClientMetricsConfigs(name string, configs map[string]string) error
-	// ListConfig reports whether the config is a list, to which values can be appended, and its default, "" when it has none.
+	// ListConfig reports whether a config is a list, and returns its default or "".
 	ListConfig(t ResourceType, name string) (isList bool, defaultValue string)
-	// EffectiveTopicConfigs returns every config of a topic for the CreateTopics response, sorted by name, given the overrides of the topic, of
-	// the node and of the cluster.
+	// EffectiveTopicConfigs returns every config of a topic for the CreateTopics response, sorted
+	// by name, given the overrides of the topic, of the node and of the cluster.
 	EffectiveTopicConfigs(topic, broker, cluster map[string]string) []TopicConfig
 }
 
-// A TopicConfig is the value that a topic config has in effect.
+// A TopicConfig is the effective value of a topic config.
 type TopicConfig struct {
 	Name      string
 	Value     *string

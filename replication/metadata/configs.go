@@ -13,15 +13,15 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Configs that the machine itself has to know.
+// Configs that affect the controller's decisions.
 const (
 	configMinInSyncReplicas = "min.insync.replicas"
 	configUncleanElection   = "unclean.leader.election.enable"
 	configCordonedLogDirs   = "cordoned.log.dirs"
 )
 
-// maxConfigValue is the longest value of a config in bytes, as its record can hold it. Kafka counts letters, and its controller gives up when the
-// record cannot be written.
+// maxConfigValue is the longest value that a ConfigRecord can hold, in bytes. Kafka counts
+// characters, and its controller fails if it then cannot write the record.
 const maxConfigValue = 32767
 
 func (m *Machine) replayConfig(r *logrecord.ConfigRecord) error {
@@ -58,7 +58,8 @@ func (m *Machine) clusterConfigs() map[string]string {
 	return m.next.configsOf(ConfigResource{BrokerResource, ""})
 }
 
-// topicConfig returns the dynamic value that holds for a topic: its own, this node's, or the cluster's.
+// topicConfig returns a topic's effective dynamic value: its override, this node's value or the
+// cluster default.
 func (m *Machine) topicConfig(topic, name string) (string, bool) {
 	for _, configs := range []map[string]string{m.next.configsOf(ConfigResource{TopicResource, topic}), m.nodeConfigs(), m.clusterConfigs()} {
 		if value, set := configs[name]; set {
@@ -90,7 +91,8 @@ type configEdit struct {
 	value *string
 }
 
-// alterConfigs checks a change of one resource and returns its records. created tells that the resource comes into being with it.
+// alterConfigs validates a change to one resource and returns its records. created is true if the
+// same operation creates the resource.
 func (m *Machine) alterConfigs(r ConfigResource, edits []configEdit, created bool) ([]logrecord.ClusterRecord, *Error) {
 	before := m.next.configsOf(r)
 	after := maps.Clone(before)
@@ -120,7 +122,7 @@ func (m *Machine) alterConfigs(r ConfigResource, edits []configEdit, created boo
 	return records, nil
 }
 
-// checkEdit refuses what no configuration table can know of: the state of the cluster forbids it.
+// checkEdit rejects edits that are invalid in the cluster's current state.
 func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
 	if r.Type == BrokerResource && e.name == configMinInSyncReplicas && m.next.elrEnabled() {
 		if r.Name != "" {
@@ -151,7 +153,7 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 		}
 		err = m.settings.Configs.ValidateTopicConfigs(configs)
 	case BrokerResource:
-		// Which broker configs may change, and to what, is checked by the broker that takes the request.
+		// The forwarding broker has validated the keys and values.
 		return validateBrokerName(r.Name)
 	case ClientMetricsResource:
 		err = m.settings.Configs.ValidateClientMetricsConfigs(r.Name, configs)
@@ -190,7 +192,7 @@ func validateBrokerName(name string) *Error {
 	return nil
 }
 
-// exists checks that there is a topic or node to configure; groups and client metrics subscriptions need no other existence than their configs.
+// exists checks that a topic or node exists. Groups and client metrics subscriptions need not.
 func (m *Machine) exists(r ConfigResource) *Error {
 	switch r.Type {
 	case TopicResource:
@@ -215,7 +217,8 @@ func (m *Machine) exists(r ConfigResource) *Error {
 	return nil
 }
 
-// clearELRsFor follows changes of min.insync.replicas: which replicas were eligible was decided by the old value.
+// clearELRsFor clears the ELRs after a change of min.insync.replicas, because they depend on the
+// old value.
 func (m *Machine) clearELRsFor(records []logrecord.ClusterRecord) (cleared []logrecord.ClusterRecord) {
 	if !m.next.elrEnabled() {
 		return nil
@@ -233,11 +236,11 @@ func (m *Machine) clearELRsFor(records []logrecord.ClusterRecord) (cleared []log
 	return cleared
 }
 
-// incrementalEdits works out what SET, DELETE, APPEND and SUBTRACT lead to.
+// incrementalEdits converts SET, DELETE, APPEND and SUBTRACT operations to edits.
 func (m *Machine) incrementalEdits(r ConfigResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]configEdit, *Error) {
 	before := m.next.configsOf(r)
 	var edits []configEdit
-	at := map[string]int{} // a config that is named twice counts as its last operation says
+	at := map[string]int{} // the last operation on a key wins
 	for i, op := range ops {
 		at[op.Name] = i
 	}
@@ -309,5 +312,5 @@ func (t ResourceType) String() string {
 	return "UNKNOWN"
 }
 
-// knownResource reports whether requests may name the type at all.
+// knownResource reports whether the resource type is valid in a request.
 func knownResource(t ResourceType) bool { return t.String() != "UNKNOWN" }

@@ -7,8 +7,8 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// CreatePartitions adds partitions to topics. The response is a *kmsg.CreatePartitionsResponse with one answer a topic name, in the order of
-// the request.
+// CreatePartitions adds partitions to topics. The response is a *kmsg.CreatePartitionsResponse with
+// one result per topic name, in request order.
 func CreatePartitions(req *kmsg.CreatePartitionsRequest) Op { return CreatePartitionsWithin(req, nil) }
 
 // CreatePartitionsWithin is CreatePartitions subject to a quota.
@@ -25,7 +25,7 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 			in := &req.Topics[i]
 			count := named[in.Topic]
 			if count < 0 {
-				continue // a double, answered at its first place
+				continue // duplicate; its first occurrence has the result
 			}
 			named[in.Topic] = -1
 			out := kmsg.NewCreatePartitionsResponseTopic()
@@ -54,7 +54,8 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 	}
 }
 
-// createPartitionsTooLarge looks at the topics that are named once; the others are refused for that.
+// createPartitionsTooLarge applies the partition limit. It skips duplicate topics, which fail
+// anyway.
 func (m *Machine) createPartitionsTooLarge(req *kmsg.CreatePartitionsRequest, named map[string]int) *Error {
 	var total int64
 	for i := range req.Topics {

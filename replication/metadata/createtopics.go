@@ -14,8 +14,8 @@ import (
 // maxPartitionsPerOp bounds the partitions that one request may create; Kafka has the same bound.
 const maxPartitionsPerOp = 10000
 
-// CreateTopics creates topics. Each topic succeeds or fails for itself. The response is a *kmsg.CreateTopicsResponse with one answer a topic
-// name, in the order of the request.
+// CreateTopics creates topics, each of which succeeds or fails independently. The response is a
+// *kmsg.CreateTopicsResponse with one result per topic name, in request order.
 func CreateTopics(req *kmsg.CreateTopicsRequest) Op { return CreateTopicsWithin(req, nil) }
 
 // CreateTopicsWithin is CreateTopics subject to a quota.
@@ -23,7 +23,7 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
 		if rejected := m.createTopicsTooLarge(req); rejected != nil {
-			answerAll(resp, req, rejected)
+			failAllTopics(resp, req, rejected)
 			return Result{Response: resp}, nil
 		}
 		named := make(map[string]int, len(req.Topics))
@@ -34,7 +34,7 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 		for i := range req.Topics {
 			in := &req.Topics[i]
 			if named[in.Topic] < 0 {
-				continue // a double, answered at its first place
+				continue // duplicate; its first occurrence has the result
 			}
 			out := kmsg.NewCreateTopicsResponseTopic()
 			out.Topic = in.Topic
@@ -54,7 +54,7 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 			if rejected != nil {
 				created, out = nil, kmsg.NewCreateTopicsResponseTopic()
 				out.Topic, out.ErrorCode, out.ErrorMessage = in.Topic, rejected.Code, rejected.message()
-				out.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // null would say that the client may not see them
+				out.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // null means not authorized
 			}
 			named[in.Topic] = -1
 			resp.Topics = append(resp.Topics, out)
@@ -62,7 +62,7 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 		}
 		if len(records) > maxRecordsPerOp {
 			resp.Topics = nil
-			answerAll(resp, req, errTooLarge)
+			failAllTopics(resp, req, errTooLarge)
 			return Result{Response: resp}, nil
 		}
 		if req.ValidateOnly {
@@ -72,8 +72,8 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 	}
 }
 
-// answerAll gives every topic of the request the same error.
-func answerAll(resp *kmsg.CreateTopicsResponse, req *kmsg.CreateTopicsRequest, rejected *Error) {
+// failAllTopics gives every topic of the request the same error.
+func failAllTopics(resp *kmsg.CreateTopicsResponse, req *kmsg.CreateTopicsRequest, rejected *Error) {
 	seen := map[string]bool{}
 	for i := range req.Topics {
 		if name := req.Topics[i].Topic; !seen[name] {
@@ -104,7 +104,7 @@ func (m *Machine) createTopicsTooLarge(req *kmsg.CreateTopicsRequest) *Error {
 	return nil
 }
 
-// createTopic returns the records of a new topic and fills in its answer.
+// createTopic returns a new topic's records and fills in its result.
 func (m *Machine) createTopic(in *kmsg.CreateTopicsRequestTopic, out *kmsg.CreateTopicsResponseTopic) ([]logrecord.ClusterRecord, *Error) {
 	if rejected := m.checkNewName(in.Topic); rejected != nil {
 		return nil, rejected
@@ -233,7 +233,7 @@ func allInactive(partition int32) *Error {
 	return reject(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
 }
 
-// placedReplicas spreads the replicas of a new topic.
+// placedReplicas assigns a new topic's replicas automatically.
 func (m *Machine) placedReplicas(in *kmsg.CreateTopicsRequestTopic) ([][]BrokerID, *Error) {
 	if in.ReplicationFactor < -1 || in.ReplicationFactor == 0 {
 		return nil, reject(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
@@ -255,7 +255,7 @@ func (m *Machine) placedReplicas(in *kmsg.CreateTopicsRequestTopic) ([][]BrokerI
 	return all, rejected
 }
 
-// place returns the replicas of a number of new partitions, at least one active among each.
+// place returns the assignments of new partitions, each with at least one active replica.
 func (m *Machine) place(partitions, factor int) ([][]BrokerID, *Error) {
 	p := newPlacer(m.random, m.usableBrokers())
 	if rejected := p.check(factor); rejected != nil {
@@ -271,7 +271,8 @@ func (m *Machine) place(partitions, factor int) ([][]BrokerID, *Error) {
 	return all, nil
 }
 
-// checkAssignment checks the replicas that a client chose for a partition; factor is how many there have to be, 0 for any number.
+// checkAssignment validates a partition's manual assignment. factor is the required replication
+// factor, or 0 for any.
 func (m *Machine) checkAssignment(replicas []BrokerID, factor int) *Error {
 	if len(replicas) == 0 {
 		return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
@@ -282,7 +283,7 @@ func (m *Machine) checkAssignment(replicas []BrokerID, factor int) *Error {
 		switch {
 		case !known:
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
-		case !b.takesReplicas():
+		case !b.hasUncordonedDirectory():
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		case i > 0 && id == last:
 			return reject(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)

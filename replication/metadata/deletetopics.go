@@ -8,7 +8,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// DeleteTopics deletes topics by name or id. The response is a *kmsg.DeleteTopicsResponse with one answer a topic, in the order of the request.
+// DeleteTopics deletes topics by name or id. The response is a *kmsg.DeleteTopicsResponse with one
+// result per topic, in request order.
 func DeleteTopics(req *kmsg.DeleteTopicsRequest) Op { return DeleteTopicsWithin(req, nil) }
 
 // DeleteTopicsWithin is DeleteTopics subject to a quota.
@@ -25,7 +26,7 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 			}
 		}
 		var records []logrecord.ClusterRecord
-		answered := map[string]bool{} // by name, or by the id's bytes: a double is answered at its first place
+		answered := map[string]bool{} // by name or id, so that duplicates get one result
 		for _, w := range wanted {
 			out := kmsg.NewDeleteTopicsResponseTopic()
 			out.Topic, out.TopicID = w.name, w.id
@@ -41,7 +42,7 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 			default:
 				t, known := m.next.topicIDs.get(keyOf(w.id))
 				if answered["id "+string(w.id[:])] || known && idents[w.id] == 1 && names[t.Name] == 1 {
-					continue // named both ways: the answer to the name says so
+					continue // given by name and id; the name's result has the error
 				}
 				answered["id "+string(w.id[:])] = true
 				rejected = m.checkDeletionByID(w.id, idents, &out)
@@ -64,14 +65,14 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 	}
 }
 
-// A deletion is one topic that a request wants to be gone.
+// A deletion is one topic of a DeleteTopics request.
 type deletion struct {
 	name     *string
 	id       uuid.UUID
 	rejected *Error
 }
 
-// deletions reads both ways in which versions of the request name topics.
+// deletions reads the topics from either request format.
 func deletions(req *kmsg.DeleteTopicsRequest) []deletion {
 	wanted := make([]deletion, 0, len(req.TopicNames)+len(req.Topics))
 	for i := range req.TopicNames {
@@ -96,7 +97,7 @@ func (m *Machine) checkDeletionByName(name string, names map[string]int, idents 
 	}
 	t, found := m.next.topics.get(name)
 	if !found {
-		return described(kerr.UnknownTopicOrPartition)
+		return withDefaultMessage(kerr.UnknownTopicOrPartition)
 	}
 	out.TopicID = t.ID
 	if idents[t.ID] != 0 {
@@ -111,7 +112,7 @@ func (m *Machine) checkDeletionByID(id uuid.UUID, idents map[uuid.UUID]int, out 
 	}
 	t, found := m.next.topicIDs.get(keyOf(id))
 	if !found {
-		return described(kerr.UnknownTopicID)
+		return withDefaultMessage(kerr.UnknownTopicID)
 	}
 	out.Topic = &t.Name
 	return nil

@@ -8,7 +8,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// A Delta is the step from one published image to the next: what a subscriber has to look at. Slices are sorted and hold no doubles.
+// A Delta lists the changes between two published images. Its slices are sorted and have no
+// duplicates.
 type Delta struct {
 	Prev, Next *Image
 
@@ -24,13 +25,14 @@ type Delta struct {
 	SecurityChanged    bool // SCRAM credentials, client quotas or delegation tokens
 }
 
-// A TopicChange names the partitions of a topic that are new or changed between Prev and Next, ascending.
+// A TopicChange names the partitions of a topic that are new or changed between Prev and Next,
+// ascending.
 type TopicChange struct {
 	Topic      *Topic // as it is in Next
 	Partitions []int32
 }
 
-// touched is what records since the last publish may have changed.
+// touched tracks the entries that may have changed since the last publish.
 type touched struct {
 	topics      map[uuid.UUID]map[int32]struct{}
 	configs     map[configKey]struct{}
@@ -67,7 +69,8 @@ func (t *touched) topic(topic uuid.UUID) {
 	}
 }
 
-// DeltaBetween compares two whole images. It costs as much as they are large; a new subscriber starts with one.
+// DeltaBetween compares two images in time linear in their size. It gives a new subscriber its
+// first delta.
 func DeltaBetween(prev, next *Image) *Delta {
 	t := newTouched()
 	for _, i := range []*Image{prev, next} {

@@ -14,7 +14,7 @@ func ElectLeaders(req *kmsg.ElectLeadersRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.ElectLeadersResponse)
 		if req.Topics != nil && len(req.Topics) == 0 {
-			return Result{Response: resp}, nil // whatever the type: as in Kafka nothing is looked at
+			return Result{Response: resp}, nil // as in Kafka, the election type is not validated
 		}
 		how := electPreferred
 		switch req.ElectionType {
@@ -34,7 +34,7 @@ func ElectLeaders(req *kmsg.ElectLeadersRequest) Op {
 					records = append(records, r)
 				}
 				if all && rejected != nil && rejected.Code == kerr.ElectionNotNeeded.Code {
-					continue // who asks for all partitions hears of those that it is about
+					continue // a request for all partitions omits those that need no election
 				}
 				partition := kmsg.NewElectLeadersResponseTopicPartition()
 				partition.Partition = p
@@ -70,14 +70,15 @@ func (m *Machine) electLeader(topic string, index int32, how election) (logrecor
 	}
 	p := &t.Partitions[index]
 	if len(p.Replicas) == 0 {
-		return nil, described(kerr.EligibleLeadersNotAvailable)
+		return nil, withDefaultMessage(kerr.EligibleLeadersNotAvailable)
 	}
 	if how == electPreferred && p.Leader == p.Replicas[0] || how == electUnclean && p.Leader != NoBroker {
-		return nil, described(kerr.ElectionNotNeeded)
+		return nil, withDefaultMessage(kerr.ElectionNotNeeded)
 	}
 	mayLead := m.mayLead(m.next.active)
 	if how == electUnclean && !slices.ContainsFunc(p.Replicas, func(id BrokerID) bool { return mayLead(*p, id) }) {
-		// The log directories of those that are alive are gone, and their records given up by this: one of them begins anew.
+		// The live replicas have lost their directories. Accept the data loss and elect an empty
+		// one.
 		mayLead = func(_ Partition, id BrokerID) bool { return m.next.active(id) }
 	}
 	b := m.newPartitionChange(t, index, mayLead)
@@ -86,7 +87,7 @@ func (m *Machine) electLeader(topic string, index int32, how election) (logrecor
 		return r, nil
 	}
 	if how == electPreferred {
-		return nil, described(kerr.PreferredLeaderNotAvailable)
+		return nil, withDefaultMessage(kerr.PreferredLeaderNotAvailable)
 	}
-	return nil, described(kerr.EligibleLeadersNotAvailable)
+	return nil, withDefaultMessage(kerr.EligibleLeadersNotAvailable)
 }

@@ -19,7 +19,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (error code %d)", e.Message, e.Code)
 }
 
-// message is the response's error message: null when there is none.
+// message returns the response's error message, or nil.
 func (e *Error) message() *string {
 	if e.Message == "" {
 		return nil
@@ -31,7 +31,7 @@ func reject(code *kerr.Error, format string, args ...any) *Error {
 	return &Error{code.Code, fmt.Sprintf(format, args...)}
 }
 
-// ErrorText is the text of an error code as Kafka's answers have it, for codes that are sent with nothing more to say.
+// ErrorText returns Kafka's default message for an error code.
 func ErrorText(code *kerr.Error) string {
 	if text, other := errorTexts[code.Code]; other {
 		return text
@@ -39,7 +39,7 @@ func ErrorText(code *kerr.Error) string {
 	return code.Description
 }
 
-// errorTexts are the texts that kerr has in other words, or without their full stop.
+// errorTexts holds the default messages that differ from kerr's.
 var errorTexts = map[int16]string{
 	kerr.MessageTooLarge.Code:             kerr.MessageTooLarge.Description + ".",
 	kerr.InvalidGroupID.Code:              "The group id is invalid.",
@@ -57,11 +57,12 @@ var errorTexts = map[int16]string{
 	kerr.UnknownControllerID.Code:         kerr.UnknownControllerID.Description + ".",
 }
 
-// described is an error with the text that belongs to its code.
-func described(code *kerr.Error) *Error { return &Error{code.Code, ErrorText(code)} }
+// withDefaultMessage returns an error with its code's default message.
+func withDefaultMessage(code *kerr.Error) *Error { return &Error{code.Code, ErrorText(code)} }
 
-// wordless is an error of which the code says all, with null for a message: what Kafka makes of an exception that has the code's own text.
-func wordless(code *kerr.Error) *Error { return &Error{Code: code.Code} }
+// withoutMessage returns an error with a null message, as Kafka does for an exception with the default
+// text.
+func withoutMessage(code *kerr.Error) *Error { return &Error{Code: code.Code} }
 
 var codeInvalidTopic = kerr.InvalidTopicException.Code
 

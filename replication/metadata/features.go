@@ -7,27 +7,27 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Names of the features that change what the machine does.
+// Features that affect the controller.
 const (
 	FeatureMetadataVersion = "metadata.version"
 	FeatureELR             = "eligible.leader.replicas.version"
 	FeatureKRaftVersion    = "kraft.version"
 )
 
-// A Feature is one row of the table of features: the levels that this program serves, and the level that a new cluster starts with.
+// A Feature holds the supported levels of a feature and its level in a new cluster.
 type Feature struct {
 	Name      string
-	Min, Max  int16 // both included
+	Min, Max  int16 // inclusive
 	Bootstrap int16 // finalized level of a newly formatted cluster; 0: not finalized
 	// NeedsMetadataVersion is the metadata.version that levels above 0 need.
 	NeedsMetadataVersion int16
-	// Unserved marks a feature whose levels may stand in the metadata log, where they are kept as they are, but which this program does not
-	// serve: brokers do not register it and clients are not told that it is finalized. Its levels must change nothing in how the records
-	// are read that this program does serve.
+	// Unserved marks a feature whose finalized level is preserved but not implemented. Brokers do
+	// not register it or report it to clients. Its level must not affect any record that Sluice
+	// interprets.
 	Unserved bool
 }
 
-// Served are the rows of a table of features that brokers register and clients are told of.
+// Served returns the features that brokers register and advertise.
 func Served(table []Feature) []Feature {
 	return slices.DeleteFunc(slices.Clone(table), func(f Feature) bool { return f.Unserved })
 }
@@ -55,7 +55,7 @@ func (s *state) level(feature string) int16 {
 func (s *state) metadataVersion() int16 { return s.level(FeatureMetadataVersion) }
 func (s *state) elrEnabled() bool       { return s.level(FeatureELR) >= 1 }
 
-// RecordVersion is the version in which a record is written under a finalized level of metadata.version.
+// RecordVersion returns the record version to write at a finalized metadata.version.
 func RecordVersion(metadataVersion int16, record logrecord.ClusterRecord) int16 {
 	switch r := record.(type) {
 	case *logrecord.RegisterBrokerRecord:
@@ -77,7 +77,7 @@ func RecordVersion(metadataVersion int16, record logrecord.ClusterRecord) int16 
 		}
 		return 0
 	case *logrecord.BrokerRegistrationChangeRecord:
-		// The lowest version that can carry the change, which no older member of the cluster then fails to read.
+		// Use the lowest version that can hold the change, so that older nodes can read it.
 		switch {
 		case r.CordonedLogDirs != nil:
 			return 3
@@ -91,7 +91,7 @@ func RecordVersion(metadataVersion int16, record logrecord.ClusterRecord) int16 
 	return record.MaxVersion()
 }
 
-// feature returns the row of the table of features.
+// feature looks up a feature by name.
 func (m *Machine) feature(name string) (Feature, bool) {
 	for _, f := range m.settings.Features {
 		if f.Name == name {
@@ -133,8 +133,8 @@ func (m *Machine) replayFeature(r *logrecord.FeatureLevelRecord) error {
 	return nil
 }
 
-// BootstrapRecords are what the log of a new cluster begins with: metadata.version, then the other features by name, as Kafka's storage tool
-// writes them.
+// BootstrapRecords returns a new cluster's first records in the order of Kafka's storage tool:
+// metadata.version, then the other features by name.
 func BootstrapRecords(features []Feature) []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
 	levels := tree[string, int16]{}
@@ -153,5 +153,6 @@ func BootstrapRecords(features []Feature) []logrecord.ClusterRecord {
 	return records
 }
 
-// MetadataVersion is the finalized level of metadata.version; records are written in the versions that it allows.
+// MetadataVersion is the finalized level of metadata.version; records are written in the versions
+// that it allows.
 func (m *Machine) MetadataVersion() int16 { return m.next.metadataVersion() }

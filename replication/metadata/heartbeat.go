@@ -12,7 +12,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// controlState is where a broker is between joining and leaving the cluster.
+// controlState is a broker's lifecycle state.
 type controlState uint8
 
 const (
@@ -22,8 +22,8 @@ const (
 	shutdownNow
 )
 
-// BrokerHeartbeat keeps a broker's session alive and moves it between fenced, unfenced and controlled shutdown. The response is a
-// *kmsg.BrokerHeartbeatResponse.
+// BrokerHeartbeat keeps a broker's session alive and moves it between fenced, unfenced and
+// controlled shutdown. The response is a *kmsg.BrokerHeartbeatResponse.
 func BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
@@ -39,7 +39,7 @@ func BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) Op {
 			offline = m.directoriesOffline(b, req.OfflineLogDirs)
 		}
 		if next == unfenced && len(offline) > 0 {
-			next = now // with the next heartbeat: the elections that follow from it have to know of the directories
+			next = now // defer to the next heartbeat, so that its elections see the directory changes
 		}
 		if next != now {
 			switch next {
@@ -58,19 +58,19 @@ func BrokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) Op {
 		resp.IsCaughtUp = req.CurrentMetadataOffset >= b.RegistrationOffset
 		resp.IsFenced = next == fenced || next == shutdownNow
 		resp.ShouldShutdown = next == shutdownNow
-		return Result{Records: records, Response: resp, Splittable: true, session: &contact{
+		return Result{Records: records, Response: resp, Splittable: true, session: &sessionUpdate{
 			broker: id, epoch: b.Epoch, nowMs: nowMs, metadataOffset: req.CurrentMetadataOffset, shuttingDown: next == controlledShutdown,
-			ended: next == shutdownNow, // it may be back in a moment, as another process
+			ended: next == shutdownNow, // let a new incarnation register immediately
 		}}, nil
 	}
 }
 
-// nextState decides what a heartbeat leads to.
+// nextState returns the state transition for a heartbeat.
 func (m *Machine) nextState(b *Broker, req *kmsg.BrokerHeartbeatRequest) (now, next controlState) {
 	switch {
 	case m.shuttingDown(b.ID):
 		if m.leads(b.ID) || m.sessions[b.ID].shutdownOffset > m.lowestActiveOffset() {
-			return controlledShutdown, controlledShutdown // others still have to learn who leads instead
+			return controlledShutdown, controlledShutdown // other brokers have not seen the new leaders yet
 		}
 		return controlledShutdown, shutdownNow
 	case b.Fenced:
@@ -129,7 +129,8 @@ func (m *Machine) removeFromISRs(id BrokerID) []logrecord.ClusterRecord {
 	return m.leaderChanges(leaderChange{remove: id, add: NoBroker, unclean: NoBroker}, func(p Partition) bool { return slices.Contains(p.ISR, id) })
 }
 
-// directoriesOffline takes the partitions on failed directories from the broker.
+// directoriesOffline removes the broker from the leadership and ISR of partitions in failed
+// directories.
 func (m *Machine) directoriesOffline(b *Broker, offline [][16]byte) []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
 	online := slices.Clone(b.Directories)
@@ -164,8 +165,8 @@ func (m *Machine) directoriesCordoned(b *Broker, cordoned [][16]byte) []logrecor
 	return []logrecord.ClusterRecord{&logrecord.BrokerRegistrationChangeRecord{BrokerID: int32(b.ID), BrokerEpoch: int64(b.Epoch), CordonedLogDirs: next}}
 }
 
-// Due does what the active controller does by itself, one thing at a time; the driver repeats it while NextDueMs has passed. It fences a broker
-// whose session has ended, the one longest unheard of, or does recurring work. It has no response.
+// Due runs one background step: it fences the broker with the oldest expired session, or runs a
+// periodic task. The driver repeats it while NextDueMs has passed. It has no response.
 func Due() Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		stale := slices.SortedFunc(maps.Keys(m.sessions), func(a, b BrokerID) int {
@@ -174,11 +175,11 @@ func Due() Op {
 		for _, id := range stale {
 			b, known := m.next.brokers.get(id)
 			if s := m.sessions[id]; known && !b.Fenced && id != m.settings.NodeID && s.epoch == b.Epoch && m.expired(s, nowMs) {
-				return Result{Records: m.fenceBroker(b), Splittable: true, session: &contact{broker: id, ended: true}}, nil
+				return Result{Records: m.fenceBroker(b), Splittable: true, session: &sessionUpdate{broker: id, ended: true}}, nil
 			}
 		}
-		if i := m.workDue(nowMs); i >= 0 {
-			return m.doWork(i, nowMs), nil
+		if i := m.dueTask(nowMs); i >= 0 {
+			return m.runTask(i, nowMs), nil
 		}
 		return Result{}, nil
 	}

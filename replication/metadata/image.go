@@ -13,25 +13,25 @@ type BrokerID int32
 // NoBroker is the leader of a partition that has none.
 const NoBroker BrokerID = -1
 
-// BrokerEpoch identifies one registration of a broker: the offset in the metadata log at which its records begin, with those that end the registration
-// before, if there are any.
+// BrokerEpoch identifies a broker registration. It is the offset of the registration's first
+// record, including any records that end the previous incarnation.
 type BrokerEpoch int64
 
-// NoBrokerEpoch is what a broker that was never registered calls its previous epoch.
+// NoBrokerEpoch is the epoch of a broker that has not registered.
 const NoBrokerEpoch BrokerEpoch = -1
 
-// PartitionEpoch rises by one with each change of a partition's registration.
+// PartitionEpoch increases by one with each change to a partition.
 type PartitionEpoch int32
 
-// An Image is the state of the cluster after one committed offset of the metadata log. It never changes once published: any number of
-// readers share it without a lock, and what they get from it must not be modified.
+// An Image is the cluster's state at a committed metadata offset. It is immutable and safe for
+// concurrent use. Callers must not modify the values that it returns.
 type Image struct {
 	state
 	offset       int64
 	controllerID BrokerID
 }
 
-// state is what records build. A published image holds one; the machine holds the next one.
+// state is the result of replaying records. Each image has one, and the machine builds the next.
 type state struct {
 	clusterID   string
 	topics      tree[string, *Topic]
@@ -42,7 +42,7 @@ type state struct {
 	configs     tree[configKey, map[string]string]
 	features    tree[string, int16]
 	security    security
-	// nextProducerID is the first id of the block that is handed out next, -1 when none has been yet.
+	// nextProducerID is the first id of the next block, or -1 before the first allocation.
 	nextProducerID int64
 }
 
@@ -90,13 +90,13 @@ func (i *Image) Controller(id BrokerID) (*Controller, bool) { return i.controlle
 // Brokers yields all registered brokers by id, ascending.
 func (i *Image) Brokers() iter.Seq[*Broker] { return valuesOf(&i.brokers) }
 
-// Configs returns the values set for a resource itself, nil when there are none. The map must not be modified.
+// Configs returns a resource's overrides, or nil. The map must not be modified.
 func (i *Image) Configs(r ConfigResource) map[string]string {
 	c, _ := i.configs.get(r.key())
 	return c
 }
 
-// ConfigResources yields every resource that has a value of its own, by type and name, ascending.
+// ConfigResources yields every resource with overrides, ordered by type and name.
 func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {
 		for k, c := range i.configs.all() {
@@ -107,7 +107,8 @@ func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 	}
 }
 
-// FinalizedFeatures returns a copy of the finalized levels above zero and their epoch, the offset of the last record that the answer reflects.
+// FinalizedFeatures returns a copy of the nonzero finalized levels and their epoch, which is a
+// metadata offset.
 func (i *Image) FinalizedFeatures() (levels map[string]int16, epoch int64) {
 	levels = make(map[string]int16, i.features.len())
 	for name, level := range i.features.all() {
@@ -133,8 +134,8 @@ type Topic struct {
 type Partition struct {
 	Replicas       []BrokerID // preferred leader first
 	ISR            []BrokerID
-	Adding         []BrokerID // of a reassignment under way
-	Removing       []BrokerID // of a reassignment under way
+	Adding         []BrokerID // during a reassignment
+	Removing       []BrokerID // during a reassignment
 	ELR            []BrokerID // eligible leaders outside the ISR (KIP-966)
 	LastKnownELR   []BrokerID
 	Directories    []uuid.UUID // log directory of each of Replicas
@@ -154,19 +155,19 @@ type Broker struct {
 	Features             map[string]FeatureRange
 	Rack                 string // empty when none
 	Directories          []uuid.UUID
-	CordonedDirectories  []uuid.UUID // nil when the broker has not said yet
+	CordonedDirectories  []uuid.UUID // nil until the broker reports them
 	Fenced               bool
 	InControlledShutdown bool
 }
 
-// An Endpoint is where a listener of a node can be reached.
+// An Endpoint is the address of a node's listener.
 type Endpoint struct {
 	Host             string
 	Port             uint16
 	SecurityProtocol int16 // 0 PLAINTEXT, 1 SSL, 2 SASL_PLAINTEXT, 3 SASL_SSL
 }
 
-// A FeatureRange is the span of levels of one feature that a node supports, both ends included.
+// A FeatureRange is the inclusive range of a feature's levels that a node supports.
 type FeatureRange struct{ Min, Max int16 }
 
 // A Controller is a controller's registration.

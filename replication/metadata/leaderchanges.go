@@ -2,14 +2,14 @@ package metadata
 
 import "sluice/protocol/logrecord"
 
-// A leaderChange is an event that many partitions have to react to. NoBroker stands for none.
+// A leaderChange is a broker event that affects many partitions. Unused fields are NoBroker.
 type leaderChange struct {
 	remove  BrokerID // leaves all ISRs
-	add     BrokerID // counts as alive though its registration does not say so yet
+	add     BrokerID // treated as active before its registration is updated
 	unclean BrokerID // leaves all ISRs, and may have lost records
 }
 
-// leaderChanges returns the changes of all partitions that an event concerns, by topic name and partition.
+// leaderChanges returns the partition changes for an event, ordered by topic name and partition.
 func (m *Machine) leaderChanges(c leaderChange, concerns func(Partition) bool) []logrecord.ClusterRecord {
 	return m.leaderChangesOf(c, func(t *Topic, index int32) bool { return concerns(t.Partitions[index]) })
 }

@@ -1,6 +1,9 @@
-// Package metadata is the cluster's controller as a pure machine. Operations read its state and return the records that would change it and
-// the response to give once these are committed; only Replay changes state. The same records build the immutable Image that the rest of
-// the node reads. Records, their order and the error messages are Apache Kafka 4.4's.
+// Package metadata is the controller's deterministic state machine. An operation reads the state
+// and returns records, and a response to send once they commit. Only replaying records changes the
+// durable state. Records, their order and wire messages match Apache Kafka 4.4, within the
+// finalized metadata.version.
+//
+// One goroutine owns a Machine. The Images that it publishes are immutable and shared.
 package metadata
 
 import (
@@ -13,7 +16,7 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Settings are what the machine needs to know of the node that it runs on.
+// Settings holds the node's static configuration and the machine's dependencies.
 type Settings struct {
 	ClusterID                 string
 	NodeID                    BrokerID
@@ -23,72 +26,72 @@ type Settings struct {
 	MinInSyncReplicas         int32      // min.insync.replicas, as configured on the node
 	UncleanLeaderElection     bool       // unclean.leader.election.enable, as configured on the node
 	SessionTimeoutMs          int64      // broker.session.timeout.ms
-	LeaderBalanceIntervalMs   int64      // between returns to preferred leaders; 0: never (auto.leader.rebalance.enable, leader.imbalance.check.interval.seconds)
+	LeaderBalanceIntervalMs   int64      // between preferred leader elections; 0 disables them
 	UncleanElectionIntervalMs int64      // between unclean elections, where topics allow them; 0: never
 	Features                  []Feature
 	Configs                   ConfigValidator
-	KRaft                     KRaft     // nil: a quorum with fixed voters that stays so
-	Random                    io.Reader // topic ids and where placement starts
+	KRaft                     KRaft     // nil for a static quorum that cannot be upgraded
+	Random                    io.Reader // for topic ids and replica placement
 }
 
-// A Result is what an operation wants. Nothing has happened yet.
+// A Result is an operation's planned effect, not yet applied.
 type Result struct {
 	Records  []logrecord.ClusterRecord
 	Response kmsg.Response
-	// Splittable tells that a crash may leave the first of the records without the others: each is right by itself. They may then be appended
-	// as several batches.
+	// Splittable means that every prefix of the records is valid, so they may span several batches.
 	Splittable bool
-	// KRaftVersion is the level of kraft.version that the quorum is to be raised to once the records are in its log; 0 for none.
+	// KRaftVersion is the kraft.version to upgrade to after the records are appended, or 0.
 	KRaftVersion int16
-	// Rivalled is a broker whose place another process wants. It counts as alive: whether it is still there is to be found out.
+	// Rivalled is a broker with a live session whose id another process tried to register. The
+	// driver should probe it.
 	Rivalled *SilentBroker
-	session  *contact // what a heartbeat or registration tells of a broker
+	session  *sessionUpdate // from a heartbeat or registration
 	schedule *schedule
 }
 
-// An Op is one controller operation. It reads the machine and must not change it. An error rejects the request as a whole, and is an *Error
-// when it is the requester's fault; errors of single items are in the response.
+// An Op is one controller operation. It must not modify the machine. An error rejects the whole
+// request, and is an *Error if the request is at fault. Per-item errors are in the response.
 type Op func(m *Machine, nowMs int64) (Result, error)
 
-// A Machine is the controller's state and the rules by which it changes. It is not safe for concurrent use; published images are.
+// A Machine is the controller's state machine. It is not safe for concurrent use.
 type Machine struct {
 	settings Settings
 	random   random
 
 	next      state
-	edit      *edit // owns what was changed since the last publish
+	edit      *edit // owns the tree nodes copied since the last publish
 	owned     map[*Topic]struct{}
 	touched   touched
 	offset    int64 // of the last record replayed, -1 when there was none
 	published *Image
 
-	// transaction holds the state as it was at a BeginTransactionRecord whose end has not been replayed.
+	// transaction holds the state at the start of the open metadata transaction, if any.
 	transaction *transaction
 
-	sessions  map[BrokerID]*session
-	recurring []recurring
+	sessions     map[BrokerID]*session
+	periodicTask []periodicTask
 }
 
-// A transaction is a series of records of which readers see all or nothing.
+// A transaction is a sequence of records that is published atomically (KIP-868).
 type transaction struct {
 	before      state
 	startOffset int64
 }
 
-// NewMachine returns a machine that has seen no record.
+// NewMachine returns an empty machine.
 func NewMachine(s Settings) *Machine {
 	empty := state{clusterID: s.ClusterID, nextProducerID: -1}
 	return &Machine{
-		settings:  s,
-		random:    random{s.Random},
-		next:      empty,
-		edit:      new(edit),
-		owned:     map[*Topic]struct{}{},
-		touched:   newTouched(),
-		offset:    -1,
-		published: &Image{state: empty, offset: -1, controllerID: NoBroker},
-		sessions:  map[BrokerID]*session{},
-		recurring: recurringWork(s),
+		settings:     s,
+		random:       random{s.Random},
+		next:         empty,
+		edit:         new(edit),
+		owned:        map[*Topic]struct{}{},
+		touched:      newTouched(),
+		offset:       -1,
+		published:    &Image{state: empty, offset: -1, controllerID: NoBroker},
+		sessions:     map[BrokerID]*session{},
+		periodicTask: periodicTasks(s),
 	}
 }
 
@@ -98,7 +101,7 @@ func (m *Machine) Image() *Image { return m.published }
 // NextOffset is the offset that the next record gets.
 func (m *Machine) NextOffset() int64 { return m.offset + 1 }
 
-// Plan runs op; nothing changes yet.
+// Plan runs op without applying its result.
 func (m *Machine) Plan(op Op, nowMs int64) (Result, error) {
 	r, err := op(m, nowMs)
 	if err != nil {
@@ -107,22 +110,23 @@ func (m *Machine) Plan(op Op, nowMs int64) (Result, error) {
 	return r, nil
 }
 
-// Accept makes a planned result part of the state: its records are replayed at NextOffset and following, where they are the caller's to append.
-// No other record may have been replayed in between.
+// Accept applies a planned result by replaying its records from NextOffset. The caller must append
+// them at those offsets. No record may be replayed between Plan and Accept.
 func (m *Machine) Accept(r Result) {
 	for i, record := range r.Records {
 		err := m.Replay(m.offset+1, record)
-		assert.That(err == nil, "record %d of an operation, %+v, does not fit the state it was made from: %v", i, record, err)
+		assert.That(err == nil, "record %d of an operation, %+v, cannot be replayed: %v", i, record, err)
 	}
 	if r.session != nil {
 		m.touchSession(r.session)
 	}
 	if r.schedule != nil {
-		m.recurring[r.schedule.work].nextMs = r.schedule.nextMs
+		m.periodicTask[r.schedule.work].nextMs = r.schedule.nextMs
 	}
 }
 
-// ReplaySnapshot applies one record of a snapshot of the log up to endOffset, exclusive. The machine must not have replayed anything else.
+// ReplaySnapshot applies one record of a snapshot of the log up to endOffset, exclusive. The
+// machine must not have replayed anything else.
 func (m *Machine) ReplaySnapshot(endOffset int64, record logrecord.ClusterRecord) error {
 	if err := m.replay(endOffset-1, record); err != nil {
 		return fmt.Errorf("metadata record %T of the snapshot at offset %d: %w", record, endOffset, err)
@@ -130,11 +134,11 @@ func (m *Machine) ReplaySnapshot(endOffset int64, record logrecord.ClusterRecord
 	return nil
 }
 
-// SkipTo tells that the offsets up to the given one, inclusive, hold no records for the machine: control records of the quorum.
+// SkipTo advances past quorum control records, up to and including the given offset.
 func (m *Machine) SkipTo(offset int64) { m.offset = max(m.offset, offset) }
 
-// Publish freezes the state after all records replayed so far, but for those of a transaction that has not ended, and returns what changed
-// since the last call.
+// Publish freezes the replayed state, excluding any open transaction, and returns the changes since
+// the last call.
 func (m *Machine) Publish(controllerID BrokerID) *Delta {
 	visible := m.next
 	if m.transaction != nil {
@@ -150,7 +154,7 @@ func (m *Machine) Publish(controllerID BrokerID) *Delta {
 	return d
 }
 
-// seal ends the present edit: from here on everything it made is shared and gets copied before a change.
+// seal ends the current edit. Its nodes become shared and are copied on write.
 func (m *Machine) seal() {
 	m.edit = new(edit)
 	if len(m.owned) > 0 {
@@ -158,7 +162,8 @@ func (m *Machine) seal() {
 	}
 }
 
-// Replay applies one record of the metadata log. A record that does not fit the state is an error: the log is not one of this cluster, or damaged.
+// Replay applies one metadata record. It fails if the record is inconsistent with the state, which
+// means that the log is corrupt or from another cluster.
 func (m *Machine) Replay(offset int64, record logrecord.ClusterRecord) error {
 	if offset <= m.offset {
 		return fmt.Errorf("metadata record at offset %d after one at offset %d", offset, m.offset)
@@ -223,7 +228,7 @@ func (m *Machine) replay(offset int64, record logrecord.ClusterRecord) error {
 	case *logrecord.AbortTransactionRecord:
 		return m.abortTransaction()
 	case *logrecord.NoOpRecord, *logrecord.ZkMigrationStateRecord:
-		return nil // nothing of the state: the one fills idle time, the other belongs to migrations from ZooKeeper, all over since Kafka 4.0
+		return nil // neither no-ops nor ZooKeeper migration records affect the state
 	}
 	return fmt.Errorf("unknown type %d", record.Key())
 }

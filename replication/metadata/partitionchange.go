@@ -8,17 +8,17 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// election says which replicas a new leader may come from.
+// election selects the candidates for leadership.
 type election uint8
 
 const (
-	electOnline    election = iota // keep the leader while it may lead, else any of ISR or ELR
-	electPreferred                 // the first replica if it may lead
-	electUnclean                   // as electOnline, at last any live replica, even at the cost of records
+	electOnline    election = iota // keep an electable leader, else use the ISR or ELR
+	electPreferred                 // the first replica, if electable
+	electUnclean                   // like electOnline, then any live replica; may lose records
 )
 
-// A partitionChange works out the PartitionChangeRecord that takes a partition to a new state: it elects the leader that the new state needs
-// and keeps the eligible leader replicas of KIP-966.
+// A partitionChange builds the PartitionChangeRecord for a target state. It elects a leader and
+// maintains the ELR (KIP-966).
 type partitionChange struct {
 	partition Partition
 	topicID   uuid.UUID
@@ -33,12 +33,12 @@ type partitionChange struct {
 
 	isr, replicas, adding, removing []BrokerID
 	elr                             []BrokerID
-	uncleanlyShutDown               BrokerID // may not stay an eligible leader; NoBroker
+	uncleanlyShutDown               BrokerID // excluded from the ELR; NoBroker for none
 	recovering                      bool
 	directories                     map[BrokerID]uuid.UUID
 }
 
-// newPartitionChange starts from no change of partition index of t.
+// newPartitionChange returns an empty change for a partition of t.
 func (m *Machine) newPartitionChange(t *Topic, index int32, mayLead func(Partition, BrokerID) bool) *partitionChange {
 	p := t.Partitions[index]
 	b := &partitionChange{
@@ -58,7 +58,11 @@ func (m *Machine) newPartitionChange(t *Topic, index int32, mayLead func(Partiti
 	return b
 }
 
-// build returns the record, nil when nothing changes.
+// build returns the record, or nil if nothing changes:
+//  1. Complete the reassignment if its new replicas are in the ISR.
+//  2. Compute the ELR from the target ISR.
+//  3. Elect a leader. Bump the leader epoch also if a replica was removed.
+//  4. Set the fields that differ from the current state.
 func (b *partitionChange) build() *logrecord.PartitionChangeRecord {
 	r := logrecord.NewPartitionChangeRecord()
 	r.TopicID, r.PartitionID = b.topicID, b.index
@@ -66,14 +70,14 @@ func (b *partitionChange) build() *logrecord.PartitionChangeRecord {
 	b.chooseELR()
 	b.elect(r)
 	if r.Leader == logrecord.NoLeaderChange && !containsAll(b.replicas, b.partition.Replicas) {
-		r.Leader = int32(b.partition.Leader) // a replica leaves: a new leader epoch makes its fetches fail
+		r.Leader = int32(b.partition.Leader) // the epoch bump fences the removed replica's fetches
 	}
-	b.noteELR(r)
+	b.setELR(r)
 	if r.ISR == nil && (len(b.isr) > 0 || b.elrEnabled) && !slices.Equal(b.isr, b.partition.ISR) {
 		r.ISR = list(b.isr)
 	}
-	b.noteLastKnownLeader(r)
-	b.noteAssignment(r)
+	b.setLastKnownLeader(r)
+	b.setAssignment(r)
 	if b.recovering != b.partition.Recovering {
 		r.LeaderRecoveryState = recoveryState(b.recovering)
 	}
@@ -90,7 +94,7 @@ func recoveryState(unrecovered bool) int8 {
 	return recovered
 }
 
-// list is a field of a record that is present even when empty.
+// list converts ids to a record field that is non-nil even if empty.
 func list(of []BrokerID) []int32 { return append([]int32{}, ids[int32](of)...) }
 
 func noChange(r *logrecord.PartitionChangeRecord) bool {
@@ -122,13 +126,14 @@ func (b *partitionChange) completeReassignment() {
 		return
 	}
 	if len(b.adding) < len(b.removing) && !containsAll(isr, replicas) {
-		return // fewer replicas than before: all that stay have to be in sync
+		return // a lower replication factor needs every remaining replica in the ISR
 	}
 	b.isr, b.replicas, b.adding, b.removing = isr, replicas, nil, nil
 }
 
-// chooseELR: while fewer than min.insync.replicas are in sync, those that were in sync last stay eligible to lead. A replica that a reassignment has
-// removed does not, unlike in Apache Kafka 4.4: it cannot lead, and while it counts as eligible the last known leader may not lead either.
+// chooseELR keeps former ISR members eligible while the ISR is below min.insync.replicas. Unlike
+// Kafka 4.4, it drops replicas that a reassignment removed: they cannot lead, and would block the
+// election of the last known leader.
 func (b *partitionChange) chooseELR() {
 	if !b.elrEnabled {
 		return
@@ -147,7 +152,7 @@ func (b *partitionChange) validLeader(id BrokerID) bool {
 	return (slices.Contains(b.isr, id) || len(b.isr) == 0 && slices.Contains(b.elr, id)) && b.mayLead(id)
 }
 
-// choose returns the leader, NoBroker when there can be none, and whether records may be lost by it.
+// choose returns the leader, or NoBroker, and whether the election is unclean.
 func (b *partitionChange) choose() (leader BrokerID, unclean bool) {
 	if b.election == electPreferred && len(b.replicas) > 0 && b.validLeader(b.replicas[0]) {
 		return b.replicas[0], false
@@ -159,7 +164,7 @@ func (b *partitionChange) choose() (leader BrokerID, unclean bool) {
 		return b.replicas[i], false
 	}
 	if last := b.partition.LastKnownELR; b.elrEnabled && len(b.elr) == 0 && len(b.isr) == 0 && len(last) == 1 && b.mayLead(last[0]) {
-		return last[0], true // nobody else was in sync: what it has is all there is
+		return last[0], true // the last known leader is the only candidate left
 	}
 	if b.election == electUnclean {
 		if i := slices.IndexFunc(b.replicas, b.mayLead); i >= 0 {
@@ -186,8 +191,8 @@ func (b *partitionChange) elect(r *logrecord.PartitionChangeRecord) {
 	}
 }
 
-// noteELR: an unclean election voids the eligible leader replicas.
-func (b *partitionChange) noteELR(r *logrecord.PartitionChangeRecord) {
+// setELR writes the ELR to r. An unclean election clears it.
+func (b *partitionChange) setELR(r *logrecord.PartitionChangeRecord) {
 	if r.ISR != nil || !b.elrEnabled {
 		b.elr = nil
 	}
@@ -196,8 +201,8 @@ func (b *partitionChange) noteELR(r *logrecord.PartitionChangeRecord) {
 	}
 }
 
-// noteLastKnownLeader remembers who led last while there is no leader.
-func (b *partitionChange) noteLastKnownLeader(r *logrecord.PartitionChangeRecord) {
+// setLastKnownLeader records the last leader while the partition has none.
+func (b *partitionChange) setLastKnownLeader(r *logrecord.PartitionChangeRecord) {
 	if !b.elrEnabled {
 		return
 	}
@@ -208,7 +213,7 @@ func (b *partitionChange) noteLastKnownLeader(r *logrecord.PartitionChangeRecord
 	}
 }
 
-func (b *partitionChange) noteAssignment(r *logrecord.PartitionChangeRecord) {
+func (b *partitionChange) setAssignment(r *logrecord.PartitionChangeRecord) {
 	if len(b.replicas) > 0 {
 		if b.dirs {
 			directories := make([]uuid.UUID, len(b.replicas))
@@ -235,7 +240,7 @@ func (b *partitionChange) noteAssignment(r *logrecord.PartitionChangeRecord) {
 	}
 }
 
-// newPartition is the record of a partition that does not exist yet, led by the first of its replicas that is in sync.
+// newPartition returns the record of a new partition, led by its first ISR member.
 func (m *Machine) newPartition(topicID uuid.UUID, index int32, replicas []BrokerID, isr []BrokerID) *logrecord.PartitionRecord {
 	r := logrecord.NewPartitionRecord()
 	r.PartitionID, r.TopicID = index, topicID

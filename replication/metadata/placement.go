@@ -9,17 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A usableBroker may be given replicas. Fenced ones only come after all others, and never first.
+// A usableBroker is a candidate for replicas. Fenced brokers are used last, and never as the
+// preferred leader.
 type usableBroker struct {
 	id     BrokerID
 	rack   string
 	fenced bool
 }
 
-// random draws the numbers of placement from the machine's source.
+// random generates random numbers for placement.
 type random struct{ source io.Reader }
 
-// below returns a number in [0, n). A source that ends gives 0: placement then is merely less spread.
+// below returns a number in [0, n). If the source fails it returns 0, which only makes placement
+// less even.
 func (r random) below(n int) int {
 	var b [8]byte
 	if n <= 1 {
@@ -38,8 +40,8 @@ func shuffle[T any](r random, s []T) {
 	}
 }
 
-// A placer spreads partitions over racks and over the brokers of each rack, as Kafka's striped placement does: each partition starts in the
-// rack after the one before and takes one broker of each rack in turn, so that leaders and replicas end up even.
+// A placer implements Kafka's striped placement. Each partition starts in the next rack and takes
+// brokers from the racks round-robin, which balances leaders and replicas.
 type placer struct {
 	random   random
 	racks    []*rack // by name
@@ -54,7 +56,7 @@ type rack struct {
 	unfenced, fenced ring
 }
 
-// A ring hands out the brokers of one rack, starting one further for each partition.
+// A ring iterates over a rack's brokers, rotating the start for each partition.
 type ring struct {
 	brokers              []BrokerID
 	offset, index, epoch int
@@ -89,7 +91,7 @@ func newPlacer(r random, brokers []usableBroker) *placer {
 	return p
 }
 
-// check tells whether replicationFactor can be reached.
+// check fails if there are too few brokers for replicationFactor.
 func (p *placer) check(replicationFactor int) *Error {
 	switch {
 	case replicationFactor <= 0:
@@ -102,7 +104,7 @@ func (p *placer) check(replicationFactor int) *Error {
 	return nil
 }
 
-// place returns the replicas of the next partition, its leader first and unfenced. check has passed.
+// place returns the next partition's replicas, with an unfenced leader first. Call check first.
 func (p *placer) place(replicationFactor int) []BrokerID {
 	if p.epoch == p.unfenced && p.unfenced > 1 {
 		shuffle(p.random, p.racks)
@@ -126,7 +128,7 @@ func (p *placer) place(replicationFactor int) []BrokerID {
 	}
 	for at := p.offset; len(replicas) < replicationFactor; at = (at + 1) % len(p.racks) {
 		if at == first {
-			first = -1 // the leader's rack has had its turn, this once
+			first = -1 // skip the leader's rack in the first round
 			continue
 		}
 		id := p.racks[at].unfenced.next(p.epoch)

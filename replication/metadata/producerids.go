@@ -13,7 +13,8 @@ import (
 // producerIDBlock is how many producer ids a broker gets at a time.
 const producerIDBlock = 1000
 
-// AllocateProducerIDs hands a block of producer ids to a broker. The response is a *kmsg.AllocateProducerIDsResponse.
+// AllocateProducerIDs allocates a block of producer ids to a broker. The response is a
+// *kmsg.AllocateProducerIDsResponse.
 func AllocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)

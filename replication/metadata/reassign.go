@@ -9,15 +9,16 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// AlterPartitionReassignments moves partitions to other replicas, or calls a move off (KIP-455). Each partition succeeds or fails for itself. The
-// response is a *kmsg.AlterPartitionAssignmentsResponse, as kmsg calls it.
+// AlterPartitionReassignments starts or cancels reassignments (KIP-455). Each partition succeeds or
+// fails independently. The response is a *kmsg.AlterPartitionAssignmentsResponse.
 //
-// A move adds the new replicas at once; when all of them are in sync, partitionChange takes the old ones away.
+// New replicas are added immediately. partitionChange removes the old ones once all new ones are in
+// the ISR.
 func AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 		if len(req.Topics) == 0 {
-			resp.ErrorMessage = new(string) // the default of the field, which Kafka answers then, is not null
+			resp.ErrorMessage = new(string) // Kafka sends "", not null
 			return Result{Response: resp}, nil
 		}
 		resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
@@ -30,7 +31,7 @@ func AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) Op 
 				answer.Partition = in.Partitions[i].Partition
 				r, rejected := m.reassign(in.Topic, &in.Partitions[i], req.AllowReplicationFactorChange)
 				if r != nil && len(records) == maxRecordsPerOp {
-					rejected = wordless(kerr.UnknownServerError)
+					rejected = withoutMessage(kerr.UnknownServerError)
 				}
 				switch {
 				case rejected != nil:
@@ -46,7 +47,7 @@ func AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) Op 
 	}
 }
 
-// reassign returns the record of one partition's move, nil when it is where it should be.
+// reassign returns the record of one reassignment, or nil if nothing changes.
 func (m *Machine) reassign(topic string, in *kmsg.AlterPartitionAssignmentsRequestTopicPartition, allowFactorChange bool) (logrecord.ClusterRecord, *Error) {
 	t, found := m.next.topics.get(topic)
 	if !found {
@@ -78,7 +79,7 @@ func (m *Machine) beginReassignment(p *Partition, target []BrokerID, allowFactor
 	if factor := len(p.targetReplicas()); !allowFactorChange && factor != len(target) {
 		return reject(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", factor, len(target))
 	}
-	// A replica that a move under way adds does not count as one that is there: it has yet to be in sync.
+	// Exclude the replicas that an ongoing reassignment is still adding.
 	before := without(p.Replicas, p.Adding...)
 	change.removing, change.adding = sortedIDs(without(p.Replicas, target...)), sortedIDs(without(target, before...))
 	change.replicas = append(slices.Clone(target), change.removing...)
@@ -88,7 +89,7 @@ func (m *Machine) beginReassignment(p *Partition, target []BrokerID, allowFactor
 func (m *Machine) revertReassignment(t *Topic, index int32, change *partitionChange) *Error {
 	p := &t.Partitions[index]
 	if !p.reassigning() {
-		return wordless(kerr.NoReassignmentInProgress)
+		return withoutMessage(kerr.NoReassignmentInProgress)
 	}
 	change.replicas, change.isr = without(p.Replicas, p.Adding...), without(p.ISR, p.Adding...)
 	unclean := m.uncleanElection(t.Name)
@@ -108,13 +109,14 @@ func (m *Machine) revertReassignment(t *Topic, index int32, change *partitionCha
 	return nil
 }
 
-// reassigning reports whether the partition is on its way to other replicas.
+// reassigning reports whether a reassignment is in progress.
 func (p *Partition) reassigning() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
-// targetReplicas are the replicas once a move that is under way is over.
+// targetReplicas returns the replicas after any ongoing reassignment completes.
 func (p *Partition) targetReplicas() []BrokerID { return without(p.Replicas, p.Removing...) }
 
-// ListPartitionReassignments tells which partitions are on their way to other replicas. The response is a *kmsg.ListPartitionReassignmentsResponse.
+// ListPartitionReassignments lists ongoing reassignments. The response is a
+// *kmsg.ListPartitionReassignmentsResponse.
 func ListPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)

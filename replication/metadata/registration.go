@@ -10,8 +10,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// RegisterBroker registers a broker, fenced. A new incarnation of a known broker takes its predecessor's leaderships and in-sync places away
-// first. The response is a *kmsg.BrokerRegistrationResponse.
+// RegisterBroker registers a broker as fenced, after removing any previous incarnation from its
+// leaderships and ISRs. The response is a *kmsg.BrokerRegistrationResponse.
 func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 	return func(m *Machine, nowMs int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.BrokerRegistrationResponse)
@@ -19,7 +19,7 @@ func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 		if rejected != nil {
 			resp.ErrorCode, resp.BrokerEpoch = rejected.Code, -1
 			refusal := Result{Response: resp}
-			if b, unfenced := m.unfencedOther(BrokerID(req.BrokerID)); unfenced && rejected.Code == kerr.DuplicateBrokerRegistration.Code {
+			if b, unfenced := m.unfencedRemote(BrokerID(req.BrokerID)); unfenced && rejected.Code == kerr.DuplicateBrokerRegistration.Code {
 				refusal.Rivalled = &SilentBroker{b.ID, b.Epoch, m.sessions[b.ID].contactMs, b.Endpoints}
 			}
 			return refusal, nil //nolint:nilerr // the rejection is in the response
@@ -40,7 +40,7 @@ func RegisterBroker(req *kmsg.BrokerRegistrationRequest) Op {
 		resp.BrokerEpoch = record.BrokerEpoch
 		return Result{
 			Records: append(records, record), Response: resp, Splittable: true,
-			session: &contact{broker: BrokerID(req.BrokerID), epoch: BrokerEpoch(record.BrokerEpoch), nowMs: nowMs, metadataOffset: -1},
+			session: &sessionUpdate{broker: BrokerID(req.BrokerID), epoch: BrokerEpoch(record.BrokerEpoch), nowMs: nowMs, metadataOffset: -1},
 		}, nil
 	}
 }
@@ -124,8 +124,8 @@ func (m *Machine) checkDirectories(broker BrokerID, directories [][16]byte) *Err
 	return nil
 }
 
-// endIncarnation takes leaderships and in-sync places from a broker that has been restarted. If it was not shut down cleanly, what it had
-// not flushed may be gone, and with eligible leader replicas on it loses its claim to those too.
+// endIncarnation removes a restarted broker from its leaderships and ISRs. After an unclean
+// shutdown it may have lost records, so it also leaves the ELRs.
 func (m *Machine) endIncarnation(id BrokerID, clean bool) []logrecord.ClusterRecord {
 	if m.next.elrEnabled() && !clean {
 		return m.leaderChanges(leaderChange{unclean: id, remove: NoBroker, add: NoBroker}, func(p Partition) bool {
@@ -142,7 +142,8 @@ func RegisterController(record *logrecord.RegisterControllerRecord) Op {
 	}
 }
 
-// ControllerRegistration registers a controller of the quorum. The response is a *kmsg.ControllerRegistrationResponse.
+// ControllerRegistration registers a controller of the quorum. The response is a
+// *kmsg.ControllerRegistrationResponse.
 func ControllerRegistration(req *kmsg.ControllerRegistrationRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		if m.next.metadataVersion() < LevelControllerRegistration {
@@ -156,12 +157,13 @@ func ControllerRegistration(req *kmsg.ControllerRegistrationRequest) Op {
 			record.Features = append(record.Features, logrecord.FeatureRange{Name: f.Name, MinSupportedVersion: f.MinSupportedVersion, MaxSupportedVersion: f.MaxSupportedVersion})
 		}
 		resp := req.ResponseKind().(*kmsg.ControllerRegistrationResponse)
-		resp.ErrorMessage = new(string) // the default of the field: Kafka does not answer null
+		resp.ErrorMessage = new(string) // Kafka sends "", not null
 		return Result{Records: []logrecord.ClusterRecord{record}, Response: resp}, nil
 	}
 }
 
-// UnregisterController removes a controller's registration. The response is a *kmsg.UnregisterControllerResponse.
+// UnregisterController removes a controller's registration. The response is a
+// *kmsg.UnregisterControllerResponse.
 func UnregisterController(req *kmsg.UnregisterControllerRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		id := BrokerID(req.ControllerID)
@@ -175,7 +177,7 @@ func UnregisterController(req *kmsg.UnregisterControllerRequest) Op {
 			return Result{}, reject(kerr.ControllerIDNotRegistered, "Controller ID %d is not currently registered.", id)
 		}
 		resp := req.ResponseKind().(*kmsg.UnregisterControllerResponse)
-		resp.ErrorMessage = new(string) // the default of the field: Kafka does not answer null
+		resp.ErrorMessage = new(string) // Kafka sends "", not null
 		return Result{Records: []logrecord.ClusterRecord{&logrecord.UnregisterControllerRecord{ControllerID: req.ControllerID}}, Response: resp}, nil
 	}
 }
@@ -194,7 +196,7 @@ func UnregisterBroker(req *kmsg.UnregisterBrokerRequest) Op {
 		records := m.leaderChanges(leaderChange{remove: id, add: NoBroker, unclean: NoBroker}, func(p Partition) bool {
 			return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
 		})
-		resp.ErrorMessage = new(string) // the default of the field: Kafka does not answer null
+		resp.ErrorMessage = new(string) // Kafka sends "", not null
 		records = append(records, &logrecord.UnregisterBrokerRecord{BrokerID: req.BrokerID, BrokerEpoch: int64(b.Epoch)})
 		return Result{Records: records, Response: resp, Splittable: true}, nil
 	}

@@ -8,14 +8,14 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Reset takes away what clients have made: topics, and with them what groups, transactions and producers have left in internal topics; configs
-// of brokers, groups and client metrics; access control entries, credentials, quotas and tokens. Nodes, features and the count of producer
-// ids stay: an id that a client holds is not given out a second time. It is no operation of Kafka's, and has no response.
+// Reset deletes all topics, including internal ones, and all dynamic configs, ACLs, credentials,
+// quotas and tokens. It keeps nodes, features and the producer id counter, so that no id is reused.
+// It is specific to Sluice and has no response.
 func Reset() Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		var records []logrecord.ClusterRecord
 		for _, t := range m.next.topics.all() {
-			records = append(records, &logrecord.RemoveTopicRecord{TopicID: t.ID}) // takes the topic's configs along
+			records = append(records, &logrecord.RemoveTopicRecord{TopicID: t.ID}) // also deletes its configs
 		}
 		for key, configs := range m.next.configs.all() {
 			if r := key.resource(); r.Type != TopicResource {
@@ -26,7 +26,7 @@ func Reset() Op {
 	}
 }
 
-// resetConfigs takes away all configs of a resource, but for the one that a new cluster has: see ActivationRecords.
+// resetConfigs deletes a resource's configs, except the one that ActivationRecords writes.
 func (m *Machine) resetConfigs(r ConfigResource, configs map[string]string) (records []logrecord.ClusterRecord) {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		record := &logrecord.ConfigRecord{ResourceType: int8(r.Type), ResourceName: r.Name, Name: name}

@@ -2,7 +2,7 @@ package metadata
 
 import "maps"
 
-// A Savepoint is the state of a machine after one record, to go back to. It never changes.
+// A Savepoint is an immutable machine state to roll back to.
 type Savepoint struct {
 	next        state
 	transaction *transaction
@@ -11,29 +11,30 @@ type Savepoint struct {
 	touched     touched
 }
 
-// Save returns where the machine is. It has to have published the state.
+// Save returns a savepoint. The current state must have been published.
 func (m *Machine) Save() *Savepoint {
 	m.seal()
 	return &Savepoint{m.next, m.transaction, m.offset, m.published, m.touched.clone()}
 }
 
-// Restore goes back to a savepoint: records replayed since have never been there. Sessions end.
+// Restore rolls back to a savepoint and ends all sessions.
 func (m *Machine) Restore(s *Savepoint) {
 	m.next, m.transaction, m.offset, m.published, m.touched = s.next, s.transaction, s.offset, s.published, s.touched.clone()
 	m.seal()
 	clear(m.sessions)
 }
 
-// InTransaction reports whether the savepoint lies within a series of records of which readers see all or nothing.
+// InTransaction reports whether a metadata transaction is open at the savepoint.
 func (s *Savepoint) InTransaction() bool { return s.transaction != nil }
 
-// Image is what readers see at the savepoint.
+// Image returns the published image at the savepoint.
 func (s *Savepoint) Image() *Image { return s.published }
 
 // Offset is the offset of the last record before the savepoint, -1 when there was none.
 func (s *Savepoint) Offset() int64 { return s.offset }
 
-// PublishOver publishes the state of a machine that began anew, from a snapshot, as the step from another machine's image.
+// PublishOver publishes a machine that was loaded from a snapshot, as a delta from another
+// machine's image.
 func (m *Machine) PublishOver(prev *Image, controllerID BrokerID) *Delta {
 	next := m.Publish(controllerID).Next
 	return DeltaBetween(prev, next)

@@ -33,7 +33,8 @@ func (i *Image) AccessControlEntries() iter.Seq[*logrecord.AccessControlEntryRec
 	return valuesOf(&i.security.acls)
 }
 
-// ScramCredentials yields all SCRAM credentials by user and mechanism, ascending. They must not be modified.
+// ScramCredentials yields all SCRAM credentials by user and mechanism, ascending. They must not be
+// modified.
 func (i *Image) ScramCredentials() iter.Seq[*logrecord.UserScramCredentialRecord] {
 	return valuesOf(&i.security.scram)
 }
@@ -46,7 +47,7 @@ func (i *Image) DelegationTokens() iter.Seq[*logrecord.DelegationTokenRecord] {
 	return valuesOf(&i.security.tokens)
 }
 
-// uuidKey orders ids as trees need it.
+// uuidKey converts an id to a tree key.
 type uuidKey string
 
 func keyOf(id uuid.UUID) uuidKey { return uuidKey(id[:]) }

@@ -6,31 +6,31 @@ import (
 	"slices"
 )
 
-// A session is what the active controller knows of a broker beyond the log. It is lost with the controller: the next one gives every
-// unfenced broker a new session.
+// A session is the active controller's in-memory state for a broker. After a failover, every
+// unfenced broker gets a new one.
 type session struct {
 	epoch          BrokerEpoch
 	contactMs      int64
-	metadataOffset int64 // as the broker's last heartbeat says; -1 unknown
-	shutdownOffset int64 // end of the records of its controlled shutdown, -1 when it is not in one
+	metadataOffset int64 // from the last heartbeat; -1 if unknown
+	shutdownOffset int64 // end offset of its controlled shutdown records, or -1
 }
 
-// A contact is the news that a heartbeat or a registration brings.
-type contact struct {
+// A sessionUpdate is the effect of a heartbeat or registration on a session.
+type sessionUpdate struct {
 	broker         BrokerID
 	epoch          BrokerEpoch
 	nowMs          int64
 	metadataOffset int64
 	shuttingDown   bool
-	ended          bool // the session is over: the broker is fenced or gone
+	ended          bool // the broker is fenced or has shut down
 }
 
-// Activate begins the machine's time as the active controller: brokers that are not fenced get a session each to be heard from in. The
-// node's own broker gets none: this process holds its directories, so an incarnation that was registered before is gone for certain.
+// Activate starts a session for each unfenced broker when this controller becomes active. The local
+// broker gets none: this process has locked its directories, so any earlier incarnation has exited.
 func (m *Machine) Activate(nowMs int64) {
 	clear(m.sessions)
-	for i := range m.recurring {
-		m.recurring[i].nextMs = nowMs + m.recurring[i].intervalMs
+	for i := range m.periodicTask {
+		m.periodicTask[i].nextMs = nowMs + m.periodicTask[i].intervalMs
 	}
 	for id, b := range m.next.brokers.all() {
 		if !b.Fenced && id != m.settings.NodeID {
@@ -39,7 +39,7 @@ func (m *Machine) Activate(nowMs int64) {
 	}
 }
 
-func (m *Machine) touchSession(c *contact) {
+func (m *Machine) touchSession(c *sessionUpdate) {
 	if c.ended {
 		delete(m.sessions, c.broker)
 		return
@@ -62,7 +62,7 @@ func (m *Machine) shuttingDown(id BrokerID) bool {
 	return s != nil && s.shutdownOffset >= 0
 }
 
-// validSession reports whether the broker of that epoch has been heard from lately.
+// validSession reports whether the broker has an unexpired session in that epoch.
 func (m *Machine) validSession(id BrokerID, epoch BrokerEpoch, nowMs int64) bool {
 	s := m.sessions[id]
 	return s != nil && s.epoch == epoch && !m.expired(s, nowMs)
@@ -72,7 +72,7 @@ func (m *Machine) expired(s *session, nowMs int64) bool {
 	return s.contactMs+m.settings.SessionTimeoutMs < nowMs
 }
 
-// lowestActiveOffset is how far the slowest active broker has read the metadata log.
+// lowestActiveOffset returns the lowest metadata offset among the active brokers.
 func (m *Machine) lowestActiveOffset() int64 {
 	lowest := int64(math.MaxInt64)
 	for id := range m.next.brokers.all() {
@@ -83,7 +83,7 @@ func (m *Machine) lowestActiveOffset() int64 {
 	return lowest
 }
 
-// A SilentBroker is one that counts as alive, of which nothing has been heard since its last contact.
+// A SilentBroker is an unfenced broker that may have exited since its last heartbeat.
 type SilentBroker struct {
 	ID            BrokerID
 	Epoch         BrokerEpoch
@@ -91,11 +91,11 @@ type SilentBroker struct {
 	Endpoints     map[string]Endpoint // by listener name
 }
 
-// Silent returns the brokers that are not fenced and have not been heard of for that time or longer, ordered by id.
+// Silent returns, by id, the unfenced brokers with no heartbeat for at least the given time.
 func (m *Machine) Silent(forMs, nowMs int64) []SilentBroker {
 	var silent []SilentBroker
 	for id, s := range m.sessions {
-		if b, found := m.unfencedOther(id); found && s.epoch == b.Epoch && s.contactMs+forMs <= nowMs {
+		if b, found := m.unfencedRemote(id); found && s.epoch == b.Epoch && s.contactMs+forMs <= nowMs {
 			silent = append(silent, SilentBroker{id, b.Epoch, s.contactMs, b.Endpoints})
 		}
 	}
@@ -103,42 +103,42 @@ func (m *Machine) Silent(forMs, nowMs int64) []SilentBroker {
 	return silent
 }
 
-// NextSilentMs is when Silent has something to return at the earliest, math.MaxInt64 for never.
+// NextSilentMs returns the earliest time at which Silent can return a broker, or math.MaxInt64.
 func (m *Machine) NextSilentMs(forMs int64) int64 {
 	next := int64(math.MaxInt64)
 	for id, s := range m.sessions {
-		if _, found := m.unfencedOther(id); found {
+		if _, found := m.unfencedRemote(id); found {
 			next = min(next, s.contactMs+forMs)
 		}
 	}
 	return next
 }
 
-func (m *Machine) unfencedOther(id BrokerID) (*Broker, bool) {
+// unfencedRemote looks up an unfenced remote broker. The local broker shares this process, so its
+// session could expire only after a process pause or a clock jump.
+func (m *Machine) unfencedRemote(id BrokerID) (*Broker, bool) {
 	b, found := m.next.brokers.get(id)
 	return b, found && !b.Fenced && id != m.settings.NodeID
 }
 
-// FenceGone fences a silent broker that turned out to be gone, unless it has been heard of since. It has no response.
+// FenceGone fences a broker whose probe failed, unless it has sent a heartbeat since. It has no
+// response.
 func FenceGone(gone SilentBroker) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		s := m.sessions[gone.ID]
-		b, found := m.unfencedOther(gone.ID)
+		b, found := m.unfencedRemote(gone.ID)
 		if !found || s == nil || b.Epoch != gone.Epoch || s.epoch != gone.Epoch || s.contactMs != gone.LastContactMs {
 			return Result{}, nil
 		}
-		return Result{Records: m.fenceBroker(b), Splittable: true, session: &contact{broker: gone.ID, ended: true}}, nil
+		return Result{Records: m.fenceBroker(b), Splittable: true, session: &sessionUpdate{broker: gone.ID, ended: true}}, nil
 	}
 }
 
-// NextDueMs and Due leave the node's own broker out: it lives and dies with this process, and to fence it because the
-// process was suspended, or its clock was set, would help nobody.
-
-// NextDueMs is when Due has something to do at the earliest, math.MaxInt64 for never.
+// NextDueMs returns the earliest time at which Due has work, or math.MaxInt64.
 func (m *Machine) NextDueMs() int64 {
-	next := m.nextWorkMs()
+	next := m.nextTaskMs()
 	for id, s := range m.sessions {
-		if _, found := m.unfencedOther(id); found {
+		if _, found := m.unfencedRemote(id); found {
 			next = min(next, s.contactMs+m.settings.SessionTimeoutMs+1)
 		}
 	}

@@ -8,9 +8,10 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// SnapshotRecords calls each with records that build the image from nothing, in the order of Kafka's snapshots: features, with
-// metadata.version first, brokers and controllers, topics with their partitions, configs, quotas, producer ids, access control entries,
-// SCRAM credentials, delegation tokens. They may share memory with the image.
+// SnapshotRecords calls each with the records that rebuild the image, in Kafka's snapshot order:
+// features (metadata.version first), brokers, controllers, topics and partitions, configs, quotas,
+// producer ids, ACLs, SCRAM credentials and delegation tokens. They may share memory with the
+// image.
 func (i *Image) SnapshotRecords(each func(logrecord.ClusterRecord)) {
 	i.featureRecords(each)
 	i.nodeRecords(each)

@@ -5,13 +5,14 @@ import (
 	"unicode/utf16"
 )
 
-// maxTopicName is the longest topic name, in UTF-16 units as Kafka counts; with a partition number it has to fit a file name.
+// maxTopicName is the longest topic name, in UTF-16 units as Kafka counts; with a partition number
+// it has to fit a file name.
 const maxTopicName = 249
 
-// ClusterMetadataTopic names the log of the cluster's metadata. It is no topic that clients can create.
+// ClusterMetadataTopic is the name of the metadata log. Clients cannot create it.
 const ClusterMetadataTopic = "__cluster_metadata"
 
-// ValidateTopicName returns what is wrong with a topic name, in Kafka's words, or nil.
+// ValidateTopicName returns Kafka's error for an invalid topic name, or nil.
 func ValidateTopicName(name string) *Error {
 	var reason string
 	switch {
@@ -35,8 +36,8 @@ func notInTopicName(c rune) bool {
 	return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' || c == '-')
 }
 
-// collisionKey is what the names of topics that collide have in common: metric names cannot tell dots from underscores. Names without either
-// collide with nothing.
+// collisionKey normalizes dots and underscores, which metric names do not distinguish. Names with
+// neither cannot collide.
 func collisionKey(name string) (key string, can bool) {
 	if !strings.ContainsAny(name, "._") {
 		return "", false

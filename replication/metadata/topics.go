@@ -9,7 +9,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// ids converts between the ids of the log and the machine's.
+// ids converts between record ids and BrokerIDs.
 func ids[To, From ~int32](from []From) []To {
 	if len(from) == 0 {
 		return nil
@@ -23,7 +23,7 @@ func ids[To, From ~int32](from []From) []To {
 
 func (m *Machine) replayTopic(r *logrecord.TopicRecord) error {
 	if t, found := m.next.topics.get(r.Name); found {
-		return fmt.Errorf("topic %q exists already with id %s", r.Name, t.ID)
+		return fmt.Errorf("topic %q already exists with id %s", r.Name, t.ID)
 	}
 	if t, found := m.next.topicIDs.get(keyOf(r.TopicID)); found {
 		return fmt.Errorf("topic id %s is taken by %q", r.TopicID, t.Name)
@@ -35,7 +35,7 @@ func (m *Machine) replayTopic(r *logrecord.TopicRecord) error {
 	return nil
 }
 
-// putTopic stores a topic that belongs to the present edit.
+// putTopic stores a topic owned by the current edit.
 func (m *Machine) putTopic(t *Topic) {
 	m.owned[t] = struct{}{}
 	m.next.topics.put(m.edit, t.Name, t)
@@ -43,8 +43,9 @@ func (m *Machine) putTopic(t *Topic) {
 	m.touched.topic(t.ID)
 }
 
-// ownTopic returns the topic in a form that the present edit may change. Partitions' slices are replaced, never written to.
-func (m *Machine) ownTopic(id uuid.UUID) (*Topic, error) {
+// mutableTopic returns a topic that the current edit may modify. Its partitions' slices are shared:
+// replace them instead of writing to them.
+func (m *Machine) mutableTopic(id uuid.UUID) (*Topic, error) {
 	t, found := m.next.topicIDs.get(keyOf(id))
 	if !found {
 		return nil, fmt.Errorf("no topic has id %s", id)
@@ -76,7 +77,7 @@ func (m *Machine) replayRemoveTopic(r *logrecord.RemoveTopicRecord) error {
 }
 
 func (m *Machine) replayPartition(r *logrecord.PartitionRecord) error {
-	t, err := m.ownTopic(r.TopicID)
+	t, err := m.mutableTopic(r.TopicID)
 	if err != nil {
 		return err
 	}
@@ -88,14 +89,14 @@ func (m *Machine) replayPartition(r *logrecord.PartitionRecord) error {
 		PartitionEpoch: PartitionEpoch(r.PartitionEpoch), Recovering: r.LeaderRecoveryState == recovering,
 	}
 	if slices.Equal(p.ISR, p.Replicas) {
-		p.ISR = p.Replicas // the usual case: one array for both, neither is ever written to
+		p.ISR = p.Replicas // common case: share the immutable array
 	}
 	if p.Directories, err = directoriesFor(p.Replicas, r.Directories); err != nil {
 		return err
 	}
 	switch n := int32(len(t.Partitions)); {
 	case r.PartitionID < 0 || r.PartitionID > n:
-		return fmt.Errorf("partition %d of topic %q follows on %d partitions", r.PartitionID, t.Name, n)
+		return fmt.Errorf("partition %d of topic %q is out of sequence: the topic has %d partitions", r.PartitionID, t.Name, n)
 	case r.PartitionID == n:
 		t.Partitions = append(t.Partitions, p)
 	default:
@@ -117,7 +118,7 @@ func directoriesFor(replicas []BrokerID, directories []uuid.UUID) ([]uuid.UUID, 
 }
 
 func (m *Machine) replayPartitionChange(r *logrecord.PartitionChangeRecord) error {
-	t, err := m.ownTopic(r.TopicID)
+	t, err := m.mutableTopic(r.TopicID)
 	if err != nil {
 		return err
 	}
@@ -169,7 +170,7 @@ func (m *Machine) replayClearELR(r *logrecord.ClearELRRecord) error {
 	if r.TopicName != "" {
 		t, found := m.next.topics.get(r.TopicName)
 		if !found {
-			return fmt.Errorf("no topic is called %q", r.TopicName)
+			return fmt.Errorf("unknown topic %q", r.TopicName)
 		}
 		return m.clearELR(t)
 	}
@@ -193,7 +194,7 @@ func (m *Machine) clearELR(t *Topic) error {
 	if !slices.ContainsFunc(t.Partitions, Partition.hasELR) {
 		return nil
 	}
-	own, err := m.ownTopic(t.ID)
+	own, err := m.mutableTopic(t.ID)
 	if err != nil {
 		return err
 	}

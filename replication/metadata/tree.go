@@ -6,12 +6,11 @@ import (
 	"slices"
 )
 
-// A tree is an ordered map that is immutable once published: a B-tree whose changed nodes are copied and whose other nodes are shared with
-// all earlier versions, so creating one topic among ten thousand copies a handful of nodes. Iteration is in key order, so no map order can
-// reach a record or a response.
+// A tree is a persistent ordered map: a copy-on-write B-tree that shares unchanged nodes with
+// earlier versions. Iteration is in key order, which keeps records and responses deterministic.
 //
-// A tree value is changed only through an edit. Nodes carry the edit that made them; an edit changes its own nodes in place and copies
-// those of others, so that loading n entries in one edit is not n times a path.
+// Each node belongs to the edit that created it. An edit modifies its own nodes in place and copies
+// the others, so a bulk load does not copy a path per entry.
 type tree[K cmp.Ordered, V any] struct {
 	root *node[K, V]
 	size int
@@ -20,7 +19,7 @@ type tree[K cmp.Ordered, V any] struct {
 // An edit identifies one series of changes between two published images.
 type edit struct{ _ byte }
 
-// nodeMax is the most entries in a node; a node that would hold more is split. Small enough that a copied path costs about a kilobyte.
+// nodeMax is the maximum number of entries per node. It keeps a copied path near one kilobyte.
 const nodeMax = 32
 
 type node[K cmp.Ordered, V any] struct {
@@ -32,7 +31,8 @@ type node[K cmp.Ordered, V any] struct {
 
 func (t *tree[K, V]) len() int { return t.size }
 
-// search returns where key is or belongs. Keys are never NaN, which is what makes the library's search slower.
+// search returns the index or insertion point of key. It omits the standard library's NaN handling
+// for speed.
 func (n *node[K, V]) search(key K) (at int, found bool) {
 	low, high := 0, len(n.keys)
 	for low < high {
@@ -169,7 +169,8 @@ func (n *node[K, V]) put(e *edit, key K, value V) (result *node[K, V], added boo
 	return n, added
 }
 
-// split divides child i in two around its middle entry, which moves up into n. n and the child belong to e.
+// split divides child i in two around its middle entry, which moves up into n. n and the child
+// belong to e.
 func (n *node[K, V]) split(e *edit, i int) {
 	left := n.children[i]
 	middle := len(left.keys) / 2
@@ -197,7 +198,7 @@ func (n *node[K, V]) remove(e *edit, key K) *node[K, V] {
 		n.values = slices.Delete(n.values, i, i+1)
 		return n
 	case found:
-		// The entry's place is taken by its predecessor, the last entry of the child before it.
+		// Replace the entry with its predecessor, the last entry of the left subtree.
 		last := n.children[i]
 		for last.children != nil {
 			last = last.children[len(last.keys)]
@@ -212,7 +213,8 @@ func (n *node[K, V]) remove(e *edit, key K) *node[K, V] {
 	return n
 }
 
-// refill brings child i back to at least a quarter of nodeMax entries by borrowing from or merging with a neighbour.
+// refill brings child i back to at least a quarter of nodeMax entries by borrowing from or merging
+// with a neighbour.
 func (n *node[K, V]) refill(e *edit, i int) {
 	const least = nodeMax / 4
 	if len(n.children[i].keys) >= least {
@@ -222,7 +224,7 @@ func (n *node[K, V]) refill(e *edit, i int) {
 		i--
 	}
 	left, right := n.children[i].own(e), n.children[i+1].own(e)
-	// Join both around the entry between them, then split again if that is too much for one node.
+	// Merge the siblings and their separator, then split the result if it overflows.
 	left.keys = append(append(left.keys, n.keys[i]), right.keys...)
 	left.values = append(append(left.values, n.values[i]), right.values...)
 	left.children = append(left.children, right.children...)

@@ -10,14 +10,15 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Upgrade types of UpdateFeatures: in which direction a level may go.
+// The upgrade types of UpdateFeatures.
 const (
 	upgradeOnly     int8 = 1
 	safeDowngrade   int8 = 2
 	unsafeDowngrade int8 = 3
 )
 
-// UpdateFeatures finalizes other levels of features, all of them or none (KIP-584, KIP-778). The response is a *kmsg.UpdateFeaturesResponse.
+// UpdateFeatures changes finalized feature levels atomically (KIP-584, KIP-778). The response is a
+// *kmsg.UpdateFeaturesResponse.
 func UpdateFeatures(req *kmsg.UpdateFeaturesRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.UpdateFeaturesResponse)
@@ -26,14 +27,14 @@ func UpdateFeatures(req *kmsg.UpdateFeaturesRequest) Op {
 			proposed[name] = level
 		}
 		var updates []kmsg.UpdateFeaturesRequestFeatureUpdate
-		named := map[string]int{} // where in updates
+		named := map[string]int{} // index in updates
 		for _, u := range req.FeatureUpdates {
 			if req.Version == 0 {
-				u.UpgradeType = upgradeOnly // what the field of later versions stands at; of the older field nobody takes notice
+				u.UpgradeType = upgradeOnly // the default of later versions; AllowDowngrade is ignored
 			}
 			proposed[u.Feature] = u.MaxVersionLevel
 			if at, twice := named[u.Feature]; twice {
-				updates[at] = u // of a feature that is named twice the last counts
+				updates[at] = u // the last update of a feature wins
 				continue
 			}
 			named[u.Feature] = len(updates)
@@ -74,10 +75,11 @@ func UpdateFeatures(req *kmsg.UpdateFeaturesRequest) Op {
 	}
 }
 
-// KRaft is the feature kraft.version. It is finalized by control records of the quorum's log, which the machine does not see (KIP-853).
+// KRaft gives access to kraft.version, which quorum control records finalize outside the machine
+// (KIP-853).
 type KRaft interface {
 	KRaftVersion() int16
-	// CheckKRaftVersion says why the quorum cannot be raised to a level.
+	// CheckKRaftVersion returns an error if the quorum cannot upgrade to level.
 	CheckKRaftVersion(level int16) error
 }
 
@@ -88,7 +90,7 @@ func (m *Machine) kraftVersion() int16 {
 	return m.settings.KRaft.KRaftVersion()
 }
 
-// updateFeature returns the record of one update, or why it cannot be.
+// updateFeature returns the record of one update, or the reason to reject it.
 func (m *Machine) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, proposed map[string]int16) (record logrecord.ClusterRecord, reason string) {
 	invalid := func(format string, args ...any) (logrecord.ClusterRecord, string) {
 		return nil, fmt.Sprintf("Invalid update version %d for feature %s. ", u.MaxVersionLevel, u.Feature) + fmt.Sprintf(format, args...)
@@ -103,7 +105,7 @@ func (m *Machine) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, prop
 	if level < 0 {
 		return invalid("A feature version cannot be less than 0.")
 	}
-	if missing := m.whoDoesNotSupport(u.Feature, level); missing != "" {
+	if missing := m.reasonNotSupported(u.Feature, level); missing != "" {
 		return invalid("%s", missing)
 	}
 	switch {
@@ -126,7 +128,7 @@ func (m *Machine) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, prop
 				return nil, fmt.Sprintf("Invalid upgrade of %s to %d because %s", u.Feature, level, err)
 			}
 		}
-		return &logrecord.NoOpRecord{}, "" // as in Kafka, so that the answer waits for the quorum
+		return &logrecord.NoOpRecord{}, "" // as in Kafka, so that the response waits for a commit
 	case FeatureMetadataVersion:
 		if level < now && metadataChanged(level, now) {
 			why := "Refusing to perform the requested downgrade because it might delete metadata information."
@@ -147,7 +149,7 @@ func (m *Machine) updateFeature(u *kmsg.UpdateFeaturesRequestFeatureUpdate, prop
 	return &logrecord.FeatureLevelRecord{Name: u.Feature, FeatureLevel: level}, ""
 }
 
-// metadataChanged reports whether the metadata log says something else at the level high than at the level low.
+// metadataChanged reports whether record formats changed between the levels low and high.
 func metadataChanged(low, high int16) bool {
 	for level := high; level > low; level-- {
 		if levelsWithChanges[level] {
@@ -160,8 +162,9 @@ func metadataChanged(low, high int16) bool {
 // levelsWithChanges are the levels of metadata.version that brought new records or fields.
 var levelsWithChanges = map[int16]bool{8: true, 11: true, 13: true, 14: true, 15: true, 17: true, 23: true, 30: true, 32: true, 33: true}
 
-// whoDoesNotSupport names the first node that does not support a level, and is empty when all do: this one, the brokers and the controllers.
-func (m *Machine) whoDoesNotSupport(feature string, level int16) string {
+// reasonNotSupported names the first node that does not support a level, or returns "". It checks
+// this node, the brokers and the controllers.
+func (m *Machine) reasonNotSupported(feature string, level int16) string {
 	unsupported := func(who string, r FeatureRange) string {
 		switch {
 		case level >= r.Min && level <= r.Max:
@@ -204,7 +207,8 @@ func (m *Machine) whoDoesNotSupport(feature string, level int16) string {
 	return ""
 }
 
-// elrSafetyRecords fix min.insync.replicas for the whole cluster: which replicas are eligible leaders must not depend on the broker that leads.
+// elrSafetyRecords makes min.insync.replicas cluster-wide, so that the ELR does not depend on which
+// broker leads.
 func (m *Machine) elrSafetyRecords() []logrecord.ClusterRecord {
 	var records []logrecord.ClusterRecord
 	if _, set := m.next.configsOf(ConfigResource{Type: BrokerResource})[configMinInSyncReplicas]; !set {
