@@ -8,6 +8,7 @@ import (
 	"sluice/cmd/sluice/cli/doctor"
 	"sluice/cmd/sluice/cli/record"
 	"sluice/cmd/sluice/cli/wait"
+	"sluice/cmd/sluice/internal/migrate"
 	"sluice/cmd/sluice/internal/queuecmd"
 	"sluice/cmd/sluice/internal/quotacmd"
 )
@@ -30,6 +31,7 @@ func newClientCommands() []*cobra.Command {
 		quotacmd.NewCommand(),
 		admin.NewUserCommand(),
 		admin.NewClusterCommand(),
+		migrate.NewCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(),
 		wait.NewCommand(),

@@ -11,6 +11,7 @@ var edges = map[string][]string{
 	"internal/properties": {"internal/textfile"},
 	"internal/clock":      {},
 	"internal/scram":      {},
+	"internal/javaclass":  {},
 	"internal/rate":       {},
 	"internal/memory":     {},
 	"internal/acl":        {},
@@ -81,7 +82,7 @@ var edges = map[string][]string{
 	// L5: the composition root and the node services that it wires
 	"broker":                           {"..."},
 	"broker/internal/advertise":        {"broker/internal/backend", "broker/config"},
-	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord", "broker/internal/audit", "broker/internal/authn/bearer", "broker/internal/authn/certname", "internal/acl", "internal/oauth"},
+	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord", "broker/internal/audit", "broker/internal/authn/bearer", "broker/internal/authn/certname", "internal/acl", "internal/oauth", "internal/javaclass"},
 	"internal/oauth/oauthtest":         {},
 	"internal/oauth":                   {"internal/textfile"},
 	"broker/internal/authn/certname":   {},
@@ -130,6 +131,7 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/kafkatool": {"cmd/sluice/internal/aclcmd", "internal/acl", "broker/config", "broker/ssl", "cmd/sluice/cli/connect", "cmd/sluice/cli/output", "cmd/sluice/internal/imageenv", "cmd/sluice/internal/quotacmd", "internal/properties", "internal/textfile", "protocol/uuid", "internal/oauth", "internal/scram"},
 	"cmd/sluice/internal/aclcmd":    {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/acl"},
 	"cmd/sluice/internal/quotacmd":  {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},
+	"cmd/sluice/internal/migrate":   {"broker", "broker/config", "cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/javaclass", "internal/scram", "replication/metadata"},
 	// The commands that talk to any cluster know of this broker only how it reads properties files.
 	"cmd/sluice/cli/exit":            {},
 	"cmd/sluice/cli/output":          {"cmd/sluice/cli/exit"},
@@ -174,6 +176,7 @@ var modules = map[string][]string{
 	"broker/api":                       {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker":                           {"github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker/internal/authn":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "github.com/twmb/franz-go/pkg/sasl", "go.uber.org/zap"},
+	"broker/internal/feature":          {"github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/oauth/oauthtest":         {"github.com/go-jose/go-jose/v4"},
 	"internal/oauth":                   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/sasl", "golang.org/x/oauth2"},
 	"broker/internal/authn/bearer":     {"github.com/go-jose/go-jose/v4", "go.uber.org/zap"},
@@ -219,6 +222,7 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/kafkatool":    {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
 	"cmd/sluice/internal/aclcmd":       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/quotacmd":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/migrate":      {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 }
 
 // pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.

@@ -6,39 +6,22 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/javaclass"
 	"sluice/internal/scram"
 	"sluice/internal/textfile"
 )
 
 const (
-	securityPackage = "org.apache.kafka.common.security."
-	plainModule     = securityPackage + "plain.PlainLoginModule"
-	scramModule     = securityPackage + "scram.ScramLoginModule"
-	bearerPackage   = securityPackage + "oauthbearer."
-	bearerModule    = bearerPackage + "OAuthBearerLoginModule"
-
-	unsecuredValidator = bearerPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+	plainModule        = javaclass.PlainModule
+	scramModule        = javaclass.ScramModule
+	bearerModule       = javaclass.BearerModule
+	unsecuredValidator = javaclass.UnsecuredValidator
 
 	maxJAASFileBytes = 4 << 20
 )
 
-// stockClasses are the Java classes whose behavior Sluice implements. Any other class could reject
-// a client that this package would accept.
-var stockClasses = []string{
-	plainModule, scramModule, bearerModule, unsecuredValidator,
-	bearerPackage + "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
-	bearerPackage + "OAuthBearerValidatorCallbackHandler", bearerPackage + "secured.OAuthBearerValidatorCallbackHandler",
-	bearerPackage + "OAuthBearerLoginCallbackHandler", bearerPackage + "secured.OAuthBearerLoginCallbackHandler",
-	bearerPackage + "DefaultJwtValidator", bearerPackage + "BrokerJwtValidator",
-	bearerPackage + "DefaultJwtRetriever", bearerPackage + "ClientCredentialsJwtRetriever", bearerPackage + "FileJwtRetriever",
-	securityPackage + "ssl.DefaultSslEngineFactory", securityPackage + "ssl.CommonNameLoggingSslEngineFactory",
-	securityPackage + "authenticator.DefaultKafkaPrincipalBuilder",
-	securityPackage + "plain.internals.PlainServerCallbackHandler",
-	"com.sun.security.auth.module.Krb5LoginModule",
-}
-
 func checkClass(key, class string) error {
-	if class != "" && !slices.Contains(stockClasses, class) {
+	if class != "" && !javaclass.BuiltIn(class) {
 		return fmt.Errorf("%s=%s: Sluice cannot run Java classes", key, class)
 	}
 	return nil
@@ -65,7 +48,7 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
 	for _, m := range modules {
-		if !slices.Contains(stockClasses, m.class) {
+		if !javaclass.BuiltIn(m.class) {
 			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.class)
 		}
 	}

@@ -54,13 +54,13 @@ func TestOAuth_FailsClosed(t *testing.T) {
 	p := oauthtest.Start(t, time.Hour)
 	const prefix = "listener.name.s.oauthbearer.sasl.oauthbearer."
 	for setting, want := range map[string]string{
-		"expected.audience=":                                          "needs sasl.oauthbearer.expected.audience",
-		"expected.issuer=":                                            "needs sasl.oauthbearer.expected.issuer",
-		"jwks.endpoint.url=":                                          "needs " + jwksKey,
-		"jwks.endpoint.url=keys.json":                                 "want https://",
-		"jwks.endpoint.url=file:absent.json":                          "absent.json",
-		"jwks.endpoint.url=" + p.TokenURL:                             "status 401",
-		"jwt.validator.class=" + bearerPackage + "ClientJwtValidator": "cannot run Java",
+		"expected.audience=":                 "needs sasl.oauthbearer.expected.audience",
+		"expected.issuer=":                   "needs sasl.oauthbearer.expected.issuer",
+		"jwks.endpoint.url=":                 "needs " + jwksKey,
+		"jwks.endpoint.url=keys.json":        "want https://",
+		"jwks.endpoint.url=file:absent.json": "absent.json",
+		"jwks.endpoint.url=" + p.TokenURL:    "status 401",
+		"jwt.validator.class=org.apache.kafka.common.security.oauthbearer.ClientJwtValidator": "cannot run Java",
 	} {
 		_, err := New(t.Context(), oauthOptions(t, p, unsecuredJAAS, prefix+"jwks.endpoint.retry.backoff.max.ms=1", prefix+setting))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -1,0 +1,74 @@
+package migrate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/broker"
+	"sluice/broker/config"
+	"sluice/replication/metadata"
+)
+
+func check(inv inventory) (*report, error) {
+	defaults, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
+	if err != nil {
+		return nil, err
+	}
+	r := &report{Findings: []finding{}, seen: map[[2]string]bool{}}
+	r.checkFeatures(inv.features)
+	r.checkQuorum(inv)
+	for _, n := range inv.nodes {
+		r.checkNode(n)
+	}
+	for _, t := range inv.topics {
+		r.checkTopic(t, defaults)
+	}
+	return r, nil
+}
+
+func (r *report) checkFeatures(levels map[string]int16) {
+	if levels[metadata.FeatureMetadataVersion] == 0 {
+		r.add(blocker, "cluster", metadata.FeatureMetadataVersion, "the cluster does not use KRaft: migrate it from ZooKeeper with Kafka 3.9 first")
+	}
+	for name, level := range levels {
+		if err := metadata.CheckFeatureLevel(broker.Features(), name, level); err != nil {
+			r.add(blocker, "cluster", name, err.Error())
+		}
+	}
+}
+
+func (r *report) checkQuorum(inv inventory) {
+	if n := len(inv.voters); n == 1 || n == 2 {
+		r.add(warning, "cluster", "quorum", "with fewer than three voters, there is no active controller while one restarts")
+	}
+	for _, voter := range inv.voters {
+		id := fmt.Sprint(voter)
+		if !slices.ContainsFunc(inv.nodes, func(n node) bool { return n.id == id }) {
+			r.add(warning, "controller "+id, "configs", "not checked: pass the node's properties file with --config")
+		}
+	}
+}
+
+func (r *report) checkTopic(t topic, defaults *config.Broker) {
+	name := "topic " + t.Topic
+	for key, value := range t.overrides {
+		if key == "remote.storage.enable" && isTrue(value) {
+			r.add(blocker, name, key, "Sluice cannot read tiered segments: copy the records to a local topic, or disable tiering and lose the remote ones")
+		} else if err := defaults.Validator().ValidateTopicConfigs(map[string]string{key: value}); err != nil {
+			r.add(warning, name, key, "change or delete this override: "+err.Error())
+		} else if reason := config.IgnoredTopicConfig(key); reason != "" {
+			r.add(ignored, name, key, "has no effect: "+reason)
+		}
+	}
+	for _, p := range t.Partitions {
+		if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
+			r.add(blocker, name, "ISR", "partitions are offline or under-replicated: restore every replica before stopping a node")
+		}
+		if len(p.Replicas) <= max(t.minISR, 1) {
+			r.add(warning, name, "replication factor", "not above min.insync.replicas, so writes fail while a replica restarts: add replicas with `sluice cluster reassign start --replicas`")
+		}
+	}
+}
+
+func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }

@@ -1,0 +1,33 @@
+// Package javaclass lists the Java security classes that a Kafka configuration may name. The list
+// is immutable.
+package javaclass
+
+import "slices"
+
+// Kafka's login modules, and its validator of unsigned tokens.
+const (
+	securityPackage = "org.apache.kafka.common.security."
+	PlainModule     = securityPackage + "plain.PlainLoginModule"
+	ScramModule     = securityPackage + "scram.ScramLoginModule"
+	bearerPackage   = securityPackage + "oauthbearer."
+	BearerModule    = bearerPackage + "OAuthBearerLoginModule"
+
+	UnsecuredValidator = bearerPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
+)
+
+var stockClasses = []string{
+	PlainModule, ScramModule, BearerModule, UnsecuredValidator,
+	bearerPackage + "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+	bearerPackage + "OAuthBearerValidatorCallbackHandler", bearerPackage + "secured.OAuthBearerValidatorCallbackHandler",
+	bearerPackage + "OAuthBearerLoginCallbackHandler", bearerPackage + "secured.OAuthBearerLoginCallbackHandler",
+	bearerPackage + "DefaultJwtValidator", bearerPackage + "BrokerJwtValidator",
+	bearerPackage + "DefaultJwtRetriever", bearerPackage + "ClientCredentialsJwtRetriever", bearerPackage + "FileJwtRetriever",
+	securityPackage + "ssl.DefaultSslEngineFactory", securityPackage + "ssl.CommonNameLoggingSslEngineFactory",
+	securityPackage + "authenticator.DefaultKafkaPrincipalBuilder",
+	securityPackage + "plain.internals.PlainServerCallbackHandler",
+	"com.sun.security.auth.module.Krb5LoginModule",
+}
+
+// BuiltIn reports whether class is one of Kafka's own. Any other class could reject a client that
+// Sluice would accept.
+func BuiltIn(class string) bool { return slices.Contains(stockClasses, class) }
