@@ -78,6 +78,14 @@ bin/golangci-lint: tools/golangci-lint/go.mod tools/golangci-lint/go.sum
 lint: bin/golangci-lint ## run golangci-lint on the main module
 	bin/golangci-lint run ./...
 
+bin/govulncheck: tools/govulncheck/go.mod tools/govulncheck/go.sum
+	go -C tools/govulncheck build -ldflags=-s -o ../../$@ golang.org/x/vuln/cmd/govulncheck
+	@touch $@
+
+.PHONY: vulncheck
+vulncheck: bin/govulncheck ## check for known vulnerabilities; needs Go's vulnerability database, or a copy at VULNDB (a URL)
+	bin/govulncheck $(if $(VULNDB),-db $(VULNDB)) ./...
+
 .PHONY: lint-new
 lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell, Python and JavaScript
 	cd compat-tests && ../bin/golangci-lint run --new-from-rev $(LINT_BASE) ./...
@@ -225,10 +233,10 @@ proof-streams: build ## check exactly-once in Kafka Streams and Flink over ROUND
 NODES ?= 3
 OWN_MOUNTS = $(shell unshare --mount true 2>/dev/null && echo --mount)
 .PHONY: proof-nemesis
-proof-nemesis: build ## inject ROUNDS (20) kills, pauses and full disks (root) into NODES (3); PARTITIONS=1 adds network faults (root)
+proof-nemesis: build ## inject ROUNDS (20) kills, pauses and full disks (root) into NODES (3); PARTITIONS=1 adds network faults (root), SECURE=1 SASL_SSL and ACLs
 	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
 	$(COMPAT) go test -count=1 -timeout 120m $(if $(OWN_MOUNTS)$(PARTITIONS),-exec 'unshare $(OWN_MOUNTS) $(if $(PARTITIONS),--net)') ./cluster -run 'TestHistory|TestOrder|TestSequence|TestNemesis' -v \
-	  -args -rounds $(ROUNDS) -nodes $(NODES) $(if $(PARTITIONS),-partitions)
+	  -args -rounds $(ROUNDS) -nodes $(NODES) $(if $(PARTITIONS),-partitions) $(if $(SECURE),-secure)
 
 JOBS ?= 1000000
 .PHONY: proof-groups
@@ -301,7 +309,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit damage platforms wire usage console cluster eos frameworks monitoring packaging suites)
+FULL := $(addprefix full-,unit damage platforms wire usage console cluster eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -337,5 +345,10 @@ full-monitoring: build ## alert rules and dashboard queries, with promtool and P
 
 full-packaging: ## install every Linux package and a release outside the checkout
 	packaging/test
+
+full-secured: ## the cluster fault test with SASL_SSL and ACLs
+	$(MAKE) proof-nemesis ROUNDS=6 SECURE=1
+
+full-vulnerabilities: vulncheck ## govulncheck
 
 full-suites: compat-core ## the quick client suites

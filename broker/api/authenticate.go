@@ -1,6 +1,7 @@
 package api
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/authn"
@@ -16,7 +17,7 @@ type peer struct {
 
 // authenticate sets the principal of a request. It closes the connection, before decoding the body,
 // if the client has no valid identity and the request is not part of a login.
-func authenticate(c *Context, _ inbound) (Reply, bool) {
+func authenticate(c *Context, in inbound) (Reply, bool) {
 	if c.handlers.SASL == nil {
 		return Reply{}, false
 	}
@@ -30,7 +31,11 @@ func authenticate(c *Context, _ inbound) (Reply, bool) {
 		return Reply{}, false
 	}
 	if err := p.session.Admit(kmsg.Key(c.Key)); err != nil {
+		midLogin := !p.session.Authenticated()
 		c.failLogin(p.session, err)
+		if midLogin && kmsg.Key(c.Key) == kmsg.ApiVersions && c.row.min <= c.Version && c.Version <= c.row.max {
+			return Respond(failed(in.request, kerr.IllegalSaslState.Code, nil)), true
+		}
 		return NoReply(), true
 	}
 	if id := p.session.Identity(); id.User != "" {

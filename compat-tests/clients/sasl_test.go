@@ -17,15 +17,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/compat-tests/sluicetest"
+	"sluice/internal/oauth/oauthtest"
 )
 
+const tokenKey = "token-key"
+
 // startSASL starts Sluice or Apache Kafka and returns the address of a listener that accepts alice
-// with the password "secret" by every mechanism.
-func startSASL(t *testing.T, kafka bool) string {
+// with the password "secret" or with the provider's tokens.
+func startSASL(t *testing.T, kafka bool, provider *oauthtest.Provider) string {
 	t.Helper()
 	at, open, controller := sluicetest.FreeAddress(t), sluicetest.FreeAddress(t), sluicetest.FreeAddress(t)
 	const module = ".sasl.jaas.config=org.apache.kafka.common.security."
@@ -34,10 +38,16 @@ func startSASL(t *testing.T, kafka bool) string {
 		"process.roles=broker,controller", "node.id=1", "controller.listener.names=C", "controller.quorum.voters=1@" + controller,
 		"log.dirs=" + t.TempDir(), fmt.Sprintf("listeners=PLAINTEXT://%s,S://%s,C://%s", open, at, controller),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_PLAINTEXT,C:PLAINTEXT",
-		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", "connections.max.reauth.ms=600000",
+		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", "connections.max.reauth.ms=600000",
 		"listener.name.s.plain" + module + `plain.PlainLoginModule required user_alice="secret" user_b="c";`,
 		"listener.name.s.scram-sha-256" + module + "scram.ScramLoginModule required;",
 		"listener.name.s.scram-sha-512" + module + "scram.ScramLoginModule required;",
+		"listener.name.s.oauthbearer" + module + "oauthbearer.OAuthBearerLoginModule required;",
+		"listener.name.s.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+		"listener.name.s.oauthbearer.sasl.oauthbearer.jwks.endpoint.url=" + provider.JWKSURL,
+		"sasl.oauthbearer.expected.audience=" + oauthtest.Audience, "sasl.oauthbearer.expected.issuer=" + oauthtest.Issuer,
+		"delegation.token.secret.key=" + tokenKey,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:alice",
 	}, "\n")), 0o600)
 	if err != nil {
 		t.Fatal(err)
@@ -50,7 +60,9 @@ func startSASL(t *testing.T, kafka bool) string {
 	if kafka {
 		program = []string{reference(), "tool", "server", config}
 	}
-	sluicetest.StartProgram(t, sluicetest.Program{Name: "broker", Command: program})
+	sluicetest.StartProgram(t, sluicetest.Program{Name: "broker", Command: program, Env: []string{
+		"KAFKA_REF_OPTS=-Xmx512m -XX:TieredStopAtLevel=1 -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + provider.JWKSURL,
+	}})
 	cl, err := kgo.NewClient(kgo.SeedBrokers(open))
 	if err != nil {
 		t.Fatal(err)
@@ -66,13 +78,23 @@ func startSASL(t *testing.T, kafka bool) string {
 	return at
 }
 
+// mechanismOf converts an attempt, METHOD:SECRET. A method is a SASL mechanism, DELEGATION with the
+// secret ID:HMAC or, for other clients, OIDC with a client secret.
+func mechanismOf(attempt string) sasl.Mechanism {
+	method, secret, _ := strings.Cut(attempt, ":")
+	id, mac, _ := strings.Cut(secret, ":")
+	account := scram.Auth{User: "alice", Pass: secret}
+	return map[string]sasl.Mechanism{
+		"PLAIN":         plain.Auth{User: "alice", Pass: secret}.AsMechanism(),
+		"SCRAM-SHA-256": account.AsSha256Mechanism(),
+		"SCRAM-SHA-512": account.AsSha512Mechanism(),
+		"OAUTHBEARER":   oauth.Auth{Token: secret}.AsMechanism(),
+		"DELEGATION":    scram.Auth{User: id, Pass: mac, IsToken: true}.AsSha512Mechanism(),
+	}[method]
+}
+
 func franzGoLogin(ctx context.Context, at, attempt string) error {
-	mechanism, password, _ := strings.Cut(attempt, ":")
-	account := scram.Auth{User: "alice", Pass: password}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.SASL(map[string]sasl.Mechanism{
-		"PLAIN":         plain.Auth{User: "alice", Pass: password}.AsMechanism(),
-		"SCRAM-SHA-256": account.AsSha256Mechanism(), "SCRAM-SHA-512": account.AsSha512Mechanism(),
-	}[mechanism]))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.SASL(mechanismOf(attempt)))
 	if err != nil {
 		return err
 	}
@@ -81,26 +103,47 @@ func franzGoLogin(ctx context.Context, at, attempt string) error {
 }
 
 func TestSASL_Clients(t *testing.T) {
-	at := startSASL(t, false)
-	attempts := strings.Fields("PLAIN:secret PLAIN:wrong PLAIN: SCRAM-SHA-256:secret SCRAM-SHA-256:wrong SCRAM-SHA-512:secret SCRAM-SHA-512:wrong")
-	for _, attempt := range attempts {
-		if err := franzGoLogin(t.Context(), at, attempt); (err == nil) != strings.HasSuffix(attempt, ":secret") {
+	provider := oauthtest.Start(t, time.Hour)
+	at := startSASL(t, false, provider)
+	expired, live := issueToken(t, at, time.Millisecond), issueToken(t, at, time.Hour)
+	valid := []string{
+		"PLAIN:secret", "SCRAM-SHA-256:secret", "SCRAM-SHA-512:secret", "OAUTHBEARER:" + provider.Token("alice", nil),
+		"OIDC:" + oauthtest.Secret, delegationAttempt(live.TokenID, live.HMAC),
+	}
+	invalid := []string{
+		"PLAIN:wrong", "PLAIN:", "SCRAM-SHA-256:wrong", "SCRAM-SHA-256:", "SCRAM-SHA-512:wrong", "SCRAM-SHA-512:",
+		"OAUTHBEARER:" + oauthtest.Start(t, time.Hour).Token("alice", nil), "OAUTHBEARER:",
+		"OAUTHBEARER:" + provider.Token("alice", map[string]any{"iat": 1000, "exp": 2000}),
+		delegationAttempt(live.TokenID, expired.HMAC), delegationAttempt(live.TokenID, nil), delegationAttempt(expired.TokenID, expired.HMAC),
+	}
+	without := func(methods string) []string {
+		return slices.DeleteFunc(slices.Concat(valid, invalid), func(attempt string) bool {
+			method, _, _ := strings.Cut(attempt, ":")
+			return strings.Contains(methods, method)
+		})
+	}
+	for _, attempt := range without("OIDC") {
+		if err := franzGoLogin(t.Context(), at, attempt); (err == nil) != slices.Contains(valid, attempt) {
 			t.Errorf("franz-go, %s: %v", attempt, err)
 		}
 	}
-	for name, program := range map[string]string{
-		"kcat": "./login.sh", "kafkajs": "node login.js", "kafka-python": "../out/python/bin/python kafka_python_login.py",
-		"java-4.4.0": "java -Xmx256m -XX:TieredStopAtLevel=1 -cp out/4.4.0/* Login.java",
+	for name, test := range map[string]struct{ program, lacks string }{
+		"kcat":            {"./login.sh", "OAUTHBEARER OIDC DELEGATION"},
+		"confluent-kafka": {"../out/python/bin/python confluent_login.py", "DELEGATION"},
+		"kafkajs":         {"node login.js", "OIDC DELEGATION"},
+		"kafka-python":    {"../out/python/bin/python kafka_python_login.py", "OIDC DELEGATION"},
+		"java-tools":      {"../../reference/kafka tool ../java/Login.java", ""}, // its class path has the OAuth libraries
 	} {
 		t.Run(name, func(t *testing.T) {
 			skipUnasked(t, name)
 			c := matrix[slices.IndexFunc(matrix, func(c client) bool { return c.name == name })]
 			install(t, c)
 			t.Parallel()
-			out, err := command(c.dir, []string{"BOOTSTRAP=" + at}, 2*time.Minute, append(strings.Fields(program), attempts...))
+			attempts := without(test.lacks)
+			out, err := command(c.dir, []string{"BOOTSTRAP=" + at, "TOKEN_URL=" + provider.TokenURL, "KAFKA_REF_OPTS=-Xmx256m -XX:TieredStopAtLevel=1"}, 2*time.Minute, append(strings.Fields(test.program), attempts...))
 			for _, attempt := range attempts {
 				want := attempt + " refused"
-				if strings.HasSuffix(attempt, ":secret") {
+				if slices.Contains(valid, attempt) {
 					want = attempt + " accepted"
 				}
 				if err != nil || !strings.Contains(out, want) {
@@ -150,15 +193,30 @@ func converse(t *testing.T, at string, steps []any) (transcript []string) {
 func TestSASL_SameAsKafka(t *testing.T) {
 	skipUnasked(t, "java-tools")
 	sluicetest.Install(t, "Apache Kafka", ".", reference(), "install")
-	sluice, kafka := startSASL(t, false), startSASL(t, true)
+	provider := oauthtest.Start(t, time.Hour)
+	sluice, kafka := startSASL(t, false, provider), startSASL(t, true, provider)
+	if got, want := tellTokenStory(t, sluice), tellTokenStory(t, kafka); !slices.Equal(got, want) {
+		t.Errorf("delegation tokens:\nSluice:\n%s\nKafka:\n%s", got, want)
+	}
 	use := func(mechanism string) any { return &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: mechanism} }
 	token := func(s string) any { return &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte(s)} }
 	v0, alice, probe := &kmsg.SASLHandshakeRequest{Mechanism: "PLAIN"}, token("\x00alice\x00secret"), &kmsg.ListGroupsRequest{}
+	bearer := func(header, jwt string) []any {
+		return []any{use("OAUTHBEARER"), token(header + "\x01auth=Bearer " + jwt + "\x01\x01"), token("\x01")}
+	}
+	claim := func(name string, value any) []any {
+		return bearer("n,,", provider.Token("alice", map[string]any{name: value}))
+	}
+	// A deliberate difference: Kafka first responds with ILLEGAL_SASL_STATE.
+	if got := converse(t, sluice, append(claim("iss", "other")[:2], probe)); got[len(got)-1] != "closed" {
+		t.Errorf("a request after a refused token: %s", got)
+	}
 	for name, steps := range map[string][]any{
 		"no login":          {},
 		"no handshake":      {alice},
 		"unknown mechanism": {use("GSSAPI")},
 		"login":             {use("PLAIN"), alice},
+		"late ApiVersions":  {use("PLAIN"), &kmsg.ApiVersionsRequest{}},
 		"second token":      {use("PLAIN"), alice, alice},
 		"wrong password":    {use("PLAIN"), token("\x00alice\x00x")},
 		"unknown user":      {use("PLAIN"), token("\x00x\x00x")},
@@ -169,6 +227,19 @@ func TestSASL_SameAsKafka(t *testing.T) {
 		"authorization id":  {use("PLAIN"), token("b\x00alice\x00secret")},
 		"SCRAM, empty user": {use("SCRAM-SHA-256"), token("n,,n=,r=x")},
 		"SCRAM, unknown":    {use("SCRAM-SHA-512"), token("n,,n=x,r=x")},
+		"SCRAM, no token":   {use("SCRAM-SHA-512"), token("n,,n=alice,r=x,tokenauth=true")},
+		"OAuth":             bearer("n,a=alice,\x01extension=1", provider.Token("alice", nil)),
+		"OAuth, other id":   bearer("n,a=b,", provider.Token("alice", nil)),
+		"OAuth, empty":      bearer("n,,", ""),
+		"OAuth, opaque":     bearer("n,,", "x"),
+		"OAuth, other key":  bearer("n,,", oauthtest.Start(t, time.Hour).Token("alice", nil)),
+		"OAuth, expired":    claim("exp", 1000),
+		"OAuth, early":      claim("nbf", time.Now().Unix()+1800),
+		"OAuth, no exp":     claim("exp", nil),
+		"OAuth, no iat":     claim("iat", nil),
+		"OAuth, no sub":     claim("sub", nil),
+		"OAuth, audience":   claim("aud", "other"),
+		"OAuth, issuer":     claim("iss", "other"),
 		"v0":                {v0, "\x00b\x00c"},
 		"v0, wrong":         {v0, "\x00b\x00x"},
 		"reauth":            {use("PLAIN"), alice, probe, use("PLAIN"), alice},
@@ -182,13 +253,12 @@ func TestSASL_SameAsKafka(t *testing.T) {
 	}
 }
 
-func TestSASL_ResetIsRefused(t *testing.T) {
-	at := sluicetest.FreeAddress(t)
-	p := sluicetest.Start(t, "--set", "listeners=SASL_PLAINTEXT://"+at, "--set", "inter.broker.listener.name=SASL_PLAINTEXT",
-		"--set", "sasl.enabled.mechanisms=PLAIN", "--set", "sasl.mechanism.inter.broker.protocol=PLAIN", "--set",
-		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";`)
-	out, code := sluicetest.Run(t, []string{"SLUICE_SASL_PASSWORD=secret"}, "reset", "--bootstrap-server", at, "--sasl-user", "alice", "--admin", p.Admin)
-	if code == 0 || !strings.Contains(out, "no listener accepts unauthenticated clients") {
-		t.Errorf("exit code %d: %s", code, out)
+func TestSASL_ResetNeedsALogin(t *testing.T) {
+	p := sluicetest.Start(t, "--user", "alice:secret")
+	if out, code := sluicetest.Run(t, nil, "reset", "--admin", p.Admin); code == 0 || !strings.Contains(out, "login required") {
+		t.Errorf("without a login: exit code %d: %s", code, out)
+	}
+	if out, code := sluicetest.Run(t, []string{"SLUICE_SASL_PASSWORD=secret"}, "reset", "-b", p.Address, "--sasl-user", "alice"); code != 0 {
+		t.Errorf("with a login: exit code %d: %s", code, out)
 	}
 }

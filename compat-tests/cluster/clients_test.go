@@ -25,6 +25,13 @@ const (
 
 func open(t testing.TB, seeds []string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
+	return openAs(t, "app", seeds, opts...)
+}
+
+// openAs logs in as user if the cluster is secured.
+func openAs(t testing.TB, user string, seeds []string, opts ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	opts = append(loginOptions(user), opts...)
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.DialTimeout(2 * time.Second), kgo.RequestTimeoutOverhead(3 * time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),

@@ -52,7 +52,12 @@ func TestNemesis(t *testing.T) {
 	for _, host := range hosts {
 		n.controllers = append(n.controllers, host.Controller())
 	}
-	n.trial = begin(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
+	if layout := (sluicetest.Layout{Hosts: hosts, Properties: impatient}); *secure {
+		n.trial = begin(t, secured(t, layout))
+		n.probeAsGuest(t)
+	} else {
+		n.trial = begin(t, layout)
+	}
 	t.Cleanup(func() { n.keepData(t) })
 	n.makeMarks(t)
 

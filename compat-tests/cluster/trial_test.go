@@ -50,6 +50,7 @@ func begin(t *testing.T, l sluicetest.Layout) *trial {
 	n.WaitReady()
 	n.client = open(t, n.Bootstrap())
 	t.Cleanup(n.client.Close)
+	n.grantAccess(t)
 	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, nil, topic); err != nil {
 		t.Fatal(err)
 	}

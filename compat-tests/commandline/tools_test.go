@@ -39,6 +39,8 @@ var toolSession = []string{
 	"configs --describe --entity-type brokers",
 	"configs --alter --entity-type users --entity-name alice --entity-type clients --entity-default --add-config producer_byte_rate=10485760",
 	"configs --describe --entity-type users --entity-type clients",
+	"configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[iterations=8192,password=a]",
+	"configs --describe --entity-type users",
 	"topics --delete --topic orders",
 	"topics --list --exclude-internal",
 	"cluster cluster-id",

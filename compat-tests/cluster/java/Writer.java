@@ -24,6 +24,14 @@ public class Writer {
 
         Properties p = new Properties();
         p.put("bootstrap.servers", args[0]);
+        if (System.getenv("SECURE_CA") != null) {
+            p.put("security.protocol", "SASL_SSL");
+            p.put("ssl.truststore.type", "PEM");
+            p.put("ssl.truststore.location", System.getenv("SECURE_CA"));
+            p.put("ssl.endpoint.identification.algorithm", "");
+            p.put("sasl.mechanism", "PLAIN");
+            p.put("sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=app password=secret;");
+        }
         p.put("key.serializer", StringSerializer.class.getName());
         p.put("value.serializer", StringSerializer.class.getName());
         p.put("acks", "all");

@@ -1,4 +1,5 @@
 """A writer of the cluster's history with librdkafka: what clients_test.go does in Go, and programs_test.go reads."""
+import os
 import sys
 import threading
 import time
@@ -27,7 +28,11 @@ def report(partition, number):
 
 
 threading.Thread(target=await_end, daemon=True).start()
-producer = Producer({
+login = {
+    "security.protocol": "SASL_SSL", "ssl.ca.location": os.environ["SECURE_CA"], "ssl.endpoint.identification.algorithm": "none",
+    "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "app", "sasl.password": "secret",
+} if "SECURE_CA" in os.environ else {}
+producer = Producer(login | {
     "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all", "message.timeout.ms": 0, "request.timeout.ms": 5000,
     "socket.timeout.ms": 6000, "linger.ms": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.fast.interval.ms": 100, "log_level": 3,
 })
