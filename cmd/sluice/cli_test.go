@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sluice/broker"
+	"sluice/internal/properties"
 )
 
 // programs are what scripts and tests can run: the test's own binary, started by that name, is it.
@@ -96,6 +98,9 @@ func startNodes(e *testscript.Env, nodes int) (first *broker.Broker, stop func(c
 		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Version: "test",
 		// Scripts write records of long ago. Retention would look for them after half a minute, which a busy machine may need for a script.
 		Overrides: map[string]string{"log.initial.task.delay.ms": "86400000"},
+	}
+	if own, err := properties.ReadFile(e.Cd + "/script-broker.properties"); err == nil { // a script may configure its broker
+		maps.Copy(c.Overrides, own)
 	}
 	if nodes == 1 {
 		b, err := broker.Start(context.Background(), c)

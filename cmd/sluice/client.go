@@ -8,6 +8,7 @@ import (
 	"sluice/cmd/sluice/cli/doctor"
 	"sluice/cmd/sluice/cli/record"
 	"sluice/cmd/sluice/cli/wait"
+	"sluice/cmd/sluice/internal/aclcmd"
 	"sluice/cmd/sluice/internal/migrate"
 	"sluice/cmd/sluice/internal/queuecmd"
 	"sluice/cmd/sluice/internal/quotacmd"
@@ -30,6 +31,7 @@ func newClientCommands() []*cobra.Command {
 		admin.NewConfigCommand(),
 		quotacmd.NewCommand(),
 		admin.NewUserCommand(),
+		aclcmd.NewCommand(),
 		admin.NewClusterCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),
