@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// ConnInfo describes an open connection. ClientID and Software are untrusted client input.
-type ConnInfo struct {
+// ConnSnapshot describes an open connection. ClientID and Software are untrusted client input.
+type ConnSnapshot struct {
 	Listener          string
 	RemoteAddr        net.Addr
 	Principal         string // of the latest request, such as "User:alice"; empty before the first
@@ -38,10 +38,10 @@ func (c *Conn) Identify(principalType, principalName, clientID string) {
 }
 
 // Snapshot returns the open connections, oldest first.
-func (s *Server) Snapshot() []ConnInfo {
-	var all []ConnInfo
+func (s *Server) Snapshot() []ConnSnapshot {
+	var all []ConnSnapshot
 	s.eachConn(func(c *Conn) {
-		info := ConnInfo{
+		info := ConnSnapshot{
 			Listener: c.listener, RemoteAddr: c.RemoteAddr(), Software: c.ClientSoftware(),
 			OpenedAt: c.stats.openedAt, BytesIn: c.stats.bytesIn.Load(), BytesOut: c.stats.bytesOut.Load(),
 			Throttle: c.mutedFor(),
@@ -51,6 +51,6 @@ func (s *Server) Snapshot() []ConnInfo {
 		}
 		all = append(all, info)
 	})
-	slices.SortFunc(all, func(a, b ConnInfo) int { return a.OpenedAt.Compare(b.OpenedAt) })
+	slices.SortFunc(all, func(a, b ConnSnapshot) int { return a.OpenedAt.Compare(b.OpenedAt) })
 	return all
 }

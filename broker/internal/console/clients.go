@@ -46,7 +46,7 @@ func (s clientSet) sorted() []client {
 	})
 }
 
-func clientsOf(connections []server.ConnInfo) []client {
+func clientsOf(connections []server.ConnSnapshot) []client {
 	set := clientSet{}
 	for _, c := range connections {
 		host, _, _ := net.SplitHostPort(c.RemoteAddr.String()) // empty for an address without a host

@@ -3,7 +3,9 @@ package console_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -104,6 +106,25 @@ func TestBadInput(t *testing.T) {
 		c.expect(1, `POST record?topic=t {"value":{"base64":"`+strings.Repeat("A", 2<<20)+`"}}`, 400, "MESSAGE_TOO_LARGE")
 		c.expect(1, `POST records/search?topic=t {"within":[{"partition":0,"start":"9","end":"-9223372036854775808"}]}`, 200, `"records":[]`)
 		c.expect(1, "GET topics", 200, "!missing")
+	})
+}
+
+func TestExportFailsVisiblyAtAnOversizedBatch(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		producer := c.kafka(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(80<<20))
+		if err := producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 65<<20)}).FirstErr(); err != nil {
+			c.Fatal(err)
+		}
+		client := http.Client{Transport: &http.Transport{DialContext: c.network.DialContext, DisableKeepAlives: true}}
+		response, err := client.Get("http://" + c.nodes[1].AdminAddress() + "/api/v1/console/records/export?topic=t")
+		if err == nil {
+			defer response.Body.Close()
+			_, err = io.Copy(io.Discard, response.Body)
+		}
+		if err == nil {
+			c.Errorf("the partial export ended normally, with status %d", response.StatusCode)
+		}
 	})
 }
 

@@ -41,7 +41,7 @@ type Reporter struct {
 	Image       func() *metadata.Image
 	Replicas    *replica.Set
 	Activity    *activity.Monitor
-	Connections func() []server.ConnInfo
+	Connections func() []server.ConnSnapshot
 }
 
 // Report takes the data of a relay.ReportQuery and returns that of the response.

@@ -20,8 +20,11 @@ import (
 
 const (
 	pageRecords = 50
-	// pageTime is how long a search runs before it reports progress.
-	pageTime = 300 * time.Millisecond
+	// pageTime is how long a search runs before it reports progress. It grows with the number of
+	// partitions, because each page starts with small reads from all of them.
+	pageTime             = 300 * time.Millisecond
+	pageTimePerPartition = 30 * time.Millisecond
+	maxPageTime          = 5 * time.Second
 	// exportStallTimeout ends a download whose reader has stopped.
 	exportStallTimeout = time.Minute
 )
@@ -120,7 +123,7 @@ func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
 		r.Start = min(max(r.Start, after[r.Partition].End), r.End)
 		page.Covered = append(page.Covered, r)
 	}
-	deadline := time.Now().Add(pageTime)
+	deadline := time.Now().Add(min(maxPageTime, pageTime+time.Duration(len(ranges))*pageTimePerPartition))
 	page.Records, page.Left, err = scan.Scan[kafkaRecord]{
 		Fetch: c.fetcher(t, q.Committed), Match: q.matcher(), Convert: preview, Limit: pageRecords,
 		NewestFirst: q.From == "" || q.From == "newest", Expired: func() bool { return time.Now().After(deadline) },
@@ -157,7 +160,7 @@ func (c *call) export(q recordQuery, w http.ResponseWriter) error {
 	}
 	for _, r := range ranges {
 		if err := c.fetcher(t, q.Committed).Each(c, r, write); err != nil && line != nil {
-			panic(http.ErrAbortHandler) // breaks the download, so that it does not look complete
+			return response.SetWriteDeadline(time.Unix(1, 0)) // breaks the download, which must not look complete
 		} else if err != nil {
 			return err
 		}

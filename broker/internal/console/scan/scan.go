@@ -60,7 +60,8 @@ type Scan[T any] struct {
 const (
 	minChunkOffsets = 4
 	maxChunkOffsets = 1 << 16
-	cheapChunkBytes = 2 << 20
+	cheapChunkBytes = 4 << 20
+	maxGrowth       = 8
 )
 
 // Page returns the next results, and what is left of each range.
@@ -147,9 +148,8 @@ func (r *reader[T]) fill(ctx context.Context) error {
 	if r.NewestFirst {
 		slices.Reverse(r.matches)
 	}
-	if size < cheapChunkBytes {
-		r.chunk = min(2*r.chunk, maxChunkOffsets)
-	}
+	growth := max(1, min(maxGrowth, cheapChunkBytes/(size+1)))
+	r.chunk = min(int64(growth)*r.chunk, maxChunkOffsets)
 	return err
 }
 
