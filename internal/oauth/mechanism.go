@@ -13,8 +13,10 @@ import (
 // ErrNoToken marks a login that failed in its Source.
 var ErrNoToken = errors.New("no access token")
 
-// Mechanism returns the client side of OAUTHBEARER. A refused token is
-// kerr.SaslAuthenticationFailed, as a wrong password is for the other mechanisms.
+// ErrRefused marks a token that the broker rejected. It wraps the error of a wrong password.
+var ErrRefused = fmt.Errorf("token refused: %w", kerr.SaslAuthenticationFailed)
+
+// Mechanism returns the client side of OAUTHBEARER.
 func (s Source) Mechanism(extensions map[string]string) sasl.Mechanism {
 	return mechanism{sasloauth.Oauth(func(ctx context.Context) (sasloauth.Auth, error) {
 		token, err := s(ctx)
@@ -35,7 +37,7 @@ func (m mechanism) Authenticate(ctx context.Context, host string) (sasl.Session,
 // Challenge implements sasl.Session. A server sends a challenge only to report an error.
 func (mechanism) Challenge(challenge []byte) (done bool, response []byte, err error) {
 	if len(challenge) > 0 {
-		return false, nil, fmt.Errorf("%#.200q: %w", challenge, kerr.SaslAuthenticationFailed)
+		return false, nil, fmt.Errorf("%#.200q: %w", challenge, ErrRefused)
 	}
 	return true, nil, nil
 }

@@ -15,10 +15,10 @@ import (
 	"sluice/internal/properties"
 )
 
-// Contexts are named connections from a file of the person's own. The file is in properties form, NAME.KEY=VALUE, as a broker's settings are:
-// one syntax for everything that Sluice reads, and none that needs another parser in the program.
+// Contexts are the user's named connections. The file has the properties format, NAME.KEY=VALUE,
+// like a broker's configuration.
 type Contexts struct {
-	// Path is where the file is, or would be.
+	// Path is the file's location, whether or not it exists.
 	Path string
 	// Current is the context that is used when nothing names a cluster; empty for none.
 	Current string
@@ -26,7 +26,7 @@ type Contexts struct {
 	properties map[string]string
 }
 
-// contextKeys are what a context can say, in the words of the flags.
+// contextKeys are a context's settings, named like the flags.
 var contextKeys = map[string]func(t *Target, value string) error{
 	"bootstrap-server":      func(t *Target, v string) error { t.Seeds = splitAddresses(v); return checkAddresses(t.Seeds) },
 	"tls":                   func(t *Target, v string) error { return parseBool(&t.Security.TLS, v) },
@@ -54,7 +54,8 @@ func parseBool(to *bool, value string) (err error) {
 	return nil
 }
 
-// ContextsPath is $SLUICE_CONTEXTS, or contexts.properties in the folder sluice of where this system keeps settings; empty when there is neither.
+// ContextsPath returns $SLUICE_CONTEXTS, or sluice/contexts.properties in the user's configuration
+// directory, or "".
 func ContextsPath() string {
 	if path := os.Getenv("SLUICE_CONTEXTS"); path != "" {
 		return path
@@ -66,8 +67,8 @@ func ContextsPath() string {
 	return filepath.Join(dir, "sluice", "contexts.properties")
 }
 
-// ReadContexts reads the contexts file and checks all of it. Without a file there are no contexts, but one that $SLUICE_CONTEXTS names must exist:
-// the commands would go to another cluster than the one that was meant.
+// ReadContexts reads and validates the contexts file. Only the default file may be missing:
+// otherwise a command could reach the wrong cluster.
 func ReadContexts() (Contexts, error) {
 	c := Contexts{Path: ContextsPath()}
 	if c.Path == "" {
@@ -112,7 +113,7 @@ func (c Contexts) Names() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// Target is the cluster of a context. Paths in the file are relative to its folder.
+// Target returns a context's cluster. Paths are relative to the file's directory.
 func (c Contexts) Target(name string) (Target, error) {
 	t := Target{Seeds: []string{DefaultAddress}, Source: "context " + name}
 	if !slices.Contains(c.Names(), name) {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/internal/oauth"
 )
 
 // errNoAnswer is the cause of a context that Bound has ended.
@@ -25,7 +26,7 @@ var errNoAnswer = errors.New("no answer in time")
 // refusedOnWindows is WSAECONNREFUSED, which is not syscall.ECONNREFUSED.
 const refusedOnWindows = syscall.Errno(10061)
 
-// Explain turns an error into a sentence that says what is wrong, where, and what to do, with an exit code.
+// Explain adds the address, advice and an exit code to an error.
 func (c *Client) Explain(err error) error {
 	if err == nil {
 		return nil
@@ -35,7 +36,7 @@ func (c *Client) Explain(err error) error {
 	}
 	where := strings.Join(c.Target.Seeds, ",")
 	if errors.Is(err, context.DeadlineExceeded) {
-		// Time ran out; if a broker could not be dialled meanwhile, that is why.
+		// A failed dial is the likely cause of the timeout.
 		if dial, ok := errors.AsType[*dialError](c.dialled.failure()); ok {
 			return c.explainDial(dial)
 		}
@@ -50,7 +51,7 @@ func (c *Client) Explain(err error) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		switch code.Code {
 		case kerr.SaslAuthenticationFailed.Code:
-			if s := c.Target.Security; s.Mechanism == mechanismBearer || s.User == "" {
+			if errors.Is(err, oauth.ErrRefused) {
 				return fmt.Errorf("%s refused the access token: `sluice doctor` with the same flags examines it", where)
 			}
 			if password, _ := c.Target.Security.password(); password != strings.TrimSpace(password) {
@@ -59,7 +60,7 @@ func (c *Client) Explain(err error) error {
 			return fmt.Errorf("%s refused the login of %s: check the user, the password and --sasl-mechanism", where, c.Target.Security.User)
 		case kerr.UnsupportedSaslMechanism.Code:
 			return fmt.Errorf("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)
-		case kerr.CoordinatorNotAvailable.Code: // Apache Kafka makes the topic for groups when one is first asked for
+		case kerr.CoordinatorNotAvailable.Code: // Kafka creates the offsets topic on first use
 			return fmt.Errorf("%s has no coordinator for the group yet, and may be about to get one: try again in a few seconds (%s)", where, code.Message)
 		}
 		return Coded(err)
@@ -100,7 +101,7 @@ func (c *Client) explainDial(e *dialError) error {
 	return exit.With(exit.Unreachable, fmt.Errorf("%s: %s", DialSentence(e.address, e.err), hint))
 }
 
-// isSeed reports whether an address is one that the person named, and not one that the cluster did.
+// isSeed reports whether the user gave the address, rather than the cluster.
 func (c *Client) isSeed(address string) bool {
 	host, port, err := net.SplitHostPort(address)
 	return err != nil || slices.ContainsFunc(c.Target.Seeds, func(seed string) bool {
@@ -115,8 +116,8 @@ func isTLS(err error) bool {
 		errors.As(err, new(tls.RecordHeaderError)) || errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(tls.AlertError)) || errors.Is(err, io.EOF)
 }
 
-// WantsCertificate reports whether the other side of a TLS connection has ended it for want of a certificate, or as it does not trust the one that it was shown.
-// With TLS 1.3 that comes after the handshake, as the first thing that is read.
+// WantsCertificate reports whether the peer rejected a missing or untrusted client certificate. In
+// TLS 1.3 the alert arrives on the first read.
 func WantsCertificate(err error) bool {
 	alert, ok := errors.AsType[*net.OpError](err)
 	return ok && alert.Op == "remote error" && (strings.Contains(alert.Err.Error(), "certificate"))
@@ -127,7 +128,7 @@ func Refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, refusedOnWindows)
 }
 
-// DialSentence says in words what an error of a dialled address means, and not yet what to do.
+// DialSentence describes a dial error, without advice.
 func DialSentence(address string, err error) string {
 	var dns *net.DNSError
 	var invalid x509.CertificateInvalidError
@@ -162,7 +163,7 @@ var notFound = []*kerr.Error{
 	kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.UnknownTopicID, kerr.UnknownMemberID, kerr.BrokerIDNotRegistered, kerr.ControllerIDNotRegistered,
 }
 
-// Coded gives an error of Kafka's its exit code.
+// Coded attaches the exit code to a Kafka error.
 func Coded(err error) error {
 	if slices.ContainsFunc(notFound, func(e *kerr.Error) bool { return errors.Is(err, e) }) {
 		return exit.With(exit.NotFound, err)
@@ -170,8 +171,8 @@ func Coded(err error) error {
 	return err
 }
 
-// Refused is the error of a request that a broker refused: what was attempted, the broker's own sentence where it gave one, and Kafka's name
-// for the code. nil when err is nil.
+// Refused describes a failed request: the attempt, the broker's message if any, and the error
+// code's name. It returns nil if err is nil.
 func (c *Client) Refused(attempt string, err error, message string) error {
 	if err == nil {
 		return nil
@@ -189,7 +190,7 @@ func (c *Client) Refused(attempt string, err error, message string) error {
 	return Coded(&refusal{fmt.Sprintf("cannot %s: %s (%s)", attempt, strings.TrimSuffix(message, "."), code.Message), code})
 }
 
-// refusal is a whole sentence about a code of Kafka's, which it still is.
+// refusal wraps a Kafka error code in a complete message.
 type refusal struct {
 	sentence string
 	code     *kerr.Error

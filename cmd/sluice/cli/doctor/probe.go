@@ -18,7 +18,7 @@ import (
 	"sluice/internal/oauth"
 )
 
-// trouble is the step at which an address failed, as a person would say it.
+// trouble names the step at which an address failed.
 type trouble string
 
 const (
@@ -56,7 +56,7 @@ func newProber(target connect.Target, step time.Duration) (*prober, error) {
 	return &prober{target: target, tls: config, step: step}, err
 }
 
-// probe goes as far with an address as it can. broker is who should answer there, or askedBroker.
+// probe examines an address until a step fails. broker is the expected node id, or askedBroker.
 func (p *prober) probe(ctx context.Context, address string, broker int32) *endpoint {
 	e := &endpoint{Broker: broker, Address: address, IPs: []string{}}
 	host, port, err := net.SplitHostPort(address)
@@ -106,7 +106,7 @@ func (p *prober) resolve(ctx context.Context, e *endpoint, host string) bool {
 	return true
 }
 
-// reach connects to each address that the name stands for.
+// reach connects to each resolved address.
 func (p *prober) reach(ctx context.Context, e *endpoint, port string) bool {
 	var last error
 	for _, ip := range e.IPs {
@@ -135,7 +135,7 @@ func (p *prober) reach(ctx context.Context, e *endpoint, port string) bool {
 	return false
 }
 
-// apis shakes hands and asks for the APIs. nil: the endpoint says why.
+// apis connects and requests ApiVersions. On failure it returns nil and records the cause in e.
 func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kmsg.ApiVersionsResponseApiKey {
 	at := net.JoinHostPort(e.Connected, port)
 	if p.tls == nil {
@@ -156,7 +156,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 	if config.ServerName == "" {
 		config.ServerName = host
 	}
-	// The certificate is looked at before it is judged, so that one that is not trusted can be shown.
+	// Verify after the handshake, so that the report can show an untrusted certificate.
 	verify := !config.InsecureSkipVerify
 	config.InsecureSkipVerify = true //nolint:gosec // judged below
 	conn, err := p.handshake(ctx, at, config)
@@ -187,7 +187,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 	return apis
 }
 
-// unanswered is what a listener does that does not tell its APIs.
+// unanswered classifies a failed ApiVersions request.
 func unanswered(err error) trouble {
 	switch {
 	case timedOut(err):
@@ -228,7 +228,7 @@ func (p *prober) handshake(ctx context.Context, at string, config *tls.Config) (
 	return conn, nil
 }
 
-// speaksTLS finds out whether a listener that did not answer a plain request completes a TLS handshake, or at least starts one.
+// speaksTLS reports whether the listener responds to a TLS handshake.
 func (p *prober) speaksTLS(ctx context.Context, at string) bool {
 	conn, err := p.handshake(ctx, at, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // nothing is sent
 	if err != nil {
@@ -238,7 +238,7 @@ func (p *prober) speaksTLS(ctx context.Context, at string) bool {
 	return true
 }
 
-// speaksHTTP finds out whether a listener that did not answer a Kafka request answers a web browser: it waits for the end of a line.
+// speaksHTTP reports whether the listener responds to an HTTP request.
 func (p *prober) speaksHTTP(ctx context.Context, at string) bool {
 	conn, err := (&net.Dialer{Timeout: p.step}).DialContext(ctx, "tcp", at)
 	if err != nil {
@@ -280,7 +280,7 @@ func verifyChain(chain []*x509.Certificate, config *tls.Config) error {
 	return err
 }
 
-// ask logs in as a client does, and asks who answers there.
+// ask logs in and requests the metadata.
 func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsResponseApiKey) {
 	there := p.target
 	there.Seeds = []string{e.Address}
@@ -292,9 +292,9 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, p.step)
 	defer cancel()
-	seed := c.SeedBrokers()[0] // it is asked, and none that it tells of
+	seed := c.SeedBrokers()[0] // this address, not an advertised one
 	if e.answer, err = askMetadata(ctx, seed); err == nil {
-		began := time.Now() // the connection is there now
+		began := time.Now() // excludes connecting
 		_, err = askMetadata(ctx, seed)
 		e.AnswerMs = milliseconds(began)
 	}

@@ -45,7 +45,7 @@ Docker, systemd and Kubernetes expect of a health check.`,
 			target, err := f.Target()
 			if exit.Code(err) == exit.Usage {
 				return err
-			} else if err != nil { // as a context that does not exist, for which other commands have a code of its own
+			} else if err != nil { // such as an unknown context; health checks expect exit code 1
 				return exit.With(exit.Failed, err)
 			}
 			began := time.Now()
@@ -75,8 +75,8 @@ Docker, systemd and Kubernetes expect of a health check.`,
 	return cmd
 }
 
-// untilReady asks again until the broker is ready or time is up, and then says what was found last. An attempt that the end of the time has cut short
-// has found nothing, and counts only if there was no other.
+// untilReady retries until the broker is ready or ctx ends, and returns the last error. An attempt
+// that the deadline interrupted counts only if it was the first.
 func untilReady(ctx context.Context, ask func() error) error {
 	var found error
 	end, _ := ctx.Deadline()
