@@ -3,6 +3,8 @@ package sharestate
 import (
 	"cmp"
 	"math"
+	"slices"
+	"sort"
 
 	"sluice/protocol/logrecord"
 )
@@ -41,6 +43,22 @@ func overlay(a, b []Batch, start int64) (merged []Batch) {
 			merged = append(merged, x)
 		}
 		at = x.Last + 1
+	}
+	return merged
+}
+
+// patch is overlay for a short update of a long list, such as a queue's. It merges only the batches
+// that the update touches or adjoins, and copies the others.
+func patch(base, update []Batch, start int64) []Batch {
+	base = base[sort.Search(len(base), func(i int) bool { return base[i].Last >= start }):]
+	from, to := 0, 0
+	if len(update) > 0 {
+		from = sort.Search(len(base), func(i int) bool { return base[i].Last >= update[0].First-1 })
+		to = sort.Search(len(base), func(i int) bool { return base[i].First-1 > update[len(update)-1].Last })
+	}
+	merged := slices.Concat(base[:from], overlay(base[from:to], update, start), base[to:])
+	if len(merged) > 0 {
+		merged[0].First = max(merged[0].First, start)
 	}
 	return merged
 }

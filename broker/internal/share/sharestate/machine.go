@@ -102,7 +102,7 @@ func updated(s State, update *State) State {
 		s.LeaderEpoch = update.LeaderEpoch
 	}
 	s.Completed = update.Completed
-	s.Batches = overlay(s.Batches, normalize(update.Batches, s.StartOffset), s.StartOffset)
+	s.Batches = patch(s.Batches, normalize(update.Batches, s.StartOffset), s.StartOffset)
 	return s
 }
 
