@@ -86,10 +86,10 @@ func (b backlog) commit(ctx context.Context) error {
 	return refusal("commit the offsets of group "+id, b.client.admin.CommitAllOffsets(ctx, id, b.from), nil)
 }
 
-// trim deletes the records before the backlog from a topic that the queue owns. They would
+// trim deletes the records before the backlog from a topic that only the queue uses. They would
 // otherwise come back when the committed offsets expire.
 func (b backlog) trim(ctx context.Context) error {
-	if owner, err := b.client.owner(ctx, b.topic); err != nil || owner != b.queue {
+	if own, err := b.client.exclusiveTopics(ctx, b.queue, []string{b.topic}); len(own) == 0 {
 		return err
 	}
 	deleted, err := b.client.admin.DeleteRecords(ctx, b.from)

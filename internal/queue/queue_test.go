@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/queue"
 	"sluice/internal/queue/queuetest"
@@ -96,5 +97,18 @@ func TestRedrive_ReadsTheOriginalOfAPlainDeadLetter(t *testing.T) {
 		}
 		w.Equal(fmt.Sprint(w.Queues.PurgeDead(w.Context(), "q")), "1 <nil>")
 		w.Counts("q", "")
+	})
+}
+
+func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "owner"})
+		w.Create(queue.Spec{Name: "guest"})
+		w.Set(kmsg.ConfigResourceTypeGroupConfig, "guest", "errors.deadletterqueue.topic.name", "dlq.owner")
+		w.Send("guest", "x")
+		w.Take(w.Worker("guest", "guest"), "x", kgo.AckReject)
+		w.Equal(fmt.Sprint(w.Queues.Redrive(w.Context(), "owner", queue.RedriveOptions{})), "{0 1 0} <nil>")
+		w.Equal(fmt.Sprint(w.Queues.Delete(w.Context(), "owner")), "{owner [owner] [dlq.owner]} <nil>")
+		w.Counts("guest", "dead=1")
 	})
 }

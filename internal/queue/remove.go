@@ -58,7 +58,7 @@ func (c *Client) PurgeDead(ctx context.Context, name string) (int64, error) {
 type Deleted struct {
 	Name    string   `json:"queue"`
 	Deleted []string `json:"deletedTopics"`
-	Kept    []string `json:"keptTopics"` // not created for the queue, or read by another group
+	Kept    []string `json:"keptTopics"` // not created for the queue, or used by another group
 }
 
 // Delete removes a queue without consumers: its group, its configs and the topics it owns.
@@ -71,6 +71,9 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 	used, err := c.topics(ctx, name)
 	if err != nil {
 		return d, err
+	}
+	if _, err := c.layout(ctx, name); err == nil && len(used) == 0 {
+		used = append(used, name) // an interrupted Delete has removed the group
 	}
 	if topic := configs[deadLetterTopicKey]; topic != "" {
 		used = append(used, topic)
@@ -97,12 +100,8 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 	return d, c.alterGroup(ctx, name, kmsg.IncrementalAlterConfigOpDelete, configs, false)
 }
 
-// exclusiveTopics returns the topics that a queue owns and that no other visible group reads.
+// exclusiveTopics returns the topics that a queue owns and that no other visible group uses.
 func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string) (owned []string, err error) {
-	// After an interrupted Delete, the group no longer lists the queue's own topic.
-	if _, err := c.layout(ctx, name); err == nil && !slices.Contains(used, name) {
-		used = append([]string{name}, used...)
-	}
 	for _, topic := range used {
 		owner, err := c.owner(ctx, topic)
 		if err != nil {
@@ -120,18 +119,20 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 		if len(owned) == 0 || id == name || id == redriveID(name) {
 			continue
 		}
-		read, err := c.topicsRead(ctx, g)
+		theirs, err := c.topicsUsed(ctx, g)
 		if err = ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed); err != nil {
 			return nil, err
 		}
-		owned = slices.DeleteFunc(owned, func(topic string) bool { return slices.Contains(read, topic) })
+		owned = slices.DeleteFunc(owned, func(topic string) bool { return slices.Contains(theirs, topic) })
 	}
 	return owned, nil
 }
 
-func (c *Client) topicsRead(ctx context.Context, g kadm.ListedGroup) ([]string, error) {
+func (c *Client) topicsUsed(ctx context.Context, g kadm.ListedGroup) ([]string, error) {
 	if g.ProtocolType == "share" {
-		return c.topics(ctx, g.Group)
+		topics, err := c.topics(ctx, g.Group)
+		configs, failure := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, g.Group)
+		return append(topics, configs[deadLetterTopicKey]), cmp.Or(err, failure)
 	}
 	committed, err := c.admin.FetchOffsets(ctx, g.Group)
 	return committed.Partitions().Topics(), err

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/queue"
+	"sluice/internal/queue/jobtext"
 	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
@@ -57,7 +58,7 @@ func TestQueue_AbortedRecordsClaimNothing(t *testing.T) {
 		producer, worker := w.Client(kgo.TransactionalID("x")), w.Worker("q", "q")
 		for _, commit := range []kgo.TransactionEndTry{false, true, true} {
 			w.Must(producer.BeginTransaction())
-			w.Must(producer.ProduceSync(w.Context(), queuetest.Records("q", fmt.Sprintf("a:%v dedup-id=1", commit), "b:same")...).FirstErr())
+			w.Must(producer.ProduceSync(w.Context(), jobtext.Records("q", fmt.Sprintf("a:%v dedup-id=1", commit), "b:same")...).FirstErr())
 			w.Must(producer.EndTransaction(w.Context(), commit))
 		}
 		w.Take(worker, "true same", kgo.AckAccept)

@@ -19,6 +19,7 @@ import (
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 	"sluice/internal/queue"
+	"sluice/internal/queue/jobtext"
 )
 
 // World is a cluster with its clients. Its methods fail the test on an error.
@@ -35,7 +36,7 @@ type World struct {
 func Run(t *testing.T, nodes int, test func(*World), configs ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &World{T: t, Network: new(memnet.Network)}
-		overrides := Pairs(append(configs, "offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "transaction.state.log.num.partitions=1")...)
+		overrides := jobtext.Pairs(append(configs, "offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "transaction.state.log.num.partitions=1")...)
 		var err error
 		w.Cluster, err = broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: w.Network, Overrides: overrides}, nodes)
 		w.Must(err)
@@ -44,16 +45,6 @@ func Run(t *testing.T, nodes int, test func(*World), configs ...string) {
 		w.Admin, w.Queues = kadm.NewClient(w.Kafka), queue.NewClient(w.Kafka)
 		test(w)
 	})
-}
-
-// Pairs parses KEY=VALUE strings.
-func Pairs(list ...string) map[string]string {
-	pairs := map[string]string{}
-	for _, pair := range list {
-		key, value, _ := strings.Cut(pair, "=")
-		pairs[key] = value
-	}
-	return pairs
 }
 
 // Must fails the test if the last of a call's results is an error.
@@ -86,7 +77,7 @@ func (w *World) Client(options ...kgo.Opt) *kgo.Client {
 // Create creates a queue with additional group configs.
 func (w *World) Create(spec queue.Spec, configs ...string) {
 	w.Helper()
-	spec.Configs = Pairs(configs...)
+	spec.Configs = jobtext.Pairs(configs...)
 	w.Must(w.Queues.Create(w.Context(), spec))
 }
 
@@ -101,27 +92,10 @@ func (w *World) Set(kind kmsg.ConfigResourceType, name, key, value string) {
 	w.Must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
 }
 
-// Records parses jobs of the form "[KEY:]VALUE [HEADER=VALUE]...".
-func Records(topic string, jobs ...string) (records []*kgo.Record) {
-	for _, job := range jobs {
-		fields := strings.Fields(job)
-		r := &kgo.Record{Topic: topic, Value: []byte(fields[0])}
-		if key, value, ok := strings.Cut(fields[0], ":"); ok {
-			r.Key, r.Value = []byte(key), []byte(value)
-		}
-		for _, header := range fields[1:] {
-			key, value, _ := strings.Cut(header, "=")
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: key, Value: []byte(value)})
-		}
-		records = append(records, r)
-	}
-	return records
-}
-
-// Send produces Records.
+// Send produces jobtext.Records.
 func (w *World) Send(topic string, jobs ...string) {
 	w.Helper()
-	w.Must(w.Kafka.ProduceSync(w.Context(), Records(topic, jobs...)...).FirstErr())
+	w.Must(w.Kafka.ProduceSync(w.Context(), jobtext.Records(topic, jobs...)...).FirstErr())
 }
 
 // Counts checks a queue's counts that are not zero, such as "ready=1 dead=2".
