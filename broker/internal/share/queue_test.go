@@ -29,8 +29,8 @@ func TestQueue_BackoffBlocksTheKey(t *testing.T) {
 		w.Send("q", "a:1", "a:2")
 		worker := w.Worker("q", "q")
 		w.Take(worker, "1", kgo.AckRelease)
-		for _, seconds := range []time.Duration{10, 20, 25} {
-			w.Pass((seconds - 1) * time.Second)
+		for _, seconds := range []int{10, 20, 25} {
+			w.Pass(time.Duration(seconds-1) * time.Second)
 			w.Counts("q", "delayed=1 blocked=1")
 			w.Take(worker, "1", kgo.AckRelease)
 		}

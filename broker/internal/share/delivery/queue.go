@@ -36,7 +36,7 @@ type Events struct{ Duplicates, Expired, ForgottenIDs int64 }
 
 // Watch returns a new, empty Queue that replaces any earlier one, or nil for a nil policy.
 func (w *Window) Watch(policy *Policy) *Queue {
-	if w.watched, w.journal = policy != nil, nil; policy == nil {
+	if w.watched, w.journal, w.covered = policy != nil, nil, 0; policy == nil {
 		return nil
 	}
 	return &Queue{Policy: policy, window: w, next: w.StartOffset(), barrier: w.revision, recalled: policy.DedupWindowMs == 0}
@@ -106,7 +106,7 @@ func (q *Queue) room(limit int64) room {
 // fit returns the start of r that may be touched record by record, and charges for it.
 func (m *room) fit(r Range) Range {
 	r.Last = min(r.Last, max(m.headEnd, r.First+max(m.ranges, 0))-1)
-	m.ranges -= r.Len()
+	m.ranges -= r.Len() + 1 // it may split a run of untouched records
 	return r
 }
 

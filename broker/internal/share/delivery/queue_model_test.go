@@ -95,6 +95,14 @@ func (m *queueModel) save() {
 	write, accepted := m.w.Changes(), slices.DeleteFunc(slices.Clone(m.jobs), func(j *job) bool { return !j.accepted })
 	m.inFlight = func() {
 		m.do(sharestate.Write, write)
+		saved := m.do(sharestate.Summarize, sharestate.State{})
+		next := saved.StartOffset
+		for _, b := range saved.Batches {
+			if b.First != next {
+				m.t.Fatalf("the saved state has a gap, which can stall Kafka: %+v", saved)
+			}
+			next = b.Last + 1
+		}
 		for _, j := range accepted {
 			j.durable = true
 		}
@@ -266,7 +274,7 @@ func TestLookAhead(t *testing.T) {
 	}{
 		"one waiting record":      {size, 1, delivery.LookAhead - 1, most, delivery.Relaxed},
 		"with a filter":           {size, 2, delivery.LookAhead/2 - 1, most, delivery.Tight},
-		"alternating states":      {2, 1, 44_000, 47_000, delivery.Relaxed},
+		"alternating states":      {2, 1, 20_000, 24_000, delivery.Relaxed},
 		"without a memory budget": {size, 1, 1999, 2000 + delivery.MaxScan, delivery.Full},
 	} {
 		t.Run(name, func(t *testing.T) {

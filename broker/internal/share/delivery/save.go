@@ -21,7 +21,9 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 		case archiving:
 			restored.cause = likelyCause(rules, b.Deliveries)
 		default:
-			restored.state, restored.cohort = available, r.Len()
+			if restored.state = available; restored.deliveries > 0 {
+				restored.cohort = r.Len()
+			}
 		}
 		w.edit(r, func(s *span) { s.status = restored })
 		w.end = max(w.end, r.Last+1)
@@ -42,6 +44,11 @@ func (w *Window) Changes() logrecord.ShareState {
 			write.Batches = append(write.Batches, logrecord.ShareBatch{First: s.First, Last: s.Last, State: int8(s.state), Deliveries: s.deliveries})
 		}
 	}
+	// Kafka cannot move its start offset from a gap across more finished records than its window
+	// holds, and would stall after a hand-over. This batch fills the gaps and overrides nothing.
+	if n, first := len(write.Batches), max(w.covered, w.StartOffset()); w.watched && n > 0 && first < write.Batches[n-1].First {
+		write.Batches = append(write.Batches, logrecord.ShareBatch{First: first, Last: write.Batches[n-1].First - 1, State: int8(available)})
+	}
 	return write
 }
 
@@ -49,8 +56,8 @@ func (w *Window) Changes() logrecord.ShareState {
 func (w *Window) Saved(r Revision) {
 	w.saved = max(w.saved, r)
 	for p, s := range w.where(hasUnsaved) {
-		if s.unsaved <= r {
-			s.unsaved, p.dirty = 0, true
+		if s.unsaved != 0 && s.unsaved <= r {
+			s.unsaved, p.dirty, w.covered = 0, true, max(w.covered, s.Last+1)
 		}
 	}
 	w.tidy()

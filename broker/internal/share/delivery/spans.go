@@ -46,7 +46,7 @@ func (s *span) summary() summary {
 	case s.state == archiving:
 		t.archiving = s.Len()
 	case s.deliveries == 0:
-		t.ranges = 0
+		t.ranges = 1
 	}
 	return t
 }

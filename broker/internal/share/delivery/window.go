@@ -66,6 +66,7 @@ type Window struct {
 	revision, saved Revision
 	provisional     bool // the start offset comes from share.auto.offset.reset and was never saved
 
+	covered int64    // a queue's saved state has no gap below this offset
 	watched bool     // by a Queue
 	journal []change // that the Queue has yet to apply, by ascending revision
 }
