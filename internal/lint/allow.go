@@ -252,6 +252,9 @@ var pure = []string{
 // wallClock lists the packages that may read the time. Everyone else is handed it, in milliseconds.
 var wallClock = []string{
 	"broker",
+	"broker/internal/control", // test controls must not advance the login limits
+	"internal/oauth",          // an identity provider uses real time
+	"internal/oauth/oauthtest",
 	"broker/admin",
 	"broker/internal/console",
 	"broker/internal/console/activity",

@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker/internal/kraft"
 	"sluice/broker/ssl"
+	"sluice/internal/clock"
 	"sluice/internal/scram"
 	"sluice/protocol/frame"
 )
@@ -93,7 +94,7 @@ func (a *Authenticator) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 			return nil, fmt.Errorf("%s login to %s: %w", mechanism.Name(), address, err)
 		}
 		if lifetime > 0 {
-			conn = expiringConn{conn, time.Now().Add(lifetime - lifetime/8)}
+			conn = expiringConn{conn, a.clock, a.clock.Elapsed() + lifetime - lifetime/8}
 		}
 		return conn, nil
 	}
@@ -103,11 +104,12 @@ func (a *Authenticator) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 // transport replaces it.
 type expiringConn struct {
 	net.Conn
-	replaceAt time.Time
+	clock     clock.Clock
+	replaceAt time.Duration
 }
 
 // ExpiresSoon reports whether most of the session's lifetime has passed.
-func (c expiringConn) ExpiresSoon() bool { return time.Now().After(c.replaceAt) }
+func (c expiringConn) ExpiresSoon() bool { return c.clock.Elapsed() > c.replaceAt }
 
 func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Mechanism) (lifetime time.Duration, err error) {
 	session, token, err := mechanism.Authenticate(ctx, address)
