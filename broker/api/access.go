@@ -96,9 +96,9 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.UpdateFeatures:             onCluster(acl.Alter),
 	kmsg.UnregisterBroker:           onCluster(acl.Alter),
 	kmsg.UnregisterController:       onCluster(acl.Alter),
-	kmsg.DescribeQuorum:             onCluster(acl.Describe),
-	kmsg.AddRaftVoter:               onCluster(acl.Alter),
-	kmsg.RemoveRaftVoter:            onCluster(acl.Alter),
+	kmsg.DescribeQuorum:             onCluster(acl.Describe).refusedBy(defaultMessage),
+	kmsg.AddRaftVoter:               onCluster(acl.Alter).refusedBy(defaultMessage),
+	kmsg.RemoveRaftVoter:            onCluster(acl.Alter).refusedBy(defaultMessage),
 
 	// Between nodes.
 	kmsg.Vote:                       onCluster(acl.ClusterAction),

@@ -8,6 +8,7 @@ import (
 
 	"sluice/broker/internal/kafkaerr"
 	"sluice/internal/acl"
+	"sluice/replication/metadata"
 )
 
 // An accessRule states the rights that an API requires. The pipeline enforces check and screen.
@@ -65,8 +66,13 @@ func (r accessRule) refusedBy(refuse func(kmsg.Request, int16, *string) kmsg.Res
 	return r
 }
 
+// codeOnly and defaultMessage refuse the APIs for which Kafka does not name the missing operation.
 func codeOnly(request kmsg.Request, code int16, _ *string) kmsg.Response {
 	return failed(request, code, nil)
+}
+
+func defaultMessage(request kmsg.Request, code int16, _ *string) kmsg.Response {
+	return failed(request, code, new(metadata.ErrorText(kerr.TypedErrorForCode(code))))
 }
 
 // access returns the row's rule on a kind of listener.

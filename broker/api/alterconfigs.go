@@ -83,6 +83,9 @@ func (v *verdict) answer() (code int16, message *string) {
 	if v.rejected == nil {
 		return 0, nil
 	}
+	if v.rejected.Message == "" {
+		return v.rejected.Code, nil
+	}
 	return v.rejected.Code, &v.rejected.Message
 }
 
@@ -107,8 +110,8 @@ func (r *alteredResource) checkShape(incremental bool) *metadata.Error {
 // checkBrokerConfigs checks what the dynamic configs of a broker, or of all brokers, are to become.
 func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incremental bool) *metadata.Error {
 	// The controller authorizes too, but validation opens the files that the request names.
-	if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
-		return denied
+	if err := c.requireCluster(acl.AlterConfigs); err != nil {
+		return &metadata.Error{Code: c.code(err)}
 	}
 	perBroker := r.Name != ""
 	if perBroker {
@@ -186,8 +189,8 @@ const rootLogger = "root"
 
 // alterLoggers sets log levels, all or none of those that the request names.
 func (h *Handlers) alterLoggers(c *Context, needs acl.Operation, r *alteredResource, validateOnly bool) *metadata.Error {
-	if denied := c.requireConfig(needs, r.ConfigResource); denied != nil {
-		return denied
+	if err := c.requireCluster(needs); err != nil {
+		return &metadata.Error{Code: c.code(err)}
 	}
 	id, err := strconv.ParseInt(r.Name, 10, 32)
 	if err != nil {

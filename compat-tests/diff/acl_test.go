@@ -165,9 +165,11 @@ func accessSubjects() []subject {
 		return subject{key: kmsg.Key(request.Key()), valid: func(*Run, *side, int16, int) kmsg.Request { return deepCopy(request) }}
 	}
 	all := []subject{
-		onTopic(kmsg.Fetch, func(r *Run, s *side, _ int16) kmsg.Request {
+		onTopic(kmsg.Fetch, func(r *Run, s *side, version int16) kmsg.Request {
 			request := fetch(r.name("t"), idOf(s, r.name("t")), 1, 0)
-			request.ReplicaID, request.ReplicaState.ID = 7, 7
+			if request.ReplicaID = 7; version >= 15 {
+				request.ReplicaState.ID = 7
+			}
 			return request
 		}),
 		onTopic(kmsg.Metadata, func(r *Run, s *side, _ int16) kmsg.Request {

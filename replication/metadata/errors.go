@@ -55,6 +55,8 @@ var errorTexts = map[int16]string{
 	kerr.EligibleLeadersNotAvailable.Code: kerr.EligibleLeadersNotAvailable.Description + ".",
 	kerr.ElectionNotNeeded.Code:           kerr.ElectionNotNeeded.Description + ".",
 	kerr.UnknownControllerID.Code:         kerr.UnknownControllerID.Description + ".",
+
+	kerr.TransactionalIDAuthorizationFailed.Code: "Transactional Id authorization failed.",
 }
 
 // withDefaultMessage returns an error with its code's default message.
