@@ -1,4 +1,4 @@
-// Usage: node measure.mjs [--topics 5000] [--seconds 6] [--rounds 5] [--rate 100000]
+// Usage: node measure.mjs [--topics 5000] [--seconds 5] [--rounds 5] [--rate 100000]
 //
 // Measures the console's two targets on three nodes in one process:
 // - the CPU that an open live view adds to a busy cluster (under 3 %), from /proc;
@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util'
 import kafkajs from 'kafkajs'
 import { background, launch, openTab, start } from './harness.mjs'
 
-const defaults = { topics: '5000', seconds: '6', rounds: '5', rate: '100000' }
+const defaults = { topics: '5000', seconds: '5', rounds: '5', rate: '100000' }
 const options = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [name, { type: 'string', default: value }]))
 const { topics, seconds, rounds, rate } = parseArgs({ options }).values
 const RECORDING_LINGERS_MS = 10_500 // after the last sample
@@ -66,6 +66,7 @@ async function measurePages() {
     const times = []
     for (let round = 0; round < rounds; round++) {
       const tab = await openTab(browser, sluice)
+      await delay(700) // Chromium is still starting the window's processes
       await tab.page.goto(`${sluice.url}/#${path}`, { waitUntil: 'commit' })
       const rendered = await tab.page.waitForFunction(() => document.querySelector('tbody tr, .replica') && performance.now())
       times.push(await rendered.jsonValue())

@@ -7,8 +7,9 @@ import { card, emptyState, notice } from '../ui/widgets.js'
 /** @import { Content } from './dom.js' */
 /** @import { Settings } from '../types.js' */
 
-/** A page waits this many times as long as its last load took, which bounds its load on a broker. */
-const IDLE_FACTOR = 10
+/** A slower load stretches the interval in proportion, which bounds a page's cost on a large cluster. */
+const CHEAP_LOAD_MS = 40
+const MAX_STRETCH = 5
 
 export class Page {
   /** @type {() => Content} */
@@ -82,10 +83,10 @@ export class Page {
       } catch (error) {
         problem = messageOf(error)
       }
-      const idleMs = Math.min(IDLE_FACTOR * (performance.now() - start), 5 * intervalMs)
+      const stretch = Math.max(1, Math.min(MAX_STRETCH, (performance.now() - start) / CHEAP_LOAD_MS))
       this.redraw()
       if (data !== undefined && !problem && !this.signal.aborted) rendered?.(data)
-      if (!this.#stale) await this.#pause(Math.max(intervalMs, idleMs))
+      if (!this.#stale) await this.#pause(stretch * intervalMs)
     }
   }
 
