@@ -5,9 +5,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/relay"
+	"sluice/internal/acl"
 	"sluice/protocol/frame"
 )
 
@@ -28,7 +30,7 @@ var consoleAPIs = []kmsg.Key{
 }
 
 // relayRow serves the Envelopes of other nodes' consoles. It is outside the table, so ApiVersions
-// does not list it. Like any Envelope, it needs CLUSTER_ACTION.
+// does not list it.
 var relayRow = route(kmsg.Envelope, 0, 0, (*Handlers).relayFromPeer)
 
 // networkRow returns the row for a request from a connection, or nil.
@@ -44,6 +46,10 @@ func (h *Handlers) networkRow(key int16, listener string) *row {
 func (h *Handlers) relayFromPeer(c *Context, request *kmsg.EnvelopeRequest) Reply {
 	if relay.KindOf(request) == 0 {
 		return Hangup("not served on broker listeners")
+	}
+	// The peer can name any user, and clients may share this listener, so CLUSTER_ACTION is not enough.
+	if !c.unrestricted() && h.Authorizer.Decide(c.subject(), acl.ClusterAction.OnCluster()).Reason != acl.SuperUser {
+		return Respond(failed(request, kerr.ClusterAuthorizationFailed.Code, nil))
 	}
 	request.RequestData = bytes.Clone(request.RequestData) // the handler may outlive the connection
 	response, err := h.relay(&Context{Context: c.Context, Request: c.Request}, request)

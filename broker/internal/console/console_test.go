@@ -210,6 +210,8 @@ func TestACLsApplyOnEveryBroker(t *testing.T) {
 
 func TestRelayRefusals(t *testing.T) {
 	withCluster(t, secured, func(c cluster) {
+		c.as("admin").expect(1, `POST acl {"principal":"User:alice","host":"*","permission":"ALLOW","operation":"CLUSTER_ACTION",
+			"resource_type":"CLUSTER","pattern":"LITERAL","resource":"kafka-cluster"}`, 200)
 		for _, test := range []struct {
 			peer    string
 			kind    relay.Kind
