@@ -169,7 +169,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 	if err != nil {
 		return err
 	}
-	endpoints := advertise.ControllerEndpoints(b.withBoundPorts(b.static.Listeners))
+	endpoints := advertise.ControllerEndpoints(b.static, b.withBoundPorts(b.static.Listeners))
 	o := kraft.Options(b.static, b.clusterID, endpoints)
 	o.FS, o.Dir, o.DirectoryID = b.fs, metadataDir, directory
 	o.Dial, o.Random, o.Log = b.dialer(o.Listener), cryptorand.Reader, b.log

@@ -154,7 +154,9 @@ func (b *Broker) advertise(protocols map[string]SecurityProtocol, problem proble
 			if l.Host != "" && l.Wildcard() {
 				problem(key, "%s is an address that nobody can connect to; name the host that clients know this broker by", l.Host)
 			}
-			if !l.Controller {
+			if l.Controller {
+				b.AdvertisedControllers = append(b.AdvertisedControllers, l)
+			} else {
 				b.AdvertisedListeners = append(b.AdvertisedListeners, l)
 			}
 			if !slices.ContainsFunc(b.Listeners, func(other Listener) bool { return other.Name == l.Name }) {

@@ -38,6 +38,7 @@ type Broker struct {
 	// Network.
 	Listeners                    []Listener // every listener, controller ones too
 	AdvertisedListeners          []Listener // of the broker role; those derived from listeners when advertised.listeners is unset
+	AdvertisedControllers        []Listener // the controller listeners in advertised.listeners
 	ControllerListenerNames      []string
 	InterBrokerListenerName      string
 	InterBrokerSecurityProtocol  SecurityProtocol

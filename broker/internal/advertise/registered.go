@@ -1,6 +1,7 @@
 package advertise
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"os"
@@ -26,16 +27,32 @@ func BrokerEndpoints(c *config.Broker, advertised []config.Listener) []config.Li
 	return listeners
 }
 
-// ControllerEndpoints returns the controller listeners among listeners, with wildcard hosts
-// resolved.
-func ControllerEndpoints(listeners []config.Listener) []config.Listener {
+// ControllerEndpoints returns the addresses at which other nodes reach the controller listeners
+// among listeners.
+func ControllerEndpoints(c *config.Broker, listeners []config.Listener) []config.Listener {
 	var endpoints []config.Listener
 	for _, l := range listeners {
 		if l.Controller {
-			endpoints = append(endpoints, withHostName(l))
+			endpoints = append(endpoints, controllerEndpoint(c, l))
 		}
 	}
 	return endpoints
+}
+
+// controllerEndpoint applies advertised.listeners. For a wildcard it prefers this node's static
+// voter entry to the host name, which other containers often cannot resolve.
+func controllerEndpoint(c *config.Broker, l config.Listener) config.Listener {
+	for _, advertised := range c.AdvertisedControllers {
+		if advertised.Name == l.Name {
+			l.Host, l.Port = advertised.Host, cmp.Or(advertised.Port, l.Port)
+		}
+	}
+	for _, voter := range c.ControllerQuorumVoters {
+		if l.Wildcard() && voter.NodeID == c.NodeID {
+			l.Host = voter.Host
+		}
+	}
+	return withHostName(l)
 }
 
 // withHostName replaces a wildcard host with the machine's host name.

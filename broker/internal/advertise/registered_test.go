@@ -1,6 +1,7 @@
 package advertise
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -45,5 +46,24 @@ func TestBrokerEndpoints(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestControllerEndpoints(t *testing.T) {
+	for _, test := range []struct{ listener, advertised, want string }{
+		{"CONTROLLER://:9093", ",CONTROLLER://public:19093", "public:19093"},
+		{"CONTROLLER://:9093", "", "voter:9093"},
+		{"CONTROLLER://bound:9093", "", "bound:9093"},
+	} {
+		c, _, err := config.Load(config.Sources{Profile: config.DevProfile(), File: map[string]string{
+			"listeners": "PLAINTEXT://:9092," + test.listener, "advertised.listeners": "PLAINTEXT://a:9092" + test.advertised,
+			"controller.listener.names": "CONTROLLER", "controller.quorum.voters": "2@other:9093,1@voter:9093",
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := ControllerEndpoints(c, c.Listeners); len(got) != 1 || fmt.Sprint(got[0].Host, ":", got[0].Port) != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // StandaloneVoter returns a voter set with only this node, under a new directory id.
 func StandaloneVoter(c *config.Broker) (quorum.VoterSet, error) {
-	endpoints := advertise.ControllerEndpoints(c.Listeners)
+	endpoints := advertise.ControllerEndpoints(c, c.Listeners)
 	if len(endpoints) == 0 {
 		return nil, errors.New("no listener of controller.listener.names is among listeners")
 	}
