@@ -26,24 +26,28 @@ import (
 //
 //	0   message sets, which are converted to batches (legacy.go)
 //	3   record batches of format 2 only, transactional id
-//	5   log start offset in the answer
+//	5   log start offset in the response
 //	7   zstd
 //	8   record errors and error message
 //	9   flexible
-//	10  leader and its address in the answer, where a client asked the wrong broker (KIP-951)
+//	10  current leader and its endpoint (KIP-951)
 //	11  TRANSACTION_ABORTABLE (KIP-890)
-//	12  partitions join a transaction with the first write (KIP-890, version 2 of transactions)
+//	12  partitions join a transaction with the first write (KIP-890, transaction version 2)
 //	13  topic ids instead of names
 //
-// Each partition is validated in the connection's goroutine and then appended under the partition's writer. With acks=all the answer waits
-// until the high watermark has passed the records; the next request of the connection does not wait for that. With acks=0 there is no
-// answer, and an error closes the connection so that the client looks for the leader anew.
+// Each batch is validated on the connection's goroutine and appended under the partition's write
+// lock. With acks=all the response waits for the high watermark, without blocking the connection's
+// next request. With acks=0 there is no response, and an error closes the connection so that the
+// client refreshes its metadata.
 //
-// A batch of a transaction that the partition has not open yet goes by the transaction's coordinator, see produce_transactional.go.
+// A transaction's first batch for a partition is verified with the coordinator; see
+// produce_transactional.go.
 //
-// Where we differ from Apache Kafka: records that are null are INVALID_RECORD, as empty ones are; Kafka never answers such a request. A write to
-// an internal topic, which is refused, does not bring its partition into the transaction. Where a transaction's coordinator has not heard yet of a new
-// partition, clients are told to try again; Kafka may answer OPERATION_NOT_ATTEMPTED, at which they give up the transaction.
+// Differences from Apache Kafka:
+//   - Null records get INVALID_RECORD, like empty ones; Kafka never responds.
+//   - A rejected write to an internal topic does not add the partition to the transaction.
+//   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may
+//     return OPERATION_NOT_ATTEMPTED, which makes clients abort.
 //
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
 
@@ -51,7 +55,7 @@ import (
 const adminClient = "__admin_client"
 
 func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
-	nameOnce(request)
+	dedupePartitions(request)
 	p := &produceCall{handlers: h, context: c, request: request, response: newProduceResponse(request)}
 	if refused := p.refusal(); refused != nil {
 		p.refuseAll(refused)
@@ -76,21 +80,21 @@ type produceCall struct {
 	request  *kmsg.ProduceRequest
 	response *kmsg.ProduceResponse
 	failed   bool
-	held     []produceWrite // batches of transactions, which wait until all others are written
+	held     []produceWrite // transactional batches, appended after all others
 	uncommitted
 }
 
-// produceWrite is a validated batch on its way into a partition.
+// produceWrite is a validated batch waiting to be appended.
 type produceWrite struct {
 	replica      backend.Replica
 	topic        string
 	batch        record.Batch
 	answer       *kmsg.ProduceResponseTopicPartition
 	traffic      *metrics.Topic
-	verification record.Verification  // of a batch of a transaction, as are:
-	joining      *txnflow.Participant // nil: the transaction's coordinator need not be asked
-	refused      error                // by the coordinator, which has the first word
-	err          error                // what else is wrong
+	verification record.Verification  // this and the following fields are for transactional batches
+	joining      *txnflow.Participant // nil if no coordinator check is needed
+	refused      error                // from the coordinator; takes precedence over err
+	err          error                // any other error
 }
 
 func newProduceResponse(request *kmsg.ProduceRequest) *kmsg.ProduceResponse {
@@ -115,7 +119,7 @@ func newProduceResponse(request *kmsg.ProduceRequest) *kmsg.ProduceResponse {
 	return response
 }
 
-// refusal is what is wrong with the request as a whole.
+// refusal returns the error that applies to the whole request, if any.
 func (p *produceCall) refusal() error {
 	var producer machine.Producer
 	known := false
@@ -142,8 +146,7 @@ func (p *produceCall) refusal() error {
 	return nil
 }
 
-// refuseAll answers for every partition with what is wrong with the request. Records that are corrupt in a way that is seen at this point come with
-// the reason.
+// refuseAll fails every partition with err, including the reason for invalid records.
 func (p *produceCall) refuseAll(err error) {
 	var invalid *record.Invalid
 	saysWhy := errors.As(err, &invalid) && invalid.Kind == record.KindCorrupt
@@ -158,10 +161,10 @@ func (p *produceCall) refuseAll(err error) {
 	}
 }
 
-// nameOnce leaves of every partition that the request names more than once what it says last, in the place where it is named first, and no topic
-// without partitions.
-func nameOnce(request *kmsg.ProduceRequest) {
-	if !namesTwice(request) {
+// dedupePartitions keeps the last entry of each repeated partition, at the position of its first, and drops
+// empty topics.
+func dedupePartitions(request *kmsg.ProduceRequest) {
+	if !mayHaveDuplicates(request) {
 		return
 	}
 	type topicKey struct {
@@ -196,9 +199,9 @@ func nameOnce(request *kmsg.ProduceRequest) {
 	request.Topics = topics
 }
 
-// namesTwice says whether nameOnce could have something to do. It allocates nothing, and is exact for what clients send: few topics, with partitions in
-// ascending order, or in any order below 1,024.
-func namesTwice(request *kmsg.ProduceRequest) bool {
+// mayHaveDuplicates reports whether dedupePartitions may be needed. It does not allocate, and is exact for typical
+// requests: few topics, with partitions ascending or below 1,024.
+func mayHaveDuplicates(request *kmsg.ProduceRequest) bool {
 	const fewTopics, lowPartitions = 32, 1024
 	if len(request.Topics) > fewTopics {
 		return true
@@ -229,7 +232,7 @@ func namesTwice(request *kmsg.ProduceRequest) bool {
 	return false
 }
 
-// topic appends what the request has for one topic.
+// topic appends the batches of the request's topic i.
 func (p *produceCall) topic(i int) {
 	asked, answered := &p.request.Topics[i], &p.response.Topics[i]
 	image, unknown := p.handlers.Controller.Image(), kerr.UnknownTopicOrPartition
@@ -252,7 +255,8 @@ func (p *produceCall) topic(i int) {
 		a := &answered.Partitions[j]
 		replica, err := p.handlers.Replicas.Get(name, asked.Partitions[j].Partition)
 		if err == nil && replica.TopicID() != registered.ID {
-			// It is of a topic that was deleted, and goes as soon as the replicas have followed the metadata: so would what is written to it.
+			// The replica belongs to a deleted topic and is about to be removed, so a write would
+			// be lost.
 			replica, err = nil, unknown
 		}
 		w := produceWrite{replica: replica, topic: name, answer: a, traffic: traffic}
@@ -268,7 +272,7 @@ func (p *produceCall) topic(i int) {
 			p.held = append(p.held, w)
 		case err != nil:
 			if !isOneBatch(asked.Partitions[j].Records) {
-				replica = nil // Kafka looks at the form of a request before it looks at its partitions
+				replica = nil // Kafka validates the request format before the partition
 			}
 			p.fail(a, replica, err)
 			traffic.ProduceFailed()
@@ -278,20 +282,20 @@ func (p *produceCall) topic(i int) {
 	}
 }
 
-// inTransaction says whether records are one batch that a producer writes in a transaction. A transactional batch without a producer is like any other.
+// inTransaction reports whether records is a single transactional batch with a producer id.
 func inTransaction(records []byte) bool {
 	b := record.Batch(records)
 	return len(b) >= record.HeaderBytes && b.IsTransactional() && b.HasProducerID() && isOneBatch(records)
 }
 
-// validate holds the batch of one partition against the topic's settings.
+// validate checks one partition's batch against the topic config.
 func (p *produceCall) validate(name string, settings *config.Topic, records []byte) (record.Batch, error) {
 	records, err := p.upconvert(records, settings)
 	if err != nil {
 		return nil, err
 	}
 	acks := p.request.Acks
-	if isOneBatch(records) { // what is not, is told first
+	if isOneBatch(records) { // a format error takes precedence
 		switch {
 		case acks != partition.AcksAll && acks != 0 && acks != 1:
 			return nil, kerr.InvalidRequiredAcks
@@ -306,7 +310,7 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 	return valid.Batch, nil
 }
 
-// write appends a batch and answers for its partition.
+// write appends a batch and fills in its partition's result.
 func (p *produceCall) write(w *produceWrite) {
 	count, size := int(w.batch.Count()), len(w.batch)
 	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification}
@@ -323,7 +327,8 @@ func (p *produceCall) write(w *produceWrite) {
 	w.traffic.Produced(count, size)
 }
 
-// isOneBatch reports whether the records of a partition are one batch of the current format, as a Produce request must have them.
+// isOneBatch reports whether the records of a partition are one batch of the current format, as a
+// Produce request must have them.
 func isOneBatch(records []byte) bool {
 	_, rest, err := record.Split(records)
 	if err != nil || len(rest) == 0 {
@@ -333,7 +338,7 @@ func isOneBatch(records []byte) bool {
 	return err != nil
 }
 
-// rulesOf are the topic's settings that a client's batch is held against.
+// rulesOf derives the batch validation rules from a topic config.
 func rulesOf(t *config.Topic, c *Context) record.Rules {
 	rules := record.Rules{
 		BeforeMaxMs: t.MessageTimestampBeforeMaxMs, AfterMaxMs: t.MessageTimestampAfterMaxMs,
@@ -359,14 +364,14 @@ func rulesOf(t *config.Topic, c *Context) record.Rules {
 	return rules
 }
 
-// fail puts an error into one partition's answer. replica is nil when there is none.
+// fail sets a partition's error. replica may be nil.
 func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backend.Replica, err error) {
 	p.failed = true
 	a.ErrorCode = p.context.code(err)
-	if replica != nil && tellsLogStart(a.ErrorCode) {
+	if replica != nil && includesLogStart(a.ErrorCode) {
 		a.LogStartOffset = replica.LogStartOffset()
 	}
-	// Kafka tells records and message of what is wrong with single records, and has words for what is wrong with a transaction.
+	// Kafka returns details only for per-record and transaction errors.
 	var invalid *record.Invalid
 	if errors.As(err, &invalid) && len(invalid.RecordErrors) > 0 {
 		a.ErrorMessage = &invalid.Message
@@ -376,19 +381,20 @@ func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backen
 			a.ErrorRecords[i].RelativeOffset, a.ErrorRecords[i].ErrorMessage = e.BatchIndex, &e.Message
 		}
 	}
-	var worded *wordedError
+	var worded *messageError
 	if errors.As(err, &worded) {
 		a.ErrorMessage = &worded.message
 	}
 	var notLeader *partition.NotLeader
 	if errors.As(err, &notLeader) && p.context.Version >= 10 {
 		a.CurrentLeader.LeaderID, a.CurrentLeader.LeaderEpoch = int32(notLeader.LeaderID), int32(notLeader.LeaderEpoch)
-		p.response.Brokers = p.nameLeader(p.response.Brokers, notLeader.LeaderID)
+		p.response.Brokers = p.appendLeaderEndpoint(p.response.Brokers, notLeader.LeaderID)
 	}
 }
 
-// tellsLogStart says for which errors Kafka fills in the log start offset: all that are not about the partition, its size limit or its storage.
-func tellsLogStart(code int16) bool {
+// includesLogStart reports whether Kafka returns the log start offset with this error. It does unless
+// the error concerns the partition, its size limit or its storage.
+func includesLogStart(code int16) bool {
 	switch code {
 	case kerr.UnknownTopicOrPartition.Code, kerr.NotLeaderForPartition.Code, kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code,
 		kerr.CorruptMessage.Code, kerr.UnsupportedCompressionType.Code, kerr.KafkaStorageError.Code, kerr.InvalidRequiredAcks.Code, kerr.InvalidTopicException.Code,
@@ -398,8 +404,8 @@ func tellsLogStart(code int16) bool {
 	return true
 }
 
-// nameLeader adds a leader's address to the list if it is known and not there yet.
-func (p *produceCall) nameLeader(brokers []kmsg.ProduceResponseBroker, id partition.BrokerID) []kmsg.ProduceResponseBroker {
+// appendLeaderEndpoint adds a leader's address to the list if it is known and not there yet.
+func (p *produceCall) appendLeaderEndpoint(brokers []kmsg.ProduceResponseBroker, id partition.BrokerID) []kmsg.ProduceResponseBroker {
 	for i := range brokers {
 		if brokers[i].NodeID == int32(id) {
 			return brokers
@@ -435,8 +441,7 @@ func (p *produceCall) reply() Reply {
 	return NoReply()
 }
 
-// uncommitted are the partitions of an acks=all Produce whose records are in the log and not committed yet. As an operation it waits until
-// they are, or cannot be any more.
+// uncommitted tracks the partitions of an acks=all Produce that are appended but not yet committed.
 type uncommitted struct {
 	waiting  []committing
 	complete func()
@@ -463,7 +468,8 @@ func (p *produceCall) park() Reply {
 	return reply
 }
 
-// wait parks until the records are committed. They are in the log, and what holds them here is given up: nobody counts it any more.
+// wait parks until the records are committed. It drops the request's batches, which no longer count
+// against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
 	keys := make([]delayed.Key, len(p.waiting))
@@ -499,7 +505,7 @@ func (p *produceCall) Ready(key delayed.Key) bool {
 	return open == 0
 }
 
-// Finish implements delayed.Operation. What is not committed in time is told so; it may still be.
+// Finish implements delayed.Operation. Records that time out may still be committed later.
 func (p *produceCall) Finish(delayed.Outcome) {
 	for i := range p.waiting {
 		if w := &p.waiting[i]; !w.settled {
@@ -509,5 +515,5 @@ func (p *produceCall) Finish(delayed.Outcome) {
 	p.complete()
 }
 
-// milliseconds is a time to wait as requests have it; below zero counts as zero.
+// milliseconds converts a request timeout, treating negative values as zero.
 func milliseconds(ms int32) time.Duration { return time.Duration(max(ms, 0)) * time.Millisecond }

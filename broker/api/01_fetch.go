@@ -24,25 +24,26 @@ import (
 //	6   KAFKA_STORAGE_ERROR (older versions see NOT_LEADER_OR_FOLLOWER in its place)
 //	7   incremental sessions (KIP-227)
 //	9   current leader epoch (KIP-320)
-//	10  zstd (older versions get it all the same, as Kafka 4 has it)
+//	10  zstd (older versions get it too, as in Kafka 4)
 //	11  rack and preferred replica (KIP-392)
 //	12  flexible; last fetched epoch and diverging epoch (KIP-595)
 //	13  topic ids instead of names (KIP-516)
 //	15  replica state (KIP-903)
-//	16  leader and its address, where a client asked the wrong broker (KIP-951)
+//	16  current leader and its endpoint (KIP-951)
 //	17  replica directory id (KIP-853)
-//	18  high watermark of the asker (KIP-1166)
+//	18  high watermark of the fetcher (KIP-1166)
 //
-// The answer is a list of encoded bytes and file ranges: records are not copied while the descriptor budget lasts
-// (partlog.Slice.Keep). It comes at once when enough bytes are there, something
-// failed, or the request does not want to wait; else the request is parked, and finishes in the goroutine of whoever moves the high
-// watermark of one of its partitions.
+// The response consists of encoded bytes and file ranges, so records are not copied while the
+// descriptor budget lasts (partlog.Slice.Keep). It is immediate if min_bytes are available, a read
+// failed, or max_wait_ms is 0. Otherwise the request is parked, and completes on the goroutine that
+// advances a partition's high watermark.
 //
-// Byte limits: a partition gives at most its own limit and what is left of the request's, which is itself bounded by fetch.max.bytes; but
-// the first batch of the first partition that has one is whole. In a session, partitions that gave records go to the end of the line.
+// Each partition is limited by its own max bytes and by the remainder of the request's, which
+// fetch.max.bytes caps. The first batch is always returned whole. In a session, partitions that
+// returned records move to the back.
 //
-// Where we differ from Apache Kafka: what all sessions remember together is bounded, and beyond it a client gets no session. Without one, a request
-// that names more than a thousand partitions that do not exist is told so at once.
+// Differences from Apache Kafka: total session memory is limited, and beyond the limit clients get
+// no session. A sessionless request with more than 1,000 unknown partitions does not wait.
 
 // fetchMetadata serves the followers and observers of the metadata quorum.
 func (h *Handlers) fetchMetadata(c *Context, request *kmsg.FetchRequest) Reply {
@@ -64,11 +65,11 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 		return f.sessionError(fetchsession.ErrInvalidEpoch, session.SessionID())
 	}
 	if f.follower == partition.NoBroker && session.Len() > fewParts && !c.charge(0) {
-		session.Leave() // a few bytes ask for an answer about all partitions of a session
-		return Hangup("it asks for many partitions, and answers take too much memory (queued.max.request.bytes)")
+		session.Leave() // a tiny request can produce a response for the whole session
+		return Hangup("large fetch session while responses use too much memory (queued.max.request.bytes)")
 	}
 	f.read()
-	if f.answersNow() {
+	if f.respondsNow() {
 		if f.isLegacy() {
 			return f.finishLegacy(true)
 		}
@@ -77,7 +78,8 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 	return f.park()
 }
 
-// The replica ids of those that are none. Any replica answers a debugger, as Kafka's replica verification is.
+// Replica ids of non-replicas. Any replica serves a debugger, such as Kafka's replica verification
+// tool.
 const (
 	consumer = -1
 	debugger = -2
@@ -93,31 +95,31 @@ type fetchCall struct {
 
 	follower           partition.BrokerID // partition.NoBroker for consumers
 	brokerEpoch        partition.BrokerEpoch
-	anyReplica         bool // a consumer that a replica may answer which does not lead
+	anyReplica         bool // a follower may serve this consumer
 	isolation          partition.Isolation
 	minBytes, maxBytes int
 
 	image   *metadata.Image
 	parts   *fetchParts // as the session's partitions, in order; nil while parked
-	bytes   int64       // that the slices hold
-	failed  bool        // reading some partition failed, or showed that the asker's log diverges or that it should ask another broker
-	readers int         // partitions that could be read at all
+	bytes   int64       // total size of the slices
+	failed  bool        // respond now: an error, a diverging epoch or a preferred replica
+	readers int         // number of readable partitions
 
 	watching []watchedPart // while parked
 	complete func(Reply)
 }
 
-// fetchPart is what is known about one partition at one reading.
+// fetchPart is the result of reading one partition.
 type fetchPart struct {
 	partition *fetchsession.Partition
 	replica   backend.Replica // nil if there is none
 	code      int16
 	result    partition.ReadResult
 	slice     partlog.Slice
-	preferred partition.BrokerID   // who is to be read from instead; partition.NoBroker: this one
-	leader    *partition.NotLeader // where to look instead, if code says so
+	preferred partition.BrokerID   // preferred read replica, or partition.NoBroker
+	leader    *partition.NotLeader // leader hint for a leadership error
 	aborted   []partlog.AbortedTransaction
-	committed bool // aborted is to be given, even if it is empty. Kafka gives it for partitions that do not exist, too
+	committed bool // encode aborted even if empty; Kafka does so for unknown partitions too
 }
 
 func newFetchCall(h *Handlers, c *Context, request *kmsg.FetchRequest) *fetchCall {
@@ -145,7 +147,8 @@ func replicaID(request *kmsg.FetchRequest) int32 {
 	return request.ReplicaID
 }
 
-// sessionRequest is what the request says about its session. What is kept there outlives the request; nothing of it aliases the frame.
+// sessionRequest extracts the session update. The result outlives the request, so it does not alias
+// the frame.
 func sessionRequest(request *kmsg.FetchRequest) fetchsession.Request {
 	q := fetchsession.Request{
 		SessionID: request.SessionID, Epoch: request.SessionEpoch,
@@ -181,7 +184,7 @@ func sessionRequest(request *kmsg.FetchRequest) fetchsession.Request {
 	return q
 }
 
-// orNoEpoch takes every negative leader epoch for none.
+// orNoEpoch maps every negative leader epoch to NoLeaderEpoch.
 func orNoEpoch(epoch int32) int32 { return max(epoch, int32(record.NoLeaderEpoch)) }
 
 // read reads the pending partitions. It is called between Enter and Leave or Finish.
@@ -201,10 +204,11 @@ func (f *fetchCall) read() {
 	}
 }
 
-// fetchParts is the room for one reading. It is pooled: with many partitions it is larger than all else that a fetch needs.
+// fetchParts holds the results of one read. It is pooled because it dominates the allocations of a
+// fetch with many partitions.
 type fetchParts struct {
-	all  []fetchPart
-	told []*fetchPart // those that the answer mentions
+	all      []fetchPart
+	included []*fetchPart // the parts in the response
 }
 
 var fetchPartsPool = sync.Pool{New: func() any { return new(fetchParts) }}
@@ -215,25 +219,25 @@ func newFetchParts(count int) *fetchParts {
 	return p
 }
 
-// free closes the slices and gives the room back.
+// free closes the slices and returns p to the pool.
 func (p *fetchParts) free() {
 	for i := range p.all {
 		p.all[i].slice.Close()
 	}
 	clear(p.all)
-	clear(p.told)
-	p.all, p.told = p.all[:0], p.told[:0]
+	clear(p.included)
+	p.all, p.included = p.all[:0], p.included[:0]
 	fetchPartsPool.Put(p)
 }
 
-// found is what a session remembers about a partition between fetches.
+// found is a partition lookup that the session caches between fetches.
 type found struct {
 	offset  int64 // of the image in which it was looked up; an idle partition must not pin the image
 	replica backend.Replica
 }
 
-// find looks for the replica of a partition. A topic or partition that does not exist is told when the fetch ends, and does not end it;
-// trouble with one that exists does. Kafka makes that difference too.
+// find looks up a partition's replica. As in Kafka, an unknown topic or partition does not end the
+// wait, but an error on an existing one does.
 func (f *fetchCall) find(part *fetchPart) bool {
 	if !f.authorized(part) {
 		return false
@@ -276,8 +280,8 @@ func (f *fetchCall) find(part *fetchPart) bool {
 	return true
 }
 
-// readPart reads one partition. The first one that has a batch gives it whole. A limit below zero is an error where there is something to give,
-// and only there.
+// readPart reads one partition. The response's first batch may exceed limit. A negative limit is an
+// error only if records are available.
 func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	p := part.partition
 	q := partition.ReadQuery{
@@ -292,7 +296,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 		}
 	}
 	if part.preferred = f.preferredReplica(part); part.preferred != partition.NoBroker {
-		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // there are no records here for it
+		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // redirect without records
 	}
 	f.watch(part, &q)
 	var err error
@@ -300,7 +304,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if err == nil && limit < 0 && part.slice.FirstBatchBytes > 0 {
 		err = kerr.UnknownServerError
 	}
-	if part.slice.Bytes < part.slice.FirstBatchBytes { // not even one batch fits: nothing is better than a piece
+	if part.slice.Bytes < part.slice.FirstBatchBytes { // return nothing rather than a partial batch
 		part.slice.Close()
 		part.slice = partlog.Slice{}
 	}
@@ -319,8 +323,8 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	part.slice.Keep()
 }
 
-// abortedIn lists the aborted transactions that touch the batches of a part. The end of these is looked up only where there is something to
-// leave out: most logs have no aborted transaction at all.
+// abortedIn lists the aborted transactions that overlap a part. It looks up the slice's end offset
+// only if the log has any, which is rare.
 func abortedIn(part *fetchPart, fetchOffset int64) ([]partlog.AbortedTransaction, error) {
 	if !part.replica.HasAborted(fetchOffset) {
 		return nil, nil
@@ -332,11 +336,11 @@ func abortedIn(part *fetchPart, fetchOffset int64) ([]partlog.AbortedTransaction
 	return part.replica.AbortedTransactions(fetchOffset, min(end, part.result.LastStableOffset))
 }
 
-// fail puts an error in the place of what was read of a partition.
+// fail replaces a partition's result with an error.
 func (f *fetchCall) fail(part *fetchPart, err error) {
 	part.slice.Close()
 	part.slice, part.replica, part.committed, part.preferred = partlog.Slice{}, nil, false, partition.NoBroker
-	part.partition.Handle = nil // look anew next time
+	part.partition.Handle = nil // invalidate the cached lookup
 	f.failed = true
 	part.code = f.context.code(err)
 	if part.code == kerr.KafkaStorageError.Code && f.context.Version <= 5 {
@@ -350,7 +354,7 @@ func (f *fetchCall) fail(part *fetchPart, err error) {
 	}
 }
 
-// leaderOf is who leads a partition as far as the metadata says.
+// leaderOf returns a partition's leader according to the metadata image.
 func (f *fetchCall) leaderOf(p *fetchsession.Partition) partition.BrokerID {
 	if t, ok := f.image.Topic(p.Topic); ok && int(p.Key.Index) < len(t.Partitions) {
 		return partition.BrokerID(t.Partitions[p.Key.Index].Leader)
@@ -358,13 +362,14 @@ func (f *fetchCall) leaderOf(p *fetchsession.Partition) partition.BrokerID {
 	return partition.NoBroker
 }
 
-func (f *fetchCall) answersNow() bool {
+func (f *fetchCall) respondsNow() bool {
 	return f.request.MaxWaitMillis <= 0 || f.readers == 0 || f.failed || f.bytes >= int64(f.minBytes) ||
-		f.session.SessionID() == fetchsession.NoSession && len(f.parts.all)-f.readers > waitingUnknownMost
+		f.session.SessionID() == fetchsession.NoSession && len(f.parts.all)-f.readers > maxParkedUnknown
 }
 
-// waitingUnknownMost is how many partitions that do not exist a fetch without a session may wait with: nothing else bounds what it keeps in memory.
-const waitingUnknownMost = 1000
+// maxParkedUnknown limits the unknown partitions of a parked sessionless fetch, whose memory is
+// otherwise unbounded.
+const maxParkedUnknown = 1000
 
 // watchedPart is one partition of a parked fetch.
 type watchedPart struct {
@@ -407,7 +412,7 @@ func (f *fetchCall) park() Reply {
 	f.parts.free()
 	f.parts = nil
 	f.session.Leave()
-	f.request.Topics, f.request.ForgottenTopics = nil, nil // it may wait for long, and nobody counts them
+	f.request.Topics, f.request.ForgottenTopics = nil, nil // not covered by the memory budget while parked
 	f.context.release()
 	reply, complete := f.context.PendingReply()
 	f.complete = complete
@@ -424,7 +429,7 @@ func (f *fetchCall) Ready(key delayed.Key) bool {
 	for i := range f.watching {
 		w := &f.watching[i]
 		if key == delayed.AnyKey || key == w.serial {
-			if f.look(w) {
+			if f.refresh(w) {
 				return true
 			}
 		}
@@ -433,8 +438,9 @@ func (f *fetchCall) Ready(key delayed.Key) bool {
 	return total >= int64(f.minBytes)
 }
 
-// look finds out how much a partition has to give by now. It returns true when the fetch should not wait any longer, whatever there is.
-func (f *fetchCall) look(w *watchedPart) (now bool) {
+// refresh updates the bytes available in a partition and reports whether the fetch must complete
+// regardless of min_bytes.
+func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	waiting := partition.ReadQuery{Offset: w.fetchOffset, LeaderEpoch: w.leaderEpoch, Isolation: f.isolation, AnyReplica: f.anyReplica}
 	if f.follower != partition.NoBroker {
 		waiting.Follower = &partition.FollowerFetch{Broker: f.follower}
@@ -449,7 +455,8 @@ func (f *fetchCall) look(w *watchedPart) (now bool) {
 	case f.minBytes <= 1:
 		return true
 	}
-	// How many bytes there are, only the log knows. What ends before the end is in an older segment, and worth an answer at once.
+	// Only a read gives the byte count. If it stops short of the end, the offset is in an older
+	// segment and the fetch completes immediately.
 	query := partition.ReadQuery{
 		Offset: w.fetchOffset, MaxBytes: int(max(0, w.maxBytes)), LeaderEpoch: w.leaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch,
 		Isolation: f.isolation, AnyReplica: f.anyReplica,
@@ -473,7 +480,7 @@ func (f *fetchCall) look(w *watchedPart) (now bool) {
 func (f *fetchCall) Finish(o delayed.Outcome) {
 	f.watching = nil
 	if o == delayed.Cancelled && f.context.Err() != nil {
-		f.complete(Hangup("the client is gone")) // there is nobody to read for
+		f.complete(Hangup("client disconnected")) // skip the read
 		return
 	}
 	if !f.session.Enter() {

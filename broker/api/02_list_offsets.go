@@ -22,8 +22,9 @@ import (
 //	10  timeout, for tiered storage
 //	11  -6, the first offset that waits to be tiered (KIP-1023): without tiered storage none
 //
-// A search by time finds the record, not its batch: the smallest offset with that timestamp or a later one, below the high watermark (with
-// read_committed below the last stable offset). Nothing found is offset -1 with timestamp -1 and no error.
+// A search by time finds the record, not its batch: the smallest offset with that timestamp or a
+// later one, below the high watermark (with read_committed below the last stable offset). Without a
+// match, offset and timestamp are -1 and there is no error.
 
 func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Reply {
 	query := partition.OffsetQuery{Isolation: partition.ReadUncommitted, AnyReplica: request.ReplicaID == debugger}
@@ -35,7 +36,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 	case request.IsolationLevel == int8(partition.ReadCommitted):
 		query.Isolation = partition.ReadCommitted
 	}
-	told, twice := map[topicPartition]bool{}, listedTwice(request)
+	reported, twice := map[topicPartition]bool{}, duplicatePartitions(request)
 	response := kmsg.NewPtrListOffsetsResponse()
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(request.Topics))
 	for i := range request.Topics {
@@ -44,10 +45,10 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 		for j := range asked.Partitions {
 			q := &asked.Partitions[j]
 			key := topicPartition{asked.Topic, q.Partition}
-			if twice[key] && told[key] {
+			if twice[key] && reported[key] {
 				continue
 			}
-			told[key] = true
+			reported[key] = true
 			answered.Partitions = append(answered.Partitions, kmsg.NewListOffsetsResponseTopicPartition())
 			a := &answered.Partitions[len(answered.Partitions)-1]
 			a.Partition = q.Partition
@@ -77,7 +78,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 	return Respond(response)
 }
 
-// refusedListOffsets answers a request whose isolation level is none.
+// refusedListOffsets builds the response for an invalid isolation level.
 func refusedListOffsets(request *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	response := kmsg.NewPtrListOffsetsResponse()
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(request.Topics))
@@ -111,8 +112,8 @@ type topicPartition struct {
 	index int32
 }
 
-// listedTwice finds the partitions that the request names more than once.
-func listedTwice(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
+// duplicatePartitions finds the partitions that the request names more than once.
+func duplicatePartitions(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 	seen, twice := map[topicPartition]bool{}, map[topicPartition]bool(nil)
 	for i := range request.Topics {
 		t := &request.Topics[i]
@@ -130,7 +131,7 @@ func listedTwice(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 	return twice
 }
 
-// specialTimestamps are the negative ones that mean something, each with the version that brought it.
+// specialTimestamps maps each sentinel timestamp to the version that introduced it.
 var specialTimestamps = map[int64]int16{latestTimestamp: 0, earliestTimestamp: 0, maxTimestamp: 7, -4: 8, -5: 9, -6: 11}
 
 func servesTimestamp(timestampMs int64, version int16) bool {

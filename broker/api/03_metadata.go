@@ -1,18 +1,21 @@
 package api
 
-// Metadata (key 3): brokers, topics, partitions and their leaders, for clients to find out whom to talk to.
+// Metadata (key 3): brokers, topics, partitions and their leaders.
 //
-// Versions 0–13: 1 adds the controller, racks and internal topics, and tells all topics (null) from none (empty), which 0 cannot; 2 the
-// cluster id; 3 the throttle time; 4 lets the client forbid the creation of topics; 5 offline replicas; 6 tells a leader without this
-// listener from one that is gone; 7 leader epochs; 8 authorized operations; 9 is flexible; 10 topic ids in the response (KIP-516); 11
-// drops the cluster's operations; 12 topics by id; 13 an error of the whole (KIP-1102).
+// Versions 0–13: 1 adds the controller, racks and internal topics, and distinguishes all topics
+// (null) from none (empty), which 0 cannot; 2 the cluster id; 3 the throttle time; 4 lets the
+// client forbid the creation of topics; 5 offline replicas; 6 distinguishes a leader without this
+// listener from one that is gone; 7 leader epochs; 8 authorized operations; 9 is flexible; 10 topic
+// ids in the response (KIP-516); 11 drops the cluster's operations; 12 topics by id; 13 a top-level
+// error (KIP-1102).
 //
-// A topic that does not exist and may be created is created before the answer is given, and the answer names its leader. After a deletion the first who asks
-// is told that the topic is gone.
+// Auto-creation completes before the response, which includes the new leader. The first request
+// after a deletion reports the topic as missing. As in Kafka, duplicate topics are returned once.
 //
-// Differs from Apache Kafka: there the first answer is UNKNOWN_TOPIC_OR_PARTITION and the client asks again. Topics are answered in the
-// order of the request, or by name, there in the order of a hash map. Topics named twice are answered once, as there. The controller
-// named is the active one if it is a broker, there any live broker.
+// Differences from Apache Kafka:
+//   - Kafka returns UNKNOWN_TOPIC_OR_PARTITION to the request that triggers auto-creation.
+//   - Topics are in request order, or sorted by name; Kafka uses hash order.
+//   - The controller id is the active controller if that is a broker; Kafka picks any live broker.
 
 import (
 	"cmp"
@@ -31,12 +34,12 @@ func (h *Handlers) metadata(c *Context, request *kmsg.MetadataRequest) Reply {
 	if !validMetadataRequest(request) {
 		return Respond(metadataError(request, kerr.InvalidRequest))
 	}
-	if namesNothing(request) {
+	if hasNullTopicName(request) {
 		return Respond(metadataError(request, kerr.UnknownServerError))
 	}
 	if h.autoCreates(request) {
 		if missing := h.missingTopics(c, request); len(missing) > 0 {
-			return c.beside(func() kmsg.Response {
+			return c.async(func() kmsg.Response {
 				h.topicCreatorFor(c).Create(c, missing, c.ClientID)
 				return h.metadataResponse(c, request)
 			})
@@ -64,12 +67,12 @@ func validMetadataRequest(request *kmsg.MetadataRequest) bool {
 	return true
 }
 
-// namesNothing reports whether some topic of a request that does not go by ids has no name: Kafka fails at that, and so do we.
-func namesNothing(request *kmsg.MetadataRequest) bool {
-	return !asksByID(request) && slices.ContainsFunc(request.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.Topic == nil })
+// hasNullTopicName reports whether a request by name has a null topic name, which Kafka also rejects.
+func hasNullTopicName(request *kmsg.MetadataRequest) bool {
+	return !usesTopicIDs(request) && slices.ContainsFunc(request.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.Topic == nil })
 }
 
-// metadataError answers every topic of a request with the same error.
+// metadataError fails every topic of a request with the same error.
 func metadataError(request *kmsg.MetadataRequest, code *kerr.Error) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
 	response.ErrorCode = code.Code
@@ -85,8 +88,8 @@ func metadataError(request *kmsg.MetadataRequest, code *kerr.Error) *kmsg.Metada
 	return response
 }
 
-// asksByID reports whether the request names topics by their ids; names beside them are not looked at.
-func asksByID(request *kmsg.MetadataRequest) bool {
+// usesTopicIDs reports whether the request uses topic ids, in which case names are ignored.
+func usesTopicIDs(request *kmsg.MetadataRequest) bool {
 	for i := range request.Topics {
 		if request.Topics[i].TopicID != [16]byte{} {
 			return true
@@ -97,7 +100,7 @@ func asksByID(request *kmsg.MetadataRequest) bool {
 
 // missingTopics returns the topics of a request that should be created automatically.
 func (h *Handlers) missingTopics(c *Context, request *kmsg.MetadataRequest) []string {
-	if len(request.Topics) == 0 || asksByID(request) {
+	if len(request.Topics) == 0 || usesTopicIDs(request) {
 		return nil
 	}
 	creator := h.topicCreator()
@@ -111,7 +114,7 @@ func (h *Handlers) missingTopics(c *Context, request *kmsg.MetadataRequest) []st
 }
 
 func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *kmsg.MetadataResponse {
-	m := metadataAnswer{
+	m := metadataBuilder{
 		clusterView: h.clusterView(c), version: request.Version, context: c,
 		withOperations: request.IncludeTopicAuthorizedOperations, autoCreate: h.autoCreates(request),
 	}
@@ -138,7 +141,7 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 				m.add(t)
 			}
 		}
-	case asksByID(request):
+	case usesTopicIDs(request):
 		m.addByID(request)
 	default:
 		m.addByName(request)
@@ -147,26 +150,26 @@ func (h *Handlers) metadataResponse(c *Context, request *kmsg.MetadataRequest) *
 	return response
 }
 
-// metadataAnswer gathers the topics of one response.
-type metadataAnswer struct {
+// metadataBuilder gathers the topics of one response.
+type metadataBuilder struct {
 	clusterView
 	version        int16
 	context        *Context
 	withOperations bool
 	autoCreate     bool
 	topics         []kmsg.MetadataResponseTopic
-	ids            []int32 // not used yet: the replica lists of partitions are cut off it
+	ids            []int32 // unused backing array for replica lists
 }
 
-func (m *metadataAnswer) operations(topic string) int32 {
+func (m *metadataBuilder) operations(topic string) int32 {
 	return m.context.operations(m.withOperations, acl.Topic, topic)
 }
 
-func (m *metadataAnswer) reserve(topics int) {
+func (m *metadataBuilder) reserve(topics int) {
 	m.topics = make([]kmsg.MetadataResponseTopic, 0, topics)
 }
 
-func (m *metadataAnswer) addByID(request *kmsg.MetadataRequest) {
+func (m *metadataBuilder) addByID(request *kmsg.MetadataRequest) {
 	seen := make(map[uuid.UUID]bool, len(request.Topics))
 	for i := range request.Topics {
 		id := uuid.UUID(request.Topics[i].TopicID)
@@ -180,11 +183,11 @@ func (m *metadataAnswer) addByID(request *kmsg.MetadataRequest) {
 			continue
 		}
 		code := cmp.Or(m.context.code(err), kerr.UnknownTopicID.Code)
-		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, TopicID: id, AuthorizedOperations: operationsNotAsked})
+		m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: code, TopicID: id, AuthorizedOperations: operationsOmitted})
 	}
 }
 
-func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
+func (m *metadataBuilder) addByName(request *kmsg.MetadataRequest) {
 	m.reserve(len(request.Topics))
 	seen := make(map[string]bool, len(request.Topics))
 	for i := range request.Topics {
@@ -195,7 +198,7 @@ func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
 		seen[*name] = true
 		t, exists := m.image.Topic(*name)
 		if !m.context.authorize(acl.Describe, acl.Topic, *name) || !exists && m.autoCreate && !m.context.authorizeCreate(*name) {
-			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: operationsNotAsked})
+			m.topics = append(m.topics, kmsg.MetadataResponseTopic{ErrorCode: kerr.TopicAuthorizationFailed.Code, Topic: name, AuthorizedOperations: operationsOmitted})
 			continue
 		}
 		if exists {
@@ -210,7 +213,7 @@ func (m *metadataAnswer) addByName(request *kmsg.MetadataRequest) {
 	}
 }
 
-func (m *metadataAnswer) add(t *metadata.Topic) {
+func (m *metadataBuilder) add(t *metadata.Topic) {
 	out := kmsg.MetadataResponseTopic{
 		Topic: &t.Name, TopicID: t.ID, IsInternal: backend.IsInternalTopic(t.Name), AuthorizedOperations: m.operations(t.Name),
 		Partitions: make([]kmsg.MetadataResponseTopicPartition, len(t.Partitions)),
@@ -231,8 +234,8 @@ func (m *metadataAnswer) add(t *metadata.Topic) {
 	m.topics = append(m.topics, out)
 }
 
-// list writes broker ids as the response has them. Clients of version 0 expect every broker that they are told of to be alive.
-func (m *metadataAnswer) list(brokers []metadata.BrokerID) []int32 {
+// list converts broker ids for the response. Version 0 clients expect only live brokers.
+func (m *metadataBuilder) list(brokers []metadata.BrokerID) []int32 {
 	out := m.cut(len(brokers))
 	for _, id := range brokers {
 		if m.version > 0 || m.alive(id) {
@@ -242,7 +245,7 @@ func (m *metadataAnswer) list(brokers []metadata.BrokerID) []int32 {
 	return out
 }
 
-func (m *metadataAnswer) offlineReplicas(p *metadata.Partition) []int32 {
+func (m *metadataBuilder) offlineReplicas(p *metadata.Partition) []int32 {
 	var out []int32
 	for i := range p.Replicas {
 		if m.offline(p, i) {
@@ -252,11 +255,12 @@ func (m *metadataAnswer) offlineReplicas(p *metadata.Partition) []int32 {
 	return out
 }
 
-// idsPerCut is how many broker ids are allocated together: a response about many partitions has many lists of few ids.
+// idsPerCut is how many broker ids are allocated together: a response about many partitions has
+// many lists of few ids.
 const idsPerCut = 1024
 
-// cut returns an empty list with room for n ids.
-func (m *metadataAnswer) cut(n int) []int32 {
+// cut allocates an empty list with capacity n.
+func (m *metadataBuilder) cut(n int) []int32 {
 	if n > len(m.ids) {
 		m.ids = make([]int32, max(n, idsPerCut))
 	}

@@ -17,11 +17,13 @@ import (
 //	2: retention_time_ms, for this commit only. 3: throttle time. 5: retention_time_ms is gone (KIP-211). 6: leader epochs (KIP-320).
 //	7: group_instance_id (KIP-345). 8: flexible. 9: GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848). 10: topic ids (KIP-848).
 //
-// Offsets of topics and partitions that exist are committed in one batch, all or none. A commit with generation -1 and no member id
-// comes from a consumer that assigns partitions itself, and is taken while the group is empty. The id of the topic is stored in every
-// version, so that a topic made anew under the same name does not inherit the commit.
+// Offsets of topics and partitions that exist are committed in one batch, all or none. A commit
+// with generation -1 and no member id comes from a consumer that assigns partitions itself, and is
+// accepted while the group is empty. The id of the topic is stored in every version, so that a
+// recreated topic does not inherit the commit.
 //
-// Differences from Apache Kafka: results are in the order of the request; Kafka puts topics that it refuses in front.
+// Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
+// topics first.
 
 // firstCommitByTopicID is the version of OffsetCommit that names topics by id.
 const firstCommitByTopicID = 10

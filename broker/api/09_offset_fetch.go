@@ -13,20 +13,20 @@ import (
 
 // OffsetFetch, versions 0 to 10. Version 0, which read ZooKeeper, is served like version 1.
 //
-//	2: null topics ask for all, error code of the group. 3: throttle time. 5: leader epochs (KIP-320). 6: flexible. 7: require_stable
+//	2: null topics select all, group error code. 3: throttle time. 5: leader epochs (KIP-320). 6: flexible. 7: require_stable
 //	(KIP-447). 8: several groups (KIP-709). 9: member id and epoch of consumer groups (KIP-848). 10: topic ids.
 //
-// Partitions without a commit have offset -1 and no error, also when there is no such group. Topics are in the order of the request, those whose id
-// is not known after all others.
+// Partitions without a commit have offset -1 and no error, even if there is no such group. Topics
+// are in the order of the request, with unknown ids last.
 //
-// Differences from Apache Kafka: without require_stable Kafka answers from the last committed state at once, we wait until what is
-// already written is committed; the answer is the newer one. In all versions a commit of a topic that was deleted and made anew is not
-// given out, in Kafka only from version 10 on.
+// Differences from Apache Kafka: without require_stable Kafka responds immediately from the last
+// committed state; Sluice waits for pending writes to commit and returns the newer state. Sluice
+// hides the offsets of a recreated topic in all versions, Kafka only from version 10.
 
 const (
-	firstFetchGroupError   = 2  // the version of OffsetFetch from which on a group has an error code of its own
-	firstFetchManyGroups   = 8  // the version of OffsetFetch with several groups
-	firstFetchByTopicID    = 10 // the version of OffsetFetch that names topics by id
+	firstFetchGroupError   = 2  // adds the group error code
+	firstFetchManyGroups   = 8  // adds multiple groups
+	firstFetchByTopicID    = 10 // adds topic ids
 	noCommittedOffset      = -1
 	noCommittedLeaderEpoch = -1
 )
@@ -37,11 +37,11 @@ func (h *Handlers) offsetFetch(c *Context, request *kmsg.OffsetFetchRequest) Rep
 		groups = []kmsg.OffsetFetchRequestGroup{oneGroup(request)}
 	}
 	reply, complete := c.PendingReply()
-	var size answerSize
+	var size responseSize
 	results := make([]kmsg.OffsetFetchResponseGroup, len(groups))
 	all := newCountdown(len(groups), func() {
 		if size.over() {
-			complete(answerTooLarge())
+			complete(responseTooLarge())
 			return
 		}
 		response := request.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -124,7 +124,7 @@ func failedOffsetFetch(c *Context, asked *kmsg.OffsetFetchRequestGroup, err erro
 	return result
 }
 
-// nameByID gives all topics their ids. Those that do not exist any more have none and are left out.
+// nameByID fills in topic ids and drops deleted topics.
 func (h *Handlers) nameByID(g *kmsg.OffsetFetchResponseGroup) {
 	image := h.Controller.Image()
 	kept := g.Topics[:0]
@@ -137,7 +137,7 @@ func (h *Handlers) nameByID(g *kmsg.OffsetFetchResponseGroup) {
 	g.Topics = kept
 }
 
-// failedTopic answers each partition of a topic with an error.
+// failedTopic sets the error on each partition of a topic.
 func failedTopic(t kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.OffsetFetchResponseGroupTopic {
 	failed := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
 	metadata := ""
@@ -149,7 +149,7 @@ func failedTopic(t kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.OffsetFet
 	return failed
 }
 
-// oneGroup is the group of a request of the versions that know only one.
+// oneGroup converts a single-group request to the multi-group form.
 func oneGroup(request *kmsg.OffsetFetchRequest) kmsg.OffsetFetchRequestGroup {
 	g := kmsg.NewOffsetFetchRequestGroup()
 	g.Group = request.Group
@@ -162,7 +162,7 @@ func oneGroup(request *kmsg.OffsetFetchRequest) kmsg.OffsetFetchRequestGroup {
 	return g
 }
 
-// onlyGroup moves the result to where these versions have it.
+// onlyGroup converts a result to the single-group response form.
 func onlyGroup(response *kmsg.OffsetFetchResponse, g *kmsg.OffsetFetchResponseGroup) {
 	response.Groups = nil
 	response.ErrorCode = g.ErrorCode

@@ -19,11 +19,12 @@ import (
 //	1: key type, throttle time, error message. 3: flexible. 4: several keys (KIP-699). 5: TRANSACTION_ABORTABLE (KIP-890). 6: share groups
 //	(KIP-932).
 //
-// Groups (key type 0) are answered with the leader of their partition of __consumer_offsets, transactional ids (key type 1) with that of theirs
-// of __transaction_state. Share partitions (key type 2) map to __share_group_state. The first request creates the topic.
+// The coordinator is the leader of the key's partition: in __consumer_offsets for groups (key type
+// 0), in __transaction_state for transactional ids (key type 1). Share partitions (key type 2) map
+// to __share_group_state. The first request creates the topic.
 //
-// Differences from Apache Kafka: Kafka answers the request that creates the topic with COORDINATOR_NOT_AVAILABLE, and the client has to
-// ask again; we answer when the topic is there.
+// Differences from Apache Kafka: Kafka fails the request that creates the topic with
+// COORDINATOR_NOT_AVAILABLE; Sluice responds once the topic exists.
 
 const (
 	coordinatorOfGroup       = 0
@@ -47,7 +48,7 @@ func (h *Handlers) findCoordinator(c *Context, request *kmsg.FindCoordinatorRequ
 	if _, exists := h.Controller.Image().Topic(topic); exists || none {
 		return Respond(h.coordinators(c, request, topic, nil))
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		return h.coordinators(c, request, topic, h.topicCreator().CreateInternal(c, topic))
 	})
 }
@@ -69,7 +70,7 @@ func isShareKey(key string) bool {
 	return ok
 }
 
-// coordinatorTopic is the topic that holds what a type of coordinators knows; empty for types that are not served.
+// coordinatorTopic returns the internal topic of a coordinator type, or "" for an unknown type.
 func coordinatorTopic(coordinatorType int8) string {
 	switch coordinatorType {
 	case coordinatorOfGroup:
@@ -82,7 +83,7 @@ func coordinatorTopic(coordinatorType int8) string {
 	return ""
 }
 
-// coordinators answers each key with its coordinator, or all with an error.
+// coordinators resolves each key, or fails all of them with failed.
 func (h *Handlers) coordinators(c *Context, request *kmsg.FindCoordinatorRequest, topic string, failed error) *kmsg.FindCoordinatorResponse {
 	view := h.clusterView(c)
 	response := request.ResponseKind().(*kmsg.FindCoordinatorResponse)
@@ -91,7 +92,7 @@ func (h *Handlers) coordinators(c *Context, request *kmsg.FindCoordinatorRequest
 		response.NodeID, response.Host, response.Port = found.NodeID, found.Host, found.Port
 		response.ErrorCode, response.ErrorMessage = found.ErrorCode, found.ErrorMessage
 		if found.ErrorCode == 0 {
-			none := "NONE" // so says Kafka in these versions
+			none := "NONE" // as in Kafka for these versions
 			response.ErrorMessage = &none
 		}
 		return response

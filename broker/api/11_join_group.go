@@ -16,21 +16,26 @@ import (
 
 // JoinGroup, versions 0 to 9.
 //
-//	1: rebalance timeout, before that the session timeout counts. 2: throttle time. 4: a first join gets MEMBER_ID_REQUIRED and an id
+//	1: rebalance timeout (earlier, the session timeout). 2: throttle time. 4: a first join gets MEMBER_ID_REQUIRED and an id
 //	(KIP-394). 5: group_instance_id (KIP-345). 6: flexible. 7: protocol type (KIP-559). 8: reason (KIP-800). 9: skip_assignment (KIP-814).
 //
-// The answer is held at the join barrier until all members of the group are back or the rebalance timeout has passed.
+// The response waits until all members have rejoined or the rebalance timeout expires.
 //
-// Differences from Apache Kafka: a member that sends JoinGroup again while its first one waits has the first one answered with
-// REBALANCE_IN_PROGRESS; Kafka never answers it. A group remembers at most 10,000 ids of members that have not joined yet: a further one takes
-// the place of the oldest, whose owner has to ask again. Of several protocols under one name the first counts. A member id begins with the client
-// id or group.instance.id: where it would be longer than a text may be the answer is INVALID_REQUEST. There Kafka answers UNKNOWN_SERVER_ERROR, and
-// has a member without whom the group cannot be described any more.
+// Differences from Apache Kafka:
+//   - A second JoinGroup from a waiting member fails the first with REBALANCE_IN_PROGRESS; Kafka
+//     never responds to the first.
+//   - A group keeps at most 10,000 pending member ids and evicts the oldest, whose client must
+//     retry.
+//   - Of protocols with the same name, the first wins.
+//   - A client id or group.instance.id that makes the member id too long to encode gets
+//     INVALID_REQUEST. Kafka returns UNKNOWN_SERVER_ERROR and keeps a member that breaks
+//     DescribeGroups.
 
 // firstRebalanceTimeout is the version of JoinGroup that has a rebalance timeout.
 const firstRebalanceTimeout = 1
 
-// firstNullableProtocol is the version of JoinGroup from which on a protocol without a name is null in the answer.
+// firstNullableProtocol is the first JoinGroup version that returns null for a missing protocol
+// name.
 const firstNullableProtocol = 7
 
 func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
@@ -100,7 +105,7 @@ func clientHost(a net.Addr) string {
 // uuidBytes is the length of a UUID as text.
 const uuidBytes = 36
 
-// randomUUID is a version 4 UUID in the form of RFC 9562, as the ids of members end with.
+// randomUUID returns a version 4 UUID (RFC 9562) for use as a member id suffix.
 func randomUUID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails

@@ -14,8 +14,8 @@ import (
 //
 //	1: throttle time. 3: group_instance_id (KIP-345). 4: flexible.
 //
-// REBALANCE_IN_PROGRESS asks the member to join again. While the coordinator is loading the member is told that all is well, so that it
-// keeps its place (as Kafka does).
+// REBALANCE_IN_PROGRESS asks the member to rejoin. As in Kafka, heartbeats succeed while the
+// coordinator is loading, so that members stay in the group.
 //
 // Differences from Apache Kafka: none.
 

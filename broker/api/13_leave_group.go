@@ -12,8 +12,8 @@ import (
 //
 //	1: throttle time. 3: several members, by member id or instance id (KIP-345). 4: flexible. 5: reasons (KIP-800).
 //
-// Differences from Apache Kafka: a SyncGroup of the leaving member that still waits is answered with UNKNOWN_MEMBER_ID; Kafka never
-// answers it.
+// Differences from Apache Kafka: the leaving member's pending SyncGroup gets UNKNOWN_MEMBER_ID;
+// Kafka never responds to it.
 
 // firstLeaveManyMembers is the version of LeaveGroup that names several members.
 const firstLeaveManyMembers = 3

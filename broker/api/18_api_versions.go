@@ -1,16 +1,19 @@
 package api
 
-// ApiVersions (key 18): which APIs, versions and features this broker speaks. The first request of nearly every connection.
+// ApiVersions (key 18): which APIs, versions and features this broker speaks. The first request of
+// nearly every connection.
 //
-// Versions 0–5: 1 adds the throttle time, 2 nothing, 3 is flexible and adds the client's software name and version to the request and
-// the features to the response, 4 lets a feature have a minimum level of 0 (left out of the answers before, which could not be read),
-// 5 lets the client name the cluster and node it means to reach, and be told to bootstrap anew (KIP-1242).
+// Versions 0–5: 1 adds the throttle time, 2 nothing, 3 is flexible and adds the client's software
+// name and version to the request and the features to the response, 4 lets a feature have a minimum
+// level of 0 (omitted earlier, since old clients cannot parse it), 5 lets the client name the
+// cluster and node it means to reach, and be told to rebootstrap (KIP-1242).
 //
-// A version that this broker does not know is answered in version 0 with UNSUPPORTED_VERSION and the range of ApiVersions alone
-// (KIP-511): the client tries again in a version of that range. The response header is version 0 in every version.
+// An unknown version gets a version 0 response with UNSUPPORTED_VERSION and only the range of
+// ApiVersions (KIP-511), so that the client can retry. The response header is version 0 in every
+// version.
 //
-// As Apache Kafka but for the order of features, which it leaves to a hash map and we sort by name. Of the finalized features only those are
-// told that this broker serves; more may stand in the metadata log of a directory that Apache Kafka used before.
+// Differences from Apache Kafka: features are sorted by name, not in hash order. Finalized features
+// that this broker does not support are omitted; a metadata log written by Kafka may contain some.
 
 import (
 	"slices"
@@ -59,9 +62,9 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 
 	levels, epoch := image.FinalizedFeatures()
 	response.FinalizedFeaturesEpoch = epoch
-	for _, feature := range h.Features { // a level that Apache Kafka left in the metadata log promises nothing of what is not served here
+	for _, feature := range h.Features { // omit unsupported features that Kafka finalized
 		level := levels[feature.Name]
-		if feature.Name == metadata.FeatureKRaftVersion && h.KRaftVersion != nil { // the quorum's own, in control records of its log
+		if feature.Name == metadata.FeatureKRaftVersion && h.KRaftVersion != nil { // stored in the quorum's control records
 			level = h.KRaftVersion()
 		}
 		if level == 0 {
@@ -82,7 +85,8 @@ func validApiVersionsRequest(request *kmsg.ApiVersionsRequest) bool {
 	return request.Version < 3 || validSoftware(request.ClientSoftwareName) && validSoftware(request.ClientSoftwareVersion)
 }
 
-// validSoftware is the rule for names and versions of client software: letters, digits, '-' and '.', with a letter or digit at both ends.
+// validSoftware is the rule for names and versions of client software: letters, digits, '-' and
+// '.', with a letter or digit at both ends.
 func validSoftware(s string) bool {
 	for i := range len(s) {
 		switch b := s[i]; {
@@ -95,7 +99,7 @@ func validSoftware(s string) bool {
 	return s != ""
 }
 
-// unsupportedApiVersions is the answer to a version of ApiVersions that the row does not have. It is sent in version 0.
+// unsupportedApiVersions builds the version 0 response to an unsupported ApiVersions version.
 func unsupportedApiVersions(row *row) kmsg.Response {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code

@@ -1,13 +1,15 @@
 package api
 
-// CreateTopics (key 19): new topics, each with a number of partitions and replicas or with an assignment of its own.
+// CreateTopics (key 19): new topics, each with a number of partitions and replicas or with an
+// assignment of its own.
 //
-// Versions 0–7: 1 adds validate_only and the error message; 2 adds the throttle time;
-// 3 as 2; 4 lets partitions and replicas be -1, the broker's default; 5 is flexible and answers with the partitions,
-// replicas and configs that the topic has got; 6 may answer THROTTLING_QUOTA_EXCEEDED; 7 adds the topic id.
+// Versions 0–7: 1 adds validate_only and the error message; 2 adds the throttle time; 3 as 2; 4
+// lets partitions and replicas be -1, the broker's default; 5 is flexible and returns the topic's
+// partition count, replication factor and configs; 6 may return THROTTLING_QUOTA_EXCEEDED; 7 adds
+// the topic id.
 //
-// As Apache Kafka: each topic succeeds or fails for itself, validate_only changes nothing, and the topics are led by somebody when the
-// answer arrives.
+// As in Kafka, topics succeed or fail independently, validate_only changes nothing, and new topics
+// have leaders when the response arrives.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -2,10 +2,11 @@ package api
 
 // DeleteTopics (key 20): topics by name, or by id.
 //
-// Versions 0–6: 1 adds the throttle time; 2 as 1; 3 may answer TOPIC_DELETION_DISABLED; 4 is flexible; 5 adds the error message and may answer
-// THROTTLING_QUOTA_EXCEEDED; 6 takes names or ids, and answers with both.
+// Versions 0–6: 1 adds the throttle time; 2 as 1; 3 may return TOPIC_DELETION_DISABLED; 4 is
+// flexible; 5 adds the error message and may return THROTTLING_QUOTA_EXCEEDED; 6 takes names or
+// ids, and returns both.
 //
-// Differs from Apache Kafka: answers are in the order of the request, there shuffled.
+// Differences from Apache Kafka: results are in request order; Kafka shuffles them.
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,7 +40,8 @@ func deleteTopicsFailed(r kmsg.Request, code int16, message *string) kmsg.Respon
 	return response
 }
 
-// deletionDisabled is the error for a request to delete topics where that is switched off; clients of old versions do not know the code.
+// deletionDisabled returns the error for delete.topic.enable=false. Versions before 3 have no code
+// for it.
 func deletionDisabled(version int16) (int16, *string) {
 	if version < 3 {
 		message := "This version does not support topic deletion."

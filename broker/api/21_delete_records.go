@@ -14,18 +14,18 @@ import (
 //
 //	2  flexible
 //
-// Moves the log start of partitions up to an offset, -1 meaning the high watermark, and answers when every live replica has done so, with
-// the low watermark: the smallest log start among them. Nothing above the high watermark can be deleted, nothing of internal topics, and
-// nothing of topics whose cleanup.policy is compact without delete (POLICY_VIOLATION).
+// Advances the log start offset; -1 means the high watermark. The response waits for all live
+// replicas and returns the low watermark, their smallest log start offset. Offsets above the high
+// watermark, internal topics and compact-only topics (POLICY_VIOLATION) are rejected.
 //
-// Where we differ from Apache Kafka: where logs start is on the disk before the answer; there it is written once a minute, and after a crash
-// deleted records come back.
+// Differences from Apache Kafka: the log start offset is on disk before the response. Kafka
+// checkpoints it once a minute, so deleted records can reappear after a crash.
 //
 // KIPs: 107.
 
 func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest) Reply {
 	d := &deletion{context: c, response: kmsg.NewPtrDeleteRecordsResponse()}
-	topics := lastNamed(request)
+	topics := dedupeDeletions(request)
 	d.response.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(topics))
 	for i := range topics {
 		asked, answered := &topics[i], &d.response.Topics[i]
@@ -56,8 +56,8 @@ func (h *Handlers) deleteRecords(c *Context, request *kmsg.DeleteRecordsRequest)
 	return reply
 }
 
-// lastNamed is what a request asks for: of a partition that it names more than once, what it says last, and no topic without partitions.
-func lastNamed(request *kmsg.DeleteRecordsRequest) []kmsg.DeleteRecordsRequestTopic {
+// dedupeDeletions keeps the last entry of each repeated partition and drops empty topics.
+func dedupeDeletions(request *kmsg.DeleteRecordsRequest) []kmsg.DeleteRecordsRequestTopic {
 	type place struct{ topic, partition int }
 	var topics []kmsg.DeleteRecordsRequestTopic
 	topicAt, at := map[string]int{}, map[topicPartition]place{}
@@ -110,7 +110,7 @@ func (h *Handlers) deleteRecordsOf(d *deletion, topic string, q *kmsg.DeleteReco
 type deletion struct {
 	context  *Context
 	response *kmsg.DeleteRecordsResponse
-	moved    bool // some log starts elsewhere now
+	moved    bool // a log start offset advanced
 	waiting  []deleting
 	complete func(kmsg.Response)
 }

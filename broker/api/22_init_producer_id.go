@@ -10,18 +10,21 @@ import (
 	"sluice/protocol/record"
 )
 
-// InitProducerId, versions 0 to 5. Version 6 (KIP-939) is not stable in Kafka 4.4, which does not name it either.
+// InitProducerId, versions 0 to 5. Version 6 (KIP-939) is not stable in Kafka 4.4, which does not
+// advertise it either.
 //
 //	2  flexible
 //	3  producer id and epoch, to keep them (KIP-360)
 //	4  PRODUCER_FENCED
 //	5  TRANSACTION_ABORTABLE (KIP-890)
 //
-// An idempotent producer gets an id that nobody has had before, with epoch 0. Ids come in blocks from the controller, see txnflow.ProducerIDs. A
-// transactional one gets what its coordinator has for its transactional id, with an epoch that fences all before.
+// An idempotent producer gets a new id with epoch 0. Ids come in blocks from the controller, see
+// txnflow.ProducerIDs. A transactional producer gets its id from the coordinator, with an epoch
+// that fences its predecessors.
 //
-// Where we differ from Apache Kafka: when a transaction is open, Kafka answers CONCURRENT_TRANSACTIONS as soon as its abort is decided, we when
-// the abort is complete, so that the client's next attempt succeeds.
+// Differences from Apache Kafka: with an open transaction, Kafka returns CONCURRENT_TRANSACTIONS
+// once the abort is prepared. Sluice waits for the abort to complete, so the client's retry
+// succeeds.
 
 // firstInitFenced is the version of InitProducerId with PRODUCER_FENCED.
 const firstInitFenced = 4
@@ -46,7 +49,7 @@ func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDReques
 	reply, complete := c.Pending()
 	h.ProducerIDs.Await(func(id record.ProducerID, err error) {
 		if err != nil {
-			// Clients try again after this one; it is what Kafka answers when it has no block at hand.
+			// Kafka returns this retriable error when it has no id block.
 			complete(initProducerIDError(kerr.CoordinatorLoadInProgress.Code))
 			return
 		}

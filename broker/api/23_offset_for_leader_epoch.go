@@ -15,10 +15,10 @@ import (
 //	3  replica id
 //	4  flexible
 //
-// Tells where a leader epoch ends in the leader's log, so that whoever has read or replicated in that epoch can find out whether its
-// records are still there: the largest epoch up to the one asked for, and the end of it (exclusive). -1 and -1 when the log knows of none.
+// Returns the largest leader epoch up to the requested one and its exclusive end offset, or -1 and
+// -1. Consumers and followers use it to detect truncation.
 //
-// Where we differ from Apache Kafka: nowhere that is known.
+// Differences from Apache Kafka: none known.
 //
 // KIPs: 101, 279, 320.
 

@@ -13,13 +13,14 @@ import (
 
 // AddPartitionsToTxn, versions 0 to 5.
 //
-//	2: PRODUCER_FENCED. 3: flexible. 4: several transactions, and whether to add the partitions or only to ask for them: sent by brokers.
+//	2: PRODUCER_FENCED. 3: flexible. 4: several transactions and verify_only, sent by brokers.
 //	5: TRANSACTION_ABORTABLE (KIP-890).
 //
-// Clients of version 1 of transactions name the partitions that they are about to write to. When one of them does not exist, none is added:
-// the others are OPERATION_NOT_ATTEMPTED.
+// With transaction version 1, clients add the partitions that they are about to write to. When one
+// of them does not exist, none is added: the others are OPERATION_NOT_ATTEMPTED.
 //
-// Differences from Apache Kafka: requests that follow each other before the first is committed are not refused with CONCURRENT_TRANSACTIONS.
+// Differences from Apache Kafka: a request that arrives before the previous one commits is not
+// rejected with CONCURRENT_TRANSACTIONS.
 
 const (
 	firstAddManyTransactions = 4 // the version of AddPartitionsToTxn that brokers send
@@ -64,8 +65,8 @@ func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToT
 	return reply
 }
 
-// mayJoin says whether partitions of a topic can be part of a transaction: clients add those of groups with AddOffsetsToTxn, and nobody the
-// logs of other coordinators.
+// mayJoin reports whether a topic may be added to a transaction. The only internal topic allowed is
+// __consumer_offsets, and only from brokers: clients use AddOffsetsToTxn.
 func mayJoin(topic string, version int16) bool {
 	return !backend.IsInternalTopic(topic) || topic == group.Topic && version >= firstAddManyTransactions
 }
@@ -100,7 +101,7 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 			refused = refused || r.ErrorCode != 0
 		}
 	}
-	// setAll gives all partitions the code that it is told for each.
+	// setAll sets each partition's error to the result of code.
 	setAll := func(code func(topic string, p *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16) {
 		for i := range result.Topics {
 			for j := range result.Topics[i].Partitions {

@@ -16,8 +16,8 @@ import (
 //
 //	1: like 0. 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE (KIP-890).
 //
-// Clients of version 1 of transactions say with it that offsets of a group will be part of the transaction: it adds the group's partition of
-// __consumer_offsets.
+// With transaction version 1, clients use it to add a group's partition of __consumer_offsets to
+// the transaction.
 //
 // Differences from Apache Kafka: none.
 

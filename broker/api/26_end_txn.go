@@ -12,15 +12,16 @@ import (
 
 // EndTxn, versions 0 to 5.
 //
-//	1: like 0. 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE (KIP-890). 5: the producer's next epoch in the answer, or its next
-//	producer id when epochs are used up: version 2 of transactions (KIP-890).
+//	1: like 0. 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE (KIP-890). 5: the producer's next epoch in the response, or its next
+//	producer id when epochs are used up: transaction version 2 (KIP-890).
 //
-// Differences from Apache Kafka: Kafka answers when the decision is committed, and the producer's next request may meet
-// CONCURRENT_TRANSACTIONS until all markers are written. We answer when they are, or have been under way for a second.
+// Differences from Apache Kafka: Kafka responds when the decision is committed, and the producer's
+// next request may get CONCURRENT_TRANSACTIONS until all markers are written. Sluice waits up to a
+// second for the markers.
 
 const (
 	firstEndFenced = 2 // the version of EndTxn with PRODUCER_FENCED
-	firstEndV2     = 5 // the version of clients that know version 2 of transactions
+	firstEndV2     = 5 // the first with transaction version 2
 )
 
 func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
@@ -51,7 +52,7 @@ func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {
 		response.ProducerID, response.ProducerEpoch = int64(p.ID), int16(p.Epoch)
 		complete(response)
 	}
-	// A client that does not wait for the answers to its writes means them to be in the transaction.
+	// Writes pipelined before EndTxn belong to the transaction, so wait for them.
 	h.queues.After(end.Producer.ID, func() { h.txns.Park(end.TransactionalID, op, done) })
 	return reply
 }

@@ -13,11 +13,11 @@ import (
 
 // WriteTxnMarkers, versions 1 to 2.
 //
-//	1: flexible. 2: the version of transactions (KIP-1228).
+//	1: flexible. 2: transaction version (KIP-1228).
 //
-// A coordinator has the end markers of transactions written by the leaders of their partitions, or an administrator ends a transaction that
-// nobody else does (the abort command of Kafka's transactions tool). Offsets of groups take effect with the marker in their partition of
-// __consumer_offsets.
+// A coordinator sends it to partition leaders to end a transaction. An administrator sends it to
+// abort a hanging one (kafka-transactions abort). Offsets of groups take effect with the marker in
+// their partition of __consumer_offsets.
 //
 // Differences from Apache Kafka: results are in the order of the request.
 
@@ -41,7 +41,7 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 	}
 	reply, complete := c.Pending()
 	all := newCountdown(count, func() {
-		response.Markers = answeredOnce(response.Markers)
+		response.Markers = dedupeMarkerResults(response.Markers)
 		complete(response)
 	})
 	for i, m := range request.Markers {
@@ -70,8 +70,8 @@ func (h *Handlers) writeTxnMarkers(c *Context, request *kmsg.WriteTxnMarkersRequ
 	return reply
 }
 
-// refusedMarker is what is wrong with a marker whatever the partition holds: no producer, no epoch or no version, at which Kafka fails, or an epoch
-// below none, which is behind every other.
+// refusedMarker validates a marker independently of any partition. As in Kafka, a missing producer
+// id, epoch or version fails, and an epoch below -1 is stale.
 func refusedMarker(m *kmsg.WriteTxnMarkersRequestMarker) *kerr.Error {
 	switch {
 	case m.ProducerID == -1 || m.ProducerEpoch == -1 || m.TransactionVersion == -1:
@@ -84,15 +84,15 @@ func refusedMarker(m *kmsg.WriteTxnMarkersRequestMarker) *kerr.Error {
 	return nil
 }
 
-// answeredOnce leaves out markers for no partition, and those of a producer that has one before.
-func answeredOnce(markers []kmsg.WriteTxnMarkersResponseMarker) []kmsg.WriteTxnMarkersResponseMarker {
-	told := make(map[int64]bool, len(markers))
+// dedupeMarkerResults drops results without partitions and repeated results for a producer.
+func dedupeMarkerResults(markers []kmsg.WriteTxnMarkersResponseMarker) []kmsg.WriteTxnMarkersResponseMarker {
+	reported := make(map[int64]bool, len(markers))
 	return slices.DeleteFunc(markers, func(m kmsg.WriteTxnMarkersResponseMarker) bool {
 		hasPartitions := slices.ContainsFunc(m.Topics, func(t kmsg.WriteTxnMarkersResponseMarkerTopic) bool { return len(t.Partitions) > 0 })
-		if !hasPartitions || told[m.ProducerID] {
+		if !hasPartitions || reported[m.ProducerID] {
 			return true
 		}
-		told[m.ProducerID] = true
+		reported[m.ProducerID] = true
 		return false
 	})
 }

@@ -18,19 +18,20 @@ import (
 // TxnOffsetCommit, versions 0 to 6.
 //
 //	1: like 0. 2: leader epochs. 3: flexible; member id, instance id and generation (KIP-447). 4: TRANSACTION_ABORTABLE (KIP-890). 5: adds
-//	the group to the transaction, as AddOffsetsToTxn does (version 2 of transactions, KIP-890). 6: topic ids instead of names, and
+//	the group to the transaction, as AddOffsetsToTxn does (transaction version 2, KIP-890). 6: topic ids instead of names, and
 //	GROUP_ID_NOT_FOUND (KIP-1319).
 //
-// The offsets are stored as pending, and count with the commit of the transaction. Its coordinator is asked first whether the group is part
-// of the transaction, unless that is known from earlier offsets in it.
+// Offsets stay pending until the transaction commits. A transaction's first commit for a group is
+// verified with the transaction coordinator.
 //
-// Differences from Apache Kafka: results are in the order of the request; Kafka puts topics that it refuses in front.
+// Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
+// topics first.
 
 // Versions of TxnOffsetCommit.
 const (
 	firstOffsetsLoading   = 2 // whose clients know COORDINATOR_LOAD_IN_PROGRESS
 	firstOffsetsAbortable = 4 // with TRANSACTION_ABORTABLE
-	firstOffsetsV2        = 5 // of version 2 of transactions
+	firstOffsetsV2        = 5 // with transaction version 2
 	firstOffsetsTopicID   = 6 // that names topics by id
 )
 
@@ -99,7 +100,8 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 	return reply
 }
 
-// commitInTransaction sees to it that the group is part of the transaction, and stores the offsets.
+// commitInTransaction adds the group to the transaction, or verifies it, and then stores the
+// offsets.
 func (h *Handlers) commitInTransaction(version int16, request *kmsg.TxnOffsetCommitRequest, done func(*kmsg.TxnOffsetCommitResponse, error)) {
 	if request.Group == "" {
 		done(nil, kerr.InvalidGroupID)

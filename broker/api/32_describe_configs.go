@@ -1,14 +1,16 @@
 package api
 
-// DescribeConfigs (key 32): the configs of topics, brokers, groups, client metrics subscriptions, and log levels.
+// DescribeConfigs (key 32): the configs of topics, brokers, groups, client metrics subscriptions,
+// and log levels.
 //
-// Versions 0–4: 1 replaces is_default with the source; 2 as 1; 3 adds the type, and on request the documentation; 4 is flexible. No keys, or null, means all of them.
+// Versions 0–4: 1 replaces is_default with the source; 2 as 1; 3 adds the type, and on request the
+// documentation; 4 is flexible. No keys, or null, means all of them.
 //
-// A broker without a name stands for the cluster-wide dynamic configs. The values of passwords, and of keys that nobody knows, are never
-// answered. Synonyms are in the order in which they count.
+// An empty broker name selects the cluster-wide dynamic configs. Values of passwords and unknown
+// keys are never returned. Synonyms are in order of precedence.
 //
-// Differs from Apache Kafka: configs are sorted by name, there in the order of a hash map; the documentation is our own; there is one
-// logger, root.
+// Differences from Apache Kafka: configs are sorted by name, not in hash order; the documentation
+// is Sluice's; the only logger is root.
 
 import (
 	"fmt"
@@ -31,12 +33,12 @@ func (h *Handlers) describeConfigs(c *Context, request *kmsg.DescribeConfigsRequ
 			return Respond(describeConfigsError(request, kerr.InvalidRequest.Description))
 		}
 	}
-	return h.inTurn(c, len(request.Resources), func() Reply { return h.describeAll(c, request) })
+	return h.buildSerially(c, len(request.Resources), func() Reply { return h.describeAll(c, request) })
 }
 
 func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest) Reply {
 	response := kmsg.NewPtrDescribeConfigsResponse()
-	var size answerSize
+	var size responseSize
 	for i := range request.Resources {
 		in := &request.Resources[i]
 		out := kmsg.NewDescribeConfigsResponseResource()
@@ -52,7 +54,7 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 			size.add(describedConfigBytes(&out.Configs[j]))
 		}
 		if size.over() {
-			return answerTooLarge()
+			return responseTooLarge()
 		}
 		response.Resources = append(response.Resources, out)
 	}
@@ -128,7 +130,8 @@ func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestR
 	}
 }
 
-// checkBrokerName refuses the name of a resource that is not this broker's id; other is the message for the id of another.
+// checkBrokerName rejects a resource name that is not this broker's id. other is the message for a
+// different id.
 func (h *Handlers) checkBrokerName(name, other string) *metadata.Error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {

@@ -1,10 +1,11 @@
 package api
 
-// AlterConfigs (key 33): replaces all configs of a resource by those of the request. Clients use IncrementalAlterConfigs where they can.
+// AlterConfigs (key 33): replaces all configs of a resource by those of the request. Clients use
+// IncrementalAlterConfigs where they can.
 //
 // Versions 0–2: 1 as 0; 2 is flexible.
 //
-// As Apache Kafka: refused configs change nothing of their resource, other resources of the request are altered all the same.
+// As in Kafka, each resource changes atomically and independently of the others.
 
 import (
 	"errors"
@@ -23,7 +24,7 @@ func (h *Handlers) alterConfigs(c *Context, request *kmsg.AlterConfigsRequest) R
 		}
 		a.resources = append(a.resources, r)
 	}
-	verdicts := h.judge(c, &a)
+	verdicts := h.preprocess(c, &a)
 
 	left := *request
 	left.Resources = nil
@@ -33,12 +34,12 @@ func (h *Handlers) alterConfigs(c *Context, request *kmsg.AlterConfigsRequest) R
 		}
 	}
 	answer := func(changed []kmsg.AlterConfigsResponseResource, err error) kmsg.Response {
-		return h.alterAnswer(c, request, verdicts, changed, err)
+		return h.alterResponse(c, request, verdicts, changed, err)
 	}
 	if len(left.Resources) == 0 {
 		return Respond(answer(nil, nil))
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.pass(c, &left)
 		if err != nil {
 			return answer(nil, err)
@@ -47,8 +48,8 @@ func (h *Handlers) alterConfigs(c *Context, request *kmsg.AlterConfigsRequest) R
 	})
 }
 
-// alterAnswer puts together what was settled at once and what the controller has changed, or why it has not.
-func (h *Handlers) alterAnswer(c *Context, request *kmsg.AlterConfigsRequest, verdicts []*verdict, changed []kmsg.AlterConfigsResponseResource, err error) kmsg.Response {
+// alterResponse merges the local verdicts with the controller's results or error.
+func (h *Handlers) alterResponse(c *Context, request *kmsg.AlterConfigsRequest, verdicts []*verdict, changed []kmsg.AlterConfigsResponseResource, err error) kmsg.Response {
 	response := kmsg.NewPtrAlterConfigsResponse()
 	for i, v := range verdicts {
 		out := kmsg.NewAlterConfigsResponseResource()
@@ -58,10 +59,10 @@ func (h *Handlers) alterAnswer(c *Context, request *kmsg.AlterConfigsRequest, ve
 			out.ErrorCode, out.ErrorMessage = v.answer()
 		case err != nil:
 			out.ErrorCode, out.ErrorMessage = c.errorFor(err)
-		case len(changed) > 0: // the controller answers each resource in the order of its request
+		case len(changed) > 0: // the controller's results are in request order
 			out, changed = changed[0], changed[1:]
 		default:
-			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller has not answered for each resource"))
+			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller's response is missing a resource"))
 		}
 		response.Resources = append(response.Resources, out)
 	}

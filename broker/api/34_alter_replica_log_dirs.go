@@ -14,20 +14,22 @@ import (
 //
 //	2  flexible
 //
-// Moves replicas of this broker to other log directories of it, while they serve. The answer says that moves have begun: DescribeLogDirs shows
-// how far they are. A replica that is named with the directory that it is in goes nowhere, and stops if it was on its way. For a replica that
-// is not here the directory is remembered until it is created, and the answer is an error all the same: REPLICA_NOT_AVAILABLE, or
-// UNKNOWN_TOPIC_OR_PARTITION when there is no such partition. A replica that is named
-// more than once goes where it is named last.
+// Starts online moves of replicas between this broker's log directories; DescribeLogDirs shows the
+// progress. Naming a replica's current directory cancels its move. For a replica that is not here,
+// the broker remembers the directory until the replica is created, and returns
+// REPLICA_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION. The last entry for a replica wins.
 //
-// Where we differ from Apache Kafka: a directory without space is KAFKA_STORAGE_ERROR at once; there the move begins, and the directory goes
-// offline. A move that a stop has interrupted goes on from where it was, and the log that served counts until all is copied; there the copy
-// may take its place at the start before that. Not more than 10,000 directories are remembered.
+// Differences from Apache Kafka:
+//   - A full directory gets KAFKA_STORAGE_ERROR immediately; Kafka starts the move and the
+//     directory goes offline.
+//   - An interrupted move resumes after a restart, and the original log serves until the copy is
+//     complete; Kafka may promote the copy earlier, at startup.
+//   - At most 10,000 directories are remembered.
 //
 // KIPs: 113, 858.
 
 func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLogDirsRequest) Reply {
-	order, wanted := directoriesAsked(request)
+	order, wanted := requestedMoves(request)
 	response := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	denied := c.requireCluster(acl.Alter)
 	at := map[string]int{}
@@ -53,8 +55,9 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 	return Respond(response)
 }
 
-// directoriesAsked are the replicas of a request, each once, and the directory that each was last named with.
-func directoriesAsked(request *kmsg.AlterReplicaLogDirsRequest) (order []topicPartition, wanted map[topicPartition]string) {
+// requestedMoves returns the distinct replicas of a request and the last directory given for
+// each.
+func requestedMoves(request *kmsg.AlterReplicaLogDirsRequest) (order []topicPartition, wanted map[topicPartition]string) {
 	wanted = map[topicPartition]string{}
 	for _, dir := range request.Dirs {
 		for _, topic := range dir.Topics {
@@ -70,7 +73,7 @@ func directoriesAsked(request *kmsg.AlterReplicaLogDirsRequest) (order []topicPa
 	return order, wanted
 }
 
-// moveCode is the code of a move that does not begin. That a partition has no replica here has another one than elsewhere.
+// moveCode maps the error of a rejected move. This API has its own code for a missing replica.
 func moveCode(c *Context, err error) int16 {
 	if elsewhere := (*partition.NotLeader)(nil); errors.As(err, &elsewhere) {
 		return kerr.ReplicaNotAvailable.Code

@@ -9,17 +9,17 @@ import (
 // DescribeLogDirs, versions 1 to 5.
 //
 //	2  flexible
-//	3  error of the request as a whole
-//	4  size of the volume and what is left of it (KIP-827)
-//	5  whether a directory is closed for new replicas (KIP-1066)
+//	3  top-level error
+//	4  total and usable bytes (KIP-827)
+//	5  whether a directory is cordoned (KIP-1066)
 //
-// Lists the broker's log directories, and of each the replicas that the request asks for; all if it names no topics.
+// Lists the broker's log directories with the requested replicas, or with all if topics is null.
 //
-// Where we differ from Apache Kafka: sizes that the system does not tell are -1.
+// Differences from Apache Kafka: unknown volume sizes are -1.
 
 func (h *Handlers) describeLogDirs(c *Context, request *kmsg.DescribeLogDirsRequest) Reply {
 	response := kmsg.NewPtrDescribeLogDirsResponse()
-	asked := askedLogDirs(request)
+	asked := requestedReplicas(request)
 	for _, dir := range h.Replicas.LogDirs() {
 		d := kmsg.NewDescribeLogDirsResponseDir()
 		d.Dir = dir.Path
@@ -34,8 +34,8 @@ func (h *Handlers) describeLogDirs(c *Context, request *kmsg.DescribeLogDirsRequ
 	return Respond(response)
 }
 
-// askedLogDirs are the partitions that the request names; nil for all.
-func askedLogDirs(request *kmsg.DescribeLogDirsRequest) map[topicPartition]bool {
+// requestedReplicas are the partitions that the request names; nil for all.
+func requestedReplicas(request *kmsg.DescribeLogDirsRequest) map[topicPartition]bool {
 	if request.Topics == nil {
 		return nil
 	}

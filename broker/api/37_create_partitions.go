@@ -2,9 +2,9 @@ package api
 
 // CreatePartitions (key 37): more partitions for topics that exist.
 //
-// Versions 0–3: 1 as 0; 2 is flexible; 3 may answer THROTTLING_QUOTA_EXCEEDED.
+// Versions 0–3: 1 as 0; 2 is flexible; 3 may return THROTTLING_QUOTA_EXCEEDED.
 //
-// Differs from Apache Kafka: answers are in the order of the request.
+// Differences from Apache Kafka: results are in the order of the request.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

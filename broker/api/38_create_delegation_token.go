@@ -42,7 +42,7 @@ func (h *Handlers) createDelegationToken(c *Context, request *kmsg.CreateDelegat
 	for _, renewer := range request.Renewers {
 		token.Renewers = append(token.Renewers, acl.UserNamed(renewer.PrincipalName).String())
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.issueToken(c, token, request.MaxLifetimeMillis)
 		if err != nil {
 			response = &kmsg.CreateDelegationTokenResponse{ErrorCode: c.code(err)}

@@ -14,9 +14,10 @@ import (
 //
 //	1: throttle time. 2: flexible. 3: error messages, of which classic groups have none.
 //
-// A group without members is deleted with its offsets. A group named twice is deleted, and answered, once.
+// A group without members is deleted with its offsets. Duplicate groups get one result.
 //
-// Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by partition.
+// Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by
+// partition.
 
 func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) Reply {
 	reply, complete := c.Pending()
@@ -61,7 +62,7 @@ func (h *Handlers) deleteGroups(c *Context, request *kmsg.DeleteGroupsRequest) R
 	return reply
 }
 
-// distinct returns the names without those that came before.
+// distinct removes duplicates, keeping the order.
 func distinct(names []string) []string {
 	seen := make(map[string]bool, len(names))
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {

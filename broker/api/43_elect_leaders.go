@@ -1,8 +1,8 @@
 package api
 
-// ElectLeaders (key 43): preferred leaders, or unclean ones where no replica in sync is left (KIP-460).
+// ElectLeaders (key 43): runs preferred or unclean leader elections (KIP-460).
 //
-// Versions 0–2: 1 adds unclean elections and an error of the whole; 2 is flexible.
+// Versions 0–2: 1 adds unclean elections and a top-level error; 2 is flexible.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,12 +1,13 @@
 package api
 
-// IncrementalAlterConfigs (key 44): sets, deletes, appends to and subtracts from single configs of topics, brokers, groups, client metrics
-// subscriptions, and log levels.
+// IncrementalAlterConfigs (key 44): sets, deletes, appends to and subtracts from single configs of
+// topics, brokers, groups, client metrics subscriptions, and log levels.
 //
 // Versions 0–1: 1 is flexible.
 //
-// As Apache Kafka: a refused config changes nothing of its resource, other resources of the request are altered all the same. Topics'
-// bad values are INVALID_CONFIG, brokers' are INVALID_REQUEST. A broker config that is not in the table is taken, for plugins' sake.
+// As in Kafka, each resource changes atomically and independently of the others. An invalid value
+// gets INVALID_CONFIG for a topic and INVALID_REQUEST for a broker. Unknown broker configs are
+// accepted, because plugins define their own.
 
 import (
 	"errors"
@@ -26,7 +27,7 @@ func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.Incremental
 		}
 		a.resources = append(a.resources, r)
 	}
-	verdicts := h.judge(c, &a)
+	verdicts := h.preprocess(c, &a)
 
 	left := *request
 	left.Resources = nil
@@ -36,7 +37,7 @@ func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.Incremental
 		}
 	}
 	answer := func(changed []kmsg.IncrementalAlterConfigsResponseResource, err error) kmsg.Response {
-		return h.incrementalAnswer(c, request, verdicts, changed, err)
+		return h.incrementalResponse(c, request, verdicts, changed, err)
 	}
 	if len(left.Resources) == 0 {
 		return Respond(answer(nil, nil))
@@ -44,7 +45,7 @@ func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.Incremental
 	if hasUnknownOperation(left.Resources) {
 		return Respond(answer(nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.pass(c, &left)
 		if err != nil {
 			return answer(nil, err)
@@ -53,7 +54,8 @@ func (h *Handlers) incrementalAlterConfigs(c *Context, request *kmsg.Incremental
 	})
 }
 
-// hasUnknownOperation says whether a request is of the kind that Kafka's controller fails at as a whole.
+// hasUnknownOperation reports whether any edit has an unknown operation, which fails the whole
+// request in Kafka.
 func hasUnknownOperation(resources []kmsg.IncrementalAlterConfigsRequestResource) bool {
 	for i := range resources {
 		for _, c := range resources[i].Configs {
@@ -65,8 +67,8 @@ func hasUnknownOperation(resources []kmsg.IncrementalAlterConfigsRequestResource
 	return false
 }
 
-// incrementalAnswer puts together what was settled at once and what the controller has changed, or why it has not.
-func (h *Handlers) incrementalAnswer(c *Context, request *kmsg.IncrementalAlterConfigsRequest, verdicts []*verdict, changed []kmsg.IncrementalAlterConfigsResponseResource, err error) kmsg.Response {
+// incrementalResponse merges the local verdicts with the controller's results or error.
+func (h *Handlers) incrementalResponse(c *Context, request *kmsg.IncrementalAlterConfigsRequest, verdicts []*verdict, changed []kmsg.IncrementalAlterConfigsResponseResource, err error) kmsg.Response {
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for i, v := range verdicts {
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()
@@ -76,10 +78,10 @@ func (h *Handlers) incrementalAnswer(c *Context, request *kmsg.IncrementalAlterC
 			out.ErrorCode, out.ErrorMessage = v.answer()
 		case err != nil:
 			out.ErrorCode, out.ErrorMessage = c.errorFor(err)
-		case len(changed) > 0: // the controller answers each resource in the order of its request
+		case len(changed) > 0: // the controller's results are in request order
 			out, changed = changed[0], changed[1:]
 		default:
-			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller has not answered for each resource"))
+			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller's response is missing a resource"))
 		}
 		response.Resources = append(response.Resources, out)
 	}

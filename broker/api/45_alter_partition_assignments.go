@@ -1,11 +1,12 @@
 package api
 
-// AlterPartitionReassignments (key 45): moves partitions to other replicas, or calls that off (KIP-455).
+// AlterPartitionReassignments (key 45): starts or cancels partition reassignments (KIP-455).
 //
-// Versions 0–1: 1 can refuse to change how many replicas there are (KIP-860).
+// Versions 0–1: 1 can forbid replication factor changes (KIP-860).
 //
-// Where we differ from Apache Kafka: a replica that a move under way has yet to add does not count as one that is there when the next request comes. There
-// a move that is taken back by naming the old replicas never ends, and one with another target can be over before the replica is in sync.
+// Differences from Apache Kafka: when a request replaces a reassignment in progress, its adding
+// replicas do not count as existing. In Kafka, reverting to the old replicas never completes, and a
+// new target can complete before the replica is in the ISR.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,12 +1,12 @@
 package api
 
-// ListPartitionReassignments (key 46): partitions on their way to other replicas (KIP-455).
+// ListPartitionReassignments (key 46): lists the reassignments in progress (KIP-455).
 //
 // Version 0.
 //
-// The request's timeout has no meaning, as there: nothing is waited for.
+// As in Kafka, the timeout is ignored.
 //
-// Differs from Apache Kafka: all topics are answered by name, there in the order of a hash map.
+// Differences from Apache Kafka: a full listing is sorted by topic name, not in hash order.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

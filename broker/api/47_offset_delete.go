@@ -13,10 +13,11 @@ import (
 
 // OffsetDelete, version 0 (KIP-496).
 //
-// Deletes committed offsets of topics that no member of the group is subscribed to. A group whose members are not consumers must be
-// empty, as what they read is not known.
+// Deletes committed offsets of topics that no member of the group is subscribed to. A group whose
+// members are not consumers must be empty, because their subscriptions are unknown.
 //
-// Differences from Apache Kafka: results are in the order of the request; Kafka puts topics that it refuses in front.
+// Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
+// topics first.
 
 func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) Reply {
 	response := request.ResponseKind().(*kmsg.OffsetDeleteResponse)

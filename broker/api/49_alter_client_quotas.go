@@ -26,7 +26,7 @@ func (h *Handlers) alterClientQuotas(c *Context, request *kmsg.AlterClientQuotas
 			}
 		}
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		valid := map[string]bool{}
 		for host := range quota.Resolve(c, hosts) { // here, because the controller must not wait for DNS
 			valid[host] = true

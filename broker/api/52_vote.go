@@ -1,8 +1,9 @@
 package api
 
-// Vote (key 52): a controller asks another for its vote, or whether it would get it (KIP-595, KIP-996).
+// Vote (key 52): requests a vote or pre-vote (KIP-595, KIP-996).
 //
-// Versions 0–2, for controllers only: 1 adds directory ids and the address of the leader (KIP-853), 2 pre-votes.
+// Versions 0–2, for controllers only: 1 adds directory ids and the address of the leader (KIP-853),
+// 2 pre-votes.
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 

@@ -1,6 +1,6 @@
 package api
 
-// BeginQuorumEpoch (key 53): a new leader of the metadata quorum tells the voters so (KIP-595).
+// BeginQuorumEpoch (key 53): announces a new leader of the metadata quorum (KIP-595).
 //
 // Versions 0–1, for controllers only: 1 adds directory ids and the address of the leader (KIP-853).
 

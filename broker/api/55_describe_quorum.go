@@ -1,8 +1,10 @@
 package api
 
-// DescribeQuorum (key 55): who leads the metadata quorum, who votes, who observes, and how far each is (KIP-595).
+// DescribeQuorum (key 55): returns the metadata quorum's leader, voters, observers and their
+// offsets (KIP-595).
 //
-// Versions 0–2: 1 adds when each was last heard of and caught up (KIP-836), 2 directory ids, the addresses of voters and messages (KIP-853).
+// Versions 0–2: 1 adds the last fetch and caught-up timestamps (KIP-836), 2 directory ids, voter
+// endpoints and error messages (KIP-853).
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 

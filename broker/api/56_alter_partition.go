@@ -1,8 +1,9 @@
 package api
 
-// AlterPartition (key 56): the leader of partitions tells which replicas are in sync (KIP-497).
+// AlterPartition (key 56): a partition leader proposes an ISR change (KIP-497).
 //
-// Versions 2–3, for controllers only: 2 goes by topic ids, 3 has the broker epoch of each replica (KIP-903).
+// Versions 2–3, for controllers only: 2 uses topic ids, 3 has the broker epoch of each replica
+// (KIP-903).
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

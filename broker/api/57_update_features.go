@@ -1,10 +1,12 @@
 package api
 
-// UpdateFeatures (key 57): finalizes other levels of features, such as metadata.version after an upgrade (KIP-584).
+// UpdateFeatures (key 57): finalizes feature levels, such as metadata.version after an upgrade
+// (KIP-584).
 //
-// Versions 0–2: 1 has the type of the change in place of "may be lower", and can only validate (KIP-778); 2 answers for all updates together.
+// Versions 0–2: 1 replaces allow_downgrade with upgrade_type and adds validate_only (KIP-778); 2
+// returns one result for all updates.
 //
-// Differs from Apache Kafka: levels of features that this version does not serve (docs/APIS.md) cannot be finalized.
+// Differences from Apache Kafka: unsupported feature levels (docs/APIS.md) cannot be finalized.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

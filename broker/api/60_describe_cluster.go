@@ -2,10 +2,11 @@ package api
 
 // DescribeCluster (key 60): the brokers and the cluster id.
 //
-// Versions 0–2: 1 asks for brokers or controllers (KIP-919), and each listener answers for its own kind; 2 may ask for fenced brokers too
-// (KIP-1073).
+// Versions 0–2: 1 selects brokers or controllers (KIP-919), and each listener describes only its
+// own kind; 2 can include fenced brokers (KIP-1073).
 //
-// As Apache Kafka: to clients the controller is some live broker, as any of them forwards; a controller listener names the active controller.
+// As in Kafka, to clients the controller is some live broker, as any of them forwards; a
+// controller listener names the active controller.
 
 import (
 	"fmt"
@@ -66,7 +67,8 @@ func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequ
 	return Respond(response)
 }
 
-// describeControllers names the controllers that have registered, by the listener that was asked.
+// describeControllers lists the registered controllers with their endpoints on the request's
+// listener.
 func (h *Handlers) describeControllers(c *Context, request *kmsg.DescribeClusterRequest, response *kmsg.DescribeClusterResponse) Reply {
 	image := h.Controller.Image()
 	response.EndpointType, response.ClusterID = controllerEndpoints, image.ClusterID()

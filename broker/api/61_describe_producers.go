@@ -9,15 +9,15 @@ import (
 	"sluice/storage/producer"
 )
 
-// DescribeProducers, version 0 (KIP-664): the idempotent and transactional producers that a partition's leader remembers, with their epochs,
-// last sequences and open transactions.
+// DescribeProducers, version 0 (KIP-664): the idempotent and transactional producers in a partition
+// leader's state, with their epochs, last sequences and open transactions.
 //
-// Where we differ from Apache Kafka: producers are listed by id; there, in no order.
+// Differences from Apache Kafka: producers are sorted by id.
 
 func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducersRequest) Reply {
 	image := h.Controller.Image()
 	response := kmsg.NewPtrDescribeProducersResponse()
-	var size answerSize
+	var size responseSize
 	response.Topics = make([]kmsg.DescribeProducersResponseTopic, len(request.Topics))
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
@@ -35,7 +35,7 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 			producers, err := h.activeProducers(asked.Topic, index, c.NowMs)
 			a.ErrorCode = c.code(err)
 			if !size.add(elementBytes * (1 + len(producers))) {
-				return answerTooLarge()
+				return responseTooLarge()
 			}
 			a.ActiveProducers = describeEach(producers)
 		}
@@ -43,7 +43,7 @@ func (h *Handlers) describeProducers(c *Context, request *kmsg.DescribeProducers
 	return Respond(response)
 }
 
-// topicError is what is wrong with a topic as a whole, 0 if nothing is.
+// topicError returns the topic-level error, or 0.
 func (h *Handlers) topicError(c *Context, image *metadata.Image, topic string) (code int16, message *string) {
 	if err := metadata.ValidateTopicName(topic); err != nil {
 		return err.Code, &err.Message

@@ -2,10 +2,11 @@ package api
 
 // BrokerRegistration (key 62): a broker joins the cluster, fenced (KIP-631).
 //
-// Versions 0–4, for controllers only: 1 tells of migrations from ZooKeeper, which are refused; 2 adds the log directories (KIP-858); 3 the broker epoch before a clean shutdown (KIP-966);
-// 4 lets features have a minimum level of 0.
+// Versions 0–4, for controllers only: 1 adds ZooKeeper migration, which is rejected; 2 adds the log
+// directories (KIP-858); 3 the broker epoch before a clean shutdown (KIP-966); 4 lets features have
+// a minimum level of 0.
 //
-// As Apache Kafka: a broker whose id belongs to another one that still sends heartbeats is refused with DUPLICATE_BROKER_REGISTRATION.
+// As in Kafka, an id that a live broker holds gets DUPLICATE_BROKER_REGISTRATION.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

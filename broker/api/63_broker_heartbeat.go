@@ -1,11 +1,14 @@
 package api
 
-// BrokerHeartbeat (key 63): a broker says that it is alive, and what it wants: to be unfenced, or to leave (KIP-631).
+// BrokerHeartbeat (key 63): a broker renews its session and requests unfencing or shutdown
+// (KIP-631).
 //
-// Versions 0–2, for controllers only: 1 adds the log directories that have failed (KIP-858), 2 those that take no new replicas (KIP-1066).
+// Versions 0–2, for controllers only: 1 adds the log directories that have failed (KIP-858), 2 the
+// cordoned ones (KIP-1066).
 //
-// Where we differ from Apache Kafka: a heartbeat that tells of a directory's failure does not unfence the broker, the next one does; and a broker that is told
-// to end may register again at once, not only when its session is over.
+// Differences from Apache Kafka: a heartbeat that reports a failed directory does not unfence
+// the broker; the next one does. A broker cleared to shut down may register again before its
+// session expires.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,6 +1,6 @@
 package api
 
-// UnregisterBroker (key 64): the cluster forgets a broker that will not come back.
+// UnregisterBroker (key 64): removes a decommissioned broker's registration.
 //
 // Version 0.
 

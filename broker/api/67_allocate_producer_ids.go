@@ -1,6 +1,6 @@
 package api
 
-// AllocateProducerIds (key 67): a broker takes a block of producer ids that nobody else gets (KIP-730).
+// AllocateProducerIds (key 67): reserves a block of producer ids for a broker (KIP-730).
 //
 // Version 0, for controllers only.
 

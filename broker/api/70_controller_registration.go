@@ -1,6 +1,7 @@
 package api
 
-// ControllerRegistration (key 70): a controller tells the active one where it is reached and which features it supports (KIP-919).
+// ControllerRegistration (key 70): registers a controller's endpoints and supported features
+// (KIP-919).
 //
 // Version 0, for controllers only.
 

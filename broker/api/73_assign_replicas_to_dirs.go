@@ -1,11 +1,12 @@
 package api
 
-// AssignReplicasToDirs (key 73): a broker tells in which of its log directories replicas lie (KIP-858).
+// AssignReplicasToDirs (key 73): a broker reports the log directory of its replicas (KIP-858).
 //
 // Version 0, for controllers only.
 //
-// Where we differ from Apache Kafka: a replica whose old directory is gone is no eligible leader replica (KIP-966) any more, as its log may have been begun
-// anew; and a partition without a leader is led again by whoever finds its log in another directory.
+// Differences from Apache Kafka: a replica whose old directory is gone leaves the ELR
+// (KIP-966), because its log may have been recreated. A replica that finds its log in another
+// directory can lead a leaderless partition again.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,10 +1,12 @@
 package api
 
-// ListConfigResources (key 74): the names of what DescribeConfigs can describe.
+// ListConfigResources (key 74): lists the resources that DescribeConfigs can describe.
 //
-// Versions 0–1: 0 is ListClientMetricsResources (KIP-714), 1 takes the types wanted, none for all (KIP-1142).
+// Versions 0–1: 0 is ListClientMetricsResources (KIP-714), 1 takes the types wanted, none for all
+// (KIP-1142).
 //
-// As Apache Kafka: groups and client metrics subscriptions are there when they have configs of their own, topics and brokers all.
+// As in Kafka, groups and client metrics subscriptions are listed only if they have overrides;
+// topics and brokers always are.
 
 import (
 	"slices"

@@ -2,10 +2,10 @@ package api
 
 // DescribeTopicPartitions (key 75): partitions with their eligible leaders (KIP-966), in pages.
 //
-// Version 0. No topics means all of them. At most as many partitions are answered as the request and max.request.partition.size.limit
-// allow, at least one; the cursor of the answer says where the next request goes on.
+// Version 0. No topics means all of them. The request and max.request.partition.size.limit limit
+// the page, which holds at least one partition. The response's cursor points to the next page.
 //
-// As Apache Kafka.
+// Differences from Apache Kafka: none.
 
 import (
 	"slices"
@@ -76,7 +76,7 @@ func describeTopicPartitionsError(request *kmsg.DescribeTopicPartitionsRequest, 
 	return response
 }
 
-// partitionPage fills one answer up to its limit.
+// partitionPage fills one response up to its limit.
 type partitionPage struct {
 	clusterView
 	context  *Context
@@ -85,7 +85,7 @@ type partitionPage struct {
 	left     int64                                      // partitions that still fit
 }
 
-// add answers for a topic, nil when there is none of that name. It is false when the answer is full.
+// add adds a topic's result; t is nil for an unknown topic. It returns false if the page is full.
 func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 	if p.left == 0 {
 		p.goOnAt(name, 0)
@@ -141,7 +141,7 @@ func (p *partitionPage) partition(id int32, in *metadata.Partition) kmsg.Describ
 	return out
 }
 
-// numbers writes broker ids as responses have them: empty, never null.
+// numbers converts broker ids to a non-null list.
 func numbers(brokers []metadata.BrokerID) []int32 {
 	out := make([]int32, len(brokers))
 	for i, id := range brokers {

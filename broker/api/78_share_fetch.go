@@ -41,7 +41,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 	fetch.Check = c.requireSharePartition
 	session, added, err := h.Shares.Begin(c.Context, update)
 	if errors.Is(err, kerr.ShareSessionLimitReached) {
-		return c.beside(func() kmsg.Response {
+		return c.async(func() kmsg.Response {
 			_ = clock.Sleep(c, h.Clock, min(fetch.MaxWait, time.Second)) // clients retry without backoff
 			return refusal(err)
 		})
@@ -55,7 +55,7 @@ func (h *Handlers) shareFetch(c *Context, request *kmsg.ShareFetchRequest) Reply
 		session.Close()
 	}
 	c.release()
-	return c.besideReply(func() Reply {
+	return c.asyncReply(func() Reply {
 		parts.awaitSaved()
 		if !closing && fetch.MaxRecords != 0 && fetch.MaxBytes != 0 {
 			for _, id := range added {

@@ -38,7 +38,7 @@ func (h *Handlers) shareAcknowledge(c *Context, request *kmsg.ShareAcknowledgeRe
 	if request.ShareSessionEpoch == share.CloseEpoch {
 		session.Close()
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		parts.awaitSaved()
 		return c.shareAcknowledgeResponse(parts, settings.LockDurationMs)
 	})

@@ -1,8 +1,8 @@
 package api
 
-// AddRaftVoter (key 80): a controller is to vote from now on (KIP-853).
+// AddRaftVoter (key 80): adds a voter to the metadata quorum (KIP-853).
 //
-// Versions 0–1: 1 lets the requester not wait until that is committed.
+// Versions 0–1: 1 can respond before the change is committed.
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 

@@ -1,10 +1,10 @@
 package api
 
-// RemoveRaftVoter (key 81): a controller is to vote no longer (KIP-853).
+// RemoveRaftVoter (key 81): removes a voter from the metadata quorum (KIP-853).
 //
 // Version 0.
 //
-// Where we differ from Apache Kafka: the last voter cannot be removed.
+// Differences from Apache Kafka: the last voter cannot be removed.
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 

@@ -1,6 +1,7 @@
 package api
 
-// UpdateRaftVoter (key 82): a voter tells the leader how it is reached now, and which levels of kraft.version it supports (KIP-853).
+// UpdateRaftVoter (key 82): updates a voter's endpoints and supported kraft.version range
+// (KIP-853).
 //
 // Version 0, for controllers only.
 

@@ -22,8 +22,8 @@ import (
 // by one write. An unavailable share coordinator is an error, not start offset -1.
 
 func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeShareGroupOffsetsRequest) Reply {
-	return c.besideReply(func() Reply {
-		var size answerSize
+	return c.asyncReply(func() Reply {
+		var size responseSize
 		response := &kmsg.DescribeShareGroupOffsetsResponse{}
 		for _, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
@@ -33,7 +33,7 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 			}
 			for _, t := range topics {
 				if !size.add(len(t.Name) + elementBytes*(1+len(t.Partitions))) {
-					return answerTooLarge()
+					return responseTooLarge()
 				}
 				g.Topics = append(g.Topics, h.describeShareTopic(c, asked.GroupID, t))
 			}

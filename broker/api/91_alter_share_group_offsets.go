@@ -14,7 +14,7 @@ import (
 // discards the delivery state of those partitions. A missing group is created.
 
 func (h *Handlers) alterShareGroupOffsets(c *Context, request *kmsg.AlterShareGroupOffsetsRequest) Reply {
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		topics, err := h.alterShareOffsets(c, request)
 		response := &kmsg.AlterShareGroupOffsetsResponse{Topics: topics}
 		response.ErrorCode, response.ErrorMessage = c.detailedError(err)

@@ -14,7 +14,7 @@ import (
 // whole topics. The group then starts again at share.auto.offset.reset.
 
 func (h *Handlers) deleteShareGroupOffsets(c *Context, request *kmsg.DeleteShareGroupOffsetsRequest) Reply {
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		topics, err := h.deleteShareOffsets(c, request)
 		response := &kmsg.DeleteShareGroupOffsetsResponse{Topics: topics}
 		response.ErrorCode, response.ErrorMessage = c.detailedError(err)

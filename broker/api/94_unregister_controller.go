@@ -1,6 +1,6 @@
 package api
 
-// UnregisterController (key 94): the cluster forgets a controller that is no voter any more.
+// UnregisterController (key 94): removes the registration of a former voter.
 //
 // Version 0.
 

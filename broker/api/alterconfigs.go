@@ -15,9 +15,11 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Both requests that alter configs are answered in two steps, as in Apache Kafka. The broker that takes the request refuses what only it
-// can judge: the shape of the request, and the dynamic configs of a broker, which must fit that broker's own settings. What is left goes
-// to the controller in one operation.
+// As in Kafka, AlterConfigs and IncrementalAlterConfigs take two steps:
+//
+//  1. The receiving broker validates the request's structure, and dynamic broker configs against
+//     its static ones.
+//  2. The remaining resources go to the controller in one operation.
 
 // alteredResource is one resource of a request to alter configs.
 type alteredResource struct {
@@ -25,7 +27,7 @@ type alteredResource struct {
 	edits []configEdit
 }
 
-// configEdit is what is to become of one config.
+// configEdit is an operation on one config.
 type configEdit struct {
 	name  string
 	op    kmsg.IncrementalAlterConfigOp
@@ -39,8 +41,9 @@ type alteration struct {
 	validateOnly bool
 }
 
-// judge returns for each resource whether it is settled here: rejected, or (for a logger) done. A nil entry is for the controller.
-func (h *Handlers) judge(c *Context, a *alteration) []*verdict {
+// preprocess returns a verdict for each resource that is rejected or, for a logger, applied locally.
+// Resources with a nil verdict go to the controller.
+func (h *Handlers) preprocess(c *Context, a *alteration) []*verdict {
 	named := make(map[metadata.ConfigResource]int, len(a.resources))
 	for i := range a.resources {
 		named[a.resources[i].ConfigResource]++
@@ -76,7 +79,7 @@ func (h *Handlers) judge(c *Context, a *alteration) []*verdict {
 	return verdicts
 }
 
-// verdict is the answer for one resource; rejected is nil when all is well.
+// verdict is the local result for one resource; rejected is nil on success.
 type verdict struct{ rejected *metadata.Error }
 
 func (v *verdict) answer() (code int16, message *string) {
@@ -107,7 +110,8 @@ func (r *alteredResource) checkShape(incremental bool) *metadata.Error {
 	return nil
 }
 
-// checkBrokerConfigs checks what the dynamic configs of a broker, or of all brokers, are to become.
+// checkBrokerConfigs validates the per-broker or cluster-wide dynamic configs that the change would
+// produce.
 func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incremental bool) *metadata.Error {
 	// The controller authorizes too, but validation opens the files that the request names.
 	if err := c.requireCluster(acl.AlterConfigs); err != nil {
@@ -184,7 +188,7 @@ func (e *configEdit) apply(configs map[string]string) *metadata.Error {
 	return nil
 }
 
-// rootLogger is the logger whose level cannot be taken away.
+// rootLogger is the logger whose level cannot be deleted.
 const rootLogger = "root"
 
 // alterLoggers sets log levels, all or none of those that the request names.

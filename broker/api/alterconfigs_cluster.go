@@ -10,8 +10,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// What a controller does with requests to alter configs that come to it: it settles log levels of its own, and all else is one operation. What
-// only the broker that a client has asked could judge, that broker has judged.
+// The controller side of altering configs: it applies its own log levels and runs the rest as one
+// operation. The forwarding broker has already done the broker-side validation.
 
 func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.IncrementalAlterConfigsRequest) Reply {
 	named := make(map[metadata.ConfigResource]int, len(request.Resources))
@@ -43,7 +43,7 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.In
 		}
 	}
 	answer := func(changed []kmsg.IncrementalAlterConfigsResponseResource, err error) kmsg.Response {
-		return h.incrementalAnswer(c, request, verdicts, changed, err)
+		return h.incrementalResponse(c, request, verdicts, changed, err)
 	}
 	switch {
 	case len(left.Resources) == 0:
@@ -51,7 +51,7 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.In
 	case hasUnknownOperation(left.Resources):
 		return Respond(answer(nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.do(c, defaultTimeoutMs, metadata.IncrementalAlterConfigs(&left))
 		if err != nil {
 			return answer(nil, err)
@@ -84,12 +84,12 @@ func (h *Handlers) alterConfigsOfCluster(c *Context, request *kmsg.AlterConfigsR
 		}
 	}
 	answer := func(changed []kmsg.AlterConfigsResponseResource, err error) kmsg.Response {
-		return h.alterAnswer(c, request, verdicts, changed, err)
+		return h.alterResponse(c, request, verdicts, changed, err)
 	}
 	if len(left.Resources) == 0 {
 		return Respond(answer(nil, nil))
 	}
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.do(c, defaultTimeoutMs, metadata.AlterConfigs(&left))
 		if err != nil {
 			return answer(nil, err)

@@ -107,7 +107,7 @@ type Handlers struct {
 	stages          []stage
 	table           index
 	controllerTable index                         // serves Call and Envelope
-	largeAnswer     sync.Mutex                    // held while building a response with many parts
+	largeResponse   sync.Mutex                    // held while building a response with many parts
 	responseBytes   [kmsg.MaxKey + 1]atomic.Int32 // last response size per key, to size the next buffer
 	txns            *txnflow.Router
 	markers         *txnflow.MarkerWriter

@@ -95,13 +95,13 @@ func (c *Context) requireConfig(op acl.Operation, r metadata.ConfigResource) *me
 	return &metadata.Error{Code: code, Message: *message}
 }
 
-// operationsNotAsked is the value of an authorized-operations field that was not requested.
-const operationsNotAsked int32 = -1 << 31
+// operationsOmitted is the value of an authorized-operations field that was not requested.
+const operationsOmitted int32 = -1 << 31
 
 // operations returns an authorized-operations field (KIP-430), with a bit per allowed operation.
 func (c *Context) operations(requested bool, t acl.ResourceType, name string) (bits int32) {
 	if !requested {
-		return operationsNotAsked
+		return operationsOmitted
 	}
 	if t == acl.Cluster && !c.mayCluster(acl.Describe) {
 		return 0

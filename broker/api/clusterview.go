@@ -6,14 +6,14 @@ import (
 	"sluice/replication/metadata"
 )
 
-// clusterView is the cluster at one image as the clients of one connection see it.
+// clusterView is one metadata image as seen from a connection's listener.
 type clusterView struct {
 	image    *metadata.Image
 	node     metadata.BrokerID // this one
 	listener string
 	host     string // of this node on the listener
 	port     int32
-	reached  bool // whether this node is for clients on the listener at all
+	reached  bool // this node advertises the listener
 	relayed  bool // the client is a console, which addresses brokers by ID
 }
 
@@ -27,7 +27,7 @@ func (h *Handlers) clusterView(c *Context) clusterView {
 	return v
 }
 
-// endpoint is where the clients of the listener reach a broker; false when they cannot.
+// endpoint returns a broker's address on the listener, if it has one.
 func (v *clusterView) endpoint(b *metadata.Broker) (host string, port int32, ok bool) {
 	if v.relayed {
 		return relay.Host(int32(b.ID)), relay.Port, true
@@ -48,19 +48,21 @@ func (v *clusterView) hasListener(b *metadata.Broker) bool {
 	return ok
 }
 
-// alive returns the broker when it is not fenced and has the listener.
+// alive reports whether the broker is unfenced and has the listener.
 func (v *clusterView) alive(id metadata.BrokerID) bool {
 	b, known := v.image.Broker(id)
 	return known && !b.Fenced && v.hasListener(b)
 }
 
-// leader reports whether clients can reach a partition's leader, and whether the leader is registered at all.
+// leader reports whether clients can reach a partition's leader, and whether the leader is
+// registered at all.
 func (v *clusterView) leader(id metadata.BrokerID) (reachable, registered bool) {
 	b, registered := v.image.Broker(id)
 	return registered && v.hasListener(b), registered
 }
 
-// offline reports whether clients have to do without a replica: its broker is gone, fenced or not on this listener, or its directory failed.
+// offline reports whether a replica is unavailable: its broker is gone, fenced or not on this
+// listener, or its directory failed.
 func (v *clusterView) offline(p *metadata.Partition, replica int) bool {
 	b, known := v.image.Broker(p.Replicas[replica])
 	if !known || b.Fenced || !v.hasListener(b) {
@@ -69,7 +71,8 @@ func (v *clusterView) offline(p *metadata.Partition, replica int) bool {
 	return replica < len(p.Directories) && !b.Online(p.Directories[replica])
 }
 
-// controller is a broker for requests that only the active controller can answer; any live broker passes them on. -1 when none is live.
+// controller returns the controller id for clients: a live broker, which forwards their requests,
+// or -1.
 func (v *clusterView) controller() int32 {
 	id := v.image.ControllerID()
 	if v.alive(id) {

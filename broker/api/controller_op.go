@@ -17,7 +17,7 @@ const defaultTimeoutMs = 60_000
 
 // change runs a controller operation asynchronously and responds with its result.
 func (h *Handlers) change(c *Context, request kmsg.Request, timeoutMs int64, op metadata.Op) Reply {
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.do(c, timeoutMs, op)
 		if err != nil {
 			return c.failed(request, err)
@@ -43,14 +43,14 @@ func failed(request kmsg.Request, code int16, message *string) kmsg.Response {
 	return response
 }
 
-// beside runs work on a new goroutine and responds with its result. A panic in work closes only
+// async runs work on a new goroutine and responds with its result. A panic in work closes only
 // this connection.
-func (c *Context) beside(work func() kmsg.Response) Reply {
-	return c.besideReply(func() Reply { return Respond(work()) })
+func (c *Context) async(work func() kmsg.Response) Reply {
+	return c.asyncReply(func() Reply { return Respond(work()) })
 }
 
-// besideReply is beside for any kind of Reply.
-func (c *Context) besideReply(work func() Reply) Reply {
+// asyncReply is async for any kind of Reply.
+func (c *Context) asyncReply(work func() Reply) Reply {
 	go func() { c.complete(c.guard(work)) }()
 	return pendingReply
 }

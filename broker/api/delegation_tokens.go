@@ -21,7 +21,7 @@ func (c *Context) mayUseTokenAPIs() bool {
 
 // passTokenRequest forwards a request that a broker has checked. The controller checks it again.
 func (h *Handlers) passTokenRequest(c *Context, request kmsg.Request) Reply {
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		response, err := h.pass(c, request)
 		if err != nil {
 			return c.failed(request, err)

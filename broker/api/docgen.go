@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteDoc writes docs/APIS.md: the rows of the table by key, and the keys of Kafka that have none.
+// WriteDoc writes docs/APIS.md: the supported APIs by key, then the unsupported ones.
 func WriteDoc(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# APIs\n\n")
-	b.WriteString("Generated from `broker/api/table.go`; do not edit. Each version named is served whole. What a version brings, and where an\n")
-	b.WriteString("answer differs from Apache Kafka's, stands at the top of the handler's file.\n\n")
-	b.WriteString("Brokers serve clients and each other; controllers serve the nodes of the cluster, and tools that ask them (`--bootstrap-controller`). What is\n")
-	b.WriteString("forwarded may be asked of any broker, and is done by the active controller.\n\n")
+	b.WriteString("Generated from `broker/api/table.go`; do not edit. Every listed version is fully supported.\n")
+	b.WriteString("Each handler file starts with its version history and its differences from Apache Kafka.\n\n")
+	b.WriteString("Brokers serve clients and each other; controllers serve nodes and tools (`--bootstrap-controller`).\n")
+	b.WriteString("Any broker accepts a forwarded API and passes it to the active controller.\n\n")
 	b.WriteString("| key | API | versions | served by | [ACLs](ACLS.md) | handler |\n|---:|---|---|---|---|---|\n")
 	ordered := slices.Clone(rows)
 	slices.SortStableFunc(ordered, func(a, b row) int { return cmp.Compare(a.key, b.key) })
@@ -41,7 +41,7 @@ func WriteDoc(w io.Writer) error {
 		}
 	}
 	if len(missing) > 0 {
-		fmt.Fprintf(&b, "\nOf Apache Kafka 4.4.0's, these are not served and not advertised: %s.\n", strings.Join(missing, ", "))
+		fmt.Fprintf(&b, "\nThese APIs of Apache Kafka 4.4.0 are neither supported nor advertised: %s.\n", strings.Join(missing, ", "))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -80,7 +80,8 @@ func (r *row) file() string {
 	return b.String() + ".go"
 }
 
-// kafka440 is what a broker of Apache Kafka 4.4.0 advertises on a client listener: key to lowest and highest version.
+// kafka440 is what a broker of Apache Kafka 4.4.0 advertises on a client listener: key to lowest
+// and highest version.
 var kafka440 = map[int16][2]int16{
 	0: {0, 13}, 1: {4, 18}, 2: {1, 11}, 3: {0, 13}, 8: {2, 10}, 9: {1, 10}, 10: {0, 6}, 11: {0, 9}, 12: {0, 4}, 13: {0, 5}, 14: {0, 5},
 	15: {0, 6}, 16: {0, 5}, 17: {0, 1}, 18: {0, 5}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5}, 23: {2, 4}, 24: {0, 5}, 25: {0, 4},

@@ -12,10 +12,10 @@ import (
 	"sluice/storage/partlog"
 )
 
-// This file writes the body of a Fetch answer. It does by hand what kmsg does for every other answer, as records are not to be copied
-// into the body: they are file ranges between pieces of it. A test holds it against kmsg for every version.
+// This file encodes Fetch responses without kmsg, so that records can be sent as file ranges
+// instead of being copied. A test compares the encoding with kmsg's for every version.
 
-// sessionError is the answer to a request whose session is not there, or not as it thinks.
+// sessionError builds the response to an unknown or inconsistent fetch session.
 func (f *fetchCall) sessionError(err error, sessionID int32) Reply {
 	response := kmsg.NewPtrFetchResponse()
 	response.ErrorCode = backend.ErrorCode(err)
@@ -23,12 +23,12 @@ func (f *fetchCall) sessionError(err error, sessionID int32) Reply {
 	return Respond(response)
 }
 
-// refuse is the answer to a request that makes no sense as a whole. It leaves the session alone.
+// refuse builds the response to an invalid request. It does not change the session.
 func (f *fetchCall) refuse(err *kerr.Error) Reply {
 	response := kmsg.NewPtrFetchResponse()
 	response.ErrorCode, response.SessionID = err.Code, f.request.SessionID
 	if f.context.Version >= 13 {
-		return Respond(response) // nothing that names topics by their names
+		return Respond(response) // these versions have no per-topic errors here
 	}
 	response.Topics = make([]kmsg.FetchResponseTopic, len(f.request.Topics))
 	for i := range f.request.Topics {
@@ -45,7 +45,7 @@ func (f *fetchCall) refuse(err *kerr.Error) Reply {
 	return Respond(response)
 }
 
-// finish ends the session's part and encodes the answer.
+// finish updates and releases the session, and encodes the response.
 func (f *fetchCall) finish() Reply {
 	if f.overQuota() {
 		return f.withhold()
@@ -53,21 +53,22 @@ func (f *fetchCall) finish() Reply {
 	body := &fetchBody{version: f.context.Version, all: f.parts}
 	for i := range f.parts.all {
 		part := &f.parts.all[i]
-		if f.tell(part) {
-			f.parts.told = append(f.parts.told, part)
+		if f.updateSession(part) {
+			f.parts.included = append(f.parts.included, part)
 		}
 	}
-	body.told = f.parts.told
+	body.included = f.parts.included
 	body.sessionID = f.session.Finish(f.context.NowMs)
 	if body.version >= 16 && f.follower == partition.NoBroker {
-		body.brokers = f.leaders(body.told)
+		body.brokers = f.leaders(body.included)
 	}
-	f.count(body.told)
+	f.count(body.included)
 	return body.reply()
 }
 
-// tell notes in the session what the client gets to know, and reports whether it is worth telling.
-func (f *fetchCall) tell(part *fetchPart) bool {
+// updateSession records a partition's result in the session and reports whether the response must include
+// it.
+func (f *fetchCall) updateSession(part *fetchPart) bool {
 	if part.code != 0 {
 		part.result = partition.ReadResult{HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1}
 	}
@@ -77,14 +78,14 @@ func (f *fetchCall) tell(part *fetchPart) bool {
 	})
 }
 
-// leaders are the addresses of the brokers that the answer points to.
-func (f *fetchCall) leaders(told []*fetchPart) []kmsg.FetchResponseBroker {
+// leaders returns the endpoints for the response's leader hints.
+func (f *fetchCall) leaders(included []*fetchPart) []kmsg.FetchResponseBroker {
 	var brokers []kmsg.FetchResponseBroker
-	for i := range told {
-		if told[i].leader == nil {
+	for i := range included {
+		if included[i].leader == nil {
 			continue
 		}
-		id := told[i].leader.LeaderID
+		id := included[i].leader.LeaderID
 		known := false
 		for j := range brokers {
 			known = known || brokers[j].NodeID == int32(id)
@@ -97,32 +98,32 @@ func (f *fetchCall) leaders(told []*fetchPart) []kmsg.FetchResponseBroker {
 	return brokers
 }
 
-// count is for the metrics.
-func (f *fetchCall) count(told []*fetchPart) {
-	for i := range told {
-		traffic := f.handlers.traffic(told[i].partition.Topic)
+// count records the fetch metrics.
+func (f *fetchCall) count(included []*fetchPart) {
+	for i := range included {
+		traffic := f.handlers.traffic(included[i].partition.Topic)
 		switch {
-		case told[i].code != 0:
+		case included[i].code != 0:
 			traffic.FetchFailed()
-		case told[i].slice.Bytes > 0 && f.follower == partition.NoBroker:
-			traffic.Fetched(told[i].slice.Bytes)
+		case included[i].slice.Bytes > 0 && f.follower == partition.NoBroker:
+			traffic.Fetched(included[i].slice.Bytes)
 		}
 	}
 }
 
-// fetchBody is the body of an answer.
+// fetchBody encodes a Fetch response body.
 type fetchBody struct {
 	version   int16
 	sessionID int32
 	all       *fetchParts  // nil once it is encoded
-	told      []*fetchPart // those of all that the answer mentions
+	included  []*fetchPart // the parts in the response
 	brokers   []kmsg.FetchResponseBroker
 
 	buffer *server.Buffer
 	cuts   []cut // ascending
 }
 
-// cut is a place in the buffer where records go.
+// cut is a buffer position where a file range is inserted.
 type cut struct {
 	at    int
 	slice partlog.Slice
@@ -133,7 +134,7 @@ func (b *fetchBody) flexible() bool { return b.version >= 12 }
 // reply encodes the body and hands it over together with the slices.
 func (b *fetchBody) reply() Reply {
 	with := 0
-	for _, part := range b.told {
+	for _, part := range b.included {
 		if part.slice.Bytes > 0 {
 			with++
 		}
@@ -150,8 +151,8 @@ func (b *fetchBody) reply() Reply {
 	}
 	segments = append(segments, server.Segment{Bytes: b.buffer.B[at:]})
 	errors := b.errors()
-	b.all.free() // several times as large as the answer, which can wait long for its reader
-	b.all, b.told = nil, nil
+	b.all.free() // several times the size of the response, which may wait for a slow client
+	b.all, b.included = nil, nil
 	return Raw(segments, RawOptions{Response: errors, Done: b.done})
 }
 
@@ -162,17 +163,17 @@ func (b *fetchBody) done() {
 	b.buffer.Free()
 }
 
-// estimate is a size that the body, records left out, does not often exceed.
+// estimate returns a typical upper bound of the body size, excluding records.
 func (b *fetchBody) estimate() int {
 	const head, part, topic = 32, 44, 32
-	return head + len(b.told)*part + b.runs()*topic
+	return head + len(b.included)*part + b.runs()*topic
 }
 
-// errors is the answer without anything but its errors, for the counters; nil if there are none.
+// errors returns a response with only the error codes, for the metrics, or nil if there are none.
 func (b *fetchBody) errors() kmsg.Response {
 	var response *kmsg.FetchResponse
-	for i := range b.told {
-		if b.told[i].code == 0 {
+	for i := range b.included {
+		if b.included[i].code == 0 {
 			continue
 		}
 		if response == nil {
@@ -180,7 +181,7 @@ func (b *fetchBody) errors() kmsg.Response {
 			response.Version = b.version
 			response.Topics = make([]kmsg.FetchResponseTopic, 1)
 		}
-		response.Topics[0].Partitions = append(response.Topics[0].Partitions, kmsg.FetchResponseTopicPartition{ErrorCode: b.told[i].code})
+		response.Topics[0].Partitions = append(response.Topics[0].Partitions, kmsg.FetchResponseTopicPartition{ErrorCode: b.included[i].code})
 	}
 	if response == nil {
 		return nil
@@ -195,7 +196,7 @@ func (b *fetchBody) append(dst []byte) []byte {
 		dst = kbin.AppendInt32(dst, b.sessionID)
 	}
 	dst = b.appendLength(dst, b.runs())
-	for from := 0; from < len(b.told); {
+	for from := 0; from < len(b.included); {
 		to := b.runEnd(from)
 		dst = b.appendTopic(dst, from, to)
 		from = to
@@ -206,11 +207,11 @@ func (b *fetchBody) append(dst []byte) []byte {
 	return dst
 }
 
-// runEnd is where the partitions end that follow parts[from] and are of the same topic: they are told under one heading.
+// runEnd returns the end of the run of same-topic partitions that starts at from.
 func (b *fetchBody) runEnd(from int) int {
-	first := &b.told[from].partition.Key
+	first := &b.included[from].partition.Key
 	to := from + 1
-	for to < len(b.told) && b.told[to].partition.Key.TopicID == first.TopicID && b.told[to].partition.Key.Topic == first.Topic {
+	for to < len(b.included) && b.included[to].partition.Key.TopicID == first.TopicID && b.included[to].partition.Key.Topic == first.Topic {
 		to++
 	}
 	return to
@@ -218,14 +219,14 @@ func (b *fetchBody) runEnd(from int) int {
 
 func (b *fetchBody) runs() int {
 	runs := 0
-	for from := 0; from < len(b.told); from = b.runEnd(from) {
+	for from := 0; from < len(b.included); from = b.runEnd(from) {
 		runs++
 	}
 	return runs
 }
 
 func (b *fetchBody) appendTopic(dst []byte, from, to int) []byte {
-	key := &b.told[from].partition.Key
+	key := &b.included[from].partition.Key
 	switch {
 	case b.version >= 13:
 		dst = append(dst, key.TopicID[:]...)
@@ -245,7 +246,7 @@ func (b *fetchBody) appendTopic(dst []byte, from, to int) []byte {
 }
 
 func (b *fetchBody) appendPart(dst []byte, i int) []byte {
-	part := b.told[i]
+	part := b.included[i]
 	dst = kbin.AppendInt32(dst, part.partition.Key.Index)
 	dst = kbin.AppendInt16(dst, part.code)
 	dst = kbin.AppendInt64(dst, part.result.HighWatermark)
@@ -257,7 +258,7 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 	if b.version >= 11 {
 		dst = kbin.AppendInt32(dst, int32(part.preferred))
 	}
-	// The length of the records, and their place. No records are a length of 0: null is no message set to some clients.
+	// Encode no records as length 0, because some clients cannot parse null.
 	if b.flexible() {
 		dst = kbin.AppendUvarint(dst, uint32(part.slice.Bytes)+1)
 	} else {
@@ -265,7 +266,7 @@ func (b *fetchBody) appendPart(dst []byte, i int) []byte {
 	}
 	if part.slice.Bytes > 0 {
 		b.cuts = append(b.cuts, cut{len(dst), part.slice})
-		part.slice = partlog.Slice{} // the answer's from here on
+		part.slice = partlog.Slice{} // the response owns it now
 	}
 	if b.flexible() {
 		dst = b.appendPartTags(dst, part)

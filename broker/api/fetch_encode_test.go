@@ -11,12 +11,12 @@ func TestFetch_AnAnswerHoldsNoPartitions(t *testing.T) {
 	parts := newFetchParts(2)
 	for i := range parts.all {
 		parts.all[i].partition = &fetchsession.Partition{Key: fetchsession.Key{Topic: "t", Index: int32(i)}}
-		parts.told = append(parts.told, &parts.all[i])
+		parts.included = append(parts.included, &parts.all[i])
 	}
-	body := &fetchBody{version: 12, all: parts, told: parts.told}
+	body := &fetchBody{version: 12, all: parts, included: parts.included}
 	reply := body.reply()
 	defer reply.raw.Done()
-	if body.all != nil || body.told != nil {
+	if body.all != nil || body.included != nil {
 		t.Error("the partitions are held until the answer is written")
 	}
 }

@@ -92,7 +92,7 @@ func (w *incrementalWait) check(p *fetchsession.Partition) bool {
 		return false
 	}
 	part := newWatchedPart(p, known.replica)
-	if w.look(&part) {
+	if w.refresh(&part) {
 		return true
 	}
 	if grown := part.available - w.available[p]; grown != 0 {

@@ -8,10 +8,11 @@ import (
 	"sluice/replication/partition"
 )
 
-// A consumer that names its rack is told to read from a replica there (KIP-392), if replica.selector.class is the rack-aware one. The choice is
-// the leader's: of the replicas in sync that have the offset, one in the consumer's rack, the leader itself before others.
+// With the rack-aware replica.selector.class, the leader redirects a consumer to an ISR member in
+// the consumer's rack that has the fetch offset (KIP-392). The leader prefers itself.
 
-// preferredReplica is the broker that the consumer is to read the partition from instead, partition.NoBroker for this one.
+// preferredReplica returns the preferred read replica, or partition.NoBroker to serve the fetch
+// here.
 func (f *fetchCall) preferredReplica(part *fetchPart) partition.BrokerID {
 	rack := f.request.Rack
 	if rack == "" || !f.anyReplica || !f.handlers.Config().RackAwareReplicaSelector {
@@ -27,8 +28,8 @@ func (f *fetchCall) preferredReplica(part *fetchPart) partition.BrokerID {
 	return chooseByRack(f.image, f.context.Listener, rack, part.partition, followers)
 }
 
-// chooseByRack takes the follower in the rack with the most records, and of several the one that caught up last, then the one with the
-// highest id.
+// chooseByRack takes the follower in the rack with the most records, and of several the one that
+// caught up last, then the one with the highest id.
 func chooseByRack(image *metadata.Image, listener, rack string, p *fetchsession.Partition, followers []partition.FollowerView) partition.BrokerID {
 	chosen := partition.FollowerView{Broker: partition.NoBroker}
 	for _, one := range followers {

@@ -55,7 +55,7 @@ func mapTimeout(err error) error {
 
 // forward sends a client's request to the active controller and relays the response.
 func (h *Handlers) forward(c *Context, in inbound) Reply {
-	return c.besideReply(func() Reply {
+	return c.asyncReply(func() Reply {
 		response, err := h.inEnvelope(c, in.request, in.body)
 		switch {
 		case errors.Is(err, errControllerVersion):

@@ -8,7 +8,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// groupPartition is the partition of __consumer_offsets that holds a group. Before the topic exists it is where the group will be.
+// groupPartition is the partition of __consumer_offsets that holds a group. Before the topic exists
+// it is where the group will be.
 func (h *Handlers) groupPartition(groupID string) int32 {
 	partitions := h.Config().OffsetsTopicNumPartitions
 	if t, ok := h.Controller.Image().Topic(group.Topic); ok {
@@ -17,7 +18,7 @@ func (h *Handlers) groupPartition(groupID string) int32 {
 	return group.Partition(groupID, partitions)
 }
 
-// submitGroup runs op on the machine that holds a group. done gets the error as a client is told it.
+// submitGroup runs op on the machine that holds a group. done gets the error mapped for the client.
 func (h *Handlers) submitGroup(groupID string, op func(m *group.Machine, nowMs int64) (machine.Effects, error), done func(error)) {
 	h.Groups.Submit(h.groupPartition(groupID), op, func(err error) { done(machine.OperationError(err)) })
 }
@@ -27,7 +28,7 @@ func (h *Handlers) parkGroup(groupID string, op func(m *group.Machine, nowMs int
 	h.Groups.Park(h.groupPartition(groupID), op, func(response any, err error) { done(response, machine.OperationError(err)) })
 }
 
-// A countdown calls last when as many parts as it was made for are done. The parts may end in any order, on any goroutines.
+// A countdown calls last once all its parts are done. It is safe for concurrent use.
 type countdown struct {
 	left atomic.Int64
 	last func()

@@ -40,11 +40,11 @@ type groupFields struct {
 
 func (d groupDescriber[G]) serve(c *Context, ids []string) Reply {
 	reply, complete := c.PendingReply()
-	var size answerSize
+	var size responseSize
 	results := make([]G, len(ids))
 	all := newCountdown(len(ids), func() {
 		if size.over() {
-			complete(answerTooLarge())
+			complete(responseTooLarge())
 			return
 		}
 		complete(Respond(d.respond(results)))
@@ -88,7 +88,7 @@ func (d groupDescriber[G]) finish(c *Context, result *G, id string, err error) {
 	}
 	if f := d.fields(result); err != nil {
 		*result = *new(G)
-		*f.id, *f.code, *f.message, *f.operations = id, c.code(err), message, operationsNotAsked
+		*f.id, *f.code, *f.message, *f.operations = id, c.code(err), message, operationsOmitted
 	} else if *f.code == 0 {
 		*f.operations = c.operations(d.includeOperations, acl.Group, id)
 	}

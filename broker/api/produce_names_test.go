@@ -9,7 +9,7 @@ import (
 func TestNamesTwice(t *testing.T) {
 	for _, test := range []struct {
 		partitions []int32
-		want       bool // true also where only nameOnce can tell
+		want       bool // true also where only dedupePartitions can tell
 	}{
 		{[]int32{0, 1, 2, 5000, 5001}, false},
 		{[]int32{5, 0, 1023, 64, 4}, false},
@@ -24,7 +24,7 @@ func TestNamesTwice(t *testing.T) {
 		for _, p := range test.partitions {
 			topic.Partitions = append(topic.Partitions, kmsg.ProduceRequestTopicPartition{Partition: p})
 		}
-		if got := namesTwice(&kmsg.ProduceRequest{Topics: []kmsg.ProduceRequestTopic{topic}}); got != test.want {
+		if got := mayHaveDuplicates(&kmsg.ProduceRequest{Topics: []kmsg.ProduceRequestTopic{topic}}); got != test.want {
 			t.Errorf("%v: %v", test.partitions, got)
 		}
 	}

@@ -15,30 +15,31 @@ import (
 // The versions of Produce that matter to transactions.
 const (
 	firstProduceAbortable = 11 // with TRANSACTION_ABORTABLE
-	firstProduceV2        = 12 // of version 2 of transactions: partitions join with the first write
+	firstProduceV2        = 12 // transaction version 2: the first write adds the partition
 )
 
-// wordedError is an error that comes with a message, as Kafka has it.
-type wordedError struct {
+// messageError pairs an error with Kafka's message for it.
+type messageError struct {
 	err     error
 	message string
 }
 
-func (w *wordedError) Error() string { return w.message }
-func (w *wordedError) Unwrap() error { return w.err }
+func (w *messageError) Error() string { return w.message }
+func (w *messageError) Unwrap() error { return w.err }
 
 var (
-	errManyProducers = &wordedError{kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID"}
-	errNotAdded      = &wordedError{kerr.InvalidTxnState, "Partition was not added to the transaction"}
+	errManyProducers = &messageError{kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID"}
+	errNotAdded      = &messageError{kerr.InvalidTxnState, "Partition was not added to the transaction"}
 )
 
-// notVerified is what clients are told whose partition may or may not be in the transaction: they try again.
+// notVerified returns the retriable error for an inconclusive transaction verification.
 func notVerified(cause *kerr.Error) error {
-	return &wordedError{kerr.NotEnoughReplicas, "Unable to verify the partition has been added to the transaction. Underlying error: " + cause.Message}
+	return &messageError{kerr.NotEnoughReplicas, "Unable to verify the partition has been added to the transaction. Underlying error: " + cause.Message}
 }
 
-// transactional appends the batches of transactions that the request has. Where a partition has none open, the producer's coordinator is asked
-// first; the next request of the connection does not wait for that, the producer's next write does.
+// transactional appends the request's transactional batches, first verifying partitions that have
+// no open transaction with the coordinator. That delays the producer's later writes, but not the
+// connection's other requests.
 func (p *produceCall) transactional() Reply {
 	h := p.handlers
 	producer := writerOf(p.held[0].batch)
@@ -76,7 +77,7 @@ func (p *produceCall) transactional() Reply {
 	slot := h.queues.Reserve(producer.ID, blocks)
 	joined := func(err error) {
 		h.queues.Run(slot, func() {
-			p.heed(err)
+			p.applyVerification(err)
 			p.writeHeld()
 			if p.waits() {
 				p.complete = func() { complete(Respond(p.response)) }
@@ -94,8 +95,8 @@ func (p *produceCall) transactional() Reply {
 	return reply
 }
 
-// heed takes note of what the coordinator has said about the partitions that it was asked for: err is about all of them.
-func (p *produceCall) heed(err error) {
+// applyVerification applies the coordinator's results to the held batches. err applies to all that were checked.
+func (p *produceCall) applyVerification(err error) {
 	for i := range p.held {
 		if w := &p.held[i]; w.joining != nil {
 			w.refused = p.joinError(cmp.Or(err, w.joining.Err))
@@ -122,8 +123,8 @@ func (p *produceCall) writeHeld() {
 	}
 }
 
-// joinError is what Produce says of a coordinator's refusal. What will pass is told as NOT_ENOUGH_REPLICAS, on which every client tries again
-// without asking for metadata first.
+// joinError maps a coordinator error for Produce. Transient errors become NOT_ENOUGH_REPLICAS,
+// which every client retries without refreshing metadata.
 func (p *produceCall) joinError(err error) error {
 	err = joinError(err, p.context.Version >= firstProduceAbortable)
 	var code *kerr.Error

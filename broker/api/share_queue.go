@@ -69,7 +69,7 @@ func (h *Handlers) moveShareOffsets(c *Context, request *kmsg.AlterShareGroupOff
 
 // serveQueueCall serves another broker's call.
 func (h *Handlers) serveQueueCall(c *Context, call *shareadmin.Call) Reply {
-	return c.beside(func() kmsg.Response {
+	return c.async(func() kmsg.Response {
 		result, err := h.ShareOffsets.Queues.Serve(c, call)
 		result.ErrorCode, result.ErrorMessage = c.detailedError(err)
 		response := &kmsg.ReadShareGroupStateSummaryResponse{}

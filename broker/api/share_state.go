@@ -41,10 +41,10 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 		return Respond(request.ResponseKind())
 	}
 	reply, complete := c.PendingReply()
-	var size answerSize
+	var size responseSize
 	all := newCountdown(len(call.requests), func() {
 		if size.over() {
-			complete(answerTooLarge())
+			complete(responseTooLarge())
 			return
 		}
 		complete(Respond(response))

@@ -2,8 +2,8 @@ package api
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// rows is THE list of APIs: what is here is dispatched, advertised by ApiVersions, fuzzed and listed in docs/APIS.md. The versions are
-// inclusive and complete: a version that a handler does not serve whole is not in its row. A row is served to clients unless it says otherwise.
+// rows is the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/APIS.md. Version
+// ranges are inclusive and fully supported. Rows default to broker listeners.
 var rows = []row{
 	//     key               min max  handler
 	route(kmsg.Metadata, 0, 13, (*Handlers).metadata),
@@ -129,17 +129,18 @@ type row struct {
 	newRequest func() kmsg.Request // what the handler takes
 	call       func(*Handlers, *Context, kmsg.Request) Reply
 
-	// forward has a broker bring the request to the active controller, in an Envelope with the client's name and address, where the same
-	// row answers it.
+	// forward makes a broker send the request to the active controller in an Envelope. The same row
+	// handles it there.
 	forward bool
-	// fromEnvelope lets it come to a controller in an Envelope.
+	// fromEnvelope allows the request inside an Envelope.
 	fromEnvelope bool
-	// failed is the answer when the request has failed as a whole.
+	// failed builds the response for a request-level error.
 	failed func(request kmsg.Request, code int16, message *string) kmsg.Response
 }
 
-// route makes a row. The handler gets requests of its own type and of a version between min and max only. As the type comes from the handler, and not
-// from kmsg.RequestForKey, the program has the code of the APIs that are served, and not that of all.
+// route creates a row. The handler receives only its own request type, in versions min to max.
+// Taking the type from the handler instead of kmsg.RequestForKey lets the linker drop unsupported
+// APIs.
 func route[T any, Q interface {
 	*T
 	kmsg.Request
@@ -160,19 +161,20 @@ func route[T any, Q interface {
 	}
 }
 
-// on says which kinds of listeners serve the row.
+// on sets the listener kinds that serve the row.
 func (r row) on(listeners ListenerKind) row {
 	r.listeners = listeners
 	return r
 }
 
-// enveloped lets the request come to a controller in an Envelope.
+// enveloped allows the request inside an Envelope.
 func (r row) enveloped() row {
 	r.fromEnvelope = true
 	return r
 }
 
-// forwarded is for what only the active controller can do. An answer that needs more than an error code of its own is made by failed.
+// forwarded marks an API that only the active controller handles. failed builds error responses
+// that need more than a top-level code.
 func (r row) forwarded(failed func(request kmsg.Request, code int16, message *string) kmsg.Response) row {
 	r = r.on(BrokerListener | ControllerListener).enveloped()
 	r.forward = true

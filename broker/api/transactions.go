@@ -9,8 +9,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// transactionVersionOf is the version of transactions that a client understands by the version of its request, of which firstV2 is the first for
-// version 2.
+// transactionVersionOf returns the transaction version that a request version implies. firstV2 is
+// the API's first version with transaction version 2.
 func transactionVersionOf(requestVersion, firstV2 int16) int16 {
 	if requestVersion >= firstV2 {
 		return record.TransactionsV2
@@ -31,7 +31,7 @@ func unfenced(err error, knowsFenced bool) error {
 	return err
 }
 
-// joinError is what a client that writes in a transaction is told when the transaction's coordinator refused.
+// joinError maps a coordinator error for a transactional write.
 func joinError(err error, knowsAbortable bool) error {
 	switch {
 	case errors.Is(err, kerr.ProducerFenced):

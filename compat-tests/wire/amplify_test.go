@@ -121,7 +121,7 @@ func TestBadInput_RepetitionByMany(t *testing.T) {
 	}
 	sluicetest.Until(t, 2*time.Minute, "answers are not made any more", func() bool {
 		most = max(most, p.ResidentBytes()-before)
-		return strings.Contains(p.Output(), "answers take too much memory")
+		return strings.Contains(p.Output(), "responses use too much memory")
 	})
 	t.Logf("%d MiB more", most>>20)
 	if most > mostForOne+4*limit {
@@ -161,6 +161,6 @@ func TestBadInput_SessionAskedByMany(t *testing.T) {
 		}
 	}
 	t.Logf("%d MiB after %d answers", p.ResidentBytes()>>20, next.SessionEpoch-1)
-	sluicetest.Until(t, 10*time.Second, "answers are not made any more", func() bool { return strings.Contains(p.Output(), "answers take too much memory") })
+	sluicetest.Until(t, 10*time.Second, "answers are not made any more", func() bool { return strings.Contains(p.Output(), "responses use too much memory") })
 	wantAlive(t, p)
 }

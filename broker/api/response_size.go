@@ -1,0 +1,90 @@
+package api
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// maxResponseBytes limits amplification: a small request can name one large group or broker a million
+// times. It matches the largest response that Kafka's clients accept. File ranges do not count.
+const maxResponseBytes = 100 << 20
+
+// responseSize estimates a response's size while it is built, for APIs whose results can be much
+// larger than their requests.
+type responseSize struct{ bytes atomic.Int64 }
+
+// add counts n bytes and reports whether the response is still within the limit.
+func (a *responseSize) add(n int) bool { return a.bytes.Add(int64(n)) <= maxResponseBytes }
+
+// over reports whether the response exceeds the limit.
+func (a *responseSize) over() bool { return a.bytes.Load() > maxResponseBytes }
+
+// fewParts is the number of parts up to which a response is cheap to build.
+const fewParts = 100
+
+// buildSerially builds responses with many parts one at a time, because each temporarily needs several
+// times its size. It closes the connection instead if the client has disconnected, the memory
+// budget is exhausted, or the broker is shutting down, which a queue of these would delay.
+func (h *Handlers) buildSerially(c *Context, parts int, answer func() Reply) Reply {
+	if parts <= fewParts {
+		return answer()
+	}
+	h.largeResponse.Lock()
+	defer h.largeResponse.Unlock()
+	switch {
+	case c.Err() != nil:
+		return Hangup("client disconnected")
+	case h.stopping.Load():
+		return Hangup("large response dropped during shutdown")
+	case !c.charge(0):
+		return Hangup("large response dropped: responses use too much memory (queued.max.request.bytes)")
+	}
+	return answer()
+}
+
+// responseTooLarge ends the connection: no API has an error for this.
+func responseTooLarge() Reply {
+	return Hangup(fmt.Sprintf("response would exceed %d bytes", maxResponseBytes))
+}
+
+// elementBytes estimates the size of a response element, excluding its strings.
+const elementBytes = 64
+
+func textBytes(texts ...*string) (n int) {
+	for _, t := range texts {
+		if t != nil {
+			n += len(*t)
+		}
+	}
+	return n
+}
+
+func describedGroupBytes(g *kmsg.DescribeGroupsResponseGroup) int {
+	n := elementBytes + len(g.Group)
+	for i := range g.Members {
+		m := &g.Members[i]
+		n += 2*elementBytes + len(m.MemberID) + len(m.ClientID) + len(m.ClientHost) + len(m.ProtocolMetadata) + len(m.MemberAssignment) + textBytes(m.InstanceID)
+	}
+	return n
+}
+
+func fetchedOffsetsBytes(g *kmsg.OffsetFetchResponseGroup) int {
+	n := elementBytes + len(g.Group)
+	for i := range g.Topics {
+		n += elementBytes + len(g.Topics[i].Topic)
+		for j := range g.Topics[i].Partitions {
+			n += elementBytes + textBytes(g.Topics[i].Partitions[j].Metadata)
+		}
+	}
+	return n
+}
+
+func describedConfigBytes(c *kmsg.DescribeConfigsResponseResourceConfig) int {
+	n := 2*elementBytes + len(c.Name) + textBytes(c.Value, c.Documentation)
+	for i := range c.ConfigSynonyms {
+		n += elementBytes + len(c.ConfigSynonyms[i].Name) + textBytes(c.ConfigSynonyms[i].Value)
+	}
+	return n
+}
