@@ -55,7 +55,7 @@ func numericConfigs(t *testing.T) map[string]string {
 	ofBrokers, _, _ := strings.Cut(page.String(), "\n## Topics\n")
 	for line := range strings.SplitSeq(ofBrokers, "\n") {
 		cells := strings.Split(line, " | ")
-		if len(cells) < 6 || extremes[cells[1]] == nil || strings.Contains(line, "*No effect: ") {
+		if len(cells) < 6 || extremes[cells[1]] == nil {
 			continue
 		}
 		found[strings.Trim(cells[0], "| `")] = cells[1]

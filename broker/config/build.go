@@ -8,11 +8,11 @@ import (
 	"sluice/internal/assert"
 )
 
-// LongestWaitMs is a hundred years. Kafka takes any number of milliseconds, the largest for "never"; added to the present, or as a Go duration,
-// those would lie in the past.
+// LongestWaitMs caps durations at a hundred years. Kafka accepts MaxInt64 for "never", which would
+// overflow a deadline or a time.Duration.
 const LongestWaitMs int64 = 100 * 365 * 24 * hourMs
 
-// values are the values in force of all keys of one table.
+// values holds the effective value of every key in one table.
 type values struct {
 	table *table
 	byKey map[string]value
@@ -20,7 +20,7 @@ type values struct {
 
 func (v values) get(key string, types ...Type) value {
 	row := v.table.byName[key]
-	assert.That(row != nil && slices.Contains(types, row.Type), "%s is read as something that it is not in the table", key)
+	assert.That(row != nil && slices.Contains(types, row.Type), "config %s is unknown or read as the wrong type", key)
 	return v.byKey[key]
 }
 
@@ -34,7 +34,7 @@ func (v values) double(key string) float64 { return v.get(key, Double).double }
 func (v values) text(key string) string    { return v.get(key, String, Class).text }
 func (v values) list(key string) []string  { return v.get(key, List).list }
 func (v values) null(key string) bool      { return v.byKey[key].null }
-func (v values) setting(key string) value { // the first synonym that is not null, at the unit of the first one
+func (v values) setting(key string) value { // the first non-null synonym, in key's unit
 	for _, s := range v.table.byName[key].Synonyms {
 		if found := v.byKey[s.Name]; !found.null {
 			if s.Factor != 1 {
@@ -46,7 +46,7 @@ func (v values) setting(key string) value { // the first synonym that is not nul
 	return value{null: true}
 }
 
-// build reads l.set and makes the snapshot. Every problem is a *KeyError.
+// build parses l.set into a snapshot. Every error is a *KeyError.
 func build(l layers) (*Broker, []error) {
 	v := values{table: brokerTable, byKey: make(map[string]value, len(brokerTable.rows))}
 	var problems []error
@@ -67,7 +67,7 @@ func build(l layers) (*Broker, []error) {
 		v.byKey[row.Name] = parsed
 	}
 	for key, text := range l.set {
-		if row := brokerRow(key); row != nil && row.Name != key { // a listener's own
+		if row := brokerRow(key); row != nil && row.Name != key { // a listener override
 			if _, why := row.parse(text); why != nil {
 				problem(key, "%s", row.explain(why))
 			}
@@ -98,11 +98,12 @@ func build(l layers) (*Broker, []error) {
 	return b, nil
 }
 
-// ofListener is what a listener may have of its own. It was checked.
+// ofListener returns a listener's override of key, or else the broker's value. Both are already
+// validated.
 func (b *Broker) ofListener(listener, key string) value {
 	row, set := brokerTable.byName[key], b.layers.set
 	if row.Update == ReadOnly {
-		set = b.layers.static // Kafka takes in a change of such a key with the prefix, and does not heed it
+		set = b.layers.static // Kafka accepts but ignores a dynamic override of such a key
 	}
 	if text, own := set[listenerPrefix+strings.ToLower(listener)+"."+key]; own {
 		v, _ := row.parse(text)
@@ -111,7 +112,7 @@ func (b *Broker) ofListener(listener, key string) value {
 	return b.values.byKey[key]
 }
 
-// explain turns the message for clients into one for whoever wrote the file.
+// explain rewrites a wire error message for the operator.
 func (r *Row) explain(why *Invalid) string {
 	message := why.Message
 	if _, reason, ok := strings.Cut(message, " for configuration "+r.Name+": "); ok {
@@ -139,7 +140,7 @@ func (l layers) keyError(key, message string) *KeyError {
 	return e
 }
 
-// fill sets every field that needs nothing but its own key.
+// fill sets the fields that depend on a single key.
 func (b *Broker) fill(v values) {
 	b.NodeID = v.int32("node.id")
 	b.ProcessRoles = v.list("process.roles")

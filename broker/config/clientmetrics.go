@@ -18,7 +18,7 @@ const (
 	clientMetricsIntervalMsMax = 3_600_000
 )
 
-// clientMetricsParameters are what a client metrics subscription may match clients by.
+// clientMetricsParameters are the client attributes that a subscription can match.
 var clientMetricsParameters = []string{"client_instance_id", "client_id", "client_software_name", "client_software_version", "client_source_address", "client_source_port"}
 
 // ValidateClientMetricsConfigs checks one client metrics subscription.

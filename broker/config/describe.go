@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Where a value comes from, as DescribeConfigs numbers it.
+// Config sources, numbered as in DescribeConfigs.
 const (
 	SourceTopic          int8 = 1
 	SourceDynamicBroker  int8 = 2
@@ -20,37 +20,38 @@ const (
 // Entry is one config as DescribeConfigs shows it.
 type Entry struct {
 	Name      string
-	Value     *string // nil when there is none, or when it must not be shown
+	Value     *string // nil if unset or sensitive
 	Source    int8
 	ReadOnly  bool
 	Sensitive bool
 	Type      Type           // 0 when the table does not know the key
-	Synonyms  []SynonymEntry // in the order in which they count, the one that holds first
+	Synonyms  []SynonymEntry // in order of precedence
 	Doc       string
 }
 
-// SynonymEntry is one place that gives, or would give, a value.
+// SynonymEntry is a config's value in one source.
 type SynonymEntry struct {
 	Name   string
 	Value  *string
 	Source int8
 }
 
-// Wanted says which keys a description is about: all when it is empty.
+// Wanted selects the keys to describe. Empty selects all.
 type Wanted []string
 
 func (w Wanted) includes(key string) bool { return len(w) == 0 || slices.Contains(w, key) }
 
 // DescribeTopic shows the configs of a topic with the given overrides, by name.
 func (b *Broker) DescribeTopic(overrides map[string]string, wanted Wanted) []Entry {
-	return b.describeOwned(topicTable, overrides, SourceTopic, wanted)
+	return b.describeResource(topicTable, overrides, SourceTopic, wanted)
 }
 
 // DescribeGroup shows the configs of a group with the given overrides, by name.
 func (b *Broker) DescribeGroup(overrides map[string]string, wanted Wanted) []Entry {
-	entries := b.describeOwned(groupTable, overrides, SourceGroup, wanted)
+	entries := b.describeResource(groupTable, overrides, SourceGroup, wanted)
 	for i, e := range entries {
-		// A group's config without a broker key names its own default, a topic's does not: so it is in Kafka.
+		// As in Kafka, a group config without a broker synonym lists its own default; a topic
+		// config does not.
 		if row := groupTable.byName[e.Name]; row.Synonyms == nil && !row.NoDefault {
 			entries[i].Synonyms = append(e.Synonyms, SynonymEntry{row.Name, row.format(row.defaultValue()), SourceDefault})
 		}
@@ -60,11 +61,11 @@ func (b *Broker) DescribeGroup(overrides map[string]string, wanted Wanted) []Ent
 
 // DescribeClientMetrics shows the configs of a client metrics subscription, by name.
 func (b *Broker) DescribeClientMetrics(overrides map[string]string, wanted Wanted) []Entry {
-	return b.describeOwned(clientMetricsTable, overrides, SourceClientMetrics, wanted)
+	return b.describeResource(clientMetricsTable, overrides, SourceClientMetrics, wanted)
 }
 
-// describeOwned shows the configs of a resource that has values of its own and falls back to the broker's.
-func (b *Broker) describeOwned(t *table, overrides map[string]string, source int8, wanted Wanted) []Entry {
+// describeResource describes a resource whose overrides fall back to the broker's configs.
+func (b *Broker) describeResource(t *table, overrides map[string]string, source int8, wanted Wanted) []Entry {
 	entries := make([]Entry, 0, len(t.rows))
 	for _, row := range t.rows {
 		text, own := overrides[row.Name]
@@ -127,7 +128,7 @@ func (b *Broker) brokerValue(key string) *string {
 	return row.format(b.values.byKey[key])
 }
 
-// DescribeClusterDefault shows the dynamic configs that hold for all brokers, by name; only those that are set.
+// DescribeClusterDefault returns the cluster-wide dynamic configs that are set, sorted by name.
 func (b *Broker) DescribeClusterDefault(wanted Wanted) []Entry {
 	entries := make([]Entry, 0, len(b.layers.cluster))
 	for _, key := range slices.Sorted(maps.Keys(b.layers.cluster)) {
@@ -160,8 +161,9 @@ func (b *Broker) brokerEntry(key string, text *string) Entry {
 	return e
 }
 
-// synonyms are the places that give a value for a broker key, the strongest first. As in Kafka the list begins with the first place
-// that names the key itself: a value of log.retention.hours alone is no synonym of log.retention.ms.
+// synonyms lists the sources of a broker key in order of precedence. As in Kafka, the list starts
+// at the first source that has the key itself, so log.retention.hours alone is not a synonym of
+// log.retention.ms.
 func (b *Broker) synonyms(key string) []SynonymEntry {
 	var all []SynonymEntry
 	names := brokerSynonyms(key)

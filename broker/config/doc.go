@@ -1,3 +1,8 @@
-// Package config holds THE table of configs: every broker, topic, group and client-metrics config of Kafka 4.4 with its type,
-// default, range and how it may be changed. Loading, DescribeConfigs, the checks of AlterConfigs and docs/CONFIG.md are all computed from it.
+// Package config defines every broker, topic, group and client metrics config of Kafka 4.4, and
+// Sluice's own, with its type, default, valid values and update mode.
+//
+// Invariants: the tables are the only list of configs. Loading, DescribeConfigs, AlterConfigs
+// validation and docs/CONFIG.md all derive from them. A snapshot holds only validated values.
+//
+// Concurrency: snapshots are immutable and safe to share. A dynamic change creates a new one.
 package config

@@ -12,14 +12,15 @@ var perListenerOnly = []string{
 	"ssl.keystore.type", "ssl.truststore.certificates", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
 }
 
-// fixedAtStart are the keys that Kafka lets change at run time and this version does not: listeners are opened at start.
-var fixedAtStart = []string{"listeners", "listener.security.protocol.map"}
+// restartOnly lists the keys that are dynamic in Kafka but need a restart here, because listeners
+// open only at startup.
+var restartOnly = []string{"listeners", "listener.security.protocol.map"}
 
 // clusterWideListenerKeys are those keys of a listener that may have a default for the whole cluster.
 var clusterWideListenerKeys = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
 
-// CheckDynamic checks all dynamic configs of this broker (perBroker) or of all brokers as they would be after a change, and returns the
-// snapshot that they would make. The error is an *Invalid.
+// CheckDynamic validates a proposed set of per-broker or cluster-wide dynamic configs and returns
+// the resulting snapshot. The error is an *Invalid.
 func (b *Broker) CheckDynamic(configs map[string]string, perBroker bool) (*Broker, error) {
 	if err := b.checkDynamic(configs, perBroker); err != nil {
 		return nil, err
@@ -42,13 +43,13 @@ func (b *Broker) CheckDynamic(configs map[string]string, perBroker bool) (*Broke
 	return nil, &Invalid{Key: first.Key, Message: first.Key + ": " + first.Message}
 }
 
-// UsableDynamic returns those of a broker's (perBroker) or all brokers' stored dynamic configs that are in force: the valid ones.
+// UsableDynamic returns the valid subset of stored per-broker or cluster-wide dynamic configs.
 func (b *Broker) UsableDynamic(stored map[string]string, perBroker bool) map[string]string {
-	var passedOver []Warning
-	return b.usable(stored, perBroker, &passedOver)
+	var skipped []Warning
+	return b.usable(stored, perBroker, &skipped)
 }
 
-// checkDynamic checks each config for itself.
+// checkDynamic validates each config in isolation.
 func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 	refuse := func(keys []string, message string) error {
 		if len(keys) == 0 {
@@ -86,7 +87,7 @@ func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 			}
 		}
 	}
-	for _, key := range fixedAtStart {
+	for _, key := range restartOnly {
 		if _, set := configs[key]; set && perBroker {
 			return &Invalid{Key: key, Message: key + " cannot be changed while the broker runs in this version"}
 		}
@@ -97,7 +98,8 @@ func (b *Broker) checkDynamic(configs map[string]string, perBroker bool) error {
 	return nil
 }
 
-// ListConfig reports whether the table knows a broker config, whether values can be appended to it, and its default.
+// ListConfig reports whether the table knows a broker config, whether values can be appended to it,
+// and its default.
 func ListConfig(key string) (known, isList bool, defaultValue string) {
 	row := brokerTable.byName[key]
 	if row == nil {
@@ -106,7 +108,8 @@ func ListConfig(key string) (known, isList bool, defaultValue string) {
 	return true, row.Type == List, row.Default
 }
 
-// IsSensitive reports whether the value of a broker config must not be shown: it is a password, or nobody knows what it is.
+// IsSensitive reports whether a broker config's value must be hidden: it is a password or has an
+// unknown key.
 func IsSensitive(key string) bool {
 	row := brokerRow(key)
 	return row == nil || row.Type == Password

@@ -24,9 +24,10 @@ var notConfigs = map[string]bool{
 
 var advertisedHost = regexp.MustCompile(`://(\[[^\]]*\]|[^:,]*):`)
 
-// FromEnv maps the KAFKA_ variables among environ ("NAME=value") to keys as the apache/kafka image does: KAFKA_NODE_ID is node.id;
-// two underscores stand for one, three for a dash. As there, listeners is made of advertised.listeners when only that is given.
-// Bitnami's KAFKA_CFG_X counts as KAFKA_X, and wins over it.
+// FromEnv maps the KAFKA_ variables among environ ("NAME=value") to keys as the apache/kafka image
+// does: KAFKA_NODE_ID is node.id; two underscores stand for one, three for a dash. Like the image,
+// it derives listeners from advertised.listeners when only that is given. Bitnami's KAFKA_CFG_X
+// counts as KAFKA_X, and wins over it.
 func FromEnv(environ []string) map[string]string {
 	values, bitnami := make(map[string]string), make(map[string]string)
 	for _, variable := range environ {

@@ -28,7 +28,7 @@ func (p SecurityProtocol) ID() int16 {
 // Listener is one entry of listeners or advertised.listeners.
 type Listener struct {
 	Name             string // as Kafka normalises it: upper case
-	Host             string // without brackets. Empty: every interface (listeners), or whatever the client has reached (advertised)
+	Host             string // without brackets; empty means all interfaces or, if advertised, the address the client used
 	Port             int    // 0: chosen by the system
 	SecurityProtocol SecurityProtocol
 	Controller       bool // named in controller.listener.names
@@ -82,7 +82,8 @@ func parseListeners(entries []string, protocols map[string]SecurityProtocol, con
 	return listeners, nil
 }
 
-// checkPorts refuses two listeners on one port, unless one of them is on an IPv4 and the other on an IPv6 address.
+// checkPorts refuses two listeners on one port, unless one of them is on an IPv4 and the other on
+// an IPv6 address.
 func checkPorts(listeners []Listener) error {
 	byPort := make(map[int][]Listener)
 	for _, l := range listeners {
@@ -115,7 +116,7 @@ func parseProtocolMap(text string) (map[string]SecurityProtocol, error) {
 		case !ok || name == "":
 			return nil, fmt.Errorf("%q is not of the form NAME:PROTOCOL", pair)
 		case p.ID() < 0:
-			return nil, fmt.Errorf("%q is no security protocol; there are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", protocol)
+			return nil, fmt.Errorf("%q is not a security protocol; want PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", protocol)
 		}
 		protocols[name] = p
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Sources are the places that settings come from. Where several give the same setting the first of Overrides, Env, File and Profile
-// wins, also when it names the setting by another of its keys (log.retention.hours over log.retention.ms).
+// Sources are the inputs of Load, in order of precedence: Overrides, Env, File, Profile. A higher
+// source wins even if it uses a synonym, such as log.retention.hours for log.retention.ms.
 type Sources struct {
 	Overrides map[string]string // --set and flags: an unknown key here is an error
-	Flags     map[string]string // the flag by which a key of Overrides was given, where that is not --set
+	Flags     map[string]string // the flag behind a key of Overrides, if not --set
 	Env       map[string]string // as FromEnv returns it
 	File      map[string]string // as ParseProperties returns it
 	Profile   map[string]string // as DevProfile returns it
@@ -28,14 +28,14 @@ const (
 	sourceDynamic   = "the dynamic configs"
 )
 
-// Warning is something odd about a source that does not keep the broker from starting.
+// Warning is a config problem that does not prevent startup.
 type Warning struct {
 	Key     string
 	Source  string // such as "the environment"
 	Message string // a sentence without Key and Source
 }
 
-// KeyError says why one key keeps the broker from starting.
+// KeyError is a config problem that prevents startup.
 type KeyError struct {
 	Key     string
 	Value   string // empty for sensitive keys
@@ -54,18 +54,18 @@ func (e *KeyError) Error() string {
 	}
 }
 
-// layers are the texts that a snapshot was made from.
+// layers holds the raw values behind a snapshot.
 type layers struct {
 	static  map[string]string // all sources, merged
 	origin  map[string]string // the source of each key of static
 	cluster map[string]string // dynamic, for all brokers
 	own     map[string]string // dynamic, for this broker
-	set     map[string]string // static, cluster and own, merged: what is in force
+	set     map[string]string // the effective values: static, cluster and own, merged
 	runtime Runtime
 }
 
-// Load merges the sources, checks every value and the rules between them, and returns the snapshot. Its error joins one *KeyError
-// for each key that is wrong.
+// Load merges the sources, checks every value and the rules between them, and returns the snapshot.
+// Its error joins one *KeyError for each key that is wrong.
 func Load(sources Sources) (*Broker, []Warning, error) {
 	l := layers{static: make(map[string]string), origin: make(map[string]string)}
 	var warnings []Warning
@@ -124,7 +124,7 @@ func changesDefault(row *Row, text string) bool {
 	return byDefault == nil || *given != *byDefault
 }
 
-// override lays the values of a stronger source over those of weaker ones: every key of a setting goes when one of them is set.
+// override applies a higher-precedence source to values. Setting a key removes its synonyms.
 func override(values, stronger map[string]string, removed func(key string)) {
 	for key := range stronger {
 		for _, other := range family(key) {
@@ -137,7 +137,7 @@ func override(values, stronger map[string]string, removed func(key string)) {
 	maps.Copy(values, stronger)
 }
 
-// family is the keys that give the same setting as key does, key itself among them.
+// family returns key and its synonyms.
 func family(key string) []string {
 	switch key {
 	case "node.id", "broker.id":
@@ -151,8 +151,8 @@ func family(key string) []string {
 	return []string{key}
 }
 
-// WithDynamic returns a snapshot in which the cluster-wide dynamic configs and then this broker's own lie over the loaded values.
-// A stored value that is not valid, or not for a key that may change, is left out and reported.
+// WithDynamic returns a snapshot with the cluster-wide and then the per-broker dynamic configs
+// applied. Invalid and read-only values are skipped with a warning.
 func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning) {
 	l := b.layers
 	var warnings []Warning
@@ -166,7 +166,7 @@ func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning
 		if len(problems) == 0 {
 			return next, warnings
 		}
-		// Values that are valid alone break a rule together: leave out what the first broken rule names, and look again.
+		// Individually valid values conflict: drop the key of the first error and retry.
 		var bad *KeyError
 		errors.As(problems[0], &bad)
 		_, isOwn := l.own[bad.Key]
@@ -177,7 +177,7 @@ func (b *Broker) WithDynamic(cluster, own map[string]string) (*Broker, []Warning
 			delete(l.own, bad.Key)
 		case isCluster:
 			delete(l.cluster, bad.Key)
-		default: // the rule names a static key that the dynamic ones conflict with: stay with what has worked
+		default: // the error names a static key: keep the last valid snapshot
 			return b, warnings
 		}
 	}
@@ -208,7 +208,7 @@ func (b *Broker) usable(stored map[string]string, perBroker bool, warnings *[]Wa
 	return kept
 }
 
-// pluginKey reports whether the key is one of a plugin's that Kafka hands on unread.
+// pluginKey reports whether Kafka passes the key to a plugin without parsing it.
 func pluginKey(key string) bool {
 	return strings.HasPrefix(key, "config.providers.") || strings.HasPrefix(key, "rsm.config.") || strings.HasPrefix(key, "rlmm.config.")
 }

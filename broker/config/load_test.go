@@ -135,12 +135,12 @@ func TestLoad_Refuses(t *testing.T) {
 // An unknown key is an error where somebody has just typed it, and one warning where files carry keys of plugins.
 func TestLoad_UnknownKeys(t *testing.T) {
 	for key, want := range map[string]string{
-		"log.retention.hour":       "not a config that Kafka knows; did you mean log.retention.hours?",
-		"auto.create.topic.enable": "not a config that Kafka knows; did you mean auto.create.topics.enable?",
-		"num_partitions":           "not a config that Kafka knows; did you mean num.partitions?",
-		"retention.ms":             "a config of topics; the broker's default for it is log.retention.ms",
-		"zookeeper.connect":        "no config of Kafka 4.4: there is no ZooKeeper any more; metadata is kept by the controllers",
-		"confluent.license.topic":  "not a config that Kafka knows",
+		"log.retention.hour":       "unknown config; did you mean log.retention.hours?",
+		"auto.create.topic.enable": "unknown config; did you mean auto.create.topics.enable?",
+		"num_partitions":           "unknown config; did you mean num.partitions?",
+		"retention.ms":             "a topic config; the broker's default for it is log.retention.ms",
+		"zookeeper.connect":        "not a Kafka 4.4 config: ZooKeeper is not used; the controllers store the metadata",
+		"confluent.license.topic":  "unknown config",
 	} {
 		_, warnings, err := Load(Sources{Profile: DevProfile(), File: map[string]string{key: "1"}})
 		if err != nil || len(warnings) != 1 || warnings[0] != (Warning{Key: key, Source: "the properties file", Message: want}) {
@@ -198,7 +198,7 @@ func TestV05_Listeners(t *testing.T) {
 		{map[string]string{"listeners": "PLAINTEXT://:1,SSL://:1"}, "listeners PLAINTEXT://:1 and SSL://:1 have the same port"},
 		{map[string]string{"listeners": "EXTERNAL://:1"}, "listener EXTERNAL has no entry in listener.security.protocol.map"},
 		{map[string]string{"listeners": "PLAINTEXT://:70000"}, "has a port outside 0 to 65535"},
-		{map[string]string{"listener.security.protocol.map": "A:TLS"}, `"TLS" is no security protocol`},
+		{map[string]string{"listener.security.protocol.map": "A:TLS"}, `"TLS" is not a security protocol`},
 		{map[string]string{"advertised.listeners": "SSL://h:1"}, "SSL is not among listeners (PLAINTEXT)"},
 		{map[string]string{"listeners": "SSL://:1"}, "brokers would use the listener PLAINTEXT among themselves, which is not advertised; there is SSL"},
 		{map[string]string{"inter.broker.listener.name": "PLAINTEXT", "security.inter.broker.protocol": "PLAINTEXT"}, "cannot be set together"},
@@ -386,10 +386,12 @@ var update = flag.Bool("update", false, "write docs/CONFIG.md anew")
 // docs/CONFIG.md and docs/PROFILES.md are what the tables generate.
 func TestWriteMarkdown_PagesAreFresh(t *testing.T) {
 	config := pageIsFresh(t, "../../docs/CONFIG.md", WriteMarkdown)
+	effective, ignored, _ := strings.Cut(config, "\n## Ignored configs\n")
 	for _, table := range []*table{brokerTable, topicTable, groupTable, clientMetricsTable} {
 		for _, row := range table.rows {
-			if !strings.Contains(config, "| `"+row.Name+"` |") {
-				t.Error(row.Name, "is missing")
+			start := "\n| `" + row.Name + "` |"
+			if want := row.Ignored != ""; strings.Contains(ignored, start) != want || strings.Contains(effective, start) == want {
+				t.Error(row.Name, "is missing or in the wrong section")
 			}
 		}
 	}

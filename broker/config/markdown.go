@@ -4,51 +4,102 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
-// WriteMarkdown writes docs/CONFIG.md: the whole table, for people.
+const configIntro = `# Configuration
+
+Sluice knows the configs of Apache Kafka 4.4 by the same names and with the same defaults. The tables
+below list those that take effect. The rest are under [Ignored configs](#ignored-configs).
+This page is generated from ` + "`broker/config`" + `; do not edit it.
+
+A value comes from the first of these sources that sets it:
+
+1. A dynamic config, set through the admin API.
+2. ` + "`--set key=value`" + ` or another flag.
+3. An environment variable: ` + "`KAFKA_LOG_RETENTION_MS` sets `log.retention.ms`" + `. Two underscores
+   stand for one, and three for a dash.
+4. The properties file or, without one, the [profile](PROFILES.md).
+5. The default.
+
+The **change** column gives a broker config's update mode: read-only (restart), dynamic per broker
+(one broker), or dynamic per broker and cluster-wide (cluster).
+`
+
+const ignoredIntro = `
+## Ignored configs
+
+These configs are validated and returned by DescribeConfigs, but have no effect. The broker logs a
+warning at startup if one is set statically to a value other than its default.
+`
+
+// resourceSections are the sections of docs/CONFIG.md for resources other than brokers.
+var resourceSections = []struct {
+	title, intro string
+	table        *table
+}{
+	{"Topics", "Set with CreateTopics or AlterConfigs. The broker config supplies the default.", topicTable},
+	{"Group resources", "Set with AlterConfigs on a group.", groupTable},
+	{"Client metrics subscriptions", "Set with AlterConfigs on a subscription.", clientMetricsTable},
+}
+
+// WriteMarkdown writes docs/CONFIG.md: the effective configs by subject, then the ignored ones.
 func WriteMarkdown(w io.Writer) error {
 	out := bufio.NewWriter(w)
-	fmt.Fprint(out, `# Configuration
-
-Every config of Apache Kafka 4.4 has the same name, default and meaning here. This page is made from the table in `+"`broker/config`"+`; do not edit it.
-
-A setting comes from, the first that has it: `+"`--set key=value`"+` and other flags, an environment variable (`+"`KAFKA_LOG_RETENTION_MS`"+` is
-`+"`log.retention.ms`"+`; two underscores stand for one, three for a dash), the properties file, the dev profile (without a file only), the default.
-Dynamic configs, set by a client while the broker runs, come before all of these.
-
-**Change** says how a broker config can be altered while the broker runs: not at all (restart), for one broker, or for one or all (cluster).
-A config marked *no effect* is accepted and shown, but changes nothing, for the reason given.
-
-What differs without a properties file is in [PROFILES.md](PROFILES.md).
-`)
+	fmt.Fprint(out, configIntro)
 	for _, s := range brokerSections {
-		fmt.Fprintf(out, "\n## %s\n\n| key | type | default | accepts | change | |\n|---|---|---|---|---|---|\n", s.title)
+		rows := make([]*Row, len(s.rows))
 		for i := range s.rows {
-			row := &s.rows[i]
-			change := map[Update]string{ReadOnly: "restart", PerBroker: "one broker", ClusterWide: "cluster"}[row.Update]
-			fmt.Fprintf(out, "| `%s` | %s | %s | %s | %s | %s |\n", row.Name, strings.ToLower(row.Type.String()), row.shownDefault(), cell(row.accepts()), change, row.remarks())
+			rows[i] = &s.rows[i]
 		}
+		writeEffective(out, s.title, rows, "change", (*Row).updateMode)
 	}
-	for _, r := range []struct {
-		title, intro string
-		t            *table
-	}{
-		{"Topics", "Set with CreateTopics and AlterConfigs on a topic. Where a broker config is named, it is the default for topics that have no value of their own.", topicTable},
-		{"Group resources", "Set with AlterConfigs on a group.", groupTable},
-		{"Client metrics subscriptions", "Set with AlterConfigs on a subscription.", clientMetricsTable},
-	} {
-		fmt.Fprintf(out, "\n## %s\n\n%s\n\n| key | type | default | accepts | broker config | |\n|---|---|---|---|---|---|\n", r.title, r.intro)
-		for _, row := range r.t.rows {
-			var brokerKeys []string
-			for _, s := range row.Synonyms {
-				brokerKeys = append(brokerKeys, "`"+s.Name+"`")
-			}
-			fmt.Fprintf(out, "| `%s` | %s | %s | %s | %s | %s |\n", row.Name, strings.ToLower(row.Type.String()), row.shownDefault(), cell(row.accepts()), strings.Join(brokerKeys, ", "), row.remarks())
-		}
+	for _, s := range resourceSections {
+		writeEffective(out, s.title+"\n\n"+s.intro, s.table.rows, "broker config", (*Row).brokerKeys)
+	}
+	fmt.Fprint(out, ignoredIntro)
+	writeIgnored(out, "Brokers", brokerTable.rows)
+	for _, s := range resourceSections {
+		writeIgnored(out, s.title, s.table.rows)
 	}
 	return out.Flush()
+}
+
+// writeEffective writes a section with the rows that take effect, if there are any. value fills the
+// column that differs between brokers and other resources.
+func writeEffective(out *bufio.Writer, heading string, rows []*Row, column string, value func(*Row) string) {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r *Row) bool { return r.Ignored != "" })
+	if len(rows) == 0 {
+		return
+	}
+	fmt.Fprintf(out, "\n## %s\n\n", heading)
+	fmt.Fprintf(out, "| key | type | default | accepts | %s | description |\n|---|---|---|---|---|---|\n", column)
+	for _, r := range rows {
+		fmt.Fprintf(out, "| `%s` | %s | %s | %s | %s | %s |\n",
+			r.Name, strings.ToLower(r.Type.String()), r.shownDefault(), cell(r.accepts()), value(r), r.remarks())
+	}
+}
+
+func writeIgnored(out *bufio.Writer, title string, rows []*Row) {
+	fmt.Fprintf(out, "\n### %s\n\n| key | default | meaning in Kafka | why it is ignored |\n|---|---|---|---|\n", title)
+	for _, r := range rows {
+		if r.Ignored != "" {
+			fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", r.Name, r.shownDefault(), r.remarks(), cell(r.Ignored))
+		}
+	}
+}
+
+func (r *Row) updateMode() string {
+	return map[Update]string{ReadOnly: "restart", PerBroker: "one broker", ClusterWide: "cluster"}[r.Update]
+}
+
+func (r *Row) brokerKeys() string {
+	var keys []string
+	for _, s := range r.Synonyms {
+		keys = append(keys, "`"+s.Name+"`")
+	}
+	return strings.Join(keys, ", ")
 }
 
 func (r *Row) shownDefault() string {
@@ -72,9 +123,6 @@ func (r *Row) accepts() string {
 
 func (r *Row) remarks() string {
 	s := r.Doc
-	if r.Ignored != "" {
-		s += " *No effect: " + r.Ignored + ".*"
-	}
 	if r.Internal {
 		s += " *Internal.*"
 	}

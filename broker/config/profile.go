@@ -6,11 +6,12 @@ import (
 	"io"
 )
 
-// devProfile is what differs from Kafka's defaults for `sluice` without a properties file, in the order of docs/PROFILES.md.
+// devProfile lists the dev profile's differences from Kafka's defaults, in the order of
+// docs/PROFILES.md.
 var devProfile = []struct{ key, value, why string }{
-	{"node.id", "1", "one node needs no number of its own"},
+	{"node.id", "1", "a single node needs no explicit id"},
 	{"process.roles", "broker,controller", "the node is its own controller"},
-	{"listeners", "PLAINTEXT://localhost:9092", "clients of this machine only, over IPv4 and IPv6; no port for controllers"},
+	{"listeners", "PLAINTEXT://localhost:9092", "local clients only, over IPv4 and IPv6; no controller port"},
 
 	{"offsets.topic.replication.factor", "1", "a minimum: see below"},
 	{"transaction.state.log.replication.factor", "1", "likewise"},
@@ -18,12 +19,12 @@ var devProfile = []struct{ key, value, why string }{
 	{"share.coordinator.state.topic.replication.factor", "1", "likewise"},
 	{"share.coordinator.state.topic.min.isr", "1", "likewise"},
 
-	{"group.initial.rebalance.delay.ms", "0", "the first consumer of a group begins at once, instead of after the 3 s in which others might come"},
+	{"group.initial.rebalance.delay.ms", "0", "the first consumer of a group starts without waiting for others"},
 	{"group.consumer.heartbeat.interval.ms", "500", "a join settles within two heartbeats"},
 	{"group.consumer.assignment.interval.ms", "0", "every join or leave is assigned immediately"},
-	{"group.consumer.min.heartbeat.interval.ms", "100", "so that a test may ask for less"},
-	{"group.consumer.session.timeout.ms", "10000", "the partitions of a consumer that was killed go to others soon"},
-	{"group.consumer.min.session.timeout.ms", "1000", "so that a test may ask for less"},
+	{"group.consumer.min.heartbeat.interval.ms", "100", "lets tests set a lower value"},
+	{"group.consumer.session.timeout.ms", "10000", "the partitions of a killed consumer are reassigned quickly"},
+	{"group.consumer.min.session.timeout.ms", "1000", "lets tests set a lower value"},
 	{"group.share.heartbeat.interval.ms", "1000", "a member learns of a new assignment within a second"},
 	{"group.share.min.heartbeat.interval.ms", "100", "likewise"},
 	{"group.share.session.timeout.ms", "10000", "likewise"},
@@ -31,15 +32,15 @@ var devProfile = []struct{ key, value, why string }{
 	{"group.streams.initial.rebalance.delay.ms", "0", "the first member gets its tasks without waiting for others"},
 	{"group.streams.assignment.interval.ms", "0", "every join or leave is assigned immediately"},
 	{"group.streams.heartbeat.interval.ms", "500", "a join settles within two heartbeats"},
-	{"group.streams.min.heartbeat.interval.ms", "100", "so that a test may ask for less"},
+	{"group.streams.min.heartbeat.interval.ms", "100", "lets tests set a lower value"},
 	{"group.streams.session.timeout.ms", "10000", "the tasks of a killed instance move soon"},
-	{"group.streams.min.session.timeout.ms", "1000", "so that a test may ask for less"},
+	{"group.streams.min.session.timeout.ms", "1000", "lets tests set a lower value"},
 
-	{"log.segment.delete.delay.ms", "1000", "what was deleted, by retention or with its topic, gives its space back at once: there is no replica that could still ask for it"},
+	{"log.segment.delete.delay.ms", "1000", "retention and topic deletion free disk space promptly; no follower can still be reading the files"},
 }
 
-// DevProfile returns the settings of `sluice` without a properties file: one node that is its own controller, internal topics with
-// one replica, and no waiting for members that will not come.
+// DevProfile returns the defaults used without a properties file: one node with both roles,
+// single-replica internal topics and no rebalance delay.
 func DevProfile() map[string]string {
 	settings := make(map[string]string, len(devProfile))
 	for _, s := range devProfile {
@@ -89,7 +90,7 @@ dev profile with controllers in other processes logs a warning at start.
 		fmt.Fprintf(out, "| `%s` | `%s` | %s | %s |\n", s.key, s.value, row.shownDefault(), why)
 	}
 	fmt.Fprint(out, `
-Consumers of classic groups bring their own session timeout, 45 s in most clients: `+"`session.timeout.ms`"+` of the client shortens it.
+Consumers in classic groups choose their own session timeout, 45 s in most clients: `+"`session.timeout.ms`"+` of the client shortens it.
 
 ## Internal topics in the dev profile
 
@@ -100,10 +101,10 @@ both roles waits for as many brokers as there are static voters before it create
 Topics do not grow with the cluster. In any profile, a broker logs a warning for an internal topic that has fewer
 than three replicas and could have more. The fix is `+"`sluice cluster reassign start TOPIC --replicas 3`"+`.
 
-## What both have in common, unlike Kafka
+## Differences from Kafka in every profile
 
-- Without `+"`advertised.listeners`"+`, a listener on all interfaces tells each client an address that it can reach: [ADDRESSES.md](ADDRESSES.md).
-- Creating a topic, by request or by a first use, answers when its partitions can be written to.
+- Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [ADDRESSES.md](ADDRESSES.md).
+- Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()
 }

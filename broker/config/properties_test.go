@@ -50,7 +50,7 @@ func TestParseProperties_Refuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"a=1\n\nb=\\u12x4": `line 3: \u must be followed by four hexadecimal digits`,
 		"a=\\u123":         `line 1: \u must be followed by four hexadecimal digits`,
-		strings.Repeat("x", PropertiesBytesMax+1): "more than 1048576 bytes: that is no properties file",
+		strings.Repeat("x", PropertiesBytesMax+1): "more than 1048576 bytes: too large for a properties file",
 	} {
 		if _, err := ParseProperties(strings.NewReader(text)); err == nil || err.Error() != want {
 			t.Errorf("%.20q: %v, want %s", text, err, want)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Type is what a config's text is read as. The numbers are those of DescribeConfigs.
+// Type is a config's value type, numbered as in DescribeConfigs.
 type Type int8
 
 // Kafka's config types.
@@ -49,28 +49,28 @@ const (
 
 func (u Update) String() string { return [...]string{"read-only", "per-broker", "cluster-wide"}[u] }
 
-// Row is everything there is to say about one config.
+// Row defines one config.
 type Row struct {
 	Name        string
 	Type        Type
 	Default     string // in canonical form
 	NoDefault   bool   // null unless set
 	Required    bool   // must be set
-	Valid       Valid  // what is accepted beyond the type; nil accepts all
+	Valid       Valid  // further constraint; nil accepts any value of the type
 	Update      Update // broker configs only
-	DynamicOnly bool   // a broker config that no file may hold, only AlterConfigs
+	DynamicOnly bool   // settable only through AlterConfigs
 	Internal    bool   // shown by DescribeConfigs only when it is set
-	// Synonyms are the broker keys that give the value, the first that is set wins. A row of another resource falls back to them;
-	// in a row of a broker they include the row itself.
+	// Synonyms lists the broker keys that supply the value, in order of precedence. A topic or
+	// group row falls back to them; a broker row includes itself.
 	Synonyms []Synonym
-	Ignored  string // why the value changes nothing; empty when it does something
+	Ignored  string // why the config has no effect; empty if it has one
 	Doc      string
 }
 
-// Synonym is a broker key for the same setting, perhaps at another unit.
+// Synonym is a broker key for the same setting, possibly in another unit.
 type Synonym struct {
 	Name   string
-	Factor int64 // what its value is multiplied with to get the unit of the setting; 1 leaves text as it is
+	Factor int64 // converts to the setting's unit; 1 leaves the text unchanged
 }
 
 func same(name string) []Synonym { return []Synonym{{name, 1}} }
@@ -89,23 +89,23 @@ var (
 
 // Reasons why keys are accepted but change nothing.
 const (
-	goScheduled       = "Go's scheduler shares the processors; there are no thread pools to size"
+	goScheduled       = "Sluice uses goroutines instead of thread pools"
 	javaPlugin        = "Java classes cannot be loaded"
 	javaMetrics       = "metrics are served to Prometheus on the admin port"
-	waitListsAreExact = "waiting requests are removed when they are answered"
+	noPurgatory       = "delayed requests are removed on completion"
 	tieredStorage     = "there is no tiered storage"
 	controllerMetrics = "metrics of the controller are served to Prometheus on the admin port"
 	kerberos          = "Kerberos is not supported"
-	systemReceives    = "the operating system lets the buffer grow with what a connection needs, which is cheaper"
-	systemQueue       = "the operating system sizes the queue of new connections"
-	boundedByBytes    = "waiting requests are bounded in bytes over all connections, and in number on each connection"
+	noClientMetrics   = "client metrics are not supported"
+	noOAuthAssertions = "OAuth assertions are not supported"
+	autotunedBuffer   = "the kernel autotunes the receive buffer"
+	systemBacklog     = "the operating system sets the listen backlog"
+	boundedByBytes    = "queued requests are limited by total bytes and by count per connection"
 	filesGrow         = "files grow as they are written"
-	quorumLinger      = "operations that come while others are written are written together, without a wait"
-	quorumBatch       = "batches of metadata records are never larger than every follower can read"
-	metadataDelete    = "files of old metadata go at once"
+	quorumLinger      = "operations that arrive during a write are batched without a delay"
+	quorumBatch       = "metadata batches always fit in a follower's fetch"
+	metadataDelete    = "old metadata files are deleted immediately"
 )
-
-func notServed(what string) string { return what + ": not served by this version" }
 
 // section is a part of the table with a heading of docs/CONFIG.md.
 type section struct {
@@ -117,7 +117,7 @@ var brokerSections = []section{
 	{"Node", nodeRows},
 	{"Listeners, sockets and connections", networkRows},
 	{"Logs", logRows},
-	{"Fetching and waiting requests", fetchRows},
+	{"Fetch and delayed requests", fetchRows},
 	{"Replication", replicationRows},
 	{"Metadata quorum", raftRows},
 	{"Groups and committed offsets", groupRows},
@@ -159,7 +159,7 @@ var (
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )
 
-// listenerPrefix begins a broker key that holds for one listener only: listener.name.LISTENER.KEY.
+// listenerPrefix begins a broker key that applies to one listener only: listener.name.LISTENER.KEY.
 const listenerPrefix = "listener.name."
 
 // mechanismKeys may follow a SASL mechanism inside a listener key: listener.name.LISTENER.MECHANISM.KEY.
@@ -167,7 +167,7 @@ var mechanismKeys = []string{
 	"sasl.jaas.config", "sasl.login.callback.handler.class", "sasl.login.class", "sasl.server.callback.handler.class", "connections.max.reauth.ms",
 }
 
-// splitListenerKey returns the key behind a listener prefix as it was written, and without a mechanism in front.
+// splitListenerKey strips the listener prefix. base also has any SASL mechanism prefix removed.
 func splitListenerKey(key string) (rest, base string, ok bool) {
 	after, found := strings.CutPrefix(key, listenerPrefix)
 	if !found {
@@ -199,7 +199,7 @@ func brokerRow(key string) *Row {
 	return nil
 }
 
-// brokerSynonyms are the keys under which a broker key's value may have been set, the strongest first.
+// brokerSynonyms returns a broker key's synonyms in order of precedence.
 func brokerSynonyms(key string) []string {
 	if row := brokerTable.byName[key]; row != nil {
 		if row.Synonyms == nil {

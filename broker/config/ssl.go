@@ -2,14 +2,15 @@ package config
 
 import "strings"
 
-// SSLSettings are the ssl.* settings of one listener, unread: files are not opened and secrets are not checked.
+// SSLSettings are one listener's raw ssl.* configs. Files are not opened and passwords are not
+// verified.
 type SSLSettings struct {
 	Keystore                        KeyStore
 	Truststore                      TrustStore
 	ClientAuth                      string // "required", "requested" or "none"
 	EnabledProtocols, CipherSuites  []string
-	EndpointIdentificationAlgorithm string // how the names of other nodes are checked; empty for not at all
-	AllowDNChanges, AllowSANChanges bool   // when certificates are exchanged at run time
+	EndpointIdentificationAlgorithm string // empty disables host name verification
+	AllowDNChanges, AllowSANChanges bool   // on a dynamic certificate update
 }
 
 // KeyStore says where a private key and its certificates are: in a file, or here as PEM text.
@@ -22,7 +23,7 @@ type KeyStore struct {
 // TrustStore says where trusted certificates are: in a file, or here as PEM text.
 type TrustStore struct{ Type, Location, Password, Certificates string }
 
-// SSL returns the settings that hold for a listener: its own, by the prefix listener.name.LISTENER., over those of all.
+// SSL returns a listener's settings, with its listener.name.LISTENER. overrides applied.
 func (b *Broker) SSL(listener string) SSLSettings {
 	text := func(key string) string { return b.ofListener(listener, key).text }
 	is := func(key string) bool { return b.ofListener(listener, key).number == 1 }

@@ -1,14 +1,14 @@
 package config
 
-// clientMetricsRows: what may be set for one subscription to client metrics.
+// clientMetricsRows: defines the configs of a client metrics subscription.
 var clientMetricsRows = []Row{
 	{Name: "interval.ms", Type: Int, Default: "300000",
-		Ignored: notServed("client metrics"),
-		Doc:     "Milliseconds between two pushes of metrics by the clients that match."},
+		Ignored: noClientMetrics,
+		Doc:     "Milliseconds between pushes of metrics by the clients that match."},
 	{Name: "match", Type: List, Valid: AnyList,
-		Ignored: notServed("client metrics"),
-		Doc:     "Which clients are meant: PARAMETER=REGULAR EXPRESSION, comma-separated."},
+		Ignored: noClientMetrics,
+		Doc:     "Selects the clients: comma-separated PARAMETER=REGEX patterns."},
 	{Name: "metrics", Type: List, Valid: AnyList,
-		Ignored: notServed("client metrics"),
-		Doc:     "Prefixes of the names of the metrics that are wanted; * means all."},
+		Ignored: noClientMetrics,
+		Doc:     "Name prefixes of the requested metrics; * means all."},
 }

@@ -2,8 +2,8 @@ package config
 
 import "slices"
 
-// Topic returns the snapshot of a topic with the given overrides. They were checked when they were set; one that is not valid any
-// more is passed over.
+// Topic returns the snapshot of a topic with the given overrides. Overrides that are no longer
+// valid are skipped.
 func (b *Broker) Topic(overrides map[string]string) *Topic {
 	if len(overrides) == 0 && b.topic != nil {
 		return b.topic
@@ -47,7 +47,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 	return t
 }
 
-// topicValues are the values in force of a topic: its overrides, then the broker's.
+// topicValues returns a topic's effective values: its overrides, then the broker's.
 func (b *Broker) topicValues(overrides map[string]string) values {
 	v := values{table: topicTable, byKey: make(map[string]value, len(topicTable.rows))}
 	for _, row := range topicTable.rows {
@@ -65,7 +65,7 @@ func (b *Broker) topicValue(row *Row, overrides map[string]string) value {
 	return b.inherited(row)
 }
 
-// inherited is the value of a topic's or group's key that has no value of its own.
+// inherited returns the broker's default for a topic or group config.
 func (b *Broker) inherited(row *Row) value {
 	for _, s := range row.Synonyms {
 		v := b.values.byKey[s.Name]

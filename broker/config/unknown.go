@@ -2,31 +2,31 @@ package config
 
 import "strings"
 
-// unknownKey says what to do about a broker key that is not in the table.
+// unknownKey returns advice for an unknown broker key.
 func unknownKey(key string) string {
 	if why, ok := retired[key]; ok {
-		return "no config of Kafka 4.4: " + why
+		return "not a Kafka 4.4 config: " + why
 	}
 	if row := topicTable.byName[key]; row != nil {
 		if len(row.Synonyms) > 0 && row.Synonyms[0].Name != key {
-			return "a config of topics; the broker's default for it is " + row.Synonyms[0].Name
+			return "a topic config; the broker's default for it is " + row.Synonyms[0].Name
 		}
-		return "a config of topics, not of brokers"
+		return "a topic config, not a broker config"
 	}
 	if name := nearest(key); name != "" {
-		return "not a config that Kafka knows; did you mean " + name + "?"
+		return "unknown config; did you mean " + name + "?"
 	}
-	return "not a config that Kafka knows"
+	return "unknown config"
 }
 
-// retired are keys of Kafka before 4.0 that files still carry.
+// retired maps keys from before Kafka 4.0 to advice.
 var retired = map[string]string{
-	"zookeeper.connect":                          "there is no ZooKeeper any more; metadata is kept by the controllers",
-	"zookeeper.connection.timeout.ms":            "there is no ZooKeeper any more; metadata is kept by the controllers",
-	"zookeeper.session.timeout.ms":               "there is no ZooKeeper any more; metadata is kept by the controllers",
-	"zookeeper.set.acl":                          "there is no ZooKeeper any more; metadata is kept by the controllers",
-	"zookeeper.max.in.flight.requests":           "there is no ZooKeeper any more; metadata is kept by the controllers",
-	"zookeeper.metadata.migration.enable":        "there is no ZooKeeper any more; metadata is kept by the controllers",
+	"zookeeper.connect":                          "ZooKeeper is not used; the controllers store the metadata",
+	"zookeeper.connection.timeout.ms":            "ZooKeeper is not used; the controllers store the metadata",
+	"zookeeper.session.timeout.ms":               "ZooKeeper is not used; the controllers store the metadata",
+	"zookeeper.set.acl":                          "ZooKeeper is not used; the controllers store the metadata",
+	"zookeeper.max.in.flight.requests":           "ZooKeeper is not used; the controllers store the metadata",
+	"zookeeper.metadata.migration.enable":        "ZooKeeper is not used; the controllers store the metadata",
 	"broker.id.generation.enable":                "node ids are given by node.id",
 	"reserved.broker.max.id":                     "node ids are given by node.id",
 	"inter.broker.protocol.version":              "the protocol level is the feature metadata.version",
@@ -64,7 +64,7 @@ func nearest(key string) string {
 	return best
 }
 
-// distance is the number of letters to change, add, remove or swap with their neighbour to get from a to b; limit when it is not below.
+// distance returns the edit distance between a and b, counting transpositions, capped at limit.
 func distance(a, b string, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Valid is what a row accepts beyond its type. String is how Kafka's documentation writes it.
+// Valid constrains a row's values. String uses the notation of Kafka's documentation.
 type Valid interface {
 	String() string
 	check(r *Row, v value) *Invalid
@@ -84,7 +84,7 @@ func (o oneOfAnyCase) check(r *Row, v value) *Invalid {
 	return invalid(r.Name, v.text, "String must be one of (case insensitive): "+strings.Join(o, ", "))
 }
 
-// list is a list without doubles and without empty members.
+// list accepts lists without duplicate or empty entries.
 type list struct {
 	emptyAllowed bool
 	members      oneOf // nil: any
@@ -99,7 +99,7 @@ var (
 // ListOf accepts lists of the given members, the empty one too.
 func ListOf(members ...string) Valid { return list{emptyAllowed: true, members: members} }
 
-// NonEmptyListOf accepts lists of the given members but the empty one.
+// NonEmptyListOf accepts non-empty lists of the given members.
 func NonEmptyListOf(members ...string) Valid { return list{members: members} }
 
 func (l list) String() string {

@@ -10,7 +10,7 @@ import (
 	"sluice/internal/assert"
 )
 
-// value is a config's text, read.
+// value is a parsed config value.
 type value struct {
 	null   bool
 	number int64    // Int, Short, Long; 1 for a true Boolean
@@ -29,7 +29,7 @@ func invalid(key, text, why string) *Invalid {
 
 var commaBetween = regexp.MustCompile(`\s*,\s*`)
 
-// parse reads text as the row's type and checks it against the row's range. What a list names twice counts once.
+// parse parses and validates text. It drops duplicate list entries.
 func (r *Row) parse(text string) (value, *Invalid) {
 	v, why := r.read(text)
 	if why != nil {
@@ -41,7 +41,7 @@ func (r *Row) parse(text string) (value, *Invalid) {
 	return v, r.check(v)
 }
 
-// parseDynamic is parse for a broker's dynamic config, where a list must not name anything twice.
+// parseDynamic is parse for a dynamic broker config, where duplicate list entries are an error.
 func (r *Row) parseDynamic(text string) (value, *Invalid) {
 	v, why := r.read(text)
 	if why != nil {
@@ -109,7 +109,7 @@ func (r *Row) defaultValue() value {
 		return value{null: true}
 	}
 	v, err := r.parse(r.Default)
-	assert.That(err == nil, "the table contradicts itself about %s: %v", r.Name, err)
+	assert.That(err == nil, "invalid default for %s: %v", r.Name, err)
 	return v
 }
 
@@ -134,7 +134,8 @@ func (r *Row) format(v value) *string {
 	return &s
 }
 
-// formatDouble writes a number as Java does: always with a decimal point, with an exponent outside [0.001, 10 million).
+// formatDouble writes a number as Java does: always with a decimal point, with an exponent outside
+// [0.001, 10 million).
 func formatDouble(d float64) string {
 	switch {
 	case math.IsNaN(d):

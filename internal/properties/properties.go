@@ -45,7 +45,7 @@ func Read(r io.Reader) (map[string]string, error) {
 	content, err := textfile.ReadAll(r, MaxBytes)
 	switch {
 	case errors.Is(err, textfile.ErrTooLarge):
-		return nil, fmt.Errorf("more than %d bytes: that is no properties file", MaxBytes)
+		return nil, fmt.Errorf("more than %d bytes: too large for a properties file", MaxBytes)
 	case err != nil:
 		return nil, err
 	case utf8.Valid(content):
@@ -79,7 +79,8 @@ func Parse(text string) (map[string]string, error) {
 	}
 }
 
-// lineReader joins the lines of a file that end in a backslash with the next ones, and leaves out comments and empty lines.
+// lineReader joins the lines of a file that end in a backslash with the next ones, and leaves out
+// comments and empty lines.
 type lineReader struct {
 	rest   string
 	number int // of the line last read, from 1
@@ -194,7 +195,8 @@ func unescape(s string) (string, error) {
 	return b.String(), nil
 }
 
-// unicodeEscapes reads the \uXXXX that follow each other from start on: a pair of them may be one character.
+// unicodeEscapes reads the \uXXXX that follow each other from start on: a pair of them may be one
+// character.
 func unicodeEscapes(s string, start int) (units []uint16, end int, err error) {
 	for end = start; strings.HasPrefix(s[end:], `\u`); end += 6 {
 		digits := s[end+2 : min(len(s), end+6)]
