@@ -103,7 +103,7 @@ var _ fetcher.Replicas = followers{}
 func (f followers) Log(topic uuid.UUID, index int32) pull.Log {
 	r, err := f.replicas.GetByID(topic, index)
 	if err != nil {
-		f.log.Debug("a partition is not followed", zap.Stringer("topic_id", topic), zap.Int32("partition", index), zap.Error(err))
+		f.log.Debug("cannot follow partition", zap.Stringer("topic_id", topic), zap.Int32("partition", index), zap.Error(err))
 		return nil
 	}
 	return r
@@ -139,7 +139,7 @@ func (b *Broker) newPeers(use string) peers {
 func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
 	node, ok := p.address(to)
 	if !ok {
-		return nil, fmt.Errorf("broker %d is not registered with an address for other brokers", to)
+		return nil, fmt.Errorf("broker %d has no registered inter-broker endpoint", to)
 	}
 	return p.client.Request(ctx, node, request)
 }

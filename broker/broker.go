@@ -231,7 +231,7 @@ func (b *Broker) goRun(ctx context.Context, name string, run func(context.Contex
 
 func (b *Broker) fail(err error) {
 	b.failure.Do(func() {
-		b.log.Error("the broker cannot go on", zap.Error(err))
+		b.log.Error("fatal broker error", zap.Error(err))
 		b.failure.err = err
 		b.ready.Store(false)
 		close(b.failure.happened)

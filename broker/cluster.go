@@ -178,11 +178,11 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 func (c Config) checkShared() error {
 	given := config.Sources{Overrides: c.Overrides, Env: config.FromEnv(c.Environment), File: c.Properties}
 	for _, one := range []struct{ key, instead string }{
-		{"log.dirs", "name a directory by --data, in which each gets its own"},
-		{"log.dir", "name a directory by --data, in which each gets its own"},
-		{"metadata.log.dir", "leave it out, and each has that log in its own directory"},
-		{"advertised.listeners", "leave it out, and each tells clients its own address"},
-		{"listeners", "give the first one's address by --listen"},
+		{"log.dirs", "use --data, which gives each node a subdirectory"},
+		{"log.dir", "use --data, which gives each node a subdirectory"},
+		{"metadata.log.dir", "omit it to keep each node's metadata log in its data directory"},
+		{"advertised.listeners", "omit it so that each node advertises its own address"},
+		{"listeners", "set the first node's address with --listen"},
 	} {
 		if value := setting(given, one.key); value != "" && !(c.Ephemeral && strings.Contains(one.key, "log.dir")) {
 			return fmt.Errorf("%s=%s would be the same for all nodes: %s", one.key, value, one.instead)

@@ -204,7 +204,7 @@ func (c *Controls) resume(ctx context.Context, slots ...*slot) error {
 func checkRestartable(slots []*slot) error {
 	for _, s := range slots {
 		if s.retired || s.handle.Err() != nil {
-			return conflictf("node %d has failed or was stopped for good", s.handle.NodeID())
+			return conflictf("node %d has failed or was stopped permanently", s.handle.NodeID())
 		}
 	}
 	return nil

@@ -381,7 +381,7 @@ func TestControls_BadRequests(t *testing.T) {
 			}
 		}
 		l.ok(l.first.Stop(l.ctx))
-		l.want("start after Stop", l.StartNode(l.ctx, 1), "node 1 has failed or was stopped for good")
+		l.want("start after Stop", l.StartNode(l.ctx, 1), "node 1 has failed or was stopped permanently")
 	})
 }
 

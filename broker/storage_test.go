@@ -105,7 +105,7 @@ func TestStart_InADirectoryOfAnotherKind(t *testing.T) {
 	if b, err := broker.Start(t.Context(), c); err == nil {
 		stop(t, b)
 		t.Error("it started")
-	} else if !strings.Contains(err.Error(), dir+" has the folder report-2026") {
+	} else if !strings.Contains(err.Error(), dir+" contains the directory report-2026") {
 		t.Error(err)
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 || entries[0].Name() != "report-2026" {

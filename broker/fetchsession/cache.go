@@ -15,9 +15,9 @@ import (
 
 // Errors of Begin and Enter, each with one Kafka code.
 var (
-	ErrNotFound     = errors.New("no fetch session of that id")
-	ErrInvalidEpoch = errors.New("the fetch session is at another epoch")
-	ErrTopicIDs     = errors.New("the fetch session names its topics the other way: by id or by name")
+	ErrNotFound     = errors.New("fetch session not found")
+	ErrInvalidEpoch = errors.New("invalid fetch session epoch")
+	ErrTopicIDs     = errors.New("fetch session mixes topic ids and names")
 )
 
 // Epochs of a request with a fixed meaning. A session counts from 1 up and, at the largest number,

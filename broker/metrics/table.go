@@ -155,7 +155,7 @@ var table = [rowCount]Row{
 	connectionsOpened: {"sluice_connections_opened_total", Counter, "connections", []string{"listener"},
 		"Client connections accepted.", "kafka.server:type=socket-server-metrics,name=connection-creation-total"},
 	connectionsRefused: {"sluice_connections_refused_total", Counter, "connections", []string{"listener"},
-		"Client connections closed at once because of max.connections.per.ip.", ""},
+		"Client connections closed immediately because of max.connections.per.ip.", ""},
 
 	ready: {"sluice_ready", Gauge, "boolean", nil,
 		"1 while /ready succeeds. For a broker, that means it can accept a Produce request.", "kafka.server:type=KafkaServer,name=BrokerState"},

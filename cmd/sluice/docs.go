@@ -24,7 +24,7 @@ var references = []struct {
 
 func newDocsCommand() *cobra.Command {
 	docs := &cobra.Command{
-		Use: "docs", Short: "Print reference pages from the program's own tables", Args: exit.Args(cobra.NoArgs),
+		Use: "docs", Short: "Print the generated reference pages", Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	for _, page := range references {

@@ -21,17 +21,19 @@ func newDumpCommand() *cobra.Command {
 	verify := false
 	cmd := &cobra.Command{
 		Use:   "dump FILE... | dump --verify DIRECTORY...",
-		Short: "Print files of a data directory, or check all of them",
-		Long: `Print files of a data directory, Sluice's or Apache Kafka's: log segments, indexes, snapshots and checkpoints.
-What a file is, is told by its name: ` + strings.Join(dump.Names(), ", ") + `.
+		Short: "Print or verify the files of a data directory",
+		Long: `Print log segments, indexes, snapshots and checkpoints written by Sluice or Apache Kafka.
+The file name determines the format:
+` + strings.Join(dump.Names(), ", ") + `.
 
-The records of the metadata log and of the internal topics are decoded. If bytes in a file are
-wrong, the place is said and the exit code is 1.
+Records of the metadata log and the internal topics are decoded. Corruption is reported with its
+position, and the exit code is 1.
 
-With --verify whole log directories are checked, each file in itself and against the others: checksums and contents of batches,
-offsets, entries of indexes, leader epochs, producer snapshots, checkpoints, the cluster's metadata. Every fault is printed with its
-place, and the exit code is 1 if there is one. No broker may be running on them. After a crash, faults past the last flush are no loss:
-the next start repairs them. The data directory of "serve --nodes N" stands for the directories of all its nodes.`,
+--verify checks whole log directories for corruption and consistency: batch checksums and contents,
+offsets, indexes, leader epochs, producer snapshots, checkpoints and cluster metadata. It prints
+each fault and exits 1 if there is any. Stop the broker first. After a crash, faults past the last
+flush are expected, and the next start repairs them. For the data directory of "serve --nodes N",
+all nodes are checked.`,
 		Example: `  sluice dump --records data/orders-0/00000000000000000000.log
   sluice dump data/*-checkpoint data/orders-0/*index
   sluice dump --verify data`,
@@ -48,7 +50,7 @@ the next start repairs them. The data directory of "serve --nodes N" stands for 
 						return err
 					}
 				}
-				path, err := filepath.Abs(file) // the name of the folder says which topic it is
+				path, err := filepath.Abs(file) // the directory name gives the topic
 				if err == nil {
 					err = dump.File(out, vfs.OS(), filepath.ToSlash(path), o)
 				}
@@ -61,12 +63,12 @@ the next start repairs them. The data directory of "serve --nodes N" stands for 
 	flags.SortFlags = false
 	flags.BoolVar(&verify, "verify", false, "check whole log directories instead of printing files")
 	flags.BoolVarP(&o.Records, "records", "r", false, "print the records in each batch, too")
-	flags.StringVar(&o.Topic, "topic", "", "decode a log as that of `TOPIC`; otherwise the name of its folder says which it is")
+	flags.StringVar(&o.Topic, "topic", "", "decode records as those of `TOPIC` (default from the directory name)")
 	flags.IntVar(&o.ShownBytes, "bytes", o.ShownBytes, "print at most `N` bytes of a key, value or header; 0 prints all")
 	return cmd
 }
 
-// verifyDirectories checks log directories one after another and prints what is wrong in them, and on progress how far it has come.
+// verifyDirectories verifies each log directory and prints its faults to out.
 func verifyDirectories(out, progress io.Writer, dirs []string) error {
 	var errs []error
 	var unprinted error
@@ -97,9 +99,9 @@ func verifyDirectories(out, progress io.Writer, dirs []string) error {
 			errs = append(errs, err)
 			continue
 		}
-		stopped := "left by a clean stop"
+		stopped := "shut down cleanly"
 		if !found.Clean {
-			stopped = "not left by a clean stop"
+			stopped = "not shut down cleanly"
 		}
 		say("%s, %s: %d logs, %d bytes, %d batches, %d records, %d faults\n", dir, stopped, found.Logs, found.Bytes, found.Batches, found.Count, found.Faults)
 		if found.Faults > 0 {

@@ -21,12 +21,12 @@ func newFormatCommand() *cobra.Command {
 	var f broker.Formatting
 	cmd := &cobra.Command{
 		Use:   "format --config FILE --cluster-id ID",
-		Short: "Prepare the data directories that a properties file names",
-		Long: `Prepare the log directories that a server.properties names, as Kafka's storage tool does: each gets a
-meta.properties, and the metadata directory the first records of the cluster. Nothing that is there is deleted.
+		Short: "Format the log directories of a properties file",
+		Long: `Format the log directories of a server.properties, like kafka-storage format: write meta.properties
+to each, and the bootstrap records to the metadata directory. Nothing is deleted.
 
-A controller whose file has no fixed voters (controller.quorum.voters), as that which comes with Apache Kafka, needs
---standalone if the cluster begins with it alone, else --initial-controllers or --no-initial-controllers.`,
+A controller without controller.quorum.voters, as in Apache Kafka's sample configs, needs one of
+--standalone, --initial-controllers and --no-initial-controllers.`,
 		Example: `  sluice format --config server.properties --cluster-id "$(sluice random-uuid)" --standalone`,
 		Args:    exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -34,7 +34,7 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 			case file == "":
 				return exit.Usagef("format needs --config FILE")
 			case f.ClusterID == "":
-				return exit.Usagef("format needs --cluster-id ID; `sluice random-uuid` makes one")
+				return exit.Usagef("format needs --cluster-id ID; `sluice random-uuid` generates one")
 			}
 			if release != "" {
 				if f.Levels = connect.ReleaseLevels(release); f.Levels == nil {
@@ -81,13 +81,13 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 	flags.SortFlags = false
 	flags.StringVarP(&file, "config", "c", "", "a Kafka server.properties `FILE`")
 	flags.StringVarP(&f.ClusterID, "cluster-id", "t", "", "the `ID` of the cluster that the directories belong to")
-	flags.StringVarP(&release, "release-version", "r", "", "begin with the features of this `RELEASE` of Apache Kafka, such as 4.0, which its nodes understand\n(default those of the newest release)")
-	flags.StringArrayVarP(&given, "feature", "f", nil, "begin with this level of a feature, `FEATURE=LEVEL`, such as transaction.version=1; may be given several times")
+	flags.StringVarP(&release, "release-version", "r", "", "use the feature levels of this Apache Kafka `RELEASE`, such as 4.0 (default the newest)")
+	flags.StringArrayVarP(&given, "feature", "f", nil, "set an initial feature level, `FEATURE=LEVEL`, such as transaction.version=1; may be given several times")
 	flags.StringArrayVar(&set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
-	flags.BoolVarP(&f.IgnoreFormatted, "ignore-formatted", "g", false, "leave directories alone that are formatted already")
-	flags.BoolVarP(&f.Standalone, "standalone", "s", false, "this controller is the only voter that the quorum begins with")
-	flags.StringVarP(&f.InitialControllers, "initial-controllers", "I", "", "the `VOTERS` that the quorum begins with: ID@HOST:PORT:DIRECTORY-ID, comma-separated")
-	flags.BoolVarP(&f.NoInitialControllers, "no-initial-controllers", "N", false, "this controller joins a quorum that there is")
+	flags.BoolVarP(&f.IgnoreFormatted, "ignore-formatted", "g", false, "skip directories that are already formatted")
+	flags.BoolVarP(&f.Standalone, "standalone", "s", false, "make this controller the only initial voter")
+	flags.StringVarP(&f.InitialControllers, "initial-controllers", "I", "", "the initial `VOTERS`: ID@HOST:PORT:DIRECTORY-ID, comma-separated")
+	flags.BoolVarP(&f.NoInitialControllers, "no-initial-controllers", "N", false, "this controller joins an existing quorum")
 	flags.StringArrayVarP(&f.SCRAM, "add-scram", "S", nil, "create a `CREDENTIAL` such as SCRAM-SHA-256=[name=alice,password=secret]; may be given several times")
 	addImageFlag(flags, &image)
 	return cmd
@@ -96,7 +96,7 @@ A controller whose file has no fixed voters (controller.quorum.voters), as that 
 func newRandomUUIDCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "random-uuid",
-		Short: "Print a new id, for a cluster",
+		Short: "Generate a cluster id",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			id, err := uuid.New(rand.Reader)

@@ -20,7 +20,7 @@ import (
 var version string
 
 func main() {
-	cobra.EnableCommandSorting = false // they are listed in the order in which they are needed
+	cobra.EnableCommandSorting = false // list commands in order of typical use
 	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Sluice: execute}
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
 		os.Exit(code)
@@ -47,14 +47,14 @@ func newRootCommand() *cobra.Command {
 		Short: "A Kafka-compatible broker in one binary",
 		Long: `Sluice is a broker that existing Kafka clients and tools use unchanged.
 
-Without a command it serves: one node on localhost:9092 with nothing to configure.
-With --config it takes the server.properties of an Apache Kafka broker.
+Without a command it runs one node on localhost:9092, with nothing to configure.
+With --config it reads an Apache Kafka server.properties.
 
-The commands that talk to a cluster work with any broker that speaks Kafka's protocol. They look for it on
-localhost:9092, or where $SLUICE_BOOTSTRAP, -b or a context says.
+Client commands work with any Kafka-compatible broker. They connect to localhost:9092 unless -b,
+$SLUICE_BOOTSTRAP or a context selects another.
 
-Exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reached, 4 no such topic, group or broker.
-"sluice wait" has 1 for a broker that is not reached, too, as health checks want it.`,
+Exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached, 4 no such topic, group or
+broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.`,
 		Args:          exit.Args(cobra.NoArgs),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -66,9 +66,10 @@ Exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reach
 		},
 	}
 	root.Flags().AddFlagSet(serve.Flags())
-	// Not cobra's Version: with its templates comes every method of the program, a sixth of its size.
+	// cobra's Version uses text/template, which stops the linker from removing unused methods: a
+	// sixth of the binary.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
-	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "A broker of your own:"}, &cobra.Group{ID: clusterGroup, Title: "Any cluster:"}, &cobra.Group{Title: "This program:"})
+	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "Broker commands:"}, &cobra.Group{ID: clusterGroup, Title: "Client commands:"}, &cobra.Group{Title: "Other commands:"})
 	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), reset.NewCommand()}
 	for _, cmd := range append(own, controlcmd.NewCommands()...) {
 		cmd.GroupID = brokerGroup
@@ -83,7 +84,7 @@ Exit codes: 0 done, 1 refused or failed, 2 wrong command line, 3 no broker reach
 	return root
 }
 
-// addGenerated adds cobra's own commands. They take what they do not know, a shell or a command, for a question for help.
+// addGenerated adds cobra's completion and help commands, and makes them reject unknown arguments.
 func addGenerated(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultHelpCmd()
@@ -119,7 +120,7 @@ func printVersion(cmd *cobra.Command, _ []string) error {
 	return err
 }
 
-// programVersion is the release, or what the Go command knows of a build that is none.
+// programVersion returns the release version, or else the version from Go's build info.
 func programVersion() string {
 	if version != "" {
 		return version

@@ -26,8 +26,8 @@ import (
 	"sluice/internal/properties"
 )
 
-// stopTimeout bounds how long SIGTERM waits for what is in flight. With what comes after it, it is below the ten seconds after which Docker
-// kills a container.
+// stopTimeout limits the wait for in-flight requests on SIGTERM. It leaves time to finish shutting
+// down within Docker's ten-second grace period.
 const stopTimeout = 8 * time.Second
 
 type serveFlags struct {
@@ -55,12 +55,12 @@ func newServeCommand() *cobra.Command {
 	var f serveFlags
 	cmd := &cobra.Command{
 		Use:   "serve [FILE]",
-		Short: "Run the broker (what sluice does without a command)",
-		Long: `Run the broker until SIGTERM or Ctrl-C; a second one leaves at once.
+		Short: "Run the broker (the default command)",
+		Long: `Run the broker until SIGTERM or Ctrl-C; a second signal exits immediately.
 
-Without --config this is the dev profile: one node, internal topics with one replica, no rebalance
-delay, an empty data directory formatted by itself. With --config the file's settings hold, and Kafka's
-defaults where it has none; the data directory must have been formatted by "sluice format".
+Without --config, the dev profile applies: one node, single-replica internal topics, no rebalance
+delay, and automatic formatting of an empty data directory. With --config, the file overrides
+Kafka's defaults, and the data directory must be formatted with "sluice format".
 --profile kafka selects Kafka's defaults without a file, and disables "sluice reset".
 
 Any Kafka broker config can be given by --set, or by a KAFKA_* environment variable as in the
@@ -94,9 +94,9 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.profile, "profile", "", "the defaults to use, `NAME`: dev or kafka (default $SLUICE_PROFILE, else dev; with --config kafka)")
 	flags.StringVar(&f.data, "data", "", "keep everything in `DIR` (default "+defaultDataDir()+"; with --config the file's log.dirs)")
 	flags.BoolVar(&f.ephemeral, "ephemeral", false, "keep everything in memory, nothing on disk")
-	flags.IntVar(&f.nodes, "nodes", 1, "run a cluster of `N` nodes in this process, for development: ports one after the other, data in\nnode1, node2 ...")
+	flags.IntVar(&f.nodes, "nodes", 1, "run a development cluster of `N` nodes in this process, on consecutive ports, with data in\nnode1, node2 ...")
 	flags.StringVar(&f.listen, "listen", "", "serve clients on `HOST:PORT` (default localhost:9092; with --config the file's listeners)")
-	flags.StringVar(&f.published, "published-port", os.Getenv("SLUICE_PUBLISHED_PORT"), "the `PORT` of the host under which a container's listener is published, if not the same\n($SLUICE_PUBLISHED_PORT)")
+	flags.StringVar(&f.published, "published-port", os.Getenv("SLUICE_PUBLISHED_PORT"), "the host `PORT` that the container's listener is published on, if different\n($SLUICE_PUBLISHED_PORT)")
 	flags.Lookup("published-port").DefValue = "" // the environment is not part of the help text
 	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
 	flags.Lookup("forwarded-port").DefValue = ""
@@ -106,8 +106,8 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
 	flags.StringVar(&f.clusterID, "cluster-id", "", "the `ID` of the cluster to create in an empty data directory (default a new one)")
 	flags.StringVar(&f.logFormat, "log-format", "console", "log `FORMAT`: console or json")
-	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print the lines that programs wait for in the log of Apache Kafka")
-	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input ends, as it does with the program that holds its other end")
+	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
+	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
 	addImageFlag(flags, &f.image)
 	return cmd
 }
@@ -134,7 +134,7 @@ func serve(ctx context.Context, f serveFlags) error {
 	}
 	c.LogLevel = &level
 
-	signal.Ignore(syscall.SIGPIPE) // a log that nobody reads any more is no reason to die of a line of it
+	signal.Ignore(syscall.SIGPIPE) // a closed log pipe must not kill the broker
 	asked, cancel := untilSignal(ctx, log)
 	defer cancel()
 	b, err := f.start(asked, c)
@@ -146,8 +146,8 @@ func serve(ctx context.Context, f serveFlags) error {
 	}
 	finishImageStart(asked, b.Nodes()[0], image, log)
 	tell := func(state string) {
-		if err := tellSupervisor(state); err != nil {
-			log.Warn("the supervisor was not told", zap.Error(err))
+		if err := notifySupervisor(state); err != nil {
+			log.Warn("failed to notify the supervisor", zap.Error(err))
 		}
 	}
 	tell(supervisorReady + strings.Join(b.Addresses(), ","))
@@ -159,7 +159,7 @@ func serve(ctx context.Context, f serveFlags) error {
 			break
 		}
 		if err := printKafkaLogLines(os.Stdout, node.NodeID()); err != nil {
-			log.Warn("the lines of Kafka's log were not printed", zap.Error(err))
+			log.Warn("failed to print Kafka's startup log lines", zap.Error(err))
 		}
 	}
 	select {
@@ -183,7 +183,7 @@ type running interface {
 	Stop(ctx context.Context) error
 }
 
-// oneNode is a node as serve runs it.
+// oneNode adapts a single broker to running.
 type oneNode struct{ *broker.Broker }
 
 func (n oneNode) Nodes() []*broker.Broker { return []*broker.Broker{n.Broker} }
@@ -200,36 +200,38 @@ func (f serveFlags) start(ctx context.Context, c broker.Config) (running, error)
 	return broker.StartCluster(ctx, c, f.nodes)
 }
 
-// stdinEnds is closed when standard input ends; nil when that is none of the broker's business.
+// stdinEnds returns a channel that closes when standard input ends, or nil without
+// --stop-with-stdin.
 func (f serveFlags) stdinEnds() <-chan struct{} {
 	if !f.withStdin {
 		return nil
 	}
 	ended := make(chan struct{})
 	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end, too
+		_, _ = io.Copy(io.Discard, os.Stdin) // treat an error as EOF
 		close(ended)
 	}()
 	return ended
 }
 
-// printKafkaLogLines prints what Testcontainers and others look for in the log of a broker in a container, to know that it has started.
+// printKafkaLogLines prints the startup lines that Testcontainers and similar tools wait for.
 func printKafkaLogLines(w io.Writer, nodeID int32) error {
 	_, err := fmt.Fprintf(w, "[BrokerLifecycleManager id=%[1]d] The broker has been unfenced. Transitioning from RECOVERY to RUNNING. (kafka.server.BrokerLifecycleManager)\n"+
 		"[KafkaRaftServer nodeId=%[1]d] Kafka Server started (kafka.server.KafkaRaftServer)\n", nodeID)
 	return err
 }
 
-// sameSignal is how close together signals count as one: a shell or a supervisor may send one to the process and again to its group.
+// sameSignal is how close together signals count as one: a shell or a supervisor may send one to
+// the process and again to its group.
 const sameSignal = 500 * time.Millisecond
 
-// untilSignal is over at the first signal that asks the program to stop. The second one ends the program, whatever it does then: it may still be
-// recovering logs.
+// untilSignal returns a context that the first stop signal cancels. A second signal exits the
+// process, even during log recovery.
 func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context.CancelFunc) {
 	asked, stop := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // a terminal that is closed is a reason to stop, but not for who was started by nohup
+	if !signal.Ignored(syscall.SIGHUP) { // stop when the terminal closes, except under nohup
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	go func() {
@@ -245,7 +247,7 @@ func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context
 	return asked, stop
 }
 
-// brokerConfig turns the command line into what the broker starts from.
+// brokerConfig converts the flags to a broker.Config.
 func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	c := broker.Config{
 		AutoFormat:  f.config == "",
@@ -281,7 +283,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		return c, exit.Usagef("--nodes is for the dev profile: add --profile dev")
 	}
 	if f.ephemeral && f.data != "" {
-		return c, exit.Usagef("--ephemeral keeps nothing on disk, --data names a directory: give one of them")
+		return c, exit.Usagef("--ephemeral cannot be combined with --data")
 	}
 	for flag, address := range map[string]string{"--listen": f.listen, "--admin": f.admin} {
 		if address == "" || flag == "--admin" && address == "off" {
@@ -329,7 +331,7 @@ func parsePort(flag, text string) (uint16, error) {
 	return uint16(port), nil
 }
 
-// parseSettings reads what --set has been given.
+// parseSettings parses the --set flags.
 func parseSettings(pairs []string) (map[string]string, error) {
 	settings := map[string]string{}
 	for _, pair := range pairs {
@@ -342,7 +344,7 @@ func parseSettings(pairs []string) (map[string]string, error) {
 	return settings, nil
 }
 
-// defaultDataDir is the folder sluice in the user's data directory, as each system has it; empty when the user has none.
+// defaultDataDir returns the sluice subdirectory of the platform's user data directory, or "".
 func defaultDataDir() string {
 	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) && runtime.GOOS != "windows" && runtime.GOOS != "darwin" {
 		return filepath.Join(dir, "sluice")

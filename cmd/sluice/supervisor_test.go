@@ -23,7 +23,7 @@ func TestTellSupervisor(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Setenv("NOTIFY_SOCKET", socket)
-		if err := tellSupervisor(supervisorReady + "localhost:9092"); err != nil {
+		if err := notifySupervisor(supervisorReady + "localhost:9092"); err != nil {
 			t.Error(err)
 		}
 		got := make([]byte, 100)
@@ -36,11 +36,11 @@ func TestTellSupervisor(t *testing.T) {
 		}
 	}
 	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "nobody"))
-	if err := tellSupervisor(supervisorStopping); err == nil || !strings.Contains(err.Error(), "nobody") {
+	if err := notifySupervisor(supervisorStopping); err == nil || !strings.Contains(err.Error(), "nobody") {
 		t.Errorf("nobody listens: %v", err)
 	}
 	t.Setenv("NOTIFY_SOCKET", "")
-	if err := tellSupervisor(supervisorStopping); err != nil {
+	if err := notifySupervisor(supervisorStopping); err != nil {
 		t.Errorf("without a supervisor: %v", err)
 	}
 }

@@ -2,5 +2,5 @@
 
 package main
 
-// coarsenTimers is for Linux.
+// coarsenTimers does nothing outside Linux.
 func coarsenTimers() error { return nil }

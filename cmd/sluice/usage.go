@@ -10,8 +10,8 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// usage prints how a command is called. Unlike cobra's own text it lists commands in the order in which they are needed, and sets the flags
-// of the connection, which most commands have, apart from those that make the command what it is.
+// usage prints a command's usage. Unlike cobra's default, it keeps commands in definition order and
+// lists the connection flags separately.
 func usage(cmd *cobra.Command) error {
 	var b strings.Builder
 	b.WriteString("Usage:\n")

@@ -216,7 +216,7 @@ func TestApacheKafka(t *testing.T) {
 	}{
 		{1, "refused the login of alice", []string{"-b", l.login, "--sasl-user", "alice"}},
 		{3, "or a login (--sasl-user)", []string{"-b", l.login}},
-		{3, "signed by nobody that is trusted here", append([]string{"-b", l.secure, "--tls-ca", l.otherCA}, alice...)},
+		{3, "signed by an unknown authority", append([]string{"-b", l.secure, "--tls-ca", l.otherCA}, alice...)},
 		{3, "the cluster advertises that address", []string{"-b", l.closed}},
 		{3, "the cluster advertises that address", []string{"-b", l.unresolvable}},
 	} {

@@ -167,7 +167,7 @@ func verifyDirectory(t *testing.T, p *sluicetest.Process, dirs ...string) {
 	t.Helper()
 	p.Stop()
 	for _, dir := range dirs {
-		if out, code := sluicetest.Run(t, nil, "dump", "--verify", dir); code != 0 || strings.Contains(out, "not left by a clean stop") {
+		if out, code := sluicetest.Run(t, nil, "dump", "--verify", dir); code != 0 || strings.Contains(out, "not shut down cleanly") {
 			t.Errorf("%s: exit code %d: %s", dir, code, out)
 		}
 	}

@@ -85,11 +85,11 @@ func runQuota(t *testing.T, address string, args ...string) string {
 	return out
 }
 
-// verify checks every file of the directory, which was left by a clean stop.
+// verify checks every file of the directory, which was shut down cleanly.
 func verify(t *testing.T, k *kafka) {
 	t.Helper()
 	out, code := sluicetest.Run(t, nil, "dump", "--verify", k.dataDir())
-	if code != 0 || !strings.Contains(out, "left by a clean stop") || strings.Contains(out, "not left") {
+	if code != 0 || !strings.Contains(out, "shut down cleanly") || strings.Contains(out, "not shut down") {
 		t.Errorf("exit code %d: %s", code, out)
 	}
 	t.Logf("%s", out)

@@ -65,7 +65,7 @@ var steps = []step{
 	{line: "sluice cluster reassign start orders", want: "nothing to move"},
 	{line: "sluice cluster reassign wait"},
 	{line: "sluice cluster elect", want: "nothing to elect"},
-	{line: "sluice cluster features upgrade", want: "nothing to raise"},
+	{line: "sluice cluster features upgrade", want: "nothing to upgrade"},
 	{line: "sluice perf produce load --records 10000", want: "10,?000"},
 	{line: "sluice perf consume load", want: "10,?000"},
 	{line: "sluice doctor", want: "localhost:9092"},

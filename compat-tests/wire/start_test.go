@@ -130,7 +130,7 @@ func TestStart_Refuses(t *testing.T) {
 		{"a data directory twice", nil, free("--data", filepath.Join(dir, "3"), "--set", "log.dirs="+filepath.Join(dir, "4")),
 			[]string{"data directory", "log.dirs", "leave one of them out"}},
 		{"memory and a directory", nil, free("--data", dir, "--ephemeral"),
-			[]string{"--ephemeral", "--data", "one of them"}},
+			[]string{"--ephemeral", "--data", "cannot be combined"}},
 		{"a log level", nil, free("--log-level", "loud"), []string{"--log-level loud", "debug, info, warn or error"}},
 		{"a flag", nil, free("--prot", "1"), []string{"--prot"}},
 		{"an argument", nil, free("server.properties"), []string{"server.properties"}},

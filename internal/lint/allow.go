@@ -1,8 +1,11 @@
-// Package lint holds the rules about this repository that a reviewer would otherwise have to remember. They run with the other tests.
+// Package lint enforces the repository's structural rules: import layers, pure cores, names and doc
+// links. The rules are read-only tables, checked by this package's tests; no product code imports
+// it.
 package lint
 
-// edges says which packages of this module each package may import, test files left out. A package that is missing here may import none,
-// so that a new package or a new edge is a line in this table, to be read in review. docs/ARCHITECTURE.md draws the layers.
+// edges lists the packages of this module that each package's non-test files may import. Anything
+// unlisted is forbidden, so every new dependency shows up in review. docs/ARCHITECTURE.md draws the
+// layers.
 var edges = map[string][]string{
 	// L0
 	"internal/assert":     {},
@@ -25,13 +28,13 @@ var edges = map[string][]string{
 	"protocol/logrecord": {"internal/assert", "protocol/record", "protocol/uuid"},
 	"internal/batchscan": {"protocol/record"},
 
-	// L2: three islands; none imports another
+	// L2: three groups that do not import each other
 	"storage/vfs":         {"internal/assert"},
 	"storage/vfs/errorfs": {"storage/vfs"},
 	"storage/checkpoint":  {"internal/assert", "protocol/uuid", "storage/vfs", "internal/properties"},
 	"storage/epoch":       {"internal/assert", "protocol/record", "storage/checkpoint", "storage/vfs"},
 	"storage/segment":     {"internal/assert", "internal/batchscan", "protocol/record", "storage/vfs"},
-	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: how files of a log are named
+	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: log file names
 	"storage/partlog":     {"internal/assert", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/producer", "storage/segment", "storage/vfs"},
 	"storage/compact":     {"protocol/record", "storage/partlog", "storage/producer", "storage/segment", "storage/vfs"},
 	"storage/logdir":      {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
@@ -39,10 +42,10 @@ var edges = map[string][]string{
 	"replication/quorum":            {"internal/assert", "protocol/record", "protocol/uuid"},
 	"replication/metadata":          {"internal/acl", "internal/scram", "internal/assert", "protocol/logrecord", "protocol/record", "protocol/uuid"},
 	"replication/partition":         {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: what a follower gets and where its log is, as data
+	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: fetch result and log position types
 	"replication/internal/recovery": {"protocol/record", "replication/partition"},
 
-	"broker/coordinator/machine": {"protocol/record"}, // record: what a log is told about a transaction
+	"broker/coordinator/machine": {"protocol/record"}, // record: transaction types
 	"broker/coordinator/group":   {"internal/assert", "broker/coordinator/internal/...", "broker/internal/kafkaerr", "broker/coordinator/machine", "protocol/logrecord", "protocol/record", "protocol/uuid"},
 	"broker/coordinator/txn":     {"internal/assert", "broker/coordinator/internal/timerheap", "broker/coordinator/machine", "protocol/logrecord", "protocol/record"},
 
@@ -60,7 +63,8 @@ var edges = map[string][]string{
 	"replication/replica":          {"internal/assert", "internal/clock", "internal/rate", "internal/scrub", "replication/internal/...", "protocol/...", "replication/metadata", "replication/partition", "storage/..."},
 	"replication/internal/cleaner": {"internal/clock", "storage/compact", "storage/partlog", "storage/segment"},
 
-	// L4: the broker's rooms. Of L2 they see plain data only: the metadata image, and the results and errors of a partition.
+	// L4: the broker's components. They use only L2's data types: the metadata image, and partition
+	// results and errors.
 	"broker/server":       {"internal/assert", "protocol/frame"},
 	"broker/config":       {"broker/internal/share/route", "internal/queue/queuewire", "internal/acl", "internal/assert", "protocol/compress", "protocol/record", "replication/metadata", "internal/properties", "internal/textfile"}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":      {"internal/assert", "internal/clock"},
@@ -139,7 +143,7 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/aclcmd":    {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/acl"},
 	"cmd/sluice/internal/quotacmd":  {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},
 	"cmd/sluice/internal/migrate":   {"broker", "broker/config", "cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/javaclass", "internal/scram", "replication/metadata"},
-	// The commands that talk to any cluster know of this broker only how it reads properties files.
+	// Client commands work with any cluster and do not import the broker.
 	"cmd/sluice/cli/exit":            {},
 	"cmd/sluice/cli/output":          {"cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/connect":         {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/properties", "internal/textfile", "internal/oauth"},
@@ -152,7 +156,7 @@ var edges = map[string][]string{
 	"cmd/sluice/cli/doctor":          {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/oauth"},
 }
 
-// modules says which modules outside the standard library a package may import, test files left out. Packages that are missing may import none.
+// modules lists the third-party modules that each package's non-test files may import.
 var modules = map[string][]string{
 	"broker/coordinator/internal/streams": {"github.com/twmb/franz-go/pkg/kmsg"},
 
@@ -238,7 +242,7 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/migrate":      {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 }
 
-// pure lists the packages that decide and never act: no I/O, goroutine, clock, lock or randomness of their own.
+// pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.
 var pure = []string{
 	"broker/internal/share/route",
 	"internal/acl",
@@ -249,7 +253,7 @@ var pure = []string{
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/streams", "broker/coordinator/internal/timerheap",
 }
 
-// wallClock lists the packages that may read the time. Everyone else is handed it, in milliseconds.
+// wallClock lists the packages that may read the clock. All others take the time as an argument.
 var wallClock = []string{
 	"broker",
 	"broker/internal/control", // test controls must not advance the login limits

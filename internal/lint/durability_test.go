@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestDurabilityPage_NamesTestsThatExist: docs/DURABILITY.md makes no promise by a test that is gone.
+// Every test that docs/DURABILITY.md cites must exist.
 func TestDurabilityPage_NamesTestsThatExist(t *testing.T) {
 	root := filepath.Join("..", "..")
 	page, err := os.ReadFile(filepath.Join(root, "docs", "DURABILITY.md"))
@@ -41,6 +41,6 @@ func TestDurabilityPage_NamesTestsThatExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range missing {
-		t.Errorf("docs/DURABILITY.md names %s, which is no test", name)
+		t.Errorf("docs/DURABILITY.md names %s, which is not a test", name)
 	}
 }

@@ -74,12 +74,12 @@ func matches(pattern, path string) bool {
 	return pattern == path
 }
 
-// TestLayers holds every import of one package by another against the table of edges.
+// TestLayers checks every import against the edges table.
 func TestLayers(t *testing.T) {
 	for _, p := range listPackages(t) {
 		allowed, known := edges[p.name()]
 		if !known {
-			t.Errorf("%s is not in the table of edges (internal/lint/allow.go): say there what it may import", p.name())
+			t.Errorf("%s is not in the table of edges (internal/lint/allow.go): add its allowed imports", p.name())
 			continue
 		}
 		for _, path := range p.Imports {
@@ -102,7 +102,8 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-// TestTables refuses rows of the tables about packages that are not there: they would let in a package of that name unseen.
+// TestTables rejects rows for missing packages, which would let a new package of that name skip
+// review.
 func TestTables(t *testing.T) {
 	there := map[string]bool{}
 	for _, p := range listPackages(t) {
@@ -112,7 +113,7 @@ func TestTables(t *testing.T) {
 	for table, names := range tables {
 		for _, name := range names {
 			if !there[name] {
-				t.Errorf("%s (internal/lint/allow.go) has a row for %s, which is not there", table, name)
+				t.Errorf("%s (internal/lint/allow.go) has a row for %s, which does not exist", table, name)
 			}
 		}
 	}
@@ -120,7 +121,8 @@ func TestTables(t *testing.T) {
 
 var impureImports = []string{"net", "net/http", "os", "os/exec", "sync", "sync/atomic", "context", "math/rand", "math/rand/v2", "crypto/rand", "syscall"}
 
-// TestPurity checks that the deciding packages cannot act: what they may not import, and no goroutine, channel wait or clock.
+// TestPurity checks that pure packages have no impure import, goroutine, channel operation or
+// clock.
 func TestPurity(t *testing.T) {
 	for _, p := range listPackages(t) {
 		if !slices.Contains(pure, p.name()) {
@@ -150,7 +152,8 @@ func TestPurity(t *testing.T) {
 	}
 }
 
-// TestWallClock checks that only drivers and the outermost layers read the time, so that everything else runs on any clock.
+// TestWallClock checks that only drivers and the outermost layers read the time, so that everything
+// else runs on any clock.
 func TestWallClock(t *testing.T) {
 	for _, p := range listPackages(t) {
 		if slices.Contains(wallClock, p.name()) {
@@ -174,17 +177,17 @@ func isTimeCall(s *ast.SelectorExpr, names ...string) bool {
 
 var bannedTypeName = regexp.MustCompile(`(?i)(util|helper)|^(manager|data|info)$|(data|info)$`)
 
-// TestNames refuses type names that say nothing, and packages named after a kind instead of an idea.
+// TestNames rejects generic type and package names.
 func TestNames(t *testing.T) {
 	for _, p := range listPackages(t) {
 		if last := filepath.Base(p.name()); slices.Contains([]string{"util", "utils", "common", "helpers", "types", "models"}, last) {
-			t.Errorf("package %s is named after a kind: name the idea", p.name())
+			t.Errorf("package %s has a generic name: name it after its purpose", p.name())
 		}
 		eachFile(t, p, func(file string, fset *token.FileSet, tree *ast.File) {
 			ast.Inspect(tree, func(n ast.Node) bool {
 				spec, ok := n.(*ast.TypeSpec)
 				if ok && bannedTypeName.MatchString(spec.Name.Name) && !slices.Contains(kafkaNames, spec.Name.Name) {
-					t.Errorf("%s %s:%d: type %s says nothing: name what it is", p.name(), filepath.Base(file), fset.Position(n.Pos()).Line, spec.Name.Name)
+					t.Errorf("%s %s:%d: type %s has a generic name: name it after its purpose", p.name(), filepath.Base(file), fset.Position(n.Pos()).Line, spec.Name.Name)
 				}
 				return true
 			})
@@ -195,7 +198,8 @@ func TestNames(t *testing.T) {
 // kafkaNames are type names that would be refused but are Kafka's own published terms.
 var kafkaNames = []string{"AppendInfo", "OffsetAndMetadata"}
 
-// TestPanics refuses panic in the packages that handle bytes of peers or disks: those are errors. assert is for our own invariants.
+// TestPanics rejects panic in packages that parse network or disk bytes. Bad input is an error;
+// assert is for internal invariants.
 func TestPanics(t *testing.T) {
 	for _, p := range listPackages(t) {
 		if !strings.HasPrefix(p.name(), "protocol/") && !strings.HasPrefix(p.name(), "storage/") && !strings.HasPrefix(p.name(), "replication/") && !strings.HasPrefix(p.name(), "broker") {
@@ -218,8 +222,8 @@ func TestPanics(t *testing.T) {
 
 var handlerFile = regexp.MustCompile(`^(\d\d)_([a-z0-9_]+)\.go$`)
 
-// TestHandlerFiles checks that the API table and the handler files agree: one file for each key, none without a row. A handler's header stands
-// below the imports.
+// TestHandlerFiles checks that the API table and the handler files agree: one file for each key,
+// none without a row. A handler's header stands below the imports.
 func TestHandlerFiles(t *testing.T) {
 	table, err := os.ReadFile(filepath.Join(root(t), "broker/api/table.go"))
 	if err != nil {
@@ -250,7 +254,7 @@ func TestHandlerFiles(t *testing.T) {
 		if text, err := os.ReadFile(filepath.Join(root(t), "broker/api", f.Name())); err != nil {
 			t.Error(err)
 		} else if !strings.HasPrefix(string(text), "package ") {
-			t.Errorf("broker/api/%s: what stands above the package clause counts as the package's documentation; it belongs below the imports", f.Name())
+			t.Errorf("broker/api/%s: a comment above the package clause becomes package documentation; move it below the imports", f.Name())
 		}
 	}
 	for name := range rows {
@@ -262,7 +266,7 @@ func TestHandlerFiles(t *testing.T) {
 
 var documented = regexp.MustCompile("`((?:cmd|broker|protocol|storage|replication|internal|compat-tests|docs)/[^`\\s]+)`")
 
-// TestArchitecturePaths checks that each file and folder that the architecture page names is there.
+// TestArchitecturePaths checks that every path in docs/ARCHITECTURE.md exists.
 func TestArchitecturePaths(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs/ARCHITECTURE.md"))
 	if err != nil {
@@ -282,7 +286,8 @@ func TestArchitecturePaths(t *testing.T) {
 	}
 }
 
-// TestArchitectureRooms checks that the architecture page has a row for each package; the commands under cmd/sluice/cli share one.
+// TestArchitectureRooms checks that the architecture page has a row for each package; the commands
+// under cmd/sluice/cli share one.
 func TestArchitectureRooms(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs/ARCHITECTURE.md"))
 	if err != nil {

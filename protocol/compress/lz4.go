@@ -38,7 +38,7 @@ const (
 )
 
 var (
-	errLz4Header   = errors.New("lz4: frame header is cut short")
+	errLz4Header   = errors.New("lz4: frame header is truncated")
 	errLz4Magic    = errors.New("lz4: not a frame")
 	errLz4Flags    = errors.New("lz4: frame of a kind that Kafka does not use")
 	errLz4Checksum = errors.New("lz4: checksum does not match")

@@ -28,7 +28,7 @@ const (
 )
 
 var (
-	errSnappySize    = errors.New("snappy: declared size cannot be")
+	errSnappySize    = errors.New("snappy: invalid declared size")
 	errXerialHeader  = errors.New("snappy: stream header of an unknown version")
 	errXerialPartial = errors.New("snappy: stream ends inside a block")
 )

@@ -121,17 +121,17 @@ func (c *Corrupt) Error() string {
 // magic are checked, CRC and records are not. The error is a *Corrupt, also for an empty b.
 func Split(b []byte) (first Batch, rest []byte, err error) {
 	if len(b) <= magicAt {
-		return nil, b, &Corrupt{Reason: "the header is cut short", Position: len(b), Incomplete: true}
+		return nil, b, &Corrupt{Reason: "the header is truncated", Position: len(b), Incomplete: true}
 	}
 	length := int32(binary.BigEndian.Uint32(b[lengthAt:]))
 	if magic := b[magicAt]; magic != CurrentMagic {
 		return nil, b, &Corrupt{Reason: fmt.Sprintf("magic is %d, want %d", int8(magic), CurrentMagic), Position: magicAt}
 	}
 	if length < HeaderBytes-prefixBytes {
-		return nil, b, &Corrupt{Reason: fmt.Sprintf("length field is %d, the least is %d", length, HeaderBytes-prefixBytes), Position: lengthAt}
+		return nil, b, &Corrupt{Reason: fmt.Sprintf("length field is %d, the minimum is %d", length, HeaderBytes-prefixBytes), Position: lengthAt}
 	}
 	if int64(length)+prefixBytes > int64(len(b)) {
-		return nil, b, &Corrupt{Reason: fmt.Sprintf("batch of %d bytes is cut short after %d", int64(length)+prefixBytes, len(b)), Position: len(b), Incomplete: true}
+		return nil, b, &Corrupt{Reason: fmt.Sprintf("batch of %d bytes is truncated after %d", int64(length)+prefixBytes, len(b)), Position: len(b), Incomplete: true}
 	}
 	size := int(length) + prefixBytes
 	return Batch(b[:size:size]), b[size:], nil

@@ -33,7 +33,7 @@ func (w *walk) recompress(target compress.Codec) (Batch, *Invalid) {
 		return w.batch, nil
 	}
 	if w.impossible {
-		return nil, invalid(KindUnreadable, "a negative timestamp cannot be written anew")
+		return nil, invalid(KindUnreadable, "cannot re-encode a negative timestamp")
 	}
 	if w.disordered {
 		payload = renumber(payload)

@@ -94,7 +94,7 @@ func invalid(kind Kind, format string, args ...any) *Invalid {
 const maxRecordErrors = 10_000
 
 const (
-	faultRemaining = "bytes are left over behind the last record"
+	faultRemaining = "trailing bytes after the last record"
 	faultOffsets   = "offsets of compressed records are not consecutive"
 )
 
@@ -166,7 +166,7 @@ func onlyBatch(b []byte, r Rules) (Batch, *Invalid) {
 	case b[magicAt] != CurrentMagic:
 		return nil, invalid(KindInvalidRecord, "record batches must have magic %d, this has %d", CurrentMagic, b[magicAt])
 	case size < HeaderBytes:
-		return nil, invalid(KindCorrupt, "record batch of %d bytes, the least is %d", size, HeaderBytes)
+		return nil, invalid(KindCorrupt, "record batch of %d bytes, the minimum is %d", size, HeaderBytes)
 	}
 	batch := Batch(b[:size:size])
 	if r.NoZstd && batch.Codec() == compress.Zstd {

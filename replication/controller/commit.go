@@ -90,7 +90,7 @@ func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 	c.active.await(c, group[:n])
 	if kraftVersion > 0 {
 		if err := c.core.UpgradeKRaftVersion(kraftVersion, false); err != nil {
-			return nil, fmt.Errorf("raise kraft.version to %d, which was found to be possible: %w", kraftVersion, err)
+			return nil, fmt.Errorf("upgrade kraft.version to %d after validation: %w", kraftVersion, err)
 		}
 	}
 	return group[n:], c.advance()

@@ -274,7 +274,7 @@ func (c *Controller) loadSnapshots() (state quorum.LogState, err error) {
 		state.Snapshots = []quorum.SnapshotID{last[0].id}
 		return state, c.snapshots.keep(c, last)
 	case c.partition.LogStartOffset() > newest:
-		return state, fmt.Errorf("the log starts at offset %d, and there is no snapshot of what came before", c.partition.LogStartOffset())
+		return state, fmt.Errorf("the log starts at offset %d, and there is no snapshot of the earlier records", c.partition.LogStartOffset())
 	}
 	// partlog does not persist a start offset inside a segment, so records before the first
 	// snapshot may have reappeared.

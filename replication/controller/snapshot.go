@@ -69,7 +69,7 @@ func readSnapshot(fsys vfs.FS, path string, each func(logrecord.ClusterRecord) e
 			return content, fmt.Errorf("snapshot %s: the batch at offset %d has a wrong checksum", path, b.BaseOffset())
 		}
 		if footer {
-			return content, fmt.Errorf("snapshot %s: there are records behind its footer", path)
+			return content, fmt.Errorf("snapshot %s: there are records after its footer", path)
 		}
 		if b.IsControl() {
 			controls, err := controlsOf(b)
@@ -101,7 +101,7 @@ func readSnapshot(fsys vfs.FS, path string, each func(logrecord.ClusterRecord) e
 		}
 	}
 	if !header || !footer {
-		return content, fmt.Errorf("snapshot %s is cut short: it has no header or no footer", path)
+		return content, fmt.Errorf("snapshot %s is truncated: it has no header or no footer", path)
 	}
 	return content, nil
 }

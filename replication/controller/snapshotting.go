@@ -193,7 +193,7 @@ func (s *snapshots) store(c *Controller, p quorum.SnapshotPiece) error {
 		s.receiving = f
 	}
 	if s.receiving == nil {
-		return fmt.Errorf("a piece of %s at position %d, but none at 0 before", part, p.Position)
+		return fmt.Errorf("chunk of %s at position %d arrived before the first chunk", part, p.Position)
 	}
 	if _, err := s.receiving.WriteAt(p.Bytes, p.Position); err != nil {
 		return err

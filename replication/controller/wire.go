@@ -208,7 +208,7 @@ func answered(refused int16, one bool, known quorum.Known) (quorum.Known, error)
 	return known, nil
 }
 
-var errNotOnePartition = errors.New("the response is not about one partition")
+var errNotOnePartition = errors.New("the response does not have exactly one partition")
 
 func text(s *string) string {
 	if s == nil {

@@ -119,7 +119,7 @@ func (l *Loop) pause(ctx context.Context, waitMs int64) bool {
 	return true
 }
 
-var errNoAddress = errors.New("the leader is not registered with an address for other brokers")
+var errNoAddress = errors.New("the leader has no registered inter-broker endpoint")
 
 // round sends one request and handles its response. It returns the delay before the next, as Next
 // does.

@@ -49,9 +49,9 @@ type NotEnoughReplicas struct {
 
 func (e *NotEnoughReplicas) Error() string {
 	if e.Appended {
-		return fmt.Sprintf("appended, but then only %d replicas were in sync of the %d that are asked for", e.InSync, e.Minimum)
+		return fmt.Sprintf("ISR size fell to %d after the append, below min.insync.replicas %d", e.InSync, e.Minimum)
 	}
-	return fmt.Sprintf("%d replicas are in sync of the %d that are asked for", e.InSync, e.Minimum)
+	return fmt.Sprintf("ISR size %d is below min.insync.replicas %d", e.InSync, e.Minimum)
 }
 
 // StorageOffline says that the log directory of the partition has failed.
@@ -73,7 +73,7 @@ type StorageFull struct {
 }
 
 func (e *StorageFull) Error() string {
-	return fmt.Sprintf("log directory %s has no room for now: %v", e.Dir, e.Err)
+	return fmt.Sprintf("log directory %s is temporarily out of space: %v", e.Dir, e.Err)
 }
 func (e *StorageFull) Unwrap() error { return e.Err }
 

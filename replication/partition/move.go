@@ -59,7 +59,7 @@ type NameTooLong struct {
 }
 
 func (e *NameTooLong) Error() string {
-	return fmt.Sprintf("%s-%d cannot move to another log directory: the name of its topic is too long for that of the folder", e.Topic, e.Partition)
+	return fmt.Sprintf("%s-%d cannot move to another log directory: the future log's directory name would be too long", e.Topic, e.Partition)
 }
 
 // LogDirCordoned says that a log directory is closed for new replicas.

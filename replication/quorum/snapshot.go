@@ -35,7 +35,7 @@ func (c *Core) snapshotResponse(m FetchSnapshotResponse) error {
 	end := s.position + int64(len(m.Bytes))
 	if m.Snapshot != s.id || m.Position != s.position || end > m.Size || len(m.Bytes) == 0 {
 		f.snapshot = nil
-		return fmt.Errorf("leader %d of epoch %d sent %d bytes at %d of %d of snapshot %v; wanted was position %d of %v", c.leaderID, c.epoch, len(m.Bytes), m.Position, m.Size, m.Snapshot, s.position, s.id)
+		return fmt.Errorf("leader %d of epoch %d sent %d bytes at %d of %d of snapshot %v; expected position %d of %v", c.leaderID, c.epoch, len(m.Bytes), m.Position, m.Size, m.Snapshot, s.position, s.id)
 	}
 	f.resetFetchTimeout(c)
 	f.installing = end == m.Size

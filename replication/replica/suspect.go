@@ -104,7 +104,7 @@ func (r *Replica) advice(alone bool) string {
 	if alone {
 		return "stop the broker and replace the partition directory with a backup, or " + accept
 	}
-	return "start all other replicas; if one is gone for good and the partition has no leader, " + accept
+	return "start all other replicas; if one is permanently lost and the partition has no leader, " + accept
 }
 
 func (r *Replica) saveLoss(l loss) error {

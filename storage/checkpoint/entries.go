@@ -54,7 +54,7 @@ func ParseEntries(name string, content []byte, entry func(line string) error) er
 	found := int64(0)
 	for line, ok := lines.next(); ok; line, ok = lines.next() {
 		if found++; found > count {
-			return corrupt("more than the %d entries that line 2 says", count)
+			return corrupt("more than the %d entries that line 2 declares", count)
 		}
 		if err := entry(line); err != nil {
 			return corrupt("%s", err)

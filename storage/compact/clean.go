@@ -322,7 +322,7 @@ func validateBatch(b record.Batch, next, segmentBase int64) error {
 // grow enlarges the read buffer for the batch at the start of chunk. left bytes remain in the file.
 func (c *Cleaner) grow(chunk []byte, left int64) error {
 	if int64(len(chunk)) == left {
-		return &record.Corrupt{Reason: "batch is cut short"}
+		return &record.Corrupt{Reason: "batch is truncated"}
 	}
 	need := record.SizeOf(chunk)
 	if need > left {

@@ -116,7 +116,7 @@ type Update struct {
 }
 
 // errNotMarker is the cause when a control batch of a producer is no end-transaction marker.
-var errNotMarker = errors.New("control batch of a producer is no end-transaction marker")
+var errNotMarker = errors.New("control batch of a producer is not an end-transaction marker")
 
 // Prepare validates a batch whose offsets are assigned, without changing the table. It detects
 // duplicates from a Client. transactionVersion applies to markers: from 2, each transaction has its

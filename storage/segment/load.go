@@ -40,11 +40,11 @@ func (s *Segment) Check(files Files, next int64) (problem string, err error) {
 	case files.Times < 0:
 		return "time index missing", nil
 	case files.Offsets%offsetEntryBytes != 0:
-		return "offset index cut short", nil
+		return "offset index truncated", nil
 	case files.Times%timeEntryBytes != 0:
-		return "time index cut short", nil
+		return "time index truncated", nil
 	case files.Txns > 0 && files.Txns%txnEntryBytes != 0:
-		return "transaction index cut short", nil
+		return "transaction index truncated", nil
 	}
 	for _, check := range []func() (string, error){s.checkOffsets, s.checkTimes, func() (string, error) { return s.txns.check(s.baseOffset, next) }} {
 		if problem, err = check(); problem != "" || err != nil {

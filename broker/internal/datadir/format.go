@@ -74,7 +74,8 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 	}
 	switch {
 	case static && (f.Standalone || f.InitialControllers != ""):
-		return o, errors.New("--standalone and --initial-controllers are for a quorum without fixed voters: take controller.quorum.voters out and set controller.quorum.bootstrap.servers")
+		return o, errors.New("--standalone and --initial-controllers require a dynamic quorum: remove controller.quorum.voters and" +
+			" set controller.quorum.bootstrap.servers")
 	case f.Standalone && f.InitialControllers != "" || f.NoInitialControllers && (f.Standalone || f.InitialControllers != ""):
 		return o, errors.New("only one of --standalone, --initial-controllers and --no-initial-controllers can be given")
 	case f.Standalone && !c.IsController:
@@ -173,7 +174,8 @@ func refuseForeign(fsys vfs.FS, dirs []string, metadataDir string) error {
 		}
 		for _, e := range entries {
 			if _, kind, err := logdir.ParseDirName(e.Name()); err == nil && kind != logdir.Stray && e.IsDir() {
-				return fmt.Errorf("%s has the folder %s, which a new cluster would take for a partition and rename: choose an empty directory (--data DIR, or log.dirs)", dir, e.Name())
+				return fmt.Errorf("%s contains the directory %s, which a new cluster would mistake for a partition and rename: choose "+
+					"an empty directory (--data DIR, or log.dirs)", dir, e.Name())
 			}
 		}
 	}

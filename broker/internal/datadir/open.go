@@ -81,7 +81,7 @@ func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, me
 		return nil, "", errors.Join(err, opened.Close())
 	}
 	if id := opened[0].ClusterID(); o.ClusterID != "" && o.ClusterID != id {
-		o.Log.Warn("the data directory belongs to another cluster than the one asked for, and stays what it is", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
+		o.Log.Warn("data directory has a different cluster id; ignoring the requested one", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
 	}
 	for _, d := range opened {
 		for _, w := range d.Warnings() {
@@ -98,9 +98,9 @@ func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, me
 func advise(err error) error {
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
-		return fmt.Errorf("%w; stop that one, or give this one a directory of its own (--data DIR, or log.dirs)", err)
+		return fmt.Errorf("%w; stop that broker, or choose another directory (--data DIR, or log.dirs)", err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w; let the user who runs the broker write there, or choose another directory (--data DIR, or log.dirs)", err)
+		return fmt.Errorf("%w; give the broker's user write access, or choose another directory (--data DIR, or log.dirs)", err)
 	}
 	return err
 }

@@ -50,20 +50,20 @@ func Bootstrap(release, given map[string]int16) ([]metadata.Feature, error) {
 		level, chosen := given[f.Name]
 		switch {
 		case chosen && f.Unserved && level != 0:
-			return nil, fmt.Errorf("%s %d: it is not served yet, and a new cluster begins with 0", f.Name, level)
+			return nil, fmt.Errorf("%s %d: not supported; a new cluster requires level 0", f.Name, level)
 		case !chosen && (f.Unserved || release == nil):
 			continue
 		case !chosen:
 			level = release[f.Name]
 		}
 		if level < f.Min || level > f.Max {
-			return nil, fmt.Errorf("%s %d: a new cluster can begin with %d to %d", f.Name, level, f.Min, f.Max)
+			return nil, fmt.Errorf("%s %d: a new cluster supports levels %d to %d", f.Name, level, f.Min, f.Max)
 		}
 		table[i].Bootstrap = level
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("%s is not a feature; there are %s", name, strings.Join(names, ", "))
+			return nil, fmt.Errorf("%s is not a feature; known features: %s", name, strings.Join(names, ", "))
 		}
 	}
 	for _, f := range table {

@@ -23,9 +23,9 @@ func TestBootstrap(t *testing.T) {
 		{name: "one by one", given: map[string]int16{"transaction.version": 1, "group.version": 0},
 			want: map[string]int16{"metadata.version": 33, "eligible.leader.replicas.version": 1, "streams.version": 1, "share.version": 2, "transaction.version": 1}},
 		{name: "both", release: older, given: map[string]int16{"metadata.version": 20, "transaction.version": 2}, want: map[string]int16{"metadata.version": 20, "transaction.version": 2, "share.version": 1}},
-		{name: "too high", given: map[string]int16{"transaction.version": 3}, refused: "can begin with 0 to 2"},
+		{name: "too high", given: map[string]int16{"transaction.version": 3}, refused: "supports levels 0 to 2"},
 		{name: "unknown", given: map[string]int16{"foo.version": 1}, refused: "foo.version is not a feature"},
-		{name: "not served", given: map[string]int16{"future.version": 1}, refused: "not served yet"},
+		{name: "not served", given: map[string]int16{"future.version": 1}, refused: "not supported"},
 		{name: "needs another", release: older, given: map[string]int16{"eligible.leader.replicas.version": 1}, refused: "needs metadata.version 23"},
 	} {
 		table, err := Bootstrap(c.release, c.given)

@@ -159,8 +159,8 @@ const registrationBackoff = 25 * time.Millisecond
 func (b *Broker) tryRegister(ctx context.Context, req *kmsg.BrokerRegistrationRequest) error {
 	trying, cancel := context.WithTimeout(ctx, b.registrationTimeout)
 	defer cancel()
-	refused := fmt.Errorf("no controller has answered: are those of controller.quorum.voters or controller.quorum.bootstrap.servers running, "+
-		"and do they have the cluster.id in %s/%s?", b.dirs[0].Path(), checkpoint.MetaPropertiesFile)
+	refused := fmt.Errorf("no controller responded: are the controllers in controller.quorum.voters or "+
+		"controller.quorum.bootstrap.servers running, and do they have the cluster.id in %s/%s?", b.dirs[0].Path(), checkpoint.MetaPropertiesFile)
 	longest := min(b.interval, b.session/4)
 	for pause, logged := min(registrationBackoff, longest), false; ; pause = min(2*pause, longest) {
 		req.Version = 0

@@ -148,7 +148,7 @@ func (b *Broker) Leave(ctx context.Context) error {
 		cancel()
 		switch {
 		case errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil:
-			b.log.Warn("no active controller answers: leaving without a controlled shutdown")
+			b.log.Warn("no response from an active controller; skipping controlled shutdown")
 			return nil
 		case unregistered(err):
 			return nil // the broker leads nothing

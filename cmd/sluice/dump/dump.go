@@ -1,8 +1,9 @@
-// Package dump prints the files of a data directory for people: log segments and their indexes, snapshots, checkpoints. They are the same
-// files whether Sluice or Apache Kafka wrote them.
+// Package dump prints and verifies the files of a data directory written by Sluice or Apache Kafka:
+// log segments, indexes, snapshots and checkpoints. It never modifies them.
 //
-// Output is one line for each batch, record, index entry or property, as "kind name=value …", for grep as much as for eyes. Bytes that are
-// wrong are said where they stand, after whatever could be read before them.
+// Output is one "kind name=value …" line per batch, record, index entry or property. Corruption is
+// reported in place, after the readable data before it. Verify checks logs concurrently and reports
+// them in directory order.
 package dump
 
 import (
@@ -21,28 +22,28 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Options say how much is printed.
+// Options control the output.
 type Options struct {
 	// Records prints the records in each batch too.
 	Records bool
-	// Topic is whose records a log holds, which decides how they are decoded; empty takes it from the folder's name.
+	// Topic selects the record decoder. If empty, it comes from the directory name.
 	Topic string
-	// ShownBytes is the most that is printed of a key, a value or a header; 0 is all.
+	// ShownBytes limits the printed bytes of a key, value or header; 0 means no limit.
 	ShownBytes int
-	// MaxDecompressedBytes bounds what a batch may decompress to; 0 is the bound of a broker.
+	// MaxDecompressedBytes limits a batch's decompressed size; 0 selects the broker's limit.
 	MaxDecompressedBytes int
 }
 
-// Damaged is the error for a file with wrong bytes in it.
+// Damaged is the error for a corrupt file.
 type Damaged struct {
 	Path   string
-	Places int    // number of places
-	First  string // where the first one is, and what is wrong there
+	Places int    // number of faults
+	First  string // position and description of the first fault
 	more   []string
 }
 
-// mostPlaces is how many places of one file are told one by one.
-const mostPlaces = 20
+// maxListedFaults limits the faults listed per file.
+const maxListedFaults = 20
 
 func (e *Damaged) Error() string {
 	if e.Places == 1 {
@@ -53,7 +54,7 @@ func (e *Damaged) Error() string {
 
 // format is one kind of file.
 type format struct {
-	name  string // as people are told it
+	name  string // shown to the user
 	match func(base string) bool
 	print func(p *printer) error
 }
@@ -100,7 +101,7 @@ func Names() []string {
 	return names
 }
 
-// File prints the file at name, a slash path. The error is a *Damaged if bytes in it are wrong.
+// File prints the file at name, a slash path. The error is a *Damaged if the file is corrupt.
 func File(out io.Writer, fsys vfs.FS, name string, o Options) error {
 	info, err := fsys.Stat(name)
 	if err != nil {
@@ -113,7 +114,7 @@ func File(out io.Writer, fsys vfs.FS, name string, o Options) error {
 	for _, s := range []string{segment.DeletedSuffix, segment.CleanedSuffix, segment.SwapSuffix, ".tmp", ".part"} {
 		base = strings.TrimSuffix(base, s)
 	}
-	base = strings.TrimRight(base, "0123456789.") // the number that compaction gives to a file that it has replaced
+	base = strings.TrimRight(base, "0123456789.") // compaction numbers the files that it replaces
 	for _, f := range formats() {
 		if !f.match(base) {
 			continue
@@ -123,7 +124,7 @@ func File(out io.Writer, fsys vfs.FS, name string, o Options) error {
 		err := p.done(f.print(p))
 		return errors.Join(w.Flush(), err)
 	}
-	return fmt.Errorf("%s is none of the files that can be printed, by its name: %s", name, strings.Join(Names(), ", "))
+	return fmt.Errorf("%s has an unrecognized file name; expected one of: %s", name, strings.Join(Names(), ", "))
 }
 
 // printer prints one file.
@@ -137,7 +138,7 @@ type printer struct {
 
 func (p *printer) printf(format string, args ...any) { fmt.Fprintf(p.Writer, format+"\n", args...) }
 
-// done is the error of the file, of which printing or checking ended with err.
+// done combines the read error err with the recorded faults into the file's result.
 func (p *printer) done(err error) error {
 	if corrupt := (*checkpoint.Corrupt)(nil); errors.As(err, &corrupt) {
 		place := wholeFile
@@ -154,17 +155,17 @@ func (p *printer) done(err error) error {
 	return err
 }
 
-// wholeFile is the place of what is wrong with no byte in particular.
+// wholeFile is the position of a fault that has no byte offset.
 const wholeFile = "the file as a whole"
 
-// damage notes wrong bytes and goes on.
+// damage records a fault without stopping.
 func (p *printer) damage(place, format string, args ...any) {
 	text := place + ": " + fmt.Sprintf(format, args...)
 	p.printf("damaged at %s", text)
 	switch p.damaged.Places++; {
 	case p.damaged.Places == 1:
 		p.damaged.First = text
-	case p.damaged.Places <= mostPlaces:
+	case p.damaged.Places <= maxListedFaults:
 		p.damaged.more = append(p.damaged.more, text)
 	}
 }
@@ -173,16 +174,16 @@ func (p *printer) damageAt(position int64, format string, args ...any) {
 	p.damage(fmt.Sprintf("byte %d", position), format, args...)
 }
 
-// content reads a whole file of the kind that is small, or an index.
+// content reads the whole file. It is for indexes and other small files.
 func (p *printer) content() ([]byte, error) { return checkpoint.ReadFile(p.fs, p.path, math.MaxInt32) }
 
-// baseOffset is the offset in the file's name; ok is false if there is none, as when a file was given another name.
+// baseOffset parses the offset in the file name; ok is false if there is none.
 func (p *printer) baseOffset() (offset int64, ok bool) {
 	offset, _, ok = segment.ParseFileName(p.base)
 	return offset, ok
 }
 
-// topic is whose records are in the file.
+// topic returns the topic that the file belongs to.
 func (p *printer) topic() string {
 	if p.o.Topic != "" {
 		return p.o.Topic

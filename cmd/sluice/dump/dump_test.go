@@ -164,7 +164,7 @@ func FuzzFile(f *testing.F) {
 			}
 			err := File(io.Discard, m, name, Options{Records: true, MaxDecompressedBytes: 1 << 20})
 			var damaged *Damaged
-			if err != nil && !errors.As(err, &damaged) && !strings.Contains(err.Error(), "by its name") {
+			if err != nil && !errors.As(err, &damaged) && !strings.Contains(err.Error(), "unrecognized file name") {
 				t.Fatalf("%s: %v", name, err)
 			}
 		}

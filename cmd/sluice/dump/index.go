@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// entries calls one for each entry of size bytes. An index may end with zeros that were allocated in advance: they are no entries.
+// entries calls one for each entry of size bytes, ignoring preallocated trailing zeros.
 func (p *printer) entries(content []byte, size int, one func(entry []byte, position int64)) {
 	used := len(bytes.TrimRight(content, "\x00"))
 	used = (used + size - 1) / size * size // zeros may also be the end of an entry
@@ -21,7 +21,7 @@ func (p *printer) entries(content []byte, size int, one func(entry []byte, posit
 	}
 }
 
-// offsetEntry is one entry of an offset index; at is its own place in the file.
+// offsetEntry is one entry of an offset index; at is its position in the file.
 type offsetEntry struct{ offset, position, at int64 }
 
 func (p *printer) offsetEntries(one func(offsetEntry)) error {
@@ -35,19 +35,19 @@ func (p *printer) offsetEntries(one func(offsetEntry)) error {
 		relative, position := int64(int32(binary.BigEndian.Uint32(e))), int64(int32(binary.BigEndian.Uint32(e[4:])))
 		one(offsetEntry{base + relative, position, at})
 		if relative < 0 || position < 0 || relative <= lastOffset || position <= lastPosition {
-			p.damageAt(at, "offsets and positions must grow, and be 0 or more")
+			p.damageAt(at, "offsets and positions must be increasing and non-negative")
 		}
 		lastOffset, lastPosition = relative, position
 	})
 	return nil
 }
 
-// offsetIndex prints where batches begin in the log, by offset.
+// offsetIndex prints an offset index.
 func (p *printer) offsetIndex() error {
 	return p.offsetEntries(func(e offsetEntry) { p.printf("entry offset=%d position=%d", e.offset, e.position) })
 }
 
-// timeEntry is one entry of a time index; at is its own place in the file.
+// timeEntry is one entry of a time index; at is its position in the file.
 type timeEntry struct{ ms, offset, at int64 }
 
 func (p *printer) timeEntries(one func(timeEntry)) error {
@@ -61,19 +61,19 @@ func (p *printer) timeEntries(one func(timeEntry)) error {
 		ms, relative := int64(binary.BigEndian.Uint64(e)), int64(int32(binary.BigEndian.Uint32(e[8:])))
 		one(timeEntry{ms, base + relative, at})
 		if relative < 0 || ms < lastTimestamp || relative < lastOffset {
-			p.damageAt(at, "timestamps and offsets must not fall, and offsets be 0 or more")
+			p.damageAt(at, "timestamps and offsets must not decrease, and offsets must be non-negative")
 		}
 		lastTimestamp, lastOffset = ms, relative
 	})
 	return nil
 }
 
-// timeIndex prints from which offset on records are later than a time.
+// timeIndex prints a time index.
 func (p *printer) timeIndex() error {
 	return p.timeEntries(func(e timeEntry) { p.printf("entry timestamp=%s offset=%d", timestamp(e.ms), e.offset) })
 }
 
-// abortedEntry is one entry of a transaction index; at is its own place in the file.
+// abortedEntry is one entry of a transaction index; at is its position in the file.
 type abortedEntry struct{ producerID, first, last, lastStableOffset, at int64 }
 
 func (p *printer) abortedEntries(one func(abortedEntry)) error {
@@ -109,7 +109,7 @@ func (p *printer) txnIndex() error {
 	})
 }
 
-// producerEntry is one producer in a snapshot; at is its own place in the file.
+// producerEntry is one producer in a snapshot; at is its position in the file.
 type producerEntry struct {
 	id                        int64
 	epoch                     int16
@@ -139,7 +139,7 @@ func (p *printer) producerEntries(header func(version uint16, checksum uint32, c
 		return nil
 	}
 	if checksum != crc32.Checksum(content[covered:], crc32.MakeTable(crc32.Castagnoli)) {
-		p.damageAt(2, "the checksum is not that of the bytes that follow")
+		p.damageAt(2, "snapshot checksum mismatch")
 	}
 	entries := content[headerBytes:]
 	if int64(len(entries)) != count*size {

@@ -29,7 +29,7 @@ func (p *printer) batches(decode decoder) (err error) {
 	if err != nil {
 		return err
 	}
-	next, known := p.baseOffset() // the least offset that may follow
+	next, known := p.baseOffset() // the lowest valid next offset
 	if !known {
 		next = math.MinInt64
 	}
@@ -42,7 +42,7 @@ func (p *printer) batches(decode decoder) (err error) {
 		b := record.Batch(buffer)
 		p.batch(b, position)
 		if first := b.BaseOffset(); first < next {
-			p.damageAt(position, "the batch begins at offset %d, but the one before it or the file's name makes %d the least", first, next)
+			p.damageAt(position, "the batch begins at offset %d, expected at least %d", first, next)
 		}
 		next = b.NextOffset()
 		if p.o.Records {
@@ -52,7 +52,8 @@ func (p *printer) batches(decode decoder) (err error) {
 	return nil
 }
 
-// readBatch reads the batch at position. ok is false at the end of what can be read, about which all has been said then.
+// readBatch reads the batch at position. ok is false at the end of the readable data; any fault
+// there has been reported.
 func (p *printer) readBatch(f vfs.File, buffer []byte, position, size int64) (_ []byte, ok bool, err error) {
 	rest := size - position
 	header := grow(buffer, min(rest, record.HeaderBytes))
@@ -71,7 +72,7 @@ func (p *printer) readBatch(f vfs.File, buffer []byte, position, size int64) (_ 
 	}
 	bytes := record.SizeOf(header)
 	if bytes > rest {
-		p.damageAt(position, "a batch of %d bytes is cut short after %d", bytes, rest)
+		p.damageAt(position, "a batch of %d bytes is truncated after %d", bytes, rest)
 		return nil, false, nil
 	}
 	whole := header
@@ -89,7 +90,7 @@ func (p *printer) readBatch(f vfs.File, buffer []byte, position, size int64) (_ 
 	return b, err == nil, err
 }
 
-// grow returns n bytes of which the first are those of b.
+// grow resizes b to n bytes, keeping its contents.
 func grow(b []byte, n int64) []byte {
 	if n <= int64(cap(b)) {
 		return b[:n]
@@ -99,19 +100,20 @@ func grow(b []byte, n int64) []byte {
 	return grown
 }
 
-// readFull fills b; a file that ends early was cut while it was read.
+// readFull fills b. EOF means that the file was truncated concurrently.
 func readFull(f vfs.File, b []byte, position int64) error {
 	n, err := f.ReadAt(b, position)
 	if n == len(b) {
 		return nil
 	}
 	if errors.Is(err, io.EOF) {
-		return fmt.Errorf("%s has become shorter than %d bytes meanwhile", f.Name(), position+int64(len(b)))
+		return fmt.Errorf("%s was truncated below %d bytes while being read", f.Name(), position+int64(len(b)))
 	}
 	return err
 }
 
-// onlyZeros tells whether nothing but zeros follows from position on; header is what stands there.
+// onlyZeros reports whether the file is all zeros from position on. header holds the first of those
+// bytes.
 func onlyZeros(f vfs.File, header []byte, position, size int64) (bool, error) {
 	isZero := func(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 	if !isZero(header) {
@@ -151,7 +153,7 @@ func (p *printer) batch(b record.Batch, position int64) {
 	}
 	p.printf(" crc=0x%08x", b.CRC())
 	if !b.ValidCRC() {
-		p.damageAt(position, "the checksum is not that of the batch's bytes")
+		p.damageAt(position, "batch checksum mismatch")
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"sluice/storage/logdir"
 )
 
-// decoder prints the key, value and headers of a record. With an error it gives the bytes as they are.
+// decoder formats a record's key, value and headers. On error it returns the raw bytes as well.
 type decoder func(p *printer, r record.Record) (string, error)
 
 // decoderFor chooses how the records of a topic are read.
@@ -43,7 +43,7 @@ func plainRecord(p *printer, r record.Record) (string, error) {
 	return text + " headers=[" + strings.Join(headers, " ") + "]", nil
 }
 
-// orPlain gives the bytes of a record that cannot be decoded.
+// orPlain falls back to the raw bytes if decoding failed.
 func orPlain(p *printer, r record.Record, text string, err error) (string, error) {
 	if err == nil {
 		return text, nil

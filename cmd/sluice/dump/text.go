@@ -10,7 +10,7 @@ import (
 	"sluice/storage/checkpoint"
 )
 
-// epochEntry says at which offset a leader epoch began.
+// epochEntry is a leader epoch and its start offset.
 type epochEntry struct{ epoch, start int64 }
 
 func (p *printer) epochEntries(one func(epochEntry)) error {
@@ -34,7 +34,7 @@ func (p *printer) epochEntries(one func(epochEntry)) error {
 		}
 		one(epochEntry{epoch, offset})
 		if epoch <= last.epoch || offset < last.start {
-			return fmt.Errorf("epochs must grow and start offsets must not fall")
+			return fmt.Errorf("epochs must increase and start offsets must not decrease")
 		}
 		last = epochEntry{epoch, offset}
 		return nil
@@ -95,7 +95,7 @@ func (p *printer) cleanShutdown() error {
 	return err
 }
 
-// quorumState prints what a member of the metadata quorum remembers of the last election.
+// quorumState prints a quorum member's persisted election state.
 func (p *printer) quorumState() error {
 	content, err := p.content()
 	if err != nil {

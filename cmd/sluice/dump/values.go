@@ -13,7 +13,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// timestamp prints milliseconds since 1970 in UTC, or as a number where that is no sensible time.
+// timestamp formats Unix milliseconds in UTC, or as a number if out of range.
 func timestamp(ms int64) string {
 	const yearTenThousand = 253402300800000
 	if ms < 0 || ms >= yearTenThousand {
@@ -22,7 +22,7 @@ func timestamp(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-// shown prints bytes as text if they are one, otherwise in hexadecimal, and says how much is left out.
+// shown formats b as text or hexadecimal, adding its length if truncated.
 func (p *printer) shown(b []byte) string {
 	part := b
 	if p.o.ShownBytes > 0 && len(b) > p.o.ShownBytes {
@@ -48,7 +48,7 @@ func raw(b []byte) string {
 	return "0x" + hex.EncodeToString(b)
 }
 
-// hidden are fields that a dump, which people send to each other, must not show.
+// hidden lists the secret fields. They are redacted because users share dumps.
 var hidden = map[string]bool{"Salt": true, "StoredKey": true, "ServerKey": true, "HMAC": true, "Hmac": true}
 
 // structure prints a structure of an internal record: its type and its fields in the order of declaration.

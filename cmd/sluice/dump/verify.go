@@ -19,39 +19,41 @@ import (
 	"sluice/storage/vfs"
 )
 
-// VerifyOptions say what is told while a directory is verified.
+// VerifyOptions configure Verify.
 type VerifyOptions struct {
-	// Fault is told of each file with faults, in the order of the directory: its path within it and the places, of which more than a few
-	// are only counted.
+	// Fault is called for each faulty file, in directory order, with its relative path, its first
+	// faults and the number of further ones.
 	Fault func(file string, places []string, more int)
-	// Progress is told after each log. May be nil.
+	// Progress is called after each log. May be nil.
 	Progress func(Progress)
-	// MaxDecompressedBytes bounds what a batch may decompress to; 0 is the bound of a broker.
+	// MaxDecompressedBytes limits a batch's decompressed size; 0 selects the broker's limit.
 	MaxDecompressedBytes int
 }
 
-// Progress is how far a verification has come.
+// Progress counts the verified logs and bytes.
 type Progress struct {
 	LogsDone, Logs   int
 	BytesDone, Bytes int64 // of log segments
 }
 
-// Verified is what a verification has found.
+// Verified is the result of Verify.
 type Verified struct {
-	Clean                 bool // the directory was left by a clean stop
+	Clean                 bool // the broker shut down cleanly
 	Logs                  int
 	Bytes, Batches, Count int64 // of log segments; Count is of records
 	Faults                int
 }
 
-// ErrInUse means that a broker has the directory open: what is in it changes while it is read.
-var ErrInUse = errors.New("a running broker uses it: stop that one first")
+// ErrInUse means that a running broker has locked the directory.
+var ErrInUse = errors.New("it is in use by a running broker: stop the broker first")
 
-// Verify checks all files of a log directory against their formats and each other: checksums and contents of batches, offsets, index entries,
-// leader epochs, producer snapshots, checkpoints, the records of the cluster's metadata. Nothing is changed. The error is about the
-// directory itself; a file that cannot be read is a fault.
+// Verify checks all files of a log directory against their formats and each other: checksums and
+// contents of batches, offsets, index entries, leader epochs, producer snapshots, checkpoints, the
+// records of the cluster's metadata. Nothing is changed. The error is about the directory itself; a
+// file that cannot be read is a fault.
 //
-// After a crash faults are to be expected past the last flush, which the next start repairs: Verified.Clean tells.
+// After a crash (Verified.Clean is false), faults past the last flush are expected; the next start
+// repairs them.
 func Verify(fsys vfs.FS, dir string, o VerifyOptions) (found Verified, err error) {
 	v := &verifier{fs: fsys, dir: dir, o: o, points: map[string]map[logdir.TopicPartition]int64{}}
 	entries, err := fsys.ReadDir(dir)
@@ -67,7 +69,7 @@ func Verify(fsys vfs.FS, dir string, o VerifyOptions) (found Verified, err error
 		if errors.Is(err, vfs.ErrLocked) {
 			return Verified{}, fmt.Errorf("%s cannot be verified: %w", dir, ErrInUse)
 		}
-		if err == nil { // not on a volume that is read only, where nobody writes either
+		if err == nil { // locking fails on a read-only volume, which has no writer
 			defer func() { err = errors.Join(err, lock.Close()) }()
 		}
 	}
@@ -75,7 +77,7 @@ func Verify(fsys vfs.FS, dir string, o VerifyOptions) (found Verified, err error
 	jobs := v.list(entries)
 	if !has[checkpoint.MetaPropertiesFile] {
 		if len(jobs) == 0 {
-			return Verified{}, fmt.Errorf("%s is no log directory: it has neither %s nor folders of partitions", dir, checkpoint.MetaPropertiesFile)
+			return Verified{}, fmt.Errorf("%s is not a log directory: it has neither %s nor partition directories", dir, checkpoint.MetaPropertiesFile)
 		}
 		v.fault(checkpoint.MetaPropertiesFile, "is missing")
 	}
@@ -86,7 +88,7 @@ func Verify(fsys vfs.FS, dir string, o VerifyOptions) (found Verified, err error
 	}
 	for _, name := range offsetFiles {
 		points, err := checkpoint.ReadOffsets(fsys, path.Join(dir, name))
-		if corrupt := (*checkpoint.Corrupt)(nil); err != nil && !errors.As(err, &corrupt) { // what is corrupt was reported as a file
+		if corrupt := (*checkpoint.Corrupt)(nil); err != nil && !errors.As(err, &corrupt) { // corruption was already reported
 			v.fault(name, "cannot be read: %v", err)
 		}
 		v.points[name] = points
@@ -117,7 +119,7 @@ type verifier struct {
 	found  Verified
 }
 
-// job is one log to be verified, and then what was found.
+// job is one log to verify, and its result.
 type job struct {
 	folder string
 	tp     logdir.TopicPartition
@@ -128,7 +130,7 @@ type job struct {
 	faults         []fileFaults
 	batches, count int64
 	end            int64 // the log end offset
-	broken         bool  // the end is not known, as the log could not be read up to it
+	broken         bool  // end is unknown because the log is unreadable
 }
 
 type fileFaults struct {
@@ -137,7 +139,7 @@ type fileFaults struct {
 	more   int
 }
 
-// list finds the folders of partitions; those that wait for removal are left out.
+// list finds the partition directories, except those pending deletion.
 func (v *verifier) list(entries []fs.DirEntry) []*job {
 	var jobs []*job
 	for _, e := range entries {
@@ -192,7 +194,7 @@ func (v *verifier) verifyLogs(jobs []*job) {
 	wait.Wait()
 }
 
-// sizeOf adds up the log segments of a folder, for the progress.
+// sizeOf sums a log's segment sizes for progress reports.
 func (v *verifier) sizeOf(j *job) int64 {
 	entries, err := v.fs.ReadDir(path.Join(v.dir, j.folder))
 	if err != nil {
@@ -216,7 +218,7 @@ func (v *verifier) fault(file, format string, args ...any) {
 	v.report(fileFaults{file: file, places: []string{fmt.Sprintf(format, args...)}})
 }
 
-// printer makes a printer of a file that prints nothing and notes what is wrong.
+// printer returns a printer that discards output and only records faults.
 func (v *verifier) printer(file string) *printer {
 	return &printer{
 		Writer: bufio.NewWriterSize(io.Discard, 16), fs: v.fs, path: path.Join(v.dir, file), base: path.Base(file),
@@ -232,7 +234,7 @@ func (v *verifier) file(name string, check func(*printer) error) {
 	}
 }
 
-// faultsOf collects what is wrong in the file of a printer, of which reading ended with err.
+// faultsOf returns the faults that p recorded, including the read error err.
 func faultsOf(name string, p *printer, err error) (fileFaults, bool) {
 	err = p.done(err)
 	var damaged *Damaged
@@ -245,7 +247,7 @@ func faultsOf(name string, p *printer, err error) (fileFaults, bool) {
 	return fileFaults{}, false
 }
 
-// checkpoints compares the offsets of the checkpoint files with the logs. Entries of partitions that are not there mean nothing.
+// checkpoints compares checkpointed offsets with the logs, ignoring absent partitions.
 func (v *verifier) checkpoints(jobs []*job) {
 	logs := map[logdir.TopicPartition]*job{}
 	for _, j := range jobs {
@@ -254,7 +256,7 @@ func (v *verifier) checkpoints(jobs []*job) {
 		}
 	}
 	for _, name := range offsetFiles {
-		// What was flushed is in the log after a crash, too. The others may be ahead of what survived.
+		// Flushed offsets survive a crash. The other checkpoints may be ahead of the log.
 		flushed := name == checkpoint.RecoveryPointFile || name == checkpoint.LogStartOffsetFile
 		var places []string
 		for _, tp := range slices.SortedFunc(maps.Keys(v.points[name]), checkpoint.TopicPartition.Compare) {
@@ -265,11 +267,11 @@ func (v *verifier) checkpoints(jobs []*job) {
 			case at > j.end && (flushed || v.found.Clean):
 				places = append(places, fmt.Sprintf("partition %s: offset %d is beyond the log end offset %d", tp, at, j.end))
 			case at < j.end && v.found.Clean && name == checkpoint.RecoveryPointFile:
-				places = append(places, fmt.Sprintf("partition %s: offset %d, but a clean stop flushes up to the log end offset %d", tp, at, j.end))
+				places = append(places, fmt.Sprintf("partition %s: offset %d, but a clean shutdown flushes up to the log end offset %d", tp, at, j.end))
 			}
 		}
 		if len(places) > 0 {
-			shown := min(len(places), mostPlaces)
+			shown := min(len(places), maxListedFaults)
 			v.report(fileFaults{name, places[:shown], len(places) - shown})
 		}
 	}

@@ -23,7 +23,7 @@ import (
 
 const dataDir = "/data"
 
-// wellMade is a log directory that was left by a clean stop: a log of several segments with every codec, idempotent producers, transactions
+// wellMade is a log directory that was shut down cleanly: a log of several segments with every codec, idempotent producers, transactions
 // that committed and aborted, three leader epochs, and records deleted from its start.
 func wellMade(t testing.TB) *vfs.Mem {
 	t.Helper()
@@ -215,16 +215,16 @@ func TestVerify_TellsThePlace(t *testing.T) {
 		damage func(*testing.T, *vfs.Mem)
 		want   string
 	}{
-		{"a value", put(first(".log"), at(200, 0xff)), first(".log") + ": byte 105: the checksum is not that of the batch's bytes"},
+		{"a value", put(first(".log"), at(200, 0xff)), first(".log") + ": byte 105: batch checksum mismatch"},
 		{"a tail cut off", put(first(".log"), func(b []byte) []byte { return b[:len(b)-1] }), first(".log") + ": byte "},
 		{"an index's position", put(first(".index"), at(4, 0, 0, 0, 1)), first(".index") + ": byte 0: no batch begins at byte 1 of the log"},
 		{"an index's offset", put(first(".index"), at(0, 0, 0, 0, 0)), first(".index") + ": byte 0: offset 0, but the batch at byte"},
 		{"half an entry", put(first(".index"), func(b []byte) []byte { return b[:12] }), first(".index") + ": byte 8: 4 bytes are left, an entry has 8"},
 		{"a time", put(first(".timeindex"), at(7, 0xff)), first(".timeindex") + ": byte 0: timestamp 1970-01-01T00:00:01.023Z, but the largest up to offset"},
 		{"the last time", put(first(".timeindex"), func(b []byte) []byte { return b[:len(b)-12] }), first(".timeindex") + ": the end of the file: the segment's largest timestamp is"},
-		{"a log with its indexes", gone(first(".log")), first(".index") + ": no 00000000000000000000.log goes with it"},
+		{"a log with its indexes", gone(first(".log")), first(".index") + ": its segment 00000000000000000000.log is missing"},
 		{"an epoch's start", put("t-0/leader-epoch-checkpoint", text("0\n3\n0 0\n1 31\n2 59\n")), "t-0/leader-epoch-checkpoint: epoch 0: it covers offset"},
-		{"an epoch's order", put("t-0/leader-epoch-checkpoint", text("0\n2\n1 0\n0 9\n")), "t-0/leader-epoch-checkpoint: line 4: epochs must grow"},
+		{"an epoch's order", put("t-0/leader-epoch-checkpoint", text("0\n2\n1 0\n0 9\n")), "t-0/leader-epoch-checkpoint: line 4: epochs must increase"},
 		{"no epochs", gone("t-0/leader-epoch-checkpoint"), "t-0/leader-epoch-checkpoint: the file as a whole: no epoch covers offset"},
 		{"an epoch beyond the end", put("t-0/leader-epoch-checkpoint", func(b []byte) []byte {
 			return []byte(strings.Replace(string(b), "\n3\n", "\n4\n", 1) + "9 1000\n")
@@ -235,10 +235,10 @@ func TestVerify_TellsThePlace(t *testing.T) {
 		{"meta.properties", put("meta.properties", text("version=1\n")), "meta.properties: "},
 		{"a checkpoint's form", put("recovery-point-offset-checkpoint", text("0\n1\nt 0\n")), "recovery-point-offset-checkpoint: line 3:"},
 		{"a recovery point beyond the end", put("recovery-point-offset-checkpoint", text("0\n1\nt 0 1000\n")), "recovery-point-offset-checkpoint: partition t-0: offset 1000 is beyond the log end offset"},
-		{"a recovery point below the end", put("recovery-point-offset-checkpoint", text("0\n1\nt 0 7\n")), "recovery-point-offset-checkpoint: partition t-0: offset 7, but a clean stop"},
+		{"a recovery point below the end", put("recovery-point-offset-checkpoint", text("0\n1\nt 0 7\n")), "recovery-point-offset-checkpoint: partition t-0: offset 7, but a clean shutdown"},
 		{"a high watermark beyond the end", put("replication-offset-checkpoint", text("0\n1\nt 0 1000\n")), "replication-offset-checkpoint: partition t-0: offset 1000"},
 		{"a log start beyond the end", put("log-start-offset-checkpoint", text("0\n1\nt 0 1000\n")), "log-start-offset-checkpoint: partition t-0: offset 1000"},
-		{"a snapshot beyond the end", put("t-0/00000000000000001000.snapshot", text("\x00\x01\x48\x67\x4b\xc7\x00\x00\x00\x00")), "t-0/00000000000000001000.snapshot: the file as a whole: it is of offset 1000"},
+		{"a snapshot beyond the end", put("t-0/00000000000000001000.snapshot", text("\x00\x01\x48\x67\x4b\xc7\x00\x00\x00\x00")), "t-0/00000000000000001000.snapshot: the file as a whole: its offset 1000"},
 		{"zeros", put(first(".log"), func(b []byte) []byte { return append(b, make([]byte, 100)...) }), "100 zeros follow the last batch"},
 		{"the quorum's state", put("__cluster_metadata-0/quorum-state", text("{}")), "__cluster_metadata-0/quorum-state: the file as a whole: data_version"},
 		{"a snapshot of the metadata without its end", put("__cluster_metadata-0/00000000000000000052-0000000001.checkpoint", func([]byte) []byte {
@@ -322,7 +322,7 @@ func TestVerify_RefusesWhatIsInUseOrNoDirectory(t *testing.T) {
 	if _, err := Verify(fsys, "/nowhere", none); !errors.Is(err, fs.ErrNotExist) {
 		t.Error(err)
 	}
-	if _, err := Verify(fsys, dataDir+"/t-0", none); err == nil || !strings.Contains(err.Error(), "no log directory") {
+	if _, err := Verify(fsys, dataDir+"/t-0", none); err == nil || !strings.Contains(err.Error(), "not a log directory") {
 		t.Error(err)
 	}
 	lock, err := fsys.Lock(dataDir + "/.lock")

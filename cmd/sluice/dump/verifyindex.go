@@ -6,7 +6,7 @@ import (
 	"sluice/storage/segment"
 )
 
-// loadIndexes reads the segment's indexes. One that is missing is an empty one.
+// loadIndexes reads the segment's indexes. A missing index counts as empty.
 func (s *segmentVerifier) loadIndexes(files map[string]bool) {
 	s.offsets = &offsetVerifier{p: s.printer(segment.FileName(s.base, segment.OffsetSuffix))}
 	if files[s.offsets.p.base] {
@@ -22,13 +22,14 @@ func (s *segmentVerifier) loadIndexes(files map[string]bool) {
 	}
 }
 
-// finishIndexes checks what is left of the indexes behind the last batch. Behind a batch that cannot be read there is nothing to compare with.
+// finishIndexes checks the index entries left after the last batch, unless the segment is torn.
 func (s *segmentVerifier) finishIndexes() {
 	if s.torn {
 		return
 	}
 	s.offsets.finish()
-	// A segment that was rolled has its largest timestamp in the index: its age is judged by that. After a crash the next start adds it.
+	// A rolled segment's time index must end with its largest timestamp, which retention uses.
+	// After a crash, recovery adds it.
 	s.times.finish(s.maxMs, s.following >= 0 && s.following <= s.recoveryPoint)
 	s.aborted.finish(s.next <= s.recoveryPoint)
 }
@@ -39,13 +40,14 @@ func (s *segmentVerifier) collectIndexes() {
 	s.collect(s.aborted.p, s.aborted.err)
 }
 
-// offsetVerifier compares an offset index with the batches. An entry names where a batch begins, and the last offset of that batch or, as
-// Apache Kafka before 4.0 wrote it, of the last batch that was appended together with it.
+// offsetVerifier compares an offset index with the batches. An entry names where a batch begins,
+// and the last offset of that batch or, as Apache Kafka before 4.0 wrote it, of the last batch that
+// was appended together with it.
 type offsetVerifier struct {
 	p       *printer
 	err     error
 	entries []offsetEntry
-	waiting *offsetEntry // its position was met, its offset not yet
+	waiting *offsetEntry // position seen, offset not yet
 }
 
 func (o *offsetVerifier) batch(position, first, last int64) {
@@ -90,10 +92,10 @@ type timeVerifier struct {
 	p       *printer
 	err     error
 	entries []timeEntry
-	lastMs  int64 // of the last entry that was met
+	lastMs  int64 // of the last entry checked
 }
 
-// batch is told of a batch; maxMs is the largest timestamp up to it, ownMs its own.
+// batch checks the entries up to a batch. maxMs is the largest timestamp so far, ownMs the batch's.
 func (t *timeVerifier) batch(first, last, maxMs, ownMs int64) {
 	for len(t.entries) > 0 && t.entries[0].offset <= last {
 		e := t.entries[0]
@@ -110,7 +112,7 @@ func (t *timeVerifier) batch(first, last, maxMs, ownMs int64) {
 	}
 }
 
-// finish checks the end of the index. complete says that the largest timestamp must be in it.
+// finish checks the end of the index. If complete, the largest timestamp must be in it.
 func (t *timeVerifier) finish(maxMs int64, complete bool) {
 	for _, e := range t.entries {
 		t.p.damageAt(e.at, "offset %d is beyond the end of the segment", e.offset)
@@ -128,7 +130,7 @@ type abortedVerifier struct {
 	missing []abortedEntry // aborted transactions of which the log has data, without an entry
 }
 
-// batch is told of a batch; marker is what it is, if it ends a transaction of the producer.
+// batch checks the entries up to a batch. marker is nil unless the batch ends a transaction.
 func (a *abortedVerifier) batch(first, last int64, id record.ProducerID, marker *record.EndTxnMarker) {
 	for len(a.entries) > 0 && a.entries[0].last <= last {
 		e := a.entries[0]
@@ -136,14 +138,14 @@ func (a *abortedVerifier) batch(first, last int64, id record.ProducerID, marker 
 			return // the transaction itself is compared when its end is known
 		}
 		if e.last >= first { // else the marker was compacted away
-			a.p.damageAt(e.at, "offset %d is no marker that aborts a transaction of producer %d", e.last, e.producerID)
+			a.p.damageAt(e.at, "offset %d is not an abort marker of producer %d", e.last, e.producerID)
 		}
 		a.entries = a.entries[1:]
 	}
 }
 
-// ended is told of an aborted transaction by its marker. first is the offset of its first record that the log has, whole whether that must be
-// where it began.
+// ended checks the entry for an aborted transaction. first is its first offset still in the log;
+// whole means that the transaction began there.
 func (a *abortedVerifier) ended(id record.ProducerID, first, last int64, whole bool) {
 	if len(a.entries) > 0 && a.entries[0].last == last {
 		if e := a.entries[0]; whole && e.first != first || e.first > first {
@@ -155,14 +157,14 @@ func (a *abortedVerifier) ended(id record.ProducerID, first, last int64, whole b
 	a.missing = append(a.missing, abortedEntry{producerID: int64(id), first: first, last: last})
 }
 
-// unknown is told of a marker that aborts a transaction of which the log has no data, or none any more.
+// unknown skips the entry for an abort marker whose transaction has no data in the log.
 func (a *abortedVerifier) unknown(last int64) {
 	if len(a.entries) > 0 && a.entries[0].last == last {
 		a.entries = a.entries[1:]
 	}
 }
 
-// finish checks the end of the index. complete says that no entry may be missing.
+// finish checks the end of the index. If complete, no entry may be missing.
 func (a *abortedVerifier) finish(complete bool) {
 	for _, e := range a.entries {
 		a.p.damageAt(e.at, "offset %d is beyond the end of the segment", e.last)
@@ -180,7 +182,7 @@ type epochVerifier struct {
 	p        *printer
 	err      error
 	entries  []epochEntry
-	at       int // the entry that the last batch fell to
+	at       int // the entry that covers the last batch
 	reported record.LeaderEpoch
 }
 
@@ -192,8 +194,8 @@ func newEpochVerifier(l *logVerifier, exists bool) *epochVerifier {
 	return e
 }
 
-// batch is told of a batch that was written in an epoch. What is in front of the log's start has no entry any more; what was not flushed
-// before a crash gets one at the next start.
+// batch checks a batch's leader epoch. Batches before the log start offset have no entry, and
+// unflushed ones get theirs during recovery.
 func (e *epochVerifier) batch(first int64, in record.LeaderEpoch) {
 	if first < e.l.start || first >= e.l.recoveryPoint || in == e.reported {
 		return

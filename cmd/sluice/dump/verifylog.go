@@ -16,15 +16,15 @@ import (
 	"sluice/storage/segment"
 )
 
-// logVerifier verifies one log: each segment once from start to end, with everything that speaks of it beside it.
+// logVerifier verifies one log, with its indexes, epochs and snapshots, in a single pass.
 type logVerifier struct {
 	*verifier
 	job           *job
 	decode        decoder // of an internal topic, else nil
-	start         int64   // the first offset that the log may be read from
-	recoveryPoint int64   // below it everything is whole, even after a crash
+	start         int64   // the log start offset
+	recoveryPoint int64   // data below it is intact even after a crash
 
-	next      int64 // the least offset that may follow
+	next      int64 // the lowest valid next offset
 	gaps      bool  // offsets are missing between batches: the log was compacted
 	lastEpoch record.LeaderEpoch
 	epochs    *epochVerifier
@@ -32,7 +32,7 @@ type logVerifier struct {
 	buffer    []byte
 }
 
-// verifyLog verifies the log of a folder.
+// verifyLog verifies one partition directory.
 func (v *verifier) verifyLog(j *job) {
 	l := &logVerifier{verifier: v, job: j, lastEpoch: record.NoLeaderEpoch, recoveryPoint: math.MaxInt64, start: v.points[checkpoint.LogStartOffsetFile][j.tp]}
 	if !v.found.Clean {
@@ -58,7 +58,7 @@ func (l *logVerifier) fault(file, format string, args ...any) {
 	l.job.faults = append(l.job.faults, fileFaults{file: file, places: []string{fmt.Sprintf(format, args...)}})
 }
 
-// collect adds what is wrong in the file of a printer, of which reading ended with err.
+// collect adds the faults that p recorded, including the read error err.
 func (l *logVerifier) collect(p *printer, err error) {
 	if f, faulty := faultsOf(path.Join(l.job.folder, p.base), p, err); faulty {
 		l.job.faults = append(l.job.faults, f)
@@ -115,7 +115,7 @@ func (l *logVerifier) other(name string, bases []int64) {
 	switch {
 	case ok && (suffix == segment.OffsetSuffix || suffix == segment.TimeSuffix || suffix == segment.TxnSuffix):
 		if _, found := slices.BinarySearch(bases, base); !found && l.found.Clean {
-			l.fault(path.Join(l.job.folder, name), "no %s goes with it", segment.FileName(base, segment.LogSuffix))
+			l.fault(path.Join(l.job.folder, name), "its segment %s is missing", segment.FileName(base, segment.LogSuffix))
 		}
 	case path.Ext(name) == ".checkpoint":
 		p := l.printer(name)
@@ -186,7 +186,7 @@ func (s *segmentVerifier) scan() (err error) {
 	switch {
 	case position < size && s.p.damaged.Places > 0:
 		s.torn = true
-	case position < size && (s.found.Clean || s.following >= 0): // zeros in front of an end that was never written are Kafka's log.preallocate
+	case position < size && (s.found.Clean || s.following >= 0): // otherwise the zeros may come from Kafka's log.preallocate
 		s.p.damageAt(position, "%d zeros follow the last batch", size-position)
 	}
 	return nil
@@ -197,11 +197,11 @@ func (s *segmentVerifier) batch(b record.Batch, position int64) {
 	first, last := b.BaseOffset(), b.LastOffset()
 	s.producers.before(first)
 	if !b.ValidCRC() {
-		s.p.damageAt(position, "the checksum is not that of the batch's bytes")
+		s.p.damageAt(position, "batch checksum mismatch")
 	}
 	switch {
 	case first < s.next:
-		s.p.damageAt(position, "the batch begins at offset %d, but the one before it or the file's name makes %d the least", first, s.next)
+		s.p.damageAt(position, "the batch begins at offset %d, expected at least %d", first, s.next)
 	case s.following >= 0 && last >= s.following:
 		s.p.damageAt(position, "the batch ends at offset %d, but the next segment begins at %d", last, s.following)
 	case last-s.base > math.MaxInt32:
@@ -226,7 +226,7 @@ func (s *segmentVerifier) batch(b record.Batch, position int64) {
 	s.producers.batch(b, marker, s.aborted)
 }
 
-// records checks the records of a batch and returns the marker of a transaction's end that it may be.
+// records checks a batch's records and returns its transaction marker, if any.
 func (s *segmentVerifier) records(b record.Batch, position int64) (marker *record.EndTxnMarker) {
 	for r, err := range b.Records(s.p.maxDecompressedBytes()) {
 		if err != nil {
@@ -255,7 +255,7 @@ func (s *segmentVerifier) records(b record.Batch, position int64) (marker *recor
 	return marker
 }
 
-// metadataSnapshot checks a snapshot of the cluster's metadata, which stands between a header and a footer.
+// metadataSnapshot checks a metadata snapshot, including its header and footer.
 func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
 	f, err := p.fs.Open(p.path)
 	if err != nil {
@@ -275,7 +275,7 @@ func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
 		}
 		b := record.Batch(buffer)
 		if !b.ValidCRC() {
-			p.damageAt(position, "the checksum is not that of the batch's bytes")
+			p.damageAt(position, "batch checksum mismatch")
 		}
 		for r, err := range b.Records(p.maxDecompressedBytes()) {
 			if err == nil && b.IsControl() {
@@ -297,7 +297,7 @@ func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
 		}
 	}
 	if !header || !footer {
-		p.damage(wholeFile, "a snapshot begins with a header and ends with a footer")
+		p.damage(wholeFile, "the snapshot header or footer is missing")
 	}
 	return nil
 }

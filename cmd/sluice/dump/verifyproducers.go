@@ -8,19 +8,19 @@ import (
 	"sluice/storage/segment"
 )
 
-// seenProducer is what the log says of a producer up to some offset.
+// seenProducer is a producer's state as rebuilt from the log.
 type seenProducer struct {
 	epoch        record.ProducerEpoch
 	lastSequence int32
 	lastOffset   int64 // of its last batch with data, -1 if there was none
 	txnFirst     int64 // of the first batch of the transaction that is open, -1 if none is
-	ended        bool  // a marker was met: the next transaction is known from its beginning
+	ended        bool  // a marker was seen, so the next transaction's start is known
 }
 
 // producerVerifier compares the snapshots of the producers' state with the batches before each of them.
 type producerVerifier struct {
 	l         *logVerifier
-	snapshots []int64 // that are still to be compared, ascending
+	snapshots []int64 // offsets not yet compared, ascending
 	seen      map[record.ProducerID]seenProducer
 }
 
@@ -56,13 +56,13 @@ func (v *producerVerifier) before(offset int64) {
 		v.snapshots = v.snapshots[1:]
 		p := v.l.printer(segment.FileName(at, segment.SnapshotSuffix))
 		if offset == math.MaxInt64 && at > v.l.next && v.l.found.Clean {
-			p.damage(wholeFile, "it is of offset %d, beyond the log end offset %d", at, v.l.next)
+			p.damage(wholeFile, "its offset %d is beyond the log end offset %d", at, v.l.next)
 		}
 		v.l.collect(p, p.producerEntries(func(uint16, uint32, int64) {}, func(e producerEntry) { v.compare(p, at, e) }))
 	}
 }
 
-// compare compares one producer of a snapshot. What retention or compaction may have removed from the log is not missed there.
+// compare checks one snapshot entry, allowing for batches removed by retention or compaction.
 func (v *producerVerifier) compare(p *printer, at int64, e producerEntry) {
 	s, known := v.seen[record.ProducerID(e.id)]
 	switch {

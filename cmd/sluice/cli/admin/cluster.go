@@ -19,7 +19,7 @@ import (
 func NewClusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Show a cluster and change it: nodes, placement, leaders, features",
+		Short: "Inspect and manage nodes, replica placement, leaders and features",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -46,7 +46,7 @@ type describedBroker struct {
 	Release string `json:"kafkaRelease,omitempty"` // see connect.Release
 	Fenced  bool   `json:"fenced"`                 // registered, and not serving
 	Leads   int    `json:"leads"`                  // partitions
-	Holds   int    `json:"replicas"`               // of partitions, those that it leads included
+	Holds   int    `json:"replicas"`               // including leader replicas
 }
 
 func newClusterDescribeCommand() *cobra.Command {
@@ -54,10 +54,10 @@ func newClusterDescribeCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "describe",
-		Short: "Show the cluster's id, brokers, and how its partitions are",
-		Long: `Show the cluster's id, its brokers with the addresses that they advertise, and how its partitions are. SPEAKS is the
-newest release of Apache Kafka of which a broker has all versions of the APIs that it offers. A broker that is fenced has
-registered, and is not there at the moment.`,
+		Short: "Show the cluster id, brokers and partition health",
+		Long: `Show the cluster id, the brokers with their advertised addresses, and partition health. SPEAKS is
+the newest Apache Kafka release that the broker's API versions match. A fenced broker is registered
+but not serving.`,
 		Example: `  sluice cluster describe
   sluice cluster describe -b kafka.example.com:9092 -o json`,
 		Args: exit.Args(cobra.NoArgs),
@@ -115,7 +115,7 @@ registered, and is not there at the moment.`,
 	return cmd
 }
 
-// fencedBrokers are those that have registered and do not serve. Clusters before Kafka 4.0 do not tell.
+// fencedBrokers lists the registered brokers that are not serving. It needs Kafka 4.0 or later.
 func fencedBrokers(ctx context.Context, c *connect.Client, versions kadm.BrokersApiVersions) ([]kmsg.DescribeClusterResponseBroker, error) {
 	for _, v := range versions {
 		if newest, offered := v.KeyMaxVersion(int16(kmsg.DescribeCluster)); !offered || newest < 2 {
@@ -140,7 +140,7 @@ func fencedBrokers(ctx context.Context, c *connect.Client, versions kadm.Brokers
 	return fenced, nil
 }
 
-// messageOf is what a broker said beside an error code, which may be nothing.
+// messageOf dereferences a response's optional error message.
 func messageOf(message *string) string {
 	if message == nil {
 		return ""

@@ -93,7 +93,7 @@ func (f *quorumFlags) findActive(ctx context.Context, target connect.Target, see
 	if resp.ErrorCode == kerr.MismatchedEndpointType.Code {
 		return "", exit.Usagef("%s is a broker listener: use --bootstrap-server", seed)
 	}
-	if _, err := askQuorum(ctx, c); err == nil {
+	if _, err := fetchQuorum(ctx, c); err == nil {
 		return seed, nil // it leads, and its advertised address may be unreachable from here
 	}
 	if err := c.Refused("list the controllers", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {

@@ -16,11 +16,11 @@ import (
 	"sluice/cmd/sluice/cli/output"
 )
 
-// election is what became of the leader of one partition.
+// election is the result of a leader election for one partition.
 type election struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	Elected   bool   `json:"elected"` // false without an error: it had the leader that it should have
+	Elected   bool   `json:"elected"` // false without an error: no election was needed
 	Error     string `json:"error,omitempty"`
 }
 
@@ -30,11 +30,12 @@ func newElectCommand() *cobra.Command {
 	var unclean bool
 	cmd := &cobra.Command{
 		Use:   "elect [TOPIC[:PARTITION,...]...]",
-		Short: "Elect the preferred leaders, or leaders that are out of sync",
-		Long: `Have partitions led by their preferred replicas, the first ones that "topic describe" shows. Without TOPIC, all partitions.
+		Short: "Run a preferred or unclean leader election",
+		Long: `Move leadership to the preferred replica, the first one that "topic describe" lists. Without TOPIC,
+this applies to all partitions.
 
-With --unclean, partitions without a leader get one whose log may lack acknowledged records, which are lost then. For that the
-topics must be named.`,
+With --unclean, a leaderless partition elects a replica outside the ISR, which can lose acknowledged
+records. --unclean requires TOPIC.`,
 		Example: `  sluice cluster elect
   sluice cluster elect orders:0,3 audit
   sluice cluster elect orders:3 --unclean`,
@@ -101,13 +102,13 @@ topics must be named.`,
 					}
 				}
 				if elected == 0 && len(errs) == 0 {
-					fmt.Fprintln(w, "nothing to elect: the leaders are what they should be")
+					fmt.Fprintln(w, "nothing to elect: no partition needs an election")
 				}
 				return nil
 			}), errors.Join(errs...))
 		},
 	}
-	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect a live replica where none is in sync, and lose what it lacks")
+	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect an out-of-sync replica if no ISR member is alive; may lose records")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd

@@ -18,7 +18,7 @@ import (
 func newFeaturesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "features",
-		Short: "Show the levels of the cluster's features, raise and lower them",
+		Short: "Describe, upgrade and downgrade feature levels",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -29,8 +29,8 @@ func newFeaturesCommand() *cobra.Command {
 // feature is a row of `sluice cluster features describe`.
 type feature struct {
 	Name  string `json:"feature"`
-	Level int16  `json:"level"` // what holds for the cluster; 0: off, or as it was before the feature
-	// Min and Max are what all brokers support.
+	Level int16  `json:"level"` // finalized level; 0: disabled
+	// Min and Max bound the levels that all brokers support.
 	Min int16 `json:"supportedMin"`
 	Max int16 `json:"supportedMax"`
 }
@@ -40,9 +40,9 @@ func newFeaturesDescribeCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "describe",
-		Short: "Show which level each feature has, and how far it could be raised",
-		Long: `Show which level each feature has, and which levels all brokers support. After the last node of a cluster has got a new
-release, "sluice cluster features upgrade" makes use of what it brings.`,
+		Short: "Show the finalized and supported levels of each feature",
+		Long: `Show each feature's finalized level and the levels that all brokers support. After upgrading the
+last node, run "sluice cluster features upgrade" to enable the new release's features.`,
 		Example: `  sluice cluster features describe`,
 		Args:    exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -51,7 +51,7 @@ release, "sluice cluster features upgrade" makes use of what it brings.`,
 				return err
 			}
 			defer done()
-			features, err := askFeatures(ctx, c)
+			features, err := fetchFeatures(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -69,15 +69,15 @@ release, "sluice cluster features upgrade" makes use of what it brings.`,
 	return cmd
 }
 
-// askFeatures asks every broker, as each supports what its release does.
-func askFeatures(ctx context.Context, c *connect.Client) ([]feature, error) {
+// fetchFeatures queries every broker, because brokers may run different releases.
+func fetchFeatures(ctx context.Context, c *connect.Client) ([]feature, error) {
 	versions, err := c.Admin.ApiVersions(ctx)
 	if err != nil {
 		return nil, c.Explain(err)
 	}
 	known, supporters := map[string]feature{}, map[string]int{}
 	var finalized []kmsg.ApiVersionsResponseFinalizedFeature
-	epoch := int64(-1) // of finalized: a broker may not have heard of the last change yet
+	epoch := int64(-1) // of finalized; a broker's metadata may be stale
 	for _, broker := range versions.Sorted() {
 		if broker.Err != nil {
 			return nil, c.Explain(broker.Err)
@@ -112,7 +112,7 @@ func askFeatures(ctx context.Context, c *connect.Client) ([]feature, error) {
 	return features, nil
 }
 
-// levelText is a level for people, with Kafka's name for it where it has one.
+// levelText formats a level, with Kafka's name for it if there is one.
 func levelText(name string, level int16) string {
 	if name == connect.MetadataVersion {
 		if release := connect.MetadataVersionName(level); release != "" {
@@ -122,7 +122,7 @@ func levelText(name string, level int16) string {
 	return strconv.Itoa(int(level))
 }
 
-// Directions in which a level may go, as UpdateFeatures has them.
+// The upgrade types of UpdateFeatures.
 const (
 	upgradeOnly     int8 = 1
 	safeDowngrade   int8 = 2
@@ -135,12 +135,13 @@ func newFeaturesUpgradeCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "upgrade [FEATURE=LEVEL...]",
-		Short: "Raise features, when all nodes have a new release",
-		Long: `Raise features, all of them or none. Without arguments, they get the levels that a new cluster of the newest release has that
-all brokers support; only kraft.version stays, as it can never be lowered again: name it.
+		Short: "Upgrade feature levels after all nodes run a new release",
+		Long: `Upgrade feature levels atomically. Without arguments, features get the default levels of the newest
+release that all brokers support. kraft.version can never be downgraded, so it changes only if
+named.
 
-For metadata.version, a release such as 4.0 can stand for its level. Raising it cannot be undone when its new levels change
-the metadata.`,
+For metadata.version, a release such as 4.0 can replace the level. An upgrade that changes the
+metadata format cannot be undone.`,
 		Example: `  sluice cluster features upgrade --dry-run
   sluice cluster features upgrade
   sluice cluster features upgrade metadata.version=4.0 transaction.version=2`,
@@ -152,7 +153,7 @@ the metadata.`,
 			return updateFeatures(cmd, &f, &format, chosen, upgradeOnly, dryRun)
 		},
 	}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only ask the cluster whether it would")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -164,9 +165,9 @@ func newFeaturesDowngradeCommand() *cobra.Command {
 	var unsafe, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "downgrade FEATURE=LEVEL...",
-		Short: "Lower features, before nodes go back to an older release",
-		Long: `Lower features, all of them or none. Level 0 turns a feature off. The cluster refuses when metadata would be lost, unless
---unsafe allows that.`,
+		Short: "Downgrade feature levels before rolling nodes back",
+		Long: `Downgrade feature levels atomically. Level 0 disables a feature. Without --unsafe, the cluster
+rejects a downgrade that would lose metadata.`,
 		Example: `  sluice cluster features downgrade metadata.version=4.3 --dry-run
   sluice cluster features downgrade transaction.version=0`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
@@ -182,28 +183,28 @@ func newFeaturesDowngradeCommand() *cobra.Command {
 			return updateFeatures(cmd, &f, &format, chosen, direction, dryRun)
 		},
 	}
-	cmd.Flags().BoolVar(&unsafe, "unsafe", false, "even if metadata is lost")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only ask the cluster whether it would")
+	cmd.Flags().BoolVar(&unsafe, "unsafe", false, "downgrade even if metadata is lost")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
 }
 
-// updatedFeature is what became of a feature.
+// updatedFeature is the result of updating one feature.
 type updatedFeature struct {
 	Name   string `json:"feature"`
 	Before int16  `json:"before"`
 	After  int16  `json:"after"`
 }
 
-// updateFeatures changes the levels that are chosen; none are chosen for an upgrade to the newest release.
+// updateFeatures applies the chosen levels, or upgrades to the newest release if there are none.
 func updateFeatures(cmd *cobra.Command, f *connect.Flags, format *output.Format, chosen map[string]int16, direction int8, dryRun bool) error {
 	c, ctx, done, err := client(cmd, f)
 	if err != nil {
 		return err
 	}
 	defer done()
-	features, err := askFeatures(ctx, c)
+	features, err := fetchFeatures(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -239,7 +240,7 @@ func updateFeatures(cmd *cobra.Command, f *connect.Flags, format *output.Format,
 	}
 	return format.Print(cmd.OutOrStdout(), updated, func(w io.Writer) error {
 		if len(updated) == 0 {
-			_, err := fmt.Fprintln(w, "nothing to raise: the features are at the levels of the newest release that all brokers support")
+			_, err := fmt.Fprintln(w, "nothing to upgrade: the features are at the levels of the newest release that all brokers support")
 			return err
 		}
 		table := output.NewTable("FEATURE", "BEFORE", "AFTER")
@@ -254,7 +255,7 @@ func updateFeatures(cmd *cobra.Command, f *connect.Flags, format *output.Format,
 	})
 }
 
-// newestLevels are the levels to raise features to, of those that are below what the newest release has that all brokers support.
+// newestLevels returns the upgrades needed to reach the newest release that all brokers support.
 func newestLevels(features []feature) map[string]int16 {
 	var release map[string]int16
 	for _, f := range features {

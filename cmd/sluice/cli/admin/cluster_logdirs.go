@@ -18,7 +18,7 @@ import (
 type logDir struct {
 	Broker      int32           `json:"broker"`
 	Dir         string          `json:"directory"`
-	Bytes       int64           `json:"bytes"`       // of the replicas that were asked for
+	Bytes       int64           `json:"bytes"`       // of the requested replicas
 	UsableBytes int64           `json:"usableBytes"` // free on its volume; -1: not known
 	TotalBytes  int64           `json:"totalBytes"`  // size of its volume; -1: not known
 	Cordoned    bool            `json:"cordoned"`    // gets no new replicas
@@ -30,8 +30,8 @@ type logDirReplica struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Bytes     int64  `json:"bytes"`
-	Lag       int64  `json:"lag"`    // records that it lacks
-	Future    bool   `json:"future"` // a copy on its way from another directory
+	Lag       int64  `json:"lag"`    // in records
+	Future    bool   `json:"future"` // being moved here from another directory
 }
 
 func newLogDirsCommand() *cobra.Command {
@@ -39,9 +39,9 @@ func newLogDirsCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "log-dirs [TOPIC...]",
-		Short: "Show the log directories of all brokers, and how full they are",
-		Long: `Show the log directories of all brokers, and how full they are. With TOPIC, show where each replica of the topics lies, and how
-large it is.`,
+		Short: "Show the log directories of all brokers and their disk usage",
+		Long: `Show the log directories of all brokers and their disk usage. With TOPIC, show the location and size
+of each replica.`,
 		Example: `  sluice cluster log-dirs
   sluice cluster log-dirs orders`,
 		ValidArgsFunction: CompleteTopics(&f),
@@ -59,7 +59,7 @@ large it is.`,
 				}
 				chosen.Add(topic, t.Partitions.Numbers()...)
 			}
-			dirs, err := askLogDirs(ctx, c, chosen)
+			dirs, err := fetchLogDirs(ctx, c, chosen)
 			return errors.Join(format.Print(cmd.OutOrStdout(), dirs, func(w io.Writer) error {
 				if len(topics) > 0 {
 					return writeReplicas(w, dirs)
@@ -73,9 +73,9 @@ large it is.`,
 	return cmd
 }
 
-// askLogDirs asks all brokers for their directories, with the replicas of some partitions, or all. Directories come with an error, too, when a
-// broker did not answer.
-func askLogDirs(ctx context.Context, c *connect.Client, chosen kadm.TopicsSet) ([]logDir, error) {
+// fetchLogDirs describes every broker's directories, for the chosen partitions or all. If a broker
+// fails, it returns partial results with the error.
+func fetchLogDirs(ctx context.Context, c *connect.Client, chosen kadm.TopicsSet) ([]logDir, error) {
 	described, err := c.Admin.DescribeAllLogDirs(ctx, chosen)
 	dirs := []logDir{}
 	for _, d := range described.Sorted() {
@@ -127,7 +127,7 @@ func writeReplicas(w io.Writer, dirs []logDir) error {
 	for _, r := range rows {
 		state := " "
 		if r.Future {
-			state = "on its way here"
+			state = "future replica"
 		}
 		table.Row(r.Topic, r.Partition, r.dir.Broker, r.dir.Dir, output.Bytes(float64(r.Bytes)), r.Lag, state)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// placement is which brokers have a partition, the preferred leader first.
+// placement is a partition's replica assignment, preferred leader first.
 type placement struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
@@ -13,11 +13,13 @@ type placement struct {
 	Before    []int32 `json:"before,omitempty"`
 }
 
-// spread places partitions, which are on the brokers Before, as evenly as it can, each topic by itself and all of them together, with as few replicas of a partition in
-// one rack as there can be. What lies well stays where it is. factor is how many replicas each partition gets; 0: as many as it has. racks has no
-// entry for a broker without a rack. There must be enough brokers.
+// spread balances replicas over racks and brokers, per topic and overall. It starts from each
+// partition's Before and moves a replica only if needed or if that improves the balance.
+//
+// factor is the new replication factor, or 0 to keep it. racks omits brokers without a rack. The
+// caller ensures that there are enough brokers.
 func spread(partitions []placement, brokers []int32, racks map[int32]string, factor int) []placement {
-	s := spreading{racks: racks, replicas: newLoad(), leaders: newLoad()}
+	s := balancer{racks: racks, replicas: newLoad(), leaders: newLoad()}
 	for _, p := range partitions {
 		wanted := cmp.Or(factor, len(p.Before))
 		next := placement{Topic: p.Topic, Partition: p.Partition, Before: p.Before}
@@ -32,11 +34,11 @@ func spread(partitions []placement, brokers []int32, racks map[int32]string, fac
 	for i := range s.placed {
 		p := &s.placed[i]
 		for wanted := cmp.Or(factor, len(p.Before)); len(p.Replicas) < wanted; {
-			p.Replicas = append(p.Replicas, s.emptiest(p, brokers))
+			p.Replicas = append(p.Replicas, s.leastLoaded(p, brokers))
 			s.replicas.add(p.Topic, p.Replicas[len(p.Replicas)-1], 1)
 		}
 	}
-	for s.moveSome(brokers) {
+	for s.moveReplicas(brokers) {
 	}
 	for _, p := range s.placed {
 		s.leaders.add(p.Topic, p.Replicas[0], 1)
@@ -46,13 +48,13 @@ func spread(partitions []placement, brokers []int32, racks map[int32]string, fac
 	return s.placed
 }
 
-type spreading struct {
+type balancer struct {
 	racks             map[int32]string
 	placed            []placement
 	replicas, leaders load
 }
 
-// load counts what each broker has, of each topic and in all.
+// load counts replicas or leaders per broker, by topic and in total.
 type load struct {
 	ofTopic map[string]map[int32]int
 	all     map[int32]int
@@ -68,17 +70,18 @@ func (l load) add(topic string, broker int32, n int) {
 	l.all[broker] += n
 }
 
-// change is what becomes of the unevenness (half the sum of squares) of a topic, and of all, when one goes from a broker to another.
+// change returns how one move changes the topic's and the total imbalance (half the sum of squared
+// counts).
 func (l load) change(topic string, from, to int32) [2]int {
 	return [2]int{l.ofTopic[topic][to] - l.ofTopic[topic][from] + 1, l.all[to] - l.all[from] + 1}
 }
 
-// emptiest is the broker that a partition's next replica goes to.
-func (s *spreading) emptiest(p *placement, brokers []int32) int32 {
+// leastLoaded returns the best broker for a partition's next replica.
+func (s *balancer) leastLoaded(p *placement, brokers []int32) int32 {
 	free := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(p.Replicas, id) })
 	return slices.MinFunc(free, func(a, b int32) int {
 		return cmp.Or(
-			cmp.Compare(s.crowded(append(slices.Clone(p.Replicas), a)), s.crowded(append(slices.Clone(p.Replicas), b))),
+			cmp.Compare(s.rackConflicts(append(slices.Clone(p.Replicas), a)), s.rackConflicts(append(slices.Clone(p.Replicas), b))),
 			cmp.Compare(s.replicas.ofTopic[p.Topic][a], s.replicas.ofTopic[p.Topic][b]),
 			cmp.Compare(s.replicas.all[a], s.replicas.all[b]),
 			cmp.Compare(a, b),
@@ -86,8 +89,8 @@ func (s *spreading) emptiest(p *placement, brokers []int32) int32 {
 	})
 }
 
-// crowded is how many replicas are in a rack where another one is.
-func (s *spreading) crowded(replicas []int32) int {
+// rackConflicts counts the replicas that share a rack with an earlier one.
+func (s *balancer) rackConflicts(replicas []int32) int {
 	n, taken := 0, map[string]bool{}
 	for _, id := range replicas {
 		if rack, has := s.racks[id]; has {
@@ -100,9 +103,10 @@ func (s *spreading) crowded(replicas []int32) int {
 	return n
 }
 
-// moveSome moves each replica whose move makes things better, and says whether there was one. Better is: fewer in one rack; else the topic more
-// even; else all of them. Each move lowers that, so that there is an end.
-func (s *spreading) moveSome(brokers []int32) (any bool) {
+// moveReplicas makes every move that lowers the cost and reports whether there was one. The cost orders
+// by rack conflicts, then topic imbalance, then total imbalance. It strictly decreases, so repeated
+// calls terminate.
+func (s *balancer) moveReplicas(brokers []int32) (any bool) {
 	for i := range s.placed {
 		p := &s.placed[i]
 		for at := len(p.Replicas) - 1; at >= 0; at-- { // the preferred leader last
@@ -114,7 +118,7 @@ func (s *spreading) moveSome(brokers []int32) (any bool) {
 				moved := slices.Clone(p.Replicas)
 				moved[at] = to
 				even := s.replicas.change(p.Topic, from, to)
-				if cmp.Or(s.crowded(moved)-s.crowded(p.Replicas), even[0], even[1]) < 0 {
+				if cmp.Or(s.rackConflicts(moved)-s.rackConflicts(p.Replicas), even[0], even[1]) < 0 {
 					p.Replicas, any = moved, true
 					s.replicas.add(p.Topic, from, -1)
 					s.replicas.add(p.Topic, to, 1)
@@ -125,8 +129,8 @@ func (s *spreading) moveSome(brokers []int32) (any bool) {
 	return any
 }
 
-// changeLeaders makes another replica the preferred leader wherever that makes leaders more even, and says whether it did anywhere.
-func (s *spreading) changeLeaders() (any bool) {
+// changeLeaders reorders replicas to balance preferred leaders and reports whether any changed.
+func (s *balancer) changeLeaders() (any bool) {
 	for i := range s.placed {
 		p := &s.placed[i]
 		for at := 1; at < len(p.Replicas); at++ {

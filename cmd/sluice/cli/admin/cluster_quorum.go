@@ -22,7 +22,7 @@ import (
 func newQuorumCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quorum",
-		Short: "Show the metadata quorum, add controllers to it and remove them",
+		Short: "Describe the metadata quorum, add and remove voters",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -42,10 +42,10 @@ type quorumMember struct {
 	ID           int32    `json:"id"`
 	Role         string   `json:"role"` // leader, voter or observer
 	DirectoryID  string   `json:"directoryId,omitempty"`
-	Addresses    []string `json:"addresses,omitempty"` // of controllers that vote, HOST:PORT
+	Addresses    []string `json:"addresses,omitempty"` // HOST:PORT; voters only
 	LogEndOffset int64    `json:"logEndOffset"`        // exclusive
 	Lag          int64    `json:"lag"`                 // records behind the leader
-	BehindMs     int64    `json:"behindMs"`            // since it last had all that the leader had; -1: not known
+	BehindMs     int64    `json:"behindMs"`            // since it was last caught up; -1: unknown
 }
 
 func newQuorumDescribeCommand() *cobra.Command {
@@ -53,9 +53,9 @@ func newQuorumDescribeCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "describe",
-		Short: "Show who leads and votes, and how far each node is",
-		Long: `Show who leads the metadata quorum (the active controller), who votes, who observes, and how far each is. LAG is in records,
-BEHIND the time since a node last had all that the leader had.`,
+		Short: "Show the leader, voters, observers and their lag",
+		Long: `Show the metadata quorum's leader (the active controller), voters and observers. LAG is in records.
+BEHIND is the time since the node was last caught up with the leader.`,
 		Example: `  sluice cluster quorum describe
   sluice cluster quorum describe --bootstrap-controller kafka1:9093 -o json`,
 		Args: exit.Args(cobra.NoArgs),
@@ -65,7 +65,7 @@ BEHIND the time since a node last had all that the leader had.`,
 				return err
 			}
 			defer done()
-			q, err := askQuorum(ctx, c)
+			q, err := fetchQuorum(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -78,13 +78,13 @@ BEHIND the time since a node last had all that the leader had.`,
 	return cmd
 }
 
-// quorum is what the active controller says of the metadata quorum.
+// quorum is the active controller's view of the metadata quorum.
 type quorum struct {
 	kmsg.DescribeQuorumResponseTopicPartition
-	nodes []kmsg.DescribeQuorumResponseNode // whose addresses are known: none before Kafka 3.9
+	nodes []kmsg.DescribeQuorumResponseNode // voter endpoints; empty before Kafka 3.9
 }
 
-func askQuorum(ctx context.Context, c quorumClient) (quorum, error) {
+func fetchQuorum(ctx context.Context, c quorumClient) (quorum, error) {
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	req := kmsg.NewPtrDescribeQuorumRequest()
@@ -98,7 +98,7 @@ func askQuorum(ctx context.Context, c quorumClient) (quorum, error) {
 		return quorum{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return quorum{}, fmt.Errorf("cannot %s: the answer has no partition", attempt)
+		return quorum{}, fmt.Errorf("cannot %s: the response has no partition", attempt)
 	}
 	p := resp.Topics[0].Partitions[0]
 	return quorum{p, resp.Nodes}, c.Refused(attempt, kerr.ErrorForCode(p.ErrorCode), messageOf(p.ErrorMessage))
@@ -123,7 +123,7 @@ func (q quorum) describe() describedQuorum {
 			}
 			for _, n := range q.nodes {
 				for _, l := range n.Listeners {
-					if n.NodeID == r.ReplicaID && l.Port != 0 { // a node by itself has no listener for controllers
+					if n.NodeID == r.ReplicaID && l.Port != 0 { // a single node has no controller listener
 						m.Addresses = append(m.Addresses, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
 					}
 				}
@@ -153,12 +153,12 @@ func newQuorumAddCommand() *cobra.Command {
 	var f quorumFlags
 	cmd := &cobra.Command{
 		Use:   "add ID@HOST:PORT[:DIRECTORY-ID]",
-		Short: "Make a controller that observes a voter",
-		Long: `Make a controller a voter. It must run already, formatted by "sluice format --no-initial-controllers", and be among the
-observers that "describe" shows. HOST:PORT is its controller listener. The id of its directory is taken from there, unless it
-is given.
+		Short: "Promote an observer to voter",
+		Long: `Promote an observer to voter. The controller must be formatted with "sluice format
+--no-initial-controllers", running, and listed as an observer by "describe". HOST:PORT is its
+controller listener. DIRECTORY-ID defaults to the observer's.
 
-Voters can be added and removed where they stand in the metadata log (kraft.version 1), and not in controller.quorum.voters.`,
+This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 		Example: `  sluice cluster quorum add 4@controller-4.example.com:9093`,
 		Args:    exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -171,14 +171,14 @@ Voters can be added and removed where they stand in the metadata log (kraft.vers
 				return err
 			}
 			defer done()
-			q, err := askQuorum(ctx, c)
+			q, err := fetchQuorum(ctx, c)
 			if err != nil {
 				return err
 			}
 			is := func(r kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool { return r.ReplicaID == v.id }
 			if v.directory == ([16]byte{}) {
 				if slices.ContainsFunc(q.CurrentVoters, is) && !slices.ContainsFunc(q.Observers, is) {
-					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d votes already\n", v.id)
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is already a voter\n", v.id)
 					return err
 				}
 				if v.directory, err = findDirectory(q.Observers, v.id, "observer"); err != nil {
@@ -197,7 +197,7 @@ Voters can be added and removed where they stand in the metadata log (kraft.vers
 			if err := c.Refused(fmt.Sprintf("add controller %d", v.id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d votes\n", v.id)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is now a voter\n", v.id)
 			return err
 		},
 	}
@@ -205,7 +205,7 @@ Voters can be added and removed where they stand in the metadata log (kraft.vers
 	return cmd
 }
 
-// listenerName is that of the listener by which voters reach each other: a new one has to have it, too.
+// listenerName returns the listener name that the voters use, which a new voter must also have.
 func (q quorum) listenerName() string {
 	for _, n := range q.nodes {
 		if n.NodeID == q.LeaderID && len(n.Listeners) > 0 {
@@ -219,9 +219,9 @@ func newQuorumRemoveCommand() *cobra.Command {
 	var f quorumFlags
 	cmd := &cobra.Command{
 		Use:   "remove ID[:DIRECTORY-ID]",
-		Short: "Take a controller's vote away",
-		Long: `Take a controller's vote away, whether it runs or not. The id of its directory has to be given only where two voters have the
-same ID, as after a disk was replaced.`,
+		Short: "Remove a voter from the quorum",
+		Long: `Remove a voter from the quorum, whether or not it is running. DIRECTORY-ID is needed only if two
+voters have the same ID, for example after a disk replacement.`,
 		Example: `  sluice cluster quorum remove 4`,
 		Args:    exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -242,7 +242,7 @@ same ID, as after a disk was replaced.`,
 			}
 			defer done()
 			if !given {
-				q, err := askQuorum(ctx, c)
+				q, err := fetchQuorum(ctx, c)
 				if err != nil {
 					return err
 				}
@@ -259,7 +259,7 @@ same ID, as after a disk was replaced.`,
 			if err := c.Refused(fmt.Sprintf("remove controller %d", id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d does not vote any more\n", id)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is no longer a voter\n", id)
 			return err
 		},
 	}
@@ -267,7 +267,7 @@ same ID, as after a disk was replaced.`,
 	return cmd
 }
 
-// voter is a controller as a person names it.
+// voter is a controller named on the command line.
 type voter struct {
 	id        int32
 	host      string
@@ -300,16 +300,16 @@ func parseVoter(text string) (v voter, err error) {
 	return v, nil
 }
 
-// parseDirectoryID reads an id as Kafka prints it: base64 for URLs, without padding.
+// parseDirectoryID parses an id in Kafka's form: unpadded base64url.
 func parseDirectoryID(text string) (id [16]byte, err error) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(b) != len(id) {
-		return id, exit.Usagef("%q is no directory id: `sluice cluster quorum describe` shows those of the quorum, and meta.properties has a directory's own", text)
+		return id, exit.Usagef("%q is not a directory id: see `sluice cluster quorum describe` or the directory's meta.properties", text)
 	}
 	return [16]byte(b), nil
 }
 
-// findDirectory is the directory of the only replica with an id.
+// findDirectory returns the directory id of the replica with this node id, which must be unique.
 func findDirectory(replicas []kmsg.DescribeQuorumResponseTopicPartitionReplicaState, id int32, role string) (directory [16]byte, err error) {
 	found := 0
 	for _, r := range replicas {
@@ -322,9 +322,10 @@ func findDirectory(replicas []kmsg.DescribeQuorumResponseTopicPartitionReplicaSt
 	case found == 0:
 		return directory, exit.With(exit.NotFound, fmt.Errorf("the metadata quorum has no %s %d; `sluice cluster quorum describe` shows its nodes", role, id))
 	case directory == [16]byte{}:
-		return directory, errors.New("the voters of this quorum are fixed by controller.quorum.voters; `sluice cluster features upgrade kraft.version=1` would put them into the metadata log, where they can change")
+		return directory, errors.New("the voters of this quorum are fixed by controller.quorum.voters; `sluice cluster features upgrade " +
+			"kraft.version=1` makes the quorum dynamic")
 	case found > 1:
-		return directory, exit.Usagef("there are %d %ss %d: name the directory, too, as `sluice cluster quorum describe` shows it", found, role, id)
+		return directory, exit.Usagef("there are %d %ss with id %d: add the directory id from `sluice cluster quorum describe`", found, role, id)
 	}
 	return directory, nil
 }

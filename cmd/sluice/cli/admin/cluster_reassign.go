@@ -22,7 +22,7 @@ import (
 func newReassignCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reassign",
-		Short: "Move partitions to other brokers, change how many replicas they have",
+		Short: "Move partitions between brokers or change their replication factor",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -30,9 +30,9 @@ func newReassignCommand() *cobra.Command {
 	return cmd
 }
 
-// reassignment is what Kafka's reassign-partitions tool reads, too.
+// reassignment is a plan in the JSON format of kafka-reassign-partitions.
 type reassignment struct {
-	Version    int         `json:"version"` // of the form: 1
+	Version    int         `json:"version"` // always 1
 	Partitions []placement `json:"partitions"`
 }
 
@@ -46,14 +46,16 @@ func newReassignStartCommand() *cobra.Command {
 	var all, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "start [TOPIC...]",
-		Short: "Spread topics over brokers",
-		Long: `Spread topics over brokers as evenly as it can be, replicas of a partition in different racks, and leave in place what lies well.
-The command returns when the cluster has begun; "status" shows how far it is.
+		Short: "Start a reassignment that balances topics over brokers",
+		Long: `Balance topics over brokers and racks, leaving well-placed replicas where they are. The command
+returns once the reassignment has started; "status" shows its progress.
 
-What --dry-run prints with -o json can be changed and started by --plan. It is the file of Kafka's reassign-partitions tool.
+--dry-run -o json prints a plan in the format of kafka-reassign-partitions, which you can edit and
+pass to --plan.
 
-A throttle is a number of bytes a second that each broker copies at most. "wait" takes it away when all is done.`,
-		Example: `  sluice cluster reassign start orders                       # over all brokers, as after a new one has come
+--throttle limits each broker's replication rate in bytes per second. "wait" removes the throttle
+when the reassignment completes.`,
+		Example: `  sluice cluster reassign start orders                       # over all brokers, such as after adding one
   sluice cluster reassign start --all --brokers 1,2,4        # away from broker 3
   sluice cluster reassign start orders --replicas 3 --throttle 50000000
   sluice cluster reassign start orders --dry-run -o json > plan.json
@@ -62,11 +64,11 @@ A throttle is a number of bytes a second that each broker copies at most. "wait"
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			switch {
 			case (len(topics) > 0) == all && file == "", file != "" && (len(topics) > 0 || all):
-				return exit.Usagef("say what to move: TOPIC..., --all or --plan FILE")
+				return exit.Usagef("specify TOPIC..., --all or --plan FILE")
 			case file != "" && (len(brokers) > 0 || replicas != 0):
-				return exit.Usagef("the plan says where replicas go: leave --brokers and --replicas out")
+				return exit.Usagef("--plan cannot be combined with --brokers or --replicas")
 			case throttle < 0 || replicas < 0:
-				return exit.Usagef("--throttle and --replicas want a number above 0")
+				return exit.Usagef("--throttle and --replicas must be positive")
 			}
 			plan, err := readPlan(file)
 			if err != nil {
@@ -81,7 +83,7 @@ A throttle is a number of bytes a second that each broker copies at most. "wait"
 			if err != nil {
 				return c.Explain(err)
 			}
-			moving, err := askMoving(ctx, c)
+			moving, err := listReassignments(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -109,10 +111,10 @@ A throttle is a number of bytes a second that each broker copies at most. "wait"
 	}
 	flags := cmd.Flags()
 	flags.IntSliceVar(&brokers, "brokers", nil, "spread over these brokers, `ID,ID...` (default all)")
-	flags.IntVarP(&replicas, "replicas", "r", 0, "keep `N` copies of each partition (default as many as it has)")
-	flags.BoolVar(&all, "all", false, "move all topics, those that the cluster keeps for itself, too")
-	flags.StringVar(&file, "plan", "", "do what this `FILE` says")
-	flags.Int64Var(&throttle, "throttle", 0, "copy at most so many `BYTES` a second to and from each broker (default no limit)")
+	flags.IntVarP(&replicas, "replicas", "r", 0, "set the replication factor to `N` (default unchanged)")
+	flags.BoolVar(&all, "all", false, "reassign all topics, including internal ones")
+	flags.StringVar(&file, "plan", "", "execute the plan in `FILE`")
+	flags.Int64Var(&throttle, "throttle", 0, "limit replication to and from each broker to `BYTES` per second (default no limit)")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
 	format.AddFlag(cmd)
 	f.Add(cmd)
@@ -124,7 +126,7 @@ type placementKey struct {
 	partition int32
 }
 
-// selectPartitions is all partitions of topics; all there are where no topic is named.
+// selectPartitions returns the partitions of the named topics, or of all topics if none is named.
 func selectPartitions(m kadm.Metadata, topics []string) (r reassignment, err error) {
 	if len(topics) == 0 {
 		topics = m.Topics.Names()
@@ -142,7 +144,7 @@ func selectPartitions(m kadm.Metadata, topics []string) (r reassignment, err err
 	return r, nil
 }
 
-// compare notes where the partitions are now. Those that are on their way have no such place.
+// compare records each partition's current replicas. It fails if one is being reassigned.
 func (r reassignment) compare(m kadm.Metadata, moving kadm.ListPartitionReassignmentsResponses) error {
 	for i, p := range r.Partitions {
 		t, ok := m.Topics[p.Topic]
@@ -154,14 +156,14 @@ func (r reassignment) compare(m kadm.Metadata, moving kadm.ListPartitionReassign
 			return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d; it has %s", p.Topic, p.Partition, count(len(t.Partitions), "partition")))
 		}
 		if _, is := moving[p.Topic][p.Partition]; is {
-			return fmt.Errorf("%s, partition %d, is on its way already: wait for it, or cancel that", p.Topic, p.Partition)
+			return fmt.Errorf("%s, partition %d, is already being reassigned: wait for the reassignment or cancel it", p.Topic, p.Partition)
 		}
 		r.Partitions[i].Before = now.Replicas
 	}
 	return nil
 }
 
-// spread decides where the partitions go: to these brokers, or to all.
+// spread assigns the partitions to the named brokers, or to all.
 func (r *reassignment) spread(m kadm.Metadata, named []int, replicas int) error {
 	racks, live := map[int32]string{}, m.Brokers.NodeIDs()
 	for _, b := range m.Brokers {
@@ -204,12 +206,12 @@ func (r reassignment) start(ctx context.Context, c *connect.Client, bytesPerSeco
 	if err == nil {
 		return nil
 	}
-	// Where nothing has begun nobody would wait for the end, and the throttle would hold back whatever is copied from now on.
-	moving, askErr := askMoving(ctx, c)
-	if askErr == nil && len(moving) == 0 {
-		askErr = removeThrottle(ctx, c)
+	// If no reassignment started, the user will not run "wait", and the throttle would stay.
+	moving, listErr := listReassignments(ctx, c)
+	if listErr == nil && len(moving) == 0 {
+		listErr = removeThrottle(ctx, c)
 	}
-	return errors.Join(err, askErr)
+	return errors.Join(err, listErr)
 }
 
 func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPartitionAssignmentsReq, verb string) error {
@@ -226,7 +228,7 @@ func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPart
 
 func (r reassignment) write(w io.Writer, throttle int64, dryRun bool) error {
 	if len(r.Partitions) == 0 {
-		_, err := fmt.Fprintln(w, "nothing to move: all replicas are where they should be")
+		_, err := fmt.Fprintln(w, "nothing to move: the assignment is unchanged")
 		return err
 	}
 	table := output.NewTable("TOPIC", "PARTITION", "BEFORE", "AFTER")
@@ -240,20 +242,20 @@ func (r reassignment) write(w io.Writer, throttle int64, dryRun bool) error {
 	case dryRun:
 		fmt.Fprintln(w, "nothing was changed (--dry-run)")
 	case throttle > 0:
-		fmt.Fprintf(w, "at most %s/s to and from each broker, until `sluice cluster reassign wait` has seen the end\n", output.Bytes(float64(throttle)))
+		fmt.Fprintf(w, "throttled to %s/s per broker until `sluice cluster reassign wait` completes\n", output.Bytes(float64(throttle)))
 	}
 	return nil
 }
 
-// askMoving is all partitions that are on their way.
-func askMoving(ctx context.Context, c *connect.Client) (kadm.ListPartitionReassignmentsResponses, error) {
+// listReassignments returns the reassignments in progress.
+func listReassignments(ctx context.Context, c *connect.Client) (kadm.ListPartitionReassignmentsResponses, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest() // without topics: all
 	req.TimeoutMillis = int32(c.Timeout().Milliseconds())
 	resp, err := req.RequestWith(ctx, c.Client)
 	if err != nil {
 		return nil, c.Explain(err)
 	}
-	if err := c.Refused("list what is on its way", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+	if err := c.Refused("list reassignments", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
 		return nil, err
 	}
 	moving := kadm.ListPartitionReassignmentsResponses{}
@@ -275,8 +277,8 @@ type movingPartition struct {
 	Replicas  []int32 `json:"replicas"`
 	Adding    []int32 `json:"adding"`
 	Removing  []int32 `json:"removing"`
-	Copied    int64   `json:"copiedBytes"` // on all brokers that are added
-	Bytes     int64   `json:"bytes"`       // to be copied in all
+	Copied    int64   `json:"copiedBytes"` // summed over the adding replicas
+	Bytes     int64   `json:"bytes"`       // total to copy
 }
 
 func newReassignStatusCommand() *cobra.Command {
@@ -284,7 +286,7 @@ func newReassignStatusCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:     "status",
-		Short:   "Show which partitions are on their way, and how far they are",
+		Short:   "Show the progress of partition reassignments",
 		Example: `  sluice cluster reassign status`,
 		Args:    exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -293,17 +295,17 @@ func newReassignStatusCommand() *cobra.Command {
 				return err
 			}
 			defer done()
-			moving, err := askMoving(ctx, c)
+			moving, err := listReassignments(ctx, c)
 			if err != nil {
 				return err
 			}
-			rows, err := measureMoving(ctx, c, moving)
+			rows, err := reassignmentProgress(ctx, c, moving)
 			if err != nil {
 				return err
 			}
 			return format.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
 				if len(rows) == 0 {
-					_, err := fmt.Fprintln(w, "nothing is on its way")
+					_, err := fmt.Fprintln(w, "no reassignments in progress")
 					return err
 				}
 				table := output.NewTable("TOPIC", "PARTITION", "REPLICAS", "ADDING", "REMOVING", "COPIED", "OF")
@@ -319,15 +321,16 @@ func newReassignStatusCommand() *cobra.Command {
 	return cmd
 }
 
-// measureMoving compares the logs on the brokers that are added with the largest one there is.
-func measureMoving(ctx context.Context, c *connect.Client, moving kadm.ListPartitionReassignmentsResponses) ([]movingPartition, error) {
+// reassignmentProgress estimates progress by comparing each adding replica's size with the largest
+// replica's.
+func reassignmentProgress(ctx context.Context, c *connect.Client, moving kadm.ListPartitionReassignmentsResponses) ([]movingPartition, error) {
 	rows := []movingPartition{}
 	if len(moving) == 0 {
 		return rows, nil
 	}
 	var chosen kadm.TopicsSet
 	moving.Each(func(p kadm.ListPartitionReassignmentsResponse) { chosen.Add(p.Topic, p.Partition) })
-	dirs, err := askLogDirs(ctx, c, chosen)
+	dirs, err := fetchLogDirs(ctx, c, chosen)
 	if err != nil {
 		return nil, err
 	}
@@ -350,16 +353,16 @@ func measureMoving(ctx context.Context, c *connect.Client, moving kadm.ListParti
 	return rows, nil
 }
 
-// betweenLooks is the pause between two questions whether all is done.
-const betweenLooks = 250 * time.Millisecond
+// reassignPollInterval is how often "wait" lists the reassignments.
+const reassignPollInterval = 250 * time.Millisecond
 
 func newReassignWaitCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
 		Use:   "wait",
-		Short: "Wait until nothing is on its way, and take the throttle away",
-		Long: `Wait until no partition of the cluster is on its way any more, however long that takes, and then take the throttle away that
-"start" has set.`,
+		Short: "Wait for reassignments to complete, then remove the throttle",
+		Long: `Wait, without a time limit, until all reassignments in the cluster are complete. Then remove the
+throttle that "start" set.`,
 		Example: `  sluice cluster reassign wait`,
 		Args:    exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -371,7 +374,7 @@ func newReassignWaitCommand() *cobra.Command {
 			look := func() (left int, err error) {
 				ctx, cancel := c.Bound(cmd.Context())
 				defer cancel()
-				moving, err := askMoving(ctx, c)
+				moving, err := listReassignments(ctx, c)
 				if err == nil && len(moving) == 0 {
 					err = removeThrottle(ctx, c)
 				}
@@ -383,13 +386,13 @@ func newReassignWaitCommand() *cobra.Command {
 					return err
 				}
 				if left == 0 {
-					_, err := fmt.Fprintln(cmd.OutOrStdout(), "nothing is on its way, and nothing throttled")
+					_, err := fmt.Fprintln(cmd.OutOrStdout(), "no reassignments in progress; throttle cleared")
 					return err
 				}
 				select {
 				case <-cmd.Context().Done():
 					return cmd.Context().Err()
-				case <-time.After(betweenLooks):
+				case <-time.After(reassignPollInterval):
 				}
 			}
 		},
@@ -402,9 +405,9 @@ func newReassignCancelCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
 		Use:   "cancel [TOPIC...]",
-		Short: "Leave partitions where they were",
-		Long: `Leave partitions that are on their way where they were before; without TOPIC, all of them. When nothing is on its way any more,
-the throttle is taken away.`,
+		Short: "Cancel partition reassignments",
+		Long: `Cancel reassignments and restore the previous replicas. Without TOPIC, cancel all of them. The
+throttle is removed once no reassignment remains.`,
 		Example: `  sluice cluster reassign cancel
   sluice cluster reassign cancel orders`,
 		ValidArgsFunction: CompleteTopics(&f),
@@ -414,7 +417,7 @@ the throttle is taken away.`,
 				return err
 			}
 			defer done()
-			moving, err := askMoving(ctx, c)
+			moving, err := listReassignments(ctx, c)
 			if err != nil {
 				return err
 			}
@@ -425,7 +428,7 @@ the throttle is taken away.`,
 					continue
 				}
 				req.CancelAssign(p.Topic, p.Partition)
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d, stays where it was\n", p.Topic, p.Partition); err != nil {
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d: reassignment cancelled\n", p.Topic, p.Partition); err != nil {
 					return err
 				}
 			}
@@ -433,7 +436,7 @@ the throttle is taken away.`,
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), "nothing to cancel")
 				return err
 			}
-			if err := alterAssignments(ctx, c, req, "cancel the move of"); err != nil || left > 0 {
+			if err := alterAssignments(ctx, c, req, "cancel the reassignment of"); err != nil || left > 0 {
 				return err
 			}
 			return removeThrottle(ctx, c)

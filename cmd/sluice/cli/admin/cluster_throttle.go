@@ -12,13 +12,14 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// The configs of the throttle (KIP-73): a rate for each broker, and which replicas of a topic it holds for.
+// The throttle configs (KIP-73): a rate per broker, and the throttled replicas per topic.
 var (
 	throttledRates    = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate"}
 	throttledReplicas = []string{"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
 )
 
-// throttle bounds what each broker copies, in bytes a second. All replicas of the topics are named: those in sync are never held back.
+// throttle limits each broker's replication rate. It lists all replicas of the topics, which is
+// safe because ISR members are never throttled.
 func (r reassignment) throttle(ctx context.Context, c *connect.Client, bytesPerSecond int64) error {
 	var topics []string
 	var brokers []int32
@@ -38,14 +39,14 @@ func (r reassignment) throttle(ctx context.Context, c *connect.Client, bytesPerS
 	if err != nil {
 		return c.Explain(err)
 	}
-	brokers = slices.DeleteFunc(slices.Compact(brokers), func(id int32) bool { return !slices.Contains(live.NodeIDs(), id) }) // one that is gone copies nothing
+	brokers = slices.DeleteFunc(slices.Compact(brokers), func(id int32) bool { return !slices.Contains(live.NodeIDs(), id) }) // skip offline brokers
 	return errors.Join(
 		refusedThrottle(c)(c.Admin.AlterTopicConfigs(ctx, set(throttledReplicas, "*"), slices.Compact(topics)...)),
 		refusedThrottle(c)(c.Admin.AlterBrokerConfigs(ctx, set(throttledRates, strconv.FormatInt(bytesPerSecond, 10)), brokers...)),
 	)
 }
 
-// removeThrottle takes the throttle from all brokers, and from the topics that have one.
+// removeThrottle deletes the throttle configs of all brokers and topics.
 func removeThrottle(ctx context.Context, c *connect.Client) error {
 	m, err := c.Admin.Metadata(ctx)
 	if err != nil {
@@ -78,7 +79,7 @@ func removeThrottle(ctx context.Context, c *connect.Client) error {
 	return refusedThrottle(c)(c.Admin.AlterTopicConfigs(ctx, unset(throttledReplicas), topics...))
 }
 
-// refusedThrottle joins what went wrong for each topic or broker.
+// refusedThrottle returns a function that joins the per-resource errors of a config change.
 func refusedThrottle(c *connect.Client) func(kadm.AlterConfigsResponses, error) error {
 	return func(altered kadm.AlterConfigsResponses, err error) error {
 		if err != nil {

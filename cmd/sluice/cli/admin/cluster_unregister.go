@@ -19,11 +19,12 @@ func newUnregisterCommand() *cobra.Command {
 	var controller bool
 	cmd := &cobra.Command{
 		Use:   "unregister ID",
-		Short: "Forget a broker that is gone for good",
-		Long: `Forget a broker that is gone for good. Until then, features cannot be raised above what it supports. Its replicas stay assigned to
-it: move them away first, by "sluice cluster reassign". A broker that serves is refused; one that is started again registers again.
+		Short: "Unregister a decommissioned broker or controller",
+		Long: `Unregister a decommissioned broker. While registered, it blocks feature upgrades that it does not
+support. Its replicas stay assigned to it, so move them first with "sluice cluster reassign". A
+running broker cannot be unregistered; a restarted one registers again.
 
-With --controller it is a controller that is forgotten. Take its vote away first: "sluice cluster quorum remove".`,
+With --controller, unregister a controller. Run "sluice cluster quorum remove" first.`,
 		Example: `  sluice cluster unregister 4`,
 		Args:    exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -64,17 +65,17 @@ With --controller it is a controller that is forgotten. Take its vote away first
 			if err := c.Refused(fmt.Sprintf("unregister %s %d", kind, id), kerr.ErrorForCode(code), messageOf(message)); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %d is not registered any more\n", kind, id)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %d is no longer registered\n", kind, id)
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&controller, "controller", false, "ID is that of a controller")
+	cmd.Flags().BoolVar(&controller, "controller", false, "unregister a controller instead of a broker")
 	f.Add(cmd)
 	return cmd
 }
 
-// refuseServing is an error when a broker is not gone. Unregistered, it would lead nothing until somebody starts it again, and of a single node
-// nothing would be left that answers.
+// refuseServing fails if the broker is still serving. Once unregistered it would lead nothing until
+// restarted, and a single-node cluster would become unavailable.
 func refuseServing(ctx context.Context, c *connect.Client, id int32) error {
 	serving, err := c.Admin.ListBrokers(ctx)
 	if err != nil {
@@ -82,7 +83,7 @@ func refuseServing(ctx context.Context, c *connect.Client, id int32) error {
 	}
 	for _, b := range serving {
 		if b.NodeID == id {
-			return fmt.Errorf("broker %d is not gone, it serves on %s: stop it first", id, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+			return fmt.Errorf("broker %d is still serving on %s: stop it first", id, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
 		}
 	}
 	return nil

@@ -1,4 +1,6 @@
-// Package admin has the commands that look at a cluster and change it: topics, groups, configs and the brokers.
+// Package admin implements the commands that manage topics, groups, configs, users and the cluster.
+// They use only the Kafka protocol, so they work with any broker. Each command opens its own client
+// and shares no state with the others.
 package admin
 
 import (
@@ -10,10 +12,10 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// completionTimeout bounds what a press of the tab key waits for.
+// completionTimeout limits the wait for shell completions.
 const completionTimeout = 2 * time.Second
 
-// completer asks the cluster for the names that a shell may complete. Whoever presses tab gets names or nothing, never an error.
+// completer fetches names for shell completion. On error it returns none.
 type completer func(ctx context.Context, c *connect.Client) []string
 
 func (of completer) function(f *connect.Flags) cobra.CompletionFunc {
@@ -55,7 +57,7 @@ func completeGroups(f *connect.Flags) cobra.CompletionFunc {
 	}).function(f)
 }
 
-// client is what each command of this package starts with: a connection, and a context for its questions.
+// client connects to the cluster and returns a context for the command's requests.
 func client(cmd *cobra.Command, f *connect.Flags) (c *connect.Client, ctx context.Context, done func(), err error) {
 	c, err = f.Open(cmd.Context())
 	if err != nil {

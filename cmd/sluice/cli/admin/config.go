@@ -46,8 +46,9 @@ func newConfigGetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get topic|group|broker NAME [KEY...]",
 		Short: "Show configs, and where each value comes from",
-		Long: `Show configs, and where each value comes from. NAME is a topic, a group, or a broker's id; "default" stands for all brokers.
-Without KEY, those are shown that somebody has set; --all shows the defaults, too.`,
+		Long: `Show configs, and where each value comes from. NAME is a topic, a group, or a broker's id; "default"
+stands for all brokers.
+Without KEY, only explicitly set configs are shown; --all includes the defaults.`,
 		Example: `  sluice config get topic orders
   sluice config get topic orders retention.ms cleanup.policy
   sluice config get broker 1 --all -o json`,
@@ -87,7 +88,7 @@ Without KEY, those are shown that somebody has set; --all shows the defaults, to
 			})
 		},
 	}
-	cmd.Flags().BoolVarP(&all, "all", "a", false, "show defaults, too")
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "include defaults")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -97,9 +98,10 @@ func newConfigSetCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
 		Use:   "set topic|group|broker NAME KEY=VALUE...",
-		Short: "Set configs; the others stay as they are",
-		Long: `Set configs; the others stay as they are. NAME is a topic, a group, or a broker's id; "default" stands for all brokers.
-Either all of the values are set, or none.`,
+		Short: "Set configs, leaving the others unchanged",
+		Long: `Set configs, leaving the others unchanged. NAME is a topic, a group, or a broker's id; "default"
+stands for all brokers.
+The change is atomic.`,
 		Example: `  sluice config set topic orders retention.ms=86400000
   sluice config set group readers consumer.session.timeout.ms=60000
   sluice config set broker default log.retention.ms=604800000`,
@@ -125,7 +127,7 @@ func newConfigDeleteCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
 		Use:   "delete topic|group|broker NAME KEY...",
-		Short: "Delete configs that were set, so that the defaults hold again",
+		Short: "Delete config overrides, restoring the defaults",
 		Example: `  sluice config delete topic orders retention.ms
   sluice config delete broker default log.retention.ms`,
 		Args:              exit.Args(cobra.MinimumNArgs(3)),
@@ -158,7 +160,7 @@ func runAlter(cmd *cobra.Command, f *connect.Flags, kind, name string, changes [
 	return err
 }
 
-// defaultBroker is what a person writes for the configs of all brokers, which Kafka knows by the empty name.
+// defaultBroker is the CLI's name for the cluster-wide default, whose name on the wire is empty.
 const defaultBroker = "default"
 
 func checkEntity(kind, name string) error {
@@ -174,7 +176,7 @@ func checkEntity(kind, name string) error {
 	return exit.Usagef("%s: want topic, group or broker", kind)
 }
 
-// describeConfigs asks for all configs of one topic, group or broker, sorted by key.
+// describeConfigs returns all configs of one topic, group or broker, sorted by key.
 func describeConfigs(ctx context.Context, c *connect.Client, kind, name string) ([]kadm.Config, error) {
 	var described kadm.ResourceConfigs
 	var err error
@@ -197,7 +199,7 @@ func describeConfigs(ctx context.Context, c *connect.Client, kind, name string) 
 		return nil, c.Explain(err)
 	}
 	if len(described) != 1 {
-		return nil, fmt.Errorf("the broker answered for %d resources where one was asked for", len(described))
+		return nil, fmt.Errorf("the response has %d resources, expected 1", len(described))
 	}
 	if err := refusedEntity(c, "describe", kind, name, described[0].Err, described[0].ErrMessage); err != nil {
 		return nil, err
@@ -236,7 +238,7 @@ func alterConfigs(ctx context.Context, c *connect.Client, kind, name string, cha
 	return errors.Join(errs...)
 }
 
-// checkBroker finds out whether a broker is in the cluster, before the client waits for one that never comes.
+// checkBroker fails for an unknown broker id, which the client would otherwise wait for.
 func checkBroker(ctx context.Context, c *connect.Client, name string) error {
 	if name == defaultBroker {
 		return nil
@@ -265,8 +267,8 @@ func configValue(c kadm.Config) string {
 	return c.MaybeValue()
 }
 
-// sourceName says where a value comes from, in the words that people use. What a broker was started with may be from its file, its command line,
-// its environment or its profile: Kafka's protocol has one word for all of them.
+// sourceName returns the display name of a config source. The protocol has one static source for
+// the properties file, flags, environment and profile.
 func sourceName(s kmsg.ConfigSource) string {
 	switch s {
 	case kmsg.ConfigSourceDynamicTopicConfig:

@@ -39,7 +39,7 @@ type listedGroup struct {
 	Coordinator int32  `json:"coordinator"`
 }
 
-// groupStates are those of all types of groups.
+// groupStates lists the states of all group types.
 var groupStates = []string{"Empty", "Stable", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "Dead"}
 
 func checkGroupStates(states []string) error {
@@ -93,7 +93,7 @@ func newGroupListCommand() *cobra.Command {
 	return cmd
 }
 
-// describedGroup is what `sluice group describe` says of a group.
+// describedGroup is the output of `sluice group describe` for one group.
 type describedGroup struct {
 	Group       string           `json:"group"`
 	State       string           `json:"state"`
@@ -181,7 +181,7 @@ func describeGroup(ctx context.Context, c *connect.Client, group string) (descri
 	if err := refusedGroup(c, "describe", group, cmp.Or(l.DescribeErr, l.FetchErr), ""); err != nil {
 		return describedGroup{}, err
 	}
-	// Brokers before Kafka 4.0 answer Dead for a group that they do not know.
+	// Brokers before Kafka 4.0 report an unknown group as Dead.
 	if l.State == "Dead" && len(l.Lag) == 0 {
 		return describedGroup{}, refusedGroup(c, "describe", group, kerr.GroupIDNotFound, "")
 	}
@@ -236,7 +236,7 @@ func (d describedGroup) write(w io.Writer) error {
 	return table.Write(w)
 }
 
-// deletedGroup is what `sluice group delete` says of a group.
+// deletedGroup is the output of `sluice group delete` for one group.
 type deletedGroup struct {
 	Group   string `json:"group"`
 	Deleted bool   `json:"deleted"`
@@ -287,7 +287,7 @@ func newGroupDeleteCommand() *cobra.Command {
 	return cmd
 }
 
-// refusedGroup is the error of what was attempted with a group, the commonest ones in words of their own.
+// refusedGroup explains a failed group operation, with advice for the common errors.
 func refusedGroup(c *connect.Client, verb, group string, err error, message string) error {
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
@@ -298,7 +298,7 @@ func refusedGroup(c *connect.Client, verb, group string, err error, message stri
 	return c.Refused(verb+" the group "+group, err, message)
 }
 
-// members is how many members a group has; 0 for a group that does not exist.
+// members returns a group's member count and whether the group exists.
 func members(ctx context.Context, c *connect.Client, group string) (n int, exists bool, err error) {
 	described, err := c.Admin.DescribeGroups(ctx, group)
 	if err != nil {

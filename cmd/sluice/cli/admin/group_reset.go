@@ -34,12 +34,13 @@ func newGroupResetCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "reset GROUP --to POSITION",
-		Short: "Move the committed offsets of a group that has no members",
-		Long: `Move the committed offsets of a group that has no members, so that its consumers go on from there. Without --topic, all
-partitions move that the group has committed offsets for. A group that does not exist is created, and needs --topic.
+		Short: "Reset the committed offsets of an inactive group",
+		Long: `Reset the committed offsets of a group that has no members. Without --topic, this applies to every
+partition with a committed offset. A group that does not exist is created, which requires --topic.
 
-POSITION is ` + connect.PositionHelp + `
-An offset outside of a partition is moved to its start or end.`,
+POSITION is:
+` + connect.PositionHelp + `
+An out-of-range offset is clamped to the partition's start or end.`,
 		Example: `  sluice group reset readers --to beginning
   sluice group reset readers --to 2026-01-31T08:00:00Z --topic orders --dry-run
   sluice group reset readers --to 1200 --topic orders:0,2`,
@@ -50,7 +51,7 @@ An offset outside of a partition is moved to its start or end.`,
 				return exit.Usagef("the name of the group is empty")
 			}
 			if to == "" {
-				return exit.Usagef("say where to: --to POSITION")
+				return exit.Usagef("--to POSITION is required")
 			}
 			position, err := connect.ParsePosition(to, time.Now())
 			if err != nil {
@@ -84,7 +85,7 @@ An offset outside of a partition is moved to its start or end.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&to, "to", "", "the new `POSITION`")
-	flags.StringArrayVarP(&topics, "topic", "t", nil, "move only `TOPIC`, or TOPIC:PARTITION,PARTITION…; may be given several times")
+	flags.StringArrayVarP(&topics, "topic", "t", nil, "reset only `TOPIC`, or TOPIC:PARTITION,PARTITION…; may be given several times")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
 	_ = cmd.RegisterFlagCompletionFunc("topic", CompleteTopics(&f)) // the flag exists
 	format.AddFlag(cmd)
@@ -92,7 +93,8 @@ An offset outside of a partition is moved to its start or end.`,
 	return cmd
 }
 
-// parseChosen reads TOPIC and TOPIC:PARTITION,… ; where they stand is for the error. A topic without partitions means all of them.
+// parseChosen parses TOPIC and TOPIC:PARTITION,… arguments. A bare topic selects all its
+// partitions. where prefixes error messages.
 func parseChosen(where string, topics []string) (map[string][]int32, error) {
 	chosen, whole := map[string][]int32{}, []string(nil)
 	for _, text := range topics {
@@ -107,12 +109,12 @@ func parseChosen(where string, topics []string) (map[string][]int32, error) {
 		for number := range strings.SplitSeq(list, ",") {
 			partition, err := strconv.ParseInt(number, 10, 32)
 			if err != nil || partition < 0 {
-				return nil, exit.Usagef("%s %s: %q is no partition", where, text, number)
+				return nil, exit.Usagef("%s %s: %q is not a partition number", where, text, number)
 			}
 			chosen[topic] = append(chosen[topic], int32(partition))
 		}
 	}
-	for _, topic := range whole { // also where some of its partitions are named
+	for _, topic := range whole { // a bare topic overrides a partition list
 		chosen[topic] = nil
 	}
 	return chosen, nil
@@ -138,7 +140,7 @@ func resetGroup(ctx context.Context, c *connect.Client, group string, chosen map
 	if len(chosen) == 0 {
 		committed.Each(func(o kadm.OffsetResponse) { chosen[o.Topic] = append(chosen[o.Topic], o.Partition) })
 		if len(chosen) == 0 {
-			return nil, fmt.Errorf("the group %s has no committed offsets: say which topics by --topic", group)
+			return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", group)
 		}
 	}
 	ranges, err := c.Ranges(ctx, false, slices.Sorted(maps.Keys(chosen))...)

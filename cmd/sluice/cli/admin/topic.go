@@ -26,7 +26,7 @@ func NewTopicCommand() *cobra.Command {
 	return cmd
 }
 
-// changedTopic is what create and delete say of each topic.
+// changedTopic is the result of creating or deleting one topic.
 type changedTopic struct {
 	Topic      string `json:"topic"`
 	ID         string `json:"id,omitempty"`
@@ -34,7 +34,7 @@ type changedTopic struct {
 	Replicas   int16  `json:"replicas,omitempty"`
 	Changed    bool   `json:"changed"`
 	Error      string `json:"error,omitempty"`
-	exists     bool   // it was there before
+	exists     bool   // it already existed
 }
 
 func newTopicCreateCommand() *cobra.Command {
@@ -47,8 +47,8 @@ func newTopicCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create TOPIC...",
 		Short: "Create topics",
-		Long: `Create topics. Partitions and replicas are the broker's defaults (num.partitions, default.replication.factor) unless
-they are given. On success a client can produce to the topics at once.`,
+		Long: `Create topics. The partition count and replication factor default to the broker's num.partitions and
+default.replication.factor. On success, clients can produce immediately.`,
 		Example: `  sluice topic create orders --partitions 3
   sluice topic create audit --set retention.ms=604800000 --set cleanup.policy=delete
   sluice topic create orders --if-not-exists`,
@@ -83,7 +83,7 @@ they are given. On success a client can produce to the topics at once.`,
 					}
 				case ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists):
 					result.exists = true
-					if existing, err := c.Admin.ListTopicsWithInternal(ctx, t.Topic); err == nil { // who may create it may not be allowed to describe it
+					if existing, err := c.Admin.ListTopicsWithInternal(ctx, t.Topic); err == nil { // the user may lack DESCRIBE
 						is := existing[t.Topic]
 						result.ID, result.Partitions, result.Replicas = idText(is.ID), int32(len(is.Partitions)), int16(is.Partitions.NumReplicas())
 					}
@@ -103,7 +103,7 @@ they are given. On success a client can produce to the topics at once.`,
 					case r.Changed:
 						fmt.Fprintf(w, "created %s, %s\n", r.Topic, count(int(r.Partitions), "partition"))
 					default:
-						fmt.Fprintf(w, "%s exists already\n", r.Topic)
+						fmt.Fprintf(w, "%s already exists\n", r.Topic)
 					}
 				}
 				return nil
@@ -112,10 +112,10 @@ they are given. On success a client can produce to the topics at once.`,
 	}
 	flags := cmd.Flags()
 	flags.Int32VarP(&partitions, "partitions", "p", -1, "split each topic into `N` partitions; -1 is the broker's default")
-	flags.Int16VarP(&replicas, "replicas", "r", -1, "keep `N` copies of each partition; -1 is the broker's default")
+	flags.Int16VarP(&replicas, "replicas", "r", -1, "set the replication factor to `N`; -1 is the broker's default")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config of the topics, `KEY=VALUE`; may be given several times")
-	flags.BoolVar(&ifNotExists, "if-not-exists", false, "succeed when a topic exists already, and leave it as it is")
-	flags.BoolVar(&dryRun, "dry-run", false, "only ask the broker whether it would")
+	flags.BoolVar(&ifNotExists, "if-not-exists", false, "succeed without changes if a topic already exists")
+	flags.BoolVar(&dryRun, "dry-run", false, "validate the request without creating topics")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -167,7 +167,7 @@ func newTopicListCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&internal, "internal", false, "list the cluster's own topics, too")
+	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -180,7 +180,7 @@ func newTopicDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete TOPIC...",
 		Short: "Delete topics and all of their records",
-		Long:  "Delete topics and all of their records. There is no way back, and no question first.",
+		Long:  "Delete topics and all of their records. This cannot be undone and does not ask for confirmation.",
 		Example: `  sluice topic delete orders
   sluice topic delete orders audit --if-exists`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
@@ -225,7 +225,7 @@ func newTopicDeleteCommand() *cobra.Command {
 	return cmd
 }
 
-// parsePairs reads KEY=VALUE arguments; what is where they stand, for the error.
+// parsePairs parses KEY=VALUE arguments. what prefixes error messages.
 func parsePairs(what string, pairs []string) (map[string]*string, error) {
 	configs := map[string]*string{}
 	for _, pair := range pairs {
@@ -238,7 +238,7 @@ func parsePairs(what string, pairs []string) (map[string]*string, error) {
 	return configs, nil
 }
 
-// count is a number with its noun.
+// count formats n with the singular or plural of noun.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

@@ -29,8 +29,8 @@ func newTopicAlterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Add partitions to a topic, or change its configs",
-		Long: `Add partitions to a topic, or change its configs. Partitions are never taken away, and records stay where they are:
-with more partitions, the same key may go to another partition than before.`,
+		Long: `Add partitions to a topic, or change its configs. The partition count cannot decrease. Existing
+records do not move, so a key may map to a different partition afterwards.`,
 		Example: `  sluice topic alter orders --partitions 6
   sluice topic alter orders --set retention.ms=86400000 --unset cleanup.policy`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
@@ -83,15 +83,15 @@ with more partitions, the same key may go to another partition than before.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVarP(&partitions, "partitions", "p", 0, "have `N` partitions from now on, more than there are")
+	flags.IntVarP(&partitions, "partitions", "p", 0, "increase the partition count to `N`")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config, `KEY=VALUE`; may be given several times")
-	flags.StringArrayVar(&unset, "unset", nil, "take the broker's value again for a config, `KEY`; may be given several times")
+	flags.StringArrayVar(&unset, "unset", nil, "revert config `KEY` to the broker's default; may be given several times")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
 }
 
-// parseChanges reads what is to be set and unset.
+// parseChanges parses the --set and --unset flags.
 func parseChanges(set, unset []string) ([]kadm.AlterConfig, error) {
 	configs, err := parsePairs("--set", set)
 	if err != nil {

@@ -20,13 +20,13 @@ import (
 	"sluice/cmd/sluice/cli/output"
 )
 
-// describedTopic is what `sluice topic describe` says of a topic.
+// describedTopic is the output of `sluice topic describe` for one topic.
 type describedTopic struct {
 	Topic      string               `json:"topic"`
 	ID         string               `json:"id"`
 	Internal   bool                 `json:"internal"`
 	Partitions []describedPartition `json:"partitions"`
-	// Configs are those that differ from the broker's.
+	// Configs holds the topic's overrides.
 	Configs map[string]string `json:"configs"`
 }
 
@@ -48,9 +48,9 @@ func newTopicDescribeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe TOPIC...",
 		Short: "Show partitions, replicas, offsets and configs of topics",
-		Long: `Show partitions, replicas, offsets and configs of topics. START is the first offset that can be read, END the one that
-the next record will get. Of the configs, those are shown that are set for the topic. The exit code is 1 when a partition has no leader or
-does not answer.`,
+		Long: `Show partitions, replicas, offsets and config overrides of topics. START is the first readable
+offset and END the next record's offset. The exit code is 1 if a partition has no leader or its
+leader does not respond.`,
 		Example: `  sluice topic describe orders
   sluice topic describe orders audit -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
@@ -98,7 +98,7 @@ func describeTopic(ctx context.Context, c *connect.Client, topic string) (descri
 		return describedTopic{}, err
 	}
 	d := describedTopic{Topic: t.Topic, ID: idText(t.ID), Internal: t.IsInternal, Configs: map[string]string{}}
-	// A partition without a leader has no offsets; what is known of it is shown all the same.
+	// A leaderless partition has no offsets, but its metadata is still shown.
 	start, startErr := c.Admin.ListStartOffsets(ctx, topic)
 	end, endErr := c.Admin.ListEndOffsets(ctx, topic)
 	for _, p := range t.Partitions.Sorted() {
@@ -168,7 +168,7 @@ func (d describedTopic) write(w io.Writer) error {
 	return err
 }
 
-// findTopic asks for one topic, and never creates it.
+// findTopic fetches a topic's metadata without auto-creating it.
 func findTopic(ctx context.Context, c *connect.Client, topic string) (kadm.TopicDetail, error) {
 	topics, err := c.Admin.ListTopicsWithInternal(ctx, topic)
 	if err != nil {
@@ -184,7 +184,7 @@ func findTopic(ctx context.Context, c *connect.Client, topic string) (kadm.Topic
 	return t, nil
 }
 
-// refusedTopic is the error of what was attempted with a topic. The commonest one gets words of its own.
+// refusedTopic explains a failed topic operation.
 func refusedTopic(c *connect.Client, verb, topic string, err error, message string) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return missingTopic(topic)

@@ -60,9 +60,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader) (*
 	response, err := (&http.Transport{DisableKeepAlives: true, TLSClientConfig: secure}).RoundTrip(request)
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, exit.With(exit.Unreachable, fmt.Errorf("%s hangs up on HTTP: is it the port for Kafka's clients? The broker logs its admin port when it is ready", c.Address))
+		return nil, exit.With(exit.Unreachable, fmt.Errorf("%s closed the HTTP connection: is it a Kafka listener? The broker logs its admin port when it is ready", c.Address))
 	case err != nil:
-		return nil, exit.With(exit.Unreachable, fmt.Errorf("the admin port does not answer: %s: %w", request.URL, err))
+		return nil, exit.With(exit.Unreachable, fmt.Errorf("the admin port is unreachable: %s: %w", request.URL, err))
 	case response.StatusCode >= http.StatusMultipleChoices:
 		return nil, c.refusal(request, response)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// checkAddresses refuses what cannot be the address of a broker. The port may be left out.
+// checkAddresses validates HOST[:PORT] addresses.
 func checkAddresses(addresses []string) error {
 	for _, address := range addresses {
 		_, port, err := net.SplitHostPort(address)
@@ -18,7 +18,7 @@ func checkAddresses(addresses []string) error {
 				host = host[1 : len(host)-1]
 			}
 			if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":[]") {
-				return fmt.Errorf("%q is no address: want HOST:PORT", address)
+				return fmt.Errorf("%q is not an address: want HOST:PORT", address)
 			}
 			continue
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// dialTimeout is how long one address is tried.
+// dialTimeout limits one connection attempt.
 const dialTimeout = 5 * time.Second
 
 // Client is a connection to a cluster.
@@ -27,8 +27,8 @@ type Client struct {
 	dialled *dialer
 }
 
-// Open connects to the cluster that the flags mean. It returns when a broker has answered, or with an error for people when none did within
-// the timeout.
+// Open connects to the selected cluster. It returns once a broker responds, or with an explained
+// error if none does within the timeout.
 func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 	target, err := f.Target()
 	if err != nil {
@@ -47,7 +47,7 @@ func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 	return c, nil
 }
 
-// Client is a client that has not connected yet.
+// Client creates a client without connecting.
 func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, error) {
 	c := &Client{Target: t, timeout: timeout}
 	own, err := c.options()
@@ -61,7 +61,7 @@ func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, erro
 	return c, nil
 }
 
-// options are those of every client: the address, security, few repetitions. A person waits for the answer.
+// options returns the options common to all commands. Retries are few because use is interactive.
 func (c *Client) options() ([]kgo.Opt, error) {
 	config, err := c.Target.Security.TLSConfig()
 	if err != nil {
@@ -87,15 +87,15 @@ func (c *Client) options() ([]kgo.Opt, error) {
 	return options, nil
 }
 
-// Bound is a context for one question to the cluster.
+// Bound returns a context with the timeout for one request.
 func (c *Client) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, c.timeout, errNoAnswer)
+	return context.WithTimeoutCause(ctx, c.timeout, errTimeout)
 }
 
-// Timeout is how long one answer is waited for.
+// Timeout returns the request timeout.
 func (c *Client) Timeout() time.Duration { return c.timeout }
 
-// dialer remembers for each address why the last attempt failed: the client above it only says that time ran out.
+// dialer records the last dial error per address, because kgo reports only a timeout.
 type dialer struct {
 	config *tls.Config // nil for plaintext
 
@@ -124,7 +124,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	return conn, nil
 }
 
-// failure is why an address cannot be reached at the moment; nil when all that were tried could be.
+// failure returns a current dial error, or nil if every dialled address was reachable.
 func (d *dialer) failure() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,8 +134,8 @@ func (d *dialer) failure() error {
 	return nil
 }
 
-// Unreachable is a sentence about a broker that cannot be reached at the moment; empty when there is none. Commands that wait for
-// records, and have nothing to fail, show it.
+// Unreachable describes a broker that is currently unreachable, or returns "". Commands that wait
+// for records print it as a warning.
 func (c *Client) Unreachable() string {
 	if err := c.dialled.failure(); err != nil {
 		return c.Explain(err).Error()
@@ -143,7 +143,7 @@ func (c *Client) Unreachable() string {
 	return ""
 }
 
-// dialError is a connection that could not be made, to which address.
+// dialError is a failed connection attempt.
 type dialError struct {
 	address string
 	err     error

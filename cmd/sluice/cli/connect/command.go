@@ -18,8 +18,8 @@ func NewContextCommand() *cobra.Command {
 		Short: "Show the named connections of your contexts file",
 		Long: `Show the named connections of your contexts file.
 
-The file is ` + "contexts.properties" + ` in the folder sluice of your settings (on Linux ~/.config/sluice), or what
-$SLUICE_CONTEXTS names. It is written by hand, in properties form:
+The file is ` + "contexts.properties" + ` in the sluice subdirectory of your config directory
+(~/.config/sluice on Linux), or $SLUICE_CONTEXTS. It is a properties file:
 
   current=laptop
   laptop.bootstrap-server=localhost:9092
@@ -29,9 +29,9 @@ $SLUICE_CONTEXTS names. It is written by hand, in properties form:
   prod.sasl-user=alice
   prod.sasl-password-file=prod-password
 
-Keys: ` + wrapKeys() + `.
-A path is relative to the file's folder. The current context is used when neither --context, $SLUICE_CONTEXT, -b nor
-$SLUICE_BOOTSTRAP says which cluster is meant.`,
+Keys:` + wrapKeys() + `.
+Paths are relative to the file's directory. The current context applies unless --context,
+$SLUICE_CONTEXT, -b or $SLUICE_BOOTSTRAP selects a cluster.`,
 		Example: `  sluice context list
   sluice topic list --context prod`,
 		Args: exit.Args(cobra.NoArgs),
@@ -79,7 +79,7 @@ func newContextListCommand() *cobra.Command {
 			}
 			return format.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
 				if len(listed) == 0 {
-					_, err := fmt.Fprintf(w, "There are no contexts; %s would have them. See: sluice context --help\n", contexts.Path)
+					_, err := fmt.Fprintf(w, "There are no contexts in %s. See: sluice context --help\n", contexts.Path)
 					return err
 				}
 				table := output.NewTable("", "CONTEXT", "BOOTSTRAP SERVERS", "TLS", "LOGIN")

@@ -20,8 +20,8 @@ import (
 	"sluice/internal/oauth"
 )
 
-// errNoAnswer is the cause of a context that Bound has ended.
-var errNoAnswer = errors.New("no answer in time")
+// errTimeout is the cause of an expired Bound context.
+var errTimeout = errors.New("request timed out")
 
 // refusedOnWindows is WSAECONNREFUSED, which is not syscall.ECONNREFUSED.
 const refusedOnWindows = syscall.Errno(10061)
@@ -40,13 +40,14 @@ func (c *Client) Explain(err error) error {
 		if dial, ok := errors.AsType[*dialError](c.dialled.failure()); ok {
 			return c.explainDial(dial)
 		}
-		return exit.With(exit.Unreachable, fmt.Errorf("%s did not answer within %v: is that a Kafka listener? `sluice doctor %s` looks closer; --timeout waits longer", where, c.timeout, c.Target.Seeds[0]))
+		return exit.With(exit.Unreachable, fmt.Errorf("%s did not respond within %v: is that a Kafka listener? Run `sluice doctor %s`, or raise --timeout", where, c.timeout, c.Target.Seeds[0]))
 	}
 	if WantsCertificate(err) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s ended the TLS connection (%s): it wants a certificate that it trusts, by --tls-cert FILE and --tls-key FILE", where, err.Error()))
+		return exit.With(exit.Unreachable, fmt.Errorf("%s ended the TLS connection (%s): it requires a trusted client certificate; use --tls-cert FILE and "+
+			"--tls-key FILE", where, err.Error()))
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) || errors.Is(err, io.EOF) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s closed the connection before it answered: %s; `sluice doctor %s` finds out", where, c.suspect(), c.Target.Seeds[0]))
+		return exit.With(exit.Unreachable, fmt.Errorf("%s closed the connection without responding: %s; run `sluice doctor %s`", where, c.suspect(), c.Target.Seeds[0]))
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		switch code.Code {
@@ -61,29 +62,31 @@ func (c *Client) Explain(err error) error {
 		case kerr.UnsupportedSaslMechanism.Code:
 			return fmt.Errorf("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)
 		case kerr.CoordinatorNotAvailable.Code: // Kafka creates the offsets topic on first use
-			return fmt.Errorf("%s has no coordinator for the group yet, and may be about to get one: try again in a few seconds (%s)", where, code.Message)
+			return fmt.Errorf("%s has no coordinator for the group yet: try again in a few seconds (%s)", where, code.Message)
 		}
 		return Coded(err)
 	}
 	return err
 }
 
-// suspect guesses why a broker hangs up at once.
+// suspect guesses why a broker closed the connection immediately.
 func (c *Client) suspect() string {
 	switch s := c.Target.Security; {
 	case !s.TLS && s.Mechanism == "":
-		return "the listener may want TLS (--tls) or a login (--sasl-user), be that of a controller and not of a broker, or not speak Kafka's protocol"
+		return "the listener may require TLS (--tls) or a login (--sasl-user), be a controller listener, or not " +
+			"speak Kafka's protocol"
 	case !s.TLS:
-		return "the listener may want TLS (--tls), or no login"
+		return "the listener may require TLS (--tls), or no login"
 	case s.Mechanism == "":
-		return "the listener may want a login (--sasl-user), or a certificate (--tls-cert)"
+		return "the listener may require a login (--sasl-user), or a certificate (--tls-cert)"
 	}
-	return "the listener may want another --sasl-mechanism, or no TLS"
+	return "the listener may require another --sasl-mechanism, or no TLS"
 }
 
 func (c *Client) explainDial(e *dialError) error {
 	if !c.isSeed(e.address) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s: the cluster advertises that address; the broker's advertised.listeners should be one that this machine reaches, and `sluice doctor %s` says more",
+		return exit.With(exit.Unreachable, fmt.Errorf("%s: the cluster advertises that address; set the broker's advertised.listeners to one that this "+
+			"machine can reach, or run `sluice doctor %s`",
 			DialSentence(e.address, e.err), c.Target.Seeds[0]))
 	}
 	var hint string
@@ -91,10 +94,10 @@ func (c *Client) explainDial(e *dialError) error {
 	case isTLS(e.err):
 		hint = "see the --tls flags"
 		if !c.Target.Security.TLS {
-			hint = "it may want TLS (--tls)"
+			hint = "it may require TLS (--tls)"
 		}
 	case c.Target.Source == "the default":
-		hint = "start a broker with `sluice`, or name another one by -b HOST:PORT or $SLUICE_BOOTSTRAP"
+		hint = "start a broker with `sluice`, or name another one with -b HOST:PORT or $SLUICE_BOOTSTRAP"
 	default:
 		hint = "check " + c.Target.Source + ", or start a broker there with `sluice`"
 	}
@@ -140,7 +143,7 @@ func DialSentence(address string, err error) string {
 	case errors.As(err, new(x509.HostnameError)):
 		return fmt.Sprintf("the certificate of %s is for another name (%v)", address, err)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return fmt.Sprintf("the certificate of %s is signed by nobody that is trusted here, and --tls-ca FILE would name the authority", address)
+		return fmt.Sprintf("the certificate of %s is signed by an unknown authority (use --tls-ca FILE)", address)
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the certificate of %s is not valid (%v)", address, err)
 	case errors.As(err, new(tls.RecordHeaderError)):
@@ -148,7 +151,7 @@ func DialSentence(address string, err error) string {
 	case errors.Is(err, io.EOF):
 		return fmt.Sprintf("%s closed the connection in the TLS handshake, as a listener without TLS does", address)
 	case errors.Is(err, context.DeadlineExceeded), timedOut(err):
-		return fmt.Sprintf("%s does not answer: a firewall may drop packets, or the host is down", address)
+		return fmt.Sprintf("%s does not respond: a firewall may drop packets, or the host is down", address)
 	}
 	return fmt.Sprintf("cannot connect to %s (%v)", address, err)
 }
@@ -158,7 +161,7 @@ func timedOut(err error) bool {
 	return ok && timeout.Timeout()
 }
 
-// notFound are the codes that mean that something named does not exist.
+// notFound lists the errors that map to exit.NotFound.
 var notFound = []*kerr.Error{
 	kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.UnknownTopicID, kerr.UnknownMemberID, kerr.BrokerIDNotRegistered, kerr.ControllerIDNotRegistered,
 }

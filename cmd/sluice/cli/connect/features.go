@@ -9,11 +9,11 @@ import (
 	"sluice/cmd/sluice/cli/exit"
 )
 
-// MetadataVersion is the feature that says in which form a cluster writes its metadata. The others depend on it.
+// MetadataVersion is the feature that selects the metadata format. Other features depend on it.
 const MetadataVersion = "metadata.version"
 
-// ReleaseLevels are the levels of the features that a new cluster of a release of Apache Kafka begins with, such as "4.0"; nil if there is no such
-// release, or it had no features yet.
+// ReleaseLevels returns the default feature levels of a Kafka release such as "4.0", or nil if the
+// release is unknown or predates features.
 func ReleaseLevels(release string) map[string]int16 {
 	versions := kversion.FromString(release)
 	if versions == nil {
@@ -37,14 +37,15 @@ func ParseLevels(args []string) (map[string]int16, error) {
 			level, err = int64(release[name]), nil
 		}
 		if !found || name == "" || err != nil || level < 0 {
-			return nil, exit.Usagef("%s: want FEATURE=LEVEL, as metadata.version=33 or metadata.version=4.4", arg)
+			return nil, exit.Usagef("%s: want FEATURE=LEVEL, such as metadata.version=33 or metadata.version=4.4", arg)
 		}
 		levels[name] = int16(level)
 	}
 	return levels, nil
 }
 
-// ReleaseAt is the newest release whose metadata.version is not above a level, "4.0"; empty if there is none.
+// ReleaseAt is the newest release whose metadata.version is not above a level, "4.0"; empty if
+// there is none.
 func ReleaseAt(metadataVersion int16) string {
 	for _, name := range kversion.VersionStrings() { // newest first
 		if level := ReleaseLevels(name)[MetadataVersion]; level > 0 && level <= metadataVersion {
@@ -54,7 +55,8 @@ func ReleaseAt(metadataVersion int16) string {
 	return ""
 }
 
-// MetadataVersionName is Kafka's name for a level of metadata.version, "4.0-IV3"; empty for one that is not known here.
+// MetadataVersionName is Kafka's name for a level of metadata.version, "4.0-IV3"; empty for one
+// that is not known here.
 func MetadataVersionName(level int16) string {
 	name, _, _ := strings.Cut(kversion.FeatureLevelDescription(MetadataVersion, level), ":")
 	return name

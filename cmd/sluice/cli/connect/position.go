@@ -13,7 +13,8 @@ import (
 	"sluice/cmd/sluice/cli/exit"
 )
 
-// Position is a place in each of several partitions: beginning, end, an offset, or the first record at or after a time.
+// Position is a place in each of several partitions: beginning, end, an offset, or the first record
+// at or after a time.
 type Position struct {
 	kind positionKind
 	// n is an offset, or how many records before the end, or a time in ms.
@@ -30,13 +31,13 @@ const (
 	atTime
 )
 
-// The places that need no number.
+// The positions without an argument.
 var (
 	Beginning = Position{kind: atBeginning}
 	End       = Position{kind: atEnd}
 )
 
-// PositionHelp says how a position is written.
+// PositionHelp describes the syntax of a position.
 const PositionHelp = `beginning; end; an OFFSET such as 1200; -N for the last N records of each partition; or a TIME: 2026-01-31T15:04:05Z,
 "2026-01-31 15:04" or 2026-01-31 in local time, 15m for 15 minutes ago, @1767225600000 for milliseconds since 1970.`
 
@@ -73,10 +74,10 @@ func ParsePosition(text string, now time.Time) (Position, error) {
 			return Position{kind: atTime, n: at.UnixMilli()}, nil
 		}
 	}
-	return Position{}, exit.Usagef("%q is no position: want %s", text, PositionHelp)
+	return Position{}, exit.Usagef("%q is not a position: want %s", text, PositionHelp)
 }
 
-// IsBeginning and IsEnd are the positions that a group can start from where it has committed nothing.
+// IsBeginning reports whether the position is the beginning.
 func (p Position) IsBeginning() bool { return p.kind == atBeginning }
 
 // IsEnd reports whether the position is the end.
@@ -85,7 +86,7 @@ func (p Position) IsEnd() bool { return p.kind == atEnd }
 // Range is the start (inclusive) and end (exclusive) offset of a partition.
 type Range struct{ Start, End int64 }
 
-// Ranges are the offsets that partitions have at the moment. committed leaves out what open transactions hold back.
+// Ranges returns each partition's current offsets. With committed, End is the last stable offset.
 func (c *Client) Ranges(ctx context.Context, committed bool, topics ...string) (map[string]map[int32]Range, error) {
 	starts, err := c.listOffsets(ctx, c.Admin.ListStartOffsets, topics)
 	if err != nil {
@@ -126,7 +127,8 @@ func topicMissing(topic string) error {
 	return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist; `sluice topic list` shows those that do", topic))
 }
 
-// Resolve turns a position into an offset for each partition of ranges. An offset outside of a partition is moved to its start or end.
+// Resolve turns a position into an offset for each partition of ranges. Out-of-range offsets are
+// clamped.
 func (c *Client) Resolve(ctx context.Context, p Position, ranges map[string]map[int32]Range) (map[string]map[int32]int64, error) {
 	var after kadm.ListedOffsets
 	if p.kind == atTime {

@@ -8,8 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// Release is the newest release of Apache Kafka whose version of each API a broker has, of those that the broker offers at all: "4.4". Empty
-// if there is none. What a broker does not offer says nothing of how new it is: Sluice leaves away what it does not do.
+// Release returns the newest Kafka release, such as "4.4", whose versions the broker supports for
+// every API it advertises, or "". Missing APIs are ignored, because they do not indicate a broker's
+// age.
 func Release(offered []kmsg.ApiVersionsResponseApiKey) string {
 	if len(offered) == 0 {
 		return ""

@@ -25,7 +25,7 @@ func (s Security) TLSConfig() (*tls.Config, error) {
 	if !s.TLS {
 		return nil, nil
 	}
-	c := &tls.Config{ServerName: s.ServerName, InsecureSkipVerify: s.Insecure} //nolint:gosec // only when the person asked for it by --tls-insecure
+	c := &tls.Config{ServerName: s.ServerName, InsecureSkipVerify: s.Insecure} //nolint:gosec // only with --tls-insecure
 	if s.CA != "" {
 		pem, err := textfile.ReadFile(s.CA, maxCredentialBytes)
 		if err != nil {

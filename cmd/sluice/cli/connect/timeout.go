@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// defaultTimeout is how long an answer is waited for.
+// defaultTimeout is the default of --timeout.
 const defaultTimeout = 15 * time.Second
 
-// timeout is a flag's time, which is more than 0.
+// timeout is a flag value that holds a positive duration.
 type timeout time.Duration
 
 func (t *timeout) String() string { return time.Duration(*t).String() }
@@ -17,7 +17,7 @@ func (t *timeout) Type() string   { return "duration" }
 func (t *timeout) Set(text string) error {
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 {
-		return errors.New("want a time, as 15s or 2m")
+		return errors.New("want a duration, such as 15s or 2m")
 	}
 	*t = timeout(d)
 	return nil

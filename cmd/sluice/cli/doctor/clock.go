@@ -9,9 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askClock is how far the active controller's clock is ahead of this machine's; false where the cluster does not say. That is the one clock that
-// Kafka's protocol tells without a record being written: the leader of the metadata quorum says that it is in sync with itself, and when (KIP-836).
-func askClock(ctx context.Context, b *kgo.Broker) (ahead time.Duration, known bool) {
+// measureClockSkew returns how far the active controller's clock is ahead of this machine's. It uses the
+// quorum leader's own caught-up timestamp (KIP-836), the only clock that the protocol exposes
+// without producing a record.
+func measureClockSkew(ctx context.Context, b *kgo.Broker) (ahead time.Duration, known bool) {
 	partition := kmsg.NewDescribeQuorumRequestTopicPartition()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", append(topic.Partitions, partition)
@@ -34,22 +35,22 @@ func askClock(ctx context.Context, b *kgo.Broker) (ahead time.Duration, known bo
 }
 
 const (
-	// clockTolerated is how far clocks may be apart before somebody should know.
-	clockTolerated = time.Minute
-	// timestampTolerated is message.timestamp.after.max.ms, unless it was changed: what is later by the broker's clock is refused.
-	timestampTolerated = time.Hour
+	// maxClockSkew is the largest clock skew that causes no warning.
+	maxClockSkew = time.Minute
+	// maxTimestampSkew is the default of message.timestamp.after.max.ms.
+	maxTimestampSkew = time.Hour
 )
 
-// clock judges the controller's clock, which in most clusters is as good as those of the brokers.
+// clock checks the controller's clock as a proxy for the brokers'.
 func (d *diagnosis) clock() {
 	a := d.report.Asked.answer
-	const change = "have both set their clocks by NTP"
+	const change = "synchronize both clocks with NTP"
 	switch ahead := a.clockAhead; {
-	case ahead < -timestampTolerated:
-		d.add(failure, "clock", fmt.Sprintf("the clock of controller %d is %s behind this machine's: brokers with that time refuse records that are written from here", a.controller, -ahead.Round(time.Second)), change)
-	case ahead < -clockTolerated:
-		d.add(warning, "clock", fmt.Sprintf("the clock of controller %d is %s behind this machine's, so records that are written from here seem to come from the future", a.controller, -ahead.Round(time.Second)), change)
-	case ahead > clockTolerated:
-		d.add(warning, "clock", fmt.Sprintf("the clock of controller %d is %s ahead of this machine's, so records that are written from here seem older than they are, and are deleted early", a.controller, ahead.Round(time.Second)), change)
+	case ahead < -maxTimestampSkew:
+		d.add(failure, "clock", fmt.Sprintf("the clock of controller %d is %s behind this machine's: brokers with that time reject records produced here", a.controller, -ahead.Round(time.Second)), change)
+	case ahead < -maxClockSkew:
+		d.add(warning, "clock", fmt.Sprintf("the clock of controller %d is %s behind this machine's, so records produced here have future timestamps", a.controller, -ahead.Round(time.Second)), change)
+	case ahead > maxClockSkew:
+		d.add(warning, "clock", fmt.Sprintf("the clock of controller %d is %s ahead of this machine's, so records produced here look older and expire early", a.controller, ahead.Round(time.Second)), change)
 	}
 }

@@ -320,7 +320,7 @@ func TestDiagnose_Addresses(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			test.seen.Broker = 1
 			r := &report{
-				Asked:   &endpoint{Broker: askedBroker, Address: "192.0.2.1:9092", IPs: []string{"192.0.2.1"}, Connected: "192.0.2.1", answer: &answer{brokers: []member{{id: 1}}}},
+				Asked:   &endpoint{Broker: bootstrapBroker, Address: "192.0.2.1:9092", IPs: []string{"192.0.2.1"}, Connected: "192.0.2.1", answer: &answer{brokers: []member{{id: 1}}}},
 				Brokers: []*endpoint{&test.seen},
 			}
 			if found := severities(diagnose(r)); !slices.Equal(found, test.want) {

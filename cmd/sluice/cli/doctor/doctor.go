@@ -1,5 +1,8 @@
-// Package doctor finds out why a client cannot work with a cluster. It does what a client does, step by step, for the address that the client
-// was given and for each one that the cluster advertises, and keeps what it sees apart from what that means: probe looks, diagnose judges.
+// Package doctor diagnoses why a client cannot use a cluster. It repeats a client's connection
+// steps for the bootstrap addresses and for every advertised address, and changes nothing.
+//
+// Probes run concurrently and each fills in its own endpoint. diagnose then derives the findings
+// from the finished report, without I/O.
 package doctor
 
 import (
@@ -17,11 +20,11 @@ import (
 	"sluice/cmd/sluice/cli/output"
 )
 
-// stepMax bounds each step of the examination of one address.
-const stepMax = 5 * time.Second
+// stepTimeout limits each step of a probe.
+const stepTimeout = 5 * time.Second
 
-// atOnceMax is how many addresses are examined at the same time.
-const atOnceMax = 16
+// maxConcurrentProbes limits the concurrent probes.
+const maxConcurrentProbes = 16
 
 // NewCommand is `sluice doctor`.
 func NewCommand() *cobra.Command {
@@ -29,15 +32,15 @@ func NewCommand() *cobra.Command {
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "doctor [HOST:PORT]",
-		Short: "Find out why clients cannot work with a cluster, and what to change",
-		Long: `Find out why clients cannot work with a cluster, and what to change. The doctor does what a client does: it resolves the name,
-connects, asks for the APIs and for the brokers, and then does the same with the address that each broker advertises. It also
-compares settings with the number of brokers, and looks for partitions that cannot be written to. It changes nothing.
+		Short: "Diagnose connection and configuration problems",
+		Long: `Diagnose why clients cannot use a cluster, and suggest fixes. Run it on the client's machine.
 
-Of clocks it compares the controller's with that of this machine: Kafka's protocol tells no other without writing a record.
+Like a client, it resolves the name, connects, and sends ApiVersions and Metadata, then repeats this
+for each advertised address. It also checks replication configs against the broker count, looks for
+unwritable partitions, and compares the controller's clock (the only one that the protocol exposes)
+with this machine's. It changes nothing.
 
-The exit code is 0 when nothing is wrong, 1 when something should be changed, 3 when no broker was reached. Run it on the
-machine of the client.`,
+The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no broker was reached.`,
 		Example: `  sluice doctor
   sluice doctor kafka.example.com:9093 --tls-ca ca.pem
   sluice doctor localhost:9092 -o json`,
@@ -50,7 +53,7 @@ machine of the client.`,
 			if err != nil {
 				return err
 			}
-			r, err := examine(cmd.Context(), target, min(f.Timeout, stepMax))
+			r, err := examine(cmd.Context(), target, min(f.Timeout, stepTimeout))
 			if err != nil {
 				return err
 			}
@@ -68,15 +71,15 @@ machine of the client.`,
 	return cmd
 }
 
-// examine looks at the addresses of a target and at every address that the cluster advertises there. The error is only one of the person's
-// own settings, as a file that cannot be read: all else is in the report.
+// examine probes the bootstrap and advertised addresses. It fails only for local problems, such as
+// an unreadable file; the report holds all others.
 func examine(ctx context.Context, target connect.Target, step time.Duration) (*report, error) {
 	p, err := newProber(target, step)
 	if err != nil {
 		return nil, err
 	}
 	seeds := make([]*endpoint, len(target.Seeds))
-	atOnce(len(seeds), func(i int) { seeds[i] = p.probe(ctx, withPort(target.Seeds[i]), askedBroker) })
+	runConcurrently(len(seeds), func(i int) { seeds[i] = p.probe(ctx, withPort(target.Seeds[i]), bootstrapBroker) })
 	first := max(slices.IndexFunc(seeds, func(e *endpoint) bool { return e.answer != nil }), 0)
 	r := &report{Asked: seeds[first], Others: slices.Delete(slices.Clone(seeds), first, first+1), Controller: -1, Brokers: []*endpoint{}}
 	if a := r.Asked.answer; a != nil {
@@ -85,7 +88,7 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 			r.ClockAheadMs = new(a.clockAhead.Milliseconds())
 		}
 		r.Brokers = make([]*endpoint, len(a.brokers))
-		atOnce(len(a.brokers), func(i int) {
+		runConcurrently(len(a.brokers), func(i int) {
 			b := a.brokers[i]
 			r.Brokers[i] = p.probe(ctx, net.JoinHostPort(b.host, fmt.Sprint(b.port)), b.id)
 		})
@@ -94,10 +97,10 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 	return r, nil
 }
 
-// atOnce does n things, a few at the same time, and returns when all are done.
-func atOnce(n int, do func(i int)) {
+// runConcurrently calls do for each i below n, with bounded concurrency, and waits for all calls.
+func runConcurrently(n int, do func(i int)) {
 	var running sync.WaitGroup
-	slots := make(chan struct{}, atOnceMax)
+	slots := make(chan struct{}, maxConcurrentProbes)
 	for i := range n {
 		running.Go(func() {
 			slots <- struct{}{}
@@ -108,7 +111,7 @@ func atOnce(n int, do func(i int)) {
 	running.Wait()
 }
 
-// withPort is an address with Kafka's port where the person gave none, as clients take it.
+// withPort adds Kafka's default port if the address has none.
 func withPort(address string) string {
 	if _, _, err := net.SplitHostPort(address); err == nil {
 		return address

@@ -22,26 +22,26 @@ import (
 type trouble string
 
 const (
-	malformed     trouble = "not an address"
-	unresolvable  trouble = "name unknown"
-	refused       trouble = "refused"
-	silentHost    trouble = "does not answer"
-	unconnectable trouble = "cannot connect"
-	wantsTLS      trouble = "wants TLS"
-	wantsNoTLS    trouble = "has no TLS"
-	badTLS        trouble = "certificate"
-	wantsOwn      trouble = "wants a certificate"
-	speaksHTTP    trouble = "speaks HTTP"
-	notKafka      trouble = "not Kafka"
-	silent        trouble = "does not answer in time"
-	hangsUp       trouble = "closes at once"
-	isController  trouble = "controller"
-	wantsLogin    trouble = "wants a login"
-	refusedLogin  trouble = "login refused"
-	noToken       trouble = "no token"
-	fails         trouble = "fails"
-	otherCluster  trouble = "another cluster"
-	otherBroker   trouble = "another broker"
+	malformed       trouble = "not an address"
+	unresolvable    trouble = "name unknown"
+	refused         trouble = "refused"
+	silentHost      trouble = "does not answer"
+	unconnectable   trouble = "cannot connect"
+	wantsTLS        trouble = "wants TLS"
+	wantsNoTLS      trouble = "has no TLS"
+	badTLS          trouble = "certificate"
+	wantsClientCert trouble = "wants a certificate"
+	speaksHTTP      trouble = "speaks HTTP"
+	notKafka        trouble = "not Kafka"
+	silent          trouble = "does not answer in time"
+	hangsUp         trouble = "closes at once"
+	isController    trouble = "controller"
+	wantsLogin      trouble = "wants a login"
+	refusedLogin    trouble = "login refused"
+	noToken         trouble = "no token"
+	fails           trouble = "fails"
+	otherCluster    trouble = "another cluster"
+	otherBroker     trouble = "another broker"
 )
 
 // prober examines addresses.
@@ -56,12 +56,12 @@ func newProber(target connect.Target, step time.Duration) (*prober, error) {
 	return &prober{target: target, tls: config, step: step}, err
 }
 
-// probe examines an address until a step fails. broker is the expected node id, or askedBroker.
+// probe examines an address until a step fails. broker is the expected node id, or bootstrapBroker.
 func (p *prober) probe(ctx context.Context, address string, broker int32) *endpoint {
 	e := &endpoint{Broker: broker, Address: address, IPs: []string{}}
 	host, port, err := net.SplitHostPort(address)
 	if number, portErr := net.LookupPort("tcp", port); err != nil || portErr != nil || number == 0 || host == "" {
-		return e.failed(malformed, cmp.Or(err, portErr, errors.New("a host and a port from 1 to 65535 are wanted")))
+		return e.failed(malformed, cmp.Or(err, portErr, errors.New("want a host and a port from 1 to 65535")))
 	}
 	if !p.resolve(ctx, e, host) {
 		return e
@@ -78,7 +78,7 @@ func (p *prober) probe(ctx context.Context, address string, broker int32) *endpo
 		if offers(apis, kmsg.Vote) || offers(apis, kmsg.BrokerRegistration) {
 			return e.failed(isController, nil)
 		}
-		return e.failed(notKafka, errors.New("it offers no Metadata"))
+		return e.failed(notKafka, errors.New("it does not support Metadata"))
 	}
 	p.ask(ctx, e, apis)
 	return e
@@ -158,7 +158,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 	}
 	// Verify after the handshake, so that the report can show an untrusted certificate.
 	verify := !config.InsecureSkipVerify
-	config.InsecureSkipVerify = true //nolint:gosec // judged below
+	config.InsecureSkipVerify = true //nolint:gosec // verified below
 	conn, err := p.handshake(ctx, at, config)
 	if err != nil {
 		if _, plainErr := p.plainAPIs(ctx, at); plainErr == nil {
@@ -179,7 +179,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 			return nil
 		}
 	}
-	apis, err := askAPIs(conn, time.Now().Add(p.step))
+	apis, err := fetchAPIs(conn, time.Now().Add(p.step))
 	if err != nil {
 		e.failed(unanswered(err), err)
 		return nil
@@ -195,7 +195,7 @@ func unanswered(err error) trouble {
 	case errors.Is(err, errHangUp):
 		return hangsUp
 	case connect.WantsCertificate(err):
-		return wantsOwn
+		return wantsClientCert
 	}
 	return notKafka
 }
@@ -211,7 +211,7 @@ func (p *prober) plainAPIs(ctx context.Context, at string) ([]kmsg.ApiVersionsRe
 		return nil, err
 	}
 	defer conn.Close()
-	return askAPIs(conn, time.Now().Add(p.step))
+	return fetchAPIs(conn, time.Now().Add(p.step))
 }
 
 func (p *prober) handshake(ctx context.Context, at string, config *tls.Config) (*tls.Conn, error) {
@@ -270,7 +270,7 @@ func describeCertificate(chain []*x509.Certificate) *certificate {
 // verifyChain is what the handshake does without InsecureSkipVerify.
 func verifyChain(chain []*x509.Certificate, config *tls.Config) error {
 	if len(chain) == 0 {
-		return errors.New("no certificate was shown")
+		return errors.New("the server presented no certificate")
 	}
 	options := x509.VerifyOptions{Roots: config.RootCAs, DNSName: config.ServerName, Intermediates: x509.NewCertPool()}
 	for _, c := range chain[1:] {
@@ -293,20 +293,20 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 	ctx, cancel := context.WithTimeout(ctx, p.step)
 	defer cancel()
 	seed := c.SeedBrokers()[0] // this address, not an advertised one
-	if e.answer, err = askMetadata(ctx, seed); err == nil {
+	if e.answer, err = fetchMetadata(ctx, seed); err == nil {
 		began := time.Now() // excludes connecting
-		_, err = askMetadata(ctx, seed)
+		_, err = fetchMetadata(ctx, seed)
 		e.AnswerMs = milliseconds(began)
 	}
 	switch {
 	case err == nil:
 		if e.Broker >= 0 {
-			e.answer.settings, e.answer.settingsErr = askSettings(ctx, seed, e.Broker)
+			e.answer.settings, e.answer.settingsErr = fetchConfigs(ctx, seed, e.Broker)
 			if offers(apis, kmsg.DescribeLogDirs) {
-				e.answer.directories = askDirectories(ctx, seed)
+				e.answer.directories = fetchLogDirs(ctx, seed)
 			}
 		} else if offers(apis, kmsg.DescribeQuorum) {
-			e.answer.clockAhead, e.answer.clockKnown = askClock(ctx, seed)
+			e.answer.clockAhead, e.answer.clockKnown = measureClockSkew(ctx, seed)
 		}
 		return
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):

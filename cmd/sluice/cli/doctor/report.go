@@ -10,20 +10,20 @@ import (
 	"sluice/cmd/sluice/cli/output"
 )
 
-// report is everything that was seen and found.
+// report holds the probe results and the findings.
 type report struct {
-	// Asked is the address that the rest was learned from: the first one that answers, of those that the person gave.
+	// Asked is the first bootstrap address that responded, and the source of the metadata.
 	Asked      *endpoint   `json:"asked"`
-	Others     []*endpoint `json:"others,omitempty"` // that the person gave
+	Others     []*endpoint `json:"others,omitempty"` // the other bootstrap addresses
 	ClusterID  string      `json:"clusterId,omitempty"`
 	Controller int32       `json:"controller"` // -1: none, or not known
-	// ClockAheadMs is how far the controller's clock is ahead of this machine's, in ms; nil where the cluster does not say.
+	// ClockAheadMs is how far the controller's clock is ahead of this machine's, if known.
 	ClockAheadMs *int64      `json:"clockAheadMs,omitempty"`
 	Brokers      []*endpoint `json:"brokers"`
 	Findings     []finding   `json:"findings"`
 }
 
-// severity says what a finding means for the exit code.
+// severity determines a finding's effect on the exit code.
 type severity string
 
 const (
@@ -31,24 +31,24 @@ const (
 	warning severity = "warning" // works from here, or for now
 )
 
-// finding is one thing that is wrong: what, and what to change, a sentence each.
+// finding is one problem and its fix.
 type finding struct {
 	Severity severity `json:"severity"`
-	// Code is a word for scripts, which stays the same when the sentences get better.
+	// Code is a stable identifier for scripts; the messages may change.
 	Code    string `json:"code"`
 	Problem string `json:"problem"`
 	Change  string `json:"change"`
 }
 
-// askedBroker is the endpoint.Broker of the address that the person gave.
-const askedBroker int32 = -1
+// bootstrapBroker is the endpoint.Broker of a bootstrap address.
+const bootstrapBroker int32 = -1
 
-// endpoint is what was seen of one address.
+// endpoint is the result of probing one address.
 type endpoint struct {
-	Broker    int32    `json:"broker"` // -1 for the address that was asked
+	Broker    int32    `json:"broker"` // -1 for a bootstrap address
 	Address   string   `json:"address"`
 	IPs       []string `json:"resolvesTo"`
-	Connected string   `json:"connected,omitempty"` // the first of them that could be connected to
+	Connected string   `json:"connected,omitempty"` // the first reachable IP
 	// ConnectMs and AnswerMs are the time for a connection, and for Metadata, in ms.
 	ConnectMs   float64      `json:"connectMs,omitempty"`
 	AnswerMs    float64      `json:"answerMs,omitempty"`
@@ -58,18 +58,18 @@ type endpoint struct {
 	Trouble     trouble      `json:"trouble,omitempty"`
 	Detail      string       `json:"detail,omitempty"` // of the trouble
 
-	unconnected []string // of IPs
+	unconnected []string // the unreachable IPs
 	login       *loginFailure
-	answer      *answer // nil with a trouble
+	answer      *answer // nil if the probe failed
 }
 
-// certificate is what a TLS listener showed.
+// certificate describes a listener's TLS certificate.
 type certificate struct {
 	Subject  string    `json:"subject"`
 	Issuer   string    `json:"issuer"`
 	Names    []string  `json:"names"`
 	NotAfter time.Time `json:"notAfter"`
-	Chain    int       `json:"chain"` // how many certificates were shown
+	Chain    int       `json:"chain"` // chain length
 }
 
 func (r *report) errors() int {
@@ -82,7 +82,7 @@ func (r *report) errors() int {
 	return n
 }
 
-// code is what the program ends with: as for other commands, a cluster that was not reached is not one that has a fault.
+// code returns the exit code, which distinguishes an unreachable cluster from a faulty one.
 func (r *report) code() int {
 	switch {
 	case r.errors() == 0:
@@ -126,7 +126,7 @@ func (r *report) write(w io.Writer) error {
 	return nil
 }
 
-// line says in a row how far a client gets with an address.
+// line summarizes a probe in one line.
 func (e *endpoint) line() string {
 	parts := []string{e.Address}
 	if len(e.IPs) > 0 {
@@ -142,7 +142,7 @@ func (e *endpoint) line() string {
 		parts = append(parts, fmt.Sprintf("%d APIs as of Kafka %s", e.APIs, e.Release))
 	}
 	if e.AnswerMs > 0 {
-		parts = append(parts, "answers in "+ms(e.AnswerMs))
+		parts = append(parts, "responds in "+ms(e.AnswerMs))
 	}
 	if e.Trouble != "" {
 		parts = append(parts, string(e.Trouble))

@@ -1,4 +1,5 @@
-// Package exit says with which code the program ends, so that a script can tell a mistake of its own from a broker that is not there.
+// Package exit attaches exit codes to errors, so that scripts can distinguish a usage error from an
+// unreachable broker. The codes are stable, and the package has no state.
 package exit
 
 import (
@@ -9,15 +10,15 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The codes. docs and `sluice --help` name them; they do not change.
+// The exit codes, as listed by `sluice --help`.
 const (
 	Failed      = 1 // the broker refused, a check failed, or anything else went wrong
-	Usage       = 2 // the command line is wrong; nothing was asked of a broker
-	Unreachable = 3 // no broker could be reached, or it did not answer in time
+	Usage       = 2 // invalid command line; no request was sent
+	Unreachable = 3 // no broker was reachable, or the request timed out
 	NotFound    = 4 // a topic, partition, group, broker or context that was named does not exist
 )
 
-// coded is an error with the code that it ends the program with.
+// coded is an error with an exit code.
 type coded struct {
 	code int
 	err  error
@@ -44,13 +45,13 @@ type silent struct{}
 
 func (silent) Error() string { return "failed" }
 
-// Silently ends the program with a code and without another word.
+// Silently returns an error that sets the exit code and prints nothing.
 func Silently(code int) error { return With(code, silent{}) }
 
-// IsSilent reports whether nothing is left to be said about an error.
+// IsSilent reports whether err has already been reported to the user.
 func IsSilent(err error) bool { return errors.As(err, new(silent)) }
 
-// Code is the code that an error ends the program with: that of the outermost error that has one. Of joined errors the first one counts.
+// Code returns the outermost exit code in err's chain. Among joined errors the first wins.
 func Code(err error) int {
 	var c *coded
 	switch {
@@ -62,12 +63,12 @@ func Code(err error) int {
 	return Failed
 }
 
-// Args turns cobra's complaints about arguments into usage errors that say how to get help.
+// Args turns cobra's argument errors into usage errors that point to --help.
 func Args(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
 			if cmd.HasAvailableSubCommands() && len(args) > 0 {
-				cmd.SuggestionsMinimumDistance = 2 // letters that may differ, as cobra has it
+				cmd.SuggestionsMinimumDistance = 2 // cobra's default edit distance
 				if meant := cmd.SuggestionsFor(args[0]); len(meant) > 0 {
 					return Usagef("%w: did you mean %s?\nSee: %s --help", err, strings.Join(meant, " or "), cmd.CommandPath())
 				}

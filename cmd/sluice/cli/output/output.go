@@ -1,4 +1,5 @@
-// Package output prints results: tables for people, JSON for scripts.
+// Package output prints command results as tables or JSON. Text from the network must pass through
+// Clean before it reaches a terminal. A Table is not safe for concurrent use.
 package output
 
 import (
@@ -15,7 +16,7 @@ import (
 	"sluice/cmd/sluice/cli/exit"
 )
 
-// Format is what -o chose. The zero value is text.
+// Format is the value of -o. The zero value is text.
 type Format string
 
 // The formats.
@@ -27,14 +28,14 @@ const (
 // AddFlag gives a command the flag -o.
 func (f *Format) AddFlag(cmd *cobra.Command) {
 	*f = Text
-	cmd.Flags().VarP(f, "output", "o", "print text for people, or json for scripts")
+	cmd.Flags().VarP(f, "output", "o", "output format: text or json")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 }
 
-// String, Set and Type make Format a flag.
+// String implements pflag.Value.
 func (f *Format) String() string { return string(*f) }
 
-// Set refuses what is no format.
+// Set implements pflag.Value.
 func (f *Format) Set(value string) error {
 	switch Format(value) {
 	case Text, JSON:
@@ -44,10 +45,10 @@ func (f *Format) Set(value string) error {
 	return exit.Usagef("want text or json")
 }
 
-// Type is the word for the value in help texts.
+// Type returns the value's placeholder in help texts.
 func (f *Format) Type() string { return "FORMAT" }
 
-// Print writes a result as JSON, or by the function for people, which writes to memory and need not check each write.
+// Print writes result as JSON, or calls text. text writes to a buffer and may ignore write errors.
 func (f *Format) Print(w io.Writer, result any, text func(w io.Writer) error) error {
 	if *f == JSON {
 		e := json.NewEncoder(w)
@@ -63,7 +64,7 @@ func (f *Format) Print(w io.Writer, result any, text func(w io.Writer) error) er
 	return err
 }
 
-// Table is rows of columns. A column is as wide as its widest cell; columns of numbers are set to the right.
+// Table aligns rows in columns. Numeric columns are right-aligned.
 type Table struct {
 	header []string
 	rows   [][]string
@@ -75,7 +76,7 @@ func NewTable(header ...string) *Table {
 	return &Table{header: header, right: make([]bool, len(header))}
 }
 
-// Row adds a row. Numbers make their column a column of numbers; an empty cell prints as -.
+// Row adds a row. A number makes its column numeric; an empty cell prints as -.
 func (t *Table) Row(cells ...any) {
 	row := make([]string, len(t.header))
 	for i, cell := range cells {
@@ -90,7 +91,7 @@ func (t *Table) Row(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
-// Write prints the table, its header too where there are no rows.
+// Write prints the table. An empty table still has its header.
 func (t *Table) Write(w io.Writer) error {
 	all := append([][]string{t.header}, t.rows...)
 	widths := make([]int, len(t.header))
@@ -119,7 +120,8 @@ func (t *Table) Write(w io.Writer) error {
 	return err
 }
 
-// Clean replaces control characters, so that a name or a client id that came over the network cannot drive the terminal.
+// Clean replaces control characters, so that a name or a client id that came over the network
+// cannot drive the terminal.
 func Clean(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r >= 0x7f && r < 0xa0 {
@@ -129,7 +131,7 @@ func Clean(s string) string {
 	}, s)
 }
 
-// IsTerminal reports whether a stream of the program is a terminal. The null device counts as one: what is shown there disturbs nobody.
+// IsTerminal reports whether stream is a terminal. The null device also matches, harmlessly.
 func IsTerminal(stream any) bool {
 	f, ok := stream.(*os.File)
 	if !ok {
@@ -139,7 +141,7 @@ func IsTerminal(stream any) bool {
 	return err == nil && stat.Mode()&os.ModeCharDevice != 0
 }
 
-// Bytes prints a number of bytes for people, in powers of 1000.
+// Bytes formats a size in powers of 1000.
 func Bytes(n float64) string {
 	for _, unit := range []string{"B", "kB", "MB", "GB"} {
 		if n < 1000 {

@@ -1,4 +1,6 @@
-// Package record has the commands that carry records: produce, consume, and perf, which measures both.
+// Package record implements the produce, consume and perf commands. produce succeeds only when
+// every record is acknowledged, and consume commits only records that it has printed. Each command
+// runs one loop; state shared with kgo's callbacks is locked or atomic.
 package record
 
 import (
@@ -23,7 +25,7 @@ import (
 	"sluice/internal/recordjson"
 )
 
-// consumeFlags are what consume was asked for.
+// consumeFlags holds the flags of consume.
 type consumeFlags struct {
 	from       string
 	untilEnd   bool
@@ -42,19 +44,21 @@ func NewConsumeCommand() *cobra.Command {
 	var o consumeFlags
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC...",
-		Short: "Read records of topics",
-		Long: `Read records of topics and print them, until Ctrl-C, --max, or with --until-end until what was there at the start has been
-read. Without --from, new records are read; with --until-end all of them. --until-end exits 0 only if it has reached
-the end; it exits 3 after --timeout without progress.
+		Short: "Consume records from topics",
+		Long: `Consume and print records until Ctrl-C or --max. By default only new records are read.
 
-POSITION is ` + connect.PositionHelp + `
+--until-end stops at the end offsets found at startup, and --from then defaults to beginning. It
+exits 0 only if it has reached the end, and 3 after --timeout without progress.
 
-With --group the records are read as a member of a consumer group, and the offsets of what was printed are committed;
---from (beginning or end) is where the group starts that has committed nothing.
+POSITION is:
+` + connect.PositionHelp + `
 
-Each record's value is printed as a line. -o json prints each record as one line of JSON. --format prints by a layout: %k key,
-%v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#}, %h{%k=%v } headers, %a{compression},
-%K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.`,
+With --group, the command joins a consumer group and commits the offsets of printed records. --from
+(beginning or end) applies to partitions without a committed offset.
+
+Each value is printed on one line. -o json prints one JSON object per record. --format takes a
+layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
+%h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.`,
 		Example: `  sluice consume orders
   sluice consume orders --from beginning --until-end
   sluice consume orders --from 15m --format '%p %o %k %v\n'
@@ -66,13 +70,13 @@ Each record's value is printed as a line. -o json prints each record as one line
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.from, "from", "", "start at `POSITION`")
-	flags.BoolVarP(&o.untilEnd, "until-end", "e", false, "stop at the end that the partitions had at the start")
+	flags.BoolVarP(&o.untilEnd, "until-end", "e", false, "stop at the end offsets found at startup")
 	flags.Int64VarP(&o.max, "max", "n", 0, "stop after `N` records; 0 is no limit")
 	flags.IntSliceVarP(&o.partitions, "partition", "p", nil, "read only partition `N`; or several with commas")
 	flags.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer `GROUP`, and commit")
 	flags.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share `GROUP`, and accept what is printed")
-	flags.StringVarP(&o.layout, "format", "f", "", "print each record by this `LAYOUT`")
-	flags.BoolVar(&o.committed, "read-committed", false, "leave out records of transactions that were aborted or are still open")
+	flags.StringVarP(&o.layout, "format", "f", "", "print each record with `LAYOUT`")
+	flags.BoolVar(&o.committed, "read-committed", false, "skip records of aborted and open transactions")
 	o.format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -94,19 +98,19 @@ func (o consumeFlags) check(position connect.Position) error {
 	case o.max < 0:
 		return exit.Usagef("--max %d: want 0 or more", o.max)
 	case o.layout != "" && o.format == output.JSON:
-		return exit.Usagef("--format and -o json both say how to print: give one")
+		return exit.Usagef("--format cannot be combined with -o json")
 	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
 		return exit.Usagef("--share-group excludes --group, --partition, --until-end, --from and --read-committed; " +
 			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
 	case o.group != "" && len(o.partitions) > 0:
-		return exit.Usagef("a group's partitions are assigned to its members: leave --partition or --group away")
+		return exit.Usagef("--partition cannot be combined with --group: the group assigns partitions")
 	case o.group != "" && !position.IsBeginning() && !position.IsEnd():
 		return exit.Usagef("with --group, --from is beginning or end; `sluice group reset` moves a group elsewhere")
 	}
 	return nil
 }
 
-// printer makes bytes of a record.
+// printer returns the record formatter.
 func (o consumeFlags) printer() (func(to []byte, r *kgo.Record) ([]byte, error), error) {
 	if o.format == output.JSON {
 		return recordjson.Append, nil
@@ -135,7 +139,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	signal.Ignore(syscall.SIGPIPE) // as an error of the write it lets the consumer leave its group
+	signal.Ignore(syscall.SIGPIPE) // a write error lets the consumer leave its group
 	if o.shareGroup != "" {
 		return consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, format)
 	}
@@ -154,7 +158,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			kgo.OnPartitionsAssigned(remaining.assigned), kgo.AdjustFetchOffsetsFn(remaining.starting), kgo.OnPartitionsLost(remaining.revoked),
 			kgo.OnPartitionsRevoked(func(ctx context.Context, cl *kgo.Client, partitions map[string][]int32) {
 				if err := cl.CommitMarkedOffsets(ctx); err != nil && !errors.Is(err, kerr.UnknownTopicID) && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the group reads those records again
-					fmt.Fprintln(cmd.ErrOrStderr(), "sluice: cannot commit before partitions go to another member:", err) //nolint:errcheck // a warning
+					fmt.Fprintln(cmd.ErrOrStderr(), "sluice: cannot commit offsets of revoked partitions:", err) //nolint:errcheck // a warning
 				}
 				remaining.revoked(ctx, cl, partitions)
 			}))
@@ -169,7 +173,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 		return err
 	}
 	if err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, format); err != nil {
-		if gone := topicsRead.gone(ctx, c); gone != nil { // and what else is refused comes from that
+		if gone := topicsRead.gone(ctx, c); gone != nil { // a deleted topic is the root cause
 			return gone
 		}
 	}
@@ -178,7 +182,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 
 // openConsumer connects, finds out where the partitions start and end, and starts to fetch.
 func openConsumer(ctx context.Context, f *connect.Flags, o consumeFlags, topics []string, position connect.Position, remaining *remaining, options []kgo.Opt) (*connect.Client, error) {
-	// Offsets are asked for by a client of its own: the other one starts to fetch, or to join the group, when it is made.
+	// Use a separate client for offsets: the consumer fetches or joins as soon as it is created.
 	asking, err := f.Open(ctx)
 	if err != nil {
 		return nil, err
@@ -211,7 +215,7 @@ func openConsumer(ctx context.Context, f *connect.Flags, o consumeFlags, topics 
 	return f.Open(ctx, append(options, kgo.ConsumePartitions(assigned))...)
 }
 
-// keepPartitions takes away the partitions that were not asked for.
+// keepPartitions removes the partitions that are not listed in only.
 func keepPartitions(ranges map[string]map[int32]connect.Range, only []int) error {
 	if len(only) == 0 {
 		return nil
@@ -230,10 +234,10 @@ func keepPartitions(ranges map[string]map[int32]connect.Range, only []int) error
 	return nil
 }
 
-// pollTime is how long a poll waits before it is asked again whether there is anything left to wait for.
+// pollTime limits one poll, so that the stop conditions are checked regularly.
 const pollTime = 200 * time.Millisecond
 
-// warnAfter is how long a consumer with an unreachable broker is silent about it.
+// warnAfter is the delay before warning about an unreachable broker.
 const warnAfter = 3 * time.Second
 
 // consumeLoop prints records until there is a reason to stop.
@@ -265,7 +269,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			c.AllowRebalance()
 			return err
 		}
-		if fetches.NumRecords() > 0 || remaining.joining() { // a group may wait for members that have gone without a word
+		if fetches.NumRecords() > 0 || remaining.joining() { // a rebalance may wait for crashed members
 			lastHeard, warned = time.Now(), false
 		} else if problem := c.Unreachable(); problem != "" && !warned && time.Since(lastHeard) > warnAfter {
 			warned = true
@@ -291,7 +295,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		}
 		if _, err := out.Write(buffer); err != nil {
 			if errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) {
-				return nil // the reader has enough, as head has
+				return nil // the reader, such as head, has exited
 			}
 			return fmt.Errorf("cannot print the records: %w", err)
 		}
@@ -319,7 +323,7 @@ func commitPrinted(ctx context.Context, c *connect.Client, group string) error {
 	return nil
 }
 
-// pollMax is how many records one poll may return: those that are marked as read must have been printed.
+// pollMax limits the records of one poll, so that none is marked as consumed without being printed.
 func pollMax(limit, printed int64) int {
 	const most = 10_000
 	if limit == 0 {
@@ -328,7 +332,7 @@ func pollMax(limit, printed int64) int {
 	return int(min(limit-printed, most))
 }
 
-// fetchError is what the broker refused for good. A poll that found nothing in time is none, nor is a broker that is away for a while.
+// fetchError returns the first fatal fetch error. Poll timeouts and transient errors are ignored.
 func fetchError(c *connect.Client, fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		switch {

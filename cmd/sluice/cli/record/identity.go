@@ -15,18 +15,18 @@ import (
 	"sluice/cmd/sluice/cli/exit"
 )
 
-// identityEvery is how often a consumer asks whether its topics are still those that it began with.
-const identityEvery = time.Second
+// topicCheckInterval is the interval between topic id checks.
+const topicCheckInterval = time.Second
 
-// identity knows the topics of a consumer by their ids. The client below keeps to the ids, too, and waits without a word for a topic that was
-// deleted, even when there is another one with its name.
+// identity detects deleted topics by id. kgo also tracks ids, and waits silently for a deleted
+// topic even after the name is reused.
 type identity struct {
 	ids     map[string]kadm.TopicID
 	asked   time.Time
-	suspect bool // the last answer lacked a topic, or had another one
+	suspect bool // the last check found a topic missing or recreated
 }
 
-// identify remembers which topics there are now.
+// identify records the current topic ids.
 func identify(ctx context.Context, c *connect.Client, topics []string) (*identity, error) {
 	bounded, cancel := c.Bound(ctx)
 	defer cancel()
@@ -45,9 +45,10 @@ func identify(ctx context.Context, c *connect.Client, topics []string) (*identit
 
 func (i *identity) names() []string { return slices.Sorted(maps.Keys(i.ids)) }
 
-// watch is an error when a topic is gone. It believes only a second answer: a broker that has just started may not know all topics yet.
+// watch fails once two consecutive checks miss a topic. One is not enough, because a broker that
+// has just started may have stale metadata.
 func (i *identity) watch(ctx context.Context, c *connect.Client) error {
-	if time.Since(i.asked) < identityEvery {
+	if time.Since(i.asked) < topicCheckInterval {
 		return nil
 	}
 	err, suspected := i.gone(ctx, c), i.suspect
@@ -57,9 +58,9 @@ func (i *identity) watch(ctx context.Context, c *connect.Client) error {
 	return err
 }
 
-// gone asks once. A cluster that does not answer says nothing about its topics.
+// gone checks once. A failed request does not count as a deletion.
 func (i *identity) gone(ctx context.Context, c *connect.Client) error {
-	asking, cancel := context.WithTimeout(ctx, identityEvery)
+	asking, cancel := context.WithTimeout(ctx, topicCheckInterval)
 	defer cancel()
 	found, err := c.Admin.ListTopics(asking, i.names()...)
 	i.asked = time.Now()
@@ -71,7 +72,7 @@ func (i *identity) gone(ctx context.Context, c *connect.Client) error {
 		case !ok || errors.Is(topic.Err, kerr.UnknownTopicOrPartition):
 			return exit.With(exit.NotFound, fmt.Errorf("the topic %s was deleted", name))
 		case topic.Err == nil && topic.ID != i.ids[name]:
-			return exit.With(exit.NotFound, fmt.Errorf("the topic %s was deleted, and made again: start anew to read the new one", name))
+			return exit.With(exit.NotFound, fmt.Errorf("the topic %s was deleted and recreated: restart the command to read the new topic", name))
 		}
 	}
 	return nil

@@ -21,14 +21,14 @@ import (
 // lineBytesMax bounds one record of the input, in bytes.
 const lineBytesMax = 64 << 20
 
-// source reads records one after the other; io.EOF ends it.
+// source returns the next record, or io.EOF.
 type source func() (*kgo.Record, error)
 
-// interruptible is an input that also ends while it waits for more: tail -f gives nothing for hours.
+// interruptible is a reader whose blocked Read can be cancelled.
 type interruptible struct {
 	from   io.Reader
 	until  context.Context // set before the first read
-	buffer []byte          // of its own: a read that was left alone may still write to it
+	buffer []byte          // private, because an abandoned read may still write to it
 }
 
 func (i *interruptible) Read(p []byte) (int, error) {
@@ -55,7 +55,7 @@ func (i *interruptible) Read(p []byte) (int, error) {
 	}
 }
 
-// inputOptions say how the input of produce becomes records.
+// inputOptions control how produce parses its input.
 type inputOptions struct {
 	json          bool
 	keepPartition bool
@@ -67,10 +67,10 @@ type inputOptions struct {
 
 func (o inputOptions) check() error {
 	if o.json && (o.layout != "" || o.separator != "") {
-		return exit.Usagef("--input json says all about a record: leave --format and --key-separator away")
+		return exit.Usagef("--input json cannot be combined with --format or --key-separator")
 	}
 	if o.layout != "" && o.separator != "" {
-		return exit.Usagef("--format says where the key is: leave --key-separator away")
+		return exit.Usagef("--format cannot be combined with --key-separator")
 	}
 	if o.keepPartition && !o.json {
 		return exit.Usagef("--keep-partition needs --input json")
@@ -85,7 +85,7 @@ func (o inputOptions) isText() bool {
 	return !o.raw && (o.layout == "" || isLine(o.layout) && !exact)
 }
 
-// open starts to read.
+// open returns a source that parses r.
 func (o inputOptions) open(r io.Reader) (source, error) {
 	if o.isText() {
 		r = textfile.NewReader(r)
@@ -104,13 +104,13 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 			number++
 			switch err := reader.ReadRecordInto(record); {
 			case errors.Is(err, io.ErrUnexpectedEOF):
-				return nil, fmt.Errorf("%s %d: the input ends before all of %q was there, which --format wants", what, number, o.layout)
+				return nil, fmt.Errorf("%s %d: unexpected end of input for --format %q", what, number, o.layout)
 			case errors.Is(err, io.EOF):
 				return nil, err
 			case err != nil:
-				return nil, fmt.Errorf("%s %d: the input is not as --format %q wants it: %w", what, number, o.layout, err)
+				return nil, fmt.Errorf("%s %d: the input does not match --format %q: %w", what, number, o.layout, err)
 			case lines && (bytes.IndexByte(record.Key, '\n') >= 0 || bytes.IndexByte(record.Value, '\n') >= 0):
-				return nil, fmt.Errorf("line %d: not all of %q is in it, which --format wants", number, o.layout)
+				return nil, fmt.Errorf("line %d: incomplete record for --format %q", number, o.layout)
 			}
 			record.Topic = "" // the command names the topic
 			return o.finish(record), nil
@@ -158,8 +158,8 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return 0, nil, nil
 }
 
-// isLine reports whether a layout is one line without anything that a newline can be in: sizes, and what stands in braces. A field that has one
-// all the same began on a line that lacks the text behind it.
+// isLine reports whether layout describes one line, without sized or braced fields, which may
+// contain newlines. A newline in a parsed field then means that a delimiter was missing.
 func isLine(layout string) bool {
 	line, ends := strings.CutSuffix(layout, `\n`)
 	return ends && !strings.ContainsAny(line, "{\n") && !slices.ContainsFunc([]string{`\n`, "%K", "%V", "%H", "%T"}, func(s string) bool { return strings.Contains(line, s) })
@@ -168,7 +168,7 @@ func isLine(layout string) bool {
 func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.json {
 		if !utf8.Valid(line) { // encoding/json would put U+FFFD there
-			return nil, errors.New("not a record in JSON: it is not UTF-8; bytes that are no text go into keyBase64 and valueBase64")
+			return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
 		}
 		var j jsonInput
 		if err := strictjson.Unmarshal(line, &j); err != nil {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// latencies counts durations in buckets that are 1/16 of their power of two wide, so that a percentile is at most 6.25 % too high.
+// latencies is a histogram with 16 buckets per power of two, so percentiles are at most 6.25% too
+// high.
 type latencies struct {
 	buckets [latencyBuckets]int64
 	n       int64
@@ -40,7 +41,7 @@ func (l *latencies) add(d time.Duration) {
 	l.most = max(l.most, d)
 }
 
-// percentile is the duration, in ms, that a part of all, 0 to 1, did not exceed.
+// percentile returns the latency in ms at the quantile part, from 0 to 1.
 func (l *latencies) percentile(part float64) float64 {
 	wanted, seen := int64(part*float64(l.n)), int64(0)
 	for bucket, n := range l.buckets {

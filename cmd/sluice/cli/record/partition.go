@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// chosenPartitioner writes a record to the partition that it names, and one that names none (-1) to where Java's client would: by the hash of
-// its key, or, without a key, to one partition for each batch.
+// chosenPartitioner honours a record's explicit partition. For -1 it follows the Java client: key
+// hash, or sticky partitioning without a key.
 type chosenPartitioner struct {
 	otherwise kgo.Partitioner
 	// missing is the first partition that was named and does not exist.

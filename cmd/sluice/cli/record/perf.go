@@ -24,9 +24,9 @@ import (
 func NewPerfCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "perf",
-		Short: "Measure how fast records are written and read",
-		Long: `Measure how fast records are written and read. One client on one machine measures that client, too: compare runs on the same
-machine, and look at the broker's metrics beside it.`,
+		Short: "Measure produce and consume performance",
+		Long: `Measure produce and consume performance. The client may be the bottleneck, so compare runs on the
+same machine and check the broker's metrics too.`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -82,9 +82,9 @@ func newPerfProduceCommand() *cobra.Command {
 	var linger time.Duration
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC",
-		Short: "Write random records as fast as they are acknowledged",
-		Long: `Write random records, letters that hardly compress, as fast as they are acknowledged or at --rate. Latency runs from handing
-a record to the client until it is acknowledged: without --rate it is mostly the client's own queue.`,
+		Short: "Measure produce throughput and latency",
+		Long: `Produce records of random letters, which compress poorly, at full speed or at --rate. Latency is
+measured from enqueueing to acknowledgement; without --rate it is mostly client-side queueing.`,
 		Example: `  sluice perf produce load --records 1000000 --size 200
   sluice perf produce load --records 100000 --rate 5000 --acks 1 -o json`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
@@ -113,7 +113,7 @@ a record to the client until it is acknowledged: without --rate it is mostly the
 	}
 	flags := cmd.Flags()
 	flags.Int64VarP(&records, "records", "n", 100_000, "write `N` records")
-	flags.Int32VarP(&size, "size", "s", 100, "of this many `BYTES` each")
+	flags.Int32VarP(&size, "size", "s", 100, "record size in `BYTES`")
 	flags.Float64Var(&rate, "rate", 0, "at most `N` records a second; 0 is no limit")
 	flags.DurationVar(&linger, "linger", 0, "wait for `TIME` for more records before a batch is sent")
 	flags.Int32Var(&batchBytes, "batch-bytes", 1_000_000, "send batches of at most `BYTES`")
@@ -123,10 +123,10 @@ a record to the client until it is acknowledged: without --rate it is mostly the
 	return cmd
 }
 
-// measureProduce ends early when its context does, and then measures what was written until then.
+// measureProduce returns a partial measurement if ctx is cancelled.
 func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, topic string, records int64, size int, rate float64) (*measured, error) {
 	m := &measured{Topic: topic}
-	// Values are windows of one random text: making them costs next to nothing beside sending them.
+	// Values are slices of one random buffer, so generating them costs almost nothing.
 	text := make([]byte, size+64<<10)
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range text {
@@ -138,7 +138,7 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 	defer cancel(nil)
 	stalled := newStall(c.Timeout(), func() {
 		cancel(context.DeadlineExceeded)
-		c.Close() // which fails what is on its way
+		c.Close() // fails the records in flight
 	})
 	shown := newProgress(stderr, nil)
 	for i := int64(0); i < records && sending.Err() == nil; i++ {
@@ -192,8 +192,8 @@ func newPerfConsumeCommand() *cobra.Command {
 	var records int64
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC",
-		Short: "Read a topic from its beginning as fast as it comes",
-		Long:  "Read a topic from its beginning, to the end that it has at the start, as fast as it comes.",
+		Short: "Measure consume throughput",
+		Long:  "Consume a topic at full speed, from its beginning to the end offsets found at startup.",
 		Example: `  sluice perf consume load
   sluice perf consume load --records 1000000 -o json`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
@@ -240,7 +240,7 @@ func measureConsume(ctx context.Context, stderr io.Writer, c *connect.Client, to
 		if err := fetchError(c, fetches); err != nil {
 			return nil, err
 		}
-		if problem := c.Unreachable(); problem != "" && time.Since(lastHeard) > warnAfter { // what is left out would be measured as time
+		if problem := c.Unreachable(); problem != "" && time.Since(lastHeard) > warnAfter { // an outage would distort the result
 			return nil, exit.With(exit.Unreachable, errors.New(problem))
 		}
 		before := shown.records

@@ -31,16 +31,16 @@ type producing struct {
 
 func (p *producing) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVarP(&p.compression, "compression", "z", "none", "compress by `CODEC`: none, gzip, snappy, lz4 or zstd")
+	flags.StringVarP(&p.compression, "compression", "z", "none", "compression `CODEC`: none, gzip, snappy, lz4 or zstd")
 	flags.StringVar(&p.acks, "acks", "all", "wait until `N` replicas have a record: all, 1 or 0")
 	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 }
 
-// refusedEvery is the least time between two attempts at a record that a broker refuses for now: connect's client asks for the leader again first.
-const refusedEvery = 250 * time.Millisecond
+// retryInterval is the minimum interval between retries, each of which refreshes metadata first.
+const retryInterval = 250 * time.Millisecond
 
-// options are for records that have to be acknowledged within timeout. What a broker refuses each time fails after two thirds of it, and so with
-// the broker's own reason; by default that is still longer than a cluster takes to replace a leader that has died.
+// options returns the producer options. Retries end after two thirds of timeout, so that the user
+// sees the broker's error rather than a timeout. By default that still outlasts a leader failover.
 func (p *producing) options(timeout time.Duration) ([]kgo.Opt, error) {
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
@@ -49,7 +49,7 @@ func (p *producing) options(timeout time.Duration) ([]kgo.Opt, error) {
 	if !ok {
 		return nil, exit.Usagef("--compression %s: want none, gzip, snappy, lz4 or zstd", p.compression)
 	}
-	options := []kgo.Opt{kgo.ProducerBatchCompression(codec), kgo.RecordRetries(int(timeout * 2 / 3 / refusedEvery))}
+	options := []kgo.Opt{kgo.ProducerBatchCompression(codec), kgo.RecordRetries(int(timeout * 2 / 3 / retryInterval))}
 	switch p.acks {
 	case "all", "-1":
 	case "1":
@@ -74,17 +74,20 @@ func NewProduceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC [VALUE...]",
 		Short: "Write records to a topic",
-		Long: `Write records to a topic: each VALUE, or each line of the standard input. The command succeeds when the broker has
-acknowledged all of them. A topic that does not exist is created if the broker allows it (auto.create.topics.enable).
+		Long: `Write records to a topic: each VALUE, or each line of the standard input. The command succeeds when
+the broker has acknowledged all of them. A topic that does not exist is created if the broker allows
+it (auto.create.topics.enable).
 
-Lines end with LF or CRLF. A byte order mark is dropped, and UTF-16 is converted to UTF-8; --raw turns this off.
+Lines end with LF or CRLF. A byte order mark is dropped, and UTF-16 is converted to UTF-8; --raw
+turns this off.
 
-With --input json each line is an object as "consume -o json" prints it: key, value (or keyBase64, valueBase64), headers
-and timestamp are taken; topic and offset are not; partition only with --keep-partition. A key or value that is not
-a string is written as JSON text. A timestamp is RFC 3339 or milliseconds since 1970.
+With --input json each line is an object as "consume -o json" prints it: key, value (or keyBase64,
+valueBase64), headers and timestamp are used; topic and offset are ignored; partition only with
+--keep-partition. A key or value that is not a string is written as JSON text. A timestamp is RFC
+3339 or milliseconds since 1970.
 
-With --format the input is split by a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d timestamp, and %K, %V, %H
-sizes before what they are the sizes of. Everything else, as \t and \n, stands for itself.`,
+--format parses the input with a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d
+timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is matched literally.`,
 		Example: `  sluice produce greetings hello
   sluice produce orders --key 42 --header source=shop '{"total":12}'
   sluice produce orders --key-separator : < orders.txt
@@ -117,7 +120,7 @@ sizes before what they are the sizes of. Everything else, as \t and \n, stands f
 			values := args[1:]
 			if len(values) > 0 {
 				if in.json || in.layout != "" || in.separator != "" {
-					return exit.Usagef("values on the command line are whole values: --input, --format and --key-separator are for the standard input")
+					return exit.Usagef("--input, --format and --key-separator apply to standard input, not to VALUE arguments")
 				}
 			} else if output.IsTerminal(r) && output.IsTerminal(cmd.ErrOrStderr()) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "each line is a record; Ctrl-D ends the input") //nolint:errcheck // a hint
@@ -161,12 +164,12 @@ sizes before what they are the sizes of. Everything else, as \t and \n, stands f
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&key, "key", "k", "", "give each record this `KEY` that has none of its own")
+	flags.StringVarP(&key, "key", "k", "", "the `KEY` of records that have none")
 	flags.StringArrayVarP(&headers, "header", "H", nil, "give each record a header, `KEY=VALUE`; may be given several times")
-	flags.Int32VarP(&partition, "partition", "p", -1, "write to partition `N`; -1 lets the key decide, as Java's client does")
-	flags.StringVarP(&form, "input", "i", "lines", "what the standard input is, `FORM`: lines or json")
+	flags.Int32VarP(&partition, "partition", "p", -1, "write to partition `N`; -1 hashes the key, as the Java client does")
+	flags.StringVarP(&form, "input", "i", "lines", "input `FORM`: lines or json")
 	flags.StringVarP(&in.separator, "key-separator", "K", "", "the key of each line ends at the first `TEXT`")
-	flags.StringVarP(&in.layout, "format", "f", "", "split the input by this `LAYOUT`")
+	flags.StringVarP(&in.layout, "format", "f", "", "parse the input with `LAYOUT`")
 	flags.BoolVarP(&in.tombstones, "tombstones", "Z", false, "an empty value is null, which deletes its key from a compacted topic")
 	flags.BoolVar(&in.raw, "raw", false, "keep the input byte-exact: only LF ends a line, and nothing is decoded")
 	flags.BoolVar(&in.keepPartition, "keep-partition", false, "write each record to the partition that its JSON names")
@@ -187,7 +190,7 @@ func (o inputOptions) values(values []string) source {
 	}
 }
 
-// writtenRecord is what produce says of each record with -o json.
+// writtenRecord is the JSON output for one produced record.
 type writtenRecord struct {
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
@@ -199,20 +202,21 @@ type writtenTopic struct {
 	Records []writtenRecord `json:"records"`
 }
 
-// errStopped is why not all of the input was written when a signal has ended it.
+// errStopped means that a signal interrupted the input.
 var errStopped = errors.New("stopped by a signal before the input had ended")
 
-// send writes all records and waits for them. The first failure ends it, and so does a signal; what was acknowledged before is said.
+// send produces all records and waits for their acknowledgements. It stops at the first failure or
+// signal, and reports how many records were acknowledged.
 func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(*kgo.Record), format *output.Format, topic string) error {
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
 	stalled := newStall(c.Timeout(), func() {
 		cancel(context.DeadlineExceeded)
-		c.Close() // which fails what is on its way
+		c.Close() // fails the records in flight
 	})
 	reading, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(reading, stop) // a second signal ends the program, whatever it waits for
+	context.AfterFunc(reading, stop) // a second signal exits immediately
 	input.until = reading
 	shown := newProgress(cmd.ErrOrStderr(), nil)
 	var mu sync.Mutex
@@ -221,7 +225,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	var inputErr error
 	for {
 		record, err := next()
-		if reading.Err() != nil { // the record may be the beginning of one
+		if reading.Err() != nil { // the record may be truncated
 			if ctx.Err() == nil {
 				inputErr = errStopped
 			}
@@ -278,16 +282,17 @@ func recordCount(n int) string {
 
 func explainProduce(c *connect.Client, topic string, err error) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist, and the broker creates none by itself: sluice topic create %s", topic, topic))
+		return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist, and auto-creation is disabled: sluice topic create %s", topic, topic))
 	}
-	const disk = "the broker cannot write to its disk, which may be full (in memory, the limit is sluice.ephemeral.max.bytes); `sluice doctor` looks closer"
+	const disk = "the broker cannot write to its disk, which may be full (in memory, the limit is " +
+		"sluice.ephemeral.max.bytes); run `sluice doctor`"
 	const large = "a record is larger than the topic's max.message.bytes, which `sluice config set topic` can raise"
 	switch {
 	case errors.Is(err, kerr.MessageTooLarge):
 		return c.Refused("write to the topic "+topic, err, large)
 	case errors.Is(err, kerr.KafkaStorageError):
 		return c.Refused("write to the topic "+topic, err, disk)
-	case errors.Is(err, kgo.ErrRecordRetries): // only connections failed, or the broker would have said why
+	case errors.Is(err, kgo.ErrRecordRetries): // only connection errors; the broker returned none
 		err = context.DeadlineExceeded
 	}
 	return c.Refused("write to the topic "+topic, err, "")

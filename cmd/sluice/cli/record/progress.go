@@ -8,7 +8,7 @@ import (
 	"sluice/cmd/sluice/cli/output"
 )
 
-// progress shows on a terminal how far long work is, once a second. Elsewhere it is silent.
+// progress updates a status line once a second, if stderr is a terminal.
 type progress struct {
 	w     io.Writer // nil: silent
 	began time.Time
@@ -18,7 +18,7 @@ type progress struct {
 	records, bytes int64
 }
 
-// newProgress starts to count. Work that prints its records to the terminal is its own progress.
+// newProgress starts counting. It shows nothing if the records themselves go to the terminal.
 func newProgress(stderr io.Writer, prints io.Writer) *progress {
 	p := &progress{began: time.Now()}
 	if output.IsTerminal(stderr) && (prints == nil || !output.IsTerminal(prints)) {
@@ -27,7 +27,7 @@ func newProgress(stderr io.Writer, prints io.Writer) *progress {
 	return p
 }
 
-// add counts records and their bytes. Whoever counts from several goroutines locks outside.
+// add counts records and bytes. It is not safe for concurrent use.
 func (p *progress) add(records, bytes int) {
 	p.records += int64(records)
 	p.bytes += int64(bytes)
@@ -40,7 +40,7 @@ func (p *progress) add(records, bytes int) {
 	fmt.Fprintf(p.w, "\r%-*s", p.width, line) //nolint:errcheck // progress that cannot be shown is not missed
 }
 
-// clear takes the line away again.
+// clear erases the status line.
 func (p *progress) clear() {
 	if p.w != nil && p.width > 0 {
 		fmt.Fprintf(p.w, "\r%*s\r", p.width, "") //nolint:errcheck // as above

@@ -12,13 +12,13 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// remaining knows what a consumer with --until-end has still to read. The end of a partition is the one that it had at the start: a topic that
-// is written to meanwhile does not keep the consumer from ending.
+// remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so
+// concurrent writes cannot keep the consumer running.
 type remaining struct {
 	mu       sync.Mutex
 	untilEnd bool
 	group    bool
-	settled  bool // the group has assigned partitions, or none, and it is known where they start
+	settled  bool // the assignment and its start offsets are known
 	ends     map[place]int64
 	next     map[place]int64 // the offset to be read next
 	mine     map[place]bool  // assigned by the group
@@ -29,7 +29,7 @@ type place struct {
 	partition int32
 }
 
-// start says where the partitions end, exclusive, and where they are read from.
+// start sets each partition's start offset and exclusive end offset.
 func (r *remaining) start(ranges map[string]map[int32]connect.Range, offsets map[string]map[int32]int64, untilEnd, group bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,7 +53,7 @@ func (r *remaining) read(record *kgo.Record) bool {
 	return !r.untilEnd || known && record.Offset < end
 }
 
-// done reports whether everything has been read that was there at the start.
+// done reports whether all end offsets have been reached.
 func (r *remaining) done() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +108,7 @@ func (r *remaining) incomplete(reason error) error {
 		len(unread), len(r.ends), u.topic, u.partition, u.next, u.end, reason)
 }
 
-// joining reports whether the group has not yet said which partitions are this member's: no record can come before.
+// joining reports whether the member is still waiting for its assignment.
 func (r *remaining) joining() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,7 +126,8 @@ func (r *remaining) assigned(_ context.Context, _ *kgo.Client, partitions map[st
 	r.settled = len(partitions) == 0
 }
 
-// starting is told where newly assigned partitions start: what the group has committed, or a place that start was told, too.
+// starting records the start offsets of newly assigned partitions: the committed offset, or else
+// the one passed to start.
 func (r *remaining) starting(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// stall notices that records are on their way and none is acknowledged. The client's own limit counts from a record's timestamp, which may be
-// years ago when records are copied.
+// stall detects in-flight records that get no acknowledgement. kgo's delivery timeout does not work
+// here: it counts from the record's timestamp, which may be years old in a copy.
 type stall struct {
 	mu      sync.Mutex
 	limit   time.Duration
@@ -14,14 +14,14 @@ type stall struct {
 	waiting int
 }
 
-// newStall calls happened, once at most, when nothing was acknowledged for limit while something was on its way.
+// newStall calls happened when records are in flight and none is acknowledged within limit.
 func newStall(limit time.Duration, happened func()) *stall {
 	s := &stall{limit: limit, timer: time.AfterFunc(limit, happened)}
 	s.timer.Stop()
 	return s
 }
 
-// sent counts a record that is on its way.
+// sent counts a record as in flight.
 func (s *stall) sent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,7 +30,7 @@ func (s *stall) sent() {
 	}
 }
 
-// answered counts one that was acknowledged or refused.
+// answered counts a record as acknowledged or failed.
 func (s *stall) answered() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,4 +1,4 @@
-// Package wait has the command that scripts and health checks wait with until a broker is ready.
+// Package wait implements `sluice wait`, a read-only readiness check that polls from one goroutine.
 package wait
 
 import (
@@ -20,8 +20,8 @@ import (
 // between is the pause between two attempts.
 const between = 100 * time.Millisecond
 
-// attemptMax bounds one attempt, so that a connection that hangs does not use up all of the time.
-const attemptMax = 5 * time.Second
+// attemptTimeout keeps one hung connection from using up the whole timeout.
+const attemptTimeout = 5 * time.Second
 
 // NewCommand is `sluice wait`.
 func NewCommand() *cobra.Command {
@@ -31,12 +31,12 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until a broker is ready; a health check",
-		Long: `Wait until a broker is ready: it answers, the cluster has a controller, and each partition of the topics that the cluster keeps
-for itself has a leader. With --admin, it is a Sluice broker's own word on its admin port that counts; with both --admin
-and -b or --context, both must be so.
+		Long: `Wait until a broker is ready: it responds, the cluster has a controller, and every partition of the
+internal topics has a leader. With --admin, check the admin port's readiness endpoint instead; add
+-b or --context to require both.
 
-The exit code is 0 when the broker is ready, and 1 when it is not within --timeout (and 2 for a wrong command line), as
-Docker, systemd and Kubernetes expect of a health check.`,
+The exit code is 0 when the broker is ready and 1 if it is not ready within --timeout, as Docker,
+systemd and Kubernetes expect of a health check. A usage error exits 2.`,
 		Example: `  sluice wait && sluice topic create orders
   sluice wait --timeout 2m -b kafka:9092
   sluice wait --timeout 3s --quiet --admin localhost:9644     # as a container's health check`,
@@ -68,7 +68,7 @@ Docker, systemd and Kubernetes expect of a health check.`,
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&admin, "admin", "", "ask the admin port on `HOST:PORT`")
+	cmd.Flags().StringVar(&admin, "admin", "", "check the admin port on `HOST:PORT`")
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when the broker is ready")
 	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, as between the steps of a rolling restart")
 	f.Add(cmd)
@@ -101,7 +101,7 @@ func untilReady(ctx context.Context, ask func() error) error {
 
 func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin, inSync bool) error {
 	deadline, _ := ctx.Deadline()
-	f.Timeout = max(min(time.Until(deadline), attemptMax), time.Millisecond)
+	f.Timeout = max(min(time.Until(deadline), attemptTimeout), time.Millisecond)
 	if admin != "" {
 		port := adminport.Client{Address: admin, Timeout: f.Timeout}
 		if strings.HasPrefix(admin, "https://") { // /ready needs neither TLS nor a login

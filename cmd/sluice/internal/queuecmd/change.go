@@ -69,14 +69,14 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.DurationVar(&s.Delay, "delay", 0, "delay each record's first delivery by `DURATION`")
 	f.DurationVar(&s.Backoff, "backoff", 0, "wait `DURATION` after a failed delivery, and twice as long after each further one")
 	f.DurationVar(&s.MaxBackoff, "max-backoff", 0, "cap the back-off at `DURATION` instead of 15m")
-	f.DurationVar(&s.TTL, "ttl", 0, "give up records older than `DURATION`")
+	f.DurationVar(&s.TTL, "ttl", 0, "expire records older than `DURATION`")
 	f.DurationVar(&s.Lock, "lock", 0, "give a worker `DURATION` to acknowledge a record, instead of the broker's default")
-	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "give up a record after `N` deliveries, instead of the broker's default")
+	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "allow `N` delivery attempts per record, instead of the broker's default")
 	f.StringArrayVar(&s.Bind, "bind", nil, "take only keys that match a `PATTERN`, where * is one word and # any number; repeatable")
 	f.StringArrayVar(&s.BindHeaders, "bind-header", nil, "take only records with the header `NAME[=VALUE]`; repeatable")
 	f.BoolVar(&s.AnyHeader, "match-any", false, "require one of the --bind-header conditions instead of all")
 	f.StringVar(&s.DeadLetterTopic, "dead-letter-topic", "", "write dead letters to `TOPIC` instead of dlq.QUEUE")
-	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop the records that are given up")
+	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop failed and expired records instead of dead-lettering them")
 	f.FuncP("set", "s", "set a group config, `KEY=VALUE`; repeatable", func(pair string) error {
 		key, value, ok := strings.Cut(pair, "=")
 		if s.Configs[key] = value; !ok {

@@ -9,15 +9,15 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// The bounds of a batch, in bytes: Kafka's default of max.message.bytes, and what the client below can send.
+// Batch size limits: Kafka's default max.message.bytes, and the range that kgo supports.
 const (
 	batchBytesDefault = 1048588
 	batchBytesLeast   = 512
 	batchBytesMost    = 64 << 20
 )
 
-// largestBatch is how many bytes a topic takes at once, as its broker says: the client below would go by a number of its own, and refuse in the
-// broker's name. A topic that is yet to be created will have what the broker has.
+// largestBatch returns the topic's max.message.bytes, or the broker's default for a missing topic.
+// Otherwise kgo would apply its own limit and report it as a broker error.
 func largestBatch(ctx context.Context, c *connect.Client, topic string) int32 {
 	asking, cancel := c.Bound(ctx)
 	defer cancel()
@@ -31,7 +31,7 @@ func largestBatch(ctx context.Context, c *connect.Client, topic string) int32 {
 			return n
 		}
 	}
-	return batchBytesDefault // who may not read configs may still write
+	return batchBytesDefault // the user may have WRITE without DESCRIBE_CONFIGS
 }
 
 func number(configs kadm.ResourceConfigs, name string) (int32, bool) {

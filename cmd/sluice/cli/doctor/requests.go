@@ -16,21 +16,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// answer is what a broker says of its cluster.
+// answer is one broker's view of its cluster.
 type answer struct {
 	clusterID  string
 	controller int32
 	brokers    []member
 	topics     []kmsg.MetadataResponseTopic
 
-	// settings are those of the broker that the address should lead to, by key; settingsErr is why there are none.
+	// settings holds the expected broker's configs, unless settingsErr is set.
 	settings    map[string]string
 	settingsErr error
 
-	// directories are the log directories of that broker; none where it does not tell them to this user.
+	// directories is empty if the broker does not describe its log directories to this user.
 	directories []directory
 
-	// clockAhead is how far the active controller's clock is ahead of this machine's, if clockKnown. Only the address that was given is asked.
+	// clockAhead is how far the active controller's clock is ahead of this machine's, if
+	// clockKnown. It is measured only through a bootstrap address.
 	clockAhead time.Duration
 	clockKnown bool
 }
@@ -38,7 +39,7 @@ type answer struct {
 // directory is a log directory of a broker.
 type directory struct {
 	path string
-	err  error // why the broker does not use it any more
+	err  error // why it is offline
 	free int64 // bytes; -1: not known
 }
 
@@ -48,17 +49,17 @@ type member struct {
 	port int32
 }
 
-// What listeners do that are none of Kafka's, or none that works.
+// Errors from a listener that is not a working Kafka listener.
 var (
 	errHTTP   = errors.New("it speaks HTTP")
-	errHangUp = errors.New("it closes the connection when asked for its APIs")
+	errHangUp = errors.New("it closes the connection on ApiVersions")
 )
 
-// apisBytesMax bounds the answer to ApiVersions, in bytes; Kafka's has under one thousand.
-const apisBytesMax = 64 << 10
+// maxAPIVersionsBytes limits the ApiVersions response. Kafka's is under 1 kB.
+const maxAPIVersionsBytes = 64 << 10
 
-// askAPIs asks on a fresh connection for the APIs, in the oldest version, which every broker answers.
-func askAPIs(conn net.Conn, deadline time.Time) ([]kmsg.ApiVersionsResponseApiKey, error) {
+// fetchAPIs sends ApiVersions v0, which every broker supports, on a new connection.
+func fetchAPIs(conn net.Conn, deadline time.Time) ([]kmsg.ApiVersionsResponseApiKey, error) {
 	if err := conn.SetDeadline(deadline); err != nil {
 		return nil, err
 	}
@@ -77,16 +78,16 @@ func askAPIs(conn net.Conn, deadline time.Time) ([]kmsg.ApiVersionsResponseApiKe
 		return nil, errHTTP
 	}
 	n := binary.BigEndian.Uint32(size[:])
-	if n < 4 || n > apisBytesMax {
-		return nil, fmt.Errorf("its answer starts with the bytes % x, which are no size of an answer", size)
+	if n < 4 || n > maxAPIVersionsBytes {
+		return nil, fmt.Errorf("its response starts with % x, which is not a valid frame size", size)
 	}
 	body := make([]byte, n)
 	if _, err := io.ReadFull(conn, body); err != nil {
-		return nil, fmt.Errorf("its answer breaks off: %w", err)
+		return nil, fmt.Errorf("its response is truncated: %w", err)
 	}
 	response := kmsg.NewPtrApiVersionsResponse()        // of version 0, as the request
 	if err := response.ReadFrom(body[4:]); err != nil { // after the correlation id
-		return nil, fmt.Errorf("its answer cannot be decoded: %w", err)
+		return nil, fmt.Errorf("its response cannot be decoded: %w", err)
 	}
 	return response.ApiKeys, kerr.ErrorForCode(response.ErrorCode)
 }
@@ -100,7 +101,7 @@ func offers(apis []kmsg.ApiVersionsResponseApiKey, key kmsg.Key) bool {
 	return false
 }
 
-func askMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
+func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 	request := kmsg.NewPtrMetadataRequest() // no topics named: all of them
 	response, err := b.Request(ctx, request)
 	if err != nil {
@@ -108,7 +109,7 @@ func askMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 	}
 	m, ok := response.(*kmsg.MetadataResponse)
 	if !ok {
-		return nil, fmt.Errorf("the answer to Metadata is a %T", response)
+		return nil, fmt.Errorf("the Metadata response has type %T", response)
 	}
 	a := &answer{controller: m.ControllerID, topics: m.Topics}
 	if m.ClusterID != nil {
@@ -128,16 +129,17 @@ const (
 	minInSyncReplicas      = "min.insync.replicas"
 )
 
-// The settings that say whether a broker advertises the address by which a client came.
+// The configs that decide whether a broker advertises the address that the client connected to.
 const (
 	listeners           = "listeners"
 	advertisedListeners = "advertised.listeners"
 )
 
-// errOtherBroker is the answer of a broker that has another id: a broker tells only its own settings.
-var errOtherBroker = errors.New("another broker answers there")
+// errOtherBroker means that a broker with another id responded: each describes only its own
+// configs.
+var errOtherBroker = errors.New("a different broker responded")
 
-func askSettings(ctx context.Context, b *kgo.Broker, id int32) (map[string]string, error) {
+func fetchConfigs(ctx context.Context, b *kgo.Broker, id int32) (map[string]string, error) {
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))
 	resource.ConfigNames = []string{offsetsReplication, transactionReplication, defaultReplication, minInSyncReplicas, listeners, advertisedListeners}
@@ -149,7 +151,7 @@ func askSettings(ctx context.Context, b *kgo.Broker, id int32) (map[string]strin
 	}
 	described, ok := response.(*kmsg.DescribeConfigsResponse)
 	if !ok || len(described.Resources) != 1 {
-		return nil, fmt.Errorf("the answer to DescribeConfigs is not one resource")
+		return nil, fmt.Errorf("the DescribeConfigs response does not have exactly one resource")
 	}
 	answered := described.Resources[0]
 	if answered.ErrorCode == kerr.InvalidRequest.Code {
@@ -167,8 +169,8 @@ func askSettings(ctx context.Context, b *kgo.Broker, id int32) (map[string]strin
 	return settings, nil
 }
 
-// askDirectories is nil where the broker does not say.
-func askDirectories(ctx context.Context, b *kgo.Broker) []directory {
+// fetchLogDirs returns nil if DescribeLogDirs fails.
+func fetchLogDirs(ctx context.Context, b *kgo.Broker) []directory {
 	response, err := b.Request(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 	described, ok := response.(*kmsg.DescribeLogDirsResponse)
 	if err != nil || !ok {
