@@ -148,7 +148,7 @@ func (b *Broker) bindGroup(listeners []server.ListenerConfig, throttleIP func(st
 func (f listenerGroup) listen() error {
 	err := f.server.Listen()
 	if errors.As(err, new(*server.AddressInUse)) {
-		return fmt.Errorf("%w: stop that one, or choose another address by --listen HOST:PORT or the setting listeners", err)
+		return fmt.Errorf("%w: stop that program, or choose another address with --listen HOST:PORT or the listeners config", err)
 	}
 	return err
 }
@@ -207,7 +207,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 		}
 		b.controller.Subscribe(r.Apply)
 		b.loadACLsWhenCaughtUp(r)
-		b.goRun(background, "the registration of the controller", r.Run)
+		b.goRun(background, "controller registration", r.Run)
 	}
 	return nil
 }

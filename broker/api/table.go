@@ -116,8 +116,8 @@ var rows = []row{
 type ListenerKind uint8
 
 const (
-	BrokerListener     ListenerKind = 1 << iota // what clients and other brokers connect to
-	ControllerListener                          // those of controller.listener.names
+	BrokerListener     ListenerKind = 1 << iota // for clients and other brokers
+	ControllerListener                          // named in controller.listener.names
 )
 
 // row is one API.
@@ -126,7 +126,7 @@ type row struct {
 	name       string
 	min, max   int16               // versions served, inclusive
 	listeners  ListenerKind        // that serve it
-	newRequest func() kmsg.Request // what the handler takes
+	newRequest func() kmsg.Request // allocates the handler's request type
 	call       func(*Handlers, *Context, kmsg.Request) Reply
 
 	// forward makes a broker send the request to the active controller in an Envelope. The same row
@@ -187,7 +187,7 @@ func (r row) forwarded(failed func(request kmsg.Request, code int16, message *st
 // index finds rows by API key.
 type index []*row
 
-// indexRows makes the index of one kind of listeners.
+// indexRows builds the index for one listener kind.
 func indexRows(rows []row, kind ListenerKind) index {
 	table := make(index, kmsg.MaxKey+1)
 	for i := range rows {

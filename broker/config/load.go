@@ -112,7 +112,7 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 	if len(errs) > 0 {
 		return nil, warnings, errors.Join(errs...)
 	}
-	return b, append(warnings, b.oddities()...), nil
+	return b, append(warnings, b.conflictWarnings()...), nil
 }
 
 func changesDefault(row *Row, text string) bool {

@@ -112,7 +112,7 @@ func TestLoad_Refuses(t *testing.T) {
 		{map[string]string{"replica.fetch.wait.max.ms": "40000", "replica.socket.timeout.ms": "50000"}, "must not be above replica.lag.time.max.ms (30000)"},
 		{map[string]string{"cordoned.log.dirs": "/x"}, "/x is not among log.dirs"},
 		{map[string]string{"group.min.session.timeout.ms": "2000000"}, "must not be above group.max.session.timeout.ms (1800000)"},
-		{map[string]string{"group.consumer.heartbeat.interval.ms": "1"}, "must lie between group.consumer.min.heartbeat.interval.ms (100)"},
+		{map[string]string{"group.consumer.heartbeat.interval.ms": "1"}, "must be between group.consumer.min.heartbeat.interval.ms (100)"},
 		{map[string]string{"controller.quorum.voters": "1@h"}, "Failed to parse host name from entry 1@h"},
 		{map[string]string{"controller.quorum.voters": "2@h:9093", "controller.listener.names": "PLAINTEXT"}, "must name this node (1)"},
 		{map[string]string{"process.roles": "broker"}, "controller.quorum.bootstrap.servers: must be set"},
@@ -192,19 +192,19 @@ func TestV05_Listeners(t *testing.T) {
 		settings map[string]string
 		want     string
 	}{
-		{map[string]string{"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "advertised.listeners=PLAINTEXT://0.0.0.0:9092 (from the properties file): 0.0.0.0 is an address that nobody can connect to; name the host that clients know this broker by"},
-		{map[string]string{"advertised.listeners": "PLAINTEXT://[::]:9092"}, ":: is an address that nobody can connect to"},
+		{map[string]string{"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "advertised.listeners=PLAINTEXT://0.0.0.0:9092 (from the properties file): 0.0.0.0 is a wildcard address; use a host name or address that clients can reach"},
+		{map[string]string{"advertised.listeners": "PLAINTEXT://[::]:9092"}, ":: is a wildcard address"},
 		{map[string]string{"listeners": "A://:1,a://:2", "listener.security.protocol.map": "A:PLAINTEXT"}, "the name A appears twice"},
 		{map[string]string{"listeners": "PLAINTEXT://:1,SSL://:1"}, "listeners PLAINTEXT://:1 and SSL://:1 have the same port"},
 		{map[string]string{"listeners": "EXTERNAL://:1"}, "listener EXTERNAL has no entry in listener.security.protocol.map"},
 		{map[string]string{"listeners": "PLAINTEXT://:70000"}, "has a port outside 0 to 65535"},
 		{map[string]string{"listener.security.protocol.map": "A:TLS"}, `"TLS" is not a security protocol`},
 		{map[string]string{"advertised.listeners": "SSL://h:1"}, "SSL is not among listeners (PLAINTEXT)"},
-		{map[string]string{"listeners": "SSL://:1"}, "brokers would use the listener PLAINTEXT among themselves, which is not advertised; there is SSL"},
+		{map[string]string{"listeners": "SSL://:1"}, "the inter-broker listener PLAINTEXT is not advertised; advertised listeners: SSL"},
 		{map[string]string{"inter.broker.listener.name": "PLAINTEXT", "security.inter.broker.protocol": "PLAINTEXT"}, "cannot be set together"},
 		{map[string]string{"inter.broker.listener.name": "X"}, "X has no entry in listener.security.protocol.map"},
 		{map[string]string{"controller.listener.names": "CONTROLLER"}, "CONTROLLER is not among listeners, but this node has the controller role"},
-		{map[string]string{"controller.listener.names": "PLAINTEXT"}, "must hold a listener that is not in controller.listener.names"},
+		{map[string]string{"controller.listener.names": "PLAINTEXT"}, "must include a client listener, one that is not in controller.listener.names"},
 	} {
 		_, _, err := Load(Sources{Profile: DevProfile(), File: c.settings})
 		if err == nil || !strings.Contains(err.Error(), c.want) {

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// A problemFunc takes a rule that is broken, with the key that is best changed.
+// A problemFunc reports a violated rule and the key to change.
 type problemFunc func(key, format string, args ...any)
 
-// checkNode checks what the node is: id, roles and voters.
+// checkNode validates the node id, roles and voters.
 func (b *Broker) checkNode(problem problemFunc) {
 	v := b.values
 	if v.null("node.id") {
-		problem("node.id", "must be set: the number of this node in its cluster")
+		problem("node.id", "must be set to this node's unique id in the cluster")
 	} else if b.NodeID != v.int32("broker.id") {
-		problem("broker.id", "must be the same as node.id (%d), whose old name it is", b.NodeID)
+		problem("broker.id", "must be the same as node.id (%d), which replaces it", b.NodeID)
 	}
 	if len(b.ProcessRoles) == 0 && b.layers.static["zookeeper.connect"] != "" {
 		problem("process.roles", "must be set: these settings are for a ZooKeeper broker, and ZooKeeper is not used. "+
@@ -35,22 +35,22 @@ func (b *Broker) checkNode(problem problemFunc) {
 	switch {
 	case b.IsBroker && !b.IsController:
 		if !found {
-			problem("controller.quorum.bootstrap.servers", "must be set, or controller.quorum.voters, as this node is no controller itself")
+			problem("controller.quorum.bootstrap.servers", "must be set on a broker-only node, unless controller.quorum.voters is")
 		}
 		if isVoter {
 			problem("controller.quorum.voters", "names this node (%d), which has no controller role", b.NodeID)
 		}
 		if len(b.ControllerListenerNames) == 0 {
-			problem("controller.listener.names", "must name the listener by which controllers are reached")
+			problem("controller.listener.names", "must name the listener used to reach the controllers")
 		}
 		if v.bool("controller.quorum.auto.join.enable") {
-			problem("controller.quorum.auto.join.enable", "is for nodes with the controller role")
+			problem("controller.quorum.auto.join.enable", "requires the controller role")
 		}
 	case b.IsController:
 		// A broker that is its own and only controller needs neither voters nor a listener for them.
 		alone := b.IsBroker && !found
 		if !found && !alone {
-			problem("controller.quorum.bootstrap.servers", "must be set, or controller.quorum.voters")
+			problem("controller.quorum.bootstrap.servers", "must be set, unless controller.quorum.voters is")
 		}
 		if len(voters) > 0 && !isVoter {
 			problem("controller.quorum.voters", "must name this node (%d), which has the controller role", b.NodeID)
@@ -152,7 +152,7 @@ func (b *Broker) advertise(protocols map[string]SecurityProtocol, problem proble
 		}
 		for _, l := range all {
 			if l.Host != "" && l.Wildcard() {
-				problem(key, "%s is an address that nobody can connect to; name the host that clients know this broker by", l.Host)
+				problem(key, "%s is a wildcard address; use a host name or address that clients can reach", l.Host)
 			}
 			if l.Controller {
 				b.AdvertisedControllers = append(b.AdvertisedControllers, l)
@@ -165,7 +165,7 @@ func (b *Broker) advertise(protocols map[string]SecurityProtocol, problem proble
 		}
 	}
 	if b.IsBroker && len(b.AdvertisedListeners) == 0 {
-		problem("listeners", "must hold a listener that is not in controller.listener.names, for clients")
+		problem("listeners", "must include a client listener, one that is not in controller.listener.names")
 		return false
 	}
 	return true
@@ -192,7 +192,7 @@ func (b *Broker) checkInterBroker(protocols map[string]SecurityProtocol, problem
 		b.InterBrokerSecurityProtocol = protocol
 	}
 	if !slices.ContainsFunc(b.AdvertisedListeners, func(l Listener) bool { return l.Name == b.InterBrokerListenerName }) {
-		problem(at, "brokers would use the listener %s among themselves, which is not advertised; there is %s", b.InterBrokerListenerName, names(b.AdvertisedListeners))
+		problem(at, "the inter-broker listener %s is not advertised; advertised listeners: %s", b.InterBrokerListenerName, names(b.AdvertisedListeners))
 	}
 	sasl := b.SASL(b.InterBrokerListenerName)
 	if mechanism := sasl.InterBrokerMechanism; b.InterBrokerSecurityProtocol.UsesSASL() && !slices.Contains(sasl.EnabledMechanisms, mechanism) {
@@ -258,7 +258,7 @@ func (b *Broker) checkRules(problem problemFunc) {
 	}
 	cordoned := v.list("cordoned.log.dirs")
 	if slices.Contains(cordoned, "*") && len(cordoned) > 1 {
-		problem("cordoned.log.dirs", "* stands alone")
+		problem("cordoned.log.dirs", "* cannot be combined with other entries")
 	}
 	for _, dir := range cordoned {
 		if dir != "*" && !slices.Contains(b.LogDirs, dir) {
@@ -270,7 +270,7 @@ func (b *Broker) checkRules(problem problemFunc) {
 	}
 	for _, key := range []string{"offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"} {
 		if codec := v.int(key); codec < 0 || codec > 4 {
-			problem(key, "there are 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) and 4 (zstd)")
+			problem(key, "must be 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd)")
 		}
 	}
 	b.checkGroups(problem)
@@ -284,7 +284,7 @@ func (b *Broker) checkGroups(problem problemFunc) {
 	}
 	within := func(low, key, high string) {
 		if n := v.int64(key); n < v.int64(low) || n > v.int64(high) {
-			problem(key, "must lie between %s (%d) and %s (%d)", low, v.int64(low), high, v.int64(high))
+			problem(key, "must be between %s (%d) and %s (%d)", low, v.int64(low), high, v.int64(high))
 		}
 	}
 	for _, protocol := range []string{"consumer", "share", "streams"} {
@@ -301,8 +301,8 @@ func (b *Broker) checkGroups(problem problemFunc) {
 	}
 }
 
-// oddities are combinations that work but are hardly meant.
-func (b *Broker) oddities() []Warning {
+// conflictWarnings warns about valid combinations that are probably mistakes.
+func (b *Broker) conflictWarnings() []Warning {
 	var odd []Warning
 	if 2*b.BrokerHeartbeatIntervalMs > b.BrokerSessionTimeoutMs {
 		odd = append(odd, Warning{Key: "broker.heartbeat.interval.ms", Source: b.layers.origin["broker.heartbeat.interval.ms"],

@@ -1,9 +1,11 @@
 package config
 
-// Broker is an immutable snapshot of the broker's configuration. Code reads its typed fields; a dynamic change makes a new
-// snapshot (WithDynamic) and publishes the pointer. Fields are named after their Kafka key (message.max.bytes is
-// MessageMaxBytes); those that end in Ms, Seconds, Minutes or Bytes carry that unit. Where Kafka has the same setting at
-// several units (log.retention.hours, .minutes, .ms) only the Ms field exists, already resolved. Times to wait for are at most LongestWaitMs.
+// Broker is an immutable snapshot of the broker's configuration. Code reads its typed fields; a
+// dynamic change makes a new snapshot (WithDynamic) and publishes the pointer. Fields are named
+// after their Kafka key (message.max.bytes is MessageMaxBytes); those that end in Ms, Seconds,
+// Minutes or Bytes carry that unit. Where Kafka has the same setting at several units
+// (log.retention.hours, .minutes, .ms) only the Ms field exists, already resolved. Times to wait
+// for are at most LongestWaitMs.
 type Broker struct {
 	// Node and roles.
 	NodeID                       int32
@@ -20,7 +22,7 @@ type Broker struct {
 	NumPartitions                int32
 	DefaultReplicationFactor     int16
 
-	// Whether this node was told, or has Kafka's default.
+	// Whether the config is set explicitly.
 	NumPartitionsSet, DefaultReplicationFactorSet bool
 
 	// Access.
@@ -42,16 +44,16 @@ type Broker struct {
 	ControllerListenerNames      []string
 	InterBrokerListenerName      string
 	InterBrokerSecurityProtocol  SecurityProtocol
-	ControllerSecurityProtocol   SecurityProtocol // by which controllers are reached; empty without a listener for them
+	ControllerSecurityProtocol   SecurityProtocol // empty without a controller listener
 	SocketRequestMaxBytes        int
-	SocketSendBufferBytes        int // -1: the system's, as where nobody has set it
+	SocketSendBufferBytes        int // -1 (also if unset): the system default
 	MaxConnections               int
 	MaxConnectionsPerIP          int
 	MaxConnectionsPerIPOverrides map[string]int
-	MaxConnectionCreationRate    int                       // a second
+	MaxConnectionCreationRate    int                       // per second
 	ListenerLimits               map[string]ListenerLimits // by the name of the listener
 	ConnectionsMaxIdleMs         int64                     // negative: never
-	QueuedMaxRequestBytes        int64                     // not above 0: the server's own bound
+	QueuedMaxRequestBytes        int64                     // 0 or less: the server's default limit
 	MaxRequestPartitionSizeLimit int32
 
 	SocketConnectionSetupTimeoutMs, SocketConnectionSetupTimeoutMaxMs int64
@@ -163,8 +165,8 @@ type Broker struct {
 	consumerGroup *ConsumerGroup // of a group without overrides; every heartbeat reads it
 }
 
-// ListenerLimits bound the connections of one listener. What it has not set for itself, as listener.name.NAME.max.connections, is that of the
-// broker.
+// ListenerLimits are one listener's connection limits: its listener.name.NAME.* overrides, or else
+// the broker's.
 type ListenerLimits struct{ MaxConnections, MaxConnectionCreationRate int }
 
 // Topic is an immutable snapshot of one topic's configuration: its own overrides over the broker's values.

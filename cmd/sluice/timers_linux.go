@@ -51,5 +51,5 @@ func reexec(program string) error {
 	return fmt.Errorf("re-exec %s: %w", program, errors.Join(err, unix.Setrlimit(unix.RLIMIT_NOFILE, &files)))
 }
 
-// timerSlack is that of the calling thread, in ns.
+// timerSlack returns the calling thread's timer slack in nanoseconds.
 func timerSlack() (int, error) { return unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0) }

@@ -118,7 +118,7 @@ func TestStart_Refuses(t *testing.T) {
 			"listeners=PLAINTEXT://127.0.0.1:0", "advertised.listeners=PLAINTEXT://127.0.0.1:9092", "controller.quorum.voters=1@localhost:29093")),
 			[]string{"controller.quorum.voters", "no controller role"}},
 		{"a wildcard advertised", nil, free("--data", filepath.Join(dir, "3"), "--set", "advertised.listeners=PLAINTEXT://0.0.0.0:9092"),
-			[]string{"advertised.listeners", "0.0.0.0", "nobody can connect to"}},
+			[]string{"advertised.listeners", "0.0.0.0", "wildcard address"}},
 		{"a protocol that is not served", nil, []string{"serve", "--admin", "off", "--data", filepath.Join(dir, "3"), "--set", "listeners=SSL://127.0.0.1:0"},
 			[]string{"SSL", "PLAINTEXT"}},
 		{"a directory that is not formatted", nil, fromFile(kafkaProperties(t, filepath.Join(dir, "5"), sluicetest.FreeAddress(t))),

@@ -62,7 +62,7 @@ func ParseInitialControllers(s, listener string) (quorum.VoterSet, error) {
 		}
 		port, err := strconv.ParseUint(portText, 10, 16)
 		if err != nil {
-			return problem("the port is no number from 0 to 65535")
+			return problem("the port is not a number from 0 to 65535")
 		}
 		voters = append(voters, initialVoter(int32(id), directory, listener, host, uint16(port)))
 	}

@@ -107,7 +107,7 @@ func (t *timeVerifier) batch(first, last, maxMs, ownMs int64) {
 		case e.ms != maxMs:
 			t.p.damageAt(e.at, "timestamp %s, but the largest up to offset %d is %s", timestamp(e.ms), last, timestamp(maxMs))
 		case e.ms != ownMs:
-			t.p.damageAt(e.at, "timestamp %s is not that of the batch with offset %d", timestamp(e.ms), e.offset)
+			t.p.damageAt(e.at, "timestamp %s does not match the batch with offset %d", timestamp(e.ms), e.offset)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (t *timeVerifier) finish(maxMs int64, complete bool) {
 		t.p.damageAt(e.at, "offset %d is beyond the end of the segment", e.offset)
 	}
 	if complete && maxMs > max(t.lastMs, 0) {
-		t.p.damage("the end of the file", "the segment's largest timestamp is %s, that of the last entry %s", timestamp(maxMs), timestamp(t.lastMs))
+		t.p.damage("the end of the file", "the segment's largest timestamp is %s, but the last entry has %s", timestamp(maxMs), timestamp(t.lastMs))
 	}
 }
 

@@ -67,7 +67,7 @@ func (v *producerVerifier) compare(p *printer, at int64, e producerEntry) {
 	s, known := v.seen[record.ProducerID(e.id)]
 	switch {
 	case e.lastOffset >= at || e.currentTxnFirstOffset >= at:
-		p.damageAt(e.at, "producer %d: offset %d is not below that of the snapshot", e.id, max(e.lastOffset, e.currentTxnFirstOffset))
+		p.damageAt(e.at, "producer %d: offset %d is not below the snapshot's offset", e.id, max(e.lastOffset, e.currentTxnFirstOffset))
 	case !known || s.lastOffset < 0 || e.lastOffset < 0:
 	case e.lastOffset < s.lastOffset, e.lastOffset > s.lastOffset && !v.l.gaps:
 		p.damageAt(e.at, "producer %d: last offset %d, but the log has its last batch before the snapshot at %d", e.id, e.lastOffset, s.lastOffset)

@@ -35,7 +35,7 @@ func readPlan(name string) (r reassignment, err error) {
 		Partitions []planEntry `json:"partitions"`
 	}
 	if err := strictjson.Unmarshal(content, &plan); err != nil {
-		return r, fmt.Errorf("%s is no plan: %w", name, err)
+		return r, fmt.Errorf("%s is not a valid plan: %w", name, err)
 	}
 	if plan.Version != 1 || plan.Partitions == nil {
 		return r, fmt.Errorf(`%s is no plan: want {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2,3]}]}`, name)

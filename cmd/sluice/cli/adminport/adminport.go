@@ -1,4 +1,5 @@
-// Package adminport is the client of a Sluice node's admin port.
+// Package adminport is the client of a Sluice node's admin port. It uses no proxy and follows no
+// redirect, so credentials reach only the named address. Each request has its own connection.
 package adminport
 
 import (

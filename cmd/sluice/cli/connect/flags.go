@@ -1,5 +1,6 @@
 // Package connect builds a client from flags, the environment and the contexts file, and explains
-// connection failures.
+// connection failures. A context's credentials apply only to its own address unless the user names
+// the context. A Client is safe for concurrent use.
 package connect
 
 import (

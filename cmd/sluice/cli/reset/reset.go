@@ -1,4 +1,5 @@
-// Package reset has the command that empties a broker between tests.
+// Package reset implements `sluice reset`, which empties a broker between tests. It is a stateless
+// client of the admin port; the broker decides whether a reset is allowed.
 package reset
 
 import (
