@@ -181,7 +181,7 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is already a voter\n", v.id)
 					return err
 				}
-				if v.directory, err = findDirectory(q.Observers, v.id, "observer"); err != nil {
+				if v.directory, err = findDirectory(q.currentObservers(), v.id, "observer"); err != nil {
 					return err
 				}
 			}
@@ -203,6 +203,23 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 	}
 	f.Add(cmd)
 	return cmd
+}
+
+// currentObservers returns the observer that fetched last for each node id. The leader keeps
+// listing a replaced node's old directory for some minutes.
+func (q quorum) currentObservers() (current []kmsg.DescribeQuorumResponseTopicPartitionReplicaState) {
+	latest := map[int32]int64{}
+	for _, o := range q.Observers {
+		if at, seen := latest[o.ReplicaID]; !seen || o.LastFetchTimestamp > at {
+			latest[o.ReplicaID] = o.LastFetchTimestamp
+		}
+	}
+	for _, o := range q.Observers {
+		if o.LastFetchTimestamp == latest[o.ReplicaID] {
+			current = append(current, o)
+		}
+	}
+	return current
 }
 
 // listenerName returns the listener name that the voters use, which a new voter must also have.
