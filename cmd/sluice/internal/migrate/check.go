@@ -10,6 +10,9 @@ import (
 	"sluice/replication/metadata"
 )
 
+// oldestTestedLevel is the metadata.version of Kafka 3.9.
+const oldestTestedLevel = 21
+
 func check(inv inventory) (*report, error) {
 	defaults, _, err := config.Load(config.Sources{Profile: config.DevProfile()})
 	if err != nil {
@@ -35,6 +38,9 @@ func (r *report) checkFeatures(levels map[string]int16) {
 		if err := metadata.CheckFeatureLevel(broker.Features(), name, level); err != nil {
 			r.add(blocker, "cluster", name, err.Error())
 		}
+	}
+	if levels[metadata.FeatureMetadataVersion] < oldestTestedLevel {
+		r.add(warning, "cluster", metadata.FeatureMetadataVersion, "older than 3.9-IV0: upgrade every node to Kafka 3.9 or later first")
 	}
 }
 

@@ -50,6 +50,7 @@ func TestCheck(t *testing.T) {
 		`blocker  remote.storage.enable \(topic t\)`:       override("remote.storage.enable", "TRUE"),
 		`blocker  ISR`:                        func(inv *inventory) { inv.topics[0].Partitions[1] = kadm.PartitionDetail{Replicas: []int32{1}} },
 		`warning  replication factor`:         func(inv *inventory) { inv.topics[0].minISR = 3 },
+		`warning  metadata.version`:           func(inv *inventory) { inv.features["metadata.version"] = 20 },
 		`warning  quorum`:                     func(inv *inventory) { inv.voters = []int32{1} },
 		`warning  configs \(controller 9\)`:   func(inv *inventory) { inv.voters[0] = 9 },
 		`warning  metric.reporters`:           set("metric.reporters=a.B"),
