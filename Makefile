@@ -156,9 +156,12 @@ smoke-install: ## install the smoke test's clients, except those matching SKIP
 smoke: build ## run the common client libraries against the broker
 	$(COMPAT) go test -count=1 -timeout 40m -v ./clients/... -skip TestInstall
 
-.PHONY: compat-upgrade
-compat-upgrade: build release-source ## check that data written by the last release opens whole
+.PHONY: release-binary
+release-binary: release-source ## build the last release
 	go -C $(RELEASE_DIR) build -ldflags=-s -o bin/sluice ./cmd/sluice
+
+.PHONY: compat-upgrade
+compat-upgrade: build release-binary ## check that data written by the last release opens whole
 	$(COMPAT) SLUICE_RELEASE=$(RELEASE_DIR)/bin/sluice go test -count=1 -timeout 15m -parallel 6 -v ./upgrade
 
 .PHONY: compat-interchange
@@ -243,9 +246,17 @@ JOBS ?= 1000000
 proof-groups: build ## consume JOBS (1000000) jobs in a share group and a KIP-848 group over ROUNDS (20) kills
 	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestGroupsUnderFaults -v -args -rounds $(ROUNDS) -jobs $(JOBS)
 
+.PHONY: compat-operations
+compat-operations: build ## run the commands of docs/CLUSTER.md under load
+	$(COMPAT) go test -count=1 -timeout 20m ./operations -run TestCluster -v
+
+.PHONY: proof-migration
+proof-migration: build ## follow docs/MIGRATION.md from Kafka 4.4 and 3.9 and back, under load
+	$(COMPAT) go test -count=1 -timeout 40m ./operations -skip TestCluster -v
+
 .PHONY: proof-rolling
-proof-rolling: build ## run a rolling upgrade and ROUNDS (20) rolling restarts under load
-	$(COMPAT) go test -count=1 -timeout 120m ./cluster -run TestRollingUpgrade -v -args -rounds $(ROUNDS)
+proof-rolling: build release-binary ## run a rolling upgrade from the last release and ROUNDS (20) rolling restarts under load
+	$(COMPAT) SLUICE_RELEASE=$(RELEASE_DIR)/bin/sluice go test -count=1 -timeout 120m ./cluster -run TestRollingUpgrade -v -args -rounds $(ROUNDS)
 
 SEEDS ?= 10000
 .PHONY: proof-sim
@@ -309,7 +320,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit damage platforms wire usage console cluster eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage console cluster operations eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -333,6 +344,8 @@ full-console: console-test ## the console in a browser
 
 full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node roles, mixed quorum, groups under faults, three-node differential test and a rolling restart
 	$(MAKE) proof-rolling proof-soak ROUNDS=1 SOAK=10s
+
+full-operations: compat-operations proof-migration ## the cluster and migration guides
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,13 +12,17 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-// TestRollingUpgrade goes through an upgrade as an operator does: a cluster that was made by an older release gets the new program node by node, and then the
-// features of the new one; after that all nodes are restarted again, -rounds times. Producers and consumers with the clients of three languages notice nothing:
-// no record fails, no commit, nothing is missed.
+// TestRollingUpgrade starts a cluster with the last release ($SLUICE_RELEASE) at the feature levels
+// of Kafka 3.9, replaces the binary node by node and raises the levels. It then restarts every node
+// -rounds times. For clients in three languages, no write or commit fails and no record is missed.
 func TestRollingUpgrade(t *testing.T) {
+	release := os.Getenv("SLUICE_RELEASE")
+	if release == "" {
+		t.Fatal("SLUICE_RELEASE must name the last release's binary: run make proof-rolling")
+	}
 	consumers := installReaders(t)
 	n := begin(t, sluicetest.Layout{
-		Hosts: sluicetest.LoopbackHosts(t, 3), Properties: replicated,
+		Hosts: sluicetest.LoopbackHosts(t, 3), Properties: replicated, Binary: release,
 		Format: func(int) []string { return []string{"--release-version", "3.9"} },
 	})
 	for i, command := range consumers {
@@ -29,6 +34,9 @@ func TestRollingUpgrade(t *testing.T) {
 	n.also(func(_, ctx context.Context) { n.consume(ctx, cl, "go") })
 	n.awaitGroupsRead(t, 3)
 
+	for _, node := range n.Nodes {
+		node.Binary = sluicetest.Binary(t)
+	}
 	n.restartEach(t)
 	if level := n.metadataVersion(t); level != 21 {
 		t.Fatalf("metadata.version is %d before the upgrade", level)
