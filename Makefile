@@ -320,7 +320,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; each part runs alone
 
-FULL := $(addprefix full-,unit damage platforms wire usage console cluster operations eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 test-full: system-packages ## run every full-* part, continuing after a failure
 	$(MAKE) -k -j1 $(FULL)
@@ -346,6 +346,15 @@ full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node rol
 	$(MAKE) proof-rolling proof-soak ROUNDS=1 SOAK=10s
 
 full-operations: compat-operations proof-migration ## the cluster and migration guides
+
+full-queues: build ## queue models, the example workers, and comparisons with RabbitMQ and Kafka
+	go test -count=1 ./broker/internal/share/delivery -run TestQueueModel -seeds 1024
+	go test -count=1 ./broker/internal/share -run TestQueue_Failovers -seeds 25
+	$(COMPAT) go test -count=1 -timeout 30m ./queues/...
+
+.PHONY: bench-queues
+bench-queues: build ## the queue benchmarks that match BENCH
+	$(COMPAT) go test ./queues -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s
