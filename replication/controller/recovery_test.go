@@ -441,7 +441,7 @@ func TestOpen_Refuses(t *testing.T) {
 		"feature of the future": {func(_ *testing.T, _ *vfs.Mem, o *Options) {
 			o.Machine.Features = slices.Clone(features)
 			o.Machine.Features[0].Max--
-		}, `level 33 of feature "metadata.version"; this version supports 7 to 32`},
+		}, `level 33 of feature "metadata.version", but this version supports at most 32`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fsys := vfs.NewMem()
