@@ -76,7 +76,11 @@ func (c *Context) seal(r Reply) Reply {
 		envelope.ErrorCode = kerr.UnknownServerError.Code
 		return Respond(envelope)
 	}
-	if codec.HasCode(r.response, kerr.NotController.Code) {
+	notActive := kerr.NotController
+	if c.Key == kmsg.DescribeQuorum.Int16() {
+		notActive = kerr.NotLeaderForPartition // how a quorum follower responds
+	}
+	if codec.HasCode(r.response, notActive.Code) {
 		envelope.ErrorCode = kerr.NotController.Code
 		return Respond(envelope)
 	}
