@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -67,4 +68,23 @@ func (b *Broker) checkAuthorizer(problem func(key, format string, args ...any)) 
 			problem("early.start.listeners", "%s is in neither listeners nor controller.listener.names", name)
 		}
 	}
+}
+
+// superUserWarnings reports values of super.users that Kafka accepts but that have no effect.
+func (b *Broker) superUserWarnings() (warnings []Warning) {
+	warn := func(format string, args ...any) {
+		warnings = append(warnings, Warning{Key: "super.users", Source: b.layers.origin["super.users"], Message: fmt.Sprintf(format, args...)})
+	}
+	users := b.ACLPolicy().SuperUsers
+	if len(users) > 0 && b.AuthorizerClassName == "" {
+		warn("has no effect without authorizer.class.name: every client may do everything")
+	}
+	for _, p := range users {
+		if user := acl.UserNamed(p.Name); p != user {
+			warn("%s matches no client: write %s", p, user)
+		} else if strings.Contains(p.Name, "User:") {
+			warn("%s is read as one principal: separate principals with semicolons", p)
+		}
+	}
+	return warnings
 }

@@ -107,8 +107,8 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	for _, b := range bindings {
-		if b.Type == acl.Topic && strings.Contains(b.Name, acl.Wildcard) && (ch.prefixed || b.Name != acl.Wildcard) {
-			return exit.Usagef("--topic %q would match no topic: use * alone, or --prefixed without *", b.Name)
+		if err := checkEffective(b); err != nil {
+			return err
 		}
 	}
 	if ch.dryRun {
@@ -118,6 +118,22 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		created, err := Create(ctx, c, bindings)
 		return errors.Join(err, ch.report(cmd, "added", created))
 	})
+}
+
+// checkEffective rejects globs and lists. A broker takes them literally, so a DENY would deny nothing.
+func checkEffective(b acl.Binding) error {
+	first, rest, hasComma := strings.Cut(b.Principal, ",")
+	isDistinguishedName := strings.Contains(first, "=") && !strings.Contains(rest, "User:")
+	switch {
+	case hasComma && !isDistinguishedName:
+		return exit.Usagef("%q looks like a list: give one principal, or use `sluice kafka-acls` for a name with a comma", b.Principal)
+	case b.Type != acl.Topic:
+	case strings.Contains(b.Name, acl.Wildcard) && (b.Pattern == acl.Prefixed || b.Name != acl.Wildcard):
+		return exit.Usagef("--topic %q would match no topic: use * alone, or --prefixed without *", b.Name)
+	case strings.ContainsAny(b.Name, ",; "):
+		return exit.Usagef("--topic %q would match no topic: repeat --topic for each name", b.Name)
+	}
+	return nil
 }
 
 // filters returns the filters for the ACLs to remove.

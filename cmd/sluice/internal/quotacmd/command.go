@@ -129,6 +129,9 @@ For an address:
   sluice quota set --default-ip connection_creation_rate=50`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
 	}, true, func(ctx context.Context, c call) error {
+		if err := rejectACLSyntax(c.entity); err != nil {
+			return err
+		}
 		set := map[string]string{}
 		for _, pair := range c.args {
 			key, limit, ok := strings.Cut(pair, "=")
@@ -142,6 +145,21 @@ For an address:
 		}
 		return c.report("set")
 	})
+}
+
+// rejectACLSyntax rejects names written as in an ACL. A broker takes them literally, so the quota
+// would limit nobody.
+func rejectACLSyntax(entity Entity) error {
+	for _, t := range Types {
+		switch name := entity[t]; {
+		case name == nil:
+		case *name == "*":
+			return exit.Usagef("--%s '*': quotas have no wildcard; use --default-%[1]s", t)
+		case t == "user" && strings.HasPrefix(*name, "User:"):
+			return exit.Usagef("--user %q: omit User: from the name", *name)
+		}
+	}
+	return nil
 }
 
 func newDelete() *cobra.Command {
