@@ -105,6 +105,10 @@ func TestTranslate(t *testing.T) {
 		"placeholder": {
 			env: "HOSTNAME_COMMAND=hostname KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://_{HOSTNAME_COMMAND}:1", want: pairs{"advertised.listeners": "PLAINTEXT://box:1"},
 		},
+		"ZooKeeper's authorizer": {
+			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
+			want: pairs{"authorizer.class.name": config.StandardAuthorizer}, warning: "ACLs stored in ZooKeeper",
+		},
 		"ZooKeeper cluster": {env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3", warning: "needs a cluster"},
 		"ZooKeeper cluster, advice followed": {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8",
