@@ -41,8 +41,7 @@ func consoleConsumer(ctx context.Context, in *invocation) error {
 	group := f.String("group", "", "the consumer group")
 	fromBeginning := f.Bool("from-beginning", false, "start at the earliest offset unless one is committed")
 	isolation := f.String("isolation-level", "", "read_committed or read_uncommitted")
-	formatterProperties := f.StringArray("formatter-property", nil, "what to print, `KEY=VALUE`, such as print.key=true")
-	in.alias("formatter-property", "property")
+	formatter := in.formatterFlags()
 	in.alias("include", "whitelist")
 	in.alias("command-config", "consumer.config")
 	in.alias("command-property", "consumer-property")
@@ -56,7 +55,7 @@ func consoleConsumer(ctx context.Context, in *invocation) error {
 	}
 	s, fileErr := conn.properties()
 	options, optionsErr := t.options(s)
-	format, formatErr := newRecordFormat(*formatterProperties)
+	format, formatErr := newRecordFormat(formatter)
 	if err := cmp.Or(fileErr, optionsErr, formatErr); err != nil {
 		return err
 	}
@@ -129,7 +128,11 @@ func (t *consumerTool) consume(ctx context.Context, c *connect.Client, format re
 				if t.printed == t.limit {
 					break
 				}
-				if _, err := t.Out.Write(format.render(r)); errors.Is(err, syscall.EPIPE) {
+				line, err := format.render(r)
+				if err != nil {
+					return err
+				}
+				if _, err := t.Out.Write(line); errors.Is(err, syscall.EPIPE) {
 					return nil
 				} else if err != nil {
 					return err

@@ -3,6 +3,7 @@ package kafkatool
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,14 +25,38 @@ var recordFields = []struct {
 }
 
 type recordFormat struct {
-	fields []recordField
+	fields     []recordField
+	key, value deserializer
 
 	separator, lineEnd, headerSeparator, null string
 }
 
-func newRecordFormat(pairs []string) (recordFormat, error) {
-	values, err := parsePairs(pairs)
+// defaultFormatters are the current and the former name of Kafka's default formatter.
+var defaultFormatters = []string{"org.apache.kafka.tools.consumer.DefaultMessageFormatter", "kafka.tools.DefaultMessageFormatter"}
+
+type formatterFlags struct {
+	class, keyDeserializer, valueDeserializer string
+	properties                                []string
+}
+
+func (in *invocation) formatterFlags() *formatterFlags {
+	var f formatterFlags
+	in.flags.StringVar(&f.class, "formatter", defaultFormatters[0], "only the default `CLASS` is supported")
+	in.flags.StringVar(&f.keyDeserializer, "key-deserializer", "", "the `CLASS` of Kafka's String, Short, Integer or Long deserializer")
+	in.flags.StringVar(&f.valueDeserializer, "value-deserializer", "", "a `CLASS`, as for --key-deserializer")
+	in.flags.StringArrayVar(&f.properties, "formatter-property", nil, "what to print, `KEY=VALUE`, such as print.key=true")
+	in.alias("formatter-property", "property")
+	return &f
+}
+
+func newRecordFormat(flags *formatterFlags) (recordFormat, error) {
+	if !slices.Contains(defaultFormatters, flags.class) {
+		return recordFormat{}, fmt.Errorf("--formatter %s: Java classes cannot be loaded; want %s", flags.class, defaultFormatters[0])
+	}
+	values, err := parsePairs(flags.properties)
 	s := settings(values)
+	key, keyErr := deserializerNamed(s.take("key.deserializer", flags.keyDeserializer))
+	value, valueErr := deserializerNamed(s.take("value.deserializer", flags.valueDeserializer))
 	f := recordFormat{
 		separator: s.take("key.separator", "\t"), lineEnd: s.take("line.separator", "\n"),
 		headerSeparator: s.take("headers.separator", ","), null: s.take("null.literal", "null"),
@@ -39,17 +64,30 @@ func newRecordFormat(pairs []string) (recordFormat, error) {
 	for _, field := range recordFields {
 		if s.takeBool("print."+field.name, field.name == "value") {
 			f.fields = append(f.fields, field.render)
+			switch field.name { // only printed fields are deserialized
+			case "key":
+				f.key = key
+			case "value":
+				f.value = value
+			}
 		}
 	}
-	return f, cmp.Or(err, s.rejectRest())
+	return f, cmp.Or(err, keyErr, valueErr, s.rejectRest())
 }
 
-func (f recordFormat) render(r *kgo.Record) []byte {
+func (f recordFormat) render(r *kgo.Record) (line []byte, err error) {
+	decoded := *r
+	if decoded.Key, err = f.key.apply(r.Key); err != nil {
+		return nil, fmt.Errorf("cannot deserialize the key at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
+	}
+	if decoded.Value, err = f.value.apply(r.Value); err != nil {
+		return nil, fmt.Errorf("cannot deserialize the value at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
+	}
 	columns := make([]string, len(f.fields))
 	for i, field := range f.fields {
-		columns[i] = field(f, r)
+		columns[i] = field(f, &decoded)
 	}
-	return []byte(strings.Join(columns, f.separator) + f.lineEnd)
+	return []byte(strings.Join(columns, f.separator) + f.lineEnd), nil
 }
 
 func (f recordFormat) text(b []byte) string {

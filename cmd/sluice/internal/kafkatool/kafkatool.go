@@ -71,6 +71,9 @@ type invocation struct {
 // parse parses the flags, and requires one argument for each name in operands.
 func (in *invocation) parse(operands ...string) error {
 	if err := in.flags.Parse(in.args); err != nil {
+		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "zookeeper" {
+			return fmt.Errorf("%w (there is no ZooKeeper; use --bootstrap-server with a broker's address)", err)
+		}
 		return fmt.Errorf("%w (this is Sluice's version of the tool; --help lists the supported flags)", err)
 	}
 	if in.flags.NArg() != len(operands) {
