@@ -3,6 +3,7 @@ package commandline
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,6 +42,11 @@ var toolSession = []string{
 	"configs --describe --entity-type users --entity-type clients",
 	"configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[iterations=8192,password=a]",
 	"configs --describe --entity-type users",
+	"console-producer --topic orders --reader-property parse.key=true < word\té345678",
+	"console-consumer --topic orders --from-beginning --max-messages 1" +
+		" --formatter org.apache.kafka.tools.consumer.DefaultMessageFormatter --formatter-property print.key=true" +
+		" --key-deserializer org.apache.kafka.common.serialization.StringDeserializer" +
+		" --formatter-property value.deserializer=org.apache.kafka.common.serialization.LongDeserializer",
 	"topics --delete --topic orders",
 	"topics --list --exclude-internal",
 	"cluster cluster-id",
@@ -60,7 +66,88 @@ func TestToolFrontEnds(t *testing.T) {
 	}
 }
 
+// nodeSession is a sequence of commands that need no broker. FILE is a server.properties.
+var nodeSession = []string{
+	"server-start",
+	"server-start FILE stray",
+	"storage",
+	"storage random-uuid",
+	"storage format -c FILE --standalone",
+	"storage format -c FILE -t first",
+	"storage format -c FILE -t first --standalone --no-initial-controllers",
+	"storage format -c FILE -t first --standalone --release-version 2.8",
+	"storage format -c FILE -t first --standalone --release-version 4.0 --add-scram SCRAM-SHA-256=[name=a,password=b]",
+	"storage format -c FILE -t first --standalone",
+	"storage format --config FILE --cluster-id first --standalone --ignore-formatted",
+	"storage format -c FILE -t second -s -g",
+}
+
+// TestNodeFrontEnds runs the session with each implementation in its own directory, and compares
+// exit codes, the resulting files and, except for format's progress report, standard output.
+func TestNodeFrontEnds(t *testing.T) {
+	theirs, ours := newNodeDir(t), newNodeDir(t)
+	for _, line := range nodeSession {
+		want, wantCode := runNodeTool(t, "../reference/kafka", "tool "+strings.Replace(line, "server-start", "server", 1), theirs)
+		got, gotCode := runNodeTool(t, sluicetest.Binary(t), "kafka-"+line, ours)
+		if got != want || gotCode != wantCode {
+			t.Errorf("%s\nSluice, exit code %d:\n%s\nKafka, exit code %d:\n%s", line, gotCode, got, wantCode, want)
+		}
+	}
+	if files := describeFiles(t, theirs); strings.Count(files, "cluster.id=first") != 2 {
+		t.Errorf("Kafka did not format both directories:\n%s", files)
+	}
+}
+
+func newNodeDir(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	properties := `process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://localhost:19092,CONTROLLER://localhost:19093
+controller.listener.names=CONTROLLER
+controller.quorum.bootstrap.servers=localhost:19093
+log.dirs=` + dir + "/a," + dir + "/b\n"
+	if err := os.WriteFile(filepath.Join(dir, "server.properties"), []byte(properties), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func runNodeTool(t *testing.T, program, line, dir string) (outcome string, exitCode int) {
+	t.Helper()
+	stdout, exitCode := runProgram(t, program, strings.ReplaceAll(line, "FILE", filepath.Join(dir, "server.properties")))
+	if strings.Contains(line, "storage format") {
+		stdout = ""
+	}
+	return randomID.ReplaceAllString(stdout+describeFiles(t, dir), "${1}ID"), exitCode
+}
+
+// describeFiles lists the files under dir, with the sorted entries of each meta.properties.
+func describeFiles(t *testing.T, dir string) string {
+	t.Helper()
+	var lines []string
+	err := filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		lines = append(lines, strings.TrimPrefix(path, dir))
+		if entry.Name() != "meta.properties" {
+			return nil
+		}
+		content, err := os.ReadFile(path)
+		lines = append(lines, slices.Sorted(slices.Values(propertyLine.FindAllString(string(content), -1)))...)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(lines, "\n")
+}
+
 var (
+	randomID     = regexp.MustCompile(`(?m)^(directory\.id=)?[\w-]{22}$`)
+	propertyLine = regexp.MustCompile(`(?m)^\w.*`)
+
 	// incidental matches ids, times, ports, and the APIs that only Kafka's tool lists.
 	incidental = regexp.MustCompile(`(TopicId: |Cluster ID: |CreateTime:|127\.0\.0\.1:)\S+|.*UNSUPPORTED,?\n`)
 	padding    = regexp.MustCompile(` +`)
@@ -69,8 +156,13 @@ var (
 
 func runTool(t *testing.T, program, line, server string) (stdout string, exitCode int) {
 	t.Helper()
+	return runProgram(t, program, line, "--bootstrap-server", server)
+}
+
+func runProgram(t *testing.T, program, line string, args ...string) (stdout string, exitCode int) {
+	t.Helper()
 	line, input, _ := strings.Cut(line, " < ")
-	cmd := exec.CommandContext(t.Context(), program, append(strings.Fields(line), "--bootstrap-server", server)...)
+	cmd := exec.CommandContext(t.Context(), program, append(strings.Fields(line), args...)...)
 	cmd.Env = append(os.Environ(), "KAFKA_REF_OPTS=-Xmx256m -XX:TieredStopAtLevel=1")
 	cmd.Stdin = strings.NewReader(strings.ReplaceAll(input, "|", "\n"))
 	out, err := cmd.Output()
