@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -58,6 +59,24 @@ type Created struct {
 	DeadLetterTopic string `json:"deadLetterTopic,omitempty"`
 }
 
+// check finds the mistakes that the broker cannot see in the group configs.
+func (s *Spec) check() error {
+	if s.Name == "" {
+		return errors.New("a queue needs a name")
+	}
+	if strings.HasSuffix(s.Name, redriveSuffix) {
+		return fmt.Errorf("the suffix %s is reserved for the groups that track redrives", redriveSuffix)
+	}
+	for _, binding := range slices.Concat(s.Bind, s.BindHeaders) {
+		if strings.TrimSpace(binding) == "" || strings.Contains(binding, ",") {
+			return fmt.Errorf("binding %q must not be empty or contain a comma", binding)
+		}
+	}
+	return nil
+}
+
+func (s *Spec) startsAtEnd() bool { return s.Topic != "" && !s.FromBeginning }
+
 func (s *Spec) groupConfigs() map[string]string {
 	configs := map[string]string{
 		queuewire.Enable: "true", queuewire.DelayHeader: DelayHeader,
@@ -91,35 +110,50 @@ func (s *Spec) groupConfigs() map[string]string {
 func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	configs := s.groupConfigs()
 	q := Created{Name: s.Name, Topic: cmp.Or(s.Topic, s.Name), DeadLetterTopic: configs[deadLetterTopicKey]}
-	if err := c.checkNew(ctx, q, configs); err != nil {
+	if err := s.check(); err != nil {
 		return q, err
 	}
-	if err := c.createSource(ctx, &s, q.Topic); err != nil {
+	if err := c.checkGroup(ctx, &s); err != nil {
 		return q, err
 	}
-	if q.DeadLetterTopic != "" {
-		if err := retry(ctx, func() error { return c.createDeadLetters(ctx, q, s.Replicas) }); err != nil {
-			return q, err
-		}
-	}
-	if err := c.alterGroup(ctx, s.Name, kmsg.IncrementalAlterConfigOpSet, configs, false); err != nil {
+	if err := c.checkDeadLetters(ctx, q); err != nil {
 		return q, err
 	}
+	// The configs come first, because running workers fetch as soon as the topic exists.
+	previous, err := c.configure(ctx, s.Name, configs)
+	if err != nil {
+		return q, err
+	}
+	err = c.createSource(ctx, &s, q.Topic)
+	if err == nil && q.DeadLetterTopic != "" {
+		err = retry(ctx, func() error { return c.createDeadLetters(ctx, q, s.Replicas) })
+	}
+	if err != nil {
+		return q, errors.Join(err, c.alterGroup(ctx, s.Name, configs, previous))
+	}
+	return q, c.start(ctx, &s, q.Topic)
+}
+
+// start creates the group by setting its offsets, and waits until the queue is served.
+func (c *Client) start(ctx context.Context, s *Spec, topic string) error {
 	list := c.admin.ListStartOffsets
-	if s.Topic != "" && !s.FromBeginning {
+	if s.startsAtEnd() {
 		list = c.admin.ListCommittedOffsets
 	}
-	err := retry(ctx, func() error { // creates the group, and so comes last
-		offsets, err := offsetsOf(list(ctx, q.Topic))
+	err := retry(ctx, func() error {
+		offsets, err := offsetsOf(list(ctx, topic))
 		if err != nil {
 			return err
 		}
 		return c.moveStart(ctx, s.Name, offsets, false)
 	})
-	if err != nil {
-		return q, err
+	if !s.startsAtEnd() {
+		err = ignore(err, kerr.NonEmptyGroup) // running workers start by share.auto.offset.reset
 	}
-	return q, retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
+	if err != nil {
+		return err
+	}
+	return retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
 }
 
 // checkServed returns a retriable error until every partition's leader has the queue's configs.
@@ -133,21 +167,37 @@ func (c *Client) checkServed(ctx context.Context, name string) error {
 	return err
 }
 
-// checkNew finds the mistakes that would leave a queue half created.
-func (c *Client) checkNew(ctx context.Context, q Created, configs map[string]string) error {
-	if err := c.alterGroup(ctx, q.Name, kmsg.IncrementalAlterConfigOpSet, configs, true); err != nil {
-		return err
+// configure sets a group's configs. Configs outlive a group, so it drops those of an earlier queue.
+func (c *Client) configure(ctx context.Context, name string, configs map[string]string) (previous map[string]string, err error) {
+	if previous, err = c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name); err != nil {
+		return nil, err
 	}
+	var stale map[string]string
+	if previous[queuewire.Enable] != "" {
+		stale = previous
+	}
+	return previous, c.alterGroup(ctx, name, stale, configs)
+}
+
+// checkGroup accepts an unused name or a share group without partitions, which comes from an
+// interrupted Create or from workers that wait for the topic.
+func (c *Client) checkGroup(ctx context.Context, s *Spec) error {
 	groups, err := c.admin.ListGroups(ctx)
-	if err != nil {
+	g, exists := groups[s.Name]
+	if err != nil || !exists {
 		return refusal("list groups", err, nil)
 	}
-	if g, exists := groups[q.Name]; exists {
-		// A share group without partitions is what an interrupted Create leaves.
-		if topics, err := c.topics(ctx, q.Name); err != nil || len(topics) > 0 || g.ProtocolType != "share" {
-			return cmp.Or(err, fmt.Errorf("%w: %s", ErrExists, q.Name))
-		}
+	if topics, err := c.topics(ctx, s.Name); err != nil || len(topics) > 0 || g.ProtocolType != "share" {
+		return cmp.Or(err, fmt.Errorf("%w: %s", ErrExists, s.Name))
 	}
+	if g.State == "Stable" && s.startsAtEnd() {
+		return refusal("start "+s.Name+" at the end of "+s.Topic, kerr.NonEmptyGroup, new("stop its consumers first"))
+	}
+	return nil
+}
+
+// checkDeadLetters fails if brokers would not write to the dead-letter topic, or another queue owns it.
+func (c *Client) checkDeadLetters(ctx context.Context, q Created) error {
 	if q.DeadLetterTopic == "" {
 		return nil
 	}

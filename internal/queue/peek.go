@@ -24,6 +24,7 @@ type Message struct {
 	State      string // as in queuewire.Pending, or "dead"
 	Deliveries int
 	Due        time.Time // while delayed
+	Cause      string    // of a dead letter
 }
 
 // sample collects messages up to a count and maxPeekBytes.
@@ -121,7 +122,7 @@ func (c *Client) PeekDead(ctx context.Context, name string, limit int) ([]Messag
 		}
 		if letterHeader(r, "group") == name {
 			deliveries, _ := strconv.Atoi(letterHeader(r, "delivery.count")) // 0 if absent
-			out.add(Message{Record: r, State: "dead", Deliveries: deliveries})
+			out.add(Message{Record: r, State: "dead", Deliveries: deliveries, Cause: letterHeader(r, "message")})
 		}
 	}
 	return out.messages, nil

@@ -90,14 +90,14 @@ func (c *Client) configs(ctx context.Context, kind kmsg.ConfigResourceType, name
 	}
 	configs := map[string]string{}
 	for _, r := range response.Resources {
-		err = cmp.Or(err, kerr.ErrorForCode(r.ErrorCode))
+		err = cmp.Or(err, refusal("describe the configs of "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
 		for _, e := range r.Configs {
 			if e.Value != nil && (kind == kmsg.ConfigResourceTypeTopic || e.Source == kmsg.ConfigSourceGroupConfig) {
 				configs[e.Name] = *e.Value
 			}
 		}
 	}
-	return configs, refusal("describe the configs of "+name, err, nil)
+	return configs, err
 }
 
 // settings returns the configs of a queue's group.
@@ -111,12 +111,18 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 	return nil, cmp.Or(err, fmt.Errorf("%w: %s", ErrNotFound, name))
 }
 
-func (c *Client) alterGroup(ctx context.Context, name string, op kmsg.IncrementalAlterConfigOp, configs map[string]string, validateOnly bool) error {
+// alterGroup atomically replaces a group's old configs with new ones, and keeps any others.
+func (c *Client) alterGroup(ctx context.Context, name string, old, configs map[string]string) error {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: op, Value: new(configs[key])})
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(configs[key])})
 	}
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}, ValidateOnly: validateOnly}
+	for _, key := range slices.Sorted(maps.Keys(old)) {
+		if _, replaced := configs[key]; !replaced {
+			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+	}
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	response, err := request.RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err

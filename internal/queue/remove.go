@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -85,7 +84,7 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 	for _, group := range []string{name, redriveID(name)} {
 		deleted, err := c.admin.DeleteGroup(ctx, group)
 		if err = ignore(cmp.Or(err, deleted.Err), kerr.GroupIDNotFound); errors.Is(err, kerr.NonEmptyGroup) {
-			return d, fmt.Errorf("stop the consumers of %s first: %w", group, err)
+			return d, refusal("delete group "+group, err, new("stop its consumers first"))
 		} else if err != nil {
 			return d, refusal("delete group "+group, err, nil)
 		}
@@ -97,7 +96,7 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 		d.Deleted = append(d.Deleted, topic)
 	}
 	d.Kept = slices.DeleteFunc(used, func(topic string) bool { return slices.Contains(doomed, topic) })
-	return d, c.alterGroup(ctx, name, kmsg.IncrementalAlterConfigOpDelete, configs, false)
+	return d, c.alterGroup(ctx, name, configs, nil)
 }
 
 // exclusiveTopics returns the topics that a queue owns and that no other visible group uses.
