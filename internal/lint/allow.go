@@ -131,7 +131,8 @@ var edges = map[string][]string{
 	"internal/queue/queuewire":         {},
 	"internal/queue/queuetest":         {"broker", "broker/memnet", "internal/clock", "internal/queue", "internal/queue/jobtext"},
 	"internal/queue/jobtext":           {},
-	"cmd/sluice/internal/queuecmd":     {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "internal/clock", "internal/queue", "internal/recordjson"},
+	"cmd/sluice/internal/timespan":     {},
+	"cmd/sluice/internal/queuecmd":     {"cmd/sluice/cli/connect", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/internal/timespan", "internal/clock", "internal/queue", "internal/recordjson"},
 	"examples/queue/go":                {},
 	"broker/internal/share/sharestate": {"broker/coordinator/machine", "broker/internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
 
@@ -151,7 +152,7 @@ var edges = map[string][]string{
 	"cmd/sluice/cli/record":          {"internal/recordjson", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
 	"cmd/sluice/cli/wait":            {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":           {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},
-	"cmd/sluice/internal/controlcmd": {"broker", "cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/output"},
+	"cmd/sluice/internal/controlcmd": {"broker", "cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/internal/timespan"},
 	"cmd/sluice/cli/adminport":       {"broker/config", "cmd/sluice/cli/connect", "cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/doctor":          {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/oauth"},
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
+	"sluice/cmd/sluice/internal/timespan"
 )
 
 func newClockCommand() *cobra.Command {
@@ -22,7 +23,7 @@ delays take effect before the command returns. Records written afterwards do not
 	return parent("clock", "Advance the time by which data expires, for tests",
 		calling(&cobra.Command{Use: "show", Short: "Print the clock", Args: cobra.NoArgs}, fixed("GET /clock"), showClock),
 		calling(advance, func(args []string) (request, error) {
-			ms, err := parseMs(args[0])
+			ms, err := timespan.ParseMs(args[0])
 			return request{"POST /clock/advance", map[string]any{"ms": ms}}, err
 		}, showClock),
 	)

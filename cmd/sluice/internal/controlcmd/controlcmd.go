@@ -121,22 +121,6 @@ func parseNumber(name, text string) (int32, error) {
 	return int32(n), nil
 }
 
-// parseMs reads a duration, which may start with a number of days.
-func parseMs(text string) (int64, error) {
-	days, rest, found := strings.Cut(text, "d")
-	if !found {
-		days, rest = "0", text
-	} else if rest == "" {
-		rest = "0"
-	}
-	n, daysErr := strconv.ParseUint(days, 10, 31)
-	d, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || d < 0 {
-		return 0, fmt.Errorf("%q: want a duration such as 500ms, 3h or 7d", text)
-	}
-	return int64(n)*(24*time.Hour).Milliseconds() + d.Milliseconds(), nil
-}
-
 // clampMs keeps a duration that is out of range invalid, for the broker to reject.
 func clampMs(d time.Duration) int32 { return int32(min(max(d.Milliseconds(), -1), math.MaxInt32)) }
 

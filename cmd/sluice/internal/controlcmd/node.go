@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/cli/output"
+	"sluice/cmd/sluice/internal/timespan"
 )
 
 type nodeList struct {
@@ -28,7 +29,7 @@ func newNodeCommand() *cobra.Command {
 		action("heal", "End a node's isolation and follower delay"),
 		calling(&cobra.Command{Use: "slow NODE DELAY", Short: "Delay each of a node's fetches from leaders", Args: cobra.ExactArgs(2)},
 			func(args []string) (request, error) {
-				ms, delayErr := parseMs(args[1])
+				ms, delayErr := timespan.ParseMs(args[1])
 				r, err := nodeRequest(args[0], "slow", map[string]any{"delay_ms": ms})
 				return r, cmp.Or(err, delayErr)
 			}, showNodes),

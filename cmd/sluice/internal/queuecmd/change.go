@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/timespan"
 	"sluice/internal/clock"
 	"sluice/internal/queue"
 )
@@ -66,11 +68,11 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.Int16VarP(&s.Replicas, "replicas", "r", -1, "give new topics `N` replicas; -1 is the broker's default")
 	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "keep records until every group has finished them, instead of for the retention time")
 	f.BoolVar(&s.FIFO, "fifo", false, "deliver each key's records one at a time, in order, and deduplicate by the header "+queue.DedupHeader)
-	f.DurationVar(&s.Delay, "delay", 0, "delay each record's first delivery by `DURATION`")
-	f.DurationVar(&s.Backoff, "backoff", 0, "wait `DURATION` after a failed delivery, and twice as long after each further one")
-	f.DurationVar(&s.MaxBackoff, "max-backoff", 0, "cap the back-off at `DURATION` instead of 15m")
-	f.DurationVar(&s.TTL, "ttl", 0, "expire records older than `DURATION`")
-	f.DurationVar(&s.Lock, "lock", 0, "give a worker `DURATION` to acknowledge a record, instead of the broker's default")
+	f.Func("delay", "delay each record's first delivery by `DURATION`", setDuration(&s.Delay))
+	f.Func("backoff", "wait `DURATION` after a failed delivery, and twice as long after each further one", setDuration(&s.Backoff))
+	f.Func("max-backoff", "cap the back-off at `DURATION` instead of 15m", setDuration(&s.MaxBackoff))
+	f.Func("ttl", "expire records older than `DURATION`, such as 90s or 4d", setDuration(&s.TTL))
+	f.Func("lock", "give a worker `DURATION` to acknowledge a record, instead of the broker's default", setDuration(&s.Lock))
 	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "allow `N` delivery attempts per record, instead of the broker's default")
 	f.StringArrayVar(&s.Bind, "bind", nil, "take only keys that match a `PATTERN`, where * is one word and # any number; repeatable")
 	f.StringArrayVar(&s.BindHeaders, "bind-header", nil, "take only records with the header `NAME[=VALUE]`; repeatable")
@@ -91,6 +93,23 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 		if s.Partitions == 0 || s.Replicas == 0 || f.Changed("max-deliveries") && s.MaxDeliveries == 0 {
 			return exit.Usagef("--partitions, --replicas and --max-deliveries must not be 0")
 		}
+		if s.AnyHeader && len(s.BindHeaders) == 0 {
+			return exit.Usagef("--match-any needs --bind-header")
+		}
+		if s.MaxBackoff != 0 && s.Backoff == 0 {
+			return exit.Usagef("--max-backoff needs --backoff")
+		}
+		return nil
+	}
+}
+
+func setDuration(d *time.Duration) func(string) error {
+	return func(text string) error {
+		ms, err := timespan.ParseMs(text)
+		if err != nil || ms > math.MaxInt64/int64(time.Millisecond) {
+			return errors.New("want a duration such as 500ms, 30s or 4d")
+		}
+		*d = time.Duration(ms) * time.Millisecond
 		return nil
 	}
 }
@@ -117,7 +136,11 @@ func newPurge() *cobra.Command {
 			return purged{name, n}, err
 		},
 		text: func(w io.Writer, p purged) error {
-			_, err := fmt.Fprintf(w, "purged %d from %s\n", p.Records, p.Name)
+			source := p.Name
+			if *dead {
+				source = "the dead letters of " + p.Name
+			}
+			_, err := fmt.Fprintf(w, "purged %d from %s\n", p.Records, source)
 			return err
 		},
 	}.bind(cmd)

@@ -105,6 +105,7 @@ type peeked struct {
 	State      string          `json:"state"`
 	Deliveries int             `json:"deliveries"`
 	Due        time.Time       `json:"due,omitzero"`
+	Cause      string          `json:"cause,omitempty"`
 	Record     json.RawMessage `json:"record"` // as from sluice consume -o json
 
 	message queue.Message
@@ -118,7 +119,8 @@ func newPeek() *cobra.Command {
 	}
 	dead := cmd.Flags().Bool("dead", false, "show the dead letters instead")
 	limit := cmd.Flags().IntP("max", "n", 10, fmt.Sprintf("show up to `N` records, at most %d", queue.MaxPeek))
-	return operation[[]peeked]{text: writePeeked, run: func(ctx context.Context, c *queue.Client, name string) ([]peeked, error) {
+	text := func(w io.Writer, rows []peeked) error { return writePeeked(w, rows, *dead) }
+	return operation[[]peeked]{text: text, run: func(ctx context.Context, c *queue.Client, name string) ([]peeked, error) {
 		peek := c.Peek
 		if *dead {
 			peek = c.PeekDead
@@ -127,20 +129,24 @@ func newPeek() *cobra.Command {
 		rows := []peeked{}
 		for _, m := range messages {
 			line, failure := recordjson.Append(nil, m.Record)
-			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), line, m}), cmp.Or(err, failure)
+			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.Cause, line, m}), cmp.Or(err, failure)
 		}
 		return rows, err
 	}}.bind(cmd)
 }
 
-func writePeeked(w io.Writer, rows []peeked) error {
-	table := output.NewTable("PARTITION", "OFFSET", "STATE", "DELIVERIES", "DUE", "KEY", "VALUE")
+func writePeeked(w io.Writer, rows []peeked, dead bool) error {
+	detailColumn := "DUE"
+	if dead {
+		detailColumn = "CAUSE"
+	}
+	table := output.NewTable("PARTITION", "OFFSET", "STATE", "DELIVERIES", detailColumn, "KEY", "VALUE")
 	for _, row := range rows {
-		m, due := row.message, ""
+		m, detail := row.message, row.Cause
 		if !row.Due.IsZero() {
-			due = row.Due.Format(time.RFC3339)
+			detail = row.Due.Format(time.RFC3339)
 		}
-		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, due, shorten(m.Key), shorten(m.Value))
+		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, detail, shorten(m.Key), shorten(m.Value))
 	}
 	return table.Write(w)
 }
