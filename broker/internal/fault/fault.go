@@ -58,7 +58,7 @@ func (f *Fault) Matches(t target.Target) bool {
 func (f *Fault) SelectsPartitions() bool { return f.Topic != "" || f.Partition != nil }
 
 func (f *Fault) validate() error {
-	_, knownAPI := target.APIKey(f.API)
+	key, knownAPI := target.APIKey(f.API)
 	_, knownError := target.ErrorCode(f.Error)
 	switch {
 	case f.ID != 0:
@@ -79,6 +79,24 @@ func (f *Fault) validate() error {
 		return errors.New("count and partition must not be negative")
 	case f.Probability != nil && !(0 <= *f.Probability && *f.Probability <= 1):
 		return errors.New("probability must be from 0 to 1")
+	case knownAPI:
+		return f.checkScope(target.ScopeOf(key))
 	}
 	return nil
+}
+
+// checkScope rejects a fault that can never hit, because a test would pass without exercising it.
+func (f *Fault) checkScope(scope target.Scope) error {
+	var condition string
+	switch {
+	case f.Group != "" && !scope.Group:
+		condition = "group"
+	case f.Topic != "" && !scope.Topic:
+		condition = "topic"
+	case f.Partition != nil && !scope.Partition:
+		condition = "partition"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%s requests cannot be matched by %s: remove that condition, or match by client id", f.API, condition)
 }

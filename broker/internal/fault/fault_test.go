@@ -20,6 +20,25 @@ func TestAdd_RejectsInvalidFaults(t *testing.T) {
 	}
 }
 
+func TestAdd_RejectsConditionsThatCannotMatch(t *testing.T) {
+	zero := new(int32(0))
+	for f, valid := range map[Fault]bool{
+		{API: "Fetch", Group: "g"}:                                   false,
+		{API: "Heartbeat", Topic: "t"}:                               false,
+		{API: "CreateTopics", Partition: zero}:                       false,
+		{API: "Metadata", Topic: "t", Partition: zero}:               true,
+		{API: "ShareFetch", Group: "g", Topic: "t", Partition: zero}: true,
+		{API: "FindCoordinator", Group: "g"}:                         true,
+		{API: "DescribeConfigs", Topic: "t"}:                         true,
+		{API: "DescribeConfigs", Group: "g"}:                         true,
+	} {
+		f.DelayMs = 1
+		if _, err := new(Set).Add(f); (err == nil) != valid {
+			t.Errorf("%+v: %v", f, err)
+		}
+	}
+}
+
 // hits returns which of 100 equal requests f hits.
 func hits(t *testing.T, f Fault, internal bool) (positions []int) {
 	var s Set

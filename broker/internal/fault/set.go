@@ -94,7 +94,7 @@ type Header struct {
 	Key      int16
 	Node     int32
 	ClientID string
-	Internal bool // from another node; only a fault that names the client ID hits it
+	Internal bool // sent by Sluice itself; only a fault that names the client ID hits it
 }
 
 // Candidates returns the armed rules that match a header, oldest first.

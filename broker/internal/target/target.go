@@ -98,10 +98,14 @@ func (r Resolver) narrow(t Target, name string, v reflect.Value) Target {
 		t.Topic = v.String()
 	case name == "TopicID" && t.Topic == "":
 		t.Topic = r(v.Interface().([16]byte))
-	case name == "Group", name == "GroupID", name == "CoordinatorKey", name == "Key":
+	case isGroupField(name):
 		t.Group = v.String()
 	}
 	return t
+}
+
+func isGroupField(name string) bool {
+	return name == "Group" || name == "GroupID" || name == "CoordinatorKey" || name == "Key"
 }
 
 // field returns the zero Value if v is not a struct with that field.

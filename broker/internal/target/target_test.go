@@ -97,3 +97,16 @@ func TestMerge_ListsEachTargetOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestScopeOf_CoversEveryTarget(t *testing.T) {
+	for key := range int16(kmsg.MaxKey + 1) {
+		scope := ScopeOf(key)
+		for version := range kmsg.RequestForKey(key).MaxVersion() + 1 {
+			for _, got := range names.Of(sample(t, key, version)) {
+				if got.Group != "" && !scope.Group || got.Topic != "" && !scope.Topic || got.Partition != NoPartition && !scope.Partition {
+					t.Errorf("%s v%d: %+v is outside %+v", kmsg.NameForKey(key), version, got, scope)
+				}
+			}
+		}
+	}
+}
