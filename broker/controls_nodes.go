@@ -22,6 +22,7 @@ type NodeStatus struct {
 	Address         string `json:"address"`
 	Admin           string `json:"admin"`
 	Running         bool   `json:"running"`
+	Starting        bool   `json:"starting,omitempty" doc:"Started but not yet running, such as while it waits for a quorum."`
 	Isolated        bool   `json:"isolated"`
 	FollowerDelayMs int64  `json:"follower_delay_ms"`
 }
@@ -30,7 +31,7 @@ type NodeStatus struct {
 func (c *Controls) Nodes() []NodeStatus {
 	nodes := []NodeStatus{}
 	for _, s := range c.slots {
-		b := s.current.Load()
+		starting, b := s.starting.Load(), s.current.Load()
 		if b == nil {
 			continue
 		}
@@ -38,6 +39,7 @@ func (c *Controls) Nodes() []NodeStatus {
 			ID: b.NodeID(), Address: b.Address(), Admin: b.AdminAddress(),
 			Running: b.ready.Load(), Isolated: c.links.Isolated(b.NodeID()),
 		}
+		status.Starting = starting && !status.Running
 		if slow := s.followerDelay.Load(); slow != nil {
 			status.FollowerDelayMs = slow.delay.Milliseconds()
 		}

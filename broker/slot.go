@@ -32,6 +32,7 @@ type slot struct {
 
 	chosenPorts   map[string][]string // the addresses bound for an address with port 0, in order
 	followerDelay atomic.Pointer[followerDelay]
+	starting      atomic.Bool // a restart is in progress
 
 	// Guarded by Controls.turn.
 	attempt *startAttempt // the last restart
@@ -78,8 +79,10 @@ func (s *slot) restart() {
 	s.attempt = attempt
 	config := s.handle.config
 	config.bound = nil
+	s.starting.Store(true)
 	go func() {
 		defer close(attempt.done)
+		defer s.starting.Store(false)
 		defer cancel()
 		_, attempt.err = s.start(ctx, config, s.handle.static)
 	}()

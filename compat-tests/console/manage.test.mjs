@@ -136,3 +136,11 @@ test('a cluster whose nodes were all stopped can be started from the live view',
   for (const id of [1, 2, 3]) await tab.press('Start', tab.page.getByRole('group', { name: `Broker ${id}`, exact: true }))
   await tab.sees('3 of 3')
 })
+
+test('a node that starts while isolated can be reconnected', async (tab, sluice) => {
+  for (const action of ['stop', 'isolate', 'start']) await sluice.api('POST', `/nodes/3/${action}`)
+  await tab.go('/')
+  await tab.sees('starting')
+  await tab.press('Reconnect')
+  await tab.sees('3 of 3')
+})

@@ -259,6 +259,7 @@ export type NodeStatus = {
   id: number
   isolated: boolean
   running: boolean
+  starting?: boolean
 }
 
 export type Partition = {

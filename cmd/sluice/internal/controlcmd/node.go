@@ -47,6 +47,8 @@ func showNodes(w io.Writer, l nodeList) error {
 		state := "stopped"
 		if n.Running {
 			state = "running"
+		} else if n.Starting {
+			state = "starting"
 		}
 		if n.Isolated {
 			state += ", isolated"

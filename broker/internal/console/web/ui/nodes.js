@@ -20,7 +20,7 @@ export async function loadNodes(page) {
 /** @param {BrokerStatus} broker @param {Nodes} nodes */
 export function brokerState({ id, state }, nodes) {
   const node = nodes.get(id)
-  if (node && !node.running) return 'stopped'
+  if (node && !node.running) return node.starting ? 'starting' : 'stopped'
   if (node?.isolated) return 'isolated'
   return node?.follower_delay_ms && state === 'up' ? 'slow' : state
 }
@@ -29,7 +29,7 @@ export function brokerState({ id, state }, nodes) {
 export function nodeButtons(page, node) {
   if (!node) return []
   const path = { id: node.id }
-  if (!node.running) return [button('Start', () => attempt(page, () => api('POST /nodes/{id}/start', { path })), 'small.primary')]
+  if (!node.running && !node.starting) return [button('Start', () => attempt(page, () => api('POST /nodes/{id}/start', { path })), 'small.primary')]
   if (node.isolated) return [button('Reconnect', () => attempt(page, () => api('POST /nodes/{id}/heal', { path })), 'small.primary')]
   const slow = Boolean(node.follower_delay_ms)
   const body = { delay_ms: slow ? 0 : SLOW_FOLLOWER_MS }
