@@ -6,10 +6,11 @@ import (
 	"sluice/protocol/record"
 )
 
-// watchProduce tells an open live view which client sends to which partition.
+// watchProduce tells an open live view which client sends to which partition. It omits the
+// brokers' own writes, such as dead letters.
 func watchProduce(c *Context, in inbound) (Reply, bool) {
 	request, isProduce := in.request.(*kmsg.ProduceRequest)
-	if !isProduce || !c.handlers.Activity.Watched() {
+	if !isProduce || !c.handlers.Activity.Watched() || c.claimsInternal() {
 		return Reply{}, false
 	}
 	image := c.handlers.Controller.Image()

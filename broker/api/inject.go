@@ -27,7 +27,7 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 	if !h.Faults.Armed() {
 		return Reply{}, false
 	}
-	rules := h.Faults.Candidates(fault.Header{Key: c.Key, Node: int32(h.NodeID), ClientID: c.ClientID, Internal: c.fromPeer()})
+	rules := h.Faults.Candidates(fault.Header{Key: c.Key, Node: int32(h.NodeID), ClientID: c.ClientID, Internal: c.claimsInternal()})
 	if len(rules) == 0 {
 		return Reply{}, false
 	}

@@ -8,15 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/config"
 	"sluice/broker/internal/trace"
 )
 
 // peerClientID matches the client IDs of brokers' connections to each other.
 var peerClientID = regexp.MustCompile(`^broker-\d+-`)
 
-// fromPeer reports whether the request claims to come from another node. It must grant nothing.
-func (c *Context) fromPeer() bool {
-	return c.handlers.Kind == ControllerListener || peerClientID.MatchString(c.ClientID)
+// claimsInternal reports whether the request claims to come from a node, or from a command that is
+// looking up the admin port. It must grant nothing.
+func (c *Context) claimsInternal() bool {
+	return c.handlers.Kind == ControllerListener || c.ClientID == config.AdminLookupClientID || peerClientID.MatchString(c.ClientID)
 }
 
 // beginTrace starts a span if a subscriber wants the request.
@@ -24,7 +26,7 @@ func beginTrace(c *Context, _ inbound) (Reply, bool) {
 	if h := c.handlers; h.Trace.Active() {
 		c.span = h.Trace.Begin(trace.Event{
 			TimeMs: c.NowMs, Node: int32(h.NodeID), API: c.row.name, Version: c.Version,
-			CorrelationID: c.CorrelationID, ClientID: c.ClientID, Internal: c.fromPeer(),
+			CorrelationID: c.CorrelationID, ClientID: c.ClientID, Internal: c.claimsInternal(),
 		}, h.topicName)
 	}
 	return Reply{}, false

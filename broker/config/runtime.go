@@ -11,6 +11,10 @@ const (
 	AdminAddressKey = "sluice.admin.address"
 )
 
+// AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
+// treat it as internal, so a fault cannot block the command that removes it.
+const AdminLookupClientID = "sluice-admin-lookup"
+
 // Runtime is what a node knows about itself beyond its settings.
 type Runtime struct {
 	MemoryBytes  int64 // available to this node; 0 if unknown

@@ -234,7 +234,7 @@ var modules = map[string][]string{
 	"cmd/sluice/cli/record":            {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/reset":             {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/controlcmd":   {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/adminport":         {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/cli/adminport":         {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/cli/wait":              {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/cli/doctor":            {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/kafkatool":    {"github.com/spf13/pflag", "github.com/twmb/franz-go"},

@@ -37,6 +37,10 @@ func TestEveryNodeShowsTheWholeCluster(t *testing.T) {
 			c.expect(node, "GET configs?kind=broker&name=2", 200, `"key":"node.id","value":"2"`)
 		}
 		c.expect(1, "GET live?discover=true", 200, `"flows":[]`)
+		if err := c.kafka(kgo.ClientID("broker-1-dead-letters")).ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			c.Fatal(err)
+		}
+		c.expect(1, "GET live?topic=t", 200, `"flows":[]`) // brokers are not listed as producers
 		producer := c.kafka(kgo.ClientID("shop"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1})
 		c.expect(1, "GET live?topic=t", 200, `"shop","topic":"t","partition":0,"records":1`, `"shop","topic":"t","partition":1,"records":1`)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
@@ -103,6 +104,9 @@ func (f *Flags) checkDefaults(ctx context.Context, target connect.Target, admin 
 func (f *Flags) adminPortOf(ctx context.Context, target connect.Target, seed string) (*Client, error) {
 	target.Seeds = []string{seed}
 	facts, err := describeSeed(ctx, target, f.Timeout)
+	if exit.Code(err) == exit.Unreachable {
+		return nil, fmt.Errorf("%w; to reach a stopped node, use --admin HOST:PORT alone", err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +154,7 @@ func (c *Client) verify(ctx context.Context, id string) error {
 // describeSeed asks the bootstrap server itself: a wrong advertised address may lead to another
 // cluster. Its node id is unknown, so the request names all brokers, and it describes only itself.
 func describeSeed(ctx context.Context, target connect.Target, timeout time.Duration) (map[string]string, error) {
-	c, err := target.Client(timeout)
+	c, err := target.Client(timeout, kgo.ClientID(config.AdminLookupClientID))
 	if err != nil {
 		return nil, err
 	}
