@@ -55,7 +55,7 @@ func TestDelegationToken_Expires(t *testing.T) {
 		}
 		holder := connect(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism())
 		for _, step := range []struct {
-			second       time.Duration
+			second       int
 			login, renew error
 		}{
 			{8, nil, nil},
@@ -63,7 +63,7 @@ func TestDelegationToken_Expires(t *testing.T) {
 			{16, kerr.SaslAuthenticationFailed, kerr.DelegationTokenExpired},
 			{60, kerr.SaslAuthenticationFailed, kerr.DelegationTokenNotFound},
 		} {
-			<-time.After(time.Until(token.IssueTimestamp.Add(step.second * time.Second)))
+			<-time.After(time.Until(token.IssueTimestamp.Add(time.Duration(step.second) * time.Second)))
 			expiry, err := alice.RenewDelegationToken(ctx, token.HMAC, time.Hour)
 			if !errors.Is(err, step.renew) || err == nil && !expiry.Equal(token.MaxTimestamp) {
 				t.Errorf("renewal at second %d: %v, %v", step.second, expiry, err)

@@ -72,7 +72,7 @@ func (h *Handlers) relay(c *Context, request *kmsg.EnvelopeRequest) (*kmsg.Envel
 	c.handlers, c.origin, c.NowMs, c.Listener = h, originConsole, h.NowMs(), h.Config().InterBrokerListenerName
 	body, refused := c.open(request)
 	if refused != nil {
-		return &kmsg.EnvelopeResponse{ErrorCode: refused.Code}, nil
+		return &kmsg.EnvelopeResponse{ErrorCode: refused.Code}, nil //nolint:nilerr // the response carries it
 	}
 	later := make(chan Reply, 1)
 	c.sink = func(r Reply) { later <- r }

@@ -6,7 +6,6 @@
 # "latency" compares Sluice's dev profile with Kafka's defaults. "cost" gives both brokers the same
 # heartbeat and assignment intervals, so that they do the same work, and warms them up.
 set -euo pipefail
-# shellcheck source=compat-tests/perf/brokers.sh
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
 port=${PORT:-24500} run=$(mktemp -d)
 trap 'end_all; rm -rf "$run"' EXIT

@@ -4,7 +4,6 @@
 #
 #   PORT (24700)   BUDGET (queued.max.request.bytes, 512 MiB)   PARTS ("rate stalled large unauthenticated")
 set -euo pipefail
-# shellcheck source=compat-tests/perf/brokers.sh
 source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
 port=${PORT:-24700} run=$(mktemp -d)
 sasl=127.0.0.1:$((port + 1))
