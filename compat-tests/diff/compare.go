@@ -199,7 +199,13 @@ func (c *comparison) elements(path string, v reflect.Value, side int) (elements 
 		elements = merged(elements)
 	}
 	if fields := c.n.rules[path].sortBy; fields != nil {
-		slices.SortStableFunc(elements, func(a, b reflect.Value) int {
+		from := 0
+		if inTail := c.n.rules[path].sortTail; inTail != nil {
+			for from = len(elements); from > 0 && inTail(elements[from-1]); {
+				from--
+			}
+		}
+		slices.SortStableFunc(elements[from:], func(a, b reflect.Value) int {
 			return strings.Compare(c.n.key(a, fields, side), c.n.key(b, fields, side))
 		})
 	}

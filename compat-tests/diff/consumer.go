@@ -96,10 +96,22 @@ func assignImmediatelyAs(r *Run, groupType, group string, more ...groupConfig) {
 			Configs: append([]groupConfig{{Name: key, Value: new("0")}, {Name: groupType + ".heartbeat.interval.ms", Value: new("6000")}}, more...),
 		}},
 	}))
-	// Kafka describes a config before its coordinator applies it, but it applies metadata in order:
-	// once a later change is visible, so is this one.
-	later := group + "-later"
 	awaitGroupConfig(r, group, key)
+	awaitCoordinators(r, group)
+}
+
+// topicForGroups creates a topic and waits until the group coordinators can assign it.
+func topicForGroups(r *Run, name string, partitions int32) {
+	r.topic(name, partitions)
+	awaitCoordinators(r, name)
+}
+
+// awaitCoordinators waits until the group coordinators have the visible changes to a topic or group.
+// Kafka serves a change before its coordinators apply it, but it publishes metadata in order: once a
+// later change is visible, the coordinators have the earlier ones. Call it once for each name.
+func awaitCoordinators(r *Run, name string) {
+	const key = "consumer.assignment.interval.ms"
+	later := name + "-later"
 	ask[*kmsg.IncrementalAlterConfigsResponse](r, "configure another group", 1, same(&kmsg.IncrementalAlterConfigsRequest{
 		Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: later,

@@ -115,7 +115,12 @@ func learnServed(t *testing.T, addresses [2]string) {
 // uniquePrefix begins the names of the n-th scenario of this process.
 func uniquePrefix(n int) string { return fmt.Sprintf("d%s-%03d-", ofThisProcess(), n) }
 
+// ofThisProcess is fixed unless the brokers outlive the test. Kafka orders some lists by the hashes
+// of names, so fixed names make a difference in order reproducible.
 var ofThisProcess = sync.OnceValue(func() string {
+	if os.Getenv("DIFF_KAFKA") == "" && os.Getenv("DIFF_SLUICE") == "" {
+		return "f55093"
+	}
 	random := make([]byte, 3)
 	_, _ = rand.Read(random)
 	return hex.EncodeToString(random)

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -24,6 +25,8 @@ type rule struct {
 	equal func(c *comparison, path, at string, k, s reflect.Value)
 	// sortBy puts the elements of a list into an order of our own, by these fields.
 	sortBy []string
+	// sortTail limits sortBy to the trailing elements for which it holds.
+	sortTail func(e reflect.Value) bool
 	// merge puts the pieces of one topic together before that.
 	merge bool
 	// leaveOut takes elements out of a list.
@@ -113,6 +116,9 @@ var rules = map[string]rule{
 	"DescribeACLsResponse.Resources":            sorted("ResourceType", "ResourceName", "ResourcePatternType"),
 	"DescribeACLsResponse.Resources[].ACLs":     sorted("Principal", "Host", "Operation", "PermissionType"),
 	"DeleteACLsResponse.Results[].MatchingACLs": sorted("ResourceName", "ResourcePatternType", "Principal", "Host", "Operation", "PermissionType"),
+
+	// Kafka sorts the visible topics, then appends the denied ones from a hash set.
+	"DescribeTopicPartitionsResponse.Topics": {sortBy: []string{"Topic"}, sortTail: topicDenied},
 
 	// SCRAM users, which Kafka lists from hash maps.
 	"AlterUserSCRAMCredentialsResponse.Results":                      sorted("User"),
@@ -212,6 +218,10 @@ var rules = map[string]rule{
 }
 
 func sorted(fields ...string) rule { return rule{sortBy: fields} }
+
+func topicDenied(e reflect.Value) bool {
+	return e.FieldByName("ErrorCode").Int() == int64(kerr.TopicAuthorizationFailed.Code)
+}
 
 func textField(name string) func(reflect.Value) string {
 	return func(e reflect.Value) string {

@@ -141,7 +141,7 @@ func subscribedTopicsChange(r *Run, a, _ consumer) {
 }
 
 func regexSubscription(r *Run, a, b consumer) {
-	r.topic(r.name("tail"), 1)
+	topicForGroups(r, r.name("tail"), 1)
 	a.topics, b.topics = nil, nil
 	for _, invalid := range []string{"([", "(a", "*a", "(?=a)", `\1`, "a{1001}"} {
 		a.regex = &invalid

@@ -15,7 +15,7 @@ func describeNthGroup(r *Run, step string, _ int16, n int) {
 var consumerGroupSubjects = []subject{
 	{ // a join
 		key:     kmsg.ConsumerGroupHeartbeat,
-		prepare: func(r *Run) { r.topic(r.name("t"), 2) },
+		prepare: func(r *Run) { topicForGroups(r, r.name("t"), 2) },
 		valid: func(r *Run, s *side, _ int16, n int) kmsg.Request {
 			req := consumer{group: nthGroup(r, n), id: "a", instance: new("i"), topics: []string{r.name("t")}}.request(s)
 			req.RackID = new("rack")
@@ -42,6 +42,7 @@ var consumerGroupSubjects = []subject{
 		key: kmsg.ConsumerGroupDescribe,
 		prepare: func(r *Run) {
 			stableGroup(r)
+			awaitCoordinators(r, r.name("t"))
 			consumer{group: r.name("new"), id: "a", topics: []string{r.name("t")}}.beat(r, "joins")
 		},
 		valid: func(r *Run, _ *side, _ int16, _ int) kmsg.Request {
