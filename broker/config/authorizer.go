@@ -59,6 +59,12 @@ func (b *Broker) checkAuthorizer(problem func(key, format string, args ...any)) 
 	if _, err := acl.ParseSuperUsers(b.values.text("super.users")); err != nil {
 		problem("super.users", "%v", err)
 	}
+	// Policies narrow what ACLs allow, so ignoring one would grant more than the operator intends.
+	for _, key := range []string{"create.topic.policy.class.name", "alter.config.policy.class.name"} {
+		if b.values.text(key) != "" {
+			problem(key, "%s, so the policy would not be enforced; remove the setting and rely on ACLs", javaPlugin)
+		}
+	}
 	known := slices.Clone(b.ControllerListenerNames)
 	for _, l := range b.Listeners {
 		known = append(known, l.Name)

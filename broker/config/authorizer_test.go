@@ -20,3 +20,16 @@ func TestLoad_WarnsAboutIneffectiveSuperUsers(t *testing.T) {
 		}
 	}
 }
+
+func TestLoad_RefusesPolicyClassesBesideAnAuthorizer(t *testing.T) {
+	for _, key := range []string{"create.topic.policy.class.name", "alter.config.policy.class.name"} {
+		file := map[string]string{key: "my.Policy"}
+		if _, warnings, err := Load(Sources{Profile: DevProfile(), File: file}); err != nil || len(warnings) != 1 {
+			t.Errorf("%s without an authorizer: got %v, %v; want one warning", key, warnings, err)
+		}
+		file["authorizer.class.name"] = StandardAuthorizer
+		if _, _, err := Load(Sources{Profile: DevProfile(), File: file}); !strings.Contains(fmt.Sprint(err), key) {
+			t.Errorf("%s with an authorizer: got %v", key, err)
+		}
+	}
+}
