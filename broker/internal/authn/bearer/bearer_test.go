@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/internal/clock"
 	"sluice/internal/oauth"
@@ -120,9 +121,41 @@ func TestParseKeySet_SkipsUnusableKeys(t *testing.T) {
 	rsaKey := func(bytes int, use string) string {
 		return `{"kty":"RSA","e":"AQAB","use":"` + use + `","n":"` + encode(strings.Repeat("\xff", bytes)) + `"}`
 	}
-	keys, err := parseKeySet([]byte(`{"keys":[{"kty":"new"},null,{"kty":"oct","k":"AAAA"},` + rsaKey(128, "sig") + "," + rsaKey(256, "enc") + "," + rsaKey(256, "sig") + "]}"))
+	keys, skipped, err := parseKeySet([]byte(`{"keys":[{"kty":"new"},null,{"kty":"oct","k":"AAAA"},` + rsaKey(128, "sig") + "," + rsaKey(256, "enc") + "," + rsaKey(256, "sig") + "]}"))
 	if err != nil || len(keys) != 1 {
 		t.Errorf("%d keys, %v", len(keys), err)
+	}
+	for _, want := range []string{"key 1 is malformed", "key 3 is not an RSA, EC or Ed25519", "key 4 has 1024 bits", `key 5 has the use "enc"`} {
+		if !strings.Contains(strings.Join(skipped, "\n"), want) {
+			t.Errorf("skipped %q, want %q", skipped, want)
+		}
+	}
+}
+
+func TestKeySet_ExplainsWhyNoKeyIsUsable(t *testing.T) {
+	const unusable, reason = `{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`, "key 1 is not an RSA"
+	core, logs := observer.New(zap.WarnLevel)
+	path := filepath.Join(t.TempDir(), "keys.json")
+	options := KeySetOptions{URL: "file:" + filepath.ToSlash(path), Clock: clock.System(), Log: zap.New(core)}
+	publish := func(document string) {
+		if err := os.WriteFile(path, []byte(document), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	publish(unusable)
+	if _, err := OpenKeySet(t.Context(), options); err == nil || !strings.Contains(err.Error(), reason) {
+		t.Errorf("at start: %v", err)
+	}
+	publish(string(oauthtest.Start(t, time.Hour).KeySet()))
+	keys, err := OpenKeySet(t.Context(), options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	publish(unusable)
+	keys.reload(t.Context())
+	keys.reload(t.Context())
+	if all := logs.All(); len(all) != 1 || !strings.Contains(all[0].ContextMap()["error"].(string), reason) {
+		t.Errorf("after two reloads: logged %v, want one warning", all)
 	}
 }
 
@@ -140,6 +173,6 @@ func FuzzValidate(f *testing.F) {
 		if subject, lifetime, err := unsecured.Validate(t.Context(), token, time.Now()); err == nil && (subject == "" || lifetime <= 0) {
 			t.Fatal(subject, lifetime)
 		}
-		_, _ = parseKeySet([]byte(payload))
+		_, _, _ = parseKeySet([]byte(payload))
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,9 @@ import (
 const (
 	maxKeySetBytes = 1 << 20
 	minRSABits     = 2048 // RFC 7518, section 3.3
+
+	noUsableKey     = "the key set has no RSA (2048 bits or more), EC or Ed25519 signing key"
+	maxReportedKeys = 5
 
 	// minReloadInterval limits the reloads that tokens with unknown key ids can cause. It is also
 	// how often a file is read, and how soon a failed refresh is retried.
@@ -45,6 +49,7 @@ type KeySet struct {
 
 	loading      chan struct{} // a lock that a waiter can abandon
 	nextOnDemand time.Duration // guarded by loading
+	whyEmpty     error         // guarded by loading; nil if there are keys
 }
 
 // OpenKeySet loads the keys. It retries an HTTP endpoint for up to MaxBackoff.
@@ -64,8 +69,8 @@ func OpenKeySet(ctx context.Context, o KeySetOptions) (*KeySet, error) {
 			return nil, err
 		}
 	}
-	if len(s.cached("")) == 0 {
-		return nil, errors.New("the key set has no RSA (2048 bits or more), EC or Ed25519 signing key")
+	if s.whyEmpty != nil {
+		return nil, s.whyEmpty
 	}
 	return s, nil
 }
@@ -113,9 +118,13 @@ func (s *KeySet) locked(ctx context.Context, f func()) {
 }
 
 func (s *KeySet) reload(ctx context.Context) (ok bool) {
+	hadKeys := s.whyEmpty == nil
 	err := s.load(ctx)
 	if err != nil && ctx.Err() == nil {
 		s.options.Log.Warn("cannot reload JWKS; keeping the previous keys", zap.Error(err))
+	}
+	if hadKeys && s.whyEmpty != nil {
+		s.options.Log.Warn("JWKS has no usable key; refusing all access tokens", zap.Error(s.whyEmpty))
 	}
 	return err == nil
 }
@@ -125,11 +134,15 @@ func (s *KeySet) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, err := parseKeySet(document)
-	if err == nil {
-		s.keys.Store(&keys)
+	keys, skipped, err := parseKeySet(document)
+	if err != nil {
+		return err
 	}
-	return err
+	s.keys.Store(&keys)
+	if s.whyEmpty = nil; len(keys) == 0 {
+		s.whyEmpty = errors.New(strings.Join(append([]string{noUsableKey}, skipped[:min(len(skipped), maxReportedKeys)]...), "; "))
+	}
+	return nil
 }
 
 func (s *KeySet) read(ctx context.Context) ([]byte, error) {
@@ -151,30 +164,40 @@ func (s *KeySet) read(ctx context.Context) ([]byte, error) {
 	return textfile.ReadAll(response.Body, maxKeySetBytes)
 }
 
-// parseKeySet returns the public signing keys. It skips all others, as RFC 7517 asks.
-func parseKeySet(document []byte) ([]jose.JSONWebKey, error) {
+// parseKeySet returns the public signing keys. It skips all others, as RFC 7517 asks, and says why.
+func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []string, err error) {
 	var set struct{ Keys []json.RawMessage }
-	err := json.Unmarshal(document, &set)
+	err = json.Unmarshal(document, &set)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return nil, fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, err)
+		return nil, nil, fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, err)
 	}
 	if err != nil || set.Keys == nil {
-		return nil, errors.New(`not a JWKS: want a JSON object with a "keys" array`)
+		return nil, nil, errors.New(`not a JWKS: want a JSON object with a "keys" array`)
 	}
-	var keys []jose.JSONWebKey
-	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) != nil || key.Use != "" && key.Use != "sig" {
-			continue
-		}
-		if public := key.Public(); public.Valid() && !isWeak(public) {
-			keys = append(keys, public)
+	for i, raw := range set.Keys {
+		if key, err := parseKey(raw); err != nil {
+			skipped = append(skipped, fmt.Sprintf("key %d %v", i+1, err))
+		} else {
+			keys = append(keys, key)
 		}
 	}
-	return keys, nil
+	return keys, skipped, nil
 }
 
-func isWeak(key jose.JSONWebKey) bool {
-	public, ok := key.Key.(*rsa.PublicKey)
-	return ok && public.N.BitLen() < minRSABits
+// parseKey returns the public part of a signing key.
+func parseKey(raw json.RawMessage) (jose.JSONWebKey, error) {
+	var key jose.JSONWebKey
+	if err := key.UnmarshalJSON(raw); err != nil {
+		return key, fmt.Errorf("is malformed (%.100q)", strings.TrimPrefix(err.Error(), "go-jose/go-jose: "))
+	}
+	public := key.Public()
+	switch modulus, isRSA := public.Key.(*rsa.PublicKey); {
+	case key.Use != "" && key.Use != "sig":
+		return public, fmt.Errorf(`has the use %.16q, not "sig"`, key.Use)
+	case !public.Valid():
+		return public, errors.New("is not an RSA, EC or Ed25519 key")
+	case isRSA && modulus.N.BitLen() < minRSABits:
+		return public, fmt.Errorf("has %d bits", modulus.N.BitLen())
+	}
+	return public, nil
 }
