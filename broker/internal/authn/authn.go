@@ -162,6 +162,9 @@ func (o Options) newListener(ctx context.Context, name string) (*listener, error
 	if settings.MaxReceiveBytes <= 0 {
 		return nil, errors.New("sasl.server.max.receive.size must be positive")
 	}
+	if err := checkResolved("delegation.token.secret.key", o.Config.DelegationTokens().Secret); err != nil {
+		return nil, err
+	}
 	l := &listener{
 		name: name, mechanisms: map[string]*mechanism{},
 		failureDelay: millis(settings.FailureDelayMs),

@@ -74,10 +74,20 @@ func TestNew_FailsClosed(t *testing.T) {
 		{jaasKey + `=my.Module required user_a="hunter2";`, "cannot run Java"},
 		{jaasKey + `=M required user_a="hunter2`, "line 1, column 19"},
 		{jaasKey + `=M required; M required;`, "only one"},
+		{jaasKey + "=" + plainModule + ` required user_a="${file:/secrets:hunter2}";`, "option user_a is an unresolved placeholder"},
+		{jaasKey + "=" + plainModule + ` required user_a="${PASSWORD}";`, "option user_a is an unresolved placeholder"},
+		{"delegation.token.secret.key=${env:KEY}", "delegation.token.secret.key is an unresolved placeholder"},
 	} {
 		if _, err := New(t.Context(), options(t, test[0])); err == nil || !strings.Contains(err.Error(), test[1]) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v", test[0], err)
 		}
+	}
+}
+
+func TestInlineJAAS_PasswordMayContainDollarAndBraces(t *testing.T) {
+	s := newSession(t, options(t, jaasKey+"="+plainModule+` required user_a="x${y}z";`))
+	if err := logInPlain(s, "a", "x${y}z"); err != nil {
+		t.Error(err)
 	}
 }
 

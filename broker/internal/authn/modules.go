@@ -27,6 +27,17 @@ func checkClass(key, class string) error {
 	return nil
 }
 
+var placeholder = regexp.MustCompile(`^\$\{[^}]+\}$`)
+
+// checkResolved refuses a secret such as ${env:KEY} that nothing has replaced. As in Kafka, the text
+// of the placeholder would become the secret, and that text is rarely confidential.
+func checkResolved(name, secret string) error {
+	if placeholder.MatchString(secret) {
+		return fmt.Errorf("%s is an unresolved placeholder: list its provider in config.providers, or write the value itself", name)
+	}
+	return nil
+}
+
 // loginModules checks that a mechanism is supported as configured, and returns its JAAS modules.
 func (o Options) loginModules(listener, mechanism string) (modules []loginModule, err error) {
 	if mechanism != mechanismPlain && mechanism != mechanismBearer && !scram.Named(mechanism).Valid() {
@@ -50,6 +61,11 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 	for _, m := range modules {
 		if !javaclass.BuiltIn(m.class) {
 			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.class)
+		}
+		for name, value := range m.options {
+			if err := checkResolved("option "+name, value); err != nil {
+				return nil, fmt.Errorf("%s: %w", source, err)
+			}
 		}
 	}
 	if len(o.Users) > 0 {
