@@ -48,7 +48,8 @@ func TestLoginCommands(t *testing.T) {
 			ca := filepath.ToSlash(stores) + "/authority.pem"
 			e.Vars = append(e.Vars, "HOME="+e.WorkDir, "SLUICE_BOOTSTRAP="+b.Address(), "ADMIN="+b.AdminAddress(), "CA="+ca, "TLS=--tls-ca="+ca,
 				"SLUICE_SASL_PASSWORD=secret", "TOKEN_URL="+provider.TokenURL, "TOKEN="+provider.Token("admin", nil),
-				"EXPIRED="+provider.Token("admin", map[string]any{"exp": 86400}), "FOREIGN="+provider.Token("admin", map[string]any{"aud": "billing"}))
+				"EXPIRED="+provider.Token("admin", map[string]any{"exp": 86400}), "FOREIGN="+provider.Token("admin", map[string]any{"aud": "billing"}),
+				"NAMELESS="+provider.Token("admin", map[string]any{"sub": nil}))
 			return nil
 		},
 	})

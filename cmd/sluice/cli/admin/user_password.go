@@ -55,6 +55,9 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 	f.Add(cmd)
 	cmd.Args = exit.Args(cobra.ExactArgs(1))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if args[0] == "" {
+			return exit.Usagef("the user name is empty")
+		}
 		if err := p.read(cmd); err != nil {
 			return err
 		}

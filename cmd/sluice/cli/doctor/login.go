@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -41,14 +42,17 @@ func (p *prober) examineLogin(ctx context.Context, target connect.Target, err er
 }
 
 // offeredMechanisms sends a handshake and no credentials. Every response lists the mechanisms.
+// It names the caller's mechanism, because the broker would log any disabled one as a failed login
+// and so hide the real reason.
 func (p *prober) offeredMechanisms(ctx context.Context, target connect.Target) []string {
+	handshake := &kmsg.SASLHandshakeRequest{Mechanism: cmp.Or(target.Security.Mechanism, "PLAIN")}
 	target.Security.Mechanism = ""
 	c, err := target.Client(p.step, kgo.RequestRetries(0))
 	if err != nil {
 		return nil
 	}
 	defer c.Close()
-	response, err := (&kmsg.SASLHandshakeRequest{Mechanism: "PLAIN"}).RequestWith(ctx, c.SeedBrokers()[0])
+	response, err := handshake.RequestWith(ctx, c.SeedBrokers()[0])
 	if err != nil {
 		return nil
 	}
@@ -104,6 +108,9 @@ func (f *loginFailure) tokenAdvice() string {
 		return "the token expired at " + date(c.Exp) + ": get a new one, or use --sasl-token-url"
 	case c.Nbf > now:
 		return "the token is not valid before " + date(c.Nbf) + ": check the clocks"
+	case c.Sub == "":
+		return fmt.Sprintf("the token has no sub claim: request one, or set the broker's sasl.oauthbearer.sub.claim.name. If that is set, compare "+
+			"the issuer %q and the audience %#q with the broker's; its log gives the reason", c.Iss, string(c.Aud))
 	default:
 		return fmt.Sprintf("the token of %q has the issuer %q and the audience %#q: compare them with the broker's sasl.oauthbearer.expected.issuer "+
 			"and .audience, and check that its JWKS has the signing key; the broker's log gives the reason", c.Sub, c.Iss, string(c.Aud))
