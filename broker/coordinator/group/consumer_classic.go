@@ -61,7 +61,7 @@ func (g *consumerGroup) checkClassicJoin(cfg *ConsumerConfig, id string, req *Jo
 	if !cfg.Upgrade && !cfg.Downgrade {
 		return kerr.InconsistentGroupProtocol
 	}
-	if err := g.checkCapacity(cfg, id, req.InstanceID); err != nil {
+	if err := g.checkCapacity(cfg.MaxSize, id, req.InstanceID); err != nil {
 		return err
 	}
 	// The classic members must share a protocol, in case the group becomes classic again.

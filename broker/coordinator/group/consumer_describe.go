@@ -12,9 +12,8 @@ const (
 func (m *Machine) DescribeConsumerGroup(id string) kmsg.ConsumerGroupDescribeResponseGroup {
 	d := kmsg.NewConsumerGroupDescribeResponseGroup()
 	d.Group = id
-	g := m.consumer(id)
-	if g == nil {
-		err := m.errNoConsumerGroup(id)
+	g, err := findGroup[*consumerGroup](m, id, typeConsumer)
+	if err != nil {
 		d.ErrorCode, d.ErrorMessage = codeOf(err), new(err.Error())
 		return d
 	}

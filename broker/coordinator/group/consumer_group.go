@@ -5,8 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"sluice/broker/coordinator/internal/assignor"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
@@ -33,27 +31,21 @@ func defaultConsumerConfig(string) ConsumerConfig {
 	}
 }
 
-// initialGroupEpoch is the epoch of a new group and of its empty target assignment.
-const initialGroupEpoch = 1
-
 // consumerGroup is a group of the consumer protocol (KIP-848). Three epochs drive it:
 //   - the group epoch rises when members, subscriptions or subscribed topics change;
 //   - the target epoch follows when the assignor has run;
 //   - a member's epoch follows the target epoch once it has revoked the partitions it must give up.
 type consumerGroup struct {
-	id string
+	roster[*consumerMember]
 
 	// The recorded state. Only swap changes it.
 	current      logrecord.ConsumerGroupEpoch
-	target       logrecord.TargetEpoch
-	members      map[string]*consumerMember
 	targets      map[string][]assignor.Partition // by member ID; sorted
 	resolved     map[string]*logrecord.ResolvedRegex
 	legacyTopics logrecord.GroupStateValue // an obsolete record that is still to be deleted
 
 	// Indexes of the recorded state.
-	static         map[string]string // instance ID to member ID
-	topics         counter[string]   // subscribed by name or through a resolved regex
+	topics         counter[string] // subscribed by name or through a resolved regex
 	regexes        counter[string]
 	assignors      counter[string]
 	protocols      counter[string] // offered by classic members
@@ -63,8 +55,7 @@ type consumerGroup struct {
 	owners counter[assignor.Partition]
 
 	// The state that a new coordinator starts without.
-	timeouts      map[string]*memberTimeouts // by member ID
-	hashedVersion int64                      // the Topics.Version that current.MetadataHash reflects
+	hashedVersion int64 // the Topics.Version that current.MetadataHash reflects
 	regexRefresh  regexRefresh
 }
 
@@ -73,19 +64,15 @@ const noVersion = math.MinInt64
 
 func newConsumerGroup(id string) *consumerGroup {
 	return &consumerGroup{
-		id:            id,
+		roster:        newRoster[*consumerMember](id, typeConsumer),
 		current:       logrecord.ConsumerGroupEpoch{Epoch: initialGroupEpoch},
-		target:        logrecord.TargetEpoch{Epoch: initialGroupEpoch},
-		members:       map[string]*consumerMember{},
 		targets:       map[string][]assignor.Partition{},
 		resolved:      map[string]*logrecord.ResolvedRegex{},
-		static:        map[string]string{},
 		topics:        counter[string]{},
 		regexes:       counter[string]{},
 		assignors:     counter[string]{},
 		protocols:     counter[string]{},
 		owners:        counter[assignor.Partition]{},
-		timeouts:      map[string]*memberTimeouts{},
 		hashedVersion: noVersion,
 		regexRefresh:  regexRefresh{version: noVersion, backoff: timer{Value: func(*op) {}}},
 	}
@@ -95,14 +82,6 @@ func newConsumerGroup(id string) *consumerGroup {
 func (m *Machine) consumer(id string) *consumerGroup {
 	g, _ := m.groups[id].(*consumerGroup)
 	return g
-}
-
-// errNoConsumerGroup explains why consumer returned nil.
-func (m *Machine) errNoConsumerGroup(id string) error {
-	if m.groups[id] == nil {
-		return errorf(kerr.GroupIDNotFound, "Group %s not found.", id)
-	}
-	return errorf(kerr.GroupIDNotFound, "Group %s is not a consumer group.", id)
 }
 
 func (g *consumerGroup) status() status {
@@ -124,6 +103,25 @@ func (g *consumerGroup) state() groupState {
 	return stateStable
 }
 
+func (g *consumerGroup) resume(o *op) {
+	sessionTimeoutMs := o.env.Consumer(g.id).SessionTimeoutMs
+	for _, id := range sortedKeys(g.members) {
+		m := g.members[id]
+		if m.Classic != nil {
+			o.renewSession(g, id, m.Classic.SessionTimeoutMs)
+			continue
+		}
+		o.renewSession(g, id, sessionTimeoutMs)
+		if len(m.revoking) > 0 {
+			o.startTimer(&o.timeoutsOf(g, id).revoke, m.RebalanceTimeoutMs)
+		}
+	}
+}
+
+func (g *consumerGroup) allTimers() []*timer {
+	return append(g.memberTimers(), &g.regexRefresh.backoff)
+}
+
 // consumerMember is the latest member record and current-assignment record of one member.
 type consumerMember struct {
 	id string
@@ -140,35 +138,8 @@ func (m *consumerMember) regex() string {
 	return *m.Regex
 }
 
-// staticMember returns the member that holds the instance ID, or nil.
-func (g *consumerGroup) staticMember(instanceID *string) *consumerMember {
-	if instanceID == nil {
-		return nil
-	}
-	if id, ok := g.static[*instanceID]; ok {
-		return g.members[id]
-	}
-	return nil
-}
-
-func (g *consumerGroup) findMember(id string, instanceID *string) (*consumerMember, error) {
-	return findSender(g.id, g.members, g.static, id, instanceID)
-}
-
-// findSender returns the sender of a request. It must hold the instance ID, if it gives one.
-func findSender[M any](groupID string, members map[string]*M, static map[string]string, id string, instanceID *string) (*M, error) {
-	if instanceID != nil {
-		switch holder, held := static[*instanceID]; {
-		case !held:
-			return nil, errorf(kerr.UnknownMemberID, "Instance id %s is unknown.", *instanceID)
-		case holder != id:
-			return nil, errorf(kerr.FencedInstanceID, "Static member %s with instance id %s was fenced by member %s.", id, *instanceID, holder)
-		}
-	}
-	if members[id] == nil {
-		return nil, errorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", id, groupID)
-	}
-	return members[id], nil
+func (m *consumerMember) standing() standing {
+	return standing{id: m.id, epoch: m.epoch, previousEpoch: m.previousEpoch, classic: m.Classic != nil}
 }
 
 // matches returns the sorted topics that a regex was last resolved to.

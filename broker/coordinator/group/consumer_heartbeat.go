@@ -68,7 +68,7 @@ func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatReques
 		return existing, nil
 	case *classicGroup:
 		if !joins {
-			return nil, o.errNoConsumerGroup(req.Group)
+			return nil, o.errNoGroup(req.Group, typeConsumer)
 		}
 		if !isEmpty(existing) {
 			return o.upgrade(existing, cfg)
@@ -78,7 +78,7 @@ func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatReques
 			return nil, errorf(kerr.GroupIDNotFound, "Consumer group %s not found.", req.Group)
 		}
 	default:
-		return nil, o.errNoConsumerGroup(req.Group)
+		return nil, o.errNoGroup(req.Group, typeConsumer)
 	}
 	g := newConsumerGroup(req.Group)
 	o.replaceGroup(g.id, g)
@@ -88,49 +88,25 @@ func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatReques
 // admit checks that the sender may join, or is a member at a valid epoch. A known member may
 // always join again: it has been fenced, or the response to its join was lost.
 func (o *op) admit(g *consumerGroup, cfg *ConsumerConfig, id string, req *ConsumerHeartbeatRequest) error {
-	if err := g.checkCapacity(cfg, id, req.InstanceID); err != nil {
+	if err := g.checkCapacity(cfg.MaxSize, id, req.InstanceID); err != nil {
 		return err
 	}
 	if req.MemberEpoch != joinEpoch {
-		m, err := g.findMember(id, req.InstanceID)
-		if err != nil {
-			return err
-		}
-		return m.checkEpoch(req.MemberEpoch, req.Topics)
+		return g.checkEpoch(id, req.InstanceID, req.MemberEpoch, func(m *consumerMember) bool {
+			return !ownership(req.Topics).mayInclude(func(p assignor.Partition) bool { return !m.assigned.has(p) })
+		})
 	}
-	switch holder := g.staticMember(req.InstanceID); {
-	case holder == nil:
-	case holder.id != id && holder.Classic == nil && holder.epoch != staticLeaveEpoch:
-		return errorf(kerr.UnreleasedInstanceID,
-			"Static member %s with instance id %s cannot join the group because the instance id is owned by %s member.",
-			id, *req.InstanceID, holder.id)
-	case holder.id != id && g.members[id] != nil:
-		return errorf(kerr.InvalidRequest, "MemberId %s belongs to another member.", id)
-	default:
-		o.succeedStatic(g, holder, id)
+	old, err := g.predecessor(id, req.InstanceID)
+	if old != nil {
+		o.succeedStatic(g, old, id)
 	}
-	return nil
-}
-
-// checkEpoch also accepts the previous epoch, since the last response may have been lost, provided
-// that the member consumes nothing outside its assignment.
-func (m *consumerMember) checkEpoch(epoch int32, owned ownership) error {
-	unassigned := func(p assignor.Partition) bool { return !m.assigned.has(p) }
-	relation := "smaller"
-	switch {
-	case epoch > m.epoch:
-		relation = "greater"
-	case epoch == m.epoch, epoch == m.previousEpoch && !owned.mayInclude(unassigned):
-		return nil
-	}
-	return errorf(kerr.FencedMemberEpoch, "The consumer group member has a %s member epoch (%d) than the one known by the "+
-		"group coordinator (%d). The member must abandon all its partitions and rejoin.", relation, epoch, m.epoch)
+	return err
 }
 
 func (o *op) consumerLeave(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, error) {
 	g := o.consumer(req.Group)
 	if g == nil {
-		return nil, o.errNoConsumerGroup(req.Group)
+		return nil, o.errNoGroup(req.Group, typeConsumer)
 	}
 	m, err := g.findMember(req.MemberID, req.InstanceID)
 	if err != nil {

@@ -4,17 +4,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"sluice/protocol/logrecord"
 )
-
-func (g *consumerGroup) checkCapacity(cfg *ConsumerConfig, id string, instanceID *string) error {
-	if len(g.members) >= cfg.MaxSize && g.members[id] == nil && g.staticMember(instanceID) == nil {
-		return errorf(kerr.GroupMaxSizeReached, "The consumer group has reached its maximum capacity of %d members.", cfg.MaxSize)
-	}
-	return nil
-}
 
 // memberRecord returns a copy of the member's record, or the defaults for a new member.
 func (g *consumerGroup) memberRecord(id string) logrecord.ConsumerMember {
@@ -59,10 +50,7 @@ func (o *op) putMember(g *consumerGroup, cfg *ConsumerConfig, id string, next lo
 func (o *op) succeedStatic(g *consumerGroup, old *consumerMember, id string) {
 	member, target, inherited := old.ConsumerMember, g.targets[old.id], old.progress
 	inherited.epoch, inherited.previousEpoch = joinEpoch, joinEpoch
-	o.deleteMember(g, old.id)
-	o.write(g, logrecord.KeyConsumerMember, id, &member)
-	o.write(g, logrecord.KeyConsumerTargetAssignment, id, targetRecord(target))
-	o.write(g, logrecord.KeyConsumerCurrentAssignment, id, inherited.record())
+	o.replaceMember(g, old.id, id, &member, targetRecord(target), inherited.record())
 }
 
 // suspendStatic reserves a departing static member's partitions until its session times out.
@@ -86,14 +74,8 @@ func (o *op) fenceMembers(g *consumerGroup, why cause, ids ...string) {
 	}
 	o.advanceEpoch(g, why)
 	if len(g.members) == 0 {
-		// Without a timestamp, the next member does not wait for the assignment interval.
-		o.write(g, logrecord.KeyConsumerTargetEpoch, "", &logrecord.TargetEpoch{Epoch: g.current.Epoch})
+		o.settleEmpty(g, g.current.Epoch)
 	}
 }
 
-func (o *op) deleteMember(g *consumerGroup, id string) {
-	for _, recordType := range memberRecordTypes {
-		o.write(g, recordType, id, nil)
-	}
-	o.dropTimeouts(g, id)
-}
+func (g *consumerGroup) fence(o *op, why cause) { o.fenceMembers(g, why, why.memberID) }

@@ -29,10 +29,6 @@ func parseStateRecord(key, value []byte) (machine.Record, error) {
 	return &stateRecord{k, v}, nil
 }
 
-func (g *consumerGroup) key(recordType int16, item string) logrecord.GroupStateKey {
-	return logrecord.GroupStateKey{Type: recordType, Group: g.id, Item: item}
-}
-
 func (g *consumerGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupStateValue) (previous logrecord.GroupStateValue) {
 	switch key.Type {
 	case logrecord.KeyConsumerGroupEpoch:
@@ -41,11 +37,7 @@ func (g *consumerGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupS
 	case logrecord.KeyConsumerGroupTopics:
 		previous, g.legacyTopics = g.legacyTopics, value
 	case logrecord.KeyConsumerTargetEpoch:
-		previous = new(g.target)
-		g.target = logrecord.TargetEpoch{Epoch: -1}
-		if v, ok := value.(*logrecord.TargetEpoch); ok {
-			g.target = *v
-		}
+		previous = g.swapTargetEpoch(value)
 	case logrecord.KeyConsumerTargetAssignment:
 		if target, ok := g.targets[key.Item]; ok {
 			previous = targetRecord(target)
@@ -128,13 +120,7 @@ func (p progress) record() *logrecord.ConsumerAssignment {
 
 // indexMember adds m's member record to the indexes (n = 1) or removes it (n = -1).
 func (g *consumerGroup) indexMember(m *consumerMember, n int) {
-	switch {
-	case m.InstanceID == nil:
-	case n > 0:
-		g.static[*m.InstanceID] = m.id
-	case g.static[*m.InstanceID] == m.id:
-		delete(g.static, *m.InstanceID)
-	}
+	g.indexInstance(m.id, m.InstanceID, n)
 	g.indexTopics(m.Topics, n)
 	if m.regex() != "" {
 		g.regexes.add(m.regex(), n)
@@ -165,9 +151,6 @@ func (g *consumerGroup) indexPartitions(m *consumerMember, n int) {
 	}
 }
 
-// memberRecordTypes are a member's records, in the order in which Kafka expects their tombstones.
-var memberRecordTypes = []int16{logrecord.KeyConsumerCurrentAssignment, logrecord.KeyConsumerTargetAssignment, logrecord.KeyConsumerMember}
-
 // tombstones deletes the members before the target epoch and the group epoch last. Kafka refuses
 // to load a log that has another order.
 func (g *consumerGroup) tombstones() (records []machine.Record) {
@@ -175,7 +158,7 @@ func (g *consumerGroup) tombstones() (records []machine.Record) {
 		records = append(records, &stateRecord{key: g.key(recordType, item)})
 	}
 	for _, id := range sortedKeys(g.members) {
-		for _, recordType := range memberRecordTypes {
+		for _, recordType := range recordTypesOf[typeConsumer].ofMember() {
 			add(recordType, id)
 		}
 	}

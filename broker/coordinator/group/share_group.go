@@ -34,11 +34,10 @@ func defaultShareConfig(string) ShareConfig {
 // not exclusive, so a member moves to its target without revoking anything. A partition is
 // assigned only after the share coordinator has initialized its state.
 type shareGroup struct {
-	id string
+	epochGroup
 
 	// The recorded state. Only swap changes it. The maps are keyed by member ID.
 	current     logrecord.ShareGroupEpoch
-	target      logrecord.TargetEpoch
 	members     map[string]*logrecord.ShareMember
 	targets     map[string]*logrecord.TargetAssignment
 	assignments map[string]*logrecord.ShareAssignment
@@ -46,7 +45,6 @@ type shareGroup struct {
 	topics      counter[string] // an index of the members' subscriptions
 
 	// The state that a new coordinator starts without.
-	sessions      map[string]*timer
 	hashedVersion int64        // the Topics.Version that current.MetadataHash reflects
 	change        *ShareChange // in flight
 	busy          timer        // scheduled while no change may begin
@@ -54,15 +52,13 @@ type shareGroup struct {
 
 func newShareGroup(id string) *shareGroup {
 	return &shareGroup{
-		id:            id,
+		epochGroup:    newEpochGroup(id, typeShare),
 		current:       logrecord.ShareGroupEpoch{Epoch: initialGroupEpoch},
-		target:        logrecord.TargetEpoch{Epoch: initialGroupEpoch},
 		members:       map[string]*logrecord.ShareMember{},
 		targets:       map[string]*logrecord.TargetAssignment{},
 		assignments:   map[string]*logrecord.ShareAssignment{},
 		partitions:    decodeSharePartitions(&logrecord.SharePartitions{}),
 		topics:        counter[string]{},
-		sessions:      map[string]*timer{},
 		hashedVersion: noVersion,
 		busy:          timer{Value: func(*op) {}},
 	}
@@ -70,13 +66,7 @@ func newShareGroup(id string) *shareGroup {
 
 // share returns the share group with this id.
 func (m *Machine) share(id string) (*shareGroup, error) {
-	switch g := m.groups[id].(type) {
-	case *shareGroup:
-		return g, nil
-	case nil:
-		return nil, errorf(kerr.GroupIDNotFound, "Group %s not found.", id)
-	}
-	return nil, errorf(kerr.GroupIDNotFound, "Group %s is not a share group.", id)
+	return findGroup[*shareGroup](m, id, typeShare)
 }
 
 // IsShareGroup reports whether a share group has this id.
@@ -111,17 +101,11 @@ func (g *shareGroup) assignment(id string) *logrecord.ShareAssignment {
 
 func (g *shareGroup) resume(o *op) {
 	for _, id := range sortedKeys(g.members) {
-		o.renewShareSession(g, id, o.env.Share(g.id).SessionTimeoutMs)
+		o.renewSession(g, id, o.env.Share(g.id).SessionTimeoutMs)
 	}
 }
 
-func (g *shareGroup) allTimers() []*timer {
-	timers := []*timer{&g.busy}
-	for _, id := range sortedKeys(g.sessions) {
-		timers = append(timers, g.sessions[id])
-	}
-	return timers
-}
+func (g *shareGroup) allTimers() []*timer { return append(g.memberTimers(), &g.busy) }
 
 // A share group has no committed offsets: OffsetFetch finds none, and changes are refused.
 

@@ -52,7 +52,7 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: codeOf(err), ErrorMessage: new(err.Error())}, nil, o.effects
 	}
 	if req.MemberEpoch == leaveEpoch {
-		o.removeShareMember(g, id, memberLeft)
+		g.fence(o, cause{event: memberLeft, memberID: id})
 		return &kmsg.ShareGroupHeartbeatResponse{MemberID: &id, MemberEpoch: leaveEpoch}, nil, o.effects
 	}
 
@@ -62,7 +62,7 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 	}
 	o.updateShareTarget(g, cfg)
 	reassigned := o.reconcileShare(g, id, event != "")
-	o.renewShareSession(g, id, cfg.SessionTimeoutMs)
+	o.renewSession(g, id, cfg.SessionTimeoutMs)
 	change := o.initializeSubscribed(g)
 	if change != nil {
 		change.Awaited = cfg.Eager && req.MemberEpoch == joinEpoch
@@ -102,9 +102,9 @@ func (o *op) admitToShare(cfg *ShareConfig, req *ShareHeartbeatRequest) (*shareG
 	)
 	switch known, at := g.members[req.MemberID] != nil, g.assignment(req.MemberID); {
 	case !known && epoch != leaveEpoch && len(g.members) >= cfg.MaxSize:
-		return nil, errorf(kerr.GroupMaxSizeReached, "The share group has reached its maximum capacity of %d members.", cfg.MaxSize)
+		return nil, g.errFull(cfg.MaxSize)
 	case !known && epoch != joinEpoch:
-		return nil, errorf(kerr.UnknownMemberID, "Member %s is not a member of group %s.", req.MemberID, g.id)
+		return nil, g.errNoMember(req.MemberID)
 	case epoch > at.MemberEpoch:
 		return nil, errorf(kerr.FencedMemberEpoch, fenced+rejoin, "greater", epoch, at.MemberEpoch)
 	case epoch > joinEpoch && epoch != at.MemberEpoch && epoch != at.PreviousMemberEpoch:
@@ -134,34 +134,10 @@ func (o *op) putShareMember(g *shareGroup, req *ShareHeartbeatRequest) (event st
 	return ""
 }
 
-func (o *op) removeShareMember(g *shareGroup, id, event string) {
-	o.write(g, logrecord.KeyShareCurrentAssignment, id, nil)
-	o.write(g, logrecord.KeyShareTargetAssignment, id, nil)
-	o.write(g, logrecord.KeyShareMember, id, nil)
-	session := g.sessions[id]
-	o.stopTimer(session)
-	delete(g.sessions, id)
-	o.onRollback(func() { g.sessions[id] = session })
-
-	o.advanceShareEpoch(g, cause{event: event, memberID: id})
+func (g *shareGroup) fence(o *op, why cause) {
+	o.deleteMember(g, why.memberID)
+	o.advanceShareEpoch(g, why)
 	if len(g.members) == 0 {
-		// Without a timestamp, the next member does not wait for the assignment interval.
-		o.write(g, logrecord.KeyShareTargetEpoch, "", &logrecord.TargetEpoch{Epoch: g.current.Epoch})
+		o.settleEmpty(g, g.current.Epoch)
 	}
-}
-
-func (o *op) renewShareSession(g *shareGroup, id string, timeoutMs int32) {
-	session := g.sessions[id]
-	if session == nil {
-		session = &timer{Value: func(o *op) {
-			o.timers.Schedule(session, o.nowMs+writeRetryMs) // remains only if the removal is rolled back
-			o.removeShareMember(g, id, sessionTimedOut)
-		}}
-		g.sessions[id] = session
-		o.onRollback(func() {
-			o.timers.Cancel(session)
-			delete(g.sessions, id)
-		})
-	}
-	o.timers.Schedule(session, o.nowMs+int64(timeoutMs))
 }

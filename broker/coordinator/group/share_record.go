@@ -12,19 +12,13 @@ import (
 	"sluice/protocol/uuid"
 )
 
-func (g *shareGroup) key(recordType int16, item string) logrecord.GroupStateKey {
-	return logrecord.GroupStateKey{Type: recordType, Group: g.id, Item: item}
-}
-
 func (g *shareGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupStateValue) (previous logrecord.GroupStateValue) {
 	switch key.Type {
 	case logrecord.KeyShareGroupEpoch:
 		previous = new(g.current)
 		g.current = *value.(*logrecord.ShareGroupEpoch)
 	case logrecord.KeyShareTargetEpoch:
-		previous = new(g.target)
-		v, _ := value.(*logrecord.TargetEpoch)
-		g.target = *cmp.Or(v, &logrecord.TargetEpoch{Epoch: -1})
+		previous = g.swapTargetEpoch(value)
 	case logrecord.KeyShareMember:
 		g.indexSubscription(key.Item, -1)
 		previous = swapShareItem(g.members, key.Item, value)

@@ -3,8 +3,6 @@ package group
 import (
 	"math"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"sluice/broker/coordinator/internal/streams"
 	"sluice/protocol/logrecord"
 )
@@ -37,22 +35,18 @@ func defaultStreamsConfig(string) StreamsConfig {
 // streamsGroup is a Kafka Streams application (KIP-1071). Its epochs work like those of a
 // consumerGroup, but its members share a topology and are assigned that topology's tasks.
 type streamsGroup struct {
-	id string
+	roster[*streamsMember]
 
 	// The recorded state. Only swap changes it.
 	current  logrecord.StreamsGroupEpoch
-	target   logrecord.TargetEpoch
-	topology *topology // never nil
-	members  map[string]*streamsMember
+	topology *topology              // never nil
 	targets  map[string]streams.Set // by member ID
 
 	// Indexes of the recorded state.
-	static map[string]string // instance ID to member ID
 	active counter[streams.Task]
 	hosted counter[hostedTask] // in any role
 
 	// The state that a new coordinator starts without.
-	timeouts      map[string]*memberTimeouts // by member ID
 	initialDelay  timer
 	endpointEpoch int32  // rises when an endpoint or the tasks behind it change
 	shutdownBy    string // the first member that asked the application to stop
@@ -75,34 +69,28 @@ type streamsMember struct {
 	outdated            bool                   // its last report differed from its assignment
 }
 
+func (m *streamsMember) standing() standing {
+	return standing{id: m.id, epoch: m.Epoch, previousEpoch: m.PreviousEpoch}
+}
+
 func newStreamsGroup(id string) *streamsGroup {
 	const none = logrecord.NoTopologyEpoch
 	g := &streamsGroup{
-		id: id,
+		roster: newRoster[*streamsMember](id, typeStreams),
 		current: logrecord.StreamsGroupEpoch{
 			Epoch: initialGroupEpoch, ValidatedTopologyEpoch: none, StoredDescriptionEpoch: none, FailedDescriptionEpoch: none,
 		},
-		target:   logrecord.TargetEpoch{Epoch: initialGroupEpoch},
 		topology: newTopology(nil),
-		members:  map[string]*streamsMember{},
 		targets:  map[string]streams.Set{},
-		static:   map[string]string{},
 		active:   counter[streams.Task]{},
 		hosted:   counter[hostedTask]{},
-		timeouts: map[string]*memberTimeouts{},
 	}
 	g.initialDelay.Value = g.endInitialDelay
 	return g
 }
 
 func (m *Machine) findStreamsGroup(id string) (*streamsGroup, error) {
-	switch g := m.groups[id].(type) {
-	case *streamsGroup:
-		return g, nil
-	case nil:
-		return nil, errorf(kerr.GroupIDNotFound, "Group %s not found.", id)
-	}
-	return nil, errorf(kerr.GroupIDNotFound, "Group %s is not a streams group.", id)
+	return findGroup[*streamsGroup](m, id, typeStreams)
 }
 
 func (g *streamsGroup) status() status {
@@ -136,6 +124,4 @@ func (g *streamsGroup) resume(o *op) {
 	}
 }
 
-func (g *streamsGroup) allTimers() []*timer { return append(memberTimers(g), &g.initialDelay) }
-
-func (g *streamsGroup) timeoutTable() map[string]*memberTimeouts { return g.timeouts }
+func (g *streamsGroup) allTimers() []*timer { return append(g.memberTimers(), &g.initialDelay) }

@@ -6,10 +6,6 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-func (g *streamsGroup) key(recordType int16, item string) logrecord.GroupStateKey {
-	return logrecord.GroupStateKey{Type: recordType, Group: g.id, Item: item}
-}
-
 func (g *streamsGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupStateValue) (previous logrecord.GroupStateValue) {
 	switch key.Type {
 	case logrecord.KeyStreamsGroupEpoch:
@@ -22,11 +18,7 @@ func (g *streamsGroup) swap(key logrecord.GroupStateKey, value logrecord.GroupSt
 		record, _ := value.(*logrecord.StreamsTopology)
 		g.topology = newTopology(record)
 	case logrecord.KeyStreamsTargetEpoch:
-		previous = new(g.target)
-		g.target = logrecord.TargetEpoch{Epoch: -1}
-		if v, ok := value.(*logrecord.TargetEpoch); ok {
-			g.target = *v
-		}
+		previous = g.swapTargetEpoch(value)
 	case logrecord.KeyStreamsTargetAssignment:
 		if target, ok := g.targets[key.Item]; ok {
 			previous = target.Record()
@@ -75,13 +67,7 @@ func (g *streamsGroup) swapMember(key logrecord.GroupStateKey, value logrecord.G
 
 // index adds m to the indexes (n = 1) or removes it (n = -1).
 func (g *streamsGroup) index(m *streamsMember, n int) {
-	switch {
-	case m.InstanceID == nil:
-	case n > 0:
-		g.static[*m.InstanceID] = m.id
-	case g.static[*m.InstanceID] == m.id:
-		delete(g.static, *m.InstanceID)
-	}
+	g.indexInstance(m.id, m.InstanceID, n)
 	for _, held := range []streams.Set{m.Assigned, m.Revoking} {
 		for r := range held {
 			if g.hosted.add(hostedTask{r.Task, m.ProcessID}, n); r.Role == streams.Active {
@@ -90,9 +76,6 @@ func (g *streamsGroup) index(m *streamsMember, n int) {
 		}
 	}
 }
-
-// streamsMemberRecordTypes is memberRecordTypes for a streams group.
-var streamsMemberRecordTypes = []int16{logrecord.KeyStreamsCurrentAssignment, logrecord.KeyStreamsTargetAssignment, logrecord.KeyStreamsMember}
 
 // tombstones has no member records, because only an empty group is deleted or replaced.
 func (g *streamsGroup) tombstones() (records []machine.Record) {
