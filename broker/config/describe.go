@@ -3,6 +3,7 @@ package config
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // Config sources, numbered as in DescribeConfigs.
@@ -41,6 +42,11 @@ type Wanted []string
 
 func (w Wanted) includes(key string) bool { return len(w) == 0 || slices.Contains(w, key) }
 
+// namesExtension reports whether the key is one that Kafka lacks, and is asked for by name.
+func (w Wanted) namesExtension(key string) bool {
+	return strings.HasPrefix(key, "sluice.") && slices.Contains(w, key)
+}
+
 // DescribeTopic shows the configs of a topic with the given overrides, by name.
 func (b *Broker) DescribeTopic(overrides map[string]string, wanted Wanted) []Entry {
 	return b.describeResource(topicTable, overrides, SourceTopic, wanted)
@@ -69,7 +75,7 @@ func (b *Broker) describeResource(t *table, overrides map[string]string, source 
 	entries := make([]Entry, 0, len(t.rows))
 	for _, row := range t.rows {
 		text, own := overrides[row.Name]
-		if row.Internal && !own || !wanted.includes(row.Name) {
+		if row.Internal && !own && !wanted.namesExtension(row.Name) || !wanted.includes(row.Name) {
 			continue
 		}
 		v := b.inherited(row)

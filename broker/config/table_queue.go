@@ -6,7 +6,7 @@ import (
 )
 
 // Apache Kafka has none of these configs. They are Internal, so DescribeConfigs lists them only when
-// they are set.
+// they are set or named.
 
 var queueBrokerRows = []Row{
 	{Name: "sluice.queue.index.max.bytes", Type: Long, Default: "536870912", Valid: AtLeast(1 << 20), Update: ClusterWide, Internal: true,

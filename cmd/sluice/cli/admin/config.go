@@ -64,7 +64,7 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 				return err
 			}
 			defer done()
-			configs, err := describeConfigs(ctx, c, kind, name)
+			configs, err := describeConfigs(ctx, c, kind, name, keys...)
 			if err != nil {
 				return err
 			}
@@ -176,15 +176,18 @@ func checkEntity(kind, name string) error {
 	return exit.Usagef("%s: want topic, group or broker", kind)
 }
 
-// describeConfigs returns all configs of one topic, group or broker, sorted by key.
-func describeConfigs(ctx context.Context, c *connect.Client, kind, name string) ([]kadm.Config, error) {
+// describeConfigs returns the configs of one topic, group or broker, sorted by key. With keys, it
+// may leave out the others.
+func describeConfigs(ctx context.Context, c *connect.Client, kind, name string, keys ...string) ([]kadm.Config, error) {
 	var described kadm.ResourceConfigs
 	var err error
-	switch kind {
-	case "topic":
+	switch {
+	case kind == "group":
+		described, err = describeResourceConfigs(ctx, c, kmsg.ConfigResourceTypeGroupConfig, name, keys)
+	case kind == "topic" && len(keys) > 0:
+		described, err = describeResourceConfigs(ctx, c, kmsg.ConfigResourceTypeTopic, name, keys)
+	case kind == "topic":
 		described, err = c.Admin.DescribeTopicConfigs(ctx, name)
-	case "group":
-		described, err = describeGroupConfigs(ctx, c, name)
 	default:
 		if err := checkBroker(ctx, c, name); err != nil {
 			return nil, err

@@ -10,11 +10,16 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-// kadm has no calls for group configs. These two return the same types as its calls for topics.
+// kadm has no calls for group configs, and cannot ask for configs by name. These two return the
+// same types as its calls.
 
-func describeGroupConfigs(ctx context.Context, c *connect.Client, group string) (kadm.ResourceConfigs, error) {
+// describeResourceConfigs returns the named configs, or all listed ones if there are no keys.
+func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, name string, keys []string) (kadm.ResourceConfigs, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
+	if len(keys) > 0 { // an empty list is not null
+		req.Resources[0].ConfigNames = keys
+	}
 	resp, err := req.RequestWith(ctx, c)
 	if err != nil {
 		return nil, err
