@@ -22,7 +22,7 @@ import (
 func NewGroupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
-		Short: "List, describe, reset and delete consumer groups",
+		Short: "List, describe, reset and delete consumer, share and streams groups",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -87,7 +87,7 @@ func newGroupListCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&states, "state", nil, "only groups in `STATE`: Empty, Stable, PreparingRebalance, CompletingRebalance, Dead; or several with commas")
+	cmd.Flags().StringSliceVar(&states, "state", nil, "only groups in `STATE`: "+strings.Join(groupStates, ", ")+"; or several with commas")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
@@ -130,7 +130,7 @@ func newGroupDescribeCommand() *cobra.Command {
 		Use:   "describe GROUP...",
 		Short: "Show members, committed offsets and lag of groups",
 		Long: `Show members, committed offsets and lag of groups. LAG is how many records are between the committed offset and the end
-of the partition.`,
+of the partition. For a share group, COMMITTED is the first unfinished offset, and LAG leaves out finished records.`,
 		Example: `  sluice group describe readers
   sluice group describe readers -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
@@ -234,57 +234,6 @@ func (d describedGroup) write(w io.Writer) error {
 		table.Row(p.Topic, p.Partition, orNone(p.Committed), orNone(p.End), orNone(p.Lag), p.ClientID, p.Error)
 	}
 	return table.Write(w)
-}
-
-// deletedGroup is the output of `sluice group delete` for one group.
-type deletedGroup struct {
-	Group   string `json:"group"`
-	Deleted bool   `json:"deleted"`
-	Error   string `json:"error,omitempty"`
-}
-
-func newGroupDeleteCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
-	cmd := &cobra.Command{
-		Use:               "delete GROUP...",
-		Short:             "Delete groups that have no members, and their committed offsets",
-		Example:           `  sluice group delete readers`,
-		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: completeGroups(&f),
-		RunE: func(cmd *cobra.Command, groups []string) error {
-			c, ctx, done, err := client(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
-			deleted, err := c.Admin.DeleteGroups(ctx, groups...)
-			if err != nil && len(deleted) == 0 {
-				return c.Explain(err)
-			}
-			results := []deletedGroup{}
-			var errs []error
-			for _, g := range deleted.Sorted() {
-				result := deletedGroup{Group: g.Group, Deleted: g.Err == nil}
-				if err := refusedGroup(c, "delete", g.Group, g.Err, g.ErrMessage); err != nil {
-					result.Error = err.Error()
-					errs = append(errs, err)
-				}
-				results = append(results, result)
-			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
-				for _, r := range results {
-					if r.Deleted {
-						fmt.Fprintf(w, "deleted %s\n", r.Group)
-					}
-				}
-				return nil
-			}), errors.Join(errs...))
-		},
-	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
 }
 
 // refusedGroup explains a failed group operation, with advice for the common errors.

@@ -87,10 +87,11 @@ func describeNonClassicGroup(ctx context.Context, c *connect.Client, id string) 
 	return d, err
 }
 
-// resetTarget is a group whose offsets `sluice group reset` moves.
+// resetTarget is a group whose offsets `sluice group reset` moves or `sluice group delete` deletes.
 type resetTarget struct {
 	members int
 	exists  bool
+	share   bool
 	fetch   func(context.Context, string) (kadm.OffsetResponses, error)
 	commit  func(context.Context, string, kadm.Offsets) error
 }
@@ -104,7 +105,7 @@ func findResetTarget(ctx context.Context, c *connect.Client, id string) (t reset
 	if err != nil || g == nil {
 		return t, err
 	}
-	t.members, t.exists = len(g.Members), true
+	t.members, t.exists, t.share = len(g.Members), true, true
 	t.fetch = func(ctx context.Context, id string) (kadm.OffsetResponses, error) {
 		rows, err := sharePartitions(ctx, c, id)
 		offsets := kadm.OffsetResponses{}

@@ -56,6 +56,9 @@ POSITION is:
 With --group, the command joins a consumer group and commits the offsets of printed records. --from
 (beginning or end) applies to partitions without a committed offset.
 
+With --share-group, it is a worker of a share group or queue, and accepts the printed records.
+A new share group starts at the end, unless its config share.auto.offset.reset says otherwise.
+
 Each value is printed on one line. -o json prints one JSON object per record. --format takes a
 layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
 %h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.`,
@@ -177,7 +180,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			return gone
 		}
 	}
-	return err
+	return adviseOnGroupType(ctx, c, o.group, err)
 }
 
 // openConsumer connects, finds out where the partitions start and end, and starts to fetch.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/cli/connect"
@@ -19,7 +20,7 @@ const maxShareRecords = 500
 
 // consumeShared prints records as a member of a share group, and accepts those it has printed.
 func consumeShared(ctx context.Context, out io.Writer, f *connect.Flags, o consumeFlags, topics []string, format func([]byte, *kgo.Record) ([]byte, error)) error {
-	if err := checkTopics(ctx, f, topics); err != nil {
+	if err := checkShared(ctx, f, o.shareGroup, topics); err != nil {
 		return err
 	}
 	var refused atomic.Pointer[error]
@@ -51,8 +52,9 @@ func consumeShared(ctx context.Context, out io.Writer, f *connect.Flags, o consu
 	return errors.Join(err, c.Refused("acknowledge records of the share group "+o.shareGroup, ackErr, ""))
 }
 
-// checkTopics fails if a topic is missing. A share group would wait for it silently.
-func checkTopics(ctx context.Context, f *connect.Flags, topics []string) error {
+// checkShared fails if a topic is missing or the group is of another type. In both cases the share
+// consumer would wait silently.
+func checkShared(ctx context.Context, f *connect.Flags, group string, topics []string) error {
 	c, err := f.Open(ctx)
 	if err != nil {
 		return err
@@ -60,7 +62,32 @@ func checkTopics(ctx context.Context, f *connect.Flags, topics []string) error {
 	defer c.Close()
 	bounded, cancel := c.Bound(ctx)
 	defer cancel()
-	_, err = c.Ranges(bounded, false, topics...)
+	if _, err = c.Ranges(bounded, false, topics...); err != nil {
+		return err
+	}
+	if listed, share := lookUpGroup(bounded, c, group); listed && !share {
+		return fmt.Errorf("the group %s is not a share group: use --group, or another name", group)
+	}
+	return nil
+}
+
+// lookUpGroup serves only for advice, so a group that cannot be listed counts as absent.
+func lookUpGroup(ctx context.Context, c *connect.Client, group string) (listed, share bool) {
+	groups, _ := c.Admin.ListGroups(ctx)
+	g, listed := groups[group]
+	return listed, g.GroupType == "share"
+}
+
+// adviseOnGroupType replaces the error of a consumer that has tried to join a share group.
+func adviseOnGroupType(ctx context.Context, c *connect.Client, group string, err error) error {
+	if !errors.Is(err, kerr.InconsistentGroupProtocol) {
+		return err
+	}
+	bounded, cancel := c.Bound(ctx)
+	defer cancel()
+	if _, share := lookUpGroup(bounded, c, group); share {
+		return fmt.Errorf("the group %s is a share group: use --share-group", group)
+	}
 	return err
 }
 

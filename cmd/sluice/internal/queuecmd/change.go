@@ -39,12 +39,16 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 		run: func(ctx context.Context, c *queue.Client, name string) (created, error) {
 			spec.Name = name
 			q, err := c.Create(ctx, spec)
-			if *ifNotExists && errors.Is(err, queue.ErrExists) {
-				if d, err := c.Describe(ctx, name); err == nil {
-					return created{Created: queue.Created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}}, nil
-				}
+			if !errors.Is(err, queue.ErrExists) {
+				return created{q, true}, err
 			}
-			return created{q, true}, err
+			switch d, notQueue := c.Describe(ctx, name); {
+			case notQueue != nil:
+				return created{}, err
+			case *ifNotExists:
+				return created{Created: queue.Created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}}, nil
+			}
+			return created{}, fmt.Errorf("queue %s already exists; `sluice config set group %s` changes it", name, name)
 		},
 		text: func(w io.Writer, q created) error {
 			switch {
@@ -93,6 +97,9 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 		if s.Partitions == 0 || s.Replicas == 0 || f.Changed("max-deliveries") && s.MaxDeliveries == 0 {
 			return exit.Usagef("--partitions, --replicas and --max-deliveries must not be 0")
 		}
+		if f.Changed("lock") && s.Lock == 0 || f.Changed("max-backoff") && s.MaxBackoff == 0 {
+			return exit.Usagef("--lock and --max-backoff must not be 0")
+		}
 		if s.AnyHeader && len(s.BindHeaders) == 0 {
 			return exit.Usagef("--match-any needs --bind-header")
 		}
@@ -108,6 +115,9 @@ func setDuration(d *time.Duration) func(string) error {
 		ms, err := timespan.ParseMs(text)
 		if err != nil || ms > math.MaxInt64/int64(time.Millisecond) {
 			return errors.New("want a duration such as 500ms, 30s or 4d")
+		}
+		if ms == 0 && strings.ContainsAny(text, "123456789") { // 0 would turn the feature off
+			return errors.New("want 0 or at least 1ms")
 		}
 		*d = time.Duration(ms) * time.Millisecond
 		return nil
