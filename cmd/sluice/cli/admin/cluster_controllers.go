@@ -13,6 +13,7 @@ import (
 
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/voters"
 )
 
 // controllerEndpoints is the endpoint type with which DescribeCluster lists controllers (KIP-919).
@@ -29,24 +30,18 @@ func (f *quorumFlags) Add(cmd *cobra.Command) {
 	f.Flags.Add(cmd)
 }
 
-// quorumClient sends requests to the active controller, directly or through any broker.
-type quorumClient struct {
-	*connect.Client
-	route kmsg.Requestor
-}
-
-func (f *quorumFlags) open(cmd *cobra.Command) (_ quorumClient, _ context.Context, done func(), _ error) {
+func (f *quorumFlags) open(cmd *cobra.Command) (_ voters.Client, _ context.Context, done func(), _ error) {
 	if !cmd.Flags().Changed("bootstrap-controller") {
 		c, ctx, done, err := client(cmd, &f.Flags)
-		return quorumClient{c, c}, ctx, done, err
+		return voters.Through(c), ctx, done, err
 	}
 	if len(f.Bootstrap) > 0 || len(f.controllers) == 0 {
-		return quorumClient{}, nil, nil, exit.Usagef("--bootstrap-controller needs HOST:PORT and excludes --bootstrap-server")
+		return voters.Client{}, nil, nil, exit.Usagef("--bootstrap-controller needs HOST:PORT and excludes --bootstrap-server")
 	}
 	f.Bootstrap = f.controllers
 	target, err := f.Target()
 	if err != nil {
-		return quorumClient{}, nil, nil, err
+		return voters.Client{}, nil, nil, err
 	}
 	target.Source = "--bootstrap-controller"
 	var failures []error
@@ -58,22 +53,22 @@ func (f *quorumFlags) open(cmd *cobra.Command) (_ quorumClient, _ context.Contex
 		}
 		c, err := f.direct(target, active)
 		if err != nil {
-			return quorumClient{}, nil, nil, err
+			return voters.Client{}, nil, nil, err
 		}
 		ctx, cancel := c.Bound(cmd.Context())
 		return c, ctx, func() { cancel(); c.Close() }, nil
 	}
-	return quorumClient{}, nil, nil, errors.Join(failures...)
+	return voters.Client{}, nil, nil, errors.Join(failures...)
 }
 
 // direct returns a client for one address. It sends no Metadata request, which controllers reject.
-func (f *quorumFlags) direct(target connect.Target, address string) (quorumClient, error) {
+func (f *quorumFlags) direct(target connect.Target, address string) (voters.Client, error) {
 	target.Seeds = []string{address}
 	c, err := target.Client(f.Timeout)
 	if err != nil {
-		return quorumClient{}, err
+		return voters.Client{}, err
 	}
-	return quorumClient{c, c.SeedBrokers()[0]}, nil
+	return voters.Client{Client: c, Route: c.SeedBrokers()[0]}, nil
 }
 
 // findActive asks the controller at seed for the address of the active controller.
@@ -86,14 +81,14 @@ func (f *quorumFlags) findActive(ctx context.Context, target connect.Target, see
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
 	req := kmsg.DescribeClusterRequest{EndpointType: controllerEndpoints}
-	resp, err := req.RequestWith(ctx, c.route)
+	resp, err := req.RequestWith(ctx, c.Route)
 	if err != nil {
 		return "", c.Explain(err)
 	}
 	if resp.ErrorCode == kerr.MismatchedEndpointType.Code {
 		return "", exit.Usagef("%s is a broker listener: use --bootstrap-server", seed)
 	}
-	if _, err := fetchQuorum(ctx, c); err == nil {
+	if _, err := c.Describe(ctx); err == nil {
 		return seed, nil // it leads, and its advertised address may be unreachable from here
 	}
 	if err := c.Refused("list the controllers", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {

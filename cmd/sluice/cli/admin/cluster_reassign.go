@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -197,11 +196,12 @@ func (r reassignment) start(ctx context.Context, c *connect.Client, bytesPerSeco
 		req.Assign(p.Topic, p.Partition, p.Replicas)
 	}
 	if bytesPerSecond == 0 {
-		return alterAssignments(ctx, c, req, "move")
+		_, err := alterAssignments(ctx, c, req, "move")
+		return err
 	}
 	err := r.throttle(ctx, c, bytesPerSecond)
 	if err == nil {
-		err = alterAssignments(ctx, c, req, "move")
+		_, err = alterAssignments(ctx, c, req, "move")
 	}
 	if err == nil {
 		return nil
@@ -214,16 +214,20 @@ func (r reassignment) start(ctx context.Context, c *connect.Client, bytesPerSeco
 	return errors.Join(err, listErr)
 }
 
-func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPartitionAssignmentsReq, verb string) error {
+// alterAssignments returns the partitions whose change was accepted, and an error for the others.
+func alterAssignments(ctx context.Context, c *connect.Client, req kadm.AlterPartitionAssignmentsReq, verb string) (accepted []placementKey, _ error) {
 	altered, err := c.Admin.AlterPartitionAssignments(ctx, req)
 	if err != nil {
-		return c.Refused(verb+" partitions", err, "")
+		return nil, c.Refused(verb+" partitions", err, "")
 	}
 	var errs []error
 	for _, p := range altered.Sorted() {
 		errs = append(errs, c.Refused(fmt.Sprintf("%s %s, partition %d", verb, p.Topic, p.Partition), p.Err, p.ErrMessage))
+		if p.Err == nil {
+			accepted = append(accepted, placementKey{p.Topic, p.Partition})
+		}
 	}
-	return errors.Join(errs...)
+	return accepted, errors.Join(errs...)
 }
 
 func (r reassignment) write(w io.Writer, throttle int64, dryRun bool) error {
@@ -353,54 +357,6 @@ func reassignmentProgress(ctx context.Context, c *connect.Client, moving kadm.Li
 	return rows, nil
 }
 
-// reassignPollInterval is how often "wait" lists the reassignments.
-const reassignPollInterval = 250 * time.Millisecond
-
-func newReassignWaitCommand() *cobra.Command {
-	var f connect.Flags
-	cmd := &cobra.Command{
-		Use:   "wait",
-		Short: "Wait for reassignments to complete, then remove the throttle",
-		Long: `Wait, without a time limit, until all reassignments in the cluster are complete. Then remove the
-throttle that "start" set.`,
-		Example: `  sluice cluster reassign wait`,
-		Args:    exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := f.Open(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			look := func() (left int, err error) {
-				ctx, cancel := c.Bound(cmd.Context())
-				defer cancel()
-				moving, err := listReassignments(ctx, c)
-				if err == nil && len(moving) == 0 {
-					err = removeThrottle(ctx, c)
-				}
-				return len(moving), err
-			}
-			for {
-				left, err := look()
-				if err != nil {
-					return err
-				}
-				if left == 0 {
-					_, err := fmt.Fprintln(cmd.OutOrStdout(), "no reassignments in progress; throttle cleared")
-					return err
-				}
-				select {
-				case <-cmd.Context().Done():
-					return cmd.Context().Err()
-				case <-time.After(reassignPollInterval):
-				}
-			}
-		},
-	}
-	f.Add(cmd)
-	return cmd
-}
-
 func newReassignCancelCommand() *cobra.Command {
 	var f connect.Flags
 	cmd := &cobra.Command{
@@ -428,15 +384,18 @@ throttle is removed once no reassignment remains.`,
 					continue
 				}
 				req.CancelAssign(p.Topic, p.Partition)
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d: reassignment cancelled\n", p.Topic, p.Partition); err != nil {
-					return err
-				}
 			}
 			if len(req) == 0 {
 				_, err := fmt.Fprintln(cmd.OutOrStdout(), "nothing to cancel")
 				return err
 			}
-			if err := alterAssignments(ctx, c, req, "cancel the reassignment of"); err != nil || left > 0 {
+			cancelled, err := alterAssignments(ctx, c, req, "cancel the reassignment of")
+			for _, p := range cancelled {
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s, partition %d: reassignment cancelled\n", p.topic, p.partition); err != nil {
+					return err
+				}
+			}
+			if err != nil || left > 0 {
 				return err
 			}
 			return removeThrottle(ctx, c)

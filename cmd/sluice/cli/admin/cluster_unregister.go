@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/voters"
 )
 
 func newUnregisterCommand() *cobra.Command {
@@ -42,6 +43,9 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 			kind := "broker"
 			if controller {
 				kind = "controller"
+				if err := refuseVoter(ctx, c, int32(id)); err != nil {
+					return err
+				}
 				req := kmsg.NewPtrUnregisterControllerRequest()
 				req.ControllerID = int32(id)
 				var resp *kmsg.UnregisterControllerResponse
@@ -72,6 +76,21 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 	cmd.Flags().BoolVar(&controller, "controller", false, "unregister a controller instead of a broker")
 	f.Add(cmd)
 	return cmd
+}
+
+// refuseVoter fails if the controller is a voter. Feature upgrades and clients that look for the
+// active controller need its registration.
+func refuseVoter(ctx context.Context, c *connect.Client, id int32) error {
+	q, err := voters.Through(c).Describe(ctx)
+	if err != nil {
+		return err
+	}
+	for _, v := range q.CurrentVoters {
+		if v.ReplicaID == id {
+			return fmt.Errorf("controller %d is a voter: run `sluice cluster quorum remove %d` first", id, id)
+		}
+	}
+	return nil
 }
 
 // refuseServing fails if the broker is still serving. Once unregistered it would lead nothing until

@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/cli/adminport"
 	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/voters"
 )
 
 // between is the pause between two attempts.
@@ -34,6 +37,9 @@ func NewCommand() *cobra.Command {
 		Long: `Wait until a broker is ready: it responds, the cluster has a controller, and every partition of the
 internal topics has a leader. With --admin, check the admin port's readiness endpoint instead; add
 -b or --context to require both.
+
+A broker stays ready when the metadata quorum loses its majority. Use --in-sync between the steps of
+a rolling restart: it also checks the quorum, which needs Describe on the cluster.
 
 The exit code is 0 when the broker is ready and 1 if it is not ready within --timeout, as Docker,
 systemd and Kubernetes expect of a health check. A usage error exits 2.`,
@@ -70,7 +76,7 @@ systemd and Kubernetes expect of a health check. A usage error exits 2.`,
 	}
 	cmd.Flags().StringVar(&admin, "admin", "", "check the admin port on `HOST:PORT`")
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when the broker is ready")
-	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, as between the steps of a rolling restart")
+	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, and every voter is caught up")
 	f.Add(cmd)
 	return cmd
 }
@@ -141,5 +147,29 @@ func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin, inSync
 			}
 		}
 	}
+	if inSync {
+		return votersInSync(bounded, c)
+	}
 	return nil
+}
+
+// votersInSync covers what ISRs cannot show: a dedicated controller that is down, and a lost quorum,
+// which freezes the ISRs.
+func votersInSync(ctx context.Context, c *connect.Client) error {
+	req := kmsg.ApiVersionsRequest{ClientSoftwareName: "sluice", ClientSoftwareVersion: "1"}
+	versions, err := req.RequestWith(ctx, c)
+	if err == nil {
+		err = kerr.ErrorForCode(versions.ErrorCode)
+	}
+	if err != nil {
+		return c.Explain(err)
+	}
+	if !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.DescribeQuorum.Int16() }) {
+		return nil // not a KRaft cluster
+	}
+	_, lagging, err := voters.Through(c).Watch(ctx, voters.None)
+	if err == nil && len(lagging) > 0 {
+		return fmt.Errorf("in the metadata quorum, %v", lagging)
+	}
+	return err
 }

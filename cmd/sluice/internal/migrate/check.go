@@ -48,6 +48,9 @@ func (r *report) checkQuorum(inv inventory) {
 	if n := len(inv.voters); n == 1 || n == 2 {
 		r.add(warning, "cluster", "quorum", "with fewer than three voters, there is no active controller while one restarts")
 	}
+	for _, voter := range inv.lagging {
+		r.add(blocker, fmt.Sprint("controller ", voter.ReplicaID), "quorum", "the voter is down or behind: restore it before stopping another")
+	}
 	for _, voter := range inv.voters {
 		id := fmt.Sprint(voter)
 		if !slices.ContainsFunc(inv.nodes, func(n node) bool { return n.id == id }) {

@@ -13,6 +13,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/cmd/sluice/cli/connect"
+	"sluice/cmd/sluice/internal/voters"
 	"sluice/replication/metadata"
 )
 
@@ -23,6 +24,7 @@ const topicsPerRequest = 500
 type inventory struct {
 	features map[string]int16 // finalized levels
 	voters   []int32
+	lagging  voters.Lagging
 	nodes    []node
 	topics   []topic
 }
@@ -66,8 +68,8 @@ func (inv *inventory) readCluster(ctx context.Context, c *connect.Client) error 
 		return c.Refused("read the feature levels", err, "")
 	}
 	if inv.features[metadata.FeatureMetadataVersion] > 0 {
-		if err := inv.readVoters(bounded, c); err != nil {
-			return c.Refused("describe the metadata quorum", err, "")
+		if err := inv.readVoters(ctx, c); err != nil {
+			return err
 		}
 	}
 	for _, id := range cluster.Brokers.NodeIDs() {
@@ -98,24 +100,14 @@ func (inv *inventory) readFeatures(ctx context.Context, c *connect.Client) error
 }
 
 func (inv *inventory) readVoters(ctx context.Context, c *connect.Client) error {
-	req := kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{
-		Topic: metadata.ClusterMetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
-	}}}
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return err
+	ctx, cancel := c.Bound(ctx)
+	defer cancel()
+	q, lagging, err := voters.Through(c).Watch(ctx, voters.None)
+	for _, voter := range q.CurrentVoters {
+		inv.voters = append(inv.voters, voter.ReplicaID)
 	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return err
-			}
-			for _, voter := range p.CurrentVoters {
-				inv.voters = append(inv.voters, voter.ReplicaID)
-			}
-		}
-	}
-	return kerr.ErrorForCode(resp.ErrorCode)
+	inv.lagging = lagging
+	return err
 }
 
 func (inv *inventory) readBroker(ctx context.Context, c *connect.Client, id int32) error {
