@@ -103,6 +103,9 @@ func (n *trial) awaitProgress(t *testing.T) {
 	t.Helper()
 	before := n.lanes()
 	sluicetest.Eventually(t, progressLimit, func(context.Context) error {
+		if problems := n.found(); len(problems) > 0 {
+			return errors.New(strings.Join(problems, "\n"))
+		}
 		now := n.lanes()
 		for writer := range uint8(writers) {
 			for partition := range int32(partitions) {
@@ -110,9 +113,6 @@ func (n *trial) awaitProgress(t *testing.T) {
 					return fmt.Errorf("partition %d: writer %d has made no progress since record %d", partition, writer, now[l])
 				}
 			}
-		}
-		if problems := n.found(); len(problems) > 0 {
-			return errors.New(strings.Join(problems, "\n"))
 		}
 		return nil
 	})
