@@ -67,7 +67,8 @@ func (b *Broker) open(ctx context.Context) error {
 	if err := b.openQuorum(background, metadataDir); err != nil {
 		return err
 	}
-	b.metrics.SetState(metrics.State{Ready: b.Ready, Quorum: inspect.Quorum{Controller: b.controller}.Metrics})
+	quorum := inspect.Quorum{Controller: b.controller, FS: b.fs, Dir: metadataDir}
+	b.metrics.SetState(metrics.State{Ready: b.Ready, Quorum: quorum.Metrics})
 	if b.role == nil {
 		b.controller.Subscribe(b.apply)
 		return nil
@@ -95,7 +96,7 @@ func (b *Broker) open(ctx context.Context) error {
 			b.goRun(background, "feature upgrade", upgrade.Run)
 		}
 	}
-	return b.serveClients()
+	return b.serveClients(quorum)
 }
 
 // monotonicMs returns a clock that starts at the current time and ignores later adjustments.
@@ -283,7 +284,7 @@ func (r *role) closeCoordinators() error {
 }
 
 // serveClients creates the client handlers and starts accepting connections.
-func (b *Broker) serveClients() error {
+func (b *Broker) serveClients(quorum inspect.Quorum) error {
 	deps := b.sharedDeps()
 	deps.Channel = b.channel
 	deps.Faults = &b.controls.faults
@@ -308,7 +309,7 @@ func (b *Broker) serveClients() error {
 	node := &inspect.Node{
 		ID: b.nodeID(), Ready: b.Ready, Config: b.settings.Broker, Image: b.controller.Image,
 		Replicas: b.replicas, Fetchers: b.fetchers, Scrubber: b.scrubber,
-		Quorum: inspect.Quorum{Controller: b.controller}, Peers: b.newPeers("metrics"),
+		Quorum: quorum, Peers: b.newPeers("metrics"),
 		Groups: b.groups.Runtime, Rebalances: b.groups.Rebalances, Transactions: b.transactions.Runtime,
 		Clock: b.clock, Log: b.log,
 	}

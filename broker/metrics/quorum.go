@@ -7,7 +7,8 @@ type Quorum struct {
 	LeaderID      int32 // -1 if unknown
 	Epoch         int32
 	AppliedOffset int64
-	Active        bool // this node is the active controller
+	FreeBytes     int64 // on the metadata log's volume; -1 if unknown
+	Active        bool  // this node is the active controller
 
 	// Only the active controller sets the rest, so that a sum over all nodes counts it once.
 	Replicas                                []QuorumReplica
@@ -28,6 +29,9 @@ func (q Quorum) collect(emit page) {
 	emit.send(quorumLeader, float64(q.LeaderID))
 	emit.send(quorumElections, float64(q.Epoch))
 	emit.send(metadataApplied, float64(q.AppliedOffset))
+	if q.FreeBytes >= 0 {
+		emit.send(metadataDirFree, float64(q.FreeBytes))
+	}
 	emit.send(clusterBrokers, float64(q.UnfencedBrokers), "unfenced")
 	emit.send(clusterBrokers, float64(q.FencedBrokers), "fenced")
 	emit.send(clusterTopics, float64(q.Topics))

@@ -60,6 +60,7 @@ const (
 	quorumElections
 	quorumLag
 	metadataApplied
+	metadataDirFree
 	logSize
 	logStartOffset
 	logEndOffset
@@ -186,6 +187,8 @@ var table = [rowCount]Row{
 		"Committed metadata records that a voter or observer lacks. Reported by the active controller.", "kafka.server:type=raft-metrics,name=high-watermark, log-end-offset"},
 	metadataApplied: {"sluice_metadata_applied_offset", Gauge, "offset", nil,
 		"The last metadata record that this node has applied.", "kafka.server:type=broker-metadata-metrics,name=last-applied-record-offset"},
+	metadataDirFree: {"sluice_metadata_dir_free_bytes", Gauge, "bytes", nil,
+		"Free space on the metadata log's volume, on nodes of every role. Absent if unknown.", ""},
 
 	logSize: {"sluice_log_size_bytes", Gauge, "bytes", []string{"partition", "topic"},
 		"Size of the partition's log segments on this broker.", "kafka.log:type=Log,name=Size"},

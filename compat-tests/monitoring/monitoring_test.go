@@ -80,6 +80,7 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 		awaitData(metric)
 	}
 	awaitData("sum(sluice_ready) == 3")
+	awaitData("count(sluice_metadata_dir_free_bytes > 0) == 3") // the controller has no log directory metrics
 	awaitData(`absent(ALERTS{severity="critical"})`)
 
 	cluster.Nodes[2].Kill()

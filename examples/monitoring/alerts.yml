@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "{{ $labels.log_dir }} on {{ $labels.instance }} will be full within four hours."
 
+      - alert: SluiceMetadataDirFillingUp
+        expr: predict_linear(sluice_metadata_dir_free_bytes[1h], 4 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The metadata log's volume on {{ $labels.instance }} will be full within four hours, which stops the node."
+
       - alert: SluiceDamagedSegments
         expr: sluice_damaged_segments > 0
         for: 10m

@@ -7,17 +7,25 @@ import (
 
 	"sluice/broker/metrics"
 	"sluice/replication/controller"
+	"sluice/storage/vfs"
 )
 
 // Quorum reads the metadata quorum on a node of any role.
-type Quorum struct{ Controller *controller.Controller }
+type Quorum struct {
+	Controller *controller.Controller
+	FS         vfs.FS
+	Dir        string // holds the metadata log
+}
 
 // Metrics returns the node's view of the quorum and, on the active controller, of the cluster.
 func (q Quorum) Metrics() metrics.Quorum {
 	leader, epoch, known := q.Controller.Leader()
-	m := metrics.Quorum{LeaderID: -1, Epoch: int32(epoch), AppliedOffset: q.Controller.AppliedOffset(), Active: q.Controller.Active()}
+	m := metrics.Quorum{LeaderID: -1, FreeBytes: -1, Epoch: int32(epoch), AppliedOffset: q.Controller.AppliedOffset(), Active: q.Controller.Active()}
 	if known {
 		m.LeaderID = leader.ID
+	}
+	if _, free, err := q.FS.Usage(q.Dir); err == nil {
+		m.FreeBytes = free
 	}
 	if !m.Active {
 		return m
@@ -45,7 +53,7 @@ func (q Quorum) Metrics() metrics.Quorum {
 }
 
 // replicas returns nil if the node has just lost the leadership.
-func (q Quorum) replicas() (replicas []metrics.QuorumReplica) {
+func (q Quorum) replicas() []metrics.QuorumReplica {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	response, _ := q.Controller.Serve(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{
@@ -55,11 +63,23 @@ func (q Quorum) replicas() (replicas []metrics.QuorumReplica) {
 	if !ok || len(described.Topics) == 0 {
 		return nil
 	}
-	p := described.Topics[0].Partitions[0]
-	for role, states := range map[string][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{"voter": p.CurrentVoters, "observer": p.Observers} {
+	return quorumLags(described.Topics[0].Partitions[0])
+}
+
+// quorumLags returns one entry per node and role. The leader keeps listing a replaced node's old
+// directory for some minutes, so the replica that fetched last counts.
+func quorumLags(p kmsg.DescribeQuorumResponseTopicPartition) (replicas []metrics.QuorumReplica) {
+	type state = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+	for role, states := range map[string][]state{"voter": p.CurrentVoters, "observer": p.Observers} {
+		latest := map[int32]state{}
 		for _, s := range states {
+			if other, seen := latest[s.ReplicaID]; !seen || s.LastFetchTimestamp > other.LastFetchTimestamp {
+				latest[s.ReplicaID] = s
+			}
+		}
+		for id, s := range latest {
 			lag := max(p.HighWatermark-max(s.LogEndOffset, 0), 0) // unknown offsets are -1
-			replicas = append(replicas, metrics.QuorumReplica{ID: s.ReplicaID, Role: role, LagRecords: lag})
+			replicas = append(replicas, metrics.QuorumReplica{ID: id, Role: role, LagRecords: lag})
 		}
 	}
 	return replicas

@@ -99,6 +99,14 @@ tests:
         exp_samples: [{labels: '{alertname="SluiceLogDirFillingUp",cluster="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'sluice_metadata_dir_free_bytes{cluster="ok"}', values: 100000-10x30}
+      - {series: 'sluice_metadata_dir_free_bytes{cluster="bad"}', values: 100000-1000x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceMetadataDirFillingUp",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'sluice_damaged_segments{cluster="ok"}', values: 0+0x30}
       - {series: 'sluice_damaged_segments{cluster="bad"}', values: 1+0x30}
     promql_expr_test:
