@@ -75,3 +75,17 @@ step('pressure', async (tab, run) => {
   await run('Send a burst under a quota')
   await tab.sees('tour-idempotent is throttled')
 })
+
+test('a step starts afresh after its topic was deleted, and after a reset', async (_, demo) => {
+  for (const remove of [
+    () => demo.api('DELETE', '/console/topic?topic=tour.queue'),
+    () => demo.cli(['reset']),
+  ]) {
+    await demo.api('PUT', '/demo/steps/queue')
+    await remove()
+    await demo.api('PUT', '/demo/steps/queue')
+    const sent = await demo.api('POST', '/demo/send', { topic: 'tour.queue', producer: 'idempotent', count: 1 })
+    assert.deepEqual([sent.value, sent.offset], ['record 1', '0'])
+    await until(async () => (await demo.api('GET', '/demo/steps/queue')).deliveries.length === 2) // one for each group
+  }
+})

@@ -80,7 +80,7 @@ func (c cluster) as(user string) cluster {
 }
 
 func (c cluster) kafka(options ...kgo.Opt) *kgo.Client {
-	options = append(options, kgo.SeedBrokers(c.nodes[1].Address()), kgo.Dialer(c.network.DialContext))
+	options = append(options, kgo.SeedBrokers(c.nodes[min(1, len(c.nodes)-1)].Address()), kgo.Dialer(c.network.DialContext))
 	if c.user != "" {
 		options = append(options, kgo.SASL(plain.Auth{User: c.user, Pass: "secret"}.AsMechanism()))
 	}

@@ -106,17 +106,31 @@ type group struct {
 	work    time.Duration // per record
 }
 
-func (d *Demo) createLocked(ctx context.Context, t topic) error {
-	configs := map[string]*string{"segment.bytes": new("1048576"), "retention.bytes": new("4194304")}
-	_, err := kadm.NewClient(d.admin).CreateTopic(ctx, t.partitions, -1, configs, t.name)
-	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("creating topic %s: %w", t.name, err)
+// closeLocked closes some of the clients.
+func (d *Demo) closeLocked(clients []*kgo.Client) {
+	var all sync.WaitGroup
+	for _, client := range clients {
+		all.Go(client.Close)
 	}
-	return nil
+	all.Wait()
+	d.clients = slices.DeleteFunc(d.clients, func(c *kgo.Client) bool { return slices.Contains(clients, c) })
 }
 
-// consumeLocked starts the members of a topic's groups. Only share groups use the result of process.
-func (d *Demo) consumeLocked(ctx context.Context, t topic, process func(consumer string, r *kgo.Record) kgo.AckStatus) error {
+// createLocked creates a topic unless it exists.
+func (d *Demo) createLocked(ctx context.Context, t topic) (created bool, err error) {
+	configs := map[string]*string{"segment.bytes": new("1048576"), "retention.bytes": new("4194304")}
+	_, err = kadm.NewClient(d.admin).CreateTopic(ctx, t.partitions, -1, configs, t.name)
+	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return false, fmt.Errorf("creating topic %s: %w", t.name, err)
+	}
+	return err == nil, nil
+}
+
+// A processor handles a record that a consumer received. Only share groups use its result.
+type processor func(consumer string, r *kgo.Record) kgo.AckStatus
+
+// consumeLocked starts the members of a topic's groups.
+func (d *Demo) consumeLocked(ctx context.Context, t topic, process processor) (members []*kgo.Client, err error) {
 	for _, g := range t.groups {
 		options := []kgo.Opt{
 			kgo.ConsumerGroup(g.name), kgo.HeartbeatInterval(time.Second), kgo.AutoCommitInterval(300 * time.Millisecond),
@@ -124,26 +138,34 @@ func (d *Demo) consumeLocked(ctx context.Context, t topic, process func(consumer
 		if g.share {
 			options = []kgo.Opt{kgo.ShareGroup(g.name), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict()}
 			if err := shareFromEarliest(ctx, d.admin, g.name); err != nil {
-				return fmt.Errorf("configuring group %s: %w", g.name, err)
+				return members, fmt.Errorf("configuring group %s: %w", g.name, err)
 			}
 		}
 		for i := range g.members {
 			id := fmt.Sprintf("%s-%d", g.name, i+1)
 			client, err := d.newClientLocked(id, append(options, kgo.ConsumeTopics(t.name))...)
 			if err != nil {
-				return err
+				return members, err
 			}
-			d.running.Go(func() {
-				for d.ctx.Err() == nil { // the client retries after errors, which a demo provokes
-					client.PollRecords(d.ctx, 1).EachRecord(func(r *kgo.Record) {
-						d.pause(g.work)
-						r.Ack(process(id, r))
-					})
-				}
-			})
+			members = append(members, client)
+			d.running.Go(func() { d.poll(client, id, g.work, process) })
 		}
 	}
-	return nil
+	return members, nil
+}
+
+// poll runs until the client is closed. The client retries after errors, which a demo provokes.
+func (d *Demo) poll(client *kgo.Client, id string, work time.Duration, process processor) {
+	for d.ctx.Err() == nil {
+		fetches := client.PollRecords(d.ctx, 1)
+		if fetches.IsClientClosed() {
+			return
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
+			d.pause(work)
+			r.Ack(process(id, r))
+		})
+	}
 }
 
 func shareFromEarliest(ctx context.Context, client *kgo.Client, group string) error {

@@ -71,7 +71,8 @@ type delivery struct {
 }
 
 type stepState struct {
-	sent atomic.Int64
+	sent      atomic.Int64
+	consumers []*kgo.Client // guarded by Demo.mu
 
 	mu         sync.Mutex
 	deliveries []delivery
@@ -100,11 +101,21 @@ func (d *Demo) begin(ctx context.Context, q stepID) (step, error) {
 	if d.admin == nil {
 		return s, errors.New("the demo is not running")
 	}
-	if err := d.createLocked(ctx, t); err != nil || d.steps[q.Step] != nil {
+	created, err := d.createLocked(ctx, t)
+	previous := d.steps[q.Step]
+	if err != nil || previous != nil && !created {
 		return s, err
 	}
-	d.steps[q.Step] = new(stepState)
-	return s, d.consumeLocked(d.ctx, t, d.steps[q.Step].receive)
+	if previous != nil { // the topic was deleted, and the clients still have its old ID
+		d.closeLocked(previous.consumers)
+		for _, producer := range d.producers {
+			producer.PurgeTopicsFromClient(t.name)
+		}
+	}
+	state := new(stepState)
+	d.steps[q.Step] = state
+	state.consumers, err = d.consumeLocked(d.ctx, t, state.receive)
+	return s, err
 }
 
 func (d *Demo) state(id string) (*stepState, error) {

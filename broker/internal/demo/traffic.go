@@ -60,7 +60,7 @@ func oneOf(choices ...string) string { return choices[rand.N(len(choices))] }
 
 func (d *Demo) startTrafficLocked(ctx context.Context) error {
 	for _, s := range streams {
-		if err := d.createLocked(ctx, s.topic); err != nil {
+		if _, err := d.createLocked(ctx, s.topic); err != nil {
 			return err
 		}
 		if g := s.groups[0]; g.share {
@@ -69,7 +69,7 @@ func (d *Demo) startTrafficLocked(ctx context.Context) error {
 				return fmt.Errorf("creating queue %s: %w", g.name, err)
 			}
 		}
-		if err := d.consumeLocked(ctx, s.topic, deliver); err != nil {
+		if _, err := d.consumeLocked(ctx, s.topic, deliver); err != nil {
 			return err
 		}
 		producer, err := d.newClientLocked(s.producer, kgo.MaxBufferedRecords(100))
