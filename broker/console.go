@@ -56,7 +56,9 @@ func (b *Broker) consoleNode() (console.Node, error) {
 			best = node
 		}
 	}
-	return console.Node{ID: best.NodeID(), Image: best.controller.Image(), Link: best.consoleLink}, nil
+	return console.Node{
+		ID: best.NodeID(), Image: best.controller.Image(), Link: best.consoleLink, ClockOffsetMs: b.controls.Clock().OffsetMs,
+	}, nil
 }
 
 // consoleLink reaches a broker in this process directly, and others on the inter-broker listener.

@@ -2,8 +2,13 @@ package console
 
 import (
 	"cmp"
+	"net/http"
+	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/httpapi"
 )
 
 // configKinds maps a kind of resource to its type, and to the source of values set on the resource.
@@ -37,6 +42,9 @@ func (c *call) describeConfigs(q configResource) (configs []config, err error) {
 	kind, known := configKinds[q.Kind]
 	if !known {
 		return nil, errConfigKind
+	}
+	if id, err := strconv.ParseInt(q.Name, 10, 32); q.Kind == "broker" && err == nil && !slices.Contains(c.brokers, int32(id)) {
+		return nil, httpapi.Errorf(http.StatusNotFound, "Broker %d is not running, or does not exist.", id)
 	}
 	request := kmsg.DescribeConfigsRequest{
 		Resources:            []kmsg.DescribeConfigsRequestResource{{ResourceType: kind.resource, ResourceName: q.Name}},

@@ -52,6 +52,9 @@ type Node struct {
 	ID    int32
 	Image *metadata.Image
 	Link  func(ctx context.Context, broker int32) (relay.Link, error)
+	// ClockOffsetMs is how far the test controls have advanced the clock of the coordinators and the
+	// share partitions. Pages compare times with the browser's clock, so the routes subtract it.
+	ClockOffsetMs int64
 }
 
 type settings struct {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -110,6 +111,40 @@ func TestBadInput(t *testing.T) {
 		c.expect(1, `POST record?topic=t {"value":{"base64":"`+strings.Repeat("A", 2<<20)+`"}}`, 400, "MESSAGE_TOO_LARGE")
 		c.expect(1, `POST records/search?topic=t {"within":[{"partition":0,"start":"9","end":"-9223372036854775808"}]}`, 200, `"records":[]`)
 		c.expect(1, "GET topics", 200, "!missing")
+	})
+}
+
+func TestRefusalsNameTheirCause(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.expect(1, `POST topic?topic=t {"configs":{"cleanup.policy":"compact"}}`, 200)
+		c.expect(1, `POST record?topic=t {"value":{"base64":""}}`, 400, "INVALID_RECORD", "needs a key")
+		c.expect(1, "DELETE records?topic=t", 400, "POLICY_VIOLATION", "cleanup.policy")
+		c.expect(1, "GET configs?kind=broker&name=99", 404, "Broker 99 is not running")
+	})
+}
+
+func TestTimesAllowForTheTestClock(t *testing.T) {
+	withNodes(t, []broker.Config{{Dev: true, Listen: "localhost:0"}}, func(c cluster) {
+		c.expect(0, `POST /api/v1/clock/advance {"ms":86400000}`, 200)
+		c.expect(0, "POST topic?topic=t", 200)
+		producer := c.kafka(kgo.TransactionalID("tx"), kgo.ProducerLinger(0))
+		if err := producer.BeginTransaction(); err != nil {
+			c.Fatal(err)
+		}
+		if err := producer.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			c.Fatal(err)
+		}
+		written := time.Now()
+		c.expect(0, `POST /api/v1/clock/advance {"ms":5000}`, 200)
+		c.expect(0, "GET transactions", 200, fmt.Sprintf(`"start_ms":%d,`, written.UnixMilli()-5000))
+
+		c.expect(0, `POST queue?queue=later {"delay_ms":600000}`, 200)
+		written = time.Now()
+		if err := c.kafka(kgo.ProducerLinger(0)).ProduceSync(c.Context(), &kgo.Record{Topic: "later"}).FirstErr(); err != nil {
+			c.Fatal(err)
+		}
+		c.expect(0, `POST /api/v1/clock/advance {"ms":5000}`, 200)
+		c.expect(0, "GET queue/records?queue=later", 200, fmt.Sprintf(`"due_ms":%d}`, written.UnixMilli()+595000))
 	})
 }
 

@@ -99,7 +99,8 @@ func (c *call) peekQueue(q queueSide) (records []queuedRecord, err error) {
 	}
 	messages, err := peek(c, q.Queue, pageRecords)
 	for _, m := range messages {
-		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, max(0, m.Due.UnixMilli())})
+		due := max(0, m.Due.UnixMilli()-c.node.ClockOffsetMs)
+		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, due})
 	}
 	return records, err
 }

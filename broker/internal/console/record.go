@@ -1,9 +1,11 @@
 package console
 
 import (
+	"errors"
 	"math"
 	"net/http"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/console/scan"
@@ -118,6 +120,9 @@ func (c *call) produce(q production) (kafkaRecord, error) {
 	producer.Produce(c, r, func(_ *kgo.Record, err error) { done <- err })
 	select {
 	case err := <-done:
+		if r.Key == nil && errors.Is(err, kerr.InvalidRecord) {
+			err = explain(err, "The broker rejected the record. On a compacted topic, a record needs a key.")
+		}
 		return preview(r), err
 	case <-c.Done(): // an idempotent producer does not abandon a batch in flight
 		return kafkaRecord{}, c.Err()

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -166,5 +167,8 @@ func (c *call) deleteRecords(q topicName) (empty, error) {
 		return empty{}, err
 	}
 	results, err := c.admin.DeleteRecords(c, ends.Offsets())
-	return empty{}, cmp.Or(err, results.Error())
+	if err = cmp.Or(err, results.Error()); errors.Is(err, kerr.PolicyViolation) {
+		err = explain(err, "Records can be deleted only if the topic's cleanup.policy includes delete.")
+	}
+	return empty{}, err
 }

@@ -27,7 +27,7 @@ func (c *call) transactions(empty) (open []transaction, err error) {
 		}
 		t := transaction{
 			ID: d.TxnID, State: d.State, ProducerID: d.ProducerID, ProducerEpoch: d.ProducerEpoch,
-			Coordinator: d.Coordinator, StartMs: d.StartTimestamp, TimeoutMs: d.TimeoutMillis,
+			Coordinator: d.Coordinator, StartMs: d.StartTimestamp - c.node.ClockOffsetMs, TimeoutMs: d.TimeoutMillis,
 		}
 		d.Topics.Each(func(topic string, p int32) { t.Partitions = append(t.Partitions, topicPartition{topic, p}) })
 		slices.SortFunc(t.Partitions, topicPartition.compare)
