@@ -44,7 +44,7 @@ test('groups', async (tab, sluice) => {
   await sluice.cli(['produce', 'read'], 'a\nb\nc\n')
   await sluice.cli(['consume', 'read', '--group', '..', '--from', 'beginning', '--max', '3'])
   await tab.go('/group?name=..')
-  await tab.submit('Reset offsets', { Position: 'Offset', Offset: '1' })
+  await tab.submit('Reset offsets', { Position: 'Offset', Offset: '1 ' })
   await until(async () => String(await tab.column(6)) === '2')
   await tab.submit('Delete group')
   await tab.sees('No groups yet')
@@ -75,6 +75,8 @@ test('queues', async (tab, sluice) => {
 
 test('quotas', async (tab) => {
   await tab.go('/quotas')
+  await assert.rejects(tab.submit('Set quota', { Limit: '1' }), /whom the quota applies to/)
+  await tab.press('Cancel')
   await tab.submit('Set quota', { Limit: '1048576', User: '<default>', 'Client ID': 'batch' })
   await tab.row(/user <default>.*1 MiB\/s/).waitFor()
   await tab.submit('Edit', { Limit: '2048' })
@@ -87,7 +89,7 @@ test('a fault shows up in the trace', async (tab, sluice) => {
   await sluice.api('POST', '/console/topic?topic=faulty')
   await tab.go('/faults')
   await tab.submit('Add fault', { Topic: 'faulty', Times: '1' })
-  await Promise.all([tab.page.waitForResponse(/v1\/trace/), tab.go('/trace?api=Produce')])
+  await Promise.all([tab.page.waitForResponse(/v1\/trace/), tab.go('/trace?api=Produce,Fetch')])
   await sluice.cli(['produce', 'faulty', 'x'])
   await tab.press('Details', tab.row('NOT_ENOUGH_REPLICAS'))
   await tab.sees('"request": {')
@@ -95,6 +97,22 @@ test('a fault shows up in the trace', async (tab, sluice) => {
   assert.deepEqual(await tab.column(6), ['1'])
   await tab.press('Remove')
   await tab.sees('No faults')
+})
+
+test('a fault keeps the limits that it was given', async (tab, sluice) => {
+  await sluice.api('POST', '/faults', { api: 'Heartbeat', drop: 'after', probability: 0 })
+  await tab.go('/faults')
+  await tab.submit('Add fault', { 'Probability in %': '0.5' })
+  await until(async () => String(await tab.column(5)) === '0 %,0.5 %')
+  await sluice.api('DELETE', '/faults')
+  await tab.press('Add fault')
+  await tab.fill({ Times: '0' }) // the API would take it for no limit
+  assert.equal(await tab.page.locator('dialog input:invalid').count(), 1)
+})
+
+test('the live view names a watched topic that does not exist', async (tab) => {
+  await tab.go('/?topics=misspelt')
+  await tab.sees('Topic not found: misspelt')
 })
 
 test('markup in records, client IDs and names stays text', async (tab, sluice) => {

@@ -40,6 +40,20 @@ test('newest first, paging, seeking, searching and export', async (tab, sluice) 
   assert.equal(await readFile(await download.path(), 'utf8'), consumed.match(/.*"v103".*\n/)[0])
 }, { timezoneId: 'UTC' })
 
+test('seeking to a second, and opening a record by its row', async (tab, sluice) => {
+  const records = numbered(3).map((r, i) => ({ ...r, timestamp: new Date(START + i * 10_000).toISOString() }))
+  await fill(sluice, 'seconds', 1, records)
+  await tab.go('/topic?name=seconds&tab=unknown')
+  await tab.fill({ 'Start from': 'Time', 'Local time': '2020-01-01T00:00:10' })
+  await tab.press('Search')
+  await shows(tab, ['v1', 'v2'])
+  await tab.page.reload()
+  assert.equal(await tab.page.getByLabel('Local time').inputValue(), '2020-01-01T00:00:10')
+  await tab.page.getByText('v2', { exact: true }).click()
+  await tab.sees('h2')
+  assert.equal(await tab.page.locator('dialog').count(), 1)
+}, { timezoneId: 'UTC' })
+
 test('a search can be cancelled and resumed', async (tab, sluice) => {
   await fill(sluice, 'paused', 1, numbered(60))
   await tab.go('/topic?name=paused')

@@ -33,7 +33,7 @@ export default (page) => page.show({
       { label: 'API', value: (f) => f.api || 'Any' },
       { label: 'Matches', value: (f) => MATCHERS.filter((m) => f[m] !== undefined).map((m) => `${m} ${f[m]}`).join(', ') },
       { label: 'Effect', cell: (f) => row(effectsOf(f).map((text) => badge('bad', text))) },
-      { label: 'Probability', classes: 'number', cell: (f) => `${Number((100 * (f.probability || 1)).toPrecision(4))} %` },
+      { label: 'Probability', classes: 'number', cell: (f) => `${Number((100 * (f.probability ?? 1)).toPrecision(4))} %` },
       numeric('Hits', (f) => f.hits ?? 0),
       numeric('Limit', (f) => f.count || -1),
       actions((f) => button('Remove', () => attempt(page, () => api('DELETE /faults/{id}', { path: { id: f.id ?? '' } })))),
@@ -52,9 +52,9 @@ const effectsOf = (f) => [
 /** @param {Page} page */
 const add = (page) => ask(page, {
   title: 'Add a fault',
-  text: 'It applies to requests that match every field you fill in.',
+  text: 'It applies to requests that match every field you fill in. The console’s own requests are exempt.',
   verb: 'Add',
-  fields: ({ effect = 'Return an error' }) => [
+  fields: ({ effect = 'Return an error' }) => /** @type {import('../ui/form.js').Field[]} */ ([
     { name: 'api', label: 'API', value: 'Produce' },
     { name: 'client_id', label: 'Client ID' },
     { name: 'topic', label: 'Topic' },
@@ -63,9 +63,9 @@ const add = (page) => ask(page, {
     { name: 'node', label: 'Node', type: 'number' },
     { name: 'effect', label: 'Effect', options: Object.keys(EFFECTS) },
     { ...EFFECTS[effect], required: true },
-    { name: 'count', label: 'Times', type: 'number', placeholder: 'Until removed' },
-    { name: 'percent', label: 'Probability in %', type: 'number', placeholder: '100' },
-  ].map((f) => ({ ...f, half: true })),
+    { name: 'count', label: 'Times', type: 'number', min: 1, placeholder: 'Until removed' },
+    { name: 'percent', label: 'Probability in %', type: 'number', min: 0, max: 100, step: 'any', placeholder: '100' },
+  ]).map((f) => ({ ...f, half: true })),
   async submit({ percent, ...values }) {
     if (percent && Number(percent) <= 0) throw new Error('The probability must be above 0.')
     const given = Object.entries(values).filter(([name, value]) => value && name !== 'effect')

@@ -4,16 +4,19 @@ import { api } from '../lib/api.js'
 import { duration, integer, partitions } from '../lib/format.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { optionalNumber } from '../ui/form.js'
+import { OFFSET_INPUT, TIME_INPUT, optionalNumber } from '../ui/form.js'
 import { list, numeric } from '../ui/table.js'
-import { backLink, button, emptyState, link, offsetLink, pageHeader, stateBadge, stats, tabs } from '../ui/widgets.js'
+import { backLink, button, currentTab, emptyState, link, offsetLink, pageHeader, stateBadge, stats, tabs } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { Group } from '../types.js' */
 
+const TABS = { offsets: 'Offsets', members: 'Members', configs: 'Configs' }
+
 /** @param {Page} page */
 export default function (page) {
-  const { name = '', tab = 'offsets' } = page.params
+  const { name = '' } = page.params
+  const tab = currentTab(page, TABS)
   const query = { group: name }
   const resource = /** @type {const} */ ({ kind: 'group', name })
   return page.show({
@@ -29,7 +32,7 @@ export default function (page) {
         verb: 'Rebalance',
         submit: () => api('POST /rebalance', { body: query }).then(() => 'Rebalance started.'),
       })),
-      page.writable && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
+      page.writable && loaded.group.offsets.length > 0 && button('Reset offsets', () => reset(page, loaded.group), 'primary'),
     ]),
     body: ({ group, configs }) => [
       stats({
@@ -40,7 +43,7 @@ export default function (page) {
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
       }),
-      tabs(page, { offsets: 'Offsets', members: 'Members', configs: 'Configs' }),
+      tabs(page, TABS),
       tab === 'offsets' && offsetList(page, group),
       tab === 'members' && memberList(page, group),
       configs && configList(page, resource, configs),
@@ -91,13 +94,13 @@ const reset = (page, { name, offsets }) => ask(page, {
   danger: true,
   fields: ({ to }) => [
     { name: 'topic', label: 'Topic', options: [...new Set(offsets.map((o) => o.topic))], required: true, half: true },
-    { name: 'partition', label: 'Partition', type: 'number', placeholder: 'All', half: true },
+    { name: 'partition', label: 'Partition', type: 'number', min: 0, placeholder: 'All', half: true },
     { name: 'to', label: 'Position', options: { oldest: 'Oldest', newest: 'Newest', offset: 'Offset', time: 'Time' }, half: true },
-    to === 'offset' && { name: 'at', label: 'Offset', required: true, half: true },
-    to === 'time' && { name: 'at', label: 'Local time', type: 'datetime-local', required: true, half: true },
+    to === 'offset' && { name: 'at', ...OFFSET_INPUT, required: true, half: true },
+    to === 'time' && { name: 'at', ...TIME_INPUT, required: true, half: true },
   ],
   submit: ({ topic, partition, to, at }) => api('PUT /console/group/offsets', {
     query: { group: name },
-    body: { topic, to, partition: optionalNumber(partition), at: to === 'time' ? String(Date.parse(at)) : at },
-  }),
+    body: { topic, to, partition: optionalNumber(partition), at: to === 'time' ? String(Date.parse(at)) : at?.trim() },
+  }).then(() => `Reset the offsets in ${topic}.`),
 })

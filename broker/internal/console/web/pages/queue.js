@@ -7,14 +7,17 @@ import { showRecord } from '../records/detail.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
 import { numeric, table } from '../ui/table.js'
-import { backLink, button, card, emptyState, muted, notice, pageHeader, row, stateBadge, stats, tabs } from '../ui/widgets.js'
+import { backLink, button, card, currentTab, emptyState, muted, notice, pageHeader, row, stateBadge, stats, tabs } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { QueuedRecord } from '../types.js' */
 
+const TABS = { pending: 'Pending', dead: 'Dead letters', configs: 'Configs' }
+
 /** @param {Page} page */
 export default function (page) {
-  const { name = '', tab = 'pending' } = page.params
+  const { name = '' } = page.params
+  const tab = currentTab(page, TABS)
   const query = { queue: name }
   const resource = /** @type {const} */ ({ kind: 'group', name })
   const dead = tab === 'dead'
@@ -41,7 +44,7 @@ export default function (page) {
         Dead: integer(queue.dead),
         Consumers: queue.consumers,
       }),
-      tabs(page, { pending: 'Pending', dead: 'Dead letters', configs: 'Configs' }),
+      tabs(page, TABS),
       configs ? configList(page, resource, configs) : card(records ? recordTable(page, records, dead) : recordsDisabled()),
     ],
   })

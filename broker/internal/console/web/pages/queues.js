@@ -39,9 +39,9 @@ const create = (page) => ask(page, {
     { name: 'name', label: 'Name', required: true },
     { name: 'topic', label: 'Topic', placeholder: 'A new one of the same name' },
     { name: 'order', label: 'Order', options: { '': 'Any', fifo: 'FIFO per key' } },
-    { name: 'deliveries', label: 'Max deliveries', type: 'number', placeholder: 'Default' },
-    { name: 'delay', label: 'Delay in ms', type: 'number', placeholder: 'None' },
-    { name: 'backoff', label: 'Retry back-off in ms', type: 'number', placeholder: 'Default' },
+    { name: 'deliveries', label: 'Max deliveries', type: 'number', min: 1, placeholder: 'Default' },
+    { name: 'delay', label: 'Delay in ms', type: 'number', min: 0, placeholder: 'None' },
+    { name: 'backoff', label: 'Retry back-off in ms', type: 'number', min: 0, placeholder: 'Default' },
   ].map((f) => ({ ...f, half: true })),
   submit: ({ name, topic, order, deliveries, delay, backoff }) => api('POST /console/queue', {
     query: { queue: name },

@@ -58,6 +58,7 @@ const edit = (page, existing) => ask(page, {
     if (!Number.isFinite(Number(value))) throw new Error('The limit must be a number.')
     const entity = Object.entries(names).filter(([, name]) => name)
       .map(([type, name]) => ({ type, name: name === DEFAULT_ENTITY ? null : name }))
+    if (!existing && entity.length === 0) throw new Error(`Say whom the quota applies to. ${DEFAULT_ENTITY} stands for everybody.`)
     await api('PUT /console/quota', { body: { entity, key, ...existing, value: Number(value) } })
   },
 })

@@ -7,16 +7,19 @@ import { produce } from '../records/produce.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
 import { actions, list, numeric } from '../ui/table.js'
-import { addButton, backLink, badge, button, offsetLink, pageHeader, row, stats, tabs } from '../ui/widgets.js'
+import { addButton, backLink, badge, button, currentTab, offsetLink, pageHeader, row, stats, tabs } from '../ui/widgets.js'
 import { groupList } from './groups.js'
 import { health } from './topics.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { Partition, Topic } from '../types.js' */
 
+const TABS = { records: 'Records', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
+
 /** @param {Page} page */
 export default function (page) {
-  const { name = '', tab = 'records' } = page.params
+  const { name = '' } = page.params
+  const tab = currentTab(page, TABS)
   const query = { topic: name }
   const resource = /** @type {const} */ ({ kind: 'topic', name })
   const records = tab === 'records' ? recordBrowser(page, name) : undefined
@@ -41,7 +44,7 @@ export default function (page) {
         Replicas: topic.replication_factor,
         Health: health(topic),
       }),
-      tabs(page, { records: 'Records', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }),
+      tabs(page, TABS),
       records?.render(topic),
       tab === 'partitions' && partitionList(page, topic),
       groups && groupList(page, groups.groups.flatMap((g) =>

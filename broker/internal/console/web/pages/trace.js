@@ -5,9 +5,9 @@ import { h } from '../lib/dom.js'
 import { integer, timestamp } from '../lib/format.js'
 import { jsonView } from '../records/detail.js'
 import { drawer } from '../ui/dialog.js'
-import { field, onSubmit } from '../ui/form.js'
-import { actions, table } from '../ui/table.js'
-import { badge, button, card, cardBar, emptyState, muted, notice, pageHeader, row, toggle } from '../ui/widgets.js'
+import { field, onSubmit, parseNames } from '../ui/form.js'
+import { opener, table } from '../ui/table.js'
+import { badge, card, cardBar, emptyState, muted, notice, pageHeader, row, toggle } from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @typedef {import('../types.js').Routes['GET /trace'] & { source: string }} Entry */
@@ -17,7 +17,7 @@ const REDRAW_MS = 400
 
 /** @type {import('../ui/form.js').Field[]} */
 const FILTERS = [
-  { name: 'api', label: 'API', type: 'search', placeholder: 'Produce' },
+  { name: 'api', label: 'API', type: 'search', placeholder: 'Produce, Fetch' },
   { name: 'topic', label: 'Topic', type: 'search' },
   { name: 'group', label: 'Group', type: 'search' },
   { name: 'client_id', label: 'Client ID', type: 'search' },
@@ -41,8 +41,9 @@ export default function (page) {
     const signal = AbortSignal.any([stream.signal, page.signal])
     const query = Object.fromEntries(FILTERS.map(({ name }) => [name, page.params[name]]))
     const timer = setInterval(() => page.redraw(), REDRAW_MS)
+    const url = apiURL('/trace', { ...query, api: parseNames(query.api), bodies: true })
     try {
-      for await (const source of events(await send('GET', apiURL('/trace', { ...query, bodies: true }), { signal }))) {
+      for await (const source of events(await send('GET', url, { signal }))) {
         entries = [{ ...JSON.parse(source), source }, ...entries.slice(0, MAX_ENTRIES - 1)]
       }
       problem = 'The node ended the trace. Apply the filter to start again.'
@@ -67,7 +68,9 @@ export default function (page) {
     problem && notice('bad', problem),
     card(
       h('form.card-bar.row.filters', { onsubmit }, FILTERS.map((f) => field({ ...f, value: page.params[f.name] })), h('button', {}, 'Apply')),
-      entries.length > 0 ? entryTable(page, entries) : emptyState('trace', 'Waiting for requests', 'Requests that match the filter appear here.'),
+      entries.length > 0
+        ? entryTable(page, entries)
+        : !problem && emptyState('trace', 'Waiting for requests', 'Requests that match the filter appear here.'),
       entries.some((e) => e.dropped) && cardBar(muted('Some requests were skipped. Narrow the filter to see them all.'))),
   ])
   document.addEventListener('visibilitychange', connect, { signal: page.signal })
@@ -97,7 +100,7 @@ const entryTable = (page, entries) => table('Requests', entries, [
   { label: 'Resources', value: (e) => [...e.groups ?? [], ...e.topics ?? []].join(', '), classes: 'fill' },
   { label: 'Result', cell: result },
   { label: 'Duration', value: (e) => `${(e.duration_us / 1000).toFixed(1)} ms`, classes: 'number' },
-  actions((e) => button('Details', () => drawer(page, `${e.api} v${e.version}`, jsonView(e.source)))),
+  opener('Details', (e) => drawer(page, `${e.api} v${e.version}`, jsonView(e.source))),
 ])
 
 /** @param {Entry} e */

@@ -3,9 +3,9 @@
 import { apiURL } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { integer, plural, timestamp } from '../lib/format.js'
-import { field, onSubmit } from '../ui/form.js'
+import { OFFSET_INPUT, TIME_INPUT, field, onSubmit } from '../ui/form.js'
 import { icon } from '../ui/icons.js'
-import { actions, table } from '../ui/table.js'
+import { opener, table } from '../ui/table.js'
 import { button, card, cardBar, emptyState, muted, notice, toggle } from '../ui/widgets.js'
 import { inline, showRecord } from './detail.js'
 import { Search } from './search.js'
@@ -27,7 +27,7 @@ export const recordColumns = (open) => [
   { label: 'Offset', value: (r) => r.offset, classes: 'number' },
   { label: 'Key', cell: (r) => inline(r.key), classes: 'mono.narrow' },
   { label: 'Value', cell: (r) => inline(r.value), classes: 'mono.fill' },
-  actions((r) => button('View', () => open(r))),
+  opener('View', open),
 ]
 
 /**
@@ -90,8 +90,8 @@ function filters({ params }, topic, change) {
   /** @type {(import('../ui/form.js').Field | false)[]} */
   const fields = [
     !params.tail && { name: 'from', label: 'Start from', options: { '': 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time' } },
-    from === 'offset' && { name: 'offset', label: 'Offset', value: params.at },
-    from === 'time' && { name: 'time', label: 'Local time', type: 'datetime-local', value: params.at && timestamp(params.at).slice(0, 16) },
+    from === 'offset' && { name: 'offset', ...OFFSET_INPUT, value: params.at },
+    from === 'time' && { name: 'time', ...TIME_INPUT, value: params.at && timestamp(params.at).slice(0, 19) },
     { name: 'partition', label: 'Partition', options: ['', ...topic.partitions.map((p) => String(p.index))] },
     { name: 'committed', label: 'Isolation', options: { '': 'Uncommitted', true: 'Committed' } },
     { name: 'text', label: 'Contains', type: 'search', placeholder: 'Text to find' },

@@ -26,7 +26,7 @@ export function configList(page, resource, configs) {
     title: 'Set a config',
     verb: 'Save',
     fields: () => [{ name: 'key', label: 'Key', required: true }, { name: 'value', label: 'Value' }],
-    submit: ({ key, value }) => alter(key, value),
+    submit: ({ key, value }) => alter(key.trim(), value),
   })
   return list(page, configs.filter((c) => !page.params.changed || !c.default), {
     noun: 'configs',

@@ -12,10 +12,21 @@ import { h } from '../lib/dom.js'
  * @property {number} [rows] makes a textarea
  * @property {string} [placeholder]
  * @property {string} [autocomplete]
+ * @property {number} [min]
+ * @property {number} [max]
+ * @property {number | 'any'} [step]
+ * @property {string} [pattern]
+ * @property {string} [title] says what the pattern wants
  * @property {boolean} [required]
  * @property {boolean} [half] of a dialog's width
  */
 /** @typedef {Record<string, string>} Values */
+
+/** The attributes of an offset. A number input would round one above 2^53. */
+export const OFFSET_INPUT = { label: 'Offset', pattern: '\\s*\\d+\\s*', title: 'An offset: digits only' }
+
+/** The attributes of a time. Without a step, it would have no seconds. */
+export const TIME_INPUT = { label: 'Local time', type: 'datetime-local', step: 1 }
 
 /** @param {Field} field @param {string} [form] keeps IDs unique when two forms are open */
 export function field({ label, value, options, half, ...rest }, form = 'page') {
@@ -41,6 +52,9 @@ export const onSubmit = (handle) => (/** @type {Event} */ event) => {
 
 /** @param {string | undefined} text */
 export const optionalNumber = (text) => text ? Number(text) : undefined
+
+/** Splits a list of names at commas and spaces. @param {string} [text] @returns {string[]} */
+export const parseNames = (text = '') => text.match(/[^\s,]+/g) ?? []
 
 /** Parses lines of the form key=value. @param {string} text @returns {[string, string][]} */
 export const parsePairs = (text) => text.split('\n').filter((line) => line.trim()).map((line) => {

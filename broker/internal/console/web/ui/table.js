@@ -14,6 +14,7 @@ import { button, card, cardBar, emptyState, muted, row, toggle } from './widgets
  * @property {(row: T) => string | number | bigint} [value] sorts, filters, and is the default cell
  * @property {(row: T) => Content} [cell]
  * @property {string} [classes]
+ * @property {(row: T) => unknown} [open] what a click anywhere on the row does
  */
 
 const PAGE_ROWS = 50
@@ -34,6 +35,17 @@ export const numeric = (label, value, format) => ({
 /** @template T @param {(row: T) => Content} buttons @returns {Column<T>} */
 export const actions = (buttons) => ({ label: '', classes: 'actions', cell: (r) => row(buttons(r)) })
 
+/**
+ * A button that opens a row's details. A click on the row does the same.
+ * @template T @param {string} label @param {(row: T) => unknown} open @returns {Column<T>}
+ */
+export const opener = (label, open) => ({ ...actions((/** @type {T} */ r) => button(label, () => open(r))), open })
+
+/** Ignores clicks on controls, and those that select text. @param {() => unknown} handle */
+const onRowClick = (handle) => (/** @type {MouseEvent} */ { target }) => {
+  if (target instanceof Element && !target.closest('a, button') && !getSelection()?.toString()) handle()
+}
+
 /** @template T @param {Column<T>} column @param {Content} [content] @param {string} [order] */
 const heading = ({ label, classes }, content = label, order) =>
   h(classes === 'number' ? 'th.number' : 'th', { scope: 'col', 'aria-sort': order },
@@ -47,8 +59,11 @@ export function table(label, rows, columns, headings = columns.map((c) => headin
   /** @param {T} r */
   const cells = (r) => columns.map((c) =>
     h(`td.${c.classes ?? ''}`, { 'data-label': c.label }, c.cell ? c.cell(r) : String(c.value?.(r)) || '–'))
+  const open = columns.find((c) => c.open)?.open
+  /** @param {T} r */
+  const line = (r) => open ? h('tr.opens', { onclick: onRowClick(() => open(r)) }, cells(r)) : h('tr', {}, cells(r))
   return h('div.scroller', { role: 'group', 'aria-label': label, tabindex: 0 },
-    h('table', {}, h('thead', {}, h('tr', {}, headings)), h('tbody', {}, rows.map((r) => h('tr', {}, cells(r))))))
+    h('table', {}, h('thead', {}, h('tr', {}, headings)), h('tbody', {}, rows.map(line))))
 }
 
 /**

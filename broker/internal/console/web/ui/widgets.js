@@ -78,12 +78,18 @@ export const stats = (values) => h('dl.card.stats', {},
   Object.entries(values).map(([label, value]) => h('div', {}, h('dt', {}, label), h('dd', {}, value))))
 
 /**
- * Links to the tabs of a resource's page. The first tab is the default.
+ * Returns the tab that the URL names, or else the first.
+ * @param {import('../lib/page.js').Page} page @param {Record<string, string>} labels
+ */
+export const currentTab = ({ params: { tab = '' } }, labels) => Object.hasOwn(labels, tab) ? tab : Object.keys(labels)[0]
+
+/**
+ * Links to the tabs of a resource's page.
  * @param {import('../lib/page.js').Page} page
  * @param {Record<string, string>} labels by the value of the tab parameter
  */
-export const tabs = ({ path, params }, labels) => h('nav.tabs', { 'aria-label': 'Sections' },
-  Object.entries(labels).map(([tab, label], i) => h('a', {
-    href: href(path, { name: params.name, tab }),
-    'aria-current': (params.tab ? params.tab === tab : i === 0) && 'page',
+export const tabs = (page, labels) => h('nav.tabs', { 'aria-label': 'Sections' },
+  Object.entries(labels).map(([tab, label]) => h('a', {
+    href: href(page.path, { name: page.params.name, tab }),
+    'aria-current': tab === currentTab(page, labels) && 'page',
   }, label)))
