@@ -134,12 +134,10 @@ func watch(ctx context.Context, describe func(context.Context) (Quorum, error), 
 			return q, lagging, nil
 		case <-time.After(pollInterval):
 		}
-		next, err := describe(ctx)
-		if ctx.Err() != nil {
-			return q, lagging, nil
-		} else if err != nil {
+		if next, err := describe(ctx); err == nil {
+			q = next
+		} else if ctx.Err() == nil { // after the deadline, the last result stands
 			return Quorum{}, nil, err
 		}
-		q = next
 	}
 }
