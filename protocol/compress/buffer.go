@@ -23,8 +23,8 @@ var largeMu sync.Mutex
 // BorrowBuffer returns an empty buffer, to be used by appending to B.
 func BorrowBuffer() *Buffer { return buffers.Get().(*Buffer) }
 
-// Decompress is the function Decompress with the buffer as its output. Above largeBytes it first
-// measures the output, then waits until no other large buffer is in use.
+// Decompress decompresses into the buffer. Above largeBytes it first measures the output, then
+// waits until no other large buffer is in use.
 func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 	b.B, err = Decompress(b.B[:0], c, src, min(maxBytes, largeBytes))
 	if err != ErrTooLarge || maxBytes <= largeBytes {
@@ -40,7 +40,7 @@ func (b *Buffer) Decompress(c Codec, src []byte, maxBytes int) (err error) {
 	return err
 }
 
-// decompressedSize decompresses src in little memory, and fails as Decompress does.
+// decompressedSize measures the output of src in bounded memory. It fails as Decompress does.
 func decompressedSize(c Codec, src []byte, maxBytes int) (int, error) {
 	s, err := OpenStream(c, src, maxBytes)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Of buffers that hold much there is one at a time.
+// Only one large buffer exists at a time.
 func TestBuffer_LargeOnesTakeTurns(t *testing.T) {
 	for _, test := range []struct {
 		size, max int
@@ -39,12 +39,12 @@ func TestBuffer_LargeOnesTakeTurns(t *testing.T) {
 	}
 }
 
-// What a buffer takes is what it holds in the end, and little when that is too much.
+// A buffer allocates about its final size, and little if the output exceeds the limit.
 func TestBuffer_LargeOnesTakeNoMore(t *testing.T) {
 	if underRaceDetector {
 		t.Skip("allocations are not counted under the race detector")
 	}
-	const size, others = 48 << 20, 6 * largeBytes // what is tried first is thrown away
+	const size, others = 48 << 20, 6 * largeBytes // the first attempt is discarded
 	for codec := Gzip; codec <= Zstd; codec++ {
 		packed, err := Compress(nil, codec, 0, make([]byte, size))
 		if err != nil {

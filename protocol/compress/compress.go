@@ -12,7 +12,7 @@ import (
 	"slices"
 )
 
-// Codec is the compression of a record batch, as bits 0 to 2 of the batch attributes number it.
+// Codec is a batch's compression type, as stored in bits 0 to 2 of its attributes.
 type Codec int8
 
 // The codecs of message format 2.
@@ -24,8 +24,7 @@ const (
 	Zstd
 )
 
-// Valid reports whether c is a codec that this package knows; attribute bits can carry 5, 6 and 7,
-// which are not.
+// Valid reports whether c is a known codec. The attribute bits can also hold 5, 6 and 7.
 func (c Codec) Valid() bool { return c >= None && c <= Zstd }
 
 // String gives the name used in configs and by Kafka's tools.
@@ -46,9 +45,9 @@ func (c Codec) String() string {
 }
 
 var (
-	// ErrTooLarge means that the output would pass the caller's cap.
+	// ErrTooLarge means that the output would exceed the caller's limit.
 	ErrTooLarge = errors.New("decompressed data exceeds the cap")
-	// ErrUnknownCodec means that the codec number has no codec.
+	// ErrUnknownCodec means that the codec is not valid.
 	ErrUnknownCodec = errors.New("unknown compression codec")
 )
 
@@ -122,7 +121,7 @@ func decodeError(c Codec, err error) error {
 // minReadBytes is the minimum spare capacity offered to a streaming decoder.
 const minReadBytes = 4 << 10
 
-// source yields decompressed bytes piece by piece.
+// source yields decompressed bytes incrementally.
 type source interface {
 	// fill appends zero or more decompressed bytes to dst, which has at least minReadBytes of spare
 	// capacity. Block decoders grow dst as needed. io.EOF may accompany the last bytes.

@@ -17,7 +17,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// samples are inputs around the sizes at which codecs change what they do.
+// samples are inputs around the sizes at which the codecs change behavior.
 func samples() map[string][]byte {
 	rnd := rand.New(rand.NewPCG(1, 1))
 	noise := make([]byte, 200<<10)
@@ -34,7 +34,7 @@ func samples() map[string][]byte {
 	return m
 }
 
-// What is compressed, at any level, decompresses to the same, in one go and through a stream.
+// Data round-trips at every level, both in one call and through a stream.
 func TestCompress_RoundTrip(t *testing.T) {
 	levels := map[Codec][]int{None: {0}, Gzip: {0, -1, 1, 9}, Snappy: {0}, Lz4: {0, 1, 9, 17}, Zstd: {0, -131072, 1, 7, 22}}
 	for codec, levels := range levels {
@@ -68,7 +68,7 @@ func TestCompress_RoundTrip(t *testing.T) {
 	}
 }
 
-// checkStream reads packed through Streams in uneven steps, and checks that a kept stream leaves alone what it showed.
+// checkStream reads packed in uneven steps, and checks that a kept stream never overwrites its results.
 func checkStream(t *testing.T, name string, codec Codec, packed, want []byte) {
 	kept, err := OpenKeptStream(codec, packed, len(want))
 	if err != nil {
@@ -115,7 +115,7 @@ func checkStream(t *testing.T, name string, codec Codec, packed, want []byte) {
 	}
 }
 
-// What other libraries write is read.
+// The output of other libraries is readable.
 func TestDecompress_OtherWriters(t *testing.T) {
 	text := []byte(strings.Repeat("the quick brown fox ", 20_000))
 	check := func(name string, c Codec, packed, want []byte) {
@@ -179,7 +179,7 @@ func TestDecompress_OtherWriters(t *testing.T) {
 	}
 }
 
-// bombs are small inputs that declare or hold very much.
+// bombs are small inputs with a huge declared or actual output.
 func bombs() map[string]struct {
 	codec Codec
 	b     []byte
@@ -231,7 +231,7 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// Hostile input neither allocates much more than the cap nor passes it.
+// Hostile input cannot exceed the limit or allocate much more than it.
 func TestDecompress_Bombs_StayWithinTheCap(t *testing.T) {
 	const limit = 256 << 10
 	for name, bomb := range bombs() {
@@ -260,7 +260,7 @@ func TestDecompress_Bombs_StayWithinTheCap(t *testing.T) {
 			max += 2 * zstdStreamWindow // a decoder, if the pool has lost it
 		}
 		if strings.Contains(name, "repeated") {
-			max = 8 * zstdWholeMax // the window is too large for decoding it piece by piece; the sum of a slice that grows, twice
+			max = 8 * zstdWholeMax // the window is too large to stream, and the output slice grows twice
 		}
 		if n := allocated(try); n > max {
 			t.Errorf("%s: %d bytes allocated for an input of %d", name, n, len(bomb.b))
@@ -268,7 +268,7 @@ func TestDecompress_Bombs_StayWithinTheCap(t *testing.T) {
 	}
 }
 
-// Errors say what is wrong and are told apart from the cap.
+// Errors describe the corruption and are distinct from ErrTooLarge.
 func TestDecompress_CorruptInput(t *testing.T) {
 	text := []byte(strings.Repeat("corrupt me ", 1000))
 	for c := Gzip; c <= Zstd; c++ {
@@ -281,7 +281,7 @@ func TestDecompress_CorruptInput(t *testing.T) {
 				continue
 			}
 			if c == Snappy && cut == xerialHeaderBytes || c == Zstd && cut == 0 {
-				continue // a stream without blocks: no bytes, no fault
+				continue // a stream without blocks is valid and empty
 			}
 			var corrupt *Corrupt
 			if out, err := Decompress(nil, c, packed[:cut], 1<<20); !errors.As(err, &corrupt) || corrupt.Codec != c || len(out) > 0 {
@@ -307,7 +307,8 @@ func TestDecompress_CorruptInput(t *testing.T) {
 	}
 }
 
-// The lz4 library checks header checksums that are made with our hash, for all lengths that its loops treat apart.
+// The lz4 library verifies header checksums made with our hash, at every length that takes a
+// different code path.
 func TestXXH32(t *testing.T) {
 	for _, c := range []struct {
 		in   string
@@ -321,7 +322,8 @@ func TestXXH32(t *testing.T) {
 	}
 }
 
-// fuzzDecoder feeds a decoder: it must not panic, keep the cap, allocate in proportion, and agree with the stream.
+// fuzzDecoder checks that a decoder never panics, respects the limit, allocates in proportion and
+// agrees with the stream.
 func fuzzDecoder(f *testing.F, c Codec) {
 	for _, in := range samples() {
 		if len(in) > 4000 {

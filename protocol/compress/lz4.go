@@ -11,12 +11,13 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// LZ4 in message format 2 is one frame of the LZ4 frame format with independent blocks. The limits are those of Kafka's
-// Java reader: linked blocks and dictionaries are refused, bytes after the end mark ignored, content size and content
-// checksum skipped (the batch has its own CRC).
+// LZ4 in message format v2 is one LZ4 frame with independent blocks. Like Kafka's Java reader, this
+// one rejects linked blocks and dictionaries, ignores bytes after the end mark, and skips the
+// content size and content checksum (the batch has its own CRC).
 //
 //	magic, 4 | FLG, 1 | BD, 1 | content size, 8 if FLG bit 3 | header checksum, 1 |
-//	{ block size, 4: top bit = stored as it is | block | checksum, 4 if FLG bit 4 }… | end mark 0, 4 | checksum, 4 if FLG bit 2
+//	{ block size, 4: top bit = uncompressed | block | checksum, 4 if FLG bit 4 }… |
+//	end mark 0, 4 | checksum, 4 if FLG bit 2
 //
 // Numbers are little-endian.
 const (
@@ -34,13 +35,13 @@ const (
 	lz4Block4MiB        = 7
 	lz4WrittenBlock     = 64 << 10
 	lz4MaxRatio         = 255
-	lz4DefaultKafkaFast = 9 // the default level: Kafka's producer then uses the fast compressor, not the thorough one
+	lz4DefaultKafkaFast = 9 // Kafka's default level, at which it uses the fast compressor instead of HC
 )
 
 var (
 	errLz4Header   = errors.New("lz4: frame header is truncated")
 	errLz4Magic    = errors.New("lz4: not a frame")
-	errLz4Flags    = errors.New("lz4: frame of a kind that Kafka does not use")
+	errLz4Flags    = errors.New("lz4: frame uses options that Kafka does not support")
 	errLz4Checksum = errors.New("lz4: checksum does not match")
 	errLz4Partial  = errors.New("lz4: frame ends inside a block")
 	errLz4Block    = errors.New("lz4: block is larger than the frame allows")

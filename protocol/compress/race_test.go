@@ -2,5 +2,5 @@
 
 package compress
 
-// The race detector makes pools forget, and what is allocated is then not what a program allocates.
+// The race detector makes pools drop items, so allocation counts are not representative.
 const underRaceDetector = true

@@ -10,20 +10,21 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// Snappy has two framings in Kafka: one raw block (librdkafka, Go clients), and the stream of the Java library
-// (xerial snappy-java): a header, then blocks each behind its length.
+// Snappy has two framings in Kafka: one raw block (librdkafka, Go clients), and the stream format
+// of xerial snappy-java, a header followed by length-prefixed blocks.
 //
-//	xerial: 82 'S' 'N' 'A' 'P' 'P' 'Y' 00 | version, int32 | oldest compatible version, int32 | { length, int32 | block }…
+//	xerial: 82 'S' 'N' 'A' 'P' 'P' 'Y' 00 | version, int32 | oldest compatible version, int32 |
+//	{ length, int32 | block }…
 //
-// A header may come again where a length is expected, from streams put behind each other.
+// In concatenated streams, a header appears where a length is expected.
 var xerialMagic = []byte{0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0}
 
 const (
 	xerialHeaderBytes = 16
 	xerialVersion     = 1
-	// xerialBlockBytes is how much the Java library puts into a block.
+	// xerialBlockBytes is the block size of the Java library.
 	xerialBlockBytes = 32 << 10
-	// snappyMaxRatio bounds what a block can yield: three bytes copy 64 at most.
+	// snappyMaxRatio bounds a block's expansion: three input bytes copy at most 64.
 	snappyMaxRatio = 22
 )
 

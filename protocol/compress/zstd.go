@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// zstdMaxWindow is the largest window that a frame may ask for: 128 MiB, as the C and Java
-	// libraries have it by default.
+	// zstdMaxWindow is the largest window allowed: 128 MiB, the default of the C and Java libraries.
 	zstdMaxWindow = 128 << 20
 	// zstdStreamWindow is the largest window for streaming, which allocates the whole window. Only
 	// levels above 19 exceed it. Such frames are decoded in one shot, one at a time, into memory
@@ -24,7 +23,7 @@ const (
 	// zstdWholeBytes is the output size up to which one-shot decoding is used, as it is cheaper
 	// than streaming.
 	zstdWholeBytes = 4 << 20
-	// zstdBlockBytes is the most that a block can hold.
+	// zstdBlockBytes is the maximum size of a block.
 	zstdBlockBytes = 128 << 10
 )
 
@@ -33,8 +32,8 @@ var (
 	errZstdContent = errors.New("zstd: frame declares more than its blocks can hold")
 )
 
-// zstdExtent walks over the headers of the frames and blocks in src, without decoding, for an upper
-// bound of the output and for the largest window in use.
+// zstdExtent scans the frame and block headers in src without decoding. It returns an upper bound
+// of the output size and the largest window.
 func zstdExtent(src []byte) (bound int64, window uint64, err error) {
 	for len(src) > 0 {
 		var h zstd.Header
@@ -156,7 +155,7 @@ func (z *zstdWholeSource) fill(dst []byte) ([]byte, error) {
 
 func (z *zstdWholeSource) close() {}
 
-// zstdSource decodes piece by piece.
+// zstdSource is a streaming decoder.
 type zstdSource struct {
 	in bytes.Reader
 	d  *zstd.Decoder
@@ -193,7 +192,7 @@ func zstdCompress(dst []byte, level int, src []byte) ([]byte, error) {
 	slot.once.Do(func() {
 		slot.e, slot.err = zstd.NewWriter(nil,
 			zstd.WithEncoderLevel(speed),
-			zstd.WithWindowSize(zstdStreamWindow), // what every decoder is asked to support
+			zstd.WithWindowSize(zstdStreamWindow), // the size that the format asks all decoders to support
 			zstd.WithEncoderCRC(false),            // the batch has one
 			zstd.WithZeroFrames(true))
 	})

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// LengthBytes is the size of the big-endian length in front of each frame. The length does not count itself.
+// LengthBytes is the size of a frame's big-endian length prefix. The length excludes the prefix.
 const LengthBytes = 4
 
 // BadLength reports a negative or oversized frame length.
@@ -20,8 +20,8 @@ func (b *BadLength) Error() string {
 	return fmt.Sprintf("frame of length %d: must be between 0 and %d", b.Length, b.Max)
 }
 
-// Length reads the length at the front of b, which holds at least LengthBytes bytes, and checks it
-// against max (bytes, inclusive). The error is a *BadLength.
+// Length reads the length prefix from b, which holds at least LengthBytes bytes. It returns a
+// *BadLength if the length is negative or above max.
 func Length(b []byte, max int) (int, error) {
 	length := int32(binary.BigEndian.Uint32(b))
 	if length < 0 || int(length) > max {

@@ -12,7 +12,7 @@ import (
 
 func text(s string) *string { return &s }
 
-// Headers of each version survive a round trip, and what follows them is left alone.
+// Headers of each version round-trip and leave the body intact.
 func TestRequestHeader_RoundTrip(t *testing.T) {
 	for _, h := range []RequestHeader{
 		{Key: 7, Version: 0, CorrelationID: 9}, // version 0: no client id
@@ -33,7 +33,7 @@ func TestRequestHeader_RoundTrip(t *testing.T) {
 	}
 }
 
-// Our header before a request is what kmsg's own formatter writes.
+// Our request header matches that of kmsg's formatter.
 func TestRequestHeader_SameAsKmsg(t *testing.T) {
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("me"))
 	for key := range int16(kmsg.MaxKey + 1) {
@@ -43,7 +43,7 @@ func TestRequestHeader_SameAsKmsg(t *testing.T) {
 		}
 		for version := range request.MaxVersion() + 1 {
 			if RequestHeaderVersion(key, version) == 0 {
-				continue // kmsg writes version 1, as no broker of today asks for 0
+				continue // kmsg writes version 1 here
 			}
 			request.SetVersion(version)
 			framed := formatter.AppendRequest(nil, request, 5)
@@ -73,7 +73,7 @@ func TestResponseHeader(t *testing.T) {
 	}
 }
 
-// Headers that cannot be are refused in words; tagged fields are skipped.
+// Invalid headers get a descriptive error, and tagged fields are skipped.
 func TestParseRequestHeader_Malformed(t *testing.T) {
 	plain := []byte{0, 3, 0, 1, 0, 0, 0, 1}
 	flexible := []byte{0, 3, 0, 9, 0, 0, 0, 1, 0xff, 0xff}
@@ -106,7 +106,7 @@ func TestParseRequestHeader_Malformed(t *testing.T) {
 	}
 }
 
-// Lengths are taken from 0 up to the cap, and a frame is whole when all of its bytes are there.
+// Lengths from 0 to the limit are valid, and a frame is complete once all its bytes have arrived.
 func TestLength(t *testing.T) {
 	for _, test := range []struct {
 		length int32
@@ -130,7 +130,7 @@ func TestLength(t *testing.T) {
 	}
 }
 
-// Whatever the bytes, parsing ends with a header whose own encoding is a prefix of the input but for skipped tags, or an error.
+// Parsing returns an error, or a header whose encoding is a prefix of the input apart from skipped tags.
 func FuzzParseRequestHeader(f *testing.F) {
 	for _, h := range []RequestHeader{{Key: 7}, {Key: 3, Version: 1, ClientID: text("client")}, {Key: 18, Version: 3, CorrelationID: 1, ClientID: text("x")}} {
 		f.Add(AppendRequestHeader(nil, h))

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// RequestHeader is what precedes the body of every request.
+// RequestHeader precedes the body of every request.
 type RequestHeader struct {
 	Key           int16
 	Version       int16
@@ -20,7 +20,7 @@ type Malformed struct{ Reason string }
 
 func (m *Malformed) Error() string { return "malformed header: " + m.Reason }
 
-// maxTags bounds the tagged fields of one header. No header field is tagged today; a few may come.
+// maxTags limits the tagged fields of one header. The protocol defines none yet.
 const maxTags = 1024
 
 // neverFlexible is the firstFlexible of a key whose requests have no flexible version, or that is unknown.
@@ -37,9 +37,8 @@ var firstFlexible = [kmsg.MaxKey + 1]int16{
 	0, 0, 0, 1, 1, 0, 0, 0, 0, 0, // from key 50
 }
 
-// Flexible reports whether requests and responses of this key and version use flexible encoding
-// (compact lengths, tagged fields). A version beyond those known is taken to be flexible when the
-// newest known one is.
+// Flexible reports whether this key and version use the flexible encoding (compact lengths, tagged
+// fields). An unknown later version is treated like the newest known one.
 func Flexible(key, version int16) bool {
 	return key >= 0 && int(key) < len(firstFlexible) && version >= firstFlexible[key]
 }
@@ -55,8 +54,8 @@ func RequestHeaderVersion(key, version int16) int16 {
 	return 1
 }
 
-// ResponseHeaderVersion is the version of the header before a response. ApiVersions responses
-// always have version 0, so that a client can read them before it knows what the broker speaks.
+// ResponseHeaderVersion returns the header version of a response. ApiVersions always uses version
+// 0, so that a client can parse it before it knows the broker's versions.
 func ResponseHeaderVersion(key, version int16) int16 {
 	if key != int16(kmsg.ApiVersions) && Flexible(key, version) {
 		return 1

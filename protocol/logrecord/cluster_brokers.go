@@ -40,7 +40,7 @@ func (c *coder) featureRange(f *FeatureRange) {
 	c.tags(0, &f.UnknownTags)
 }
 
-// NewRegisterBrokerRecord returns a record with the schema's defaults: a broker begins fenced.
+// NewRegisterBrokerRecord returns a record with the schema's defaults, in which a broker is fenced.
 func NewRegisterBrokerRecord() *RegisterBrokerRecord { return &RegisterBrokerRecord{Fenced: true} }
 
 // RegisterBrokerRecord registers a broker. NewRegisterBrokerRecord sets its defaults.

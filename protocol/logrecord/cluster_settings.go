@@ -1,6 +1,6 @@
 package logrecord
 
-// QuotaEntity is one part of what a quota applies to, such as a user.
+// QuotaEntity is one component of a quota's entity, such as a user.
 type QuotaEntity struct {
 	EntityType  string  // user, client-id or ip
 	EntityName  *string // nil = the default of its type
@@ -159,7 +159,7 @@ func (r *AbortTransactionRecord) code(c *coder, version int16) {
 	)
 }
 
-// NoOpRecord advances the log, and nothing else.
+// NoOpRecord only advances the log.
 type NoOpRecord struct {
 	UnknownTags Tags
 }

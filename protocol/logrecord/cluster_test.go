@@ -8,7 +8,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// Tagged fields from the future are kept, in the order of their tags, among those that are known.
+// Unknown tagged fields are preserved, in tag order among the known ones.
 func TestCluster_UnknownTags_AreKept(t *testing.T) {
 	r := NewPartitionChangeRecord()
 	r.Leader = 4
@@ -29,7 +29,7 @@ func TestCluster_UnknownTags_AreKept(t *testing.T) {
 	}
 }
 
-// What is not a record of Kafka 4.4 is an error that says why.
+// A record that is invalid in Kafka 4.4 gets a descriptive error.
 func TestParseCluster_Malformed(t *testing.T) {
 	topic := AppendCluster(nil, &TopicRecord{Name: "orders", TopicID: uuid.UUID{1}}, 0)
 	change := func(at int, to ...byte) []byte {
@@ -65,7 +65,7 @@ func TestParseCluster_Malformed(t *testing.T) {
 	}
 }
 
-// Writing a record in a version that lacks a field which is set would lose it: that is a fault of the caller.
+// Writing a set field in a version that lacks it would lose data, which is a bug in the caller.
 func TestAppendCluster_FieldThatTheVersionLacks_Panics(t *testing.T) {
 	withELR := NewPartitionRecord()
 	withELR.EligibleLeaderReplicas = []int32{}
@@ -104,7 +104,7 @@ func TestParse_CopiesTheInput(t *testing.T) {
 	}
 }
 
-// Keys and values that are not what Kafka writes are errors; keys of types from the future are not.
+// Malformed keys and values are errors, but unknown key types are not.
 func TestParseGroup_Malformed(t *testing.T) {
 	if k, err := ParseGroupKey([]byte{0, 3, 0xff}); err != nil || k.Known() || k.Type != 3 {
 		t.Errorf("key of type 3: %+v, %v", k, err)

@@ -20,7 +20,7 @@ func allocated(f func()) uint64 {
 // allowance is what parsing n bytes may allocate.
 func allowance(n int) uint64 { return 64<<10 + 200*uint64(n) }
 
-// A record that parses is written as bytes that parse to the same; no input allocates more than in proportion.
+// A parsed record round-trips, and allocations are proportional to the input.
 func FuzzParseCluster(f *testing.F) {
 	for _, v := range vectors(f) {
 		if v.kind == "cluster" {
@@ -56,7 +56,7 @@ func FuzzParseCluster(f *testing.F) {
 	})
 }
 
-// Keys and values of group records: what parses is written as bytes that parse to the same.
+// Parsed group keys and values round-trip.
 func FuzzParseGroup(f *testing.F) {
 	for _, v := range vectors(f) {
 		if v.kind == "group" {

@@ -8,7 +8,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// eachRecord calls visit for every record in a segment file that holds whole batches, and control for control records.
+// eachRecord calls visit for each data record in a segment file, and control for each control record.
 func eachRecord(t testing.TB, file string, visit func(record.Record), control func(record.Record)) {
 	rest, err := os.ReadFile(file)
 	if err != nil {
@@ -35,8 +35,8 @@ func eachRecord(t testing.TB, file string, visit func(record.Record), control fu
 	}
 }
 
-// What a live Apache Kafka 4.4.0 has written parses, and is written again as the same bytes: a metadata log with topics
-// created, changed and deleted, and the checkpoint of a freshly formatted node.
+// Records written by Kafka 4.4.0 re-encode to the same bytes: a metadata log with created, changed
+// and deleted topics, and a bootstrap checkpoint.
 func TestCluster_LogOfKafka_RoundTrips(t *testing.T) {
 	types := map[int16]int{}
 	controls := map[record.ControlType]int{}
@@ -74,8 +74,7 @@ func TestCluster_LogOfKafka_RoundTrips(t *testing.T) {
 	}
 }
 
-// What a live Apache Kafka 4.4.0 has written to __consumer_offsets for classic groups parses, and is written again as
-// the same bytes.
+// Classic group records that Kafka 4.4.0 wrote to __consumer_offsets re-encode to the same bytes.
 func TestGroup_LogOfKafka_RoundTrips(t *testing.T) {
 	var commits, states, tombstones int
 	eachRecord(t, "testdata/consumer_offsets.log", func(r record.Record) {

@@ -1,7 +1,9 @@
-// Package record reads, checks and writes record batches of message format 2, the unit in which Kafka sends and stores records.
-// Concurrent reads are safe. Validate and the setters modify the bytes in place.
+// Package record reads, validates and writes record batches of message format v2, the unit in which
+// Kafka sends and stores records. Concurrent reads are safe. Validate and the setters modify the
+// bytes in place.
 //
-// A Batch is a view over bytes: nothing is decoded until asked for, and a batch is stored and sent as it arrived.
+// A Batch is a view over bytes. Fields are decoded on access, so a batch can be stored and sent as
+// it arrived.
 //
 //	offset  bytes  field
 //	     0      8  base offset
@@ -29,7 +31,7 @@ import (
 	"sluice/protocol/compress"
 )
 
-// LeaderEpoch counts the leaders of a partition.
+// LeaderEpoch increases with each leader change of a partition.
 type LeaderEpoch int32
 
 // ProducerID is the id that a broker gave to an idempotent or transactional producer.
@@ -68,7 +70,7 @@ func (t TimestampType) String() string {
 const (
 	// HeaderBytes is the size of a batch without its records, and so of the smallest one.
 	HeaderBytes = 61
-	// CurrentMagic is the one message format in use; formats 0 and 1 ended with Kafka 4.0.
+	// CurrentMagic is the message format of a batch. Kafka 4.0 removed formats 0 and 1.
 	CurrentMagic = 2
 
 	baseOffsetAt      = 0
@@ -85,7 +87,7 @@ const (
 	baseSequenceAt    = 53
 	countAt           = 57
 
-	// prefixBytes is what precedes the part that the length field counts.
+	// prefixBytes is the size of the base offset and length fields, which the length excludes.
 	prefixBytes = 12
 	// minLength is the smallest length field in any message format (format 0).
 	minLength = 14
@@ -102,14 +104,14 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Batch is exactly one batch, header included. Its methods may be called on what Split returned; on
-// fewer than HeaderBytes bytes they panic.
+// Batch is exactly one batch, including its header, as Split returns it. Its methods panic on fewer
+// than HeaderBytes bytes.
 type Batch []byte
 
 // Corrupt means that bytes are not a well-formed batch.
 type Corrupt struct {
 	Reason     string
-	Position   int  // of the fault, from the start of the bytes that were given
+	Position   int  // of the fault, from the start of the input
 	Incomplete bool // the input ends mid-batch, as after a fetch limit or a torn write
 }
 
@@ -117,8 +119,8 @@ func (c *Corrupt) Error() string {
 	return fmt.Sprintf("corrupt record batch at byte %d: %s", c.Position, c.Reason)
 }
 
-// Split takes the first batch off b, without copying and without looking past the header: sizes and
-// magic are checked, CRC and records are not. The error is a *Corrupt, also for an empty b.
+// Split returns the first batch of b without copying. It checks the sizes and the magic, but not
+// the CRC or the records. The error is a *Corrupt, also for an empty b.
 func Split(b []byte) (first Batch, rest []byte, err error) {
 	if len(b) <= magicAt {
 		return nil, b, &Corrupt{Reason: "the header is truncated", Position: len(b), Incomplete: true}
@@ -137,17 +139,17 @@ func Split(b []byte) (first Batch, rest []byte, err error) {
 	return Batch(b[:size:size]), b[size:], nil
 }
 
-// SizeOf reads from the first bytes of a batch, at least 12, how many bytes the whole batch has.
-// The result may be anything that an int32 plus 12 can hold if the bytes are corrupt.
+// SizeOf returns a batch's total size from its first 12 bytes. For corrupt input the result can be
+// any int32 plus 12.
 func SizeOf(b []byte) int64 {
 	return int64(int32(binary.BigEndian.Uint32(b[lengthAt:]))) + prefixBytes
 }
 
-// BaseOffset is the offset of the first record that the batch had when it was written.
+// BaseOffset is the offset of the batch's original first record.
 func (b Batch) BaseOffset() int64 { return int64(binary.BigEndian.Uint64(b[baseOffsetAt:])) }
 
-// LastOffset is the offset of the last record that the batch had when it was written, inclusive:
-// compaction may have removed it.
+// LastOffset is the offset of the batch's original last record, inclusive. Compaction may have
+// removed that record.
 func (b Batch) LastOffset() int64 { return b.BaseOffset() + int64(b.LastOffsetDelta()) }
 
 // NextOffset is the first offset after the batch.
@@ -164,7 +166,7 @@ func (b Batch) Magic() int8 { return int8(b[magicAt]) }
 // CRC is the checksum that the batch carries.
 func (b Batch) CRC() uint32 { return binary.BigEndian.Uint32(b[crcAt:]) }
 
-// ValidCRC computes the checksum and compares.
+// ValidCRC reports whether the checksum matches the contents.
 func (b Batch) ValidCRC() bool { return b.CRC() == b.computeCRC() }
 
 func (b Batch) computeCRC() uint32 { return crc32.Checksum(b[attributesAt:], castagnoli) }
@@ -174,7 +176,7 @@ func (b Batch) stampCRC() { binary.BigEndian.PutUint32(b[crcAt:], b.computeCRC()
 // Attributes are the raw attribute bits.
 func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[attributesAt:])) }
 
-// Codec is how the records are compressed; it need not be a valid one.
+// Codec is the compression type, which may be invalid.
 func (b Batch) Codec() compress.Codec { return compress.Codec(b.Attributes() & codecBits) }
 
 // TimestampType returns the source of the timestamps.
@@ -191,8 +193,8 @@ func (b Batch) IsTransactional() bool { return b.Attributes()&transactionalBit !
 // IsControl reports whether the batch holds control records, which clients do not deliver.
 func (b Batch) IsControl() bool { return b.Attributes()&controlBit != 0 }
 
-// HasDeleteHorizon reports whether compaction has set when the batch's tombstones or marker may go;
-// BaseTimestamp then is that time.
+// HasDeleteHorizon reports whether compaction has set a delete horizon: the time after which the
+// batch's tombstones or marker may be removed. BaseTimestamp then holds that time.
 func (b Batch) HasDeleteHorizon() bool { return b.Attributes()&deleteHorizonBit != 0 }
 
 // LastOffsetDelta is LastOffset minus BaseOffset.
@@ -200,7 +202,7 @@ func (b Batch) LastOffsetDelta() int32 {
 	return int32(binary.BigEndian.Uint32(b[lastOffsetDeltaAt:]))
 }
 
-// BaseTimestamp is what the records' timestamp deltas count from, in ms since 1970.
+// BaseTimestamp is the base of the records' timestamp deltas, in Unix milliseconds.
 func (b Batch) BaseTimestamp() int64 { return int64(binary.BigEndian.Uint64(b[baseTimestampAt:])) }
 
 // MaxTimestamp is the largest timestamp of the records in ms since 1970, or NoTimestamp.
@@ -251,10 +253,10 @@ func (b Batch) SetLeaderEpoch(epoch LeaderEpoch) {
 	binary.BigEndian.PutUint32(b[leaderEpochAt:], uint32(epoch))
 }
 
-// SetLogAppendTime gives all records of the batch the time ms (since 1970) and renews the CRC.
+// SetLogAppendTime sets the timestamp of all records to ms (Unix time) and updates the CRC.
 func (b Batch) SetLogAppendTime(ms int64) { b.setMaxTimestamp(LogAppendTime, ms) }
 
-// setMaxTimestamp sets timestamp type and maximum and renews the CRC, if either differs.
+// setMaxTimestamp sets the timestamp type and maximum, and updates the CRC if either changed.
 func (b Batch) setMaxTimestamp(t TimestampType, ms int64) {
 	if b.TimestampType() == t && b.MaxTimestamp() == ms {
 		return

@@ -9,7 +9,7 @@ import (
 	"sluice/protocol/compress"
 )
 
-// loadBatch is what a busy producer sends: count records of size bytes that compress about fourfold.
+// loadBatch returns a typical batch: count records of size bytes that compress about fourfold.
 func loadBatch(b *testing.B, codec compress.Codec, count, size int) Batch {
 	o := Unattributed()
 	o.Codec = codec

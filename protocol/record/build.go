@@ -11,11 +11,11 @@ import (
 	"sluice/protocol/compress"
 )
 
-// BuilderOptions are the header fields of a batch to be built. The zero value of ProducerID, ProducerEpoch, BaseSequence
-// and LeaderEpoch is a value like any other: set them to the No… constants if there is none, or start from Unattributed.
+// BuilderOptions are the header fields of a new batch. Zero is a valid ProducerID, ProducerEpoch,
+// BaseSequence and LeaderEpoch: to omit them, use the No… constants or start from Unattributed.
 type BuilderOptions struct {
 	Codec         compress.Codec
-	Level         int // as compress.Compress has it; 0 is the codec's default
+	Level         int // as in compress.Compress; 0 is the codec's default
 	TimestampType TimestampType
 	ProducerID    ProducerID
 	ProducerEpoch ProducerEpoch
@@ -31,7 +31,7 @@ func Unattributed() BuilderOptions {
 	return BuilderOptions{ProducerID: NoProducerID, ProducerEpoch: NoProducerEpoch, BaseSequence: NoSequence, LeaderEpoch: NoLeaderEpoch}
 }
 
-// Builder collects records to a batch.
+// Builder collects records into a batch.
 type Builder struct {
 	options       BuilderOptions
 	b             []byte // header, zeros until Build, and records
@@ -50,8 +50,8 @@ func NewBuilder(o BuilderOptions) *Builder {
 	return &Builder{options: o, b: make([]byte, HeaderBytes, 512), maxTimestamp: NoTimestamp}
 }
 
-// Add copies records into the batch and returns the builder. Their Offset is ignored: they get consecutive offsets from
-// the base offset on. With log-append time the largest of their timestamps counts for all.
+// Add copies records into the batch and returns the builder. It ignores their Offset and numbers
+// them from the base offset. With LogAppendTime, the largest timestamp applies to all records.
 func (b *Builder) Add(records ...Record) *Builder {
 	for i := range records {
 		b.add(&records[i])
@@ -98,8 +98,8 @@ func (b *Builder) Count() int { return b.count }
 // SizeBytes is the size of the batch without compression, header included.
 func (b *Builder) SizeBytes() int { return len(b.b) }
 
-// Build returns the batch, with its CRC. It fails if there are no records or more bytes than a batch can have. The
-// builder must not be used again: the batch may be made in its memory.
+// Build returns the batch with its CRC. It fails if the batch is empty or too large. The batch may
+// share the builder's memory, so the builder must not be used again.
 func (b *Builder) Build() (Batch, error) {
 	if b.count == 0 {
 		return nil, errNoRecords

@@ -184,8 +184,8 @@ func ControlRecord(c Control, timestampMs int64) Record {
 	return Record{TimestampMs: timestampMs, Key: key, Value: c.appendValue(nil)}
 }
 
-// ParseControlType reads the type off the key of a control record. Versions of the key from the
-// future are read as the present one.
+// ParseControlType reads the type from a control record's key. Later key versions are read like the
+// current one.
 func ParseControlType(key []byte) (ControlType, error) {
 	if len(key) < controlKeyBytes {
 		return 0, fmt.Errorf("control record key of %d bytes, want %d", len(key), controlKeyBytes)
@@ -270,12 +270,12 @@ func readVoters(in *kbin.Reader) []Voter {
 	return voters
 }
 
-// readArrayLen reads how many elements of at least min bytes follow, never more than the input can
-// hold. A null array reads as an empty one.
+// readArrayLen reads the length of an array whose elements have at least min bytes. The result is
+// bounded by the remaining input. A null array reads as empty.
 func readArrayLen(in *kbin.Reader, min int) int {
 	n := int(in.Uvarint()) - 1
 	if n > len(in.Src)/min {
-		in.Span(len(in.Src) + 1) // more than there is: marks the reader as failed
+		in.Span(len(in.Src) + 1) // read past the end, to mark the reader as failed
 		return 0
 	}
 	return max(n, 0)

@@ -52,7 +52,7 @@ func TestControl_AsKafkaWritesIt(t *testing.T) {
 	}
 }
 
-// A type from the future is told apart from a key that is damaged.
+// An unknown control type is distinguished from a malformed key.
 func TestControl_UnknownAndMalformed(t *testing.T) {
 	c, err := ParseControl(Record{Key: []byte{0, 0, 0, 99}, Value: []byte{0, 0}})
 	if err != nil || c != (UnknownControl{Type: 99}) {

@@ -23,20 +23,20 @@ type Filter struct {
 	kept  []keptRecord
 }
 
-// keptRecord is a record that stays: where it begins after its timestamp, and where it ends.
+// keptRecord locates a retained record, from just after its timestamp to its end.
 type keptRecord struct {
 	rest, end   int
 	timestampMs int64
 }
 
-// Retention says which records of a batch stay, and how the batch is written.
+// Retention selects the records that a batch keeps, and how it is rewritten.
 type Retention struct {
 	// Keep is called for each record in order.
 	Keep func(View) bool
 	// KeepEmpty keeps the header of a batch with no retained records.
 	KeepEmpty bool
-	// DeleteHorizonMs is set in a batch that keeps a tombstone and has no delete horizon yet: from
-	// then on (ms since 1970) the tombstone may go.
+	// DeleteHorizonMs is set in a batch that keeps a tombstone and has no delete horizon yet. The
+	// tombstone may be removed from that Unix time on.
 	DeleteHorizonMs int64
 	// SetHorizon sets the horizon without a tombstone, for a marker whose transaction has no
 	// records left.

@@ -33,7 +33,7 @@ func filterSeeds(tb testing.TB) []Batch {
 	return append(seeds, seeds[0].appendEmpty(nil))
 }
 
-// TestFilter_KeepsBatchFields: header fields stay, timestamps too, and the delete horizon is set once.
+// Filtering preserves header fields and timestamps, and sets the delete horizon once.
 func TestFilter_KeepsBatchFields(t *testing.T) {
 	var f Filter
 	for _, b := range filterSeeds(t)[:5] {
@@ -47,7 +47,7 @@ func TestFilter_KeepsBatchFields(t *testing.T) {
 			got.ProducerID() != 5 || got.ProducerEpoch() != 1 || got.BaseSequence() != 9 || got.LastSequence() != 28 || got.BaseTimestamp() != 77 || !got.ValidCRC() {
 			t.Errorf("%v: header %x", b.Codec(), got[:HeaderBytes])
 		}
-		// The horizon stays, also when another one is given.
+		// An existing horizon is not replaced.
 		again, _, err := f.Apply(nil, got, Retention{Keep: func(v View) bool { return v.Offset != 102 }, DeleteHorizonMs: 99})
 		if err != nil || Batch(again).BaseTimestamp() != 77 || Batch(again).Count() != 5 {
 			t.Errorf("%v: the second time %v", b.Codec(), err)
@@ -79,7 +79,7 @@ func TestFilter_NothingKept(t *testing.T) {
 	}
 }
 
-// FuzzFilter: whatever the bytes are, the result is an error or a batch with exactly the records that were to be kept.
+// For any input, the result is an error or a batch with exactly the selected records.
 func FuzzFilter(f *testing.F) {
 	for i, b := range filterSeeds(f) {
 		f.Add([]byte(b), uint32(0x5a5a5a5a)<<i, i%2 == 0)

@@ -49,10 +49,10 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// allowance is what decoding n bytes may allocate: pools that are filled, and a multiple of the input and of the cap.
+// allowance is what decoding n bytes may allocate: the pools, plus a multiple of the input and the limit.
 func allowance(n int) uint64 { return 32<<20 + 200*uint64(n) }
 
-// Split never reads past the end, and what it splits is all of the input.
+// Split never reads past the end, and its results cover the whole input.
 func FuzzSplit(f *testing.F) {
 	addBatches(f, func(b []byte) { f.Add(b) })
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -75,7 +75,8 @@ func FuzzSplit(f *testing.F) {
 	})
 }
 
-// Records terminates, keeps its cap, allocates in proportion, and yields what a builder can write again.
+// Records terminates, respects its limit, allocates in proportion, and yields records that a
+// builder can write.
 func FuzzRecords(f *testing.F) {
 	addBatches(f, func(b []byte) { f.Add(b) })
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -122,7 +123,7 @@ func FuzzRecords(f *testing.F) {
 	})
 }
 
-// What Validate lets through is an intact batch whose records can be read, as many as it says; its errors are *Invalid.
+// Validate returns an *Invalid, or an intact batch with as many readable records as it declares.
 func FuzzValidate(f *testing.F) {
 	addBatches(f, func(b []byte) { f.Add(b, byte(0), true); f.Add(b, byte(3), false) })
 	f.Fuzz(func(t *testing.T, in []byte, mode byte, repair bool) {
@@ -134,7 +135,7 @@ func FuzzValidate(f *testing.F) {
 		if target := compress.Codec(mode & 7); target.Valid() && mode>>5&1 != 0 {
 			r.Compression = TargetCompression{Recompress: true, Codec: target}
 		}
-		// Kafka keeps the maximum timestamp of a batch that claims log-append time where there is none, and so do we.
+		// Like Kafka, Validate keeps the maximum timestamp of a batch that wrongly claims LogAppendTime.
 		claimed := len(in) >= HeaderBytes && Batch(in).TimestampType() == LogAppendTime && r.TimestampType == CreateTime
 		var v Validated
 		var err error
@@ -194,8 +195,8 @@ func FuzzParseControl(f *testing.F) {
 	})
 }
 
-// A compressed batch, which is looked through piece by piece, gets the verdict that its records get when they are there as a whole.
-func FuzzValidate_InPiecesAsWhole(f *testing.F) {
+// Streaming validation of a compressed batch agrees with validation of its decompressed records.
+func FuzzValidate_StreamedMatchesPlain(f *testing.F) {
 	large := Batch(smallBatch(f, Unattributed(), largeRecords()...)).payload()
 	f.Add(large, byte(3), uint16(0), false)
 	f.Add(large, byte(4), uint16(100), true)

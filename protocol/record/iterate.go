@@ -22,13 +22,13 @@ type Record struct {
 	Headers     []Header
 }
 
-// Records decodes the records in order. Offsets are resolved, and with log-append time each record
-// carries the batch's maximum timestamp. Key, Value and header values alias the batch, or
-// decompressed memory that is not reused: of a compressed batch only the pieces that the caller
-// keeps stay in memory. maxDecompressedBytes bounds what such a batch may decompress to; 0 or less
-// means DefaultMaxDecompressedBytes, and so does more than that. An error is a *Corrupt, or wraps
-// compress.ErrTooLarge, compress.ErrUnknownCodec or a *compress.Corrupt; it ends the sequence. The
-// CRC is not checked.
+// Records decodes the records in order, with absolute offsets and timestamps. It does not check the
+// CRC. Keys, values and headers alias the batch or decompressed memory, which is never reused and
+// is freed unless the caller retains it.
+//
+// maxDecompressedBytes limits the decompressed size. DefaultMaxDecompressedBytes applies if it is
+// not positive or is larger. An error ends the sequence. It is a *Corrupt, or wraps
+// compress.ErrTooLarge, compress.ErrUnknownCodec or a *compress.Corrupt.
 func (b Batch) Records(maxDecompressedBytes int) iter.Seq2[Record, error] {
 	if b.Codec() == compress.None {
 		return b.plainRecords

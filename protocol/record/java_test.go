@@ -30,10 +30,10 @@ func javaRecord(i int) Record {
 
 const javaRecords = 40
 
-// exactBytes tells nil from empty, and is quicker than what cmp does to byte slices.
+// exactBytes distinguishes nil from empty, and is faster than cmp's default for byte slices.
 var exactBytes = cmp.Comparer(func(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) })
 
-// javaLog is a segment file that Apache Kafka 4.4.0 wrote from what its Java producer sent.
+// javaLog reads a segment that Kafka 4.4.0 wrote for its Java producer.
 func javaLog(t testing.TB, name string) []Batch {
 	rest, err := os.ReadFile("testdata/" + name + ".log")
 	if err != nil {
@@ -90,7 +90,7 @@ func TestRecords_OfJavaProducer(t *testing.T) {
 			for i := range javaRecords {
 				want = append(want, javaRecord(i))
 			}
-			if l.name == "transactional" { // the same again, aborted, behind the commit marker
+			if l.name == "transactional" { // the same records again, aborted, after the commit marker
 				for i := range javaRecords {
 					r := javaRecord(i)
 					r.Offset += javaRecords + 1
@@ -163,7 +163,7 @@ func TestControl_EndTxnMarkersOfKafka(t *testing.T) {
 	}
 }
 
-// What Kafka stored is what Validate makes of what the Java producer sent, in every codec.
+// For each codec, Validate turns the Java producer's batch into the bytes that Kafka stored.
 func TestValidate_BatchOfJavaProducer_AsKafkaStoredIt(t *testing.T) {
 	for _, l := range javaLogs[:6] {
 		t.Run(l.name, func(t *testing.T) {

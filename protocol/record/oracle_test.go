@@ -20,7 +20,7 @@ import (
 
 var writeCases = flag.Bool("write-validate-cases", false, "write testdata/validate.cases anew; testdata/ValidateBatches.java then answers them")
 
-// validateCase is a batch and rules, to be judged by Kafka's own classes and by Validate.
+// validateCase is a batch and rules to run through both Kafka's validator and Validate.
 type validateCase struct {
 	name  string
 	rules Rules
@@ -29,7 +29,7 @@ type validateCase struct {
 
 const oracleNowMs = 1_700_000_000_000
 
-// fixCRC makes a batch whose fields were changed intact again.
+// fixCRC recomputes the checksum of a modified batch.
 func fixCRC(b []byte) []byte {
 	if len(b) >= HeaderBytes {
 		Batch(b).stampCRC()
@@ -37,7 +37,7 @@ func fixCRC(b []byte) []byte {
 	return b
 }
 
-// smallBatch has a few records with all that a record can have.
+// smallBatch returns a few records that use every field.
 func smallBatch(t testing.TB, o BuilderOptions, records ...Record) []byte {
 	if len(records) == 0 {
 		records = []Record{
@@ -53,7 +53,7 @@ func smallBatch(t testing.TB, o BuilderOptions, records ...Record) []byte {
 	return b
 }
 
-// packed compresses the records of a batch that were changed, and makes its header right again.
+// packed compresses a modified batch's records and fixes its header.
 func packed(t testing.TB, b []byte, codec compress.Codec) []byte {
 	if codec != compress.None {
 		payload, err := compress.Compress(nil, codec, 0, b[HeaderBytes:])
@@ -78,7 +78,8 @@ func largeRecords() []Record {
 	return []Record{r, {TimestampMs: oracleNowMs, Key: noise}, r}
 }
 
-// validateCases are the cases of testdata/validate.cases: each field of the header at its edges, and random damage to the records.
+// validateCases generates testdata/validate.cases: boundary values of each header field, and random
+// damage to the records.
 func validateCases(t testing.TB) []validateCase {
 	plain := Rules{BeforeMaxMs: 1 << 62, AfterMaxMs: 3_600_000, MaxMessageBytes: 1000, NowMs: oracleNowMs}
 	var cases []validateCase
@@ -178,7 +179,7 @@ func validateCases(t testing.TB) []validateCase {
 	add("codec-5", plain, fixCRC(unknown))
 	add("empty", plain, nil)
 
-	// Damage that the CRC does not show: bytes of records changed, put in, taken out.
+	// Damage behind a valid CRC: record bytes changed, inserted or removed.
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for i := range 220 {
 		o := Unattributed()
@@ -264,11 +265,11 @@ func fieldsOf(t *testing.T, name string, n int) [][]string {
 	return all
 }
 
-// codes are the numbers that the protocol has for the kinds.
+// codes maps each Kind to its error code.
 var codes = map[Kind]int{KindCorrupt: 2, KindTooLarge: 10, KindInvalidTimestamp: 32, KindUnsupportedCompression: 76, KindInvalidRecord: 87, KindUnreadable: -1}
 
-// Validate answers each case as Kafka's classes do: the code, the indexes of the bad records, and on success the stored
-// bytes. The differences are those that Validate's comment declares.
+// Validate matches Kafka's error code, record indexes and stored bytes, apart from the differences
+// in its comment.
 func TestValidate_AsKafka(t *testing.T) {
 	if *writeCases {
 		var lines strings.Builder
@@ -343,23 +344,23 @@ func TestValidate_AsKafka(t *testing.T) {
 	t.Logf("%d cases, of which %d differ as declared", len(cases), differ)
 }
 
-// declared says whether a difference to Kafka is meant.
+// declared reports whether a difference from Kafka is deliberate.
 func declared(kafka, ours int, refused *Invalid) bool {
 	const unknownServerError = -1
 	switch {
-	case kafka == unknownServerError: // records in which Kafka runs into an exception that it did not expect
+	case kafka == unknownServerError: // Kafka throws an unexpected exception
 		return ours == codes[KindInvalidRecord] && strings.Contains(refused.Message, "malformed")
 	case ours != codes[KindInvalidRecord]:
 		return false
-	case kafka == ours: // malformed records as a whole, where Kafka stepped over them and found fault with one
+	case kafka == ours: // we reject the whole batch, where Kafka reports one record
 		return strings.Contains(refused.Message, "malformed")
-	case kafka == 0: // stored by Kafka although a compressed record is not what its length says
+	case kafka == 0: // Kafka stores a compressed record with a wrong length
 		return strings.Contains(refused.Message, faultLeftOver) || strings.Contains(refused.Message, faultFields)
 	}
 	return false
 }
 
-// disordered says whether some record of a batch without compression has another offset than its place gives it.
+// disordered reports whether an uncompressed batch has non-consecutive offset deltas.
 func disordered(b Batch) bool {
 	index := int64(0)
 	for r, err := range b.Records(0) {

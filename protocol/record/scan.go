@@ -3,7 +3,7 @@ package record
 // scanned is one record's layout, without its contents.
 type scanned struct {
 	next           int // position after the record
-	length         int // that the record declares, of what follows its length field
+	length         int // as declared, excluding the length field
 	timestampDelta int64
 	offsetDelta    int32
 	hasKey         bool
@@ -170,8 +170,8 @@ func scan(b []byte, at int) (s scanned, fault string) {
 	return s, ""
 }
 
-// span decodes a length at b[at:] and steps over as many bytes. A negative length, null, becomes
-// -1. next is -1 if b ends before.
+// span decodes a length at b[at:] and skips that many bytes. A negative length means null and
+// becomes -1. next is -1 if b is too short.
 func span(b []byte, at int) (length, start, next int) {
 	n, at := varint(b, at)
 	if at < 0 || int(n) > len(b)-at {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// sameAtAGlance checks that scanFast says of the record at b[at:] what scan says, or nothing.
-func sameAtAGlance(t *testing.T, b []byte, at int) (ok bool) {
+// scanFastAgrees checks that scanFast either declines the record at b[at:] or agrees with scan.
+func scanFastAgrees(t *testing.T, b []byte, at int) (ok bool) {
 	t.Helper()
 	next, timestampDelta, offsetDelta, hasKey, ok := scanFast(b, at)
 	if !ok {
@@ -22,7 +22,7 @@ func sameAtAGlance(t *testing.T, b []byte, at int) (ok bool) {
 	return true
 }
 
-// payloadOf is the records as a builder writes them, the first at offset delta 0, and something behind them.
+// payloadOf returns the encoded records, starting at offset delta 0, plus trailing bytes.
 func payloadOf(t *testing.T, records ...Record) []byte {
 	t.Helper()
 	b, err := NewBuilder(Unattributed()).Add(records...).Build()
@@ -32,7 +32,7 @@ func payloadOf(t *testing.T, records ...Record) []byte {
 	return append(b.payload(), 0xff, 0xff, 0xff)
 }
 
-func TestGlance_Record(t *testing.T) {
+func TestScanFast_Record(t *testing.T) {
 	bytes := func(n int) []byte { return make([]byte, n) }
 	for _, c := range []struct {
 		name   string
@@ -54,20 +54,20 @@ func TestGlance_Record(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := payloadOf(t, Record{Value: bytes(9)}, c.record)
-			if !sameAtAGlance(t, b, 0) {
+			if !scanFastAgrees(t, b, 0) {
 				t.Fatal("no plain record at a glance")
 			}
 			s, _ := scan(b, 0)
-			if ok := sameAtAGlance(t, b, s.next); ok != c.ok {
+			if ok := scanFastAgrees(t, b, s.next); ok != c.ok {
 				t.Errorf("ok is %v", ok)
 			}
 			for end := range b { // cut short
-				sameAtAGlance(t, b[:end], s.next)
+				scanFastAgrees(t, b[:end], s.next)
 			}
 			for i := s.next; i < min(len(b), s.next+100); i++ { // damaged
 				for _, bit := range []byte{0x01, 0x02, 0x10, 0x80} {
 					b[i] ^= bit
-					sameAtAGlance(t, b, s.next)
+					scanFastAgrees(t, b, s.next)
 					b[i] ^= bit
 				}
 			}
@@ -75,12 +75,12 @@ func TestGlance_Record(t *testing.T) {
 	}
 }
 
-// What is good at a glance is good in full, and the same.
-func FuzzGlance(f *testing.F) {
+// Any record that scanFast accepts, scan accepts with the same result.
+func FuzzScanFast(f *testing.F) {
 	addBatches(f, func(b []byte) { f.Add(b[min(len(b), HeaderBytes):], uint16(0)) })
 	f.Fuzz(func(t *testing.T, b []byte, at uint16) {
 		if int(at) <= len(b) {
-			sameAtAGlance(t, b, int(at))
+			scanFastAgrees(t, b, int(at))
 		}
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"sluice/protocol/compress"
 )
 
-// FirstSince finds what going through all records finds.
+// FirstSince agrees with a scan of all records.
 func TestFirstSince_AsByRecords(t *testing.T) {
 	for codec := compress.None; codec <= compress.Zstd; codec++ {
 		for _, appended := range []bool{false, true} {
@@ -46,7 +46,7 @@ func TestFirstSince_AsByRecords(t *testing.T) {
 	}
 }
 
-// A record that unfolds to very much is stepped over in little memory.
+// A record that decompresses to a huge size is skipped in bounded memory.
 func TestFirstSince_LargeRecord_InLittleMemory(t *testing.T) {
 	const size = 100 << 20
 	b, err := NewBuilder(BuilderOptions{ProducerID: NoProducerID, BaseSequence: NoSequence, Codec: compress.Zstd}).
@@ -65,7 +65,7 @@ func TestFirstSince_LargeRecord_InLittleMemory(t *testing.T) {
 	}
 }
 
-// FuzzFirstSince gives it any bytes: it does not panic, its errors are *Corrupt, and where the records make sense it agrees with them.
+// FirstSince never panics, returns only *Corrupt errors, and agrees with Records on valid input.
 func FuzzFirstSince(f *testing.F) {
 	addBatches(f, func(b []byte) { f.Add(b, int64(1), int64(1)) })
 	f.Fuzz(func(t *testing.T, b []byte, timestampMs, offset int64) {

@@ -18,8 +18,8 @@ const (
 	Replication               // another replica's log: the bytes must be intact, nothing is rewritten
 )
 
-// TargetCompression is the config compression.type of a topic with the level for that codec. The
-// zero value keeps what the producer chose.
+// TargetCompression is a topic's compression.type and that codec's level. The zero value keeps the
+// producer's codec.
 type TargetCompression struct {
 	Recompress bool           // false: "producer"
 	Codec      compress.Codec // None is "uncompressed"
@@ -76,7 +76,7 @@ type RecordError struct {
 	Message    string
 }
 
-// Invalid is a refused batch.
+// Invalid is a rejected batch.
 type Invalid struct {
 	Kind         Kind
 	Message      string
@@ -180,8 +180,8 @@ func onlyBatch(b []byte, r Rules) (Batch, *Invalid) {
 	return batch, nil
 }
 
-// IsTransactional reports whether the first batch in b, of whatever format, belongs to a transaction.
-// The error is an *Invalid: its length or its magic is impossible.
+// IsTransactional reports whether the first batch in b, in any format, belongs to a transaction. It
+// returns an *Invalid for an impossible length or magic.
 func IsTransactional(b []byte) (bool, error) {
 	size, refused := nextBatch(b)
 	if refused != nil {
@@ -190,7 +190,7 @@ func IsTransactional(b []byte) (bool, error) {
 	return size >= HeaderBytes && b[magicAt] == CurrentMagic && Batch(b[:size]).IsTransactional(), nil
 }
 
-// nextBatch gives the size of the batch of any format that b begins with, 0 if b ends before it does.
+// nextBatch returns the size of the first batch in b, in any format, or 0 if it is incomplete.
 func nextBatch(b []byte) (int, *Invalid) {
 	if len(b) < prefixBytes {
 		return 0, nil

@@ -27,7 +27,7 @@ func refusal(t *testing.T, b []byte, r Rules) *Invalid {
 
 var usual = Rules{BeforeMaxMs: 1 << 62, AfterMaxMs: 3_600_000, MaxMessageBytes: 1 << 20, NowMs: oracleNowMs}
 
-// Records without keys in a compacted topic are told one by one.
+// Each record without a key in a compacted topic is reported.
 func TestValidate_NullKeysInCompactedTopic_ListsThem(t *testing.T) {
 	key, null := Record{TimestampMs: oracleNowMs, Key: []byte("k")}, Record{TimestampMs: oracleNowMs}
 	for codec := compress.None; codec <= compress.Zstd; codec++ {
@@ -47,7 +47,7 @@ func TestValidate_NullKeysInCompactedTopic_ListsThem(t *testing.T) {
 	}
 }
 
-// A timestamp out of range decides the kind, also beside records that are bad for another reason.
+// An out-of-range timestamp determines the error code, even if other records have other errors.
 func TestValidate_TimestampOutOfRange(t *testing.T) {
 	twoDays := Record{TimestampMs: oracleNowMs + 2*86_400_000, Key: []byte("k")}
 	r := usual
@@ -71,7 +71,7 @@ func TestValidate_TimestampOutOfRange(t *testing.T) {
 	}
 }
 
-// With log-append time all records get the broker's clock, whatever they carried, and the CRC stays right.
+// With LogAppendTime all records get the broker's time, and the CRC stays valid.
 func TestValidate_LogAppendTime_StampsTheBatch(t *testing.T) {
 	for codec := compress.None; codec <= compress.Zstd; codec++ {
 		o := Unattributed()
@@ -93,7 +93,7 @@ func TestValidate_LogAppendTime_StampsTheBatch(t *testing.T) {
 	}
 }
 
-// Size is judged on the batch as it came, and again on what it becomes.
+// The size limit applies to the batch as received and as stored.
 func TestValidate_TooLarge(t *testing.T) {
 	o := Unattributed()
 	o.Codec = compress.Gzip
@@ -115,7 +115,7 @@ func TestValidate_TooLarge(t *testing.T) {
 	}
 }
 
-// The limits on what a compressed batch holds are kept, for records that fit the decompressor's window and larger ones.
+// The decompression limits apply to records both smaller and larger than the decompressor's window.
 func TestValidate_DecompressedLimits(t *testing.T) {
 	for _, size := range []int{1000, compress.WindowBytes - 20, compress.WindowBytes, compress.WindowBytes + 1, 5 * compress.WindowBytes} {
 		for codec := compress.Gzip; codec <= compress.Zstd; codec++ {
@@ -160,7 +160,7 @@ func TestValidate_DecompressedLimits(t *testing.T) {
 	}
 }
 
-// A compacted topic takes no batch that the cleaner could not unfold.
+// A compacted topic rejects a batch that the cleaner could not decompress.
 func TestValidate_CompactedTopic_TakesWhatCanBeCompacted(t *testing.T) {
 	const size = maxWholeBytes + 1<<20 // of the value
 	pack := func(b []byte) []byte {
@@ -192,7 +192,7 @@ func TestValidate_CompactedTopic_TakesWhatCanBeCompacted(t *testing.T) {
 	}
 }
 
-// A large compressed record that is damaged is refused for the same reason as a small one.
+// A large malformed compressed record gets the same error as a small one.
 func TestValidate_LargeRecordMalformed(t *testing.T) {
 	value := make([]byte, 3*compress.WindowBytes)
 	plain := smallBatch(t, Unattributed(), Record{TimestampMs: oracleNowMs, Key: []byte("key"), Value: value, Headers: []Header{{"h", []byte("v")}}})
@@ -230,7 +230,7 @@ func TestValidate_LargeRecordMalformed(t *testing.T) {
 	}
 }
 
-// A batch full of bad records does not make a response without bound.
+// The record errors in a response are limited.
 func TestValidate_ManyBadRecords_AreCapped(t *testing.T) {
 	records := make([]Record, maxRecordErrors+500)
 	r := usual
@@ -244,7 +244,7 @@ func TestValidate_ManyBadRecords_AreCapped(t *testing.T) {
 	}
 }
 
-// What this broker writes itself may do more than a client; what comes from another replica is only checked for damage.
+// Coordinator batches may do more than client batches. Replicated ones are checked only for corruption.
 func TestValidate_OtherOrigins(t *testing.T) {
 	o := BuilderOptions{ProducerID: 5, BaseSequence: NoSequence, Transactional: true, Control: true, BaseOffset: 70}
 	marker := smallBatch(t, o, ControlRecord(EndTxnMarker{Commit: true, CoordinatorEpoch: 3}, oracleNowMs))
@@ -274,7 +274,7 @@ func TestValidate_OtherOrigins(t *testing.T) {
 	}
 }
 
-// Everything that was added comes back, in every codec, with offsets and timestamps resolved.
+// Records round-trip in every codec, with offsets and timestamps resolved.
 func TestBuilder_RecordsRoundTrip(t *testing.T) {
 	want := []Record{
 		{Offset: 1000, TimestampMs: 5, Key: nil, Value: []byte("v")},
@@ -322,7 +322,7 @@ func TestBuilder_RecordsRoundTrip(t *testing.T) {
 	}
 }
 
-// The patches of an append change what they should and leave the CRC right.
+// The setters change only their fields and keep the CRC valid.
 func TestBatch_Setters(t *testing.T) {
 	b := Batch(smallBatch(t, Unattributed()))
 	b.SetBaseOffset(77)
@@ -340,7 +340,7 @@ func TestBatch_Setters(t *testing.T) {
 	}
 }
 
-// Split tells an early end from bytes that can never be a batch.
+// Split distinguishes a truncated batch from an invalid one.
 func TestSplit_Malformed(t *testing.T) {
 	good := smallBatch(t, Unattributed())
 	change := func(at int, to byte) []byte {
@@ -366,7 +366,7 @@ func TestSplit_Malformed(t *testing.T) {
 	}
 }
 
-// Walking over the records of a batch that decompresses to very much takes little memory.
+// Iterating over a batch that decompresses to a huge size takes bounded memory.
 func TestRecords_LargeBatch_InLittleMemory(t *testing.T) {
 	for codec := compress.Gzip; codec <= compress.Zstd; codec++ {
 		o := Unattributed()

@@ -11,6 +11,6 @@ type Verification struct {
 	AsOf     int64 // log end offset before the successful verification; NoOffset without one
 	// LeaderEpoch is the epoch of AsOf, which is meaningless once another leader has appended.
 	LeaderEpoch LeaderEpoch
-	// TransactionVersion is that of the client. From TransactionsV2 on no marker can have come in between.
+	// TransactionVersion is the client's. From TransactionsV2 on, no marker can have intervened.
 	TransactionVersion int16
 }

@@ -24,7 +24,7 @@ type walk struct {
 	maxAt        int32 // index of the first record with maxTimestamp
 
 	errors  []RecordError
-	count   int  // of bad records, also of those that are not in errors
+	count   int  // invalid records, including those beyond maxRecordErrors
 	badTime bool // some record has an invalid timestamp
 }
 
@@ -71,7 +71,7 @@ func (w *walk) record(timestampDelta int64, offsetDelta int32, hasKey bool) {
 	case w.rules.Compacted && !hasKey:
 		w.bad(false, "a compacted topic does not take a record without a key")
 	case w.checkTime && timestamp != NoTimestamp:
-		// The differences wrap around as Kafka's do.
+		// The subtraction overflows as it does in Kafka.
 		age := w.rules.NowMs - timestamp
 		if age > w.rules.BeforeMaxMs || -age > w.rules.AfterMaxMs {
 			w.badTimestamp(timestamp)

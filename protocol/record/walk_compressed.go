@@ -76,7 +76,7 @@ func (w *walk) streamed(stream *compress.Stream) *Invalid {
 	return nil
 }
 
-// recordLength reads the length in front of the next record, and how many bytes it takes, without moving on.
+// recordLength peeks at the next record's length prefix and returns its value and size.
 func (w *walk) recordLength(stream *compress.Stream) (length, n int, refused *Invalid) {
 	head := stream.Buffered()
 	if len(head) < maxVarintBytes {
@@ -149,7 +149,7 @@ func (f *fields) fail(fault string) {
 	}
 }
 
-// skip steps over n bytes, over none if n is negative.
+// skip discards n bytes. A negative n discards none.
 func (f *fields) skip(n int) {
 	if n <= 0 || f.fault != "" || f.err != nil {
 		return

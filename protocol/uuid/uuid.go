@@ -1,7 +1,7 @@
-// Package uuid holds the 128-bit ids that Kafka gives to topics, log directories, broker
-// incarnations and voters.
+// Package uuid implements the 128-bit ids of topics, log directories, broker incarnations and
+// voters. Kafka prints them as 22 characters of URL-safe base64, not in the RFC 4122 form.
 //
-// Kafka prints them as URL-safe base64 without padding (22 characters), not in the RFC 4122 form.
+// A UUID is a plain value, and the package has no state.
 package uuid
 
 import (
@@ -15,26 +15,22 @@ import (
 // UUID is one id, in the byte order of the wire (most significant byte first).
 type UUID [16]byte
 
-// Zero is the absent id. In a list of log directories it marks a replica that is still to be
-// migrated (MIGRATING).
+// Zero is the absent id. As a log directory it means MIGRATING.
 var Zero UUID
 
-// MetadataTopic is the topic id of __cluster_metadata. As a log directory the same bits mean "not
-// assigned yet".
+// MetadataTopic is the topic id of __cluster_metadata. As a log directory it means UNASSIGNED.
 var MetadataTopic = UUID{15: 1}
 
-// reservedBelow is the count of ids, from zero upwards, that are never generated: the first hundred
-// are kept for fixed meanings, such as MetadataTopic's.
+// reservedBelow is the number of low ids that have fixed meanings and are never generated.
 const reservedBelow = 100
 
 // encodedBytes is the length of the text form.
 const encodedBytes = 22
 
-// IsZero says whether u is the absent id.
+// IsZero reports whether u is the absent id.
 func (u UUID) IsZero() bool { return u == Zero }
 
-// IsReserved says whether u lies in the range that carries fixed meanings: such an id is never a
-// generated one.
+// IsReserved reports whether u is in the range with fixed meanings.
 func (u UUID) IsReserved() bool {
 	return bytes.Equal(u[:15], Zero[:15]) && u[15] < reservedBelow
 }
@@ -73,10 +69,9 @@ func Parse(s string) (UUID, error) {
 	return u, nil
 }
 
-// New draws a random (version 4) id from random, which in production is crypto/rand.Reader. Ids
-// with a reserved meaning are drawn again, and so are those whose text has a '-' in it: a leading
-// one would look like an option on a command line, and ids without any can be marked with a double
-// click.
+// New generates a version 4 id from random, normally crypto/rand.Reader. It skips reserved ids and
+// those whose text contains a '-': a leading one would look like a command-line option, and an id
+// without any can be selected with a double click.
 func New(random io.Reader) (UUID, error) {
 	for {
 		var u UUID
