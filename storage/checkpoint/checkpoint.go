@@ -36,9 +36,8 @@ func (e *Corrupt) Error() string {
 	return fmt.Sprintf("%s: line %d: %s", e.Path, e.Line, e.Reason)
 }
 
-// WriteFile replaces the file at name with content. When it returns without error the content is
-// durable; after an error or a crash the old content or the new one is there. Writes to one name
-// must not overlap.
+// WriteFile atomically and durably replaces a file. After an error or a crash, the file has either
+// the old or the new content. Writes to one name must not overlap.
 func WriteFile(fsys vfs.FS, name string, content []byte) error {
 	if err := replace(fsys, name, content); err != nil {
 		return err

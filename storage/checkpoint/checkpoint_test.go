@@ -66,16 +66,16 @@ func TestParseOffsets_RefusesWithLine(t *testing.T) {
 		{"1\n0\n", "f: line 1: version 1 is unknown, expected 0"},
 		{"x\n0\n", `f: line 1: version "x" is not a number`},
 		{"\n0\n", `f: line 1: version "" is not a number`},
-		{"0\n-1\n", `f: line 2: count of entries "-1" is not a number of at least 0`},
-		{"0\n99999999999\n", `f: line 2: count of entries "99999999999" is not a number of at least 0`},
+		{"0\n-1\n", `f: line 2: entry count "-1" is not a nonnegative integer`},
+		{"0\n99999999999\n", `f: line 2: entry count "99999999999" is not a nonnegative integer`},
 		{"0\n2147483647\na 0 1\n", "f: line 3: the file ends after 1 of 2147483647 entries"},
 		{"0\n1\na 0 1\nb 0 1\n", "f: line 4: more than the 1 entries that line 2 declares"},
 		{"0\n1\na 0 1\n\n", "f: line 4: more than the 1 entries that line 2 declares"},
 		{"0\n1\na 0\n", `f: line 3: "a 0" has 2 fields, expected 3`},
 		{"0\n1\na 0 1 2\n", `f: line 3: "a 0 1 2" has 4 fields, expected 3`},
-		{"0\n1\na x 1\n", `f: line 3: partition "x" is not a number of at least 0 in 32 bits`},
-		{"0\n1\na 4294967296 1\n", `f: line 3: partition "4294967296" is not a number of at least 0 in 32 bits`},
-		{"0\n1\na 0 -1\n", `f: line 3: offset "-1" is not a number of at least 0 in 64 bits`},
+		{"0\n1\na x 1\n", `f: line 3: partition "x" is not a nonnegative 32-bit integer`},
+		{"0\n1\na 4294967296 1\n", `f: line 3: partition "4294967296" is not a nonnegative 32-bit integer`},
+		{"0\n1\na 0 -1\n", `f: line 3: offset "-1" is not a nonnegative 64-bit integer`},
 		{"0\n1\n" + strings.Repeat("z", 100_000) + "\n", `f: line 3: "` + strings.Repeat("z", 60) + `"… has 1 fields, expected 3`},
 	} {
 		_, err := ParseOffsets("f", []byte(test.content))
@@ -170,8 +170,8 @@ func TestParseMetaProperties(t *testing.T) {
 		{"version=1\ncluster.id=c", MetaProperties{}, "f: node.id is missing"},
 		{"version=1\nnode.id=2", MetaProperties{}, "f: cluster.id is missing"},
 		{"version=2", MetaProperties{}, `f: version "2" is unknown`},
-		{"version=1\nnode.id=x\ncluster.id=c", MetaProperties{}, `f: node.id "x" is not a number of at least 0`},
-		{"version=1\nnode.id=-1\ncluster.id=c", MetaProperties{}, `f: node.id "-1" is not a number of at least 0`},
+		{"version=1\nnode.id=x\ncluster.id=c", MetaProperties{}, `f: node.id "x" is not a nonnegative integer`},
+		{"version=1\nnode.id=-1\ncluster.id=c", MetaProperties{}, `f: node.id "-1" is not a nonnegative integer`},
 		{"version=1\nnode.id=1\ncluster.id=c\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ", MetaProperties{}, "f: directory.id AAAAAAAAAAAAAAAAAAAAAQ is reserved"},
 		{"version=1\nnode.id=1\ncluster.id=\\u12", MetaProperties{}, `f: line 3: \u must be followed by four hexadecimal digits`},
 	} {
@@ -203,8 +203,8 @@ func TestParsePartitionMetadata_Refuses(t *testing.T) {
 	for content, want := range map[string]string{
 		"":                             `f: line 1: "" is not "version:" and its value`,
 		"version: 0":                   `f: line 1: "" is not "topic_id:" and its value`,
-		"version: x\n" + id:            `f: line 1: version "x" is not a number of at least 0 in 32 bits`,
-		"version: -1\n" + id:           `f: line 1: version "-1" is not a number of at least 0 in 32 bits`,
+		"version: x\n" + id:            `f: line 1: version "x" is not a nonnegative 32-bit integer`,
+		"version: -1\n" + id:           `f: line 1: version "-1" is not a nonnegative 32-bit integer`,
 		"version: 0\ntopic: x":         `f: line 2: "topic: x" is not "topic_id:" and its value`,
 		"\x00\x00\x00\x00\x00\x00":     `f: line 1: "\x00\x00\x00\x00\x00\x00" is not "version:" and its value`,
 		"version: 0\ntopic_id: AAAA":   "f: line 2: ",
@@ -290,7 +290,7 @@ func prepared(t *testing.T) *vfs.Mem {
 	return m
 }
 
-// After every failure of an operation the old or the new content is there whole, and the next write succeeds.
+// After any failed operation the file has the old or the new content, and the next write succeeds.
 func TestWriteFile_EveryOperationFails(t *testing.T) {
 	for n := 1; ; n++ {
 		for _, cause := range []error{syscall.EIO, &errorfs.Short{Err: syscall.ENOSPC}} {
@@ -317,7 +317,8 @@ func TestWriteFile_EveryOperationFails(t *testing.T) {
 	}
 }
 
-// Before every operation the machine crashes: the old or the new content is there, the new one once the write has returned.
+// After a crash at any point the file has the old or the new content, and the new one once the
+// write has returned.
 func TestWriteFile_CrashAtEveryOperation(t *testing.T) {
 	m := prepared(t)
 	look := func(crashed *vfs.Mem) string {

@@ -10,8 +10,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// CleanShutdownFile is the name of the file in a log directory that says that every log in it was
-// flushed and closed.
+// CleanShutdownFile marks a log directory whose logs were all flushed and closed.
 const CleanShutdownFile = ".kafka_cleanshutdown"
 
 // NoBrokerEpoch stands for a marker without a broker epoch.
@@ -24,8 +23,7 @@ func AppendCleanShutdown(dst []byte, brokerEpoch int64) []byte {
 	return append(dst, '}')
 }
 
-// ParseCleanShutdown reads the file and returns the epoch of the broker that shut down; name is for
-// errors. Fields that are unknown are ignored.
+// ParseCleanShutdown returns the broker epoch in the marker, ignoring unknown fields. name is for errors.
 func ParseCleanShutdown(name string, content []byte) (brokerEpoch int64, err error) {
 	var mark struct {
 		Version     int    `json:"version"`

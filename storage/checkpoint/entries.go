@@ -10,7 +10,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// entriesVersion is the first line of a file of entries; the only one there has been.
+// entriesVersion is the first line of a file of entries. There is no other version.
 const entriesVersion = 0
 
 // AppendEntries appends a file of count entries to dst: the version, the count, and a line for each
@@ -49,7 +49,7 @@ func ParseEntries(name string, content []byte, entry func(line string) error) er
 	}
 	count, err := strconv.ParseInt(countLine, 10, 32)
 	if err != nil || count < 0 {
-		return corrupt("count of entries %s is not a number of at least 0", quote(countLine))
+		return corrupt("entry count %s is not a nonnegative integer", quote(countLine))
 	}
 	found := int64(0)
 	for line, ok := lines.next(); ok; line, ok = lines.next() {
@@ -89,7 +89,7 @@ func ReadEntries(fsys vfs.FS, name string, entry func(line string) error) error 
 	return ParseEntries(name, content, entry)
 }
 
-// lineReader cuts text into lines; the last one need not be ended.
+// lineReader splits text into lines. The last one needs no line feed.
 type lineReader struct {
 	rest   string
 	number int // of the line that was returned last, from 1
@@ -105,7 +105,7 @@ func (r *lineReader) next() (string, bool) {
 	return strings.TrimSuffix(line, "\r"), true
 }
 
-// quote shows a piece of a file, which may be any bytes of any length, in an error.
+// quote makes arbitrary file content short and printable for an error.
 func quote(s string) string {
 	const most = 60
 	if len(s) > most {
@@ -114,7 +114,7 @@ func quote(s string) string {
 	return strconv.Quote(s)
 }
 
-// Fields cuts a line into exactly count fields at white space; the error is meant for an entry function.
+// Fields splits a line at white space into exactly count fields. An entry function can return its error.
 func Fields(line string, count int) ([]string, error) {
 	fields := strings.Fields(line)
 	if len(fields) != count {
@@ -123,12 +123,11 @@ func Fields(line string, count int) ([]string, error) {
 	return fields, nil
 }
 
-// Int reads a decimal field of at least 0 that fits into the given number of bits; what names it in
-// the error.
+// Int parses a nonnegative decimal field that fits the given number of bits. what names it in the error.
 func Int(what, field string, bits int) (int64, error) {
 	n, err := strconv.ParseInt(field, 10, bits)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%s %s is not a number of at least 0 in %d bits", what, quote(field), bits)
+		return 0, fmt.Errorf("%s %s is not a nonnegative %d-bit integer", what, quote(field), bits)
 	}
 	return n, nil
 }

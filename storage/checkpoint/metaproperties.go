@@ -11,22 +11,20 @@ import (
 // MetaPropertiesFile identifies a log directory's cluster and node.
 const MetaPropertiesFile = "meta.properties"
 
-// maxMetaBytes bounds the files that hold a handful of short values.
+// maxMetaBytes limits the size of files that hold only a few short values.
 const maxMetaBytes = 1 << 20
 
-// MetaProperties say which node of which cluster a log directory belongs to.
+// MetaProperties identify the cluster and node that own a log directory.
 type MetaProperties struct {
-	// Version is 1, or 0 for a file that a broker with ZooKeeper wrote.
+	// Version is 1, or 0 for a file from a ZooKeeper-based broker.
 	Version   int
 	ClusterID string // may be empty in version 0
 	NodeID    int32  // -1 where version 0 has none
-	// DirectoryID is the id by which the controller knows the directory; zero in files older than
-	// directory ids.
+	// DirectoryID identifies the directory to the controller. It is zero in older files.
 	DirectoryID uuid.UUID
 }
 
-// AppendMetaProperties appends the file to dst, in version 1, with its properties in the order in
-// which Kafka writes them.
+// AppendMetaProperties appends a version 1 file to dst, with the properties in Kafka's order.
 func AppendMetaProperties(dst []byte, m MetaProperties) []byte {
 	return AppendProperties(dst, []Property{
 		{"node.id", strconv.Itoa(int(m.NodeID))},
@@ -60,7 +58,7 @@ func ParseMetaProperties(name string, content []byte) (MetaProperties, error) {
 	if text, ok := properties[idKey]; ok {
 		id, err := strconv.ParseInt(text, 10, 32)
 		if err != nil || id < 0 && m.Version > 0 {
-			return corrupt("%s %s is not a number of at least 0", idKey, quote(text))
+			return corrupt("%s %s is not a nonnegative integer", idKey, quote(text))
 		}
 		m.NodeID = int32(id)
 	} else if m.Version > 0 {

@@ -16,9 +16,9 @@ import (
 
 // Names of the offset checkpoints in a log directory.
 const (
-	RecoveryPointFile  = "recovery-point-offset-checkpoint" // first offset not known flushed
-	LogStartOffsetFile = "log-start-offset-checkpoint"      // first offset readable; only where it is not the first segment's
-	HighWatermarkFile  = "replication-offset-checkpoint"    // first offset not known replicated
+	RecoveryPointFile  = "recovery-point-offset-checkpoint" // first offset not known to be flushed
+	LogStartOffsetFile = "log-start-offset-checkpoint"      // omitted if it is the first segment's base offset
+	HighWatermarkFile  = "replication-offset-checkpoint"    // first offset not known to be committed
 	CleanerOffsetFile  = "cleaner-offset-checkpoint"        // first offset not yet compacted
 )
 
@@ -49,8 +49,8 @@ func AppendOffsets(dst []byte, offsets map[TopicPartition]int64) []byte {
 	})
 }
 
-// ParseOffsets reads an offset checkpoint; name is for errors. Of two entries for a partition the
-// last one counts, as in Kafka.
+// ParseOffsets parses an offset checkpoint; name is for errors. As in Kafka, a partition's last
+// entry wins.
 func ParseOffsets(name string, content []byte) (map[TopicPartition]int64, error) {
 	offsets := map[TopicPartition]int64{}
 	err := ParseEntries(name, content, func(line string) error {

@@ -11,7 +11,7 @@ import (
 // PartitionMetadataFile holds a partition's topic id, since topic names can be reused.
 const PartitionMetadataFile = "partition.metadata"
 
-// AppendPartitionMetadata appends the file to dst. Like Kafka's, its last line is not ended.
+// AppendPartitionMetadata appends the file to dst. As in Kafka, the last line has no line feed.
 func AppendPartitionMetadata(dst []byte, topicID uuid.UUID) []byte {
 	return append(dst, "version: 0\ntopic_id: "+topicID.String()...)
 }

@@ -42,17 +42,17 @@ type Task struct {
 	IndexBytes         int     // segment.index.bytes, likewise
 	IndexIntervalBytes int     // index.interval.bytes
 	MapBytes           int64   // memory for the offset map, at most
-	LoadFactor         float64 // how full that memory may get, below 1
+	LoadFactor         float64 // maximum load of the offset map, below 1
 }
 
 // Stats count what a compaction did.
 type Stats struct {
 	IndexedBytes   int64 // read to build the offset map
 	ReadBytes      int64 // of segments that were rewritten
-	WrittenBytes   int64 // of the segments in their place
+	WrittenBytes   int64 // of their replacements
 	ReadRecords    int64
 	KeptRecords    int64
-	NoKeyRecords   int64 // dropped because they have no key, which a compacted topic refuses
+	NoKeyRecords   int64 // dropped because they have no key
 	SegmentsBefore int
 	SegmentsAfter  int
 	MapUtilization float64 // 0 to 1
@@ -192,7 +192,7 @@ func (c *Cleaner) index(run *partlog.Cleaning, segments []*segment.Segment, t Ta
 	return m, nil
 }
 
-var errStop = errors.New("no more is wanted")
+var errStop = errors.New("stop scanning")
 
 // indexSegment reports whether the map has become full before the end of the segment.
 func (c *Cleaner) indexSegment(run *partlog.Cleaning, s *segment.Segment, start int64, m *offsetMap, txns *transactions) (full bool, err error) {
@@ -241,8 +241,8 @@ func (c *Cleaner) indexSegment(run *partlog.Cleaning, s *segment.Segment, start 
 	return full, err
 }
 
-// batches reads a segment from a position on and calls f with each batch, which is whole and has
-// the right checksum. Errors of f that are about the batch are *badBatch.
+// batches calls f for each complete, checksum-verified batch of a segment from a position on. f
+// returns a *badBatch for an invalid one.
 func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position int64, read *int64, f func(record.Batch) error) error {
 	size := s.Size()
 	if position >= size {
@@ -326,7 +326,7 @@ func (c *Cleaner) grow(chunk []byte, left int64) error {
 	}
 	need := record.SizeOf(chunk)
 	if need > left {
-		return &record.Corrupt{Reason: "batch is larger than what is left of the segment"}
+		return &record.Corrupt{Reason: "batch extends past the end of the segment"}
 	}
 	c.in = make([]byte, need)
 	return nil

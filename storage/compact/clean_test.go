@@ -15,7 +15,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestClean_KeepsTheNewestOfEachKey: at its offset, and the active segment untouched.
+// The newest record of each key keeps its offset, and the active segment is untouched.
 func TestClean_KeepsTheNewestOfEachKey(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.put("a", "1", "b", "1", "a", "2")
@@ -36,7 +36,7 @@ func TestClean_KeepsTheNewestOfEachKey(t *testing.T) {
 	w.check(w.log, w.cleanedTo)
 }
 
-// TestClean_EveryCodec_KeepsCodecAndOffsets: only some records of a compressed batch go.
+// A compressed batch that loses some records keeps its codec and offsets.
 func TestClean_EveryCodec_KeepsCodecAndOffsets(t *testing.T) {
 	for codec := compress.None; codec <= compress.Zstd; codec++ {
 		w := newWorld(t, vfs.NewMem())
@@ -54,7 +54,7 @@ func TestClean_EveryCodec_KeepsCodecAndOffsets(t *testing.T) {
 	}
 }
 
-// TestClean_Tombstone_StaysForItsTime: it gets a delete horizon when it is compacted first, and goes after that.
+// A tombstone gets a delete horizon at its first compaction, and is removed after that time.
 func TestClean_Tombstone_StaysForItsTime(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.put("a", "1", "b", "1")
@@ -80,7 +80,8 @@ func TestClean_Tombstone_StaysForItsTime(t *testing.T) {
 	clean("1:b=1 3:c=1 5:x=1001000")
 }
 
-// TestClean_LastBatch_StaysEmpty: only where the log ends, as in Apache Kafka 4.4. (Later versions keep the last batch of each round.)
+// As in Kafka 4.4, only the log's last batch is kept when empty. Later versions keep each round's
+// last batch.
 func TestClean_LastBatch_StaysEmpty(t *testing.T) {
 	for followed, want := range map[bool]int64{false: 1, true: 2} {
 		w := newWorld(t, vfs.NewMem())
@@ -99,8 +100,8 @@ func TestClean_LastBatch_StaysEmpty(t *testing.T) {
 	}
 }
 
-// TestClean_AbortedRecords_Go: and of their marker nothing is left once nobody can need it.
-func TestClean_AbortedRecords_Go(t *testing.T) {
+// Aborted records are removed, and later their marker.
+func TestClean_AbortedRecords_AreRemoved(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.put("a", "1")
 	w.send(7, true, compress.None, "a", "aborted", "b", "aborted") // 1, 2
@@ -127,7 +128,8 @@ func TestClean_AbortedRecords_Go(t *testing.T) {
 	if aborted, err := w.log.AbortedTransactions(0, 8); err != nil || len(aborted) != 1 {
 		t.Errorf("aborted transactions: %v %v", aborted, err)
 	}
-	// The second time there are no records of the aborted transaction: the marker gets a horizon, and its entry in the index goes.
+	// In the second pass the aborted transaction has no records, so its marker gets a horizon and
+	// its index entry is removed.
 	w.roll()
 	w.put("z", "2")
 	w.clean()
@@ -149,7 +151,7 @@ func TestClean_AbortedRecords_Go(t *testing.T) {
 	}
 }
 
-// TestClean_OpenTransaction_StopsThere: nothing from the last stable offset on is touched.
+// Nothing from the last stable offset on is compacted.
 func TestClean_OpenTransaction_StopsThere(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.put("a", "1", "a", "2")
@@ -170,7 +172,7 @@ func TestClean_OpenTransaction_StopsThere(t *testing.T) {
 	w.expect("4:a=5 5:z=1")
 }
 
-// TestClean_EndOfLog_StaysReachable (V29): an emptied batch stays where it is the last of the log, or of a producer.
+// V29: an emptied batch is kept if it is the last of the log or of a producer.
 func TestClean_EndOfLog_StaysReachable(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.send(5, false, compress.Gzip, "a", "1", "b", "1")
@@ -190,7 +192,7 @@ func TestClean_EndOfLog_StaysReachable(t *testing.T) {
 		empty.Codec() != compress.None || empty.BaseTimestamp() != record.NoTimestamp {
 		t.Errorf("what is left of the producer's last batch: %d records, to offset %d", empty.Count(), empty.LastOffset())
 	}
-	// The producer goes on after a restart without a snapshot, which has to read the log.
+	// The producer continues after a restart that has no snapshot and replays the log.
 	if err := w.log.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -198,14 +200,14 @@ func TestClean_EndOfLog_StaysReachable(t *testing.T) {
 	w.send(5, false, compress.None, "a", "3")
 }
 
-// TestClean_EmptyMarker_IsReadAgain: what is left of a marker that is the last batch of its producer says nothing of a transaction. A follower that begins
-// anew takes it, and so does a restart that has to read the log.
+// An emptied marker that is its producer's last batch carries no transaction result. A new follower
+// and a log replay must both accept it.
 func TestClean_EmptyMarker_IsReadAgain(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.send(7, true, compress.None, "a", "aborted")
-	w.epochs[7]++ // as since version 2 of transactions
+	w.epochs[7]++ // as in transaction version 2
 	marker := w.end(7, false)
-	for range 3 { // its records go, it gets a horizon, its record goes
+	for range 3 { // remove its records, set the horizon, remove the marker's record
 		w.roll()
 		w.put("z", "1")
 		w.clean()
@@ -235,7 +237,7 @@ func TestClean_EmptyMarker_IsReadAgain(t *testing.T) {
 	w.expect("3:z=1 4:z=1")
 }
 
-// snapshots lists the files that would keep a restart from reading the log.
+// snapshots lists the producer snapshots, which would let a restart skip the log replay.
 func snapshots(t *testing.T, w *world) (names []string) {
 	t.Helper()
 	entries, err := w.fs.ReadDir(partition)
@@ -250,8 +252,8 @@ func snapshots(t *testing.T, w *world) (names []string) {
 	return names
 }
 
-// TestClean_FullMap_GoesOnLater: as much as fits is compacted, and what lies behind is not lost.
-func TestClean_FullMap_GoesOnLater(t *testing.T) {
+// A full offset map compacts as much as fits, and loses nothing after that.
+func TestClean_FullMap_ContinuesLater(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	for round := range 3 {
 		for key := range 40 {
@@ -306,7 +308,7 @@ func TestClean_Chaos_Model(t *testing.T) {
 	}
 }
 
-// everyOffset reads from each offset, gaps included: the batch that covers or follows it comes.
+// everyOffset reads from each offset, including gaps, and expects the batch that covers or follows it.
 func (w *world) everyOffset() {
 	w.t.Helper()
 	all := w.batches(0)
@@ -329,7 +331,7 @@ func (w *world) everyOffset() {
 	}
 }
 
-// TestClean_DamagedBatch_IsUncleanable: it must not get a new checksum.
+// A damaged batch must not get a new checksum.
 func TestClean_DamagedBatch_IsUncleanable(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -355,8 +357,8 @@ func TestClean_DamagedBatch_IsUncleanable(t *testing.T) {
 	}
 }
 
-// TestClean_ChangedMeanwhile_IsInVain: truncation and deletion while segments are read.
-func TestClean_ChangedMeanwhile_IsInVain(t *testing.T) {
+// A concurrent truncation or deletion aborts the compaction.
+func TestClean_ConcurrentChange_Aborts(t *testing.T) {
 	for name, change := range map[string]func(*world) error{
 		"truncated":    func(w *world) error { return w.log.TruncateTo(1) },
 		"started over": func(w *world) error { return w.log.TruncateFullyAndStartAt(100) },
@@ -400,7 +402,7 @@ func TestClean_ChangedMeanwhile_IsInVain(t *testing.T) {
 	}
 }
 
-// TestClean_Stopped_LeavesTheLogAsItWas: whenever the pace says so.
+// An abort from Pace, at any point, leaves the log unchanged.
 func TestClean_Stopped_LeavesTheLogAsItWas(t *testing.T) {
 	stop := errors.New("stop")
 	for n := range 100 {
@@ -429,7 +431,7 @@ func TestClean_Stopped_LeavesTheLogAsItWas(t *testing.T) {
 		if !errors.Is(err, stop) {
 			t.Fatal(err)
 		}
-		// What the cleaner had in its hands is not in what it writes the next time.
+		// Data buffered by the aborted run must not appear in the next one.
 		cleaner.Pace = unpaced
 		to, _, err := cleaner.Clean(w.task(w.candidate()))
 		if err != nil {

@@ -15,9 +15,9 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestClean_BesideReadersAndWriter: readers come from every offset to the end while the log is appended to, compacted over and over, and files are
-// removed at once.
-func TestClean_BesideReadersAndWriter(t *testing.T) {
+// Readers reach the end from every offset during concurrent appends, compactions and immediate file
+// removal.
+func TestClean_ConcurrentReadersAndWriter(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.config.SegmentBytes = 1500
 	const rounds = 15
@@ -57,7 +57,8 @@ func TestClean_BesideReadersAndWriter(t *testing.T) {
 	w.check(w.log, w.cleanedTo)
 }
 
-// readFrom reads from an offset to the end, with lists of aborted transactions, as Fetch does, and by time.
+// readFrom reads from an offset to the end as Fetch does, with aborted transactions, and also
+// searches by time.
 func readFrom(log *partlog.Log, offset int64) error {
 	end := log.LogEndOffset()
 	for offset < end {
@@ -66,7 +67,7 @@ func readFrom(log *partlog.Log, offset int64) error {
 			return fmt.Errorf("read at %d: %w", offset, err)
 		}
 		if s.Bytes == 0 {
-			// What was the end is none any more, and the batches before it have been compacted away.
+			// The log has grown, and compaction removed the batches before the old end.
 			if now := log.LogEndOffset(); now > end {
 				end = now
 				continue
@@ -93,7 +94,7 @@ func readFrom(log *partlog.Log, offset int64) error {
 	return err
 }
 
-// TestClean_AnyDamage_NeverPanics: bytes of a segment that are not what was written are an error about the log, or make no difference.
+// Damage to a segment either makes the log uncleanable or has no effect.
 func TestClean_AnyDamage_NeverPanics(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 8))
 	refused := 0
@@ -133,7 +134,7 @@ func TestClean_AnyDamage_NeverPanics(t *testing.T) {
 	}
 }
 
-// BenchmarkClean compacts 32 MiB of records of about 100 bytes, of which one in ten is the newest of its key.
+// BenchmarkClean compacts 32 MiB of 100-byte records, of which one in ten is the newest of its key.
 func BenchmarkClean(b *testing.B) {
 	for _, codec := range []compress.Codec{compress.None, compress.Lz4} {
 		b.Run(codec.String(), func(b *testing.B) {

@@ -12,7 +12,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// crashed opens what a crash left of a log, as a broker does that had checkpointed the recovery point and nothing of the compaction under way.
+// crashed opens a crashed log with the checkpointed recovery point, but no cleaner offset from the
+// interrupted compaction.
 func (w *world) crashed(mem *vfs.Mem, recoveryPoint int64) *world {
 	w.t.Helper()
 	c := *w
@@ -48,7 +49,7 @@ func (w *world) checkCrashed(end int64) {
 	}
 }
 
-// TestClean_CrashAnywhere_LosesNothing: after every operation on the disk, by the power switch and by kill -9; a crash during the recovery too.
+// Crashes by power failure and kill -9 follow every disk operation, also during recovery.
 func TestClean_CrashAnywhere_LosesNothing(t *testing.T) {
 	crashes := 0
 	for seed := range uint64(2) {
@@ -94,7 +95,7 @@ func TestClean_CrashAnywhere_LosesNothing(t *testing.T) {
 // crashAgain crashes while the log is opened after a crash.
 func (w *world) crashAgain(mem *vfs.Mem, recoveryPoint, end int64, r *rand.Rand) {
 	w.t.Helper()
-	first := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true}) // the same once more
+	first := mem.CrashClone(vfs.CrashConfig{ProcessOnly: true}) // an identical copy
 	var clones []*vfs.Mem
 	c := *w
 	c.fs = errorfs.Wrap(first, func(op errorfs.Op, _ string, _ int) error {
@@ -110,8 +111,8 @@ func (w *world) crashAgain(mem *vfs.Mem, recoveryPoint, end int64, r *rand.Rand)
 	}
 }
 
-// TestClean_NthOperationFails_LosesNothing: with EIO and ENOSPC. Reading goes on unless it happened while files were put in place, and all is
-// there after a restart.
+// Each operation fails in turn with EIO and ENOSPC. Reads continue unless the swap failed, and a
+// restart finds everything.
 func TestClean_NthOperationFails_LosesNothing(t *testing.T) {
 	for _, cause := range []error{syscall.EIO, syscall.ENOSPC} {
 		for n := 1; ; n++ {
@@ -134,7 +135,7 @@ func TestClean_NthOperationFails_LosesNothing(t *testing.T) {
 			if err != nil && (!errors.As(err, &fault) || !errors.Is(err, cause)) {
 				t.Fatalf("operation %d: %v", n, err)
 			}
-			if w.log.Flush() == nil { // else the files have been given up in part, and the directory goes offline
+			if w.log.Flush() == nil { // otherwise the swap failed midway, and the directory goes offline
 				w.check(w.log, 0)
 			}
 			w.log.Discard()

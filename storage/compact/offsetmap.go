@@ -19,7 +19,7 @@ type offsetMap struct {
 	slots uint64 // home slots, excluding spareSlots
 	limit int    // maximum number of keys
 	count int    // keys in it
-	last  int64  // all of the log up to this offset (inclusive) is in the map; -1 if nothing is
+	last  int64  // the last offset mapped, inclusive; -1 for none
 }
 
 type mapEntry struct {
@@ -30,7 +30,7 @@ type mapEntry struct {
 // spareSlots are at the end of a table. The last one stays empty.
 const spareSlots = 64
 
-// newOffsetMap makes a map that takes limit keys and has room for slots, which must be more.
+// newOffsetMap returns a map for limit keys. slots must exceed limit.
 func newOffsetMap(slots, limit int) *offsetMap {
 	return &offsetMap{table: make([]mapEntry, slots+spareSlots), slots: uint64(slots), limit: limit, last: -1}
 }
@@ -94,5 +94,5 @@ func (m *offsetMap) find(key []byte) (at int, e mapEntry) {
 	}
 }
 
-// utilization is the part of the room that is used, from 0 to 1.
+// utilization returns the used fraction of the map's capacity.
 func (m *offsetMap) utilization() float64 { return float64(m.count) / float64(m.slots) }

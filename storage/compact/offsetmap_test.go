@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOffsetMap_Model: a map, up to the last slot.
+// The offset map behaves like a Go map, up to its last slot.
 func TestOffsetMap_Model(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for _, size := range []struct{ slots, limit int }{{1, 1}, {2, 1}, {3, 3}, {100, 99}, {1000, 900}, {20000, 18000}} {

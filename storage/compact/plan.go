@@ -17,7 +17,7 @@ type State struct {
 	LogStartOffset   int64
 	LogEndOffset     int64
 	LastStableOffset int64 // by the high watermark
-	CleanedTo        int64 // the end (exclusive) of what was compacted, by cleaner-offset-checkpoint; -1 if the log has no entry
+	CleanedTo        int64 // exclusive end of the clean range, from cleaner-offset-checkpoint; -1 if absent
 	Segments         []Segment
 	ActiveBaseOffset int64 // of the segment that follows them
 }
@@ -28,9 +28,8 @@ type Segment struct {
 	Bytes            int64
 	OffsetIndexBytes int64
 	TimeIndexBytes   int64
-	// FirstTimestampMs is the maximum timestamp of the first batch, in ms since 1970 (negative:
-	// there is none), LargestTimestampMs that of the segment. They are asked for only where a lag
-	// is configured.
+	// FirstTimestampMs is the first batch's maximum timestamp in Unix milliseconds, negative if it
+	// has none. LargestTimestampMs is the segment's. They are called only if a lag is configured.
 	FirstTimestampMs   func() (int64, error)
 	LargestTimestampMs func() (int64, error)
 }
@@ -45,7 +44,7 @@ type Candidate struct {
 	Reset                  bool  // the checkpoint is out of range; the caller must reset it to the log start offset
 }
 
-// Ratio is the dirty part of the bytes that may be compacted, from 0 to 1.
+// Ratio is the dirty fraction of the log's cleanable part, from 0 to 1.
 func (c Candidate) Ratio() float64 {
 	if c.CleanBytes+c.CleanableBytes == 0 {
 		return 0
@@ -88,8 +87,7 @@ func Assess(s State, p Policy, nowMs int64) (Candidate, error) {
 		c.FirstUncleanableOffset = s.Segments[floor(s.Segments, limit)].BaseOffset
 	}
 	for i, segment := range s.Segments {
-		// A segment that begins before the first dirty offset and ends after it counts in both, as
-		// it does in Apache Kafka.
+		// As in Kafka, a segment that contains the first dirty offset counts as both clean and cleanable.
 		if segment.BaseOffset < c.FirstDirtyOffset {
 			c.CleanBytes += segment.Bytes
 		}
@@ -136,7 +134,7 @@ func floor(segments []Segment, offset int64) int {
 	return max(i, 0)
 }
 
-// group is segments that become one.
+// group is a run of segments that are merged into one.
 type group struct{ from, to int } // indices, to exclusive
 
 // limits bound a segment.
@@ -145,8 +143,8 @@ type limits struct {
 	indexBytes   int64 // segment.index.bytes
 }
 
-// groups puts neighbouring segments together that fit one. next is where the segment after the last
-// one begins.
+// groups merges adjacent segments while they fit the limits. next is the base offset after the last
+// segment.
 func groups(segments []Segment, next int64, l limits) []group {
 	var all []group
 	for i := 0; i < len(segments); {

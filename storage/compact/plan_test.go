@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// segments makes segments of these base offsets, each with 100 bytes; the timestamps of the i-th are i*1000+1 to i*1000+999.
+// segments returns 100-byte segments at these base offsets. The i-th has timestamps from i*1000+1
+// to i*1000+999.
 func segments(bases ...int64) []Segment {
 	all := make([]Segment, len(bases))
 	for i, base := range bases {
@@ -21,7 +22,8 @@ func segments(bases ...int64) []Segment {
 	return all
 }
 
-// TestAssess is about a log with segments at 0, 10, 20, the active one at 30, and its end at 40, which was compacted up to 10 and is looked at when it is 4000.
+// The log has segments at 0, 10 and 20, the active one at 30, and ends at 40. It is clean up to 10,
+// and the time is 4000.
 func TestAssess(t *testing.T) {
 	for _, c := range []struct {
 		about  string
@@ -73,7 +75,7 @@ func TestAssess(t *testing.T) {
 	}
 }
 
-// TestAssess_TimestampsUnreadable_Fails: it is not taken for young or old.
+// A segment with unreadable timestamps is an error, not young or old.
 func TestAssess_TimestampsUnreadable_Fails(t *testing.T) {
 	broken := errors.New("broken")
 	s := State{LogEndOffset: 40, LastStableOffset: 40, CleanedTo: -1, Segments: segments(0), ActiveBaseOffset: 30}
@@ -118,7 +120,7 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// TestThrottle: the rate holds over a while, whatever the pieces are.
+// The average rate holds for any mix of I/O sizes.
 func TestThrottle(t *testing.T) {
 	for _, piece := range []int64{1, 100, 1000, 50_000} {
 		var throttle Throttle

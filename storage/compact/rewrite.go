@@ -21,12 +21,12 @@ type rewriter struct {
 	txns    *transactions
 
 	last    map[record.ProducerID]producer.LastRecord
-	cleaned *segment.Segment // that is being written
-	// unsynced bytes of it
+	cleaned *segment.Segment // the segment being written
+	// bytes written to it since the last sync
 	unsynced int
 
 	// State of the current batch.
-	horizonPassed bool // its tombstones may go
+	horizonPassed bool // its tombstones may be removed
 	dropAll       bool
 }
 
@@ -149,7 +149,7 @@ func (w *rewriter) keepEmpty(b record.Batch) bool {
 	return b.IsControl() && b.ProducerEpoch() == last.Epoch
 }
 
-// flush writes what has been collected.
+// flush writes the buffered batches.
 func (w *rewriter) flush() error {
 	out := w.cleaner.out
 	if len(out) == 0 {

@@ -1,7 +1,6 @@
 package compact
 
-// Throttle spreads work over time so that it does not exceed a rate. The zero value is ready. One
-// caller at a time uses it.
+// Throttle limits an I/O rate. The zero value is ready. It is not safe for concurrent use.
 type Throttle struct {
 	sinceMs int64
 	spent   float64
@@ -10,8 +9,8 @@ type Throttle struct {
 
 const throttlePeriodMs = 1000
 
-// Spend notes that bytes were read or written at nowMs, and returns for how many milliseconds to
-// pause so that the rate is not exceeded.
+// Spend records bytes read or written at nowMs, and returns the pause in milliseconds that keeps
+// the rate.
 func (t *Throttle) Spend(bytes int64, bytesPerSecond float64, nowMs int64) (pauseMs int64) {
 	if !t.begun || nowMs < t.sinceMs {
 		t.begun, t.sinceMs, t.spent = true, nowMs, 0

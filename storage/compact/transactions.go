@@ -11,17 +11,17 @@ import (
 // transactions tracks which batches were aborted and which markers have no records left. Batches
 // arrive in offset order, and a transaction's index entry is added before its first batch.
 type transactions struct {
-	pending   []segment.AbortedTxn // that begin later, by first offset
+	pending   []segment.AbortedTxn // not yet reached, by first offset
 	aborted   map[record.ProducerID]*abortedTxn
-	committed map[record.ProducerID]bool // producers with a batch of a transaction that was not aborted
+	committed map[record.ProducerID]bool // producers with a batch of a committed transaction
 	// kept is called at the marker of each aborted transaction that still had batches. May be nil.
 	kept func(segment.AbortedTxn) error
 }
 
-// abortedTxn is a transaction that has begun and whose marker has not come yet.
+// abortedTxn is an aborted transaction whose marker has not been reached.
 type abortedTxn struct {
 	entry segment.AbortedTxn
-	seen  bool // a batch of it
+	seen  bool // one of its batches was seen
 }
 
 func newTransactions() *transactions {
@@ -62,7 +62,7 @@ func (t *transactions) records(b record.Batch) (aborted bool) {
 	return false
 }
 
-// control reports whether a control batch is a marker of a transaction of which no batch is left.
+// control reports whether a control batch is the marker of a transaction with no batches left.
 func (t *transactions) control(b record.Batch) (idle bool, err error) {
 	t.reach(b.LastOffset())
 	for r, err := range b.Records(0) {
@@ -79,7 +79,7 @@ func (t *transactions) control(b record.Batch) (idle bool, err error) {
 		}
 		return t.end(b.ProducerID(), marker.Commit)
 	}
-	return true, nil // a marker that has gone already
+	return true, nil // compaction has already removed the marker
 }
 
 func (t *transactions) end(id record.ProducerID, commit bool) (idle bool, err error) {

@@ -15,7 +15,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// world is a compacted log with everything that was ever appended to it.
+// world is a compacted log and a model of everything appended to it.
 type world struct {
 	t         testing.TB
 	fs        vfs.FS
@@ -27,7 +27,7 @@ type world struct {
 	mapBytes  int64
 	stats     Stats
 
-	appended  []record.Batch                // as they are in the log at first
+	appended  []record.Batch                // as originally appended
 	aborted   map[int64]bool                // base offsets of batches that were aborted
 	open      map[record.ProducerID][]int64 // base offsets of batches in open transactions
 	sequences map[record.ProducerID]int32   // next ones
@@ -52,7 +52,7 @@ func newWorld(t testing.TB, fs vfs.FS) *world {
 	return w
 }
 
-// reopen opens the log with what a broker has checkpointed.
+// reopen opens the log with the given checkpoint values.
 func (w *world) reopen(o partlog.Options) {
 	w.t.Helper()
 	o.FS, o.Dir, o.Config, o.NowMs = w.fs, partition, w.config, w.nowMs
@@ -158,7 +158,7 @@ func (w *world) task(c Candidate) Task {
 
 func unpaced(int) error { return nil }
 
-// clean compacts all that can be, whether or not it is due.
+// clean compacts the whole cleanable range, even if it is not due.
 func (w *world) clean() {
 	w.t.Helper()
 	cleaner := &Cleaner{Pace: unpaced, BufferBytes: 1000}
@@ -245,7 +245,7 @@ func (w *world) expect(want string) {
 	}
 }
 
-// original is the batch as it was appended that has an offset.
+// original returns the originally appended batch that contains an offset.
 func (w *world) original(offset int64) record.Batch {
 	i, found := slices.BinarySearchFunc(w.appended, offset, func(b record.Batch, offset int64) int { return int(b.BaseOffset() - offset) })
 	if !found {
@@ -254,12 +254,12 @@ func (w *world) original(offset int64) record.Batch {
 	return w.appended[i]
 }
 
-// check holds the log against what must be true of it after any compaction.
+// check verifies the invariants that hold after any compaction.
 func (w *world) check(log *partlog.Log, cleanedTo int64) {
 	w.t.Helper()
 	w.checkSegments(log)
 	batches := readLog(w.t, log, log.LogStartOffset())
-	newest := map[string]record.Record{} // by what was appended, aborted records left out
+	newest := map[string]record.Record{} // in the model, excluding aborted records
 	for _, b := range w.appended {
 		if w.aborted[b.BaseOffset()] {
 			continue
@@ -270,7 +270,7 @@ func (w *world) check(log *partlog.Log, cleanedTo int64) {
 	}
 	found := map[string]bool{}
 	clean := map[string]bool{}
-	latest := map[string]record.Record{} // what a reader of the log ends up with
+	latest := map[string]record.Record{} // in the log, as a consumer sees it
 	for _, b := range batches {
 		o := w.original(b.BaseOffset())
 		if o == nil || o.LastOffset() != b.LastOffset() || o.LeaderEpoch() != b.LeaderEpoch() || o.ProducerID() != b.ProducerID() ||
@@ -315,7 +315,7 @@ func (w *world) check(log *partlog.Log, cleanedTo int64) {
 	}
 }
 
-// checkSegments checks that batches are in order, and that no segment reaches into the next.
+// checkSegments checks that batches are in order and segments do not overlap.
 func (w *world) checkSegments(log *partlog.Log) {
 	w.t.Helper()
 	segments, end := log.Closed()

@@ -20,8 +20,7 @@ import (
 // FileName is the name of the file in the partition's directory.
 const FileName = "leader-epoch-checkpoint"
 
-// Entry says that the log's records from StartOffset on, up to the next entry's, were appended by
-// the leader of Epoch.
+// Entry is the first offset of a leader epoch.
 type Entry struct {
 	Epoch       record.LeaderEpoch
 	StartOffset int64
@@ -36,7 +35,7 @@ type Cache struct {
 	fs      vfs.FS
 	dir     string
 	entries atomic.Pointer[[]Entry] // both fields strictly ascending; replaced, never modified
-	saved   []Entry                 // what the file has
+	saved   []Entry                 // the file's contents
 }
 
 // Open reads the file, if there is one.
@@ -62,7 +61,7 @@ func Open(fs vfs.FS, dir string) (*Cache, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Kafka sorts by epoch and lets the last of two with the same one win.
+	// Kafka sorts by epoch, and the last duplicate wins.
 	slices.SortStableFunc(entries, func(a, b Entry) int { return int(a.Epoch) - int(b.Epoch) })
 	for _, e := range entries {
 		c.assign(e)
@@ -143,8 +142,8 @@ func (c *Cache) EndOffsetFor(requested record.LeaderEpoch, logEndOffset int64) (
 	return entries[higher-1].Epoch, entries[higher].StartOffset
 }
 
-// ForOffset is the epoch in which an offset was, or is to be, appended; record.NoLeaderEpoch if the
-// list begins later.
+// ForOffset returns the epoch that contains an offset, or record.NoLeaderEpoch if the offset
+// precedes all entries.
 func (c *Cache) ForOffset(offset int64) record.LeaderEpoch {
 	for _, e := range slices.Backward(c.Entries()) {
 		if e.StartOffset <= offset {

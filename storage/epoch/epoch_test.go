@@ -30,7 +30,7 @@ func (c *Cache) String() string {
 	return strings.Join(parts, " ")
 }
 
-// TestAssign: entries stay ascending in both fields; what contradicts the newest goes.
+// Entries stay ascending in both fields. Those that conflict with a new one are removed.
 func TestAssign(t *testing.T) {
 	for _, test := range []struct {
 		assign []Entry
@@ -104,7 +104,7 @@ func TestTruncate(t *testing.T) {
 				if err := c.TruncateFromEnd(offset); err != nil {
 					t.Fatal(err)
 				}
-				// What is cut off the end is gone from the disk at once.
+				// A truncation of the end is durable immediately.
 				if saved, err := Open(fs.CrashClone(vfs.CrashConfig{}), "/t"); err != nil || saved.String() != want[0] {
 					t.Errorf("truncated at %d, the file has %s %v", offset, saved, err)
 				}
@@ -118,7 +118,7 @@ func TestTruncate(t *testing.T) {
 	}
 }
 
-// TestSave writes Kafka's format, only when there is something new, and keeps trying after an error.
+// Save writes Kafka's format, skips unchanged entries, and retries after an error.
 func TestSave(t *testing.T) {
 	mem := vfs.NewMem()
 	if err := mem.MkdirAll("/t", 0o755); err != nil {
@@ -169,7 +169,7 @@ func TestSave(t *testing.T) {
 	}
 }
 
-// TestOpen_Files: what is read and what is refused.
+// TestOpen_Files covers valid and invalid files.
 func TestOpen_Files(t *testing.T) {
 	for content, want := range map[string]string{
 		"":                             "",

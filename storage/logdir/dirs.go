@@ -77,7 +77,7 @@ func (dirs Dirs) check() error {
 		for i, d := range dirs {
 			reasons[i] = d.Failure()
 		}
-		return fmt.Errorf("no log directory works: %w", errors.Join(reasons...))
+		return fmt.Errorf("all log directories are offline: %w", errors.Join(reasons...))
 	}
 	type place struct {
 		dir     *Dir
@@ -104,7 +104,7 @@ func (dirs Dirs) check() error {
 	return nil
 }
 
-// Live are the directories that work.
+// Live returns the online directories.
 func (dirs Dirs) Live() Dirs {
 	return slices.DeleteFunc(slices.Clone(dirs), func(d *Dir) bool { return d.Failure() != nil })
 }

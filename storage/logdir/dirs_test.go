@@ -23,7 +23,7 @@ func twoDirs(t *testing.T) *vfs.Mem {
 	return m
 }
 
-func TestOpenAll_GoesOnWithoutABrokenDirectory(t *testing.T) {
+func TestOpenAll_ContinuesWithoutAFailedDirectory(t *testing.T) {
 	m := twoDirs(t)
 	var failed []string
 	o := options()
@@ -37,7 +37,7 @@ func TestOpenAll_GoesOnWithoutABrokenDirectory(t *testing.T) {
 	check(t, dirs.Close())
 	all := errorfs.FailWhen(func(op errorfs.Op, _ string) bool { return op == errorfs.OpReadDir }, syscall.EIO)
 	_, err = OpenAll(errorfs.Wrap(m, all), []string{"a", "b"}, options())
-	if err == nil || !strings.HasPrefix(err.Error(), "no log directory works: ") || !errors.Is(err, syscall.EIO) {
+	if err == nil || !strings.HasPrefix(err.Error(), "all log directories are offline: ") || !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}
 	dirs, err = OpenAll(m, []string{"a", "b"}, options()) // nothing is left locked
@@ -45,8 +45,8 @@ func TestOpenAll_GoesOnWithoutABrokenDirectory(t *testing.T) {
 	check(t, dirs.Close())
 }
 
-// TestOpenAll_ANewDirectoryBesideOthers: it may be one whose volume is not mounted, so that only who asks for it gets an empty one in its place.
-func TestOpenAll_ANewDirectoryBesideOthers(t *testing.T) {
+// An unformatted directory may be an unmounted volume, so it is formatted only on request.
+func TestOpenAll_AddedDirectory(t *testing.T) {
 	m := twoDirs(t)
 	_, err := OpenAll(m, []string{"a", "new"}, Options{NodeID: -1})
 	if !errors.Is(err, ErrNotFormatted) || !strings.HasPrefix(err.Error(), "log directory new: ") {
@@ -69,7 +69,7 @@ func TestOpenAll_ANewDirectoryBesideOthers(t *testing.T) {
 	}
 }
 
-// TestOpenAll_APartitionTwice: where both folders say of which topic they are, the metadata decides between them.
+// If both copies of a partition have topic ids, the metadata decides between them.
 func TestOpenAll_APartitionTwice(t *testing.T) {
 	for _, ids := range [][2]uuid.UUID{{idA, idA}, {idA, idB}} {
 		m := twoDirs(t)
@@ -110,7 +110,7 @@ func TestOpenAll_RefusesWhatAPersonMustDecide(t *testing.T) {
 		{"two future copies", func(m *vfs.Mem) {
 			check(t, m.MkdirAll("a/orders-0.1-future", 0o755))
 			check(t, m.MkdirAll("a/orders-0.2-future", 0o755))
-		}, []string{"a"}, "no log directory works: log directory a is offline: two copies of orders-0 are in progress"},
+		}, []string{"a"}, "all log directories are offline: log directory a is offline: orders-0 has two future logs"},
 	} {
 		m := twoDirs(t)
 		test.spoil(m)

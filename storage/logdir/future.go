@@ -44,14 +44,14 @@ func (d *Dir) Future(tp TopicPartition) (Partition, bool) {
 // future log of the partition.
 func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 || topicID.IsZero() || !FitsFuture(tp) {
-		return "", fmt.Errorf("copy %q partition %d of topic id %s: not a partition, or too long a name", tp.Topic, tp.Partition, topicID)
+		return "", fmt.Errorf("create future log of %q partition %d, topic id %s: invalid partition or name too long", tp.Topic, tp.Partition, topicID)
 	}
 	d.mu.Lock()
 	_, current := d.mu.current[tp]
 	_, copying := d.mu.future[tp]
 	d.mu.Unlock()
 	if current || copying {
-		return "", fmt.Errorf("copy %s: log directory %s has it already", tp, d.path)
+		return "", fmt.Errorf("create future log of %s: log directory %s already has the partition", tp, d.path)
 	}
 	name, err := markedName(tp, Future, d.o.Random)
 	if err != nil {
@@ -92,7 +92,7 @@ func (d *Dir) PromoteFuture(tp TopicPartition) (string, error) {
 	f, ok := d.mu.future[tp]
 	d.mu.Unlock()
 	if !ok {
-		return "", fmt.Errorf("log directory %s has no copy of %s: %w", d.path, tp, os.ErrNotExist)
+		return "", fmt.Errorf("log directory %s has no future log of %s: %w", d.path, tp, os.ErrNotExist)
 	}
 	dir := d.PartitionPath(tp)
 	err := d.do(func() error {

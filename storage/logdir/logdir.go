@@ -4,12 +4,13 @@
 //
 //	.lock                              held while a process uses the directory
 //	meta.properties                    cluster, node and directory id
-//	.kafka_cleanshutdown               there while stopped after a clean shutdown
+//	.kafka_cleanshutdown               present after a clean shutdown
 //	recovery-point-offset-checkpoint   and the other offset checkpoints, see package checkpoint
 //	topic-0/                           a partition; see Kind for the other names
 //	__cluster_metadata-0/              the controller's log, which this package leaves alone
 //
-// Nothing runs in the background: the caller decides when checkpoints are written and deleted directories removed.
+// Nothing runs in the background: the caller schedules checkpoints and the removal of deleted
+// directories.
 package logdir
 
 import (
@@ -32,12 +33,11 @@ const lockFile = ".lock"
 
 // Options identify the node that opens a directory.
 type Options struct {
-	// ClusterID must be the directory's, if not empty. It is needed to create.
+	// ClusterID, if set, must match the directory's. Create requires it.
 	ClusterID string
-	// NodeID must be the directory's; -1 accepts any. It is needed to create.
+	// NodeID must match the directory's, unless it is -1. Create requires it.
 	NodeID int32
-	// Create lets a directory without meta.properties become this node's. Otherwise it is refused
-	// with ErrNotFormatted.
+	// Create formats a directory that has no meta.properties. Otherwise Open returns ErrNotFormatted.
 	Create bool
 	// Random is where ids come from; crypto/rand's reader if nil.
 	Random io.Reader
@@ -179,7 +179,7 @@ func (d *Dir) makeDir() error {
 	return nil
 }
 
-// load reads everything of the directory but its partitions' files.
+// load reads the directory's own files and lists its partitions.
 func (d *Dir) load() error {
 	if err := d.loadMeta(); err != nil {
 		return err
@@ -241,7 +241,7 @@ func (d *Dir) loadMeta() error {
 	}
 	if changed.DirectoryID.IsZero() {
 		if changed.DirectoryID, err = uuid.New(d.o.Random); err != nil {
-			return fmt.Errorf("log directory %s: make a directory id: %w", d.path, err)
+			return fmt.Errorf("log directory %s: generate a directory id: %w", d.path, err)
 		}
 	}
 	if changed.ClusterID == "" || changed.NodeID < 0 {
@@ -275,7 +275,7 @@ func (d *Dir) checkOwner(m checkpoint.MetaProperties) error {
 // Path is the directory, cleaned.
 func (d *Dir) Path() string { return d.path }
 
-// ID is the id by which the controller knows the directory.
+// ID identifies the directory to the controller.
 func (d *Dir) ID() uuid.UUID { return d.meta.DirectoryID }
 
 // ClusterID is the cluster that the directory belongs to.
@@ -287,7 +287,7 @@ func (d *Dir) NodeID() int32 { return d.meta.NodeID }
 // CleanShutdown reports whether the directory was left by a clean shutdown, so that its logs need no recovery.
 func (d *Dir) CleanShutdown() bool { return d.clean }
 
-// PreviousBrokerEpoch is the epoch of the broker that shut down cleanly, -1 if none did or it did not say.
+// PreviousBrokerEpoch returns the epoch in the clean shutdown marker, or -1.
 func (d *Dir) PreviousBrokerEpoch() int64 {
 	if !d.clean {
 		return checkpoint.NoBrokerEpoch
@@ -295,14 +295,14 @@ func (d *Dir) PreviousBrokerEpoch() int64 {
 	return d.previousEpoch
 }
 
-// RecoveryPoints are the offsets below which each log was known flushed when the directory was
-// opened. The caller must not modify the map, nor those of the next two methods.
+// RecoveryPoints returns the checkpointed recovery points as read by Open. The caller must not
+// modify this map or those of the next two methods.
 func (d *Dir) RecoveryPoints() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.RecoveryPointFile]
 }
 
-// LogStartOffsets are the first readable offsets when the directory was opened, of logs where it is
-// not the start of the first segment.
+// LogStartOffsets returns the checkpointed log start offsets as read by Open. A log that starts at
+// its first segment's base offset may have no entry.
 func (d *Dir) LogStartOffsets() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.LogStartOffsetFile]
 }
@@ -375,7 +375,7 @@ func (d *Dir) Warnings() []error {
 	return slices.Clone(d.mu.warnings)
 }
 
-// Failure is nil while the directory works, else an *Offline.
+// Failure returns an *Offline, or nil while the directory is online.
 func (d *Dir) Failure() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -461,7 +461,7 @@ func (d *Dir) Unlock() error {
 	return lock.Close()
 }
 
-// sortedPartitions orders keys so that nothing depends on the order of a map.
+// sortedPartitions returns the keys in a deterministic order.
 func sortedPartitions[V any](m map[TopicPartition]V) []TopicPartition {
 	return slices.SortedFunc(maps.Keys(m), TopicPartition.Compare)
 }

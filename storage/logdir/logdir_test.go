@@ -90,7 +90,7 @@ func TestOpen_FormatsAndFindsAgain(t *testing.T) {
 	}
 }
 
-// TestOpen_ADirectoryWithin: a data directory that lies in another one is no partition of it, whatever its name.
+// A nested log directory is not a partition, whatever its name.
 func TestOpen_ADirectoryWithin(t *testing.T) {
 	m := vfs.NewMem()
 	d := open(t, m, options())
@@ -103,7 +103,7 @@ func TestOpen_ADirectoryWithin(t *testing.T) {
 	}
 }
 
-// The same on a real disk, as far as it can be looked at there.
+// The same on a real disk, as far as that is observable.
 func TestDir_OnTheSystemsFiles(t *testing.T) {
 	dir := filepath.ToSlash(t.TempDir()) + "/new/data"
 	d, err := Open(vfs.OS(), dir, options())
@@ -161,7 +161,7 @@ func TestOpen_RefusesWithASentence(t *testing.T) {
 		{"nothing to format with", vfs.NewMem(), func(o *Options) { o.ClusterID = "" },
 			"log directory data: a cluster id and a node id are needed to format it", nil},
 		{"corrupt", corrupt, func(*Options) {},
-			`log directory data has a meta.properties that cannot be read: data/meta.properties: node.id "one" is not a number of at least 0`, nil},
+			`log directory data has a meta.properties that cannot be read: data/meta.properties: node.id "one" is not a nonnegative integer`, nil},
 		{"a file", file, func(*Options) {},
 			"log directory data cannot be created or is not a directory: open data: not a directory", nil},
 	} {
@@ -242,7 +242,7 @@ func TestPartitions_LifeOfOne(t *testing.T) {
 	}
 	check(t, d.DeletePartition(orders0, 1000))
 	check(t, d.DeletePartition(orders0, 1000)) // gone already
-	_, err = d.CreatePartition(orders0, idB)   // the name is free at once
+	_, err = d.CreatePartition(orders0, idB)   // the name is free immediately
 	check(t, err)
 	stray, err := d.MarkStray(orders1)
 	check(t, err)
@@ -284,7 +284,7 @@ func TestCreatePartition_RefusesWhatIsNoPartition(t *testing.T) {
 
 // Creating must not wait for the disk: a thousand partitions are created while a client waits.
 func TestCreatePartition_DoesNotSync(t *testing.T) {
-	var syncs atomic.Int64 // SyncCreated syncs many folders at a time
+	var syncs atomic.Int64 // SyncCreated syncs directories concurrently
 	fsys := errorfs.Wrap(vfs.NewMem(), nil)
 	d := open(t, fsys, options())
 	fsys.SetInject(func(op errorfs.Op, _ string, _ int) error {
@@ -336,7 +336,7 @@ func TestOpen_CorruptFilesCostRecoveryOnly(t *testing.T) {
 	if len(d.RecoveryPoints()) != 0 || len(d.Warnings()) != 2 || show(d) != "orders-0 current 0" {
 		t.Fatal(d.RecoveryPoints(), d.Warnings(), show(d))
 	}
-	_, err = d.CreatePartition(orders0, idB) // a folder that nobody knows the topic of is whose it is said to be
+	_, err = d.CreatePartition(orders0, idB) // a directory without a topic id adopts the given one
 	check(t, err)
 	if d = reopen(t, d); show(d) != "orders-0 current b" {
 		t.Fatal(show(d))
@@ -346,7 +346,7 @@ func TestOpen_CorruptFilesCostRecoveryOnly(t *testing.T) {
 func TestMarkCleanShutdown(t *testing.T) {
 	d := open(t, vfs.NewMem(), options())
 	check(t, d.MarkCleanShutdown(13))
-	for range 2 { // the first start gives up before it opens a log
+	for range 2 { // the first start aborts before it opens a log
 		d = reopen(t, d)
 		if !d.CleanShutdown() || d.PreviousBrokerEpoch() != 13 {
 			t.Fatal(d.CleanShutdown(), d.PreviousBrokerEpoch())
@@ -403,8 +403,8 @@ func TestFail_TakesTheDirectoryOfflineOnce(t *testing.T) {
 	}
 }
 
-// TestDir_PassingTrouble: a full disk or too many open files leave the directory in use, and what has failed can be done again.
-func TestDir_PassingTrouble(t *testing.T) {
+// A full disk or too many open files leave the directory online, and the operation can be retried.
+func TestDir_TransientErrors(t *testing.T) {
 	for _, cause := range []error{syscall.ENOSPC, syscall.EMFILE} {
 		m := vfs.NewMem()
 		fsys := errorfs.Wrap(m, nil)
@@ -439,7 +439,7 @@ func TestDir_PassingTrouble(t *testing.T) {
 				}
 			}
 		}
-		check(t, m.SyncDir("data")) // a deletion need not last
+		check(t, m.SyncDir("data")) // a deletion need not be durable
 		again := open(t, m.CrashClone(vfs.CrashConfig{}), options())
 		if got, want := show(again), "orders-0 current a, moved-0 future b"; got != want || again.RecoveryPoints()[orders0] != 5 {
 			t.Errorf("%v: %s, recovery point %d; want %s", cause, got, again.RecoveryPoints()[orders0], want)
@@ -447,7 +447,8 @@ func TestDir_PassingTrouble(t *testing.T) {
 	}
 }
 
-// workload uses everything that writes. It stops at the first error. Meanwhile it says what a crash at this moment may leave.
+// workload runs every writing operation until the first error, and tracks the states that a crash
+// may leave.
 type workload struct {
 	partitions []string // as show prints them
 	points     []int64  // recovery points of orders-0
@@ -506,7 +507,7 @@ func (w *workload) run(fsys vfs.FS, o Options) (*Dir, error) {
 	return d, err
 }
 
-// verify opens what a crash or a fault left, and compares it with what the workload allows.
+// verify opens the directory after a crash or fault and compares it with the allowed states.
 func (w *workload) verify(m vfs.FS, o Options) error {
 	d, err := Open(m, "data", o)
 	if err != nil {

@@ -57,7 +57,8 @@ func markedName(tp TopicPartition, kind Kind, random io.Reader) (string, error) 
 	return topic + tail, nil
 }
 
-// ParseDirName reads the name of a partition's directory. The topic of a deleted or stray directory may be cut.
+// ParseDirName parses a partition directory's name. The topic of a deleted or stray directory may
+// be truncated.
 func ParseDirName(name string) (TopicPartition, Kind, error) {
 	fail := func(reason string) (TopicPartition, Kind, error) {
 		return TopicPartition{}, 0, fmt.Errorf("%.300q is not the name of a partition directory: %s", name, reason)
@@ -84,7 +85,7 @@ func ParseDirName(name string) (TopicPartition, Kind, error) {
 		return fail("no partition number after the last dash")
 	}
 	if !validTopic(topic) {
-		return fail("no topic can have that name")
+		return fail("invalid topic name")
 	}
 	return TopicPartition{Topic: topic, Partition: int32(partition)}, kind, nil
 }

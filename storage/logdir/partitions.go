@@ -24,8 +24,8 @@ type Partition struct {
 	TopicID uuid.UUID
 }
 
-// InconsistentTopicID is the error of creating a partition whose directory is there and belongs to
-// another topic of the same name.
+// InconsistentTopicID means that a partition's directory exists and belongs to another topic of the
+// same name.
 type InconsistentTopicID struct {
 	TopicPartition
 	Stored, Wanted uuid.UUID
@@ -54,7 +54,7 @@ func (d *Dir) scan() error {
 			d.mu.deleted = append(d.mu.deleted, deletion{name, math.MinInt64})
 		case kind == Future:
 			if other, ok := d.mu.future[tp]; ok {
-				return fmt.Errorf("two copies of %s are in progress, %s and %s: remove one", tp, other.name, name)
+				return fmt.Errorf("%s has two future logs, %s and %s: remove one", tp, other.name, name)
 			}
 			id, err := d.topicID(name)
 			if err != nil {
@@ -77,7 +77,7 @@ func (d *Dir) scan() error {
 	return nil
 }
 
-// topicID reads which topic a directory belongs to; zero if it does not say.
+// topicID reads a partition directory's topic id, or returns zero if it has none.
 func (d *Dir) topicID(name string) (uuid.UUID, error) {
 	id, err := checkpoint.ReadPartitionMetadata(d.fs, d.file(name))
 	if corrupt := (*checkpoint.Corrupt)(nil); errors.As(err, &corrupt) {
@@ -121,7 +121,7 @@ func (d *Dir) PartitionPath(tp TopicPartition) string { return d.file(DirName(tp
 // after SyncCreated.
 func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 {
-		return "", fmt.Errorf("create %q partition %d: not the name of a partition", tp.Topic, tp.Partition)
+		return "", fmt.Errorf("create %q partition %d: invalid topic or partition", tp.Topic, tp.Partition)
 	}
 	if topicID.IsZero() {
 		return "", fmt.Errorf("create %s: no topic id", tp)
@@ -192,7 +192,7 @@ func (d *Dir) SyncCreated() error {
 	return err
 }
 
-// maxConcurrentSyncs is how many directories are synced at a time: a disk syncs many files together nearly as
+// maxConcurrentSyncs limits concurrent directory syncs. A disk syncs many files together nearly as
 // fast as one.
 const maxConcurrentSyncs = 64
 
@@ -252,8 +252,8 @@ func (d *Dir) MarkStray(tp TopicPartition) (string, error) {
 	return d.file(name), nil
 }
 
-// renameAs renames a partition's directory and returns its new name, none if there is no such
-// partition. The rename need not be durable: a directory that comes back under its old name is
+// renameAs renames a partition's directory and returns the new name, or "" if the partition does
+// not exist. The rename need not be durable: a directory that reappears under its old name is
 // recognized by its topic id.
 func (d *Dir) renameAs(tp TopicPartition, kind Kind) (string, error) {
 	d.mu.Lock()
@@ -298,7 +298,7 @@ func (d *Dir) RemoveDeleted(nowMs, delayMs int64) (int, error) {
 	}
 }
 
-// nextDeleted takes the oldest deletion out of the queue if it is not younger than the limit.
+// nextDeleted dequeues the oldest deletion if it is due.
 func (d *Dir) nextDeleted(limitMs int64) (next deletion, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,13 +7,13 @@ import (
 	"sluice/storage/segment"
 )
 
-// AbortedTransaction is a transaction whose records a read_committed consumer leaves out.
+// AbortedTransaction is a transaction whose records a read_committed consumer skips.
 type AbortedTransaction struct {
 	ProducerID  record.ProducerID
 	FirstOffset int64
 }
 
-// AbortedTransactions lists the aborted transactions with records between from and upTo (exclusive), in the order of their markers.
+// AbortedTransactions lists the aborted transactions with records in [from, upTo), in marker order.
 func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTransaction, error) {
 	for {
 		truncations := l.truncations.Load()
@@ -31,7 +31,8 @@ func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTransaction, error
 	}
 }
 
-// HasAborted says whether any transaction was aborted by a marker in the segment of an offset or later. It reads no file.
+// HasAborted reports whether the segment of an offset, or a later one, has an abort marker. It
+// reads no file.
 func (l *Log) HasAborted(from int64) bool {
 	segments := l.list()
 	return slices.ContainsFunc(segments[max(floor(segments, from), 0):], (*segment.Segment).HasAborted)

@@ -10,8 +10,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// abortedInTheMiddle is a log that was closed, of three segments. The second has the markers that abort a transaction begun in the first and one of
-// its own, and between them one that commits.
+// abortedInTheMiddle returns a closed log of three segments. The second has three markers: an abort
+// of a transaction from the first, a commit, and an abort of one of its own.
 func abortedInTheMiddle(t *testing.T) (*vfs.Mem, *Config, []AbortedTransaction) {
 	t.Helper()
 	mem, config := vfs.NewMem(), DefaultConfig()
@@ -59,8 +59,8 @@ func abortedInTheMiddle(t *testing.T) (*vfs.Mem, *Config, []AbortedTransaction) 
 	return mem, config, aborted
 }
 
-// TestOpen_TransactionIndex_IsRebuilt: when it makes no sense, and when another index of the segment is missing or makes none, as this one may
-// then be gone too. Without it read_committed consumers would be given aborted records.
+// The transaction index is rebuilt if it is corrupt, or if another index is missing or corrupt,
+// since it may then be lost too. Without it, read_committed consumers would get aborted records.
 func TestOpen_TransactionIndex_IsRebuilt(t *testing.T) {
 	change := func(suffix string, f func([]byte) []byte) func(*testing.T, *vfs.Mem) {
 		return func(t *testing.T, mem *vfs.Mem) {
@@ -108,8 +108,8 @@ func TestOpen_TransactionIndex_IsRebuilt(t *testing.T) {
 	}
 }
 
-// TestRetain_MendsATransactionIndex: one that a reader found to make no sense while the log was open.
-func TestRetain_MendsATransactionIndex(t *testing.T) {
+// Retain rebuilds a transaction index that a reader found corrupt.
+func TestRetain_RebuildsATransactionIndex(t *testing.T) {
 	mem, config, want := abortedInTheMiddle(t)
 	config.RetentionMs = -1
 	l := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: config, CleanShutdown: true})

@@ -29,9 +29,9 @@ func (l *Log) AppendAsLeader(b record.Batch, epoch record.LeaderEpoch, o Origin,
 	return l.appendAsLeader(b, epoch, appendOptions{origin: o}, nowMs)
 }
 
-// AppendTransactional is AppendAsLeader for a batch of records in a transaction. It fails with
-// *producer.InvalidTxnState when the transaction is not open in this log and v says that it must
-// have been verified.
+// AppendTransactional is AppendAsLeader for a transactional batch. It returns
+// *producer.InvalidTxnState if the transaction is not open in this log and v requires a
+// verification that the batch lacks.
 func (l *Log) AppendTransactional(b record.Batch, epoch record.LeaderEpoch, o Origin, v record.Verification, nowMs int64) (AppendInfo, error) {
 	return l.appendAsLeader(b, epoch, appendOptions{origin: o, transactional: true, verification: v}, nowMs)
 }
@@ -124,8 +124,8 @@ func (l *Log) appended(end int64) {
 	l.producers.SetEndOffset(end)
 	l.busy = true
 	l.end.Store(end)
-	if len(l.doomed) > 0 && l.doomed[0].atMs <= l.nowMs {
-		if err := l.removeDoomed(false); err != nil {
+	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
+		if err := l.removePending(false); err != nil {
 			_ = l.failed("remove deleted segments", err) // fails the next append; this one succeeded
 		}
 	}
@@ -148,7 +148,7 @@ func (l *Log) afterAppend(rolled, prepare bool) error {
 	return nil
 }
 
-// run is batches that are appended to one segment in one write.
+// run is a sequence of batches that is appended to one segment in one write.
 type run struct {
 	bytes          int
 	first, last    int64 // offsets, inclusive

@@ -10,20 +10,20 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestAppendAsLeader_DoesNotAllocate: in the steady state, with idempotent producers and index entries at their usual rate.
+// Appends do not allocate in the steady state, with idempotent producers and the usual index interval.
 func TestAppendAsLeader_DoesNotAllocate(t *testing.T) {
 	l := mustOpen(t, Options{FS: vfs.OS(), Dir: filepath.ToSlash(t.TempDir())})
 	defer l.Discard()
 	b := build(t, record.BuilderOptions{ProducerID: 1}, 1000, 1)
 	sequence := int32(0)
 	appendOne := func() {
-		binary.BigEndian.PutUint32(b[53:], uint32(sequence)) // the log leaves the checksum to the validation
+		binary.BigEndian.PutUint32(b[53:], uint32(sequence)) // the log does not verify the checksum
 		sequence++
 		if _, err := l.AppendAsLeader(b, 0, Client, 1); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for range 5000 { // the room of the index tails has grown to its largest
+	for range 5000 { // grows the index buffers to their maximum
 		appendOne()
 	}
 	if n := testing.AllocsPerRun(2000, appendOne); n > 0 {
@@ -31,7 +31,7 @@ func TestAppendAsLeader_DoesNotAllocate(t *testing.T) {
 	}
 }
 
-// TestRead_AtTheEnd_DoesNotAllocate: what nearly every fetch does.
+// A read at the log end, the common fetch, does not allocate.
 func TestRead_AtTheEnd_DoesNotAllocate(t *testing.T) {
 	l := mustOpen(t, Options{FS: vfs.OS(), Dir: filepath.ToSlash(t.TempDir())})
 	defer l.Discard()

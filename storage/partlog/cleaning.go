@@ -11,8 +11,8 @@ import (
 	"sluice/storage/segment"
 )
 
-// ErrChanged means that a log was truncated, or that segments were deleted, while it was compacted.
-var ErrChanged = errors.New("the log has changed while it was compacted")
+// ErrChanged means that the log was truncated, or segments were deleted, during a compaction.
+var ErrChanged = errors.New("the log changed during compaction")
 
 // Closed returns the inactive segments and the active segment's base offset.
 func (l *Log) Closed() (segments []*segment.Segment, activeBaseOffset int64) {
@@ -71,8 +71,8 @@ func (c *Cleaning) Fault(err error) error {
 	return &Fault{Op: "compact", Path: c.log.dir, Err: err}
 }
 
-// Aborted lists the aborted transactions with records between two offsets and a marker at or after
-// the first, as far as the indexes have them.
+// Aborted lists the indexed aborted transactions that have records between two offsets and a marker
+// at or after the first.
 func (c *Cleaning) Aborted(from, upTo int64) ([]segment.AbortedTxn, error) {
 	aborted, err := c.log.aborted(from, upTo)
 	if err != nil {
@@ -104,7 +104,7 @@ func (c *Cleaning) Create(base int64) (*segment.Segment, error) {
 	return s, nil
 }
 
-// removeCleaned removes the files that a compaction which failed may have left.
+// removeCleaned removes the leftovers of a failed compaction.
 func (l *Log) removeCleaned(base int64) error {
 	for _, suffix := range []string{segment.LogSuffix, segment.OffsetSuffix, segment.TimeSuffix, segment.TxnSuffix} {
 		name := segment.FileName(base, suffix+segment.CleanedSuffix)
@@ -151,7 +151,7 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 		if errors.Is(err, segment.ErrInUse) {
 			return err
 		}
-		return l.failed("put a compacted segment in place", err)
+		return l.failed("swap in a compacted segment", err)
 	}
 	cleaned.NamesSynced(cleaned.Names())
 	replaced := append(slices.Clone(segments[:at]), cleaned)
@@ -188,7 +188,7 @@ func (l *Log) scheduleRemoval(old []*segment.Segment) error {
 		if j := slices.Index(l.rolled, s); j >= 0 {
 			l.rolled = slices.Delete(slices.Clone(l.rolled), j, j+1)
 		}
-		l.doomed = append(l.doomed, doomed{atMs: atMs, segment: s})
+		l.removals = append(l.removals, pendingRemoval{atMs: atMs, segment: s})
 		if i == 0 {
 			continue
 		}
@@ -197,7 +197,7 @@ func (l *Log) scheduleRemoval(old []*segment.Segment) error {
 			return err
 		}
 		if snapshot != "" {
-			l.doomed = append(l.doomed, doomed{atMs: atMs, path: snapshot})
+			l.removals = append(l.removals, pendingRemoval{atMs: atMs, path: snapshot})
 		}
 	}
 	return nil

@@ -4,7 +4,7 @@ package partlog
 // passed to a log. Use SetConfig to replace it.
 type Config struct {
 	SegmentBytes       int   // segment.bytes: a segment never grows past it
-	SegmentMs          int64 // segment.ms, or max.compaction.lag.ms if that is less and the topic compacted: a segment is closed when its records span more
+	SegmentMs          int64 // segment.ms, or a compacted topic's max.compaction.lag.ms if that is less
 	SegmentJitterMs    int64 // segment.jitter.ms: maximum random reduction of SegmentMs, to spread rolls
 	SegmentIndexBytes  int   // segment.index.bytes: a segment is closed when an index is that large
 	IndexIntervalBytes int   // index.interval.bytes: bytes between index entries

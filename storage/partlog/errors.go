@@ -18,11 +18,11 @@ type OffsetOutOfRange struct {
 }
 
 func (e *OffsetOutOfRange) Error() string {
-	return fmt.Sprintf("offset %d is out of range: the log has offsets from %d to before %d", e.Requested, e.LogStartOffset, e.LogEndOffset)
+	return fmt.Sprintf("offset %d is out of range: log start offset %d, log end offset %d", e.Requested, e.LogStartOffset, e.LogEndOffset)
 }
 
-// TooLarge refuses a batch that is larger than MaxMessageBytes (Kafka's MESSAGE_TOO_LARGE, 10) or
-// than a whole segment (RECORD_LIST_TOO_LARGE, 18).
+// TooLarge rejects a batch that exceeds MaxMessageBytes (MESSAGE_TOO_LARGE) or the segment size
+// (RECORD_LIST_TOO_LARGE).
 type TooLarge struct {
 	Bytes   int
 	Max     int
@@ -33,17 +33,17 @@ func (e *TooLarge) Error() string {
 	if e.Segment {
 		return fmt.Sprintf("batch of %d bytes is larger than a segment of %d bytes", e.Bytes, e.Max)
 	}
-	return fmt.Sprintf("batch of %d bytes is larger than the largest allowed, %d bytes", e.Bytes, e.Max)
+	return fmt.Sprintf("batch of %d bytes exceeds the limit of %d bytes", e.Bytes, e.Max)
 }
 
-// UnexpectedOffset refuses batches from a leader that do not continue the log.
+// UnexpectedOffset rejects replicated batches that do not continue the log.
 type UnexpectedOffset struct {
 	Offset       int64 // of the first rejected batch
 	LogEndOffset int64 // the minimum acceptable offset
 }
 
 func (e *UnexpectedOffset) Error() string {
-	return fmt.Sprintf("batch at offset %d does not continue the log, which ends before %d", e.Offset, e.LogEndOffset)
+	return fmt.Sprintf("batch at offset %d does not continue the log: the log end offset is %d", e.Offset, e.LogEndOffset)
 }
 
 // Fault is a failed file operation. After a failed write or sync, the on-disk state is unknown and

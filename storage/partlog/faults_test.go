@@ -12,8 +12,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestLog_EveryOperationMayFail lets each operation of a run fail in turn. The log must say so and take no more writes, and what it had
-// acknowledged as flushed is there when it is opened again.
+// Each file operation fails in turn. The log must report the error and reject further writes, and
+// its flushed records must survive reopening.
 func TestLog_EveryOperationMayFail(t *testing.T) {
 	for n := 1; ; n++ {
 		mem := vfs.NewMem()
@@ -65,7 +65,7 @@ func TestLog_EveryOperationMayFail(t *testing.T) {
 	}
 }
 
-// scenario does a bit of everything until something fails, and returns up to where a flush succeeded.
+// scenario runs a mix of operations until one fails, and returns the flushed offset.
 func scenario(o Options) (flushed int64, err error) {
 	l, err := Open(o)
 	if err != nil {

@@ -16,7 +16,7 @@ func (l *Log) FlushDue(nowMs int64) bool {
 	return l.end.Load() > l.recoveryPoint.Load() && nowMs-l.lastFlushMs.Load() >= l.config.Load().FlushMs
 }
 
-// flushRolled flushes segments that have been closed, now or later.
+// flushRolled flushes the rolled segments, in the background if possible.
 func (l *Log) flushRolled() error {
 	base := l.last().BaseOffset()
 	if l.background == nil {
@@ -79,7 +79,7 @@ func (l *Log) flushed(offset int64) {
 // flush lists the files to sync.
 type flush struct {
 	rolled    []*segment.Segment
-	active    *segment.Segment // nil if it need not be
+	active    *segment.Segment // nil if it needs no sync
 	names     []namedSegment
 	snapshots []int64
 	epochs    bool // the file of leader epochs was replaced

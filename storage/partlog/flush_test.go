@@ -11,8 +11,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestFlush_SegmentIsClosedMeanwhile: a flush raises the recovery point to the end of a segment that has been closed since it began. After a power
-// failure nobody scans that segment, so its indexes must be on the disk: without the transaction index aborted records would be read.
+// A flush raises the recovery point to the end of a segment that rolled meanwhile. Recovery skips
+// that segment, so its indexes must be durable, or consumers could read aborted records.
 func TestFlush_SegmentIsClosedMeanwhile(t *testing.T) {
 	mem := vfs.NewMem()
 	if err := errors.Join(mem.MkdirAll("/t-0", 0o755), mem.SyncDir("/")); err != nil {
@@ -21,7 +21,7 @@ func TestFlush_SegmentIsClosedMeanwhile(t *testing.T) {
 	fs := errorfs.Wrap(mem, nil)
 	config := DefaultConfig()
 	config.SegmentBytes = 1000
-	later := func(func()) {} // the flush of the closed segment, which the power failure is ahead of
+	later := func(func()) {} // the rolled segment's flush, which the power failure preempts
 	l := mustOpen(t, Options{FS: fs, Dir: "/t-0", Config: config, Background: later})
 	o := record.BuilderOptions{ProducerID: 7, Transactional: true, LeaderEpoch: record.NoLeaderEpoch}
 	mustAppend(t, l, build(t, o, 100, 1), 1)
@@ -54,8 +54,8 @@ func TestFlush_SegmentIsClosedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestFlush_LogWasTruncatedBefore: a flush of a closed segment that comes late, when its end is in the future of a truncated log, says nothing of what is
-// appended while it is under way.
+// A late flush of a rolled segment, whose end is past the truncated log's, must not count
+// concurrent appends as flushed.
 func TestFlush_LogWasTruncatedBefore(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	config := DefaultConfig()
@@ -78,7 +78,7 @@ func TestFlush_LogWasTruncatedBefore(t *testing.T) {
 	synced, appended := false, false
 	fs.SetInject(func(op errorfs.Op, path string, _ int) error {
 		synced = synced || op == errorfs.OpSync && strings.HasSuffix(path, ".log")
-		if op == errorfs.OpSyncDir && synced && !appended { // behind the syncs of the files
+		if op == errorfs.OpSyncDir && synced && !appended { // after the file syncs
 			appended = true
 			mustAppend(t, l, plain(t, 30, 1), 1)
 		}

@@ -12,9 +12,9 @@ import (
 	"sluice/storage/vfs"
 )
 
-// The files in testdata/kafka-4.4.0 were written by Apache Kafka 4.4.0, for a topic with segment.ms=60000 and index.interval.bytes=300, on
-// behalf of a plain producer, two idempotent and two transactional ones. The indexes of its active segment are left out, as Kafka
-// preallocates them.
+// Kafka 4.4.0 wrote testdata/kafka-4.4.0 for a topic with segment.ms=60000 and
+// index.interval.bytes=300, with one plain, two idempotent and two transactional producers. The
+// active segment's indexes are omitted, because Kafka preallocates them.
 
 const golden = "testdata/kafka-4.4.0"
 
@@ -87,7 +87,7 @@ func TestLog_FilesAreKafkas(t *testing.T) {
 	}
 }
 
-// sortedSnapshot puts the producers of a snapshot, which Kafka writes in the order of a hash table, in the order of their ids.
+// sortedSnapshot sorts a snapshot's producers by id. Kafka writes them in hash order.
 func sortedSnapshot(t *testing.T, b []byte) []byte {
 	t.Helper()
 	var table producer.Table
@@ -120,7 +120,7 @@ func appendGolden(t *testing.T, l *Log, b record.Batch, leader bool) {
 	}
 }
 
-// TestLog_OpensKafkasFiles opens what Kafka wrote, as after a clean stop and as after another, and compares.
+// TestLog_OpensKafkasFiles opens Kafka's files as after a clean and an unclean stop.
 func TestLog_OpensKafkasFiles(t *testing.T) {
 	batches := goldenBatches(t)
 	end := batches[len(batches)-1].NextOffset()
@@ -137,7 +137,7 @@ func TestLog_OpensKafkasFiles(t *testing.T) {
 		if l.LogEndOffset() != end || l.LatestEpoch() != 0 || len(l.ActiveProducers(0)) == 0 {
 			t.Errorf("clean %v: end %d, epoch %d, producers %+v", clean, l.LogEndOffset(), l.LatestEpoch(), l.ActiveProducers(0))
 		}
-		// That of the active segment is not among the files.
+		// The active segment's index is not in the test data.
 		if want := 1; clean && len(repaired) != want || !clean && len(repaired) > 0 {
 			t.Errorf("clean %v: repaired %q", clean, repaired)
 		}

@@ -76,7 +76,7 @@ func (l *Log) rebuilt(s *segment.Segment) (*segment.Segment, error) {
 	return rebuilt, err
 }
 
-// audit sets what a segment's batches imply beside what its indexes hold.
+// audit holds what a segment's batches imply and, for comparison, what its indexes contain.
 type audit struct {
 	segment.Audit
 	aborted        []segment.AbortedTxn

@@ -41,7 +41,7 @@ type Options struct {
 	LogStartOffset int64 // from log-start-offset-checkpoint; 0 if it has no entry
 	RecoveryPoint  int64 // from recovery-point-offset-checkpoint; -1 if absent, and the compacted range is then unknown
 	CleanedTo      int64 // from cleaner-offset-checkpoint; 0 if absent. Gaps between segments are legal below it
-	CleanShutdown  bool  // the log was closed before: nothing is scanned
+	CleanShutdown  bool  // the log was closed cleanly, so no segment is scanned
 
 	ProducerIDExpirationMs int64 // producer.id.expiration.ms; 0 = one day
 	NowMs                  int64
@@ -63,7 +63,7 @@ type Options struct {
 	Background func(func())
 }
 
-// Recovery reports what Open does to a log that was not closed, or whose files are damaged.
+// Recovery reports Open's repairs to a log after a crash or damage.
 type Recovery struct {
 	Dir             string
 	SegmentBase     int64  // base offset of the affected segment
@@ -109,13 +109,13 @@ type Log struct {
 	producers producer.Table
 	snapshots *producer.Snapshots
 	rolled    []*segment.Segment // rolled segments not yet fully synced
-	doomed    []doomed           // files to be removed, oldest first
+	removals  []pendingRemoval   // files to be removed, oldest first
 	nowMs     int64              // the latest time seen
 	renamed   bool               // segments were deleted since the directory was synced
 	flushesTo int64              // target recovery point of the flush in progress
 	preparing bool               // prepareRoll is in progress
 	busy      bool               // something was appended since the last Retain
-	// The lowest offset that the log was truncated to since Truncated was called, if it was.
+	// The lowest truncation offset since the last call to Truncated, if any.
 	truncatedTo    int64
 	truncatedSince bool
 
@@ -125,14 +125,14 @@ type Log struct {
 	unverified  map[*segment.Segment]bool // left out of the manifest
 }
 
-// doomed is a renamed file or segment awaiting removal.
-type doomed struct {
+// pendingRemoval is a renamed file or segment awaiting removal.
+type pendingRemoval struct {
 	atMs    int64
 	segment *segment.Segment // nil for a single file
 	path    string           // of the single file
 }
 
-// list is the segments as they are now.
+// list returns the current segments.
 func (l *Log) list() []*segment.Segment { return *l.segments.Load() }
 
 // publish replaces the list of segments.
@@ -186,9 +186,9 @@ func (l *Log) SizeBytes() int64 {
 // Segments is the number of segments.
 func (l *Log) Segments() int { return len(l.list()) }
 
-// LastStableOffset is the smaller of the high watermark and the first offset of the oldest
-// transaction that is open, or was ended by a marker at or above the high watermark (exclusive).
-// High watermarks may only grow from call to call while the log is not truncated.
+// LastStableOffset returns the smaller of the high watermark and the first offset of the oldest
+// transaction that is open or whose marker is not yet committed. highWatermark must not decrease
+// between calls, except after a truncation.
 func (l *Log) LastStableOffset(highWatermark int64) int64 {
 	return min(highWatermark, max(l.producers.LastStableOffset(highWatermark), l.start.Load()))
 }
@@ -196,12 +196,11 @@ func (l *Log) LastStableOffset(highWatermark int64) int64 {
 // LatestEpoch is the epoch of the last leader, record.NoLeaderEpoch if there was none.
 func (l *Log) LatestEpoch() record.LeaderEpoch { return l.epochs.LatestEpoch() }
 
-// EpochForOffset is the epoch of the leader that appended, or is to append, the offset;
-// record.NoLeaderEpoch if that is not known.
+// EpochForOffset returns the leader epoch that contains an offset, or record.NoLeaderEpoch.
 func (l *Log) EpochForOffset(offset int64) record.LeaderEpoch { return l.epochs.ForOffset(offset) }
 
-// EndOffsetForEpoch answers OffsetForLeaderEpoch: the largest known epoch up to e, and the offset
-// (exclusive) at which it ended. Both are -1 if e is unknown.
+// EndOffsetForEpoch serves OffsetForLeaderEpoch: it returns the largest known epoch up to e and its
+// exclusive end offset. Both are -1 if e is unknown.
 func (l *Log) EndOffsetForEpoch(e record.LeaderEpoch) (record.LeaderEpoch, int64) {
 	return l.epochs.EndOffsetFor(e, l.end.Load())
 }
@@ -220,8 +219,7 @@ func (l *Log) SetConfig(c *Config) { l.config.Store(c) }
 // SetProducerIDExpiration changes producer.id.expiration.ms.
 func (l *Log) SetProducerIDExpiration(ms int64) { l.expirationMs.Store(ms) }
 
-// ActiveProducers lists the producers that are remembered, by id. Those that have expired at nowMs
-// are left out.
+// ActiveProducers lists the producers that have not expired at nowMs, by id.
 func (l *Log) ActiveProducers(nowMs int64) []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -250,9 +248,9 @@ func (l *Log) OpenTransaction(id record.ProducerID, e record.ProducerEpoch, sequ
 	return l.producers.HasOpenTransaction(id, e), l.end.Load(), l.producers.Fenced(id, e)
 }
 
-// AdvanceLogStartOffset raises the log start offset; a smaller or equal one changes nothing. Above
-// the log end offset it fails with *OffsetOutOfRange. Segments below it go with the next Retain.
-// The caller checks the high watermark and writes the checkpoint file.
+// AdvanceLogStartOffset raises the log start offset, and ignores a lower value. Above the log end
+// offset it returns *OffsetOutOfRange. The next Retain deletes the segments below it. The caller
+// checks the high watermark and writes the checkpoint.
 func (l *Log) AdvanceLogStartOffset(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -270,8 +268,8 @@ func (l *Log) advanceStart(offset int64) {
 	if offset <= l.start.Load() {
 		return
 	}
-	// The recovery point stays: the log end offset must not fall back after a crash, even if
-	// nothing below it can be read.
+	// Keep the recovery point: the log end offset must not decrease after a crash, even if the log
+	// is empty.
 	l.start.Store(offset)
 	l.epochs.TruncateFromStart(offset)
 }
@@ -334,7 +332,7 @@ func (l *Log) closeWith(finish func() error) error {
 
 // writeFinal completes the indexes and takes the producer snapshot. The caller holds both locks.
 func (l *Log) writeFinal() error {
-	if err := l.removeDoomed(true); err != nil {
+	if err := l.removePending(true); err != nil {
 		return err
 	}
 	active := l.last()
@@ -373,8 +371,7 @@ func (l *Log) finish() error {
 	return nil
 }
 
-// Discard closes all files and writes nothing, as the partition has been deleted. Readers that have
-// a Slice keep it.
+// Discard closes the files of a deleted partition without writing. Open slices stay readable.
 func (l *Log) Discard() {
 	l.flushing.Lock()
 	defer l.flushing.Unlock()
@@ -390,7 +387,7 @@ func (l *Log) closeFiles() {
 	for _, s := range l.list() {
 		s.Close()
 	}
-	for _, d := range l.doomed {
+	for _, d := range l.removals {
 		if d.segment != nil {
 			d.segment.Close()
 		}

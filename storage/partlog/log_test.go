@@ -67,7 +67,7 @@ func listDir(tb testing.TB, fs vfs.FS) []string {
 	return names
 }
 
-// TestOpen_EmptyLog_IsCheap: no file, no handle, and little memory.
+// An empty log has no file or handle, and uses little memory.
 func TestOpen_EmptyLog_IsCheap(t *testing.T) {
 	fs, c, handles := vfs.NewMem(), DefaultConfig(), segment.NewHandles(10)
 	const count = 1000
@@ -76,7 +76,7 @@ func TestOpen_EmptyLog_IsCheap(t *testing.T) {
 		return mustOpen(t, Options{FS: fs, Dir: fmt.Sprintf("/t-%d", i), Config: c, Handles: handles})
 	}
 	for i := range logs {
-		open(i) // the folders of the file system in memory do not count
+		open(i) // excludes the in-memory file system's directories from the count
 	}
 	before := heapBytes()
 	for i := range logs {
@@ -109,7 +109,7 @@ func heapBytes() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestAppendAsLeader_StampsTheBatch: offset, epoch, and time where the topic wants it (V07).
+// V07: an append sets the offset, the epoch and, with LogAppendTime, the timestamp.
 func TestAppendAsLeader_StampsTheBatch(t *testing.T) {
 	l, _ := newLog(t, nil)
 	first := mustAppend(t, l, plain(t, 10, 5, 7, 6), 1000)
@@ -132,7 +132,7 @@ func TestAppendAsLeader_StampsTheBatch(t *testing.T) {
 	}
 }
 
-// TestAppend_Refuses lists what is not appended, and that the log stays as it was.
+// Rejected appends leave the log unchanged.
 func TestAppend_Refuses(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.MaxMessageBytes, c.SegmentBytes = 1000, 2000 })
 	mustAppend(t, l, plain(t, 10, 1), 1)
@@ -176,7 +176,7 @@ func TestAppend_Refuses(t *testing.T) {
 	}
 }
 
-// TestV09_RetriedBatches: the last five batches are answered with their first offsets, gaps and older ones are refused.
+// Retries of the last five batches get their original offsets. Gaps and older batches are rejected.
 func TestV09_RetriedBatches(t *testing.T) {
 	l, _ := newLog(t, nil)
 	send := func(sequence int32) (AppendInfo, error) {
@@ -203,8 +203,8 @@ func TestV09_RetriedBatches(t *testing.T) {
 	}
 }
 
-// TestV10_IdleProducer: an unknown producer may begin anywhere, one whose records are gone is still known, a new epoch begins with 0 and
-// ends the old one.
+// An unknown producer may start at any sequence, and one whose records were deleted is still known.
+// A new epoch starts at 0 and fences the old one.
 func TestV10_IdleProducer(t *testing.T) {
 	fs := vfs.NewMem()
 	l := mustOpen(t, Options{FS: fs, Dir: "/t-0", ProducerIDExpirationMs: 10_000, NowMs: 1000})
@@ -244,7 +244,7 @@ func TestV10_IdleProducer(t *testing.T) {
 	}
 }
 
-// TestV18_OffsetForTimestamp finds the record, not the batch; also after a restart, and after the time index was deleted.
+// The search finds the record, not its batch, also after a restart and without the time index.
 func TestV18_OffsetForTimestamp(t *testing.T) {
 	gzip := unattributed()
 	gzip.Codec = compress.Gzip
@@ -306,7 +306,8 @@ func TestV18_OffsetForTimestamp(t *testing.T) {
 	}
 }
 
-// TestOffsetForTimestamp_AfterATimeIndexWasEmptied: segments of one batch have no entry in the offset index, which told of the damage before.
+// A single-batch segment has no offset index entry, so an emptied time index must be detected
+// without one.
 func TestOffsetForTimestamp_AfterATimeIndexWasEmptied(t *testing.T) {
 	mem, c := vfs.NewMem(), DefaultConfig()
 	c.SegmentBytes = len(plain(t, 100, 1))
@@ -335,7 +336,7 @@ func TestOffsetForTimestamp_AfterATimeIndexWasEmptied(t *testing.T) {
 	}
 }
 
-// TestV28_RetentionNeverMovesOffsets: also expired data in the last segment goes, and the end stays where it was, over a restart too.
+// Retention also deletes an expired active segment. The log end offset stays, also across a restart.
 func TestV28_RetentionNeverMovesOffsets(t *testing.T) {
 	fs, c := vfs.NewMem(), DefaultConfig()
 	c.SegmentBytes, c.RetentionMs, c.FileDeleteDelayMs = 300, 1000, 500
@@ -391,7 +392,7 @@ func TestV28_RetentionNeverMovesOffsets(t *testing.T) {
 	}
 }
 
-// TestRetain_BySize keeps at least as many bytes as it should.
+// Retention by size keeps at least retention.bytes.
 func TestRetain_BySize(t *testing.T) {
 	l, _ := newLog(t, func(c *Config) { c.SegmentBytes, c.RetentionMs, c.RetentionBytes = 200, -1, 400 })
 	for range 10 {
@@ -402,7 +403,7 @@ func TestRetain_BySize(t *testing.T) {
 	}
 }
 
-// TestLog_SameReadsWhateverTheSettings appends the same to logs with all kinds of segment and index sizes.
+// Reads give the same results for any segment and index sizes.
 func TestLog_SameReadsWhateverTheSettings(t *testing.T) {
 	var logs []*Log
 	for _, segmentBytes := range []int{400, 5000, 1 << 30} {
@@ -452,8 +453,9 @@ func TestLog_SameReadsWhateverTheSettings(t *testing.T) {
 	}
 }
 
-// TestLog_ReadersBesideTheWriter reads, from several goroutines, while one appends, flushes, deletes and truncates nothing that is read.
-func TestLog_ReadersBesideTheWriter(t *testing.T) {
+// Concurrent readers get correct data while a writer appends, flushes, deletes and truncates other
+// offsets.
+func TestLog_ConcurrentReaders(t *testing.T) {
 	fs, c := vfs.NewMem(), DefaultConfig()
 	c.SegmentBytes, c.IndexIntervalBytes, c.RetentionBytes, c.FileDeleteDelayMs = 5000, 200, 20_000, 0
 	var background sync.WaitGroup

@@ -26,11 +26,12 @@ func init() {
 	}
 }
 
-// model is what a log should be: the batches as they were stored, oldest first. Those before start are kept, as a crash may bring them back.
+// model is the expected log: its batches, oldest first. It keeps those before start, because a
+// crash can restore them.
 type model struct {
 	batches    []record.Batch
 	start, end int64
-	partial    bool // there were batches before the first one, of which something may be remembered
+	partial    bool // earlier batches were deleted, and may still affect the producer state
 }
 
 func (m *model) clone() model {
@@ -61,7 +62,8 @@ func (m *model) from(offset int64) []record.Batch {
 	return m.batches[i:]
 }
 
-// checked is a log under test with its model. Each operation on the file system that a crash could follow is followed by one, some of the time.
+// checked is a log under test with its model. It simulates a crash after a random sample of file
+// operations.
 type checked struct {
 	t    *rapid.T
 	mem  *vfs.Mem
@@ -72,16 +74,16 @@ type checked struct {
 	now  int64
 	rand *rand.Rand
 
-	// What the checkpoint files say.
+	// The checkpointed offsets.
 	savedStart, savedRecovery int64
-	flushed                   int64 // what is in the log below it outlives a crash
+	flushed                   int64 // records below it survive a crash
 	crashes                   []*vfs.Mem
 	sequences                 map[record.ProducerID]int32
 	inTxn                     map[record.ProducerID]bool
 	epoch                     record.LeaderEpoch
 
-	deferred bool     // background work waits for the operation that does it
-	tasks    []func() // that wait
+	deferred bool     // background work is queued until an operation runs it
+	tasks    []func() // the queued work
 }
 
 func (k *checked) options(fs vfs.FS, clean bool) Options {
@@ -109,7 +111,7 @@ func (k *checked) open(clean bool) {
 	k.log = l
 }
 
-// do runs one operation that turns the model into another, and checks what crashes within it would have left.
+// do runs an operation whose result is after, and checks the crashes that occurred within it.
 func (k *checked) do(after model, op func() error) {
 	before, flushed := k.m.clone(), k.flushed
 	if err := op(); err != nil {
@@ -124,8 +126,8 @@ func (k *checked) do(after model, op func() error) {
 	k.crashes = nil
 }
 
-// checkCrash opens what a crash left. It must be what the log was before or after the operation, but for unflushed batches missing at the
-// end and deleted ones being back at the start.
+// checkCrash opens a crashed log. It must match the model before or after the operation, except
+// that unflushed batches may be missing and deleted ones may reappear.
 func (k *checked) checkCrash(mem *vfs.Mem, before, after model, flushed int64) {
 	l, err := Open(k.options(mem, false))
 	if err != nil {
@@ -220,7 +222,7 @@ func readBatches(t failer, l *Log, offset int64, maxBytes int, upTo int64) []rec
 	return batches
 }
 
-// checkReads compares reads at all kinds of offsets with the model.
+// checkReads compares reads at many offsets with the model.
 func checkReads(t failer, l *Log, m model, r *rand.Rand) {
 	t.Helper()
 	if l.LogStartOffset() != m.start || l.LogEndOffset() != m.end {
@@ -248,7 +250,7 @@ func checkReads(t failer, l *Log, m model, r *rand.Rand) {
 	}
 }
 
-// checkState compares what the log knows beside the batches with what follows from them.
+// checkState compares the log's derived state with what the model's batches imply.
 func checkState(t failer, l *Log, m model) {
 	t.Helper()
 	checkTimes(t, l, m)
@@ -301,13 +303,13 @@ func checkState(t failer, l *Log, m model) {
 			t.Fatalf("producer %d is forgotten", id)
 		}
 		if m.partial {
-			// A transaction may have begun, a marker may have come before what is known here.
+			// The transaction's start or the last marker may precede the model's batches.
 			s.CurrentTxnFirstOffset, s.CoordinatorEpoch = g.CurrentTxnFirstOffset, g.CoordinatorEpoch
 			if s.LastSequence == record.NoSequence || g.LastSequence == record.NoSequence {
 				s.LastSequence = g.LastSequence
 			}
 		}
-		// What happened before the log start offset may be forgotten, as the batches are.
+		// State from before the log start offset may be gone.
 		if ok && lastOffset[id] >= m.start && g != s {
 			t.Fatalf("producer %d is %+v, want %+v", id, g, s)
 		}
@@ -435,7 +437,7 @@ func (k *checked) reopened() {
 	}
 }
 
-// TestLog_Model runs random operations against a slice of batches. What a crash at any write would have left is opened and compared too.
+// TestLog_Model runs random operations against a model, and checks a crash at any write.
 func TestLog_Model(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
@@ -544,7 +546,7 @@ func TestLog_Model(t *testing.T) {
 					return
 				}
 				offset := k.m.end + rapid.Int64Range(0, 10).Draw(t, "forward")
-				k.flushed = 0 // all of it is to go; a crash may leave any part of the beginning
+				k.flushed = 0 // everything is being removed, and a crash may leave any prefix
 				k.do(model{start: offset, end: offset}, func() error { return k.log.TruncateFullyAndStartAt(offset) })
 				k.flushed = offset
 				k.save()

@@ -229,8 +229,8 @@ func (l *Log) openEmpty() error {
 	return l.epochs.TruncateFromEnd(start)
 }
 
-// openSegments checks the indexes of all segments and, if the log was not closed, the batches of
-// those from the recovery point on.
+// openSegments checks all segments' indexes and, after an unclean shutdown, the batches from the
+// recovery point on.
 func (l *Log) openSegments(f dirListing, clean bool) (recovered bool, err error) {
 	segments := l.list()
 	last := len(segments) - 1
@@ -248,7 +248,7 @@ func (l *Log) openSegments(f dirListing, clean bool) (recovered bool, err error)
 			return false, err
 		}
 		if rest > 0 {
-			l.report(Recovery{SegmentBase: s.BaseOffset(), Repaired: fmt.Sprintf("%d bytes after the last whole batch of a log that was closed", rest)})
+			l.report(Recovery{SegmentBase: s.BaseOffset(), Repaired: fmt.Sprintf("%d bytes after the last complete batch, despite a clean shutdown", rest)})
 			scanFrom = last
 		}
 		if flushed := l.recoveryPoint.Load(); flushed > s.BaseOffset() && flushed != s.NextOffset() {
@@ -336,8 +336,8 @@ func (l *Log) openProducers(recovered bool) error {
 	return l.rebuildProducers(end)
 }
 
-// removeStraySnapshots removes the snapshots that belong to no segment, but for the one that was
-// taken when the log was closed.
+// removeStraySnapshots removes the producer snapshots that match no segment, except the one taken
+// at shutdown.
 func (l *Log) removeStraySnapshots() error {
 	segments := l.list()
 	isBase := func(offset int64) bool {

@@ -15,7 +15,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// threeSegments is a log that was closed: offsets 0 to 5, two a segment, with an index entry for the second of each.
+// threeSegments returns a closed log with offsets 0 to 5, two per segment, and an index entry for
+// each second one.
 func threeSegments(t *testing.T) (*vfs.Mem, *Config, []record.Batch) {
 	t.Helper()
 	mem, c := vfs.NewMem(), DefaultConfig()
@@ -53,7 +54,7 @@ func readFile(t *testing.T, fsys vfs.FS, name string) []byte {
 
 func segmentPath(base int64, suffix string) string { return "/t-0/" + segment.FileName(base, suffix) }
 
-// TestOpen_Repairs damages a log in one way each and opens it, as closed and as not closed.
+// TestOpen_Repairs opens a log with each kind of damage, after a clean and an unclean shutdown.
 func TestOpen_Repairs(t *testing.T) {
 	change := func(base int64, suffix string, f func(b []byte) []byte) func(*testing.T, *vfs.Mem) {
 		return func(t *testing.T, mem *vfs.Mem) {
@@ -74,8 +75,8 @@ func TestOpen_Repairs(t *testing.T) {
 	cut := func(n int) func([]byte) []byte { return func(b []byte) []byte { return b[:len(b)-n] } }
 	for name, test := range map[string]struct {
 		damage  func(*testing.T, *vfs.Mem)
-		clean   int64 // log end offset if the log was closed
-		unclean int64 // and if it was not, with a recovery point of 0
+		clean   int64 // log end offset after a clean shutdown
+		unclean int64 // the same after an unclean one, with a recovery point of 0
 	}{
 		"nothing":                   {func(*testing.T, *vfs.Mem) {}, 6, 6},
 		"offset index missing":      {remove(0, ".index"), 6, 6},
@@ -144,7 +145,7 @@ func TestOpen_Repairs(t *testing.T) {
 			if clean && want < int64(len(all)) || !clean && test.clean == test.unclean || name == "nothing" {
 				checkState(t, l, model{batches: all[:want], end: want})
 			}
-			// What is said not to be scanned is found out when it is read, and does not harm the rest.
+			// Damage that Open does not scan is found by a read, and does not affect the rest.
 			if !strings.Contains(name, "middle") && !strings.Contains(name, "corrupt") || !clean {
 				if got := readAll(t, l); !slices.EqualFunc(got, all[:want], func(a, b record.Batch) bool { return bytes.Equal(a, b) }) {
 					t.Errorf("%s, clean %v: %d batches", name, clean, len(got))
@@ -168,7 +169,7 @@ func TestOpen_Repairs(t *testing.T) {
 	}
 }
 
-// TestOpen_FindsLostEpochs: the list was once begun anew by the next leader, and did not cover what was there.
+// An epoch checkpoint that a later leader restarted is rebuilt to cover the whole log.
 func TestOpen_FindsLostEpochs(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		mem, c, _ := threeSegments(t)
@@ -186,7 +187,7 @@ func TestOpen_FindsLostEpochs(t *testing.T) {
 	}
 }
 
-// TestOpen_CleanLog_ReadsLittle: how much is read does not depend on how large the log is.
+// The bytes read by a clean open do not depend on the log's size.
 func TestOpen_CleanLog_ReadsLittle(t *testing.T) {
 	mem, c := vfs.NewMem(), DefaultConfig()
 	l := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: c})
@@ -223,7 +224,7 @@ func (f *countedFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
-// TestOpen_LogStartOffset: from the checkpoint, also one beyond everything that is left.
+// The log start offset comes from the checkpoint, even if it is past all remaining records.
 func TestOpen_LogStartOffset(t *testing.T) {
 	for start, want := range map[int64][2]int64{0: {0, 6}, 3: {3, 6}, 6: {6, 6}, 9: {9, 9}} {
 		mem, c, _ := threeSegments(t)
@@ -241,8 +242,8 @@ func TestOpen_LogStartOffset(t *testing.T) {
 	}
 }
 
-// TestLog_DamagedIndex_IsFoundAndMended: readers get what they ask for although the index leads astray, and Retain makes it good.
-func TestLog_DamagedIndex_IsFoundAndMended(t *testing.T) {
+// Reads stay correct with a damaged index, and Retain rebuilds it.
+func TestLog_DamagedIndex_IsRebuilt(t *testing.T) {
 	mem, c := vfs.NewMem(), DefaultConfig()
 	c.IndexIntervalBytes, c.SegmentBytes, c.RetentionMs = 0, 5000, -1
 	l := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: c})
@@ -255,7 +256,7 @@ func TestLog_DamagedIndex_IsFoundAndMended(t *testing.T) {
 	}
 	good := readFile(t, mem, segmentPath(0, ".index"))
 	bad := bytes.Clone(good)
-	for i := 8; i < len(bad)-16; i += 8 { // the first and the last entry, which are looked at when the log is opened, stay
+	for i := 8; i < len(bad)-16; i += 8 { // spare the first and last entries, which Open checks
 		bad[i+7]++
 	}
 	writeFile(t, mem, segmentPath(0, ".index"), bad)
@@ -276,7 +277,7 @@ func TestLog_DamagedIndex_IsFoundAndMended(t *testing.T) {
 	}
 }
 
-// TestTruncateTo_Epochs: what OffsetForLeaderEpoch answers before and after.
+// OffsetForLeaderEpoch results before and after a truncation.
 func TestTruncateTo_Epochs(t *testing.T) {
 	l, _ := newLog(t, nil)
 	for i, e := range []record.LeaderEpoch{0, 0, 2, 2, 5} {
@@ -307,7 +308,7 @@ func TestTruncateTo_Epochs(t *testing.T) {
 	}
 }
 
-// FuzzOpen opens a folder with any bytes as its log, after an unclean stop. It must end with a log that can be read and appended to.
+// FuzzOpen recovers a log file of arbitrary bytes. The result must be readable and writable.
 func FuzzOpen(f *testing.F) {
 	b := record.NewBuilder(record.BuilderOptions{ProducerID: 4}).Add(record.Record{TimestampMs: 1, Value: []byte("value")})
 	batch, err := b.Build()
@@ -339,7 +340,7 @@ func FuzzOpen(f *testing.F) {
 				if clean {
 					continue
 				}
-				return // a batch with a good checksum that makes no sense
+				return // an invalid batch with a valid checksum
 			}
 			for offset := l.LogStartOffset(); offset < l.LogEndOffset(); offset++ {
 				s, err := l.Read(offset, 100, true, l.LogEndOffset())

@@ -13,8 +13,8 @@ type Slice struct {
 	Position    int64    // of the first byte in File
 	Bytes       int64
 	FetchOffset int64
-	// FirstBatchBytes is the size of the first batch. If it is more than Bytes, the caller's limit
-	// did not allow even that one.
+	// FirstBatchBytes is the size of the first batch. It exceeds Bytes if the caller's limit cut
+	// that batch short.
 	FirstBatchBytes int64
 	LogStartOffset  int64
 	LogEndOffset    int64 // exclusive
@@ -128,9 +128,8 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 	return s, nil
 }
 
-// UpperBound is an offset (exclusive) that bounds the batches of the slice from above, for
-// AbortedTransactions. It is found by the index, so it may be some batches too far. To be called
-// before Close.
+// UpperBound returns an exclusive bound on the slice's offsets, for AbortedTransactions. It comes
+// from the index, so it may be a few batches too high. Call it before Close.
 func (s *Slice) UpperBound() (int64, error) {
 	if s.segment == nil {
 		return s.FetchOffset, nil
@@ -152,8 +151,7 @@ type TimestampOffset struct {
 	LeaderEpoch record.LeaderEpoch
 }
 
-// OffsetForTimestamp finds the first record with that timestamp or a later one, in ms since 1970,
-// below upTo (exclusive).
+// OffsetForTimestamp finds the first record below upTo whose timestamp is at least the given Unix time.
 func (l *Log) OffsetForTimestamp(timestampMs, upTo int64) (TimestampOffset, bool, error) {
 	return l.findByTime(upTo, func(segments []*segment.Segment) (segment.Found, bool, error) {
 		start := l.start.Load()

@@ -41,10 +41,10 @@ func (l *Log) retain(nowMs, highWatermark int64) (deleted int, rolled bool, err 
 			return deleted, rolled, l.failed("delete old segments", err)
 		}
 	}
-	if err := l.removeDoomed(false); err != nil {
+	if err := l.removePending(false); err != nil {
 		return deleted, rolled, l.failed("remove deleted segments", err)
 	}
-	if err := l.tidy(); err != nil {
+	if err := l.maintainIndexes(); err != nil {
 		return deleted, rolled, l.failed("write indexes", err)
 	}
 	return deleted, rolled, nil
@@ -90,8 +90,8 @@ func (l *Log) beyondTime(c *Config) deletable {
 	}
 }
 
-// deleteOldest deletes segments from the oldest on as long as they are below the high watermark and
-// the condition holds. The active segment is closed first if it is among them.
+// deleteOldest deletes the oldest segments while they are below the high watermark and meet the
+// condition. It rolls the active segment first if that is one of them.
 func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted int, rolled bool, err error) {
 	segments := l.list()
 	for deleted < len(segments) {
@@ -124,7 +124,7 @@ func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted in
 	}
 	if deleted == len(segments)-1 {
 		// Only the active segment will record the log end offset, so it must be durable.
-		if err := l.keepEnd(); err != nil {
+		if err := l.persistEnd(); err != nil {
 			return 0, rolled, err
 		}
 	}
@@ -144,8 +144,8 @@ func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted in
 	return deleted, rolled, nil
 }
 
-// keepEnd puts the active segment on the disk, even if it is empty: the log end offset is in its name.
-func (l *Log) keepEnd() error {
+// persistEnd durably creates the active segment, even if empty: its name records the log end offset.
+func (l *Log) persistEnd() error {
 	active := l.last()
 	if active.Created() && !active.LogNameUnsynced() {
 		return nil
@@ -160,18 +160,18 @@ func (l *Log) keepEnd() error {
 	return nil
 }
 
-// removeDoomed removes the deleted files whose delay has passed, or all of them.
-func (l *Log) removeDoomed(all bool) error {
-	for len(l.doomed) > 0 && (all || l.doomed[0].atMs <= l.nowMs) {
+// removePending removes the deleted files whose delay has passed, or all of them.
+func (l *Log) removePending(all bool) error {
+	for len(l.removals) > 0 && (all || l.removals[0].atMs <= l.nowMs) {
 		if l.renamed {
 			// Otherwise a crash could leave indexes without their log file, which Open takes for a loss.
 			if err := l.syncDir(); err != nil {
 				return err
 			}
 		}
-		d := l.doomed[0]
-		l.doomed[0] = doomed{}
-		l.doomed = l.doomed[1:]
+		d := l.removals[0]
+		l.removals[0] = pendingRemoval{}
+		l.removals = l.removals[1:]
 		if d.segment != nil {
 			if err := d.segment.Remove(); err != nil {
 				return err
@@ -180,14 +180,14 @@ func (l *Log) removeDoomed(all bool) error {
 			return err
 		}
 	}
-	if len(l.doomed) == 0 {
-		l.doomed = nil
+	if len(l.removals) == 0 {
+		l.removals = nil
 	}
 	return nil
 }
 
-// tidy rebuilds damaged indexes and spills those of an idle log.
-func (l *Log) tidy() error {
+// maintainIndexes rebuilds damaged indexes and spills those of an idle log.
+func (l *Log) maintainIndexes() error {
 	for _, s := range l.list() {
 		if !s.Suspect() {
 			continue

@@ -8,7 +8,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestRetain_KeepsTheEndOverACrash: where only the active segment is left, empty or not, its name is all that tells where the log ends.
+// If only the active segment remains, its name is the only durable record of the log end offset.
 func TestRetain_KeepsTheEndOverACrash(t *testing.T) {
 	crashes := []vfs.CrashConfig{{ProcessOnly: true}, {}}
 	for seed := range uint64(50) {

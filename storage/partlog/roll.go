@@ -26,8 +26,7 @@ func (l *Log) maybeRoll(c *Config, r run) (rolled bool, err error) {
 	return l.roll(base)
 }
 
-// roll closes the active segment and begins one at base. If the active one is empty, the new one
-// takes its place.
+// roll closes the active segment and starts one at base. An empty active segment is replaced.
 func (l *Log) roll(base int64) (bool, error) {
 	segments := l.list()
 	active := l.last()
@@ -45,7 +44,7 @@ func (l *Log) roll(base int64) (bool, error) {
 		return false, err
 	}
 	if active.LogNameUnsynced() {
-		// No segment is ever on the disk without the one before it.
+		// A segment must never be durable before its predecessor.
 		if err := l.syncDir(); err != nil {
 			return false, err
 		}

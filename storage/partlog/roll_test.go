@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestRoll_Conditions: when a segment takes no more.
+// TestRoll_Conditions covers each reason to roll a segment.
 func TestRoll_Conditions(t *testing.T) {
 	for name, test := range map[string]struct {
 		change  func(*Config)
@@ -66,7 +66,7 @@ func TestRoll_Conditions(t *testing.T) {
 			mustAppend(t, l, plain(t, 1, 49), 1000)
 			roll(51)
 			roll(51)
-			mustAppend(t, l, plain(t, 1, -1), 1000) // counts from when the segment was made
+			mustAppend(t, l, plain(t, 1, -1), 1000) // the age counts from the segment's creation
 			roll(1000)
 			roll(1001)
 		}, []int64{0, 2, 3}},

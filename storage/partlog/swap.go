@@ -66,7 +66,7 @@ func (l *Log) finishSwaps(names []fs.DirEntry) (changed bool, err error) {
 			if err := l.fs.Rename(path.Join(l.dir, f.entry.Name()), path.Join(l.dir, segment.FileName(f.offset, f.suffix))); err != nil {
 				return false, err
 			}
-			l.report(Recovery{SegmentBase: f.offset, Repaired: "compaction was interrupted, " + f.suffix + " file put in place"})
+			l.report(Recovery{SegmentBase: f.offset, Repaired: "compaction was interrupted, " + f.suffix + " file swapped in"})
 		}
 		if err := l.fs.SyncDir(l.dir); err != nil {
 			return false, err

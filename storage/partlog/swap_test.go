@@ -21,8 +21,9 @@ func offsetsIn(t *testing.T, l *Log) string {
 	return fmt.Sprint(offsets)
 }
 
-// TestOpen_InterruptedSwap is about segments at 0, 2 and 4 with two batches each, of which the first two were compacted to one with the batches 1 and
-// 3, and what may be left when putting that in place was interrupted, by Apache Kafka or here.
+// The log has segments at 0, 2 and 4 with two batches each. The first two were compacted into one
+// with batches 1 and 3. Each case is a state that an interrupted swap leaves, in Kafka or in
+// Sluice.
 func TestOpen_InterruptedSwap(t *testing.T) {
 	const old, compacted = "[0 1 2 3 4 5]", "[1 3 4 5]"
 	remove := func(t *testing.T, mem *vfs.Mem, bases ...int64) {
@@ -112,8 +113,8 @@ func TestOpen_InterruptedSwap(t *testing.T) {
 	}
 }
 
-// TestOpen_SegmentEndsEarly: what follows is kept where compaction explains it, or may, as the checkpoints are gone. Elsewhere the end of a file
-// was lost, and what follows goes.
+// Segments after a gap are kept if compaction explains it, or could because the checkpoints are
+// gone. Otherwise a file lost its end, and the later segments are removed.
 func TestOpen_SegmentEndsEarly(t *testing.T) {
 	for _, c := range []struct {
 		compact                  bool
@@ -133,7 +134,7 @@ func TestOpen_SegmentEndsEarly(t *testing.T) {
 	}
 }
 
-// TestLog_Truncated: the lowest offset is told once.
+// Truncated reports the lowest offset once.
 func TestLog_Truncated(t *testing.T) {
 	l, _ := newLog(t, nil)
 	for range 5 {
@@ -153,7 +154,8 @@ func TestLog_Truncated(t *testing.T) {
 	}
 }
 
-// TestCleaning_Replace_RefusesWhatChanged: only closed neighbours that are all still in the log are replaced; the files written are then removed.
+// Replace accepts only adjacent closed segments that are still in the log. Otherwise the new files
+// are removed.
 func TestCleaning_Replace_RefusesWhatChanged(t *testing.T) {
 	mem, config, all := threeSegments(t)
 	l := mustOpen(t, Options{FS: mem, Dir: "/t-0", Config: config, CleanShutdown: true})

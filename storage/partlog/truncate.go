@@ -69,8 +69,7 @@ func (l *Log) truncateTo(offset int64) error {
 	return l.syncDir()
 }
 
-// discard deletes a segment: its files are renamed now and removed later. The list of segments is
-// not touched.
+// discard renames a segment's files for later removal. It does not change the segment list.
 func (l *Log) discard(s *segment.Segment) error {
 	if i := slices.Index(l.rolled, s); i >= 0 {
 		l.rolled = slices.Delete(slices.Clone(l.rolled), i, i+1)
@@ -83,10 +82,10 @@ func (l *Log) discard(s *segment.Segment) error {
 	}
 	l.renamed = true
 	atMs := l.nowMs + l.config.Load().FileDeleteDelayMs
-	l.doomed = append(l.doomed, doomed{atMs: atMs, segment: s})
+	l.removals = append(l.removals, pendingRemoval{atMs: atMs, segment: s})
 	snapshot, err := l.snapshots.MarkDeleted(s.BaseOffset())
 	if snapshot != "" && err == nil {
-		l.doomed = append(l.doomed, doomed{atMs: atMs, path: snapshot})
+		l.removals = append(l.removals, pendingRemoval{atMs: atMs, path: snapshot})
 	}
 	return err
 }
@@ -100,7 +99,7 @@ func (l *Log) syncDir() error {
 	return err
 }
 
-// discardFromEnd deletes the last segments of the log, the newest first, so that a crash leaves no hole.
+// discardFromEnd deletes the log's last segments, newest first, so that a crash leaves no gap.
 func (l *Log) discardFromEnd(segments []*segment.Segment) error {
 	for _, s := range slices.Backward(segments) {
 		if !s.Created() {
@@ -155,7 +154,7 @@ func (l *Log) startOver(offset int64) error {
 		}
 	}
 	l.producers.Reset(offset)
-	return l.keepEnd()
+	return l.persistEnd()
 }
 
 // rebuildProducers rebuilds the producer state at offset from the latest usable snapshot and later

@@ -9,8 +9,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestTruncateTo_KeepsTransactionsOpen: whoever reads a log up to its last stable offset while it is truncated sees nothing of a transaction that is
-// open, however the state of producers is made anew: from the log alone, or from a snapshot.
+// During a truncation, the last stable offset never passes an open transaction, whether the
+// producer state is rebuilt from the log or from a snapshot.
 func TestTruncateTo_KeepsTransactionsOpen(t *testing.T) {
 	for _, segmentBytes := range []int{1 << 20, 1000} {
 		fs := errorfs.Wrap(vfs.NewMem(), nil)

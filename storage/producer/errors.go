@@ -6,15 +6,15 @@ import (
 	"sluice/protocol/record"
 )
 
-// OutOfOrderSequence refuses a batch that does not follow the producer's last one: Kafka's
-// OUT_OF_ORDER_SEQUENCE_NUMBER (45).
+// OutOfOrderSequence rejects a batch that does not follow the producer's last one
+// (OUT_OF_ORDER_SEQUENCE_NUMBER).
 type OutOfOrderSequence struct {
 	ProducerID   record.ProducerID
 	Epoch        record.ProducerEpoch // of the refused batch
 	Offset       int64                // that the batch would have had
 	BaseSequence int32                // of the refused batch
-	LastSequence int32                // known before it; record.NoSequence if none is
-	CurrentEpoch record.ProducerEpoch // known before it
+	LastSequence int32                // the producer's last sequence, or record.NoSequence
+	CurrentEpoch record.ProducerEpoch // the producer's epoch before this batch
 }
 
 func (e *OutOfOrderSequence) Error() string {
@@ -25,7 +25,7 @@ func (e *OutOfOrderSequence) Error() string {
 	return fmt.Sprintf("producer %d epoch %d sent sequence %d at offset %d after sequence %d", e.ProducerID, e.Epoch, e.BaseSequence, e.Offset, e.LastSequence)
 }
 
-// InvalidProducerEpoch refuses a batch of a fenced producer: Kafka's INVALID_PRODUCER_EPOCH (47).
+// InvalidProducerEpoch rejects a batch from a fenced producer (INVALID_PRODUCER_EPOCH).
 type InvalidProducerEpoch struct {
 	ProducerID   record.ProducerID
 	Epoch        record.ProducerEpoch // of the refused batch
@@ -47,13 +47,13 @@ type InvalidTxnState struct {
 
 func (e *InvalidTxnState) Error() string {
 	if e.Unverified {
-		return fmt.Sprintf("producer %d sent a batch at offset %d of a transaction that the partition is not known to be part of", e.ProducerID, e.Offset)
+		return fmt.Sprintf("producer %d sent a transactional batch at offset %d, but the partition is not verified as part of its transaction", e.ProducerID, e.Offset)
 	}
 	return fmt.Sprintf("producer %d has an open transaction and sent a batch outside it at offset %d", e.ProducerID, e.Offset)
 }
 
-// CoordinatorFenced refuses an end-transaction marker of a former transaction coordinator: Kafka's
-// TRANSACTION_COORDINATOR_FENCED (52).
+// CoordinatorFenced rejects a marker from a former transaction coordinator
+// (TRANSACTION_COORDINATOR_FENCED).
 type CoordinatorFenced struct {
 	ProducerID   record.ProducerID
 	Offset       int64 // that the marker would have had

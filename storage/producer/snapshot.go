@@ -15,11 +15,13 @@ import (
 	"sluice/storage/vfs"
 )
 
-// A snapshot file holds a version, 1, in 2 bytes, a CRC-32C of all that follows it in 4, the number of producers in 4, and for each one
+// A snapshot file has a header and one entry per producer. The sizes are in bytes:
 //
-//	producer id 8, epoch 2, last sequence 4, last offset 8, offset delta 4, timestamp 8, coordinator epoch 4, first offset of the open transaction 8
+//	header: version 2, CRC-32C of the rest 4, number of producers 4
+//	entry:  producer id 8, epoch 2, last sequence 4, last offset 8, offset delta 4, timestamp 8,
+//	        coordinator epoch 4, first offset of the open transaction 8
 //
-// of which sequence to delta are those of the last batch: of the window only that one outlives a restart.
+// An entry describes the producer's last batch. The rest of its window is not stored.
 const (
 	snapshotVersion     = 1
 	snapshotHeaderBytes = 10
@@ -123,7 +125,7 @@ type Snapshots struct {
 	unsynced []int64
 }
 
-// NewSnapshots takes over the files that the directory has; offsets in any order.
+// NewSnapshots manages the existing files at offsets, which may be in any order.
 func NewSnapshots(fs vfs.FS, dir string, offsets []int64) *Snapshots {
 	return &Snapshots{fs: fs, dir: dir, offsets: slices.Sorted(slices.Values(offsets))}
 }
@@ -189,8 +191,8 @@ func (s *Snapshots) Sync(offsets []int64) error {
 	return nil
 }
 
-// LoadLatest loads the newest snapshot at or below offset (and above 0) into the table. Damaged
-// ones are removed. ok is false if there is none; the table then is empty and stands at 0.
+// LoadLatest loads the newest snapshot in (0, offset] into the table, and removes damaged ones. If
+// there is none, ok is false and the table is empty at offset 0.
 func (s *Snapshots) LoadLatest(t *Table, offset, nowMs, expirationMs int64) (ok bool, err error) {
 	for i := len(s.offsets) - 1; i >= 0; i-- {
 		at := s.offsets[i]
@@ -245,8 +247,7 @@ func (s *Snapshots) forget(offset int64) {
 	}
 }
 
-// MarkDeleted renames a file, if it exists, so that it is not found any more, and returns its new
-// path, "" if there is none.
+// MarkDeleted renames a snapshot for deletion and returns its new path, or "" if it does not exist.
 func (s *Snapshots) MarkDeleted(offset int64) (string, error) {
 	if _, found := slices.BinarySearch(s.offsets, offset); !found {
 		return "", nil

@@ -30,7 +30,7 @@ type entry struct {
 	window           window
 	lastTimestampMs  int64
 	txnFirstOffset   int64 // noTxn if no transaction is open
-	lastMarkerOffset int64 // of the last end-transaction marker that was seen since the log was opened; noTxn if none was
+	lastMarkerOffset int64 // of the last marker since the log was opened, or noTxn
 	coordinatorEpoch int32
 	epoch            record.ProducerEpoch
 }
@@ -59,11 +59,11 @@ func (e *entry) expired(nowMs, expirationMs int64) bool {
 // Table is a log's producer state up to EndOffset. Only LastStableOffset is safe for concurrent
 // use.
 type Table struct {
-	producers map[record.ProducerID]*entry   // nil as long as there is none
-	expected  map[record.ProducerID]expected // of producers that have no entry; nil as long as there is none
+	producers map[record.ProducerID]*entry   // nil while empty
+	expected  map[record.ProducerID]expected // for producers without an entry; nil while empty
 	txns      transactions
 	end       int64
-	seen      atomic.Int64 // the largest high watermark that LastStableOffset was asked for
+	seen      atomic.Int64 // the largest high watermark passed to LastStableOffset
 }
 
 // expected is the lowest first sequence that a producer has attempted.
@@ -73,7 +73,7 @@ type expected struct {
 	atMs     int64
 }
 
-// EndOffset is the offset (exclusive) up to which the table knows the log.
+// EndOffset returns the exclusive end of the applied batches.
 func (t *Table) EndOffset() int64 { return t.end }
 
 // SetEndOffset records that all batches below offset have been applied.
@@ -110,12 +110,12 @@ type Update struct {
 	epoch       record.ProducerEpoch
 	batch       appended
 	txn         bool // the batch belongs to a transaction
-	marker      bool // the batch is an end-transaction marker, and these say more:
+	marker      bool // the batch is a transaction marker, described by the following fields
 	commit      bool
 	coordinator int32
 }
 
-// errNotMarker is the cause when a control batch of a producer is no end-transaction marker.
+// errNotMarker means that a producer's control batch is not a transaction marker.
 var errNotMarker = errors.New("control batch of a producer is not an end-transaction marker")
 
 // Prepare validates a batch whose offsets are assigned, without changing the table. It detects
@@ -176,8 +176,7 @@ func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) er
 func checkMarker(e *entry, u Update, transactionVersion int16) error {
 	fenced := u.epoch < e.epoch
 	if transactionVersion >= record.TransactionsV2 && u.epoch == e.epoch {
-		// The marker's epoch is one above that of the transaction's batches, unless the marker is
-		// sent once more or epochs are used up.
+		// The marker's epoch is one above its batches', unless it is a retry or the epochs are exhausted.
 		fenced = e.txnFirstOffset != noTxn && u.epoch != lastProducerEpoch
 	}
 	if fenced {
@@ -217,7 +216,7 @@ type Completed struct {
 	FirstOffset      int64
 	LastOffset       int64 // of the marker, inclusive
 	Aborted          bool
-	LastStableOffset int64 // with the marker appended and, as far as this log knows, replicated
+	LastStableOffset int64 // its value once the marker is replicated
 }
 
 // Apply records an appended batch. ended is true if it completed a transaction.
@@ -346,7 +345,7 @@ func (t *Table) CheckVerified(b record.Batch, origin record.Origin, v record.Ver
 	return nil
 }
 
-// Fenced is the error for a producer whose epoch is below the last one that was seen of it, else nil.
+// Fenced returns an error if the epoch is below the producer's last known one.
 func (t *Table) Fenced(id record.ProducerID, epoch record.ProducerEpoch) error {
 	if e := t.producers[id]; e != nil && epoch < e.epoch {
 		return &InvalidProducerEpoch{ProducerID: id, Epoch: epoch, CurrentEpoch: e.epoch, Offset: t.end}

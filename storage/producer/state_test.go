@@ -15,12 +15,16 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestTable_Scripts runs testdata/*.txt. A batch is given as
+// TestTable_Scripts runs testdata/*.txt. A batch or marker gets the next offset. The commands are:
 //
-//	batch producer=1 epoch=0 sequence=0 count=2 [txn] [origin=client|coordinator|replication] [unverified | verified=5 (as of that offset)] [v2]
+//	batch producer=1 epoch=0 sequence=0 count=2 [txn] [origin=client|coordinator|replication]
+//	      [unverified | verified=OFFSET] [v2]
 //	marker producer=1 epoch=0 coordinator=3 [abort] [version=2]
-//
-// and gets the next offset. Other commands: expect producer=1 epoch=0 sequence=0, stable hw=5, producers, expire now=…, snapshot (save and load).
+//	expect producer=1 epoch=0 sequence=0
+//	stable hw=5
+//	producers
+//	expire now=…
+//	snapshot (saves and loads)
 func TestTable_Scripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		var table Table
@@ -126,7 +130,7 @@ func apply(t *testing.T, table *Table, builder *record.Builder, origin record.Or
 	return fmt.Sprintf("at %d", b.BaseOffset())
 }
 
-// TestWindow_FirstSequence goes back over 0.
+// The first sequence wraps around below 0.
 func TestWindow_FirstSequence(t *testing.T) {
 	for _, test := range []struct {
 		last, delta, want int32
@@ -140,8 +144,8 @@ func TestWindow_FirstSequence(t *testing.T) {
 	}
 }
 
-// TestTable_Prepare_MarkerThatIsNone: control batches of producers that make no sense are errors from any origin.
-func TestTable_Prepare_MarkerThatIsNone(t *testing.T) {
+// A producer's malformed control batch is an error from any origin.
+func TestTable_Prepare_MalformedMarker(t *testing.T) {
 	o := record.BuilderOptions{ProducerID: 1, BaseSequence: record.NoSequence, Control: true, Transactional: true}
 	b, err := record.NewBuilder(o).Add(record.ControlRecord(record.LeaderChange{}, 1)).Build()
 	if err != nil {
@@ -155,7 +159,7 @@ func TestTable_Prepare_MarkerThatIsNone(t *testing.T) {
 	}
 }
 
-// TestSnapshots_Files: the newest good one is loaded, bad ones go, and an order of any kind is put right.
+// The newest valid snapshot is loaded and damaged ones are removed, in any listing order.
 func TestSnapshots_Files(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := fs.MkdirAll("/t", 0o755); err != nil {
@@ -175,7 +179,7 @@ func TestSnapshots_Files(t *testing.T) {
 		}
 		table.Apply(u)
 		table.SetEndOffset(b.NextOffset())
-		for range 2 { // the second time it is there
+		for range 2 { // the second time it already exists
 			if err := s.Take(&table); err != nil {
 				t.Fatal(err)
 			}
@@ -226,7 +230,7 @@ func TestSnapshots_Files(t *testing.T) {
 	}
 }
 
-// FuzzTable_Load: any bytes are a snapshot that is written back with the same content, or corrupt.
+// Any input is either corrupt or a snapshot that round-trips.
 func FuzzTable_Load(f *testing.F) {
 	var table Table
 	f.Add(table.Append(nil))
@@ -251,7 +255,7 @@ func FuzzTable_Load(f *testing.F) {
 	})
 }
 
-// TestTransactions_Many: a log with many ended transactions is taken in fast, and the markers are forgotten once they are replicated.
+// Many completed transactions load quickly, and their markers are pruned once replicated.
 func TestTransactions_Many(t *testing.T) {
 	var table Table
 	const transactions = 200_000

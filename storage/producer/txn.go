@@ -74,8 +74,8 @@ func (x *transactions) publish() {
 	x.published.Store(u)
 }
 
-// firstUnstable is the first offset of a transaction that is not decided below the high watermark;
-// math.MaxInt64 if there is none.
+// firstUnstable returns the first offset of a transaction with no marker below the high watermark,
+// or math.MaxInt64.
 func (x *transactions) firstUnstable(highWatermark int64) int64 {
 	u := x.published.Load()
 	if u == nil {

@@ -6,7 +6,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// WindowBatches is how many of a producer's last batches are remembered: as many as an idempotent producer may have in flight.
+// WindowBatches is the number of batches kept per producer for duplicate detection. It equals the
+// maximum that an idempotent producer may have in flight.
 const WindowBatches = 5
 
 // appended is one batch in the window.
@@ -19,7 +20,7 @@ type appended struct {
 
 func (a appended) firstOffset() int64 { return a.lastOffset - int64(a.offsetDelta) }
 
-// firstSeq goes back from the last sequence; MaxInt32 precedes 0.
+// firstSeq derives the first sequence from the last. MaxInt32 precedes 0.
 func (a appended) firstSeq() int32 {
 	if a.lastSeq >= a.offsetDelta {
 		return a.lastSeq - a.offsetDelta
@@ -72,7 +73,7 @@ func (w *window) find(firstSeq, lastSeq int32) (appended, bool) {
 	return appended{}, false
 }
 
-// follows says whether a sequence is the one after last; 0 follows MaxInt32.
+// follows reports whether a sequence is the successor of last. 0 follows MaxInt32.
 func follows(last, next int32) bool {
 	return int64(next) == int64(last)+1 || next == 0 && last == math.MaxInt32
 }

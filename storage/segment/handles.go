@@ -45,7 +45,7 @@ func (p *Handles) opened(h *handle) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if h.slot != 0 {
-		return // closed and opened again before the first opener came here
+		return // closed and reopened before the first opener got here
 	}
 	p.open = append(p.open, h)
 	h.slot = len(p.open)
@@ -107,12 +107,12 @@ func (p *Handles) removeLocked(h *handle) {
 type handle struct {
 	// state is 0 while the file is closed, else 1 + the number of users. Only an open file gets a
 	// user without taking mu, and only a file without users is closed.
-	state  atomic.Int32
-	used   atomic.Bool // CLOCK reference bit
-	doomed atomic.Bool // to be closed as soon as it has no user
-	kind   fileKind
-	slot   int // in Handles.open, from 1; 0 = not there; guarded by Handles.mu
-	owner  *Segment
+	state   atomic.Int32
+	used    atomic.Bool // CLOCK reference bit
+	closing atomic.Bool // close it as soon as it has no user
+	kind    fileKind
+	slot    int // in Handles.open, from 1; 0 = not there; guarded by Handles.mu
+	owner   *Segment
 
 	mu   sync.Mutex // held while the file is opened, closed or renamed
 	file vfs.File   // may be read by users without mu
@@ -185,14 +185,14 @@ func (h *handle) openSlow(flag int) (vfs.File, error) {
 func (h *handle) release() {
 	n := h.state.Add(-1)
 	assert.That(n >= 1, "file of a segment released more often than acquired")
-	if n == 1 && h.doomed.Load() {
+	if n == 1 && h.closing.Load() {
 		h.close()
 	}
 }
 
 // close closes the file now or, if it has users, when the last one is done.
 func (h *handle) close() {
-	h.doomed.Store(true)
+	h.closing.Store(true)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closeLocked()

@@ -137,8 +137,8 @@ func (s *Segment) checkNoTimes() (string, error) {
 	return "", nil
 }
 
-// LoadEnd finds the end of a segment that was closed, by walking from the last index entry, so that
-// it can be appended to. rest is the number of bytes after the last whole batch, which should be 0.
+// LoadEnd finds the end of a cleanly closed segment by scanning from the last index entry, so that
+// it can be appended to. rest counts the bytes after the last complete batch, normally 0.
 func (s *Segment) LoadEnd(indexIntervalBytes int) (rest int64, err error) {
 	last, err := s.times.last()
 	if err != nil {
@@ -236,7 +236,7 @@ func (s *Segment) rebuildTxns(aborted []AbortedTxn, replace bool) error {
 // rebuilt renames a completed index file into place.
 func (s *Segment) rebuilt(h *handle) error {
 	h.close()
-	h.doomed.Store(false)
+	h.closing.Store(false)
 	name := s.path(h.kind)
 	return s.fs.Rename(name, strings.TrimSuffix(name, CleanedSuffix))
 }
@@ -279,8 +279,7 @@ func (s *Segment) resetIndexes() error {
 	return s.times.reset()
 }
 
-// TruncateTo removes the batches that end after offset, and everything about them from the indexes,
-// and syncs the log file.
+// TruncateTo removes the batches that end after offset and their index entries, and syncs the log file.
 func (s *Segment) TruncateTo(offset int64, indexIntervalBytes int) error {
 	if !s.created {
 		return nil

@@ -13,10 +13,10 @@ const (
 	OffsetSuffix   = ".index"
 	TimeSuffix     = ".timeindex"
 	TxnSuffix      = ".txnindex"
-	SnapshotSuffix = ".snapshot" // of the producers' state as it was before the offset in the name
-	DeletedSuffix  = ".deleted"  // added to the name of a file that is to be removed
-	CleanedSuffix  = ".cleaned"  // added to the name of a file that compaction is writing
-	SwapSuffix     = ".swap"     // added to the name of a file that compaction puts in the place of others
+	SnapshotSuffix = ".snapshot" // producer state before the offset in the name
+	DeletedSuffix  = ".deleted"  // added to a file that awaits removal
+	CleanedSuffix  = ".cleaned"  // added to a file that compaction is writing
+	SwapSuffix     = ".swap"     // added to a compacted file that is replacing others
 )
 
 const offsetDigits = 20
@@ -31,7 +31,8 @@ func AppendFileName(dst []byte, baseOffset int64, suffix string) []byte {
 	return append(fmt.Appendf(dst, "%0*d", offsetDigits, baseOffset), suffix...)
 }
 
-// ParseFileName takes a file name apart. ok is false if it does not begin with an offset; suffix is all that follows it.
+// ParseFileName splits a file name into its offset and the rest. ok is false if it does not start
+// with an offset.
 func ParseFileName(name string) (offset int64, suffix string, ok bool) {
 	digits, _, found := strings.Cut(name, ".")
 	if !found || len(digits) != offsetDigits {

@@ -2,8 +2,8 @@ package segment
 
 import "encoding/binary"
 
-// offsetIndex maps offsets to positions in the log file, one entry for every few KiB. An entry is the last offset of a batch,
-// relative to the segment's base offset, and the position of that batch, 4 bytes each.
+// offsetIndex maps offsets to log file positions, with one entry every few KiB. An entry is a
+// batch's last offset, relative to the segment's base offset, and its position, 4 bytes each.
 type offsetIndex struct{ index }
 
 const offsetEntryBytes = 8

@@ -28,7 +28,7 @@ func (s *Segment) ReadLogAt(b []byte, position int64) (int, error) {
 		return 0, err
 	}
 	defer s.log.release()
-	if s.log.doomed.Load() {
+	if s.log.closing.Load() {
 		return 0, &fs.PathError{Op: "read", Path: f.Name(), Err: fs.ErrClosed}
 	}
 	return f.ReadAt(b, position)

@@ -14,8 +14,7 @@ func (s *Segment) AcquireLog() (vfs.File, error) { return s.log.acquire() }
 // ReleaseLog releases the file from AcquireLog.
 func (s *Segment) ReleaseLog() { s.log.release() }
 
-// Find locates the first batch that ends after offset, the one that holds it if there is one. ok is
-// false if the segment has none.
+// Find locates the first batch that ends after offset. ok is false if there is none.
 func (s *Segment) Find(offset int64) (at Location, ok bool, err error) {
 	if err := s.CheckOffsets(offset, offset); err != nil {
 		return Location{}, false, err
@@ -111,7 +110,7 @@ func (s *Segment) scanTo(offset int64) (at Location, end int64, ok bool, err err
 	}
 }
 
-// notBatch reports whether an error of a scanner means that there is no whole batch at a position.
+// notBatch reports whether a scanner's error means that a position holds no complete batch.
 func notBatch(err error) bool {
 	var bad *record.Corrupt
 	return errors.Is(err, errEnd) || errors.As(err, &bad)

@@ -6,7 +6,7 @@ import "sync/atomic"
 // common case, need no index or disk lookup. The writer overwrites the oldest slot; lock-free
 // readers detect a concurrent change.
 type recentBatches struct {
-	count atomic.Int64 // of batches ever noted
+	count atomic.Int64 // batches recorded so far
 	slots [recentSlots]recentSlot
 }
 
@@ -35,7 +35,7 @@ func (r *recentBatches) note(l Location) {
 	r.count.Store(n + 1)
 }
 
-// get reads the i-th batch ever noted; ok is false if it has been or is being overwritten.
+// get returns the i-th recorded batch. ok is false if it was or is being overwritten.
 func (r *recentBatches) get(i int64) (l Location, ok bool) {
 	s := &r.slots[i%recentSlots]
 	base := s.base.Load()
@@ -45,7 +45,7 @@ func (r *recentBatches) get(i int64) (l Location, ok bool) {
 	return l, base >= 0 && s.base.Load() == base
 }
 
-// find returns the first batch that ends after offset, if it is surely known.
+// find returns the first batch that ends after offset, if the ring can tell.
 func (r *recentBatches) find(offset int64) (l Location, ok bool) {
 	count := r.count.Load()
 	var after Location
@@ -65,7 +65,7 @@ func (r *recentBatches) find(offset int64) (l Location, ok bool) {
 	return Location{}, false
 }
 
-// end returns the position after the last batch that ends at or before offset, if it is surely known.
+// end returns the position after the last batch that ends at or before offset, if the ring can tell.
 func (r *recentBatches) end(offset int64) (position int64, ok bool) {
 	count := r.count.Load()
 	newer := int64(-1)

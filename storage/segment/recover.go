@@ -90,8 +90,8 @@ func (s *Segment) RecoverWith(indexIntervalBytes int, visit func(header record.B
 	return cut, s.Finish()
 }
 
-// Visit calls f for the batches that end after offset up to the end of the segment, as Recover does
-// but without checking them, until f returns false.
+// Visit calls f for each batch that ends after offset, until f returns false. Unlike Recover, it
+// does not validate them.
 func (s *Segment) Visit(offset int64, f func(header record.Batch) (bool, error)) error {
 	return s.eachFrom(offset, func(header record.Batch, at Location, load func() (record.Batch, error)) (bool, error) {
 		if at.NextOffset <= offset {
@@ -111,7 +111,7 @@ func (s *Segment) Visit(offset int64, f func(header record.Batch) (bool, error))
 	})
 }
 
-// checker reads batches and checks all that can be checked without decompressing.
+// checker reads batches and validates them without decompressing.
 type checker struct {
 	file     io.ReaderAt
 	position int64 // of the next batch
@@ -184,11 +184,10 @@ func (c *checker) displaced(at Location, expected int64) (bool, error) {
 	return next.Magic() == record.CurrentMagic && next.BaseOffset() == expected+at.NextOffset-at.BaseOffset, nil
 }
 
-// view is what the buffer holds from the position on.
+// view returns the buffered bytes from the position on.
 func (c *checker) view() []byte { return c.buf[c.position-c.bufStart : c.bufLen] }
 
-// fill makes sure that the buffer holds n bytes from the position on; n is at most the buffer's
-// size and does not go beyond the limit.
+// fill buffers n bytes from the position on. n must fit the buffer and stay within the limit.
 func (c *checker) fill(n int64) error {
 	if c.bufLen > 0 && c.position >= c.bufStart && c.position+n <= c.bufStart+int64(c.bufLen) {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// A log that grows has room ahead of its end, as long as it is written to: what is not used is given back when it is not any more, also by the
-// process after one that was killed. Its size never shows any of it.
+// A growing log preallocates space without changing its size. Unused space is released when writing
+// ends, also by the next process after a kill.
 func TestSegment_ReservesAhead(t *testing.T) {
 	dir := t.TempDir()
 	options := Options{FS: vfs.OS(), Dir: filepath.ToSlash(dir), Handles: NewHandles(10)}
@@ -87,8 +87,8 @@ func TestSegment_ReservesAhead(t *testing.T) {
 	s.Close()
 }
 
-// A log that must always be written to has room ahead of its end from its first batch on, and keeps it when it is closed.
-func TestSegment_HasRoomOnAFullDisk(t *testing.T) {
+// With SpareBytes, a log preallocates from its first batch on and keeps the space when closed.
+func TestSegment_ReservesSpareBytes(t *testing.T) {
 	const spare = 1 << 20
 	dir := t.TempDir()
 	options := Options{FS: vfs.OS(), Dir: filepath.ToSlash(dir), Handles: NewHandles(10), SpareBytes: spare}

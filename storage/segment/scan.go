@@ -24,7 +24,7 @@ const scanBytes = 8192
 
 var scanners = sync.Pool{New: func() any { return new(scanner) }}
 
-// errEnd is returned by next at the limit, and when the batch at the position goes beyond it.
+// errEnd means that the scanner has reached its limit, or that the next batch extends past it.
 var errEnd = errors.New("end of the scanned range")
 
 func newScanner(file io.ReaderAt, position, limit int64) *scanner {
@@ -56,7 +56,7 @@ func (s *scanner) next() (header record.Batch, at Location, err error) {
 	b := record.Batch(s.buf[start : start+record.HeaderBytes])
 	size := record.SizeOf(b)
 	if b.Magic() != record.CurrentMagic || size < record.HeaderBytes {
-		return nil, Location{}, &record.Corrupt{Reason: "no batch of a known format", Position: int(s.position)}
+		return nil, Location{}, &record.Corrupt{Reason: "unknown batch format", Position: int(s.position)}
 	}
 	if b.LastOffsetDelta() < 0 {
 		return nil, Location{}, &record.Corrupt{Reason: "last offset is below the base offset", Position: int(s.position)}

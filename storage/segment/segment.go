@@ -41,7 +41,7 @@ type Segment struct {
 	txns    txnIndex
 
 	size       atomic.Int64
-	nextOffset atomic.Int64 // after the last batch, the base offset if there is none; unknownEnd in a segment that was loaded and not scanned
+	nextOffset atomic.Int64 // as NextOffset returns it; unknownEnd if loaded but not scanned
 	recent     atomic.Pointer[recentBatches]
 	deleted    atomic.Bool  // the files are renamed for deletion
 	deletedAs  string       // their suffix; set before deleted
@@ -51,8 +51,8 @@ type Segment struct {
 
 	quarantined atomic.Pointer[[]Damage]
 
-	// The largest timestamp and the last offset of the first batch that has it. Of a loaded segment
-	// it is read from the time index when first wanted.
+	// The largest timestamp, and the last offset of the first batch that has it. A loaded segment
+	// reads them lazily from the time index.
 	maxKnown       atomic.Bool
 	maxTimestampMs atomic.Int64
 	maxOffset      atomic.Int64
@@ -60,7 +60,7 @@ type Segment struct {
 	// Owned by the writer.
 	created     bool // the log file exists
 	names       int  // counts the files that were created
-	namesSynced int  // names, when the directory was synced last
+	namesSynced int  // the value of names at the last directory sync
 	createdMs   int64
 	jitterMs    int64
 	firstKnown  bool
@@ -104,8 +104,8 @@ func (s *Segment) BaseOffset() int64 { return s.baseOffset }
 // Size is the number of bytes of batches.
 func (s *Segment) Size() int64 { return s.size.Load() }
 
-// NextOffset is the offset after the last batch, the base offset if there is none. It is known of
-// new segments and after LoadEnd, Recover and TruncateTo.
+// NextOffset returns the offset after the last batch, or the base offset if the segment is empty.
+// It is valid for a new segment, and after LoadEnd, Recover or TruncateTo.
 func (s *Segment) NextOffset() int64 {
 	n := s.nextOffset.Load()
 	assert.That(n != unknownEnd, "end of a segment has not been loaded")
@@ -205,7 +205,7 @@ func (s *Segment) Begun() (int64, error) {
 	return first, err
 }
 
-// firstTimestamp is FirstTimestamp, remembered by the writer.
+// firstTimestamp is FirstTimestamp, cached by the writer.
 func (s *Segment) firstTimestamp() (int64, error) {
 	if s.firstKnown {
 		return s.firstMs, nil
@@ -327,7 +327,7 @@ func (s *Segment) indexTime() error {
 	return nil
 }
 
-// Finish completes the indexes, when no more is to be appended, and writes them to their files.
+// Finish completes and writes the indexes after the last append.
 func (s *Segment) Finish() error {
 	if !s.created {
 		return nil
@@ -485,9 +485,8 @@ func (s *Segment) markDeletedHeld(suffix string) error {
 	return nil
 }
 
-// Remove removes the files, after MarkDeleted. Readers that have the log file open keep it until
-// they are done. Files that are gone already are no error: a segment with the same base offset may
-// have been deleted later and removed earlier.
+// Remove removes the files after MarkDeleted. Readers with the log file open can finish. Missing
+// files are not an error: a later segment with the same base offset may have been removed first.
 func (s *Segment) Remove() error {
 	s.Close()
 	return s.each(func(h *handle) error {

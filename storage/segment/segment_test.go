@@ -40,7 +40,7 @@ func batchAt(tb testing.TB, offset, timestampMs int64, count, valueBytes int) re
 	return batch
 }
 
-// TestFileName both ways.
+// File names round-trip.
 func TestFileName(t *testing.T) {
 	for name, want := range map[string]string{
 		"00000000000000000000.log":                   "0 .log",
@@ -123,8 +123,8 @@ func TestIndex_Lookup(t *testing.T) {
 	}
 }
 
-// TestAppend_BesideAReader: who looks for the end of the log while it is written to finds the index in order.
-func TestAppend_BesideAReader(t *testing.T) {
+// A concurrent reader never finds an index entry beyond the end of the log.
+func TestAppend_ConcurrentReader(t *testing.T) {
 	mem := vfs.NewMem()
 	if err := mem.MkdirAll("/t-0", 0o755); err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestAppend_BesideAReader(t *testing.T) {
 	}
 }
 
-// TestRecent_Find agrees with a scan wherever it is sure, over many turns of the ring.
+// Whenever the ring has a result it agrees with a scan, across many wraparounds.
 func TestRecent_Find(t *testing.T) {
 	var r recentBatches
 	var all []Location
@@ -187,7 +187,7 @@ func TestRecent_Find(t *testing.T) {
 	}
 }
 
-// TestHandles_Bound: files beyond the bound are closed, those in use never.
+// Files beyond the limit are closed, unless they are in use.
 func TestHandles_Bound(t *testing.T) {
 	handles := NewHandles(3)
 	mem := vfs.NewMem()
@@ -235,8 +235,8 @@ func TestHandles_Bound(t *testing.T) {
 	}
 }
 
-// TestHandles_SwapUnderWay: while files of one segment are being renamed, which takes several syncs, others are opened beyond the bound.
-func TestHandles_SwapUnderWay(t *testing.T) {
+// A slow swap of one segment does not block opening others beyond the limit.
+func TestHandles_SwapInProgress(t *testing.T) {
 	held, mem := newSegment(t, 0, NewHandles(1))
 	if err := held.Append(batchAt(t, 0, 1, 1, 10), 0); err != nil {
 		t.Fatal(err)
@@ -305,7 +305,7 @@ func TestHandles_Concurrent(t *testing.T) {
 	}
 }
 
-// TestRemove_WhileRead: a reader keeps the file; who comes later does not find it.
+// A reader keeps a removed file, and later readers do not find it.
 func TestRemove_WhileRead(t *testing.T) {
 	s, mem := newSegment(t, 7, NewHandles(5))
 	b := batchAt(t, 7, 1, 2, 10)
@@ -372,7 +372,7 @@ func TestAborted(t *testing.T) {
 	}
 }
 
-// TestRecover_LargeBatch checks one that is larger than what is read at once, good and with one bad byte.
+// TestRecover_LargeBatch recovers a batch larger than the read buffer, intact and with one bad byte.
 func TestRecover_LargeBatch(t *testing.T) {
 	for _, bad := range []bool{false, true} {
 		s, mem := newSegment(t, 0, NewHandles(5))

@@ -46,7 +46,7 @@ var stageSuffixes = [...]string{stageDone: "", stageCleaned: CleanedSuffix, stag
 // blocks. After ErrInUse nothing has changed; after any other error the state is unknown until a
 // restart.
 func Swap(cleaned *Segment, old []*Segment) error {
-	assert.That(cleaned.stage.Load() == stageCleaned && old[0].baseOffset == cleaned.baseOffset, "a compacted segment is put where it does not belong")
+	assert.That(cleaned.stage.Load() == stageCleaned && old[0].baseOffset == cleaned.baseOffset, "compacted segment does not match the segments that it replaces")
 	all := append(slices.Clone(old), cleaned)
 	free := lockHandles(all)
 	defer unlockHandles(all)

@@ -6,13 +6,13 @@ import (
 	"sluice/protocol/record"
 )
 
-// timeIndex maps timestamps to offsets. An entry says: up to this offset, relative to the segment's base offset (4 bytes), no
-// record has a later timestamp than this one (8 bytes, ms). The offset is the last one of the batch with that timestamp.
+// timeIndex maps timestamps to offsets. An entry is a timestamp in ms (8 bytes) and the relative
+// last offset of the batch that has it (4 bytes). No earlier record has a later timestamp.
 type timeIndex struct{ index }
 
 const timeEntryBytes = 12
 
-// TimestampOffset is a timestamp, in ms since 1970, and the last offset of the first batch that has it as its maximum.
+// TimestampOffset is a Unix timestamp in ms and the last offset of the first batch with that maximum.
 type TimestampOffset struct {
 	TimestampMs int64
 	Offset      int64
@@ -35,7 +35,7 @@ func encodeTimeEntry(b []byte, timestampMs, relative int64) {
 func timeKey(b []byte) int64       { return decodeTimeEntry(b).timestampMs }
 func timeOffsetKey(b []byte) int64 { return decodeTimeEntry(b).relative }
 
-// add appends an entry; both of its fields must not be below the last one's.
+// add appends an entry. Neither field may be below the last entry's.
 func (x *timeIndex) add(e timeEntry) error {
 	return x.append(encodeTimeEntry, e.timestampMs, e.relative)
 }

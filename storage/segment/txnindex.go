@@ -10,7 +10,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// AbortedTxn is an entry of a transaction index: a transaction that was aborted by a marker in the segment.
+// AbortedTxn is a transaction index entry: a transaction whose abort marker is in the segment.
 type AbortedTxn struct {
 	ProducerID  record.ProducerID
 	FirstOffset int64 // of its records
@@ -20,9 +20,9 @@ type AbortedTxn struct {
 	LastStableOffset int64
 }
 
-// txnIndex is the file of aborted transactions, in the order of their markers. Most segments have
-// none and no file. An entry is a version, 0, in 2 bytes, then producer id, first, last and last
-// stable offset, 8 bytes each.
+// txnIndex lists the aborted transactions in marker order. A segment without any has no file. An
+// entry is the version, 0 (2 bytes), then the producer id and the first, last and last stable
+// offsets (8 bytes each).
 type txnIndex struct {
 	handle  handle
 	entries atomic.Int64 // that are in the file

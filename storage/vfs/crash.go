@@ -10,9 +10,8 @@ import (
 
 // CrashConfig selects the crash that CrashClone simulates.
 type CrashConfig struct {
-	// Rand decides what survives of the bytes and names that were not made durable: all, nothing,
-	// the oldest part, or any part of them. The same state and seed give the same clone. Nil:
-	// nothing survives.
+	// Rand selects which unsynced bytes and names survive: all, none, a prefix or any subset. The
+	// same state and seed give the same clone. If it is nil, none survive.
 	Rand *rand.Rand
 	// ProcessOnly simulates kill -9 instead of power loss: all written data survives.
 	ProcessOnly bool
@@ -50,7 +49,7 @@ type crash struct {
 	copies map[*node]*node
 }
 
-// entries returns the surviving entries of a directory for change.
+// entries returns a modifiable map of a directory's surviving entries.
 func (k *crash) entries(dir *node) map[string]*node {
 	e, ok := k.names[dir]
 	if !ok {
@@ -60,7 +59,7 @@ func (k *crash) entries(dir *node) map[string]*node {
 	return e
 }
 
-// survivors chooses among the changes of names that are not durable.
+// survivors chooses which unsynced name changes survive.
 func (k *crash) survivors(pending []nameChange) []nameChange {
 	if k.ProcessOnly {
 		return pending
@@ -136,8 +135,8 @@ func (k *crash) copyContent(c *content) *content {
 	return n
 }
 
-// survival is the fate of one file: its size, and for each page whether it is the durable one, the
-// present one or a mix of both.
+// survival is a file's state after a crash: its size and, for each page, the durable version, the
+// current one or a mix.
 type survival struct {
 	size int64
 	page func(c *content, i int) *page
@@ -163,7 +162,7 @@ func (k *crash) chooseBytes(c *content) survival {
 	return k.sectors(c)
 }
 
-// prefix is a file of which the changes up to some byte survived.
+// prefix lets a file's changes survive up to some byte.
 func (k *crash) prefix(c *content) survival {
 	first := c.durableSize
 	for i := range c.before {
@@ -187,8 +186,8 @@ func (k *crash) prefix(c *content) survival {
 	}}
 }
 
-// sectors is a file of which any of the changed sectors survived. The size may be the new one
-// although the bytes there are not, which then read as zeros.
+// sectors lets any subset of a file's changed sectors survive. The new size may survive without its
+// bytes, which then read as zeros.
 func (k *crash) sectors(c *content) survival {
 	size := c.size
 	if k.Rand.IntN(2) == 0 {
@@ -208,7 +207,7 @@ func (k *crash) sectors(c *content) survival {
 	}}
 }
 
-// mix builds a page of bytes of the present and the durable one.
+// mix builds a page from its current and durable bytes.
 func mix(present, durable *page, usePresent func(b int) bool) *page {
 	mixed := new(page)
 	for b := range mixed {

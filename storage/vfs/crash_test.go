@@ -12,7 +12,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// outcomes collects what clones of m with many seeds show.
+// outcomes collects the distinct states of m's crash clones over many seeds.
 func outcomes(t *testing.T, m *vfs.Mem, show func(m *vfs.Mem) string) map[string]int {
 	t.Helper()
 	seen := map[string]int{}
@@ -65,7 +65,7 @@ func TestCrashClone_NamesNeedSyncDir(t *testing.T) {
 	wantOutcomes(t, outcomes(t, m, func(m *vfs.Mem) string { return "[" + list(t, m, "d") + "]" }), "[]", "[e/]")
 }
 
-// The pattern of every small file: write a temporary one, sync it, rename it over the old one. Whatever the crash, old or new is there, whole.
+// Writing, syncing and renaming a temporary file leaves the complete old or new content after any crash.
 func TestCrashClone_ReplaceIsAtomic(t *testing.T) {
 	m := vfs.NewMem()
 	writeFile(t, m, "f", "old")
@@ -98,7 +98,8 @@ func TestCrashClone_RenameAcrossDirectoriesIsOneStep(t *testing.T) {
 	wantOutcomes(t, outcomes(t, m, both), "[/f]")
 }
 
-// Each byte after a crash is the durable or the written one, never a third; the size lies between the two; synced bytes stay.
+// After a crash each byte is the durable or the written one, the size lies between the two, and
+// synced bytes survive.
 func TestCrashClone_BytesAreOldOrNew(t *testing.T) {
 	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -208,7 +209,8 @@ func TestCrashClone_HoldsNoLock(t *testing.T) {
 	check(t, lock.Close())
 }
 
-// A clone is one moment: when the second file shows a step, the first, which was synced before, shows it too. The length of a file is its step.
+// A clone is a consistent snapshot: if the second file shows a step, so does the first, which was
+// synced earlier. A file's length is its step.
 func TestCrashClone_WhileOthersWrite(t *testing.T) {
 	m := vfs.NewMem()
 	first, second := open(t, m, "first"), open(t, m, "second")

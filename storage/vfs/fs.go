@@ -5,11 +5,11 @@
 // Rules that hold for every implementation and every caller:
 //
 //   - Names are slash paths, also on Windows.
-//   - Errors are what package os returns: *fs.PathError around a cause that errors.Is compares with fs.ErrNotExist, fs.ErrExist and so on.
-//   - Bytes are durable after Sync of the file, names (of created, renamed and removed files) after SyncDir of the directory that holds
-//     them. Before that a power failure may keep, lose or tear them.
-//   - A removed file stays readable through handles that are open. Windows refuses to remove or rename a file, or a directory with a file in
-//     it, while a handle is open: callers that want to run there close first.
+//   - Errors are those of package os: a *fs.PathError that matches fs.ErrNotExist and the like.
+//   - Bytes are durable after the file's Sync. Creations, renames and removals are durable after the
+//     directory's SyncDir. Before that, a power failure may keep, lose or tear them.
+//   - A removed file stays readable through open handles. Windows refuses to remove or rename an
+//     open file or its directory, so portable callers close it first.
 package vfs
 
 import (
@@ -18,8 +18,7 @@ import (
 	"io/fs"
 )
 
-// ErrLocked is wrapped by the error of Lock when another live process, or another holder in this
-// process, has the lock.
+// ErrLocked is wrapped by Lock's error if another process, or another holder in this one, has the lock.
 var ErrLocked = errors.New("locked by another process")
 
 // FS is a file system.
@@ -34,7 +33,7 @@ type FS interface {
 	Remove(name string) error
 	// RemoveAll removes name and everything below it; a name that does not exist is not an error.
 	RemoveAll(name string) error
-	// Rename gives a file or a directory a new name in one step; a file that has the new name is replaced.
+	// Rename atomically renames a file or directory, replacing a file of the new name.
 	Rename(oldName, newName string) error
 	// Stat describes a file or a directory.
 	Stat(name string) (fs.FileInfo, error)

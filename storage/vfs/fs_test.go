@@ -15,7 +15,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// each runs a test of the contract on each implementation, in an empty directory.
+// each runs a contract test on each implementation, in an empty directory.
 func each(t *testing.T, run func(t *testing.T, fsys vfs.FS, dir string)) {
 	t.Run("OS", func(t *testing.T) { run(t, vfs.OS(), strings.ReplaceAll(t.TempDir(), `\`, "/")) })
 	for name, m := range map[string]*vfs.Mem{"Mem": vfs.NewMem(), "Ephemeral": vfs.NewEphemeral()} {
@@ -293,7 +293,7 @@ func TestMem_ModTimeIsTheClocks(t *testing.T) {
 	}
 }
 
-// A broker that keeps everything in memory runs for long: what is deleted must be gone.
+// An ephemeral broker can run for a long time, so deleted data must be freed.
 func TestEphemeral_FreesWhatIsRemoved(t *testing.T) {
 	m := vfs.NewEphemeral()
 	heap := func() uint64 {

@@ -39,7 +39,7 @@ func OutOfDescriptors(err error) bool {
 
 // Passing reports whether err is transient: a full disk or quota, or too many open files.
 func Passing(err error) bool {
-	return slices.ContainsFunc(passing, func(cause error) bool { return errors.Is(err, cause) })
+	return slices.ContainsFunc(transientErrors, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // SyncFailed reports whether err came from a sync. The kernel may drop the dirty pages and let the

@@ -14,18 +14,17 @@ import (
 	"time"
 )
 
-// Mem is a file system in memory. It remembers which bytes and names have been made durable, so
-// that CrashClone can tell what a power failure would leave. Pages are shared between clones until
-// written, and a hole costs nothing, so a clone after every operation of a test is cheap.
+// Mem is an in-memory file system. It tracks which bytes and names are durable, so that CrashClone
+// can simulate a power failure. Clones share pages copy-on-write and holes take no memory, so a
+// test can clone after every operation.
 type Mem struct {
-	// gate is held for reading by operations on open files, which have their own lock, and for
-	// writing by operations on names and by CrashClone, so that a clone is one moment of the whole
-	// file system.
+	// gate is read-locked by operations on open files, which have their own lock. Operations on
+	// names and CrashClone write-lock it, so a clone is a consistent snapshot.
 	gate    sync.RWMutex
 	root    *node
 	pending []nameChange // not yet durable, oldest first
 	nowMs   func() int64
-	// ephemeral file systems have no durable image: nothing holds what was removed or overwritten.
+	// An ephemeral file system keeps no durable image, so removed and overwritten data is freed.
 	ephemeral bool
 	quota     *quota // nil without a capacity
 }
@@ -71,8 +70,7 @@ func NewEphemeral() *Mem {
 	return m
 }
 
-// SetClock sets where modification times, in milliseconds since 1970, come from. To be called
-// before first use.
+// SetClock sets the source of modification times, in Unix milliseconds. Call it before first use.
 func (m *Mem) SetClock(nowMs func() int64) { m.nowMs = nowMs }
 
 func newDirNode(perm fs.FileMode) *node {
@@ -249,7 +247,7 @@ func (m *Mem) RemoveAll(name string) error {
 	return nil
 }
 
-// removeAll removes from the leaves up, each file in a step of its own, as the operating system would.
+// removeAll removes the leaves first, one file per step, as the operating system would.
 func (m *Mem) removeAll(s slot, n *node) {
 	for _, name := range sortedNames(n.entries) {
 		m.removeAll(slot{n, name}, n.entries[name])
@@ -421,7 +419,7 @@ func (m *Mem) Usage(dir string) (totalBytes, freeBytes int64, err error) {
 	return -1, -1, nil
 }
 
-// description is the fs.FileInfo of a node at one moment.
+// description is a snapshot of a node's fs.FileInfo.
 type description struct {
 	name  string
 	mode  fs.FileMode

@@ -13,8 +13,8 @@ const pageBytes = 4096
 
 type page [pageBytes]byte
 
-// pageSlot is a page of a file. The file may write to it in place only while generation equals the
-// file's; otherwise a clone or the durable image shares it and the file makes a copy first.
+// pageSlot is one page of a file. It is writable in place only while generation equals the file's.
+// Otherwise a clone or the durable image shares it, and a write copies it first.
 type pageSlot struct {
 	page       *page // nil reads as zeros
 	generation uint64
@@ -140,7 +140,7 @@ func (c *content) truncate(size int64) {
 	c.size = size
 }
 
-// sync makes the present bytes the durable ones: pages become shared with the durable image.
+// sync makes the current bytes durable by sharing their pages with the durable image.
 func (c *content) sync() {
 	if !c.tracked {
 		return

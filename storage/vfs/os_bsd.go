@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncFile: on darwin (*os.File).Sync is F_FULLFSYNC, the only call there that reaches the platter.
+// syncFile calls Sync, which on darwin is F_FULLFSYNC, the only call that flushes the drive's cache.
 func syncFile(f *os.File) error { return f.Sync() }
 
 func reserve(*os.File, int64, int64) bool { return false }
 
-// lockFile uses flock, which these systems keep in one list with the record locks that Java's FileChannel takes.
+// lockFile uses flock, which on these systems conflicts with the record locks of Java's FileChannel.
 func lockFile(f *os.File) error {
 	err := control(f, func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
 	if errors.Is(err, unix.EWOULDBLOCK) {

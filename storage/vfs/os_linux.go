@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncFile uses fdatasync: it writes the length, but saves the second write that fsync does for the modification time.
+// syncFile uses fdatasync, which persists the length but skips fsync's write of the modification time.
 func syncFile(f *os.File) error {
 	err := control(f, func(fd int) error { return unix.Fdatasync(fd) })
 	if err != nil {
@@ -17,13 +17,15 @@ func syncFile(f *os.File) error {
 	return nil
 }
 
-// reserve allocates blocks without changing the size. It fails on file systems that cannot do that, and where there is no space.
+// reserve allocates blocks without changing the size. It fails if that is unsupported or the disk
+// is full.
 func reserve(f *os.File, offset, length int64) bool {
 	return control(f, func(fd int) error { return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length) }) == nil
 }
 
-// lockFile takes a lock of the open file description. Unlike flock, it is seen by the record locks that Java's FileChannel takes, so that
-// Apache Kafka and this program refuse each other's running data directory; unlike those, it also excludes a second holder in one process.
+// lockFile takes an open file description lock. Unlike flock, it conflicts with the record locks of
+// Java's FileChannel, so Kafka and Sluice exclude each other from a data directory. Unlike those,
+// it also excludes a second holder in the same process.
 func lockFile(f *os.File) error {
 	err := control(f, func(fd int) error {
 		return unix.FcntlFlock(uintptr(fd), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})

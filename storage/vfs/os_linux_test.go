@@ -10,7 +10,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Java's file locks are POSIX record locks. Apache Kafka and this program must see each other's lock of a data directory.
+// Java's file locks are POSIX record locks. Kafka and Sluice must see each other's directory lock.
 func TestLock_IsSeenByJavasLocks(t *testing.T) {
 	name := t.TempDir() + "/.lock"
 	java, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var passing = []error{unix.ENOSPC, unix.EDQUOT, unix.EMFILE, unix.ENFILE}
+var transientErrors = []error{unix.ENOSPC, unix.EDQUOT, unix.EMFILE, unix.ENFILE}
 
-// MaxOpenFiles is how many files, connections among them, this process may have open.
+// MaxOpenFiles returns the process's descriptor limit, which includes connections.
 func MaxOpenFiles() int {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {

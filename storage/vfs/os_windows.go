@@ -10,13 +10,12 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-var passing = []error{
+var transientErrors = []error{
 	windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_TOO_MANY_OPEN_FILES,
-	syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, // of the file system in memory, and of tests
+	syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, // from vfs.Mem and tests
 }
 
-// MaxOpenFiles is how many files, connections among them, this process may have open: Windows has
-// no such bound.
+// MaxOpenFiles stands in for the process's descriptor limit, which Windows does not have.
 func MaxOpenFiles() int { return math.MaxInt32 }
 
 // removeAll removes entries one by one. os.RemoveAll uses a deletion mode that some file systems,

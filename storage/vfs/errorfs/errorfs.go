@@ -1,5 +1,5 @@
-// Package errorfs wraps a file system and lets chosen operations fail: the n-th one, those on a
-// path, with any error, or after half of the bytes have been written. Only tests use it.
+// Package errorfs wraps a file system to inject failures in tests: at the n-th operation, on a
+// path, or halfway through a write. An FS is safe for concurrent use.
 package errorfs
 
 import (
@@ -49,13 +49,13 @@ func (o Op) Mutates() bool {
 // caller's goroutine without locks, so it may take a crash clone or pause a test.
 type Inject func(op Op, path string, n int) error
 
-// Short is the error of a write that stops half-way: the first half of the bytes is written.
+// Short is the error of a write that stops after half of its bytes.
 type Short struct{ Err error }
 
 func (s *Short) Error() string { return "short write: " + s.Err.Error() }
 func (s *Short) Unwrap() error { return s.Err }
 
-// FailNth lets the n-th operation fail, counted from 1.
+// FailNth fails the n-th operation, counting from 1.
 func FailNth(n int, err error) Inject {
 	return func(_ Op, _ string, k int) error {
 		if k == n {
@@ -65,7 +65,7 @@ func FailNth(n int, err error) Inject {
 	}
 }
 
-// FailFrom lets the n-th operation and all later ones fail, as a device that is gone does.
+// FailFrom fails the n-th operation and all later ones, like a lost device.
 func FailFrom(n int, err error) Inject {
 	return func(_ Op, _ string, k int) error {
 		if k >= n {
@@ -85,8 +85,7 @@ func FailWhen(match func(op Op, path string) bool, err error) Inject {
 	}
 }
 
-// FS is a file system whose operations can be made to fail. Its files do not offer SyscallConn, so
-// every byte passes here.
+// FS is a file system with injected failures. Its files lack SyscallConn, so no I/O bypasses it.
 type FS struct {
 	inner  vfs.FS
 	inject atomic.Pointer[Inject]

@@ -43,7 +43,7 @@ func (f *fsFile) Size() (int64, error) {
 	return f.inner.Size()
 }
 
-// Reserve never fails otherwise than by returning false, so there is nothing to inject.
+// Reserve fails only by returning false, so there is no error to inject.
 func (f *fsFile) Reserve(offset, length int64) bool { return f.inner.Reserve(offset, length) }
 
 func (f *fsFile) Truncate(size int64) error {
