@@ -115,7 +115,7 @@ func (f *damageFixture) check(c *diskCluster, node int, file string) string {
 			c.must(checkpoint.WriteFile(c.disks[node], file, readDisk(c.t, f.disks[node], damageDataDir)[file]))
 		}
 		c.must(c.start())
-		if single && strings.Contains(err.Error(), "give up") {
+		if single && strings.Contains(err.Error(), "discard all metadata") {
 			return ""
 		}
 	}

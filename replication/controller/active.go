@@ -34,13 +34,13 @@ type waitingGroup struct {
 
 // await completes tasks once all records that they wrote or read are committed.
 func (a *activity) await(c *Controller, tasks []*task) {
-	a.note(c)
+	a.recordStep(c)
 	a.waiting = append(a.waiting, waitingGroup{c.machine.NextOffset(), tasks})
 	a.committed(c) // read-only tasks may complete immediately
 }
 
-// note adds the machine's state as a step if it has changed.
-func (a *activity) note(c *Controller) {
+// recordStep adds the machine's state as a step if it has changed.
+func (a *activity) recordStep(c *Controller) {
 	end := c.machine.NextOffset()
 	if len(a.steps) > 0 && a.steps[len(a.steps)-1].end == end || len(a.steps) == 0 && c.snapshots.committed.Offset() == end-1 {
 		return
@@ -75,7 +75,7 @@ func (c *Controller) published(d *metadata.Delta, at *metadata.Savepoint) {
 // activate makes the leader the active controller, once earlier epochs are committed and replayed.
 func (c *Controller) activate() error {
 	nowMs := c.options.MonotonicMs()
-	c.tell("this node is the active controller", zap.Int32("epoch", int32(c.core.Epoch())))
+	c.logLeadership("this node is the active controller", zap.Int32("epoch", int32(c.core.Epoch())))
 	c.active = &activity{}
 	c.machine.Activate(nowMs)
 	ops := []metadata.Op{metadata.ActivationRecords(c.bootstrap)}
@@ -98,7 +98,7 @@ func (c *Controller) deactivate() {
 	if a == nil {
 		return
 	}
-	c.tell("this node is no longer the active controller", zap.Int("aborted_groups", len(a.waiting)))
+	c.logLeadership("this node is no longer the active controller", zap.Int("aborted_groups", len(a.waiting)))
 	c.active = nil
 	c.machine.Restore(c.snapshots.committed)
 	for _, w := range a.waiting {

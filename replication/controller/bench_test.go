@@ -7,7 +7,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// One topic after the other, each with a sync of the file system in memory; what a disk adds is its sync.
+// BenchmarkDo creates topics sequentially on an in-memory file system. A real disk adds one sync to each.
 func BenchmarkDo(b *testing.B) {
 	fsys := vfs.NewMem()
 	format(b, fsys)

@@ -25,12 +25,12 @@ import (
 	"sluice/storage/vfs"
 )
 
-// A world is several nodes of one quorum in one process and one bubble of time, with pipes for a network.
+// A world is a quorum of nodes in one synctest bubble, connected by pipes.
 type world struct {
 	t     *testing.T
 	nodes map[int32]*node
 	mu    sync.Mutex
-	cut   map[int32]bool // nodes that nobody reaches, and that reach nobody
+	cut   map[int32]bool // nodes that are partitioned from all others
 	pipes map[int32][]net.Conn
 }
 
@@ -52,7 +52,7 @@ func endpointsOf(id int32) []record.VoterEndpoint {
 	return []record.VoterEndpoint{{Name: "CONTROLLER", Host: "node", Port: uint16(id)}}
 }
 
-// add makes a node and starts it. Voters are static unless dynamic names those that the cluster is made with.
+// add creates and starts a node. static lists the static voters; change adjusts its options.
 func (w *world) add(id int32, static []int32, change func(*FormatOptions, *Options)) *node {
 	w.t.Helper()
 	n := &node{id: id, disk: vfs.NewMem()}
@@ -133,7 +133,7 @@ func (w *world) dial(from int32, address string) (net.Conn, error) {
 	return ours, nil
 }
 
-// hangUp ends the connections of a node.
+// hangUp closes a node's connections.
 func (w *world) hangUp(id int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -150,7 +150,7 @@ func (w *world) isolate(id int32, cut bool) {
 	w.hangUp(id)
 }
 
-// serve answers a connection's requests, one after the other.
+// serve handles a connection's requests sequentially.
 func serve(c *Controller, conn net.Conn) {
 	defer conn.Close()
 	for {
@@ -208,7 +208,7 @@ func (w *world) wait(what string, condition func() bool) {
 	}
 }
 
-// active returns the node that is the active controller and lets time pass until there is one, and all others know it.
+// active advances time until all nodes know an active controller, and returns it.
 func (w *world) active() (leader *node) {
 	w.t.Helper()
 	w.wait("an active controller", func() bool {
@@ -223,7 +223,7 @@ func (w *world) active() (leader *node) {
 			}
 			leader = w.nodes[at.ID]
 		}
-		// All may know a leader a moment before it takes operations: that it does once a record of its epoch is committed.
+		// A leader accepts operations only once a record of its epoch is committed.
 		return leader != nil && leader.Active() && leader.Image().ControllerID() == metadata.BrokerID(leader.id)
 	})
 	return leader
@@ -242,7 +242,7 @@ func (w *world) create(n *node, topic string) error {
 	return nil
 }
 
-// settled lets time pass until all nodes that run have the same topics, and returns them.
+// settled advances time until all running nodes have the wanted topics.
 func (w *world) settled(want ...string) {
 	w.t.Helper()
 	w.wait(fmt.Sprintf("topics %v everywhere", want), func() bool {
@@ -268,8 +268,8 @@ func registerOn(t *testing.T, n *node) {
 	registerBy(t, n.Controller, 1, func(op metadata.Op) (kmsg.Response, error) { return n.Do(context.Background(), op) })
 }
 
-// Three controllers and an observer: one is active, all show what it has committed, another takes over when it is stopped or cut off, and what
-// the cut-off one has not committed is never seen.
+// With three voters and an observer, all nodes publish the active controller's commits. Another
+// voter takes over when it is stopped or partitioned, and its uncommitted records never appear.
 func TestCluster_Failover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -286,7 +286,7 @@ func TestCluster_Failover(t *testing.T) {
 		}
 		w.settled("a")
 
-		// A clean stop hands over at once.
+		// A clean stop hands over immediately.
 		begin := time.Now()
 		first.stop()
 		second := w.active()
@@ -300,7 +300,7 @@ func TestCluster_Failover(t *testing.T) {
 		w.start(first)
 		w.settled("a", "b")
 
-		// One that is cut off goes on for a while, to no effect.
+		// A partitioned leader continues for a while, but commits nothing.
 		w.isolate(second.id, true)
 		go func() { _ = w.create(second, "lost") }()
 		third := w.active()
@@ -322,7 +322,7 @@ func TestCluster_Failover(t *testing.T) {
 	})
 }
 
-// A controller without peers writes nothing while nothing happens; one that is followed does, so that the others see that it goes on.
+// An idle controller writes no-op records only if it has followers.
 func TestCluster_NoOps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -346,7 +346,7 @@ func TestCluster_NoOps(t *testing.T) {
 	})
 }
 
-// A node that comes late gets a snapshot instead of the log that is gone.
+// A late node gets a snapshot instead of the deleted log.
 func TestCluster_Snapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -379,7 +379,7 @@ func TestCluster_Snapshot(t *testing.T) {
 		if start := w.nodes[3].partition.LogStartOffset(); start == 0 {
 			t.Fatal("node 3 has the log from its beginning")
 		}
-		// All of it is there again after a restart.
+		// The state survives a restart.
 		w.nodes[3].stop()
 		w.start(w.nodes[3])
 		w.settled(want...)
@@ -394,7 +394,7 @@ func TestCluster_Snapshot(t *testing.T) {
 	})
 }
 
-// Voters in the log (kraft.version 1): a cluster of one grows by nodes that join by themselves, and shrinks.
+// With kraft.version 1, a single voter grows by auto-join and shrinks again.
 func TestCluster_DynamicVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -433,7 +433,7 @@ func TestCluster_DynamicVoters(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.settled("a")
-		// The leader itself goes; it comes back by itself only if it wants to join, which it does not.
+		// Remove the leader. It has auto-join off, so it stays an observer.
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = leader.id, leader.o.DirectoryID
 		if resp := ask[*kmsg.RemoveRaftVoterResponse](t, leader, req); resp.ErrorCode != 0 {
@@ -444,7 +444,7 @@ func TestCluster_DynamicVoters(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.settled("a", "b")
-		// Voters are remembered.
+		// The voter set survives a restart.
 		for _, id := range []int32{2, 3, 1} {
 			w.nodes[id].stop()
 			w.start(w.nodes[id])
@@ -456,7 +456,7 @@ func TestCluster_DynamicVoters(t *testing.T) {
 	})
 }
 
-// Fixed voters are put into the log when kraft.version is raised, after which they can change.
+// Upgrading kraft.version writes the static voters to the log, after which they can change.
 func TestCluster_RaiseKRaftVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -466,7 +466,7 @@ func TestCluster_RaiseKRaftVersion(t *testing.T) {
 		w.add(2, static, nil)
 		leader := w.active()
 		registerOn(t, leader)
-		for _, n := range w.nodes { // only what all controllers have registered can be finalized
+		for _, n := range w.nodes { // a level can be finalized only once all controllers have registered
 			if _, err := leader.Do(context.Background(), metadata.RegisterController(n.registration())); err != nil {
 				t.Fatal(err)
 			}
@@ -512,7 +512,7 @@ func describeQuorum() *kmsg.DescribeQuorumRequest {
 	return req
 }
 
-// ask has a node answer a request of the quorum.
+// ask sends a quorum request to a node.
 func ask[R kmsg.Response](t *testing.T, n *node, request kmsg.Request) R {
 	t.Helper()
 	response, err := n.Serve(context.Background(), request, "CONTROLLER")

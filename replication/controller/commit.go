@@ -40,7 +40,7 @@ func refuse(group []*task, err error) {
 	}
 }
 
-// commitSome appends the first tasks of the group, as many as fit one batch, and returns the others.
+// commitSome appends as many tasks as fit one batch, and returns the rest.
 func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 	nowMs := c.options.MonotonicMs()
 	batch := newBatchBuilder(c.options.NowMs())
@@ -99,8 +99,8 @@ func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 // errTooLarge refuses an operation that no batch can hold, as Kafka's controller does.
 var errTooLarge = &metadata.Error{Code: kerr.PolicyViolation.Code, Message: "Unable to perform excessively large batch operation."}
 
-// appendSplit proposes all but the last part of values and returns the batch with that part.
-// Nothing is made durable by it.
+// appendSplit proposes all but the last part of values and returns the batch with that part. It
+// does not sync.
 func (c *Controller) appendSplit(batch *batchBuilder, values [][]byte) (*batchBuilder, error) {
 	for len(values) > 0 {
 		n := 0
@@ -140,7 +140,7 @@ func (c *Controller) nextNoOpMs() int64 {
 	return c.lastAppend + c.options.Timing.MaxIdleIntervalMs
 }
 
-// A batchBuilder collects the records of several operations to one batch.
+// A batchBuilder collects the records of several operations into one batch.
 type batchBuilder struct {
 	builder     *record.Builder
 	timestampMs int64

@@ -58,7 +58,7 @@ const (
 	sessionCheckMs  = 500 // at most this often
 )
 
-// A Controller is the node's part in the metadata quorum.
+// A Controller is a node's replica of the metadata quorum.
 type Controller struct {
 	options Options
 	log     *zap.Logger
@@ -76,7 +76,7 @@ type Controller struct {
 	snapshots  snapshots
 	requests   map[quorum.Token]func(quorum.Message) // callbacks for the core's replies
 	lastToken  quorum.Token
-	lastAppend int64 // ms: when this node appended last, as a leader
+	lastAppend int64 // time of this node's last append as leader, in ms
 	// lostLeader has refused a connection as the quorum leader, and has not responded since.
 	lostLeader *quorum.NodeID
 
@@ -88,12 +88,12 @@ type Controller struct {
 	stop    func() // closes stopped, once
 	close   func() error
 
-	working sync.WaitGroup // in the background
+	working sync.WaitGroup // background work
 	network Network
 	leader  atomic.Pointer[leaderView]
 	kraft   atomic.Int32 // kraft.version
 	image   atomic.Pointer[metadata.Image]
-	failure atomic.Pointer[error] // why tasks are refused
+	failure atomic.Pointer[error] // why tasks are rejected
 
 	subscribers subscribers
 }
@@ -103,10 +103,10 @@ type task struct {
 	op       metadata.Op
 	response kmsg.Response
 	err      error
-	tell     func(kmsg.Response, error)
+	respond  func(kmsg.Response, error)
 }
 
-func (t *task) finish() { t.tell(t.response, t.err) }
+func (t *task) finish() { t.respond(t.response, t.err) }
 
 // leaderView is a snapshot of the leader for other goroutines.
 type leaderView struct {
@@ -125,7 +125,7 @@ func (c *Controller) Do(ctx context.Context, op metadata.Op) (kmsg.Response, err
 		err      error
 	}
 	done := make(chan outcome, 1)
-	t := &task{op: op, tell: func(response kmsg.Response, err error) { done <- outcome{response, err} }}
+	t := &task{op: op, respond: func(response kmsg.Response, err error) { done <- outcome{response, err} }}
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -172,8 +172,8 @@ func (c *Controller) refusal() error {
 // Image is the newest published image. It holds committed records only.
 func (c *Controller) Image() *metadata.Image { return c.image.Load() }
 
-// Leader is where the active controller listens, as far as this node knows, and the epoch that it
-// leads. The address is empty on a leader that has no controller listener.
+// Leader returns the active controller's last known address and its epoch. The address is empty if
+// the leader has no controller listener.
 func (c *Controller) Leader() (node transport.Node, epoch record.LeaderEpoch, known bool) {
 	v := c.leader.Load()
 	return v.node, v.epoch, v.known
@@ -216,7 +216,7 @@ func (c *Controller) Run(ctx context.Context) error {
 			return c.resignAndWait(timer)
 		case <-c.closing:
 			return c.resignAndWait(timer)
-		case t := <-c.taken():
+		case t := <-c.taskQueue():
 			err = c.serve(t)
 		case call := <-c.calls:
 			err = c.receive(call)
@@ -230,8 +230,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	}
 }
 
-// taken returns the task queue, or nil for backpressure while too many groups are uncommitted.
-func (c *Controller) taken() <-chan *task {
+// taskQueue returns the task queue, or nil for backpressure while too many groups are uncommitted.
+func (c *Controller) taskQueue() <-chan *task {
 	if c.active != nil && len(c.active.waiting) >= maxUncommitted {
 		return nil
 	}
@@ -254,7 +254,7 @@ func (c *Controller) receive(first func()) error {
 	return c.advance()
 }
 
-// resignAndWait makes a leader step down before its node stops, so that the others need not wait for a time-out.
+// resignAndWait steps down before shutdown, so that the other voters need not wait for a timeout.
 func (c *Controller) resignAndWait(timer *time.Timer) error {
 	if !c.Resign() {
 		return nil
@@ -292,7 +292,7 @@ func (c *Controller) untilTick() time.Duration {
 	return time.Duration(max(at-nowMs, 0)) * time.Millisecond
 }
 
-// nextTickMs is when tick has something to do, math.MaxInt64 for never.
+// nextTickMs returns when tick is next due, or math.MaxInt64.
 func (c *Controller) nextTickMs(nowMs int64) int64 {
 	at := c.core.NextTickMs()
 	at = min(at, c.snapshots.nextMs)
@@ -328,7 +328,7 @@ func (c *Controller) tick() error {
 // leadership meanwhile is not an error.
 func (c *Controller) runInternal(op metadata.Op) error {
 	var err error
-	if failed := c.commit([]*task{{op: op, tell: func(_ kmsg.Response, refused error) { err = refused }}}); failed != nil {
+	if failed := c.commit([]*task{{op: op, respond: func(_ kmsg.Response, refused error) { err = refused }}}); failed != nil {
 		return failed
 	}
 	if errors.Is(err, ErrNotController) {

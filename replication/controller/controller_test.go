@@ -105,7 +105,7 @@ func register(t testing.TB, c *Controller, incarnation byte) {
 // inPlace runs an operation on a controller whose Run has not begun.
 func inPlace(t testing.TB, c *Controller, op metadata.Op) *task {
 	t.Helper()
-	one := &task{op: op, tell: func(kmsg.Response, error) {}}
+	one := &task{op: op, respond: func(kmsg.Response, error) {}}
 	if err := c.commit([]*task{one}); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func createTopic(name string, partitions int32) metadata.Op {
 	return metadata.CreateTopics(&req)
 }
 
-// create returns the error of the controller or that of the answer.
+// create creates a topic and returns the controller's error or the response's.
 func create(c *Controller, name string, partitions int32) error {
 	resp, err := c.Do(context.Background(), createTopic(name, partitions))
 	if err != nil {

@@ -30,8 +30,8 @@ type FormatOptions struct {
 	// empty for a node that joins an existing quorum.
 	Dynamic bool
 	Voters  quorum.VoterSet
-	// DirectoryID is the id that the metadata log directory gets; zero for a new one. An initial
-	// voter's is in Voters, so that all agree.
+	// DirectoryID is the metadata log directory's id; zero generates one. An initial voter's id is
+	// also in Voters, so that all voters agree on it.
 	DirectoryID     uuid.UUID
 	IgnoreFormatted bool // skip formatted directories instead of failing
 	Random          io.Reader
@@ -68,8 +68,7 @@ func Format(o FormatOptions) error {
 	return nil
 }
 
-// unformatted returns the directories that are to be formatted, after a check that all others are
-// of the same node.
+// unformatted returns the directories to format, after checking that the others belong to this node.
 func (o *FormatOptions) unformatted() ([]string, error) {
 	var empty []string
 	for _, dir := range o.Dirs {
@@ -107,7 +106,7 @@ func (o *FormatOptions) format(dir string) error {
 	return checkpoint.WriteMetaProperties(o.FS, dir, checkpoint.MetaProperties{Version: 1, ClusterID: o.ClusterID, NodeID: int32(o.NodeID), DirectoryID: id})
 }
 
-// makeDurableDir makes a directory whose name survives a crash, with its missing parents.
+// makeDurableDir durably creates a directory and its missing parents.
 func makeDurableDir(fsys vfs.FS, dir string) error {
 	var missing []string
 	for d := path.Clean(dir); ; d = path.Dir(d) {
@@ -136,7 +135,7 @@ func (o *FormatOptions) writeBootstrap(dir string) error {
 	}
 	records := append(metadata.BootstrapRecords(o.Features), o.Records...)
 	if len(records) == 0 {
-		return errors.New("the table of features has no level for metadata.version")
+		return errors.New("the feature table has no level for metadata.version")
 	}
 	kraftVersion := int16(0)
 	if o.Dynamic {

@@ -19,7 +19,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// The records of Kafka's log, encoded anew in the versions that the finalized metadata.version asks for, are Kafka's bytes.
+// Kafka's records, re-encoded for the finalized metadata.version, match Kafka's bytes.
 func TestRecords_AreKafkasBytes(t *testing.T) {
 	log, err := os.ReadFile("testdata/kafka-4.4.0/00000000000000000000.log")
 	if err != nil {
@@ -55,7 +55,7 @@ func TestRecords_AreKafkasBytes(t *testing.T) {
 	}
 }
 
-// The bootstrap snapshot is Kafka's but for its timestamps and what depends on them.
+// The bootstrap snapshot matches Kafka's, apart from timestamps and checksums.
 func TestFormat_IsKafkas(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -76,7 +76,7 @@ func TestFormat_IsKafkas(t *testing.T) {
 	}
 }
 
-// withoutTimes shows a file of batches, but for times and checksums.
+// withoutTimes prints a file of batches without timestamps and checksums.
 func withoutTimes(t *testing.T, content []byte) (lines []string) {
 	for len(content) > 0 {
 		b, rest, err := record.Split(content)
@@ -129,7 +129,8 @@ func TestFormat_Again(t *testing.T) {
 	}
 }
 
-// A format that a crash cuts short can be repeated, and never leaves a directory that counts as formatted but has no bootstrap records.
+// A format that crashes can be repeated, and never leaves a formatted directory without bootstrap
+// records.
 func TestFormat_CrashAnywhere(t *testing.T) {
 	base := vfs.NewMem()
 	var clones []*vfs.Mem

@@ -12,7 +12,7 @@ import (
 // readBytes is how much of the log is read at a time.
 const readBytes = 1 << 20
 
-// eachBatch calls f with the whole batches from one offset to another, exclusive.
+// eachBatch calls f for each batch from one offset up to another, exclusive.
 func (c *Controller) eachBatch(from, to int64, f func(record.Batch) error) error {
 	for at := from; at < to; {
 		bytes, err := c.read(at, readBytes, to)
@@ -34,7 +34,7 @@ func (c *Controller) eachBatch(from, to int64, f func(record.Batch) error) error
 			at = b.NextOffset()
 		}
 		if at == before {
-			return fmt.Errorf("no whole batch at offset %d of a log that ends at or after %d", at, to)
+			return fmt.Errorf("no complete batch at offset %d; the log should reach offset %d", at, to)
 		}
 	}
 	return nil
@@ -48,7 +48,7 @@ func (c *Controller) read(from int64, maxBytes int, end int64) ([]byte, error) {
 	}
 	defer s.Close()
 	if s.Bytes == 0 {
-		return nil, fmt.Errorf("nothing at offset %d of a log that ends at or after %d", from, end)
+		return nil, fmt.Errorf("no data at offset %d; the log should reach offset %d", from, end)
 	}
 	bytes := make([]byte, s.Bytes)
 	if _, err := s.File.ReadAt(bytes, s.Position); err != nil {

@@ -64,7 +64,7 @@ func (n *tcpNetwork) Close() {
 }
 
 // errNoAddress fails a request to a voter with no known address.
-var errNoAddress = errors.New("the address is not known")
+var errNoAddress = errors.New("the voter's address is unknown")
 
 func (n *tcpNetwork) Ask(to transport.Node, request kmsg.Request, minVersion int16, answered func(kmsg.Response, error)) {
 	n.running.Go(func() {

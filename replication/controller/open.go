@@ -37,8 +37,8 @@ const (
 	defaultSegmentMs    = 7 * 24 * 3600 * 1000
 )
 
-// Open reads the log and takes part in the quorum from Run on. A quorum of one is active, and has
-// its bootstrap records, when Open returns.
+// Open loads the log. The node joins the quorum in Run. A single voter is already active, and has
+// written its bootstrap records, when Open returns.
 func Open(o Options) (*Controller, error) {
 	o.setDefaults()
 	o.Machine.Random = o.Random
@@ -147,7 +147,7 @@ func (c *Controller) quorumConfig() (quorum.Config, error) {
 		return config, fmt.Errorf("controller.quorum.voters: %w", err)
 	}
 	if ids := config.Voters.IDs(); o.Controller && len(ids) > 0 && !slices.Contains(ids, config.ID) {
-		return config, fmt.Errorf("controller.quorum.voters: the voters %v do not name this node (%d), which is a controller", ids, config.ID)
+		return config, fmt.Errorf("controller.quorum.voters: the voters %v must include this controller (%d)", ids, config.ID)
 	}
 	for _, server := range o.BootstrapServers {
 		address, err := parseAddress(server)

@@ -17,29 +17,29 @@ import (
 
 // Options configure the metadata log, the quorum and the state machine.
 type Options struct {
-	FS vfs.FS // *vfs.Mem for a node that keeps nothing
+	FS vfs.FS // *vfs.Mem for an ephemeral node
 	// Dir is the metadata log directory (metadata.log.dir), which holds __cluster_metadata-0. The
 	// caller has it locked.
 	Dir string
 	// DirectoryID is the directory.id in that directory's meta.properties.
 	DirectoryID uuid.UUID
 
-	// Controller says that the node has the controller role; others only observe.
+	// Controller is set if the node has the controller role. Other nodes are observers.
 	Controller bool
 	// Voters is controller.quorum.voters; empty when the voters are in the log (kraft.version 1).
 	Voters []transport.Node
 	// BootstrapServers is controller.quorum.bootstrap.servers, HOST:PORT each.
 	BootstrapServers []string
-	// Listener is the first of controller.listener.names: by it the nodes of the quorum reach each other.
+	// Listener is the first of controller.listener.names, on which quorum nodes reach each other.
 	Listener string
-	// Listeners are the node's own controller listeners, as others can reach them; empty on a node
-	// without the controller role, and in a quorum of one that nobody observes.
+	// Listeners are the node's advertised controller listeners. They are empty on a broker-only
+	// node, and on a single voter without a controller listener.
 	Listeners []record.VoterEndpoint
 	// AutoJoin is controller.quorum.auto.join.enable.
 	AutoJoin bool
 	Timing   Timing
 
-	// Machine has all settings; Voters and Random are taken from these options.
+	// Machine configures the state machine. Its Voters and Random are taken from these options.
 	Machine metadata.Settings
 	// ProbeAfterMs is how long a broker may be silent before its listeners are probed; 0 disables
 	// probes.
@@ -55,7 +55,7 @@ type Options struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) // to other nodes; nil for TCP
 	// Network sends requests to other nodes. Nil means connections made with Dial.
 	Network Network
-	// Background runs work that must not hold up the quorum. Nil: in a goroutine of its own.
+	// Background runs work that must not block the quorum. Nil starts a goroutine.
 	Background func(work func())
 	Random     io.Reader
 	NowMs      func() int64 // Unix time, for timestamps and their age
@@ -77,8 +77,7 @@ type Timing struct {
 	FetchSnapshotMaxBytes int32 // controller.quorum.fetch.snapshot.max.bytes
 }
 
-// SnapshotPolicy says when snapshots are taken and how long log and snapshots are kept. Zero fields
-// get Kafka's defaults.
+// SnapshotPolicy configures snapshot creation and metadata retention. Zero fields get Kafka's defaults.
 type SnapshotPolicy struct {
 	MaxNewRecordBytes int64 // metadata.log.max.record.bytes.between.snapshots
 	MaxIntervalMs     int64 // metadata.log.max.snapshot.interval.ms; negative for never by time

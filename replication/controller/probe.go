@@ -20,7 +20,7 @@ import (
 // probeIntervalMs is also the timeout of a probe.
 const probeIntervalMs = 500
 
-// nextProbeMs is when the listeners of silent brokers are to be tried next, math.MaxInt64 for never.
+// nextProbeMs returns when silent brokers are next probed, or math.MaxInt64.
 func (c *Controller) nextProbeMs() int64 {
 	if c.options.ProbeAfterMs == 0 {
 		return math.MaxInt64
@@ -28,7 +28,7 @@ func (c *Controller) nextProbeMs() int64 {
 	return max(c.machine.NextSilentMs(c.options.ProbeAfterMs), c.active.probedMs+probeIntervalMs)
 }
 
-// probe tries the listeners of the brokers that are silent.
+// probe connects to the listeners of the silent brokers.
 func (c *Controller) probe(nowMs int64) {
 	c.active.probedMs = nowMs
 	for _, silent := range c.machine.Silent(c.options.ProbeAfterMs, nowMs) {

@@ -15,10 +15,10 @@ import (
 	"sluice/storage/vfs"
 )
 
-// quorumStateFile keeps epoch, leader and vote over a restart, in Kafka's format.
+// quorumStateFile persists the epoch, leader and vote, in Kafka's format.
 const quorumStateFile = "quorum-state"
 
-// quorumStateV0 is the file's one line for a quorum with static voters (kraft.version 0), its fields in Kafka's order.
+// quorumStateV0 is the file's content with static voters (kraft.version 0), in Kafka's field order.
 type quorumStateV0 struct {
 	ClusterID     string        `json:"clusterId"` // always empty
 	LeaderID      int32         `json:"leaderId"`
@@ -33,7 +33,7 @@ type quorumVoter struct {
 	VoterID int32 `json:"voterId"`
 }
 
-// quorumStateV1 is the line for a quorum whose voters are in the log (kraft.version 1).
+// quorumStateV1 is the file's content with dynamic voters (kraft.version 1).
 type quorumStateV1 struct {
 	LeaderID         int32     `json:"leaderId"`
 	LeaderEpoch      int32     `json:"leaderEpoch"`
@@ -42,7 +42,7 @@ type quorumStateV1 struct {
 	DataVersion      int16     `json:"data_version"`
 }
 
-// quorumState reads either.
+// quorumState decodes both versions.
 type quorumState struct {
 	LeaderID         int32         `json:"leaderId"`
 	LeaderEpoch      int32         `json:"leaderEpoch"`
@@ -73,7 +73,7 @@ func writeQuorumState(fsys vfs.FS, dir string, s quorum.HardState, kraftVersion 
 // noState is the state of a node that has never voted.
 var noState = quorum.HardState{LeaderID: quorum.NoNode, Voted: quorum.NoReplica}
 
-// readQuorumState reads the file, which may be missing. Static voters must be those that it names.
+// readQuorumState reads the file, which may be missing. Its static voters must match the configured ones.
 func readQuorumState(fsys vfs.FS, dir string, voters quorum.VoterSet) (quorum.HardState, error) {
 	path := dir + "/" + quorumStateFile
 	content, err := checkpoint.ReadFile(fsys, path, 1<<20)
@@ -103,7 +103,7 @@ func parseQuorumState(path string, content []byte, voters quorum.VoterSet) (quor
 	case s.LeaderEpoch < 0 || s.LeaderID < -1 || s.VotedID < -1:
 		return corrupt("leaderEpoch %d, leaderId %d, votedId %d", s.LeaderEpoch, s.LeaderID, s.VotedID)
 	}
-	// The file of a node that knew no voters yet, or whose voters are in the log, names none.
+	// The file lists no voters if the node knew none yet, or if they are in the log.
 	if *s.DataVersion == 0 && len(s.CurrentVoters) > 0 && len(voters) > 0 {
 		var named []quorum.NodeID
 		for _, v := range s.CurrentVoters {

@@ -77,7 +77,7 @@ func (c *Controller) leadershipChanged(now quorum.Leadership) {
 	if now.Role == quorum.Follower && c.lostLeader != nil && *c.lostLeader != now.LeaderID {
 		c.lostLeader = nil // its successor probes it
 	}
-	c.tell("metadata quorum", zap.Stringer("role", now.Role), zap.Int32("epoch", int32(now.Epoch)), zap.Int32("leader", int32(now.LeaderID)))
+	c.logLeadership("metadata quorum", zap.Stringer("role", now.Role), zap.Int32("epoch", int32(now.Epoch)), zap.Int32("leader", int32(now.LeaderID)))
 	if now.Role != quorum.Leader || c.active != nil { // a re-elected leader activates again
 		c.deactivate()
 	}
@@ -90,8 +90,8 @@ func (c *Controller) leadershipChanged(now quorum.Leadership) {
 	c.leader.Store(view)
 }
 
-// tell logs a leadership event, at debug level for a single voter.
-func (c *Controller) tell(message string, fields ...zap.Field) {
+// logLeadership logs a leadership event, at debug level for a single voter.
+func (c *Controller) logLeadership(message string, fields ...zap.Field) {
 	level := zap.InfoLevel
 	if c.core.IsVoter() && len(c.core.Voters()) == 1 {
 		level = zap.DebugLevel
@@ -144,7 +144,7 @@ func (c *Controller) appendAll(batches []quorum.Batch) error {
 			// The machine only skips the offsets of control records.
 			c.machine.SkipTo(info.LastOffset)
 			c.active.timestampMs = nowMs
-			c.active.note(c)
+			c.active.recordStep(c)
 		}
 	}
 	return nil

@@ -24,7 +24,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// A formatted directory becomes active with the finalized features, and what was created is there after a restart, led in a new epoch.
+// A formatted node becomes active with the finalized features. After a restart it has the same
+// topics and a new epoch.
 func TestOpen_Restart(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -54,14 +55,15 @@ func TestOpen_Restart(t *testing.T) {
 	if after.Offset() != before.Offset()+1 || after.ControllerID() != 1 {
 		t.Fatalf("offset %d after %d, controller %d", after.Offset(), before.Offset(), after.ControllerID())
 	}
-	register(t, c, 2) // at once: the former incarnation of this very node is certainly gone
+	register(t, c, 2) // accepted immediately: this node's previous incarnation has exited
 	if topic, _ := c.Image().Topic("t1"); topic.Partitions[0].Leader != 1 || topic.Partitions[0].LeaderEpoch != 2 {
 		t.Fatalf("partition %+v", topic.Partitions[0])
 	}
 }
 
-// Do answers after the image shows the change and subscribers have been called; deltas come in order and are complete.
-func TestDo_PublishesBeforeItAnswers(t *testing.T) {
+// Do returns after the image has the change and subscribers have applied it. Deltas are ordered and
+// complete.
+func TestDo_PublishesBeforeItReturns(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
 	c, _ := start(t, options(t, fsys))
@@ -127,7 +129,7 @@ func TestCommit_GroupSharesASync(t *testing.T) {
 	var group []*task
 	answers := 0
 	for i := range 100 {
-		group = append(group, &task{op: createTopic(fmt.Sprintf("t%d", i), 1), tell: func(response kmsg.Response, err error) {
+		group = append(group, &task{op: createTopic(fmt.Sprintf("t%d", i), 1), respond: func(response kmsg.Response, err error) {
 			if answers++; err != nil || response == nil {
 				t.Error(err)
 			}
@@ -142,7 +144,7 @@ func TestCommit_GroupSharesASync(t *testing.T) {
 	}
 }
 
-// An operation of more records than a batch may have is refused when it has to be atomic, and cut in several batches when it need not be.
+// An operation larger than a batch is rejected if it must be atomic, and split otherwise.
 func TestCommit_LargeOperations(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -200,7 +202,8 @@ func TestCommit_LargeOperations(t *testing.T) {
 	}
 }
 
-// A leader of many partitions asks with one request to have a slow follower taken out of them all: without an answer nothing would be committed any more.
+// A leader can remove a slow follower from many ISRs in one request. If that failed, its partitions
+// could never commit.
 func TestCommit_ManyReplicasInSync(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -253,7 +256,7 @@ func TestCommit_ManyReplicasInSync(t *testing.T) {
 	}
 }
 
-// What Do has answered is there after a crash at any moment, and nothing is there in part.
+// After a crash at any point, every acknowledged operation is present and none is partial.
 func TestOpen_CrashAnywhere(t *testing.T) {
 	base := vfs.NewMem()
 	format(t, base)
@@ -304,8 +307,8 @@ func TestOpen_CrashAnywhere(t *testing.T) {
 	}
 }
 
-// A snapshot from the leader is in place, and a crash has come before the log was cut, which has more records than the snapshot, of another leader that had
-// not committed them.
+// The node crashes after storing the leader's snapshot and before truncating its log, which is
+// longer and holds an earlier leader's uncommitted records.
 func TestOpen_SnapshotOfALaterLeader(t *testing.T) {
 	old, later := vfs.NewMem(), vfs.NewMem()
 	format(t, old)
@@ -351,8 +354,9 @@ func TestOpen_SnapshotOfALaterLeader(t *testing.T) {
 	}
 }
 
-// After a failed sync nothing is served any more, and the failure says what it is; the next start finds all that was acknowledged.
-func TestDo_FailedSyncIsTheEnd(t *testing.T) {
+// After a failed sync, every operation fails with the cause. The next start finds all acknowledged
+// operations.
+func TestDo_FailedSyncIsFatal(t *testing.T) {
 	mem := vfs.NewMem()
 	format(t, mem)
 	broken := false
@@ -394,7 +398,7 @@ func TestDo_FailedSyncIsTheEnd(t *testing.T) {
 	}
 }
 
-// Do after Close, and with a context that has ended, returns.
+// Do returns after Close, and with a cancelled context.
 func TestDo_Refused(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -417,14 +421,14 @@ func TestDo_Refused(t *testing.T) {
 	}
 }
 
-// What is not supported or not right is refused with a sentence.
+// Unsupported or invalid state fails Open with a clear error.
 func TestOpen_Refuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(t *testing.T, fsys *vfs.Mem, o *Options)
 		want   string
 	}{
-		"not a voter":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 2}} }, "do not name this node (1)"},
-		"nobody to ask": {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = nil }, "the quorum has no voters"},
+		"not a voter":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 2}} }, "must include this controller (1)"},
+		"nobody to ask": {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = nil }, "the quorum has no known voters"},
 		"voter twice":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 1}, {ID: 1}} }, "voter 1 occurs twice"},
 		"other voters before": {func(t *testing.T, fsys *vfs.Mem, _ *Options) {
 			write(t, fsys, quorumStateFile, `{"clusterId":"","leaderId":2,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1},{"voterId":2}],"data_version":0}`)
@@ -472,7 +476,7 @@ func write(t *testing.T, fsys vfs.FS, name, content string) {
 	}
 }
 
-// The log and snapshot that Apache Kafka 4.4.0 wrote are read, and go on from where they end.
+// A log and snapshot written by Kafka 4.4.0 load and can be continued.
 func TestOpen_KafkasDirectory(t *testing.T) {
 	fsys := vfs.NewMem()
 	copyTestdata(t, fsys, "testdata/kafka-4.4.0", "data/"+partitionDir)
@@ -520,7 +524,7 @@ func copyTestdata(t *testing.T, fsys vfs.FS, from, to string) {
 	}
 }
 
-// Run after Close does nothing, whichever of them the scheduler takes first.
+// Run after Close does nothing, however they are scheduled.
 func TestRun_AfterClose(t *testing.T) {
 	for range 20 {
 		mem := vfs.NewMem()

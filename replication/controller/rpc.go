@@ -32,7 +32,7 @@ func (c *Controller) validCluster(id *string) bool {
 	return id == nil || *id == c.options.Machine.ClusterID
 }
 
-// vote is the request of a candidate.
+// vote handles Vote.
 func (c *Controller) vote(req *kmsg.VoteRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.VoteResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
@@ -54,7 +54,7 @@ func (c *Controller) vote(req *kmsg.VoteRequest, listener string) rpc {
 	}}
 }
 
-// beginQuorumEpoch is the request of a new leader.
+// beginQuorumEpoch handles a new leader's announcement.
 func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.BeginQuorumEpochResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
@@ -109,7 +109,7 @@ func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener st
 	}}
 }
 
-// fetch is a follower's request for records of the metadata log.
+// fetch handles a follower's Fetch of the metadata log.
 func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchResponse)
 	about := len(req.Topics) == 1 && req.Topics[0].TopicID == topicID && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
@@ -146,7 +146,7 @@ func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) rpc {
 	}}
 }
 
-// fetchSnapshot is a follower's request for a part of a snapshot.
+// fetchSnapshot handles a follower's request for a chunk of a snapshot.
 func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchSnapshotResponse)
 	if resp.ErrorCode = c.requestError(req.ClusterID, len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1); resp.ErrorCode != 0 {
@@ -265,7 +265,7 @@ func description(code int16) *string {
 // describeQuorum handles DescribeQuorum.
 func (c *Controller) describeQuorum(req *kmsg.DescribeQuorumRequest) rpc {
 	resp := req.ResponseKind().(*kmsg.DescribeQuorumResponse)
-	resp.ErrorMessage = new(string) // without an error it is empty, not null, here and for the partition
+	resp.ErrorMessage = new(string) // Kafka sends "", not null, here and for the partition
 	if len(req.Topics) != 1 || !isMetadata(req.Topics[0].Topic) || len(req.Topics[0].Partitions) != 1 || req.Topics[0].Partitions[0].Partition != 0 {
 		code := kerr.UnknownTopicOrPartition.Code
 		for _, t := range req.Topics {

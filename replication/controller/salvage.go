@@ -64,7 +64,7 @@ func (c *Controller) nextStep(s *survey) string {
 	case s.intactEnd >= max(s.committed, s.next) && (s.marked || s.closed):
 		alone = "The other files hold all committed metadata: " + discard
 	default:
-		alone += fmt.Sprintf(". To give up all metadata changes from offset %d on instead, %s: this node keeps a copy of the files, "+
+		alone += fmt.Sprintf(". To discard all metadata changes from offset %d on instead, %s: this node keeps a copy of the files, "+
 			"and renames the directories of topics created since then to *-stray", s.intactEnd, discard)
 	}
 	switch {

@@ -81,7 +81,7 @@ func (c *Controller) rpc(request kmsg.Request, listener string) (rpc, error) {
 	case *kmsg.UpdateRaftVoterRequest:
 		return c.updateRaftVoter(r, listener), nil
 	}
-	return rpc{}, fmt.Errorf("%T is not a request of the quorum", request)
+	return rpc{}, fmt.Errorf("%T is not a quorum request", request)
 }
 
 // ask submits an rpc to the core.

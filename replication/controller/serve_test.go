@@ -15,7 +15,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// Requests that are not for this cluster, this log or this replica, or come from an epoch that is not the leader's, get Kafka's codes.
+// Requests with the wrong cluster, partition, replica or epoch get Kafka's error codes.
 func TestServe_Refuses(t *testing.T) {
 	foreign := "another cluster"
 	vote := func(change func(*kmsg.VoteRequest)) kmsg.Request {
@@ -133,7 +133,7 @@ func TestServe_Refuses(t *testing.T) {
 	}
 }
 
-// TestServe_TooManyOpenFiles: a node that cannot open a snapshot for another one at the moment goes on, and serves it later.
+// A node that is out of file descriptors keeps running, and serves the snapshot later.
 func TestServe_TooManyOpenFiles(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	format(t, fs)
@@ -176,7 +176,7 @@ func TestServe_TooManyOpenFiles(t *testing.T) {
 	ask("0 0")
 }
 
-// codes are the error code of a response and that of its partition, if it has one.
+// codes returns a response's top-level and partition error codes.
 func codes(resp kmsg.Response) string {
 	show := func(top int16, partitions ...int16) string {
 		s := fmt.Sprint(top)

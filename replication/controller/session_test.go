@@ -18,8 +18,9 @@ import (
 	"sluice/storage/vfs"
 )
 
-// A broker that is not heard from is fenced when its session ends, at once and by nobody's request; the node's own is not. One whose listeners all
-// refuse connections is fenced as soon as its heartbeat is overdue, or as soon as another process wants its place.
+// A silent remote broker is fenced when its session expires; the local broker never is. A broker
+// whose listeners all refuse connections is fenced once its heartbeat is overdue or another process
+// registers with its id.
 func TestRun_FencesASilentBroker(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	accept := func(context.Context) (net.Conn, error) { near, _ := net.Pipe(); return near, nil }
@@ -27,7 +28,7 @@ func TestRun_FencesASilentBroker(t *testing.T) {
 	lose := func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }
 	for _, test := range []struct {
 		name        string
-		one, two    func(context.Context) (net.Conn, error) // what becomes of connections to each of its listeners
+		one, two    func(context.Context) (net.Conn, error) // the outcome of dialing each listener
 		rival       bool                                    // another process registers as the broker
 		least, most time.Duration
 	}{
@@ -120,9 +121,9 @@ func fencesASilentBroker(t *testing.T, dial func(ctx context.Context, network, a
 	}
 }
 
-// A leader that has stood still learns by its clock that it leads no more. If an operation comes first, that is refused; the node goes on, and so does
-// the cluster.
-func TestCluster_LeaderStoodStill(t *testing.T) {
+// A paused leader detects from its clock that it has lost leadership. An operation that arrives
+// first is rejected, and the node and the cluster continue.
+func TestCluster_PausedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		defer w.stop()
@@ -149,9 +150,9 @@ func TestCluster_LeaderStoodStill(t *testing.T) {
 	})
 }
 
-// The machine's clock may be set, by an hour forth or back: no leader is deposed for it, no broker fenced, and no election is missed. Only timestamps
-// follow it.
-func TestCluster_ClockIsSet(t *testing.T) {
+// A wall clock jump of an hour either way deposes no leader, fences no broker and delays no
+// election. Only timestamps follow it.
+func TestCluster_WallClockJumps(t *testing.T) {
 	for _, by := range []time.Duration{time.Hour, -time.Hour} {
 		t.Run(by.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -21,7 +21,7 @@ const (
 	partSuffix       = ".part" // of an incomplete snapshot
 	// oldBootstrapFile is where Kafka before 4.4 put the bootstrap records, in the metadata log directory.
 	oldBootstrapFile = "bootstrap.checkpoint"
-	// maxSnapshotBytes bounds what is read into memory: far above what ten million partitions take.
+	// maxSnapshotBytes limits the size of a snapshot in memory, far above that of ten million partitions.
 	maxSnapshotBytes = 2 << 30
 )
 
@@ -230,7 +230,7 @@ func (w *snapshotWriter) finish() ([]byte, error) {
 func createPart(fsys vfs.FS, part string) (vfs.File, error) {
 	f, err := fsys.OpenFile(part, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o444)
 	if errors.Is(err, fs.ErrPermission) {
-		// A read-only leftover of an attempt that a crash cut short.
+		// Remove the read-only leftover of an attempt that crashed.
 		if err = fsys.Remove(part); err == nil {
 			f, err = fsys.OpenFile(part, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o444)
 		}

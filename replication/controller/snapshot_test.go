@@ -10,9 +10,9 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestSnapshot_LeavesNoPieces: what there is of a snapshot that does not become whole goes at once. Each has a name of its own: on a full disk there would
-// be more and more of them.
-func TestSnapshot_LeavesNoPieces(t *testing.T) {
+// An incomplete snapshot is removed immediately. Each has a unique name, so they would accumulate
+// on a full disk.
+func TestSnapshot_LeavesNoPartialFiles(t *testing.T) {
 	old, next := quorum.SnapshotID{EndOffset: 10, Epoch: 1}, quorum.SnapshotID{EndOffset: 20, Epoch: 1}
 	for _, test := range []struct {
 		what string
@@ -55,7 +55,7 @@ func TestSnapshot_LeavesNoPieces(t *testing.T) {
 	}
 }
 
-// TestSnapshot_RetentionOfTheActiveController: what it has written itself is kept as long as the rest.
+// Retention treats the active controller's own records like any others.
 func TestSnapshot_RetentionOfTheActiveController(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)
@@ -72,7 +72,7 @@ func TestSnapshot_RetentionOfTheActiveController(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	nowMs += 30 * 24 * 3_600_000 // that it has been active for
+	nowMs += 30 * 24 * 3_600_000 // time as the active controller
 	c.options.Snapshots.MaxNewRecordBytes = 1
 	registerInPlace(t, c)
 	for _, days := range []int64{1, 1, 6} {

@@ -21,16 +21,16 @@ const cleanIntervalMs = 60_000
 
 // snapshots tracks stored snapshots and schedules new ones.
 type snapshots struct {
-	stored          []storedSnapshot    // ascending, the bootstrap snapshot left out
+	stored          []storedSnapshot    // ascending, excluding the bootstrap snapshot
 	committed       *metadata.Savepoint // source of the next snapshot
-	lastTimestampMs int64               // the largest timestamp in the log that has been committed
-	newBytes        int64               // of records since the last one
+	lastTimestampMs int64               // the largest committed timestamp
+	newBytes        int64               // appended since the last snapshot
 	changedMs       int64               // time of the first change since the last snapshot; 0 for none
-	lastMs          int64               // when the last one was taken, or this node was started
-	writing         bool                // one is being written
-	nextMs          int64               // when tick has something to do
+	lastMs          int64               // time of the last snapshot, or of the start
+	writing         bool                // a snapshot is being written
+	nextMs          int64               // when tick is next due
 	cleanMs         int64
-	receiving       vfs.File // a snapshot that comes from the leader
+	receiving       vfs.File // the snapshot being fetched from the leader
 }
 
 type storedSnapshot struct {
@@ -166,7 +166,7 @@ func (s *snapshots) clean(c *Controller, nowMs int64) error {
 	return nil
 }
 
-// keep removes the files of all other snapshots, that of the bootstrap records included.
+// keep removes the files of all other snapshots, including the bootstrap snapshot.
 func (s *snapshots) keep(c *Controller, stored []storedSnapshot) error {
 	old := append([]storedSnapshot{{}}, s.stored...)
 	for _, snapshot := range old {

@@ -20,7 +20,7 @@ func (c *Controller) Step() (nextMs int64, err error) {
 			err = c.receive(call)
 		default:
 			select {
-			case t := <-c.taken():
+			case t := <-c.taskQueue():
 				err = c.serve(t)
 			default:
 				nowMs := c.options.MonotonicMs()
@@ -49,7 +49,7 @@ func (c *Controller) Begin(op metadata.Op, finished func(kmsg.Response, error)) 
 	default:
 	}
 	select {
-	case c.queue <- &task{op: op, tell: finished}:
+	case c.queue <- &task{op: op, respond: finished}:
 	case <-c.stopped:
 		finished(nil, c.refusal())
 	}

@@ -9,7 +9,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestStep works a controller by hand: nothing happens but in Step, and after Close callers are refused at once.
+// TestStep drives a controller manually. Work happens only in Step, and calls after Close fail
+// immediately.
 func TestStep(t *testing.T) {
 	fsys := vfs.NewMem()
 	format(t, fsys)

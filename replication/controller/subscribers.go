@@ -103,7 +103,7 @@ func (s *subscribers) follow(one *subscriber) {
 	}
 }
 
-// next takes the next step of a subscriber, nil when there is none.
+// next dequeues a subscriber's next delta, or returns nil.
 func (s *subscribers) next(one *subscriber) *metadata.Delta {
 	s.mu.Lock()
 	if len(one.steps) == 0 || s.mu.ended {
@@ -120,8 +120,7 @@ func (s *subscribers) next(one *subscriber) *metadata.Delta {
 	return d
 }
 
-// AppliedOffset is the offset of the last metadata record that this node has acted on: all
-// subscribers have been called with it.
+// AppliedOffset is the offset of the last metadata record that all subscribers have applied.
 func (c *Controller) AppliedOffset() int64 {
 	s := &c.subscribers
 	s.mu.Lock()

@@ -13,7 +13,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// Nodes that recover their logs, which is what the first call of a subscriber is, are part of the quorum meanwhile.
+// A node takes part in the quorum while a subscriber's first call recovers its logs.
 func TestSubscribe_WhileANodeRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -39,7 +39,8 @@ func TestSubscribe_WhileANodeRecovers(t *testing.T) {
 	})
 }
 
-// What a subscriber does with one step holds up clients that wait for it, and nobody else. It misses nothing of what has come meanwhile, however much.
+// A slow subscriber delays only the clients that wait for it, and misses no change however large
+// its backlog.
 func TestSubscribe_SlowStep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := vfs.NewMem()

@@ -126,7 +126,7 @@ func TestOpen_DamagedLog_StopsAndNamesTheNextStep(t *testing.T) {
 					before := contents(t, fsys, metadataDir)
 					advice := refuseAndConsent(t, options(t, fsys), firstSegment)
 					got, want := topicsAfterOpen(t, fsys), all
-					if strings.Contains(advice, "give up") {
+					if strings.Contains(advice, "discard all metadata") {
 						want = all[:len(got)]
 					} else {
 						lossless++

@@ -32,7 +32,7 @@ func refusedKnown(e quorum.ErrorCode) quorum.Known {
 	return quorum.Known{Epoch: -1, LeaderID: quorum.NoNode, Error: e}
 }
 
-// prevoteVersion is the first version of Vote that knows pre-votes.
+// prevoteVersion is the first version of Vote with pre-votes.
 const prevoteVersion = 2
 
 // encodeRequest converts a core message to a Kafka request of the newest supported version.
@@ -188,7 +188,7 @@ func (c *Controller) decodeResponse(resp kmsg.Response) (quorum.Message, error) 
 	return nil, fmt.Errorf("response %T", resp)
 }
 
-// only returns the one element of a list; false when there is another number of them.
+// only returns a list's single element, or false if it does not have exactly one.
 func only[T any](list []T) (one T, ok bool) {
 	if len(list) != 1 {
 		return one, false

@@ -35,7 +35,7 @@ type Replicas interface {
 	Log(topic uuid.UUID, index int32) pull.Log
 	// InSync reports whether the metadata lists this broker in the ISR.
 	InSync(topic uuid.UUID, index int32) bool
-	// Throttled reports whether the copy is named in follower.replication.throttled.replicas.
+	// Throttled reports whether follower.replication.throttled.replicas lists the replica.
 	Throttled(topic string, index int32) bool
 }
 
@@ -86,7 +86,7 @@ func New(o Options) *Set {
 // Failed returns the number of partitions stopped by a non-retriable error.
 func (s *Set) Failed() int64 { return s.failed.Load() }
 
-// MaxLag is the largest number of records that a follower here is behind its leader's high watermark.
+// MaxLag returns the largest lag, in records, of a local follower behind its leader's high watermark.
 func (s *Set) MaxLag() int64 {
 	largest := int64(0)
 	for _, l := range s.Loops() {
@@ -164,7 +164,7 @@ func (s *Set) Apply(d *metadata.Delta) {
 	}
 }
 
-// follow has a partition fetched from its leader, if this broker is a follower of it.
+// follow starts fetching a partition from its leader, if this broker is a follower.
 func (s *Set) follow(t *metadata.Topic, index int32, touched map[*Loop][]func(*pull.Plan)) {
 	p, key := &t.Partitions[index], pull.Key{TopicID: t.ID, Index: index}
 	log := s.options.Replicas.Log(t.ID, index)
@@ -272,7 +272,7 @@ func (s *Set) Loops() []*Loop {
 	return loops
 }
 
-// Close ends all loops. Nothing is fetched any more when it returns.
+// Close stops all loops and waits for them.
 func (s *Set) Close() {
 	for at, l := range s.loops {
 		s.stop(at, l)

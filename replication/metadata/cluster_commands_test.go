@@ -10,7 +10,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// reassign [keep-factor]; lines: topic partition replicas, or "-" in their place to call a move off.
+// reassign [keep-factor]; lines: topic partition replicas, or "-" instead of replicas to cancel.
 func (h *harness) reassign(d *datadriven.TestData) string {
 	req := kmsg.NewAlterPartitionAssignmentsRequest()
 	req.Version, req.AllowReplicationFactorChange = 1, !d.HasArg("keep-factor")
@@ -109,7 +109,7 @@ func (h *harness) unregisterController(d *datadriven.TestData) string {
 	return h.run(UnregisterController(&req))
 }
 
-// printClusterResponse is printResponse for what has to do with the cluster as a whole; empty for others.
+// printClusterResponse is printResponse for cluster-level APIs. It returns "" for others.
 func printClusterResponse(r kmsg.Response) string {
 	var out strings.Builder
 	switch r := r.(type) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// What clients append to a config never outgrows what a record can hold, however few letters it is.
+// APPEND cannot grow a value past a record's limit, which counts bytes and not characters.
 func TestIncrementalAlterConfigs_ValueTooLong(t *testing.T) {
 	m := NewMachine(newHarness(t).settings())
 	for i, test := range []struct {

@@ -11,7 +11,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// maxPartitionsPerOp bounds the partitions that one request may create; Kafka has the same bound.
+// maxPartitionsPerOp limits the partitions that one request may create, as in Kafka.
 const maxPartitionsPerOp = 10000
 
 // CreateTopics creates topics, each of which succeeds or fails independently. The response is a

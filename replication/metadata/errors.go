@@ -68,7 +68,7 @@ func withoutMessage(code *kerr.Error) *Error { return &Error{Code: code.Code} }
 
 var codeInvalidTopic = kerr.InvalidTopicException.Code
 
-// maxRecordsPerOp bounds what one request may write; Kafka has the same bound.
+// maxRecordsPerOp limits the records that one request may write, as in Kafka.
 const maxRecordsPerOp = 10000
 
 var errTooLarge = &Error{kerr.PolicyViolation.Code, "Unable to perform excessively large batch operation."}

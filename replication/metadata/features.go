@@ -153,6 +153,5 @@ func BootstrapRecords(features []Feature) []logrecord.ClusterRecord {
 	return records
 }
 
-// MetadataVersion is the finalized level of metadata.version; records are written in the versions
-// that it allows.
+// MetadataVersion returns the finalized metadata.version, which determines the record versions.
 func (m *Machine) MetadataVersion() int16 { return m.next.metadataVersion() }

@@ -9,7 +9,7 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// Whatever records a log holds, replaying them and running operations on what they lead to ends in answers or errors.
+// Replaying arbitrary records and running operations on the result never panics.
 func FuzzReplay(f *testing.F) {
 	m := newCluster(f, 1, 2)
 	topic, _ := m.Image().Topic("topic-000000")

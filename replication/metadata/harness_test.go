@@ -16,14 +16,15 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// A harness drives a machine by script. After each operation it replays all records into a fresh machine and compares.
+// A harness drives a machine from a script. After each operation it replays all records into a new
+// machine and compares.
 type harness struct {
 	t       *testing.T
 	machine *Machine
 	log     []logged
 	nowMs   int64
-	names   map[uuid.UUID]string // what ids are printed as
-	silent  []SilentBroker       // as found last
+	names   map[uuid.UUID]string // the printed form of each id
+	silent  []SilentBroker       // the latest result of Silent
 }
 
 type logged struct {
@@ -82,7 +83,7 @@ func (h *harness) init(d *datadriven.TestData) string {
 	return h.run(ActivationRecords(BootstrapRecords(features)))
 }
 
-// run plans, accepts and publishes an operation and prints what came of it.
+// run plans, accepts and publishes an operation, and prints the result.
 func (h *harness) run(op Op) string {
 	var out strings.Builder
 	result, err := h.machine.Plan(op, h.nowMs)
@@ -126,7 +127,7 @@ func (h *harness) finalized(d *datadriven.TestData) string {
 	return out
 }
 
-// replaySecurity replays one of each kind of record that has to do with security.
+// replaySecurity replays one security record of each type.
 func (h *harness) replaySecurity() string {
 	for _, r := range []logrecord.ClusterRecord{
 		&logrecord.AccessControlEntryRecord{ID: testID('a', 1), ResourceType: 2, ResourceName: "a", PatternType: 3, Principal: "User:alice", Host: "*", Operation: 3, PermissionType: 3},
@@ -145,7 +146,7 @@ func (h *harness) replaySecurity() string {
 	return h.short(out)
 }
 
-// checkReplay: the replay law.
+// checkReplay checks that replaying the records reproduces the image.
 func (h *harness) checkReplay() {
 	h.t.Helper()
 	s := h.machine.settings
@@ -162,7 +163,7 @@ func (h *harness) checkReplay() {
 	}
 }
 
-// short replaces ids by what they are of.
+// short replaces ids with their names.
 func (h *harness) short(s string) string {
 	for id, name := range h.names {
 		s = strings.ReplaceAll(s, id.String(), name)

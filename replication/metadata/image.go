@@ -49,7 +49,7 @@ type state struct {
 // ClusterID is the id of meta.properties.
 func (i *Image) ClusterID() string { return i.clusterID }
 
-// Offset is the offset of the last metadata record that the image contains, -1 when it contains none.
+// Offset is the offset of the image's last metadata record, or -1.
 func (i *Image) Offset() int64 { return i.offset }
 
 // ControllerID is the active controller, NoBroker when none is known.

@@ -54,7 +54,7 @@ func accept(t testing.TB, m *Machine, op Op) *Delta {
 	return m.Publish(1)
 }
 
-// An image that was published does not change with those after it.
+// A published image is unaffected by later changes.
 func TestImage_IsImmutable(t *testing.T) {
 	m := newCluster(t, 50, 3)
 	before := m.Image()
@@ -77,7 +77,7 @@ func TestImage_IsImmutable(t *testing.T) {
 	}
 }
 
-// A transaction shows in the image at its end, or not at all.
+// A transaction appears in the image only when it commits.
 func TestImage_Transactions(t *testing.T) {
 	m := newCluster(t, 3, 1)
 	topic, _ := m.Image().Topic("topic-000001")
@@ -115,7 +115,7 @@ func TestImage_Transactions(t *testing.T) {
 	}
 }
 
-// Records that do not fit the state are errors, never a panic or a guess.
+// Records that are inconsistent with the state are errors.
 func TestReplay_Refuses(t *testing.T) {
 	for name, r := range map[string]logrecord.ClusterRecord{
 		"topic twice":           &logrecord.TopicRecord{Name: "topic-000001", TopicID: testID('x', 1)},

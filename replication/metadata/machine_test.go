@@ -13,8 +13,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// The machine answers and writes as Kafka's controller does; each script is about one subject. After every operation the records
-// written so far, replayed into a fresh machine, give the same image.
+// TestMachine checks responses and records against Kafka's controller, one subject per script.
+// After every operation, replaying all records must give the same image.
 func TestMachine(t *testing.T) {
 	datadriven.Walk(t, "testdata/machine", func(t *testing.T, path string) {
 		h := newHarness(t)
@@ -89,7 +89,7 @@ func TestMachine(t *testing.T) {
 	})
 }
 
-// incarnation and directory make ids out of small numbers.
+// testID derives an incarnation or directory id from a small number.
 func testID(kind byte, n int64) (id uuid.UUID) {
 	copy(id[:], fmt.Sprintf("%c%015d", kind, n))
 	return id
@@ -187,7 +187,8 @@ func (h *harness) join(d *datadriven.TestData) string {
 	return "ok\n"
 }
 
-// create-topics takes a topic a line: name [partitions=n] [rf=n] [assign=0:1,2;1:2,3] [config.name=value]. A name may be quoted.
+// create-topics takes one topic per line, whose name may be quoted:
+// name [partitions=n] [rf=n] [assign=0:1,2;1:2,3] [config.name=value]
 func (h *harness) createTopics(d *datadriven.TestData) string {
 	req := kmsg.NewCreateTopicsRequest()
 	req.Version, req.ValidateOnly = 7, d.HasArg("validate-only")
@@ -255,7 +256,7 @@ func numbers(s string) []int32 {
 	return all
 }
 
-// delete-topics takes a line each: name NAME, id NAME (of the topic with that name), both NAME, neither, or unknown-id.
+// delete-topics takes one topic per line: name NAME, id NAME, both NAME, neither, or unknown-id.
 func (h *harness) deleteTopics(d *datadriven.TestData) string {
 	req := kmsg.NewDeleteTopicsRequest()
 	req.Version = 6

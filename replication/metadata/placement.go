@@ -144,7 +144,7 @@ func (p *placer) place(replicationFactor int) []BrokerID {
 	return replicas
 }
 
-// next returns the next broker of the ring for one partition, NoBroker once all have been used for it.
+// next returns the ring's next broker for the current partition, or NoBroker if all are used.
 func (r *ring) next(epoch int) BrokerID {
 	if len(r.brokers) == 0 {
 		return NoBroker

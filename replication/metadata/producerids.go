@@ -10,7 +10,7 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// producerIDBlock is how many producer ids a broker gets at a time.
+// producerIDBlock is the number of producer ids in a block.
 const producerIDBlock = 1000
 
 // AllocateProducerIDs allocates a block of producer ids to a broker. The response is a

@@ -5,8 +5,8 @@ import (
 	"unicode/utf16"
 )
 
-// maxTopicName is the longest topic name, in UTF-16 units as Kafka counts; with a partition number
-// it has to fit a file name.
+// maxTopicName is the longest topic name, in UTF-16 units as in Kafka. It leaves space for the
+// partition number in a file name.
 const maxTopicName = 249
 
 // ClusterMetadataTopic is the name of the metadata log. Clients cannot create it.

@@ -142,7 +142,7 @@ func (t *tree[K, V]) remove(e *edit, key K) bool {
 	return true
 }
 
-// own returns n itself when e made it, else a copy that belongs to e.
+// own returns n if it belongs to e, and otherwise a copy that does.
 func (n *node[K, V]) own(e *edit) *node[K, V] {
 	if n.owner == e {
 		return n

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A tree behaves as a map whose every published version stays as it was, whatever later edits do.
+// A tree behaves like a map, and later edits never change a published version.
 func TestTree_VersionsAreImmutable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type version struct {
@@ -85,7 +85,7 @@ func equalsModel(tree *tree[int, int], model map[int]int, span int) error {
 	return nil
 }
 
-// An iteration that stops early stops at once.
+// An iteration can stop early.
 func TestTree_IterationStops(t *testing.T) {
 	var tr tree[int, int]
 	e := new(edit)

@@ -159,7 +159,7 @@ func metadataChanged(low, high int16) bool {
 	return false
 }
 
-// levelsWithChanges are the levels of metadata.version that brought new records or fields.
+// levelsWithChanges are the levels of metadata.version that added records or fields.
 var levelsWithChanges = map[int16]bool{8: true, 11: true, 13: true, 14: true, 15: true, 17: true, 23: true, 30: true, 32: true, 33: true}
 
 // reasonNotSupported names the first node that does not support a level, or returns "". It checks

@@ -16,7 +16,7 @@ func (e *NotLeader) Error() string {
 	return fmt.Sprintf("this broker does not lead the partition: leader %d in epoch %d", e.LeaderID, e.LeaderEpoch)
 }
 
-// Unknown says that this broker has no replica of the partition, or that the partition does not exist.
+// Unknown means that the partition does not exist, or that this broker has no replica of it.
 type Unknown struct {
 	Topic     string
 	Partition int32
@@ -54,7 +54,7 @@ func (e *NotEnoughReplicas) Error() string {
 	return fmt.Sprintf("ISR size %d is below min.insync.replicas %d", e.InSync, e.Minimum)
 }
 
-// StorageOffline says that the log directory of the partition has failed.
+// StorageOffline means that the partition's log directory has failed.
 type StorageOffline struct {
 	Dir string
 	Err error
@@ -77,11 +77,11 @@ func (e *StorageFull) Error() string {
 }
 func (e *StorageFull) Unwrap() error { return e.Err }
 
-// DeletionRefused says that the topic's cleanup.policy does not let records be deleted on request.
+// DeletionRefused means that the topic's cleanup.policy does not allow DeleteRecords.
 type DeletionRefused struct{ Topic string }
 
 func (e *DeletionRefused) Error() string {
-	return fmt.Sprintf("records of %s cannot be deleted: its cleanup.policy is compact alone", e.Topic)
+	return fmt.Sprintf("records of %s cannot be deleted: its cleanup.policy does not include delete", e.Topic)
 }
 
 // OffsetOutOfRange means that a read or deletion named an offset outside [LogStartOffset, UpTo).

@@ -14,7 +14,7 @@ type BrokerEpoch int64
 const (
 	// AnyBrokerEpoch is sent by a replica that does not know its epoch. It matches any epoch.
 	AnyBrokerEpoch BrokerEpoch = -1
-	// noBrokerEpoch is that of a follower that has not fetched in this leader epoch.
+	// noBrokerEpoch marks a follower that has not fetched in this leader epoch.
 	noBrokerEpoch BrokerEpoch = -2
 )
 
@@ -100,12 +100,12 @@ func (s *State) assignFollowers(newEpoch, ledBefore bool, logEndOffset, nowMs in
 	}
 }
 
-// FollowerFetch is a fetch by another replica that was served.
+// FollowerFetch describes a follower's fetch that the leader has served.
 type FollowerFetch struct {
 	Broker BrokerID
 	// BrokerEpoch is the follower's, or AnyBrokerEpoch if the request has none.
 	BrokerEpoch BrokerEpoch
-	// LeaderEpoch in which the leader's log was read for it.
+	// LeaderEpoch is the epoch in which the log was read.
 	LeaderEpoch record.LeaderEpoch
 	// FetchOffset is the end of the follower's log, exclusive; LogStartOffset its start.
 	FetchOffset, LogStartOffset int64

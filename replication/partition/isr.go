@@ -13,13 +13,13 @@ import (
 type Proposal struct {
 	// ISR is the complete new ISR in assignment order, with broker epochs.
 	ISR []ISRMember
-	// LeaderEpoch and Epoch are those of the registration that it is to replace.
+	// LeaderEpoch and Epoch identify the registration that the proposal replaces.
 	LeaderEpoch record.LeaderEpoch
 	Epoch       Epoch
 	// Grows is true for an expansion, false for a shrink.
 	Grows bool
 
-	joins BrokerID // if it grows
+	joins BrokerID // the added replica, if Grows
 }
 
 // ISRMember is a broker and its epoch, which is AnyBrokerEpoch until it has fetched.

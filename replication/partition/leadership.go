@@ -17,19 +17,19 @@ type Registration struct {
 type State struct {
 	local        BrokerID
 	registration Registration
-	// epochStartOffset is where the log ended when this broker became leader in the current leader
-	// epoch, -1 while it does not lead. Until the high watermark has reached it, the leader does
-	// not know which of its records are committed.
+	// epochStartOffset is the log end offset at the start of the current leader epoch, or -1 on a
+	// follower. Until the high watermark reaches it, the leader does not know which records are
+	// committed.
 	epochStartOffset int64
 	// ledSince is the first epoch of this broker's uninterrupted leadership.
 	ledSince record.LeaderEpoch
-	// highWatermark never goes down while the log is not truncated.
+	// highWatermark falls only on truncation.
 	highWatermark int64
 	proposal      *Proposal  // pending at the controller
 	followers     []follower // the other replicas, in the order of the assignment; kept by the leader only
 }
 
-// Change is what a new registration means for this broker.
+// Change is the effect of a new registration on this broker.
 type Change int8
 
 const (
@@ -37,7 +37,7 @@ const (
 	Stale Change = iota
 	// Unchanged: the leader and leader epoch are the same; the ISR may differ.
 	Unchanged
-	// Leads: this broker leads from now on in a new leader epoch, which starts at the end of its log.
+	// Leads: this broker leads in a new leader epoch, which starts at its log end offset.
 	Leads
 	// Follows: another broker leads, or none, in a new leader epoch.
 	Follows
@@ -123,8 +123,8 @@ func (s *State) CheckCommitted(appendedIn record.LeaderEpoch, minimum int) error
 	return nil
 }
 
-// effectiveMinimum caps min.insync.replicas at the number of replicas, so that a topic of one
-// replica can be written with a setting that was meant for three.
+// effectiveMinimum caps min.insync.replicas at the replication factor, so that a topic with one
+// replica stays writable under a setting meant for three.
 func (s *State) effectiveMinimum(minimum int) int { return min(minimum, len(s.registration.Replicas)) }
 
 // CheckEpoch compares a request's leader epoch with the current one. record.NoLeaderEpoch matches
@@ -140,7 +140,7 @@ func CheckEpoch(asked, current record.LeaderEpoch) error {
 	}
 }
 
-// CheckLeader is CheckEpoch, and then that the local broker leads.
+// CheckLeader is CheckEpoch, and also checks that this broker leads.
 func CheckLeader(local, leader BrokerID, current, asked record.LeaderEpoch) error {
 	if err := CheckEpoch(asked, current); err != nil {
 		return err

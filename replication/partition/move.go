@@ -62,12 +62,12 @@ func (e *NameTooLong) Error() string {
 	return fmt.Sprintf("%s-%d cannot move to another log directory: the future log's directory name would be too long", e.Topic, e.Partition)
 }
 
-// LogDirCordoned says that a log directory is closed for new replicas.
+// LogDirCordoned means that a log directory accepts no new replicas.
 type LogDirCordoned struct{ Dir string }
 
 func (e *LogDirCordoned) Error() string { return "log directory " + e.Dir + " is cordoned" }
 
-// LogDirNotFound says that this broker has no log directory of that path.
+// LogDirNotFound means that the path is not one of this broker's log directories.
 type LogDirNotFound struct{ Dir string }
 
 func (e *LogDirNotFound) Error() string { return "no log directory " + e.Dir + " here" }

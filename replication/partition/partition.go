@@ -7,16 +7,16 @@ package partition
 
 import "sluice/protocol/record"
 
-// BrokerID names a broker of the cluster; NoBroker none.
+// BrokerID is a broker's node id.
 type BrokerID int32
 
-// NoBroker stands where no broker is known.
+// NoBroker means that no broker is known.
 const NoBroker BrokerID = -1
 
 // Epoch is the partition epoch, incremented by each change of the registration.
 type Epoch int32
 
-// Isolation says how far a reader may see.
+// Isolation selects the offset up to which a fetch may read.
 type Isolation int8
 
 const (
@@ -24,7 +24,7 @@ const (
 	ReadUncommitted Isolation = 0
 	// ReadCommitted sees up to the last stable offset.
 	ReadCommitted Isolation = 1
-	// ReadLogEnd sees all: replicas only.
+	// ReadLogEnd reads up to the log end offset. Only replicas use it.
 	ReadLogEnd Isolation = 2
 )
 
@@ -70,7 +70,7 @@ type OffsetQuery struct {
 type ReadQuery struct {
 	// Offset of the first record wanted, inclusive.
 	Offset int64
-	// MaxBytes bounds what is returned; with AtLeastOne the first batch comes whole even when it is larger.
+	// MaxBytes limits the result. With AtLeastOne, the first batch is returned whole even if larger.
 	MaxBytes   int
 	AtLeastOne bool
 	// LeaderEpoch is the expected epoch, or record.NoLeaderEpoch for any.
@@ -149,9 +149,9 @@ type LogDirReplica struct {
 	Topic     string
 	Partition int32
 	SizeBytes int64
-	// OffsetLag is how far the log end trails the high watermark; that of a future replica how far
-	// it trails the current one's log end.
+	// OffsetLag is how far the log end offset trails the high watermark or, for a future replica,
+	// the current replica's log end offset.
 	OffsetLag int64
-	// IsFuture is true of the copy that is made in another directory, and is to replace the current one.
+	// IsFuture marks the target copy of a move between log directories.
 	IsFuture bool
 }

@@ -11,8 +11,8 @@ import (
 	"sluice/protocol/record"
 )
 
-// TestState plays testdata/*.txt: one broker's view of a partition. Each command prints what came of it and, where it can move, the high
-// watermark. Times are in ms, offsets as everywhere.
+// TestState runs testdata/*.txt against one broker's view of a partition. Each command prints its
+// result and, if it can move, the high watermark. Times are in ms.
 func TestState(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		h := &harness{}
@@ -29,7 +29,7 @@ type harness struct {
 	proposal     *Proposal // the last one
 }
 
-// member is what the metadata says: a broker serves, in epoch 10 times its id, unless a script says otherwise.
+// member returns a broker's metadata. By default it is active, with an epoch of 10 times its id.
 func (h *harness) member(id BrokerID) (Member, bool) {
 	if m, ok := h.members[id]; ok {
 		return m, true
@@ -153,7 +153,7 @@ func (h *harness) run(t *testing.T, d *datadriven.TestData) string {
 	}
 }
 
-// advanced lets the high watermark move, as a driver does after each event, and prints it.
+// advanced advances the high watermark, as a driver does after each event, and prints it.
 func (h *harness) advanced(what string) string {
 	before := h.state.HighWatermark()
 	moved := h.state.AdvanceHighWatermark(h.logEndOffset, h.minimum, h.nowMs, lagTimeMaxMs, h.member)
@@ -212,7 +212,7 @@ func TestCheckLeader(t *testing.T) {
 
 func serves(BrokerID) (Member, bool) { return Member{Serves: true}, true }
 
-// TestHighWatermark_IsWhatTheInSyncReplicasHave compares with the definition, over all orders of fetches by two followers.
+// The high watermark matches its definition for every order of fetches by two followers.
 func TestHighWatermark_IsWhatTheInSyncReplicasHave(t *testing.T) {
 	for seed := range 500 {
 		s := NewState(1, 0, 0, 0)

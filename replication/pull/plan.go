@@ -95,7 +95,7 @@ type Assignment struct {
 	Topic       string
 	LeaderEpoch record.LeaderEpoch
 	Log         Log
-	// Throttled says that the partition is subject to the throttle while the replica is not in sync.
+	// Throttled subjects the partition to the throttle while the replica is outside the ISR.
 	Throttled bool
 	InSync    func() bool
 }
@@ -210,7 +210,7 @@ func (p *Plan) throttle(one *part, throttled bool) {
 	}
 }
 
-// MaxLag is the largest number of records that a partition is behind its leader's high watermark.
+// MaxLag returns the largest lag, in records, of a partition behind its leader's high watermark.
 func (p *Plan) MaxLag() int64 {
 	largest := int64(0)
 	for _, one := range p.parts {
@@ -266,7 +266,7 @@ func (p *Plan) backoff(failures int) int64 {
 // calling it again. If the request is nil, wait for waitMs (indefinitely if negative) or until a
 // partition is assigned.
 func (p *Plan) Next(nowMs int64) (request kmsg.Request, waitMs int64) {
-	assert.That(!p.awaiting, "the next round begins before the last one has ended")
+	assert.That(!p.awaiting, "Next called while a request is in flight")
 	if nowMs < p.pausedUntilMs {
 		return nil, p.pausedUntilMs - nowMs
 	}
@@ -349,7 +349,7 @@ func (p *Plan) untilRelease(nowMs int64) int64 {
 // throttleCheckMs is the delay for throttled partitions once the quota is exceeded.
 const throttleCheckMs = 100
 
-// holdThrottled leaves out the throttled partitions whose replicas are not in sync.
+// holdThrottled delays the throttled partitions whose replicas are outside the ISR.
 func (p *Plan) holdThrottled(nowMs int64) {
 	if nowMs >= p.catchingUpMs {
 		p.catchingUp, p.catchingUpMs = nil, nowMs+throttleCheckMs

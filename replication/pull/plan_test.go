@@ -16,8 +16,8 @@ import (
 	"sluice/replication/partition"
 )
 
-// TestPlan plays testdata/*.txt: what a follower asks for, and what it does with the answers. Its logs are lists of leader epochs and where
-// they start, which is all of a log that a plan looks at.
+// TestPlan runs testdata/*.txt, which show a follower's requests and its handling of the responses.
+// Its logs hold only leader epochs and their start offsets, which is all that a plan reads.
 func TestPlan(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		h := &harness{t: t}
@@ -36,13 +36,13 @@ type harness struct {
 	exceeds bool
 }
 
-// epochLog is a log of which only epochs and ends are kept.
+// epochLog is a log that stores only epochs and offsets.
 type epochLog struct {
 	name                      string
 	start, end, highWatermark int64
 	epochs                    []partition.EpochEnd // EndOffset is where the epoch starts here
 	err                       error                // of the next change
-	stopped                   bool                 // takes no records
+	stopped                   bool                 // rejects appends
 	h                         *harness
 }
 

@@ -153,14 +153,14 @@ func (p *Plan) handleLogError(one *part, attempt string, err error, nowMs int64)
 		one.moved(one.Log.Position())
 		p.hold(one, nowMs)
 	case outdated(err):
-		p.remove(one) // the replica knows of a later epoch, for which it is about to be assigned
+		p.remove(one) // the replica is in a later epoch and is about to be reassigned
 	default:
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: attempt, Err: err, Failed: true})
 		p.remove(one)
 	}
 }
 
-// outdated reports whether the replica has another role by now, or is gone.
+// outdated reports whether the replica has changed its role or was deleted.
 func outdated(err error) bool {
 	var fenced *partition.FencedLeaderEpoch
 	var unknown *partition.UnknownLeaderEpoch

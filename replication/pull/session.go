@@ -43,7 +43,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 		return nil
 	}
 	request.ReplicaState.ID, request.ReplicaState.Epoch = int32(p.settings.Replica), int64(p.settings.BrokerEpoch())
-	request.ReplicaID = request.ReplicaState.ID // its place before version 15
+	request.ReplicaID = request.ReplicaState.ID // the field's location before version 15
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = limits.MaxWaitMs, limits.MinBytes, limits.MaxBytes
 	request.SessionID, request.SessionEpoch = p.id, p.epoch
 	if len(p.session) == 0 {
@@ -52,7 +52,7 @@ func (p *Plan) fetch() *kmsg.FetchRequest {
 	return request
 }
 
-// fetchVersion is that of Kafka 4.4's followers.
+// fetchVersion is the version that Kafka 4.4's followers use.
 const fetchVersion = 18
 
 func addPartition(request *kmsg.FetchRequest, k Key, a asked) {

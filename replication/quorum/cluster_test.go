@@ -11,8 +11,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// A cluster runs several cores against each other: their logs, snapshots and state files are values, the network is a list of messages, and
-// time passes when the test says so. After each step it checks what has to hold always.
+// A cluster runs several cores together. Their disks are values, the network is a list of messages,
+// and the test advances time. It checks the invariants after each step.
 type cluster struct {
 	nowMs    int64
 	random   *rand.Rand
@@ -24,9 +24,9 @@ type cluster struct {
 	network  []packet
 	cut      map[NodeID]bool
 	leaders  map[record.LeaderEpoch]NodeID
-	// committed is the longest prefix that any node ever called committed.
+	// committed is the longest prefix that any node has reported as committed.
 	committed []entry
-	changes   map[Token]string // of the voters, asked for by the test
+	changes   map[Token]string // the voter changes that the test requested
 	out       strings.Builder
 	faults    []string
 }
@@ -34,7 +34,7 @@ type cluster struct {
 // A testNode is a replica with a disk.
 type testNode struct {
 	id        NodeID
-	host      string // that it says to be at
+	host      string // its advertised host
 	directory uuid.UUID
 	core      *Core // nil while crashed
 	disk      disk
@@ -46,7 +46,7 @@ type testNode struct {
 	asked     map[Token]packet
 }
 
-// A disk has what a replica keeps. Snapshots and the state are always durable.
+// A disk is a replica's stored state. Snapshots and the quorum state are always durable.
 type disk struct {
 	state     HardState
 	log       []Batch
@@ -64,13 +64,13 @@ type testSnapshot struct {
 
 type packet struct {
 	from, to NodeID
-	peer     NodeID // who to is for from, or of an answer who from is for to: a bootstrap server is known by its address only
+	peer     NodeID // the remote node's id as the requester knows it; a bootstrap server has only an address
 	id       uint64 // of the request
 	answer   bool
 	message  Message
 }
 
-// An entry is one record, as far as it can be told apart.
+// An entry identifies one record.
 type entry struct {
 	Epoch   record.LeaderEpoch
 	Payload string
@@ -184,7 +184,7 @@ func (s testSnapshot) history() ([]VotersAt, []VersionAt) {
 	return []VotersAt{{s.ID.EndOffset - 1, s.Voters}}, []VersionAt{{s.ID.EndOffset - 1, s.Version}}
 }
 
-// ready does what the core wants, in the order that it demands.
+// ready carries out the core's Ready in the required order.
 func (c *cluster) ready(n *testNode) {
 	for {
 		r := n.core.Ready()
@@ -234,7 +234,7 @@ func (c *cluster) ready(n *testNode) {
 	}
 }
 
-// answer sends a reply; one to a fetch takes what is asked for along.
+// answer sends a reply, and adds the requested data to that of a fetch.
 func (c *cluster) answer(n *testNode, a Reply) {
 	request, ok := n.asked[a.Token]
 	delete(n.asked, a.Token)
@@ -302,7 +302,7 @@ func (c *cluster) storePiece(n *testNode, p SnapshotPiece) {
 	n.core.SnapshotInstalled(s.ID, voters, versions)
 }
 
-// takeSnapshot writes one of what is committed.
+// takeSnapshot snapshots the committed records.
 func (c *cluster) takeSnapshot(n *testNode) {
 	hw := n.core.HighWatermark()
 	if hw <= n.written.start || hw == n.core.LatestSnapshot().EndOffset {
@@ -317,7 +317,7 @@ func (c *cluster) takeSnapshot(n *testNode) {
 	c.printf("%d: snapshot %d@%d", n.id, s.ID.Epoch, s.ID.EndOffset)
 }
 
-// deleteLog drops what the newest snapshot stands for.
+// deleteLog deletes the records that the newest snapshot covers.
 func (c *cluster) deleteLog(n *testNode) {
 	if len(n.written.snapshots) == 0 {
 		return
@@ -346,7 +346,7 @@ func (c *cluster) tick(ms int64) {
 	}
 }
 
-// deliver takes the packet at i off the network and hands it over unless a cut is in between.
+// deliver removes packet i from the network and delivers it, unless its link is partitioned.
 func (c *cluster) deliver(i int) {
 	p := c.network[i]
 	c.network = slices.Delete(c.network, i, i+1)
@@ -368,7 +368,7 @@ func (c *cluster) deliver(i int) {
 	c.ready(n)
 }
 
-// ask hands a request to a node; it comes from another one, or from the test.
+// ask delivers a request from another node or from the test.
 func (c *cluster) ask(n *testNode, from packet, m Message) Token {
 	n.token++
 	token := n.token<<8 | Token(n.id)
@@ -386,7 +386,7 @@ func (c *cluster) change(n *testNode, name string, m Message) {
 	c.ready(n)
 }
 
-// fail loses the packet at i and tells its sender so.
+// fail drops packet i and reports the failure to its sender.
 func (c *cluster) fail(i int) {
 	p := c.network[i]
 	c.network = slices.Delete(c.network, i, i+1)
@@ -396,7 +396,7 @@ func (c *cluster) fail(i int) {
 	}
 }
 
-// settle delivers until nothing is on its way.
+// settle delivers packets until none is in flight.
 func (c *cluster) settle() {
 	for i := 0; len(c.network) > 0; i++ {
 		if i > 10_000 {
@@ -416,7 +416,8 @@ func (c *cluster) fault(format string, args ...any) {
 	c.faults = append(c.faults, fmt.Sprintf(format, args...))
 }
 
-// checkCommitted: what is committed anywhere is a prefix of the one history, and a high watermark never goes back.
+// checkCommitted checks that all committed logs are prefixes of one history, and that no high
+// watermark decreases.
 func (c *cluster) checkCommitted(n *testNode, hw int64) {
 	if hw < n.hw {
 		c.fault("%d: high watermark went from %d to %d", n.id, n.hw, hw)
@@ -446,7 +447,7 @@ func (d *disk) end() int64 {
 	return last.BaseOffset + last.Count
 }
 
-// records are all that the disk knows of, from offset 0 on.
+// records returns all records on the disk, from offset 0.
 func (d *disk) records() (all []entry) {
 	for _, s := range d.snapshots {
 		if s.ID.EndOffset == d.start {
@@ -465,7 +466,7 @@ func (d *disk) records() (all []entry) {
 	return all
 }
 
-// cutAt drops the batches that reach beyond offset. Batches are cut whole, which a truncation to an epoch's end never has to.
+// cutAt drops the batches that extend past offset. A truncation to an epoch's end never splits a batch.
 func cutAt(log []Batch, offset int64) []Batch {
 	return slices.DeleteFunc(slices.Clone(log), func(b Batch) bool { return b.BaseOffset+b.Count > offset })
 }

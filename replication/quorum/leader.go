@@ -296,6 +296,6 @@ func (c *Core) leaderOnly(epoch record.LeaderEpoch) (*leader, ErrorCode) {
 	case !leads:
 		return nil, NotLeaderOrFollower
 	}
-	assert.That(c.leaderID == c.config.ID, "a leader that believes in leader %d", c.leaderID)
+	assert.That(c.leaderID == c.config.ID, "this replica leads, but its leader id is %d", c.leaderID)
 	return l, NoError
 }

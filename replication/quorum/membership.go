@@ -127,7 +127,7 @@ func (c *Core) removeVoter(token Token, m RemoveVoterRequest) {
 		return
 	}
 	old, found := voters.find(m.Voter.ID)
-	// A quorum without voters would never decide anything again.
+	// A quorum without voters could never commit again.
 	if !found || KeyOf(old) != m.Voter || len(voters) == 1 {
 		c.refuseChange(token, VoterNotFound, "Cannot remove voter %s from the set of voters %s", m.Voter, voters)
 		return
@@ -201,7 +201,7 @@ func (c *Core) updateVoter(m UpdateVoterRequest) ErrorCode {
 	return NoError
 }
 
-// Errors of UpgradeKRaftVersion, with the texts of Kafka's.
+// Errors of UpgradeKRaftVersion, with Kafka's texts.
 var (
 	ErrKRaftDowngrade     = errors.New("the new version is a downgrade")
 	ErrKRaftNotSupported  = errors.New("not all of the voters support it")

@@ -5,7 +5,7 @@ import "sluice/protocol/record"
 // A Message is the content of a quorum request or response, independent of its wire version.
 type Message interface{ isMessage() }
 
-// VoteRequest asks for a vote in Epoch, or with PreVote whether one would be given in the epoch after.
+// VoteRequest requests a vote in Epoch or, with PreVote, a pre-vote for the next epoch.
 type VoteRequest struct {
 	Epoch     record.LeaderEpoch
 	Candidate ReplicaKey
@@ -115,7 +115,7 @@ type VoterChangeResponse struct {
 	Message string // empty for the usual text of the code
 }
 
-// SupportedVersionsRequest asks a replica which levels of kraft.version it knows: Kafka's ApiVersions.
+// SupportedVersionsRequest queries a replica's kraft.version range. On the wire it is ApiVersions.
 type SupportedVersionsRequest struct{}
 
 // SupportedVersionsResponse is the inclusive kraft.version range. Max is -1 if the feature is

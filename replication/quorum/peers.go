@@ -15,7 +15,7 @@ type destination struct {
 	address Address
 }
 
-// voterDestination is where a voter listens; false when its entry does not have the listener of this replica.
+// voterDestination returns a voter's address, or false if it lacks this replica's listener.
 func (c *Core) voterDestination(v VoterSet, id NodeID) (destination, bool) {
 	address, ok := EndpointOf(v.endpoints(id), c.config.Listener)
 	return destination{id, address}, ok
@@ -91,7 +91,7 @@ func (c *Core) inFlight(to NodeID) bool {
 	return p != nil && p.requestID != 0 && c.nowMs < p.retryMs
 }
 
-// busy reports whether a request to anyone is in flight.
+// busy reports whether a request to any peer is in flight.
 func (c *Core) busy() bool {
 	_, busy := c.overdueMs()
 	return busy
@@ -112,7 +112,7 @@ func (c *Core) fetchFromBootstrap() (sent bool) {
 	return false
 }
 
-// nextBootstrapMs is when fetchFromBootstrap has something to do.
+// nextBootstrapMs returns when fetchFromBootstrap is next due.
 func (c *Core) nextBootstrapMs() int64 {
 	if at, busy := c.overdueMs(); busy {
 		return at

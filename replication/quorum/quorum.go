@@ -29,12 +29,12 @@ type Config struct {
 	// Bootstrap is controller.quorum.bootstrap.servers. If empty, the voters are queried for the
 	// leader.
 	Bootstrap []Address
-	// Endpoints are this replica's own controller listeners, empty on one that can never be a voter.
+	// Endpoints are this replica's controller listeners. They are empty if it can never be a voter.
 	Endpoints []record.VoterEndpoint
-	// Listener is the name of the listener by which replicas reach each other, the first of
-	// controller.listener.names.
+	// Listener is the first of controller.listener.names, on which replicas reach each other.
 	Listener string
-	// AutoJoin makes an observer that can be a voter ask to become one (controller.quorum.auto.join.enable).
+	// AutoJoin makes an observer with Endpoints add itself as a voter
+	// (controller.quorum.auto.join.enable).
 	AutoJoin bool
 
 	ElectionTimeoutMs     int64               // randomized to [n, 2n)
@@ -48,8 +48,7 @@ type Config struct {
 	Random                func(n int64) int64 // uniform in [0, n)
 }
 
-// MaxKRaftVersion is the highest level of the feature kraft.version that this core knows: 1, voters
-// in the log.
+// MaxKRaftVersion is the highest supported kraft.version. Level 1 stores the voters in the log.
 const MaxKRaftVersion = 1
 
 // HardState is the content of the quorum-state file. It must be durable before any message that
@@ -100,13 +99,13 @@ type savedState struct {
 	kraftVersion int16
 }
 
-// A role is one of the states of KRaft. Each has a file of its own.
+// A role is one state of the KRaft state machine. Each has its own file.
 type role interface {
 	kind() Role
 	tick(c *Core)
-	// deadlineMs is when tick has something to do next.
+	// deadlineMs returns when tick is next due.
 	deadlineMs(c *Core) int64
-	// grants decides a vote for another replica in the present epoch.
+	// grants decides whether to vote for another replica in the current epoch.
 	grants(c *Core, candidate ReplicaKey, logUpToDate, preVote bool) bool
 }
 
@@ -140,7 +139,7 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 	c.ready = newReady()
 	c.reported = Leadership{Role: Unattached, Epoch: -1, LeaderID: NoNode}
 	if len(c.Voters()) == 0 && len(config.Bootstrap) == 0 {
-		return nil, errors.New("the quorum has no voters, and there is no bootstrap server to ask for them")
+		return nil, errors.New("the quorum has no known voters and no bootstrap servers")
 	}
 	if latest := c.log.latestSnapshot(); latest.EndOffset > log.EndOffset || log.StartOffset > 0 && latest.EndOffset < log.StartOffset {
 		return nil, fmt.Errorf("the log from offset %d to %d is not contiguous with the latest snapshot at offset %d", log.StartOffset, log.EndOffset, latest.EndOffset)
@@ -155,7 +154,7 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 		c.epoch, c.leaderID, c.voted = c.log.lastEpoch(), NoNode, NoReplica
 		c.role = newUnattached(c)
 	case state.LeaderID == config.ID:
-		// A leader that restarts cannot lead the same epoch again: it may have lost what it appended last.
+		// A restarted leader cannot resume its epoch, because it may have lost its last appends.
 		c.leaderEndpoints = config.Endpoints
 		c.role = newResigned(c, c.otherVoters())
 	case state.Voted.ID == config.ID && state.Voted.matches(c.own) && c.electable():
@@ -186,7 +185,7 @@ func (c *Core) Tick(nowMs int64) {
 	}
 }
 
-// NextTickMs is when Tick has something to do if no event comes before.
+// NextTickMs returns when Tick is next due, unless an event comes first.
 func (c *Core) NextTickMs() int64 { return c.role.deadlineMs(c) }
 
 // Role is the replica's present state.
@@ -222,14 +221,13 @@ func (c *Core) IsVoter() bool { return c.Voters().has(c.own) }
 // leader. Kafka's replica withdraws immediately, which can leave the quorum leaderless.
 func (c *Core) electable() bool { return c.states.mayDecide(c.own, c.highWatermark) }
 
-// StateAt returns kraft.version and, from version 1 on, the voters as of the end of the log up to
-// endOffset, for a snapshot of it.
+// StateAt returns kraft.version and, from version 1 on, the voter set as of endOffset, for a snapshot.
 func (c *Core) StateAt(endOffset int64) (kraftVersion int16, voters VoterSet) {
 	return c.states.at(endOffset - 1)
 }
 
-// Saved is the content of the file quorum-state that belongs to the last Ready, and the level of
-// kraft.version that decides its format.
+// Saved returns the quorum-state content for the last Ready, and the kraft.version that selects its
+// format.
 func (c *Core) Saved() (state HardState, kraftVersion int16) {
 	return c.saved.HardState, c.saved.kraftVersion
 }
@@ -238,7 +236,7 @@ func (c *Core) electionTimeoutMs() int64 {
 	return c.config.ElectionTimeoutMs + c.config.Random(max(c.config.ElectionTimeoutMs, 1))
 }
 
-// ownVoter is this replica as an entry of a set of voters.
+// ownVoter returns this replica's entry for a voter set.
 func (c *Core) ownVoter() record.Voter {
 	return record.Voter{ID: int32(c.own.ID), DirectoryID: c.own.DirectoryID, Endpoints: c.config.Endpoints, MaxKRaftVersion: MaxKRaftVersion}
 }

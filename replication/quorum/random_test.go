@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Whatever the network loses, doubles and reorders and whoever crashes: there is one leader an epoch, nothing committed is lost or changed,
-// and once the trouble is over a leader commits again.
+// Under message loss, duplication, reordering and crashes, each epoch has at most one leader and no
+// committed record is lost or changed. Once the faults end, a leader commits again.
 func TestQuorum_Random(t *testing.T) {
 	seeds := 150
 	if testing.Short() {
@@ -92,7 +92,7 @@ func (c *cluster) trouble(steps int) {
 	}
 }
 
-// recover ends all trouble and lets time pass.
+// recover ends all faults and advances time.
 func (c *cluster) recover() {
 	clear(c.cut)
 	for _, id := range c.ids() {
@@ -112,7 +112,7 @@ func (c *cluster) recover() {
 	}
 }
 
-// commitOne proposes a record and reports whether all replicas come to know it as committed.
+// commitOne proposes a record and reports whether all replicas learn that it is committed.
 func (c *cluster) commitOne() bool {
 	before := len(c.committed)
 	for _, id := range c.ids() {

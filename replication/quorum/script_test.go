@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 )
 
-// The scripts tell elections and replication step by step.
+// The scripts step through elections and replication.
 func TestQuorum(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		var c *cluster
@@ -18,12 +18,12 @@ func TestQuorum(t *testing.T) {
 				c = newCluster(uint64(argument(t, d, "seed", 1)), list(t, d, "voters"), list(t, d, "observers"), d.HasArg("dynamic"))
 				c.autoJoin = d.HasArg("auto-join")
 				for _, id := range c.ids() {
-					if c.autoJoin { // it has been started without
+					if c.autoJoin { // it was started without auto-join
 						c.start(c.nodes[id])
 					}
 				}
 				c.perFetch = int(argument(t, d, "per-fetch", 0))
-			case "stand": // the node's time to wait for a leader is over
+			case "stand": // the node's election timeout expires
 				n := node()
 				for n.core.Role() != Prospective && n.core.Role() != Candidate {
 					switch r := n.core.role.(type) {
@@ -102,7 +102,7 @@ func TestQuorum(t *testing.T) {
 				n.host = d.CmdArgs[len(d.CmdArgs)-1].Key
 				c.crash(n)
 				c.start(n)
-			case "new-disk": // restart without what there was
+			case "new-disk": // restart with an empty disk
 				n := node()
 				c.crash(n)
 				n.directory[14]++

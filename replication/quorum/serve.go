@@ -114,8 +114,7 @@ func (c *Core) LogStartOffset() int64 { return c.log.start }
 // snapshot.
 func (c *Core) LatestSnapshot() SnapshotID { return c.log.latestSnapshot() }
 
-// EpochAt is the epoch of the last record before endOffset, which must lie between the start and
-// the end of the log.
+// EpochAt returns the epoch of the last record before endOffset, which must be within the log.
 func (c *Core) EpochAt(endOffset int64) SnapshotID {
 	id := SnapshotID{endOffset, c.log.before}
 	for _, s := range c.log.starts {
@@ -136,8 +135,8 @@ func (c *Core) Followed() bool {
 	return len(l.voters)+len(l.observers) > 0
 }
 
-// CommittedInEpoch reports whether this leader has committed a record of its epoch, and with it all
-// that was there before.
+// CommittedInEpoch reports whether this leader has committed a record of its epoch, and so all
+// earlier records.
 func (c *Core) CommittedInEpoch() bool {
 	l, ok := c.role.(*leader)
 	return ok && l.committed

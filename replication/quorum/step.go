@@ -34,7 +34,7 @@ func (c *Core) Persisted(end int64) {
 	}
 }
 
-// Resign gives leadership up: the replica will not lead again in this epoch.
+// Resign ends leadership. The replica does not lead again in this epoch.
 func (c *Core) Resign() {
 	if l, ok := c.role.(*leader); ok {
 		l.resign(c)
@@ -199,7 +199,7 @@ func (c *Core) voterRequest(from NodeID, epoch record.LeaderEpoch) ErrorCode {
 	return NoError
 }
 
-// isMe reports whether the receiver that a request names can be this replica.
+// isMe reports whether a request's intended receiver matches this replica.
 func (c *Core) isMe(named ReplicaKey) bool { return named.ID < 0 || named.matches(c.own) }
 
 func (c *Core) begin(m BeginQuorumEpochRequest) ErrorCode {
@@ -262,18 +262,18 @@ func (c *Core) checked(k Known, handle func() error) error {
 	case k.Error == BrokerNotAvailable: // the peer is shutting down
 		return nil
 	case k.Epoch < 0 && k.Error != NoError: // a top-level error
-		return fmt.Errorf("a request was refused: %s", k.Error)
+		return fmt.Errorf("request rejected: %s", k.Error)
 	case k.Epoch < c.epoch || k.Error == UnknownLeaderEpoch:
 		return nil
 	case k.Epoch > c.epoch || k.Error == FencedLeaderEpoch || k.Error == NotLeaderOrFollower:
 		if e := c.follow(k.LeaderID, k.Epoch, k.Endpoints); e != NoError {
-			return fmt.Errorf("a replica says that %d leads epoch %d, which contradicts leader %d of epoch %d", k.LeaderID, k.Epoch, c.leaderID, c.epoch)
+			return fmt.Errorf("a response names leader %d of epoch %d, which contradicts leader %d of epoch %d", k.LeaderID, k.Epoch, c.leaderID, c.epoch)
 		}
 		return nil
 	case k.Error == InvalidVoterKey:
 		return nil // the voter's directory id changed; it will report that
 	case k.Error != NoError:
-		return fmt.Errorf("a request in epoch %d was refused: %s", c.epoch, k.Error)
+		return fmt.Errorf("request in epoch %d rejected: %s", c.epoch, k.Error)
 	case k.LeaderID != NoNode && c.leaderID == NoNode && k.LeaderID != c.config.ID:
 		if e := c.follow(k.LeaderID, k.Epoch, k.Endpoints); e != NoError {
 			return fmt.Errorf("leader %d of epoch %d: %s", k.LeaderID, k.Epoch, e)

@@ -43,7 +43,7 @@ func (t tally) granting() (ids []NodeID) {
 	return ids
 }
 
-// unanswered returns the voters that have not been heard from, ascending.
+// unanswered returns the voters that have not responded, ascending.
 func (t tally) unanswered() (ids []NodeID) {
 	for _, id := range t.voters.IDs() {
 		if _, answered := t.granted[id]; !answered {

@@ -8,8 +8,9 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// TestElection_SuccessorOnAnotherDisk: a replica that has been removed and whose id belongs to another disk by now stands for election as long as it does
-// not know that to be committed. It has no vote then: that of its id is the other disk's, which may give it to somebody else in the same epoch.
+// A removed replica whose id now belongs to another directory still stands for election until it
+// knows that change is committed. It must not count its own vote: the other directory holds that
+// id's vote, and may cast it for another candidate in the same epoch.
 func TestElection_SuccessorOnAnotherDisk(t *testing.T) {
 	voter := func(id int32, disk byte) record.Voter {
 		return record.Voter{ID: id, DirectoryID: uuid.UUID{disk}, Endpoints: []record.VoterEndpoint{{Name: "CONTROLLER", Host: "n", Port: uint16(id)}}, MaxKRaftVersion: 1}
@@ -44,7 +45,7 @@ func TestElection_SuccessorOnAnotherDisk(t *testing.T) {
 	if votes(2); c.Role() == Leader {
 		t.Fatalf("leader of epoch %d by the vote of one of three", c.Epoch())
 	}
-	votes(2, 3) // the time of the last attempt is over
+	votes(2, 3) // the previous attempt has timed out
 	if votes(2, 3); c.Role() != Leader {
 		t.Fatalf("%s of epoch %d with the votes of two of three", c.Role(), c.Epoch())
 	}

@@ -151,13 +151,13 @@ func EndpointOf(endpoints []record.VoterEndpoint, listener string) (Address, boo
 	return Address{}, false
 }
 
-// VotersAt is the set of voters from a record of the log on.
+// VotersAt is the voter set in effect from an offset on.
 type VotersAt struct {
-	Offset int64 // of the record; for those of a snapshot, of the last record that it contains
+	Offset int64 // of the record, or of a snapshot's last record
 	Voters VoterSet
 }
 
-// VersionAt is the level of kraft.version from a record of the log on.
+// VersionAt is the kraft.version in effect from an offset on.
 type VersionAt struct {
 	Offset       int64 // as in VotersAt
 	KRaftVersion int16
@@ -194,8 +194,7 @@ func (h *history) mayDecide(key ReplicaKey, highWatermark int64) bool {
 	return false
 }
 
-// lastVotersOffset is the offset of the newest set of voters; there is none while only static
-// voters are known.
+// lastVotersOffset returns the offset of the newest voter set. Static voters have none.
 func (h *history) lastVotersOffset() (offset int64, found bool) {
 	if len(h.voters) == 0 {
 		return 0, false

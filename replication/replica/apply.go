@@ -30,13 +30,13 @@ func (s *Set) Apply(d *metadata.Delta) {
 	s.placer.logLost(plan.lost)
 	s.opener.open(plan)
 	s.started = true
-	s.enact(plan)
+	s.publishPlan(plan)
 	s.assigner.checkPlan(plan)
 	s.configure(d)
 }
 
-// enact publishes a plan's topics once their replicas are open.
-func (s *Set) enact(p *plan) {
+// publishPlan publishes a plan's topics once their replicas are open.
+func (s *Set) publishPlan(p *plan) {
 	nowMs := s.lagClockMs(s.options.NowMs())
 	for _, c := range p.changes {
 		s.table.put(c.topic)

@@ -67,7 +67,7 @@ func (a *assigner) wanted(r *Replica) uuid.UUID {
 	if m := r.move.Load(); m != nil && a.asked(m) {
 		return m.dir.dir.ID()
 	}
-	if a.passedOn(r) {
+	if a.yieldsFullDisk(r) {
 		return metadata.DirectoryLost
 	}
 	return r.directory().dir.ID()
@@ -131,7 +131,7 @@ func (a *assigner) checkPlan(p *plan) {
 	for _, c := range p.changes {
 		for _, i := range c.partitions {
 			r := c.topic.replicas[i]
-			if r != nil && r.Gone() == nil && !a.registered(r, a.wanted(r)) || a.passesOn(c.topic, i) {
+			if r != nil && r.Gone() == nil && !a.registered(r, a.wanted(r)) || a.yieldsUnopened(c.topic, i) {
 				a.notify()
 				return
 			}
@@ -185,7 +185,7 @@ func (a *assigner) nextRequest() *kmsg.AssignReplicasToDirsRequest {
 			if r != nil {
 				id = a.wanted(r)
 			}
-			if r == nil && !a.passesOn(t, int32(i)) || r != nil && (!a.reportable(r) || a.registered(r, id)) {
+			if r == nil && !a.yieldsUnopened(t, int32(i)) || r != nil && (!a.reportable(r) || a.registered(r, id)) {
 				continue
 			}
 			if count++; count > maxAssignments {
@@ -253,9 +253,9 @@ func assignError(response *kmsg.AssignReplicasToDirsResponse) error {
 	return nil
 }
 
-// passedOn reports whether r should leave the ISR, by assignment to DirectoryLost, because its disk
-// is full. The last ISR member stays and serves reads.
-func (a *assigner) passedOn(r *Replica) bool {
+// yieldsFullDisk reports whether r should leave the ISR, by assignment to DirectoryLost, because
+// its disk is full. The last ISR member stays and serves reads.
+func (a *assigner) yieldsFullDisk(r *Replica) bool {
 	fault := (*partlog.Fault)(nil)
 	if !errors.As(r.log().Stopped(), &fault) || !fault.Passing() {
 		return false
@@ -268,9 +268,9 @@ func (a *assigner) passedOn(r *Replica) bool {
 	return othersInSync(p, self) && (slices.Contains(p.ISR, self) || assignedTo(p, self) == metadata.DirectoryLost)
 }
 
-// passesOn is passedOn for a replica that could not be opened on a full disk. Only a leader is
+// yieldsUnopened is yieldsFullDisk for a replica that could not be opened. Only a leader is
 // reported: if all replicas were, none could lead once there is space.
-func (a *assigner) passesOn(t *topic, index int32) bool {
+func (a *assigner) yieldsUnopened(t *topic, index int32) bool {
 	if full := (*partition.StorageFull)(nil); t.replicas[index] != nil || !errors.As(t.missing[index], &full) || a.registeredAt(t.id, index, metadata.DirectoryLost) {
 		return false
 	}

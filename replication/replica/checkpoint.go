@@ -29,7 +29,7 @@ var checkpointed = map[string]struct {
 	write  func(*logdir.Dir, offsets) error
 }{
 	recoveryPoints: {func(_ *Replica, l *partlog.Log) (int64, bool) { return l.RecoveryPoint(), true }, (*logdir.Dir).RecoveryPoints, (*logdir.Dir).WriteRecoveryPoints},
-	// Logs that start at 0 are left out: without an entry that is where they start.
+	// Logs that start at 0 are omitted, since that is the default.
 	logStartOffsets: {checkpointedStart, (*logdir.Dir).LogStartOffsets, (*logdir.Dir).WriteLogStartOffsets},
 	highWatermarks:  {func(r *Replica, _ *partlog.Log) (int64, bool) { return r.HighWatermark(), true }, (*logdir.Dir).HighWatermarks, (*logdir.Dir).WriteHighWatermarks},
 	cleanedOffsets:  {func(r *Replica, _ *partlog.Log) (int64, bool) { at := r.cleanedTo.Load(); return at, at >= 0 }, (*logdir.Dir).CleanerOffsets, (*logdir.Dir).WriteCleanerOffsets},

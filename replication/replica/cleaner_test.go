@@ -25,8 +25,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// compacted gives topics a config with which a segment holds few records and every log is due, has the cleaner look every second, and returns how
-// to change its settings.
+// compacted configures topics with tiny segments that are always due, and a cleaner that checks
+// every second. It returns a function that changes the cleaner's settings.
 func (w *world) compacted(topics ...string) (change func(threads int, bytesPerSecond float64)) {
 	log := *partlog.DefaultConfig()
 	log.SegmentBytes, log.Compact, log.Delete = 500, true, false
@@ -50,7 +50,7 @@ func (w *world) compacted(topics ...string) (change func(threads int, bytesPerSe
 	}
 }
 
-// put appends a record for each key, over and over.
+// put appends one record per key in each round.
 func (w *world) put(r *Replica, rounds int, keys ...string) {
 	w.t.Helper()
 	for round := range rounds {
@@ -95,7 +95,7 @@ func (w *world) scan(r *Replica) (values []string) {
 	return values
 }
 
-// run runs the set in the background and returns how to stop it.
+// run runs the set in the background and returns a function that stops it.
 func (w *world) run() (stop func()) {
 	w.set.options.NowMs = func() int64 { return time.Now().UnixMilli() }
 	ctx, cancel := context.WithCancel(context.Background())
@@ -107,7 +107,7 @@ func (w *world) run() (stop func()) {
 	}
 }
 
-// storedCleaned is what cleaner-offset-checkpoint has.
+// storedCleaned reads cleaner-offset-checkpoint.
 func (w *world) storedCleaned(fs vfs.FS) map[logdir.TopicPartition]int64 {
 	w.t.Helper()
 	got, err := checkpoint.ReadOffsets(fs, "/d1/"+checkpoint.CleanerOffsetFile)
@@ -117,7 +117,7 @@ func (w *world) storedCleaned(fs vfs.FS) map[logdir.TopicPartition]int64 {
 	return got
 }
 
-// TestCleaner_CompactsWhatIsDue: and remembers how far, over a restart; other topics are left alone.
+// The cleaner offset survives a restart, and other topics are not compacted.
 func TestCleaner_CompactsWhatIsDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -160,8 +160,7 @@ func TestCleaner_CompactsWhatIsDue(t *testing.T) {
 	})
 }
 
-// TestCleaner_QuietPartition_IsCompactedInTime: what is in the last segment waits no longer than max.compaction.lag.ms, though nothing is written
-// any more that would begin another one.
+// An idle partition's active segment is compacted within max.compaction.lag.ms.
 func TestCleaner_QuietPartition_IsCompactedInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, vfs.NewMem())
@@ -183,7 +182,7 @@ func TestCleaner_QuietPartition_IsCompactedInTime(t *testing.T) {
 	})
 }
 
-// TestCleaner_CrashAfterIt_LosesNothing: what was compacted is not scanned, although no checkpoint was due.
+// Recovery does not scan compacted segments, even if no periodic checkpoint was due.
 func TestCleaner_CrashAfterIt_LosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -208,7 +207,7 @@ func TestCleaner_CrashAfterIt_LosesNothing(t *testing.T) {
 	})
 }
 
-// TestCleaner_CrashWithoutCheckpoints_LosesNothing: the holes of compaction are not taken for lost data because a file that knows better is gone.
+// Without checkpoint files, compaction's gaps are not mistaken for lost data.
 func TestCleaner_CrashWithoutCheckpoints_LosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -228,7 +227,7 @@ func TestCleaner_CrashWithoutCheckpoints_LosesNothing(t *testing.T) {
 	})
 }
 
-// TestCleaner_DeletedMeanwhile_Stops: the folder is free for a topic of the same name, which was never compacted.
+// Deletion stops a compaction and frees the directory name. A recreated topic starts uncompacted.
 func TestCleaner_DeletedMeanwhile_Stops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -269,7 +268,7 @@ func TestCleaner_DeletedMeanwhile_Stops(t *testing.T) {
 	})
 }
 
-// TestCleaner_DamagedLog_IsUncleanable: it is reported, left alone, and the others go on.
+// A damaged log is reported and skipped, and the other logs are still compacted.
 func TestCleaner_DamagedLog_IsUncleanable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
@@ -307,7 +306,7 @@ func TestCleaner_DamagedLog_IsUncleanable(t *testing.T) {
 	})
 }
 
-// TestCleaner_ThreadsFollowTheSetting: also while they run; with none nothing is compacted.
+// The thread count can change at run time. With none, nothing is compacted.
 func TestCleaner_ThreadsFollowTheSetting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, vfs.NewMem())
@@ -332,7 +331,7 @@ func TestCleaner_ThreadsFollowTheSetting(t *testing.T) {
 			t.Errorf("%d logs are being compacted by two threads", n)
 		}
 		change(0, math.MaxFloat64)
-		time.Sleep(5 * time.Hour) // what was spent at the lower rate has been paid for
+		time.Sleep(5 * time.Hour) // waits out the throttle debt from the lower rate
 		if n, logs := busy(), w.set.Cleaner().Logs; n != 0 || logs != 2 {
 			t.Errorf("%d logs are being compacted, %d were, after the threads were stopped", n, logs)
 		}
@@ -345,8 +344,8 @@ func TestCleaner_ThreadsFollowTheSetting(t *testing.T) {
 	})
 }
 
-// TestCleaner_DiskTrouble: a full disk passes, a broken one takes the directory offline.
-func TestCleaner_DiskTrouble(t *testing.T) {
+// A full disk is transient, but an I/O error takes the directory offline.
+func TestCleaner_DiskErrors(t *testing.T) {
 	for _, c := range []struct {
 		about   string
 		err     error
@@ -388,8 +387,8 @@ func TestCleaner_DiskTrouble(t *testing.T) {
 	}
 }
 
-// TestCleaner_Truncated: what another leader has written in the place of compacted records is yet to be compacted, also when the broker stops before the
-// cleaner has looked: a record that it has deleted must not outlive its tombstone.
+// Records that replace truncated ones are dirty, even if the broker stops before the cleaner's next
+// check. Otherwise a deleted record could outlive its tombstone.
 func TestCleaner_Truncated(t *testing.T) {
 	goOn := func(*world, *vfs.Mem) {}
 	kill := func(w *world, disk *vfs.Mem) {

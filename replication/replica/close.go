@@ -49,7 +49,7 @@ func (s *Set) closeLogs(replicas []*Replica) (failed map[*directory]error, uncle
 	room := make(chan struct{}, maxConcurrentCloses*len(s.dirs))
 	for _, r := range replicas {
 		room <- struct{}{}
-		s.several(&wait, func() {
+		s.spawn(&wait, func() {
 			defer func() { <-room }()
 			note := func(err error, d *directory) {
 				if err == nil {
@@ -87,7 +87,7 @@ func (s *Set) closeByVolume(replicas []*Replica) map[*partlog.Log]error {
 	var wait sync.WaitGroup
 	errs := make([][]error, len(s.dirs))
 	for i, d := range s.dirs {
-		s.several(&wait, func() {
+		s.spawn(&wait, func() {
 			if volume := d.dir.SyncVolumeFor(len(written[d])); volume != nil {
 				errs[i] = partlog.CloseAll(written[d], volume)
 			}

@@ -15,9 +15,9 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestDamagedBytes_AreTheirLogsTroubleAlone: who reads them is told that they are corrupt, again after a restart. The rest can be read and
-// written, and the directory stays in use.
-func TestDamagedBytes_AreTheirLogsTroubleAlone(t *testing.T) {
+// Reads of a damaged batch fail as corrupt, also after a restart. The rest of the log stays
+// readable and writable, and the directory stays online.
+func TestDamagedBatch_AffectsOnlyItsReads(t *testing.T) {
 	const batches = 12 // in segments of two
 	for name, at := range map[string]int64{"format": 16, "codec": record.HeaderBytes} {
 		t.Run(name, func(t *testing.T) {
@@ -95,7 +95,7 @@ func TestDamagedBytes_AreTheirLogsTroubleAlone(t *testing.T) {
 	}
 }
 
-// TestDamagedLog_IsOfflineAlone: one that cannot be opened because of what is in it. The others of its directory are served.
+// A log that fails to open because of its contents does not affect the others in its directory.
 func TestDamagedLog_IsOfflineAlone(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -118,7 +118,7 @@ func TestDamagedLog_IsOfflineAlone(t *testing.T) {
 	if err := w.set.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// Without these the producers' state is made of batches, one of which is none.
+	// Without these, the producer state is rebuilt from the batches, one of which is corrupt.
 	for _, snapshot := range []string{"00000000000000000004", "00000000000000000006"} {
 		if err := mem.Remove("/d1/t-0/" + snapshot + ".snapshot"); err != nil {
 			t.Fatal(err)

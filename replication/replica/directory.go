@@ -18,7 +18,7 @@ import (
 // offsets is the content of a checkpoint file.
 type offsets = map[logdir.TopicPartition]int64
 
-// directory is one log directory as the set uses it.
+// directory is the set's state for one log directory.
 type directory struct {
 	dir     *logdir.Dir
 	planned int // replica count, for placement; guarded by Set.applying
@@ -118,7 +118,7 @@ func (d *directory) forget(tp logdir.TopicPartition) bool {
 	return ok
 }
 
-// hasUnopened reports whether any log that was there at the start has not been opened.
+// hasUnopened reports whether any log found at start-up has not been opened.
 func (d *directory) hasUnopened() bool {
 	d.unopened.Lock()
 	defer d.unopened.Unlock()

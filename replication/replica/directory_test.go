@@ -9,7 +9,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestCordonedDirectories: what is cordoned serves what it has and gets nothing new, unless there is no other place.
+// A cordoned directory serves its replicas, and gets new ones only if there is no other directory.
 func TestCordonedDirectories(t *testing.T) {
 	m := newMoveWorld(t, vfs.NewMem(), true)
 	m.write(3)

@@ -17,7 +17,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestPowerFailure_ByFlushSetting: what was flushed is there, and never anything torn. The settings say how much that is at least.
+// After a power failure the log holds at least what its flush settings promise, and nothing torn.
 func TestPowerFailure_ByFlushSetting(t *testing.T) {
 	for _, test := range []struct {
 		name      string
@@ -66,7 +66,7 @@ func TestPowerFailure_ByFlushSetting(t *testing.T) {
 	}
 }
 
-// TestFlushBeforeAcknowledgement: with flush.messages=1 a power failure takes nothing that was acknowledged, or that a reader could see.
+// With flush.messages=1, a power failure loses no acknowledged or visible record.
 func TestFlushBeforeAcknowledgement(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -88,7 +88,7 @@ func TestFlushBeforeAcknowledgement(t *testing.T) {
 	}
 }
 
-// TestFlushBeforeAcknowledgement_OfADuplicate: a batch that is sent again while the first one is on its way to the disk waits for that too.
+// A retry also waits for the flush of the original batch.
 func TestFlushBeforeAcknowledgement_OfADuplicate(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	config := w.config("t")
@@ -115,7 +115,7 @@ func TestFlushBeforeAcknowledgement_OfADuplicate(t *testing.T) {
 	}
 }
 
-// TestFlushBeforeAcknowledgement_IsShared: writers that come while a sync is under way are acknowledged by one sync together.
+// Appends that arrive during a sync share the next one.
 func TestFlushBeforeAcknowledgement_IsShared(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	var syncs atomic.Int32

@@ -14,7 +14,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestFollower_ForgetsEndedTransactions: a follower that nobody reads does not remember each transaction that there ever was.
+// A follower without consumers still prunes its completed transactions.
 func TestFollower_ForgetsEndedTransactions(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 2, int32(self)))
@@ -38,15 +38,15 @@ func TestFollower_ForgetsEndedTransactions(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// What is remembered is nobody's business but the log's, so it has to be looked up there.
+	// The list is private to the log, so inspect it by reflection.
 	if n := reflect.ValueOf(r.log()).Elem().FieldByName("producers").FieldByName("txns").FieldByName("ended").Len(); n > transactions/5 {
 		t.Errorf("%d of %d ended transactions are remembered", n, transactions)
 	}
 }
 
-// TestFollower_BeginsWithinABatch: the leader's log starts within a batch, where the follower's ends after a truncation. What it has before that is
-// deleted there, and makes room for the whole batch.
-func TestFollower_BeginsWithinABatch(t *testing.T) {
+// The leader's log starts inside a batch, at the offset where the truncated follower's ends. The
+// follower drops its earlier records, which the leader has deleted, and appends the whole batch.
+func TestFollower_LeaderStartsInsideABatch(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 2, int32(self)))
 	r := w.get("t", 0)
@@ -68,13 +68,13 @@ func TestFollower_BeginsWithinABatch(t *testing.T) {
 	}
 }
 
-// TestFollower_TruncationFails: the log has changed by then, as far as that got. The high watermark stays within it, and no checkpoint takes what is
-// appended later for flushed.
+// After a partly failed truncation, the high watermark stays within the log, and no checkpoint
+// counts later appends as flushed.
 func TestFollower_TruncationFails(t *testing.T) {
 	for name, test := range map[string]struct {
-		fails    string // what cannot be written
+		fails    string // the file whose write fails
 		truncate func(*Replica) (partition.Position, error)
-		end      int64 // of the log that is opened anew
+		end      int64 // of the reopened log
 	}{
 		"to an offset": {"", func(r *Replica) (partition.Position, error) { return r.Truncate(0, 1) }, 3},
 		"fully":        {"", func(r *Replica) (partition.Position, error) { return r.StartAt(0, 50) }, 50},
@@ -107,7 +107,7 @@ func TestFollower_TruncationFails(t *testing.T) {
 			}
 			fs.SetInject(nil)
 			w.nowMs += 2 * reopenIntervalMs
-			if err := fetched(r.LogEndOffset(), "d"); err != nil { // the follower has to look again where its log is
+			if err := fetched(r.LogEndOffset(), "d"); err != nil { // the follower must reread its log end offset
 				wantErr[*partition.Diverged](t, err)
 			}
 			at := r.directory().written[recoveryPoints][r.partition()]

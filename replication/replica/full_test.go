@@ -20,9 +20,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestFullDisk_OthersGoOn: as long as another replica is in sync the controller is told to go on without the one whose disk is full; the last
-// one in sync stays, and each is back once there is room.
-func TestFullDisk_OthersGoOn(t *testing.T) {
+// A replica on a full disk leaves the ISR unless it is the last member, and rejoins once there is space.
+func TestFullDisk_ReplicaLeavesTheISR(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
 	if err := w.set.Close(); err != nil {
@@ -66,7 +65,7 @@ func TestFullDisk_OthersGoOn(t *testing.T) {
 	change(2, []int32{2, 3}, metadata.DirectoryLost)
 	expect("another leads")
 	w.nowMs += 2 * reopenIntervalMs
-	if err := r.Ready(w.nowMs); err == nil { // opening it anew needs no write: the next one fails
+	if err := r.Ready(w.nowMs); err == nil { // reopening needs no write, so the next append fails
 		_, err = r.AppendFetched(partition.Fetched{LeaderEpoch: 1, Batches: batch(t, "x")}, w.nowMs)
 		wantErr[*partition.StorageFull](t, err)
 	}
@@ -84,9 +83,9 @@ func TestFullDisk_OthersGoOn(t *testing.T) {
 	expect("with room again", here)
 }
 
-// TestFullDisk_OthersBegin: nor does anybody wait for a leader whose log cannot be created. One that is the only replica is waited for, and a follower leaves
-// the replicas in sync as one that does not keep up.
-func TestFullDisk_OthersBegin(t *testing.T) {
+// A leader whose log cannot be created hands over, unless it is the only replica. Such a follower
+// leaves the ISR like any lagging one.
+func TestFullDisk_LeaderWithoutLogHandsOver(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
 	if err := w.set.Close(); err != nil {
@@ -126,14 +125,14 @@ func TestFullDisk_OthersBegin(t *testing.T) {
 	w.apply(c)
 	expect("another leads", "")
 	fs.SetInject(nil)
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	w.get("t", 0)
 	w.get("alone", 0)
 	expect("with room", fmt.Sprint(here, " false 1\n", here, " true 1\n"))
 }
 
-// TestFullDisk_BesideAFailedOne: what there was no room for, and others lead, is created once there is some, although another directory is offline.
-func TestFullDisk_BesideAFailedOne(t *testing.T) {
+// A follower's log is created once there is space, even if another directory is offline.
+func TestFullDisk_WithAnOfflineDirectory(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs, "/d1", "/d2")
 	w.set.fail(w.set.dirs[0], syscall.EIO)
@@ -145,11 +144,11 @@ func TestFullDisk_BesideAFailedOne(t *testing.T) {
 	c.TopicID, c.PartitionID, c.Leader, c.ISR, c.Directories = topicID(1), 0, 2, []int32{2}, []uuid.UUID{metadata.DirectoryLost, metadata.DirectoryUnassigned}
 	w.apply(c)
 	fs.SetInject(nil)
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	w.get("t", 0)
 }
 
-// TestFullDisk: writes fail, reads go on, and so do writes once there is room. So it is when too many files are open.
+// On a full disk or without file descriptors, writes fail and reads continue. Writes resume afterwards.
 func TestFullDisk(t *testing.T) {
 	for _, full := range []error{syscall.ENOSPC, &errorfs.Short{Err: syscall.ENOSPC}, syscall.EMFILE} {
 		fs := errorfs.Wrap(vfs.NewMem(), nil)
@@ -193,7 +192,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestFullDisk_AtTheEnd: to stop soon after a disk was full is no failure; the next start repairs what was torn.
+// A stop soon after a full disk is not an error. The next start repairs the torn tail.
 func TestFullDisk_AtTheEnd(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
@@ -213,7 +212,7 @@ func TestFullDisk_AtTheEnd(t *testing.T) {
 	}
 }
 
-// sizedFS tells how much space is left.
+// sizedFS reports a given amount of free space.
 type sizedFS struct {
 	vfs.FS
 	free int64
@@ -221,7 +220,7 @@ type sizedFS struct {
 
 func (s *sizedFS) Usage(string) (total, free int64, err error) { return 1 << 30, s.free, nil }
 
-// TestFullDisk_CreatesLater: a topic that is made while the disk is full can be written once there is space.
+// A topic created on a full disk becomes writable once there is space.
 func TestFullDisk_CreatesLater(t *testing.T) {
 	fs := &sizedFS{FS: vfs.NewMem(), free: 1 << 29}
 	w := newWorld(t, fs)
@@ -230,16 +229,16 @@ func TestFullDisk_CreatesLater(t *testing.T) {
 	w.apply(topicRecords("new", topicID(2), 2)...)
 	_, err := w.set.Get("new", 1)
 	wantErr[*partition.StorageFull](t, err)
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	_, err = w.set.Get("new", 1)
 	wantErr[*partition.StorageFull](t, err)
 	w.append(w.get("old", 0), "a")
 	fs.free = 1 << 29
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	if got := w.append(w.get("new", 1), "b"); got.HighWatermark != 1 {
 		t.Errorf("%+v", got)
 	}
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	if got := fmt.Sprint(w.openedLater); got != "[new[0 1]]" {
 		t.Errorf("told of %s", got)
 	}
@@ -248,7 +247,7 @@ func TestFullDisk_CreatesLater(t *testing.T) {
 	}
 }
 
-// TestTooManyOpenFiles: what needs another file fails until some are closed. The directory stays in use.
+// Operations that need another descriptor fail until one is free. The directory stays online.
 func TestTooManyOpenFiles(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
@@ -270,9 +269,9 @@ func TestTooManyOpenFiles(t *testing.T) {
 		w.set.checkpointer.writeAll(name)
 	}
 	w.nowMs += 2 * reopenIntervalMs
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	fs.SetInject(nil)
-	w.set.janitor.makeRoom()
+	w.set.janitor.reclaimSpace()
 	w.append(r, "b")
 	w.append(w.get("new", 0), "c")
 	if got := w.read(r, 0); !slices.Equal(got, []string{"a"}) || w.failed != nil { // up to the end of the segment
@@ -284,7 +283,7 @@ func TestTooManyOpenFiles(t *testing.T) {
 	}
 }
 
-// TestFullDisk_AppendsOnce: a batch is in the log once, also when there was room for it but not for what has to be written after it.
+// A batch is appended once, even if the disk fills between it and a later write.
 func TestFullDisk_AppendsOnce(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
@@ -313,8 +312,8 @@ func TestFullDisk_AppendsOnce(t *testing.T) {
 	}
 }
 
-// TestFailedSync_TakesTheDirectoryOffline, also when the cause is a full disk, which a network file system may only tell then: the system may have dropped
-// what it could not write, and the next sync would succeed without it.
+// A failed sync takes the directory offline even on ENOSPC, which a network file system may report
+// only then. The kernel may have dropped the data, and the next sync would succeed without it.
 func TestFailedSync_TakesTheDirectoryOffline(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
@@ -334,8 +333,8 @@ func TestFailedSync_TakesTheDirectoryOffline(t *testing.T) {
 	}
 }
 
-// TestFullDisk_KeepsWhatCouldNotBeAnswered: a batch whose producer was told of the full disk may be in the log all the same. The next one is not taken for it.
-func TestFullDisk_KeepsWhatCouldNotBeAnswered(t *testing.T) {
+// A batch that failed with a full disk may be in the log anyway. The next batch is not mistaken for it.
+func TestFullDisk_KeepsUnacknowledgedBatch(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
 	config := w.config("t")
@@ -360,8 +359,8 @@ func TestFullDisk_KeepsWhatCouldNotBeAnswered(t *testing.T) {
 	}
 }
 
-// TestFullDisk_KeepsTheEpoch: a log that is opened anew knows where the leader's epoch begins, although nothing has been written in it. Without that a
-// follower that has records of the epoch before is not told where its log parts from this one.
+// A reopened log keeps the start of the leader epoch even if it has no records yet. Otherwise a
+// follower with records of the previous epoch would not learn where it diverges.
 func TestFullDisk_KeepsTheEpoch(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
@@ -386,9 +385,9 @@ func TestFullDisk_KeepsTheEpoch(t *testing.T) {
 	}
 }
 
-// TestFullDisk_FlushesBeforeItGoesOn: with flush.messages=1 what a follower asks for next tells the leader that all before is on the follower's disk. That
-// holds too for a batch which could be written, when there was no space for what comes after it.
-func TestFullDisk_FlushesBeforeItGoesOn(t *testing.T) {
+// With flush.messages=1, a follower's next fetch acknowledges all earlier records as flushed. That
+// must hold for a batch written just before the disk filled.
+func TestFullDisk_FlushesOnReopen(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)
 	config := w.config("t")

@@ -34,18 +34,18 @@ func (j *janitor) retain() {
 	j.expireTruncated()
 }
 
-// makeRoomIntervalMs is the file delete delay, with a floor so that an idle broker does not spin.
-func (j *janitor) makeRoomIntervalMs() int64 {
+// reclaimIntervalMs is the file delete delay, with a floor so that an idle broker does not spin.
+func (j *janitor) reclaimIntervalMs() int64 {
 	return max(j.set.options.Broker().FileDeleteDelayMs, 100)
 }
 
-// makeRoom removes deleted partitions, then opens the replicas that were waiting for space.
-func (j *janitor) makeRoom() {
+// reclaimSpace removes deleted partitions, then opens the replicas that were waiting for space.
+func (j *janitor) reclaimSpace() {
 	j.removeDeleted()
 	j.set.opener.openMissing()
 }
 
-// removeDeleted removes the files of topics that were deleted a while ago.
+// removeDeleted removes the files of deleted topics once the file delete delay has passed.
 func (j *janitor) removeDeleted() {
 	for _, d := range j.set.dirs {
 		if d.offlineError() != nil {

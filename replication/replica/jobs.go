@@ -30,7 +30,7 @@ func (s *Set) logJobs() []Job {
 	write := func(name string) func() { return func() { s.checkpointer.writeAll(name) } }
 	return []Job{
 		{initial, func() int64 { return config().RetentionCheckIntervalMs }, s.janitor.retain},
-		every(s.janitor.makeRoomIntervalMs, s.janitor.makeRoom),
+		every(s.janitor.reclaimIntervalMs, s.janitor.reclaimSpace),
 		{initial, func() int64 { return config().FlushSchedulerIntervalMs }, s.janitor.flushDue},
 		{initial, func() int64 { return config().FlushOffsetCheckpointIntervalMs }, write(recoveryPoints)},
 		{initial, func() int64 { return config().FlushStartOffsetCheckpointIntervalMs }, write(logStartOffsets)},

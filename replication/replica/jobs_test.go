@@ -128,12 +128,12 @@ func TestRun_RetainsAndForgetsProducers(t *testing.T) {
 	})
 }
 
-// What is removed without a delay costs an idle broker nothing: it was looked for every millisecond.
-func TestRun_LooksForDeletedNotAllTheTime(t *testing.T) {
+// A file delete delay of 0 must not make an idle broker poll every millisecond.
+func TestRun_ReclaimIntervalHasAFloor(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	for delayMs, want := range map[int64]int64{0: 100, 1: 100, 1000: 1000, 60_000: 60_000} {
 		w.set.options.Broker = func() *BrokerConfig { return &BrokerConfig{FileDeleteDelayMs: delayMs} }
-		if got := w.set.janitor.makeRoomIntervalMs(); got != want {
+		if got := w.set.janitor.reclaimIntervalMs(); got != want {
 			t.Errorf("log.segment.delete.delay.ms=%d: looks every %d ms, want %d", delayMs, got, want)
 		}
 	}

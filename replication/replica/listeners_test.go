@@ -10,8 +10,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestOnCommit_InOneLeadership: what this broker commits as a leader is told, to the last record; what it takes over from another leader, in the place
-// of its own records perhaps, is not.
+// Listeners see every commit of this broker's leadership, and none of the records replicated from a
+// later leader.
 func TestOnCommit_InOneLeadership(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 1, 2))
@@ -55,7 +55,7 @@ func TestOnCommit_InOneLeadership(t *testing.T) {
 		t.Errorf("told %v, want only what was committed here", told)
 	}
 
-	if _, err := r.Truncate(1, 0); err != nil { // an unclean election has cost what was committed
+	if _, err := r.Truncate(1, 0); err != nil { // an unclean election has lost committed records
 		t.Fatal(err)
 	}
 	elect(1)

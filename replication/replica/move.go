@@ -117,7 +117,7 @@ func (mv *mover) start(r *Replica, d *directory) error {
 		}
 	}
 	if mv.set.full(d) {
-		return &partition.StorageFull{Dir: d.Path(), Err: errors.New("no space for a copy of the partition")}
+		return &partition.StorageFull{Dir: d.Path(), Err: errors.New("no space for the future log")}
 	}
 	path, err := d.dir.CreateFuture(r.partition(), r.topicID)
 	if err != nil && d.dir.Failure() == nil {
@@ -182,15 +182,15 @@ func (mv *mover) openCopy(r *Replica, d *directory, copied logdir.Partition) (*p
 	if err != nil {
 		return nil, err
 	}
-	if err := log.TruncateTo(agreement(r.log(), log)); err != nil {
+	if err := log.TruncateTo(commonPrefixEnd(r.log(), log)); err != nil {
 		log.Discard()
 		return nil, err
 	}
 	return log, nil
 }
 
-// agreement returns the end of the common prefix of two logs, by their leader epochs.
-func agreement(current, copied *partlog.Log) int64 {
+// commonPrefixEnd returns the end of the common prefix of two logs, by their leader epochs.
+func commonPrefixEnd(current, copied *partlog.Log) int64 {
 	end := min(copied.LogEndOffset(), current.LogEndOffset())
 	for epoch := copied.LatestEpoch(); epoch != record.NoLeaderEpoch; {
 		has, ends := current.EndOffsetForEpoch(epoch)

@@ -116,7 +116,7 @@ func (mv *mover) copy(m *move, buffer *[]byte, nowMs int64) error {
 	return m.log.AdvanceLogStartOffset(min(m.replica.LogStartOffset(), m.log.LogEndOffset()))
 }
 
-// batchesFrom reads batches of the log into a buffer, which grows where one batch does not fit.
+// batchesFrom reads batches into a buffer, which grows if the first batch does not fit.
 func (r *Replica) batchesFrom(offset int64, maxBytes int, buffer *[]byte) ([]byte, error) {
 	slice, err := reread(r, func(l *partlog.Log) (partlog.Slice, error) { return l.Read(offset, maxBytes, true, l.LogEndOffset()) })
 	if outside := (*partlog.OffsetOutOfRange)(nil); errors.As(err, &outside) {

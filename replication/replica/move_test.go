@@ -40,11 +40,11 @@ func newMoveWorld(t *testing.T, fs vfs.FS, assign bool) *moveWorld {
 		w.start()
 	}
 	w.apply(topicRecords("t", topicID(1), 1)...)
-	m.tell()
+	m.applyAssignments()
 	return m
 }
 
-// moving is the config of a topic whose records are on the disk before they are acknowledged, in small segments.
+// moving returns a topic config with small segments that are flushed before acknowledgement.
 func moving() *TopicConfig {
 	c := &TopicConfig{Log: *partlog.DefaultConfig(), MinInSyncReplicas: 1}
 	c.Log.SegmentBytes, c.Log.IndexIntervalBytes, c.Log.FlushMessages = 500, 100, 1
@@ -70,7 +70,7 @@ func (m *moveWorld) other() string {
 	return "/d1"
 }
 
-// step has one move done its next step; false when there is none.
+// step runs one step of a move, or returns false if there is none.
 func (m *moveWorld) step() bool {
 	next, waiting := m.set.mover.take(m.nowMs)
 	if next != nil {
@@ -81,8 +81,9 @@ func (m *moveWorld) step() bool {
 	return next != nil || waiting
 }
 
-// tell has the metadata name the directories that the controller would be told of. It returns how many requests there were.
-func (m *moveWorld) tell() (told int) {
+// applyAssignments applies the pending directory assignments to the metadata, and returns the
+// number of requests.
+func (m *moveWorld) applyAssignments() (told int) {
 	m.t.Helper()
 	request := m.set.NextAssignment()
 	if request == nil {
@@ -100,7 +101,7 @@ func (m *moveWorld) tell() (told int) {
 	return 1
 }
 
-// finish goes on until no move is under way, writing a record now and then.
+// finish steps until no move is in progress, with occasional appends.
 func (m *moveWorld) finish() {
 	m.t.Helper()
 	for i := 0; m.step(); i++ {
@@ -110,7 +111,7 @@ func (m *moveWorld) finish() {
 		if i < 5 {
 			m.write(1)
 		}
-		m.tell()
+		m.applyAssignments()
 	}
 }
 
@@ -177,20 +178,20 @@ func TestMove_ServesMeanwhileAndIsTheSame(t *testing.T) {
 	if _, _, err := m.r().DeleteRecords(12); err != nil {
 		t.Fatal(err)
 	}
-	// Until the controller has noted the directory the copy follows and does not take over.
+	// The future log follows, but does not take over until the metadata names its directory.
 	for range 20 {
 		m.step()
 		m.check(from)
 	}
-	if m.tell() != 1 {
+	if m.applyAssignments() != 1 {
 		t.Fatal("the controller is not asked")
 	}
 	m.finish()
 	m.check(to)
-	if got := m.folders(from); len(got) != 1 || !strings.HasSuffix(got[0], "-delete") {
+	if got := m.dirNames(from); len(got) != 1 || !strings.HasSuffix(got[0], "-delete") {
 		t.Errorf("left in %s: %v", from, got)
 	}
-	if got := m.folders(to); !slices.Equal(got, []string{"t-0"}) {
+	if got := m.dirNames(to); !slices.Equal(got, []string{"t-0"}) {
 		t.Errorf("in %s: %v", to, got)
 	}
 	if m.r().Serial() != serial || m.r().LogStartOffset() != 12 {
@@ -204,8 +205,8 @@ func TestMove_ServesMeanwhileAndIsTheSame(t *testing.T) {
 	m.check(from)
 }
 
-// TestMove_CrashAnywhere crashes after every change of the disk during moves to and fro, in a process's way and in a machine's. What was
-// acknowledged is there afterwards, once, and the move goes on or is over.
+// TestMove_CrashAnywhere simulates a kill and a power failure after every disk write of moves in
+// both directions. Each acknowledged record survives once, and the move resumes or is complete.
 func TestMove_CrashAnywhere(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 7))
 	type crash struct {
@@ -253,27 +254,27 @@ func TestMove_CrashAnywhere(t *testing.T) {
 			}
 			again.write(2)
 			again.check(r.directory().Path())
-			folders := 0
+			directories := 0
 			for _, dir := range again.dirs {
-				for _, name := range again.folders(dir) {
+				for _, name := range again.dirNames(dir) {
 					if name == "t-0" {
-						folders++
+						directories++
 					}
 					if strings.HasSuffix(name, "-future") {
 						t.Fatalf("crash %d: %s is left in %s", i, name, dir)
 					}
 				}
 			}
-			if folders != 1 {
-				t.Fatalf("crash %d: the partition is in %d directories", i, folders)
+			if directories != 1 {
+				t.Fatalf("crash %d: the partition is in %d directories", i, directories)
 			}
 		}
 		t.Logf("assign %v: %d crashes", assign, len(crashes))
 	}
 }
 
-// TestFailedDirectory_IsKnownToTheController: a replica's log directory fails while the metadata names another one for it, or none. Where others are in sync
-// the controller has to know, for it would wait for this broker to lead.
+// A replica's directory fails while the metadata names another one, or none. If the ISR has other
+// members, the controller must be notified, or it would keep this broker as leader.
 func TestFailedDirectory_IsKnownToTheController(t *testing.T) {
 	for _, test := range []struct {
 		what  string
@@ -308,7 +309,7 @@ func TestFailedDirectory_IsKnownToTheController(t *testing.T) {
 		faults.SetInject(errorfs.FailWhen(func(_ errorfs.Op, path string) bool { return strings.HasPrefix(path, from.Path()) }, syscall.EIO))
 		_, err := m.r().Append(batch(t, "x"), anyone, record.Client, m.nowMs)
 		wantErr[*partition.StorageOffline](t, err)
-		for range 2 { // before and after the move has heard of it
+		for range 2 { // before and after the move notices the failure
 			r := m.set.NextAssignment()
 			if told := r != nil; told != test.told || told && (len(r.Directories) != 1 || r.Directories[0].ID != from.dir.ID()) {
 				t.Errorf("%s: the controller is told %+v", test.what, r)
@@ -322,7 +323,7 @@ func TestFailedDirectory_IsKnownToTheController(t *testing.T) {
 	}
 }
 
-// TestMove_FailingDirectories: the target's failure ends the move and nothing else; the source's takes the partition offline, as ever.
+// A failed target only ends the move. A failed source takes the partition offline.
 func TestMove_FailingDirectories(t *testing.T) {
 	for _, fault := range []error{syscall.EIO, syscall.ENOSPC} {
 		for n := 0; ; n++ {
@@ -374,7 +375,7 @@ func TestMove_FailingDirectories(t *testing.T) {
 	if got := good.offlineError(); got != nil {
 		t.Errorf("the good directory: %v", got)
 	}
-	_ = m.set.Close() // the failed directory cannot be
+	_ = m.set.Close() // the failed directory cannot be closed cleanly
 	if clean, _, err := checkpoint.ReadCleanShutdown(faults, good.Path()); clean || err != nil {
 		t.Errorf("the directory in which an unfinished copy was left counts as cleanly shut down: %t, %v", clean, err)
 	}
@@ -394,7 +395,7 @@ func TestMove_Refusals(t *testing.T) {
 			t.Errorf("later-%d was created in %s", i, got)
 		}
 	}
-	// Back to where it is ends a move, and to where it goes changes nothing.
+	// Naming the current directory cancels a move, and naming its target changes nothing.
 	m.move(from)
 	m.move(to)
 	under := m.r().move.Load()
@@ -409,12 +410,12 @@ func TestMove_Refusals(t *testing.T) {
 	}
 	m.finish()
 	m.check(from)
-	// A topic that is deleted takes its copy along.
+	// Deleting a topic also deletes its future log.
 	m.move(to)
 	m.step()
 	m.apply(&logrecord.RemoveTopicRecord{TopicID: topicID(1)})
 	for _, dir := range m.dirs {
-		for _, name := range m.folders(dir) {
+		for _, name := range m.dirNames(dir) {
 			if strings.HasPrefix(name, "t-") && !strings.HasSuffix(name, "-delete") {
 				t.Errorf("%s is left in %s", name, dir)
 			}
@@ -425,7 +426,7 @@ func TestMove_Refusals(t *testing.T) {
 	}
 }
 
-// TestMove_FollowsTruncation: a follower whose log is cut while it moves has afterwards what its leader has sent.
+// A follower that truncates during a move ends up with the leader's records.
 func TestMove_FollowsTruncation(t *testing.T) {
 	m := newMoveWorld(t, vfs.NewMem(), false)
 	m.apply(&logrecord.TopicRecord{Name: "f", TopicID: topicID(2)}, partitionRecord(topicID(2), 0, 2, int32(self)))

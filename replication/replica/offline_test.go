@@ -12,7 +12,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// TestStart_WithoutADirectory: no new log takes the place of one whose directory cannot be opened at a start, and it is there again with the directory.
+// A log in a directory that fails to open is not recreated, and returns with its directory.
 func TestStart_WithoutADirectory(t *testing.T) {
 	for name, fails := range map[string]func(errorfs.Op) bool{
 		"it does not answer": func(errorfs.Op) bool { return true },
@@ -32,7 +32,7 @@ func TestStart_WithoutADirectory(t *testing.T) {
 				t.Helper()
 				_, err := m.set.Get("t", 0)
 				wantErr[*partition.StorageOffline](t, err)
-				if m.tell() != 0 {
+				if m.applyAssignments() != 0 {
 					t.Error("the controller is told of a replica that is not there")
 				}
 			}
@@ -41,10 +41,10 @@ func TestStart_WithoutADirectory(t *testing.T) {
 			change.TopicID, change.PartitionID, change.ISR = topicID(1), 0, []int32{1}
 			m.apply(change)
 			offline()
-			m.apply(topicRecords("later", topicID(2), 1)...) // which has never been anywhere
+			m.apply(topicRecords("later", topicID(2), 1)...) // a new topic, with no earlier directory
 			m.append(m.get("later", 0), "x")
 
-			_ = m.set.Close() // of the broken directory nothing can be said
+			_ = m.set.Close() // the failed directory returns an error
 			fs.SetInject(nil)
 			m.start()
 			m.check(dir)
@@ -52,7 +52,7 @@ func TestStart_WithoutADirectory(t *testing.T) {
 	}
 }
 
-// TestStart_WithAnotherDirectory: nor does a new log take the place of one whose directory has been replaced, unless somebody leads whom it can follow.
+// A log whose directory was replaced is recreated only if the partition has a leader to follow.
 func TestStart_WithAnotherDirectory(t *testing.T) {
 	lead := func(m *moveWorld, leader metadata.BrokerID) {
 		change := logrecord.NewPartitionChangeRecord()
@@ -68,7 +68,7 @@ func TestStart_WithAnotherDirectory(t *testing.T) {
 		},
 		"another broker leads": func(m *moveWorld, _ string, _ []string) {
 			lead(m, 2)
-			if end := m.r().LogEndOffset(); end != 0 || m.tell() != 1 {
+			if end := m.r().LogEndOffset(); end != 0 || m.applyAssignments() != 1 {
 				t.Errorf("it begins at %d, or the controller is not told", end)
 			}
 		},
@@ -88,7 +88,7 @@ func TestStart_WithAnotherDirectory(t *testing.T) {
 				m.restart()
 				_, err := m.set.Get("t", 0)
 				wantErr[*partition.NotLeader](t, err)
-				if m.tell() != 0 || len(m.folders("/d3")) > 0 {
+				if m.applyAssignments() != 0 || len(m.dirNames("/d3")) > 0 {
 					t.Error("an empty log takes its place")
 				}
 			}

@@ -50,7 +50,7 @@ func (op *opener) open(p *plan) {
 		queue := queues[d]
 		var next atomic.Int64
 		for range min(len(queue), max(1, op.set.options.Broker().RecoveryThreads)) {
-			op.set.several(&wait, func() {
+			op.set.spawn(&wait, func() {
 				for i := int(next.Add(1)) - 1; i < len(queue); i = int(next.Add(1)) - 1 {
 					j := queue[i]
 					j.topic.replicas[j.index], j.topic.missing[j.index] = op.openReplica(j)
@@ -176,7 +176,7 @@ func (op *opener) retryOpening() (opened []metadata.TopicChange) {
 		}
 	}
 	op.open(p)
-	op.set.enact(p)
+	op.set.publishPlan(p)
 	op.set.assigner.checkPlan(p)
 	for _, c := range p.changes {
 		there := slices.DeleteFunc(c.partitions, func(i int32) bool { return c.topic.replicas[i] == nil })

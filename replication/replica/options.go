@@ -80,7 +80,7 @@ type Options struct {
 	// Progress is called concurrently at start-up for each log opened and each segment scanned. May
 	// be nil.
 	Progress func(Opening)
-	// Background runs work that must not hold up an append. Nil: in a goroutine of its own.
+	// Background runs work that must not block an append. Nil starts a goroutine.
 	Background func(work func())
 	// Opened receives replicas that became usable after Apply returned: those created once there was
 	// free space, and elected ones that first compared logs with their peers. It may wait for an

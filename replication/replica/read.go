@@ -144,7 +144,7 @@ func (r *Replica) readForFollower(q partition.ReadQuery) (partition.ReadResult, 
 	return result, slice, nil
 }
 
-// throttled reports whether what this leader sends to its followers counts as throttled traffic.
+// throttled reports whether this leader's traffic to its followers is throttled.
 func (r *Replica) throttled() bool {
 	return r.config.Load().ThrottledLeaders.Has(r.index, int32(r.set.nodeID()))
 }
@@ -211,8 +211,7 @@ func (r *Replica) diverging(q partition.ReadQuery, logStartOffset int64) (*parti
 	}
 }
 
-// AbortedTransactions lists the aborted transactions that touch the offsets from (inclusive) to
-// upTo (exclusive).
+// AbortedTransactions lists the aborted transactions that overlap the offsets [from, upTo).
 func (r *Replica) AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransaction, error) {
 	aborted, err := reread(r, func(l *partlog.Log) ([]partlog.AbortedTransaction, error) { return l.AbortedTransactions(from, upTo) })
 	if err != nil {
@@ -281,7 +280,7 @@ func (r *Replica) EndOffsetForEpoch(leaderEpoch, epoch record.LeaderEpoch) (part
 	return partition.EpochEnd{LeaderEpoch: found, EndOffset: endOffset}, nil
 }
 
-// highWatermarkOffset asks DeleteRecords to delete all that is committed.
+// highWatermarkOffset makes DeleteRecords delete up to the high watermark.
 const highWatermarkOffset = -1
 
 // DeleteRecords advances the log start offset to offset (-1 for the high watermark). It returns the

@@ -70,7 +70,7 @@ func (r *Replica) partition() logdir.TopicPartition {
 	return logdir.TopicPartition{Topic: r.topic, Partition: r.index}
 }
 
-// Serial identifies the replica in this process; a topic that is deleted and created again has another.
+// Serial identifies the replica in this process. A recreated topic's replica has a new one.
 func (r *Replica) Serial() uint64 { return r.serial }
 
 // Topic is the topic's name.
@@ -315,7 +315,7 @@ func (r *Replica) OnCommit(leaderEpoch record.LeaderEpoch, f func(highWatermark 
 	return r.listeners.add(&listener{leaderEpoch: leaderEpoch, f: f})
 }
 
-// ActiveProducers lists the producers whose sequences the log remembers, by id.
+// ActiveProducers lists the producers in the log's producer state, by id.
 func (r *Replica) ActiveProducers(nowMs int64) ([]producer.State, error) {
 	if err := r.Gone(); err != nil {
 		return nil, err

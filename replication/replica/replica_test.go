@@ -11,7 +11,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-func TestAppend_CommitsAtOnceWithoutOtherReplicas(t *testing.T) {
+func TestAppend_SingleReplicaCommitsImmediately(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(topicRecords("t", topicID(1), 2)...)
 	r := w.get("t", 1)
@@ -117,7 +117,7 @@ func TestReplica_LeaderEpochFences(t *testing.T) {
 	if err != nil || result.Diverging == nil || *result.Diverging != (partition.EpochEnd{LeaderEpoch: 0, EndOffset: 2}) {
 		t.Errorf("diverging: %+v %v", result.Diverging, err)
 	}
-	// Leadership moves away: nobody is served here, and is told where to go.
+	// After leadership moves, requests fail and name the new leader.
 	change = logrecord.NewPartitionChangeRecord()
 	change.PartitionID, change.TopicID, change.Leader, change.Replicas, change.ISR = 0, id, 2, []int32{2, 1}, []int32{2}
 	change.Directories = make([]uuid.UUID, 2)
@@ -127,7 +127,7 @@ func TestReplica_LeaderEpochFences(t *testing.T) {
 	}
 }
 
-// A follower tells offsets only to who asks any replica, as Kafka's replica verification does.
+// A follower serves ListOffsets only with AnyReplica, which Kafka's replica verification tool uses.
 func TestListOffset_Follower(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	id := topicID(1)
@@ -186,8 +186,7 @@ func TestDeleteRecords(t *testing.T) {
 	}
 }
 
-// TestReconfigure_FlushesWhatIsThere: when records have to be on the disk from now on before they count, so have those that are there and are not committed
-// yet. Nobody may ever append again.
+// Switching to flush.messages=1 flushes the uncommitted records, because no later append may do so.
 func TestReconfigure_FlushesWhatIsThere(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 1, 2))

@@ -66,8 +66,8 @@ func NewSet(o Options) *Set {
 	return s
 }
 
-// several runs part concurrently, unless Options.InOrder is set.
-func (s *Set) several(wait *sync.WaitGroup, part func()) {
+// spawn runs part on a new goroutine, or inline if Options.InOrder is set.
+func (s *Set) spawn(wait *sync.WaitGroup, part func()) {
 	if s.options.InOrder {
 		part()
 		return
@@ -86,8 +86,9 @@ func (s *Set) readSettings() {
 
 func (s *Set) nodeID() partition.BrokerID { return partition.BrokerID(s.options.NodeID) }
 
-// Get returns the replica of a partition. The error is a *partition.Unknown when there is no such
-// partition, *partition.NotLeader when this broker has no replica of it, *partition.StorageOffline.
+// Get returns a partition's replica. The error is a *partition.Unknown if the partition does not
+// exist, a *partition.NotLeader if this broker has no replica of it, or a
+// *partition.StorageOffline.
 func (s *Set) Get(name string, index int32) (*Replica, error) {
 	s.table.RLock()
 	t := s.table.topics[name]
@@ -150,7 +151,7 @@ func (s *Set) fail(d *directory, err error) {
 	}
 }
 
-// LogDirs describes the log directories and what is in them, in the order of the configuration.
+// LogDirs describes the log directories and their replicas, in configuration order.
 func (s *Set) LogDirs() []partition.LogDir {
 	all := s.table.replicas()
 	described := make([]partition.LogDir, 0, len(s.dirs))

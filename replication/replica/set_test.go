@@ -21,8 +21,8 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// folders lists what is in a log directory, without the random part of names.
-func (w *world) folders(dir string) (names []string) {
+// dirNames lists a log directory, without the random part of names.
+func (w *world) dirNames(dir string) (names []string) {
 	w.t.Helper()
 	entries, err := w.fs.ReadDir(dir)
 	if err != nil {
@@ -71,12 +71,12 @@ func TestApply_CreateDeleteCreateAgain(t *testing.T) {
 		t.Errorf("the new topic has serial %d, id %v, end %d", fresh.Serial(), fresh.TopicID(), fresh.LogEndOffset())
 	}
 	w.append(fresh, "new")
-	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete", "t-1-delete"}) {
-		t.Errorf("folders %v", got)
+	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete", "t-1-delete"}) {
+		t.Errorf("directories %v", got)
 	}
 	w.set.janitor.removeDeleted()
-	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-0"}) {
-		t.Errorf("folders after removal %v", got)
+	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-0"}) {
+		t.Errorf("directories after removal %v", got)
 	}
 	w.apply(partitionRecord(topicID(2), 1, 1))
 	w.append(w.get("t", 1), "more")
@@ -97,8 +97,8 @@ func TestApply_PartitionOfOthers(t *testing.T) {
 	if e := wantErr[*partition.NotLeader](t, err); e.LeaderID != 2 {
 		t.Errorf("%+v", e)
 	}
-	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-1"}) {
-		t.Errorf("folders %v", got)
+	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-1"}) {
+		t.Errorf("directories %v", got)
 	}
 	// The replica here is moved to broker 3.
 	change := logrecord.NewPartitionChangeRecord()
@@ -107,8 +107,8 @@ func TestApply_PartitionOfOthers(t *testing.T) {
 	w.apply(change)
 	_, err = w.set.Get("t", 1)
 	wantErr[*partition.NotLeader](t, err)
-	if got := w.folders("/d1"); !slices.Equal(got, []string{"t-1-delete"}) {
-		t.Errorf("folders %v", got)
+	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-1-delete"}) {
+		t.Errorf("directories %v", got)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestRestart_KeepsEverything(t *testing.T) {
 	if got := w.read(w.get("alone", 0), 0); !slices.Equal(got, []string{"a", "b", "c"}) {
 		t.Errorf("alone: %v", got)
 	}
-	// What the others have is not known after a start; what was committed is.
+	// A restart restores the high watermark, but not the followers' positions.
 	if got := w.get("three", 0); got.HighWatermark() != 2 || got.LogEndOffset() != 3 {
 		t.Errorf("three: high watermark %d, end %d; want 2 and 3", got.HighWatermark(), got.LogEndOffset())
 	}
@@ -141,7 +141,7 @@ func TestRestart_KeepsEverything(t *testing.T) {
 	}
 }
 
-// TestCrash_OfTheProcess: what the operating system has is found again, whatever was flushed.
+// After a kill, everything in the page cache is recovered, flushed or not.
 func TestCrash_OfTheProcess(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -160,8 +160,8 @@ func TestCrash_OfTheProcess(t *testing.T) {
 	}
 }
 
-// TestCrash_AfterATopicWasMadeAgain: what the checkpoints said of a deleted topic is not taken for what is so of a new one of the same name.
-func TestCrash_AfterATopicWasMadeAgain(t *testing.T) {
+// A recreated topic does not inherit the deleted topic's checkpoint entries.
+func TestCrash_AfterTopicRecreation(t *testing.T) {
 	for _, written := range []string{"before the topic was deleted", "before and after a restart"} {
 		t.Run(written, func(t *testing.T) {
 			mem := vfs.NewMem()
@@ -202,9 +202,8 @@ func TestCrash_AfterATopicWasMadeAgain(t *testing.T) {
 	}
 }
 
-// TestStart_TellsHowFarItIs: after a crash each log is told, and each segment that was not flushed.
-// TestClose_BeforeTheLogsWereOpened: a broker that gives up during its start leaves the directory as it was. To mark it as left cleanly after a
-// crash would have the next start believe in logs that nobody has recovered.
+// A start that aborts leaves the directory unchanged. A clean shutdown marker would make the next
+// start trust logs that were never recovered.
 func TestClose_BeforeTheLogsWereOpened(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -238,7 +237,8 @@ func TestClose_BeforeTheLogsWereOpened(t *testing.T) {
 	}
 }
 
-func TestStart_TellsHowFarItIs(t *testing.T) {
+// After a crash, Progress is called for each log and each unflushed segment.
+func TestStart_ReportsProgress(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem, "/d1", "/d2")
 	w.apply(topicRecords("t", topicID(1), 5)...)
@@ -266,7 +266,8 @@ func TestStart_TellsHowFarItIs(t *testing.T) {
 	}
 }
 
-// TestPowerFailure_DeletedRecordsStayDeleted: once the log starts are saved, also if the log itself was not flushed.
+// Once the log start offsets are checkpointed, deleted records stay deleted even if the log was not
+// flushed.
 func TestPowerFailure_DeletedRecordsStayDeleted(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
@@ -288,7 +289,7 @@ func TestPowerFailure_DeletedRecordsStayDeleted(t *testing.T) {
 	}
 }
 
-func TestStart_SetsStraysAside(t *testing.T) {
+func TestStart_MarksStrays(t *testing.T) {
 	mem := vfs.NewMem()
 	w := newWorld(t, mem)
 	w.apply(topicRecords("kept", topicID(1), 1)...)
@@ -302,8 +303,8 @@ func TestStart_SetsStraysAside(t *testing.T) {
 	w.replay(&logrecord.RemoveTopicRecord{TopicID: topicID(2)})
 	w.replay(topicRecords("lost", topicID(3), 1)...)
 	w.start()
-	if got := w.folders("/d1"); !slices.Equal(got, []string{"kept-0", "lost-0", "lost-0-stray"}) {
-		t.Errorf("folders %v", got)
+	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"kept-0", "lost-0", "lost-0-stray"}) {
+		t.Errorf("directories %v", got)
 	}
 	if got := w.get("lost", 0); got.LogEndOffset() != 0 || got.TopicID() != topicID(3) {
 		t.Errorf("the new topic ends at %d", got.LogEndOffset())
@@ -313,9 +314,9 @@ func TestStart_SetsStraysAside(t *testing.T) {
 	}
 }
 
-// TestStart_SetsAsideWhatAnotherDirectoryHasAnew: a topic was deleted and created again while a directory was away. When that is back, both have a log
-// of the partition's name.
-func TestStart_SetsAsideWhatAnotherDirectoryHasAnew(t *testing.T) {
+// A topic was recreated while a directory was offline. When that returns, both directories have a
+// log of the same name.
+func TestStart_MarksOldLogOfRecreatedTopicAsStray(t *testing.T) {
 	w := newWorld(t, vfs.NewMem(), "/d1")
 	w.apply(topicRecords("t", topicID(1), 1)...)
 	w.append(w.get("t", 0), "old")
@@ -335,8 +336,8 @@ func TestStart_SetsAsideWhatAnotherDirectoryHasAnew(t *testing.T) {
 	if got := w.read(w.get("t", 0), 0); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("the topic has %v", got)
 	}
-	if one, two := w.folders("/d1"), w.folders("/d2"); !slices.Equal(one, []string{"t-0-stray"}) || !slices.Equal(two, []string{"t-0"}) {
-		t.Errorf("folders %v and %v", one, two)
+	if one, two := w.dirNames("/d1"), w.dirNames("/d2"); !slices.Equal(one, []string{"t-0-stray"}) || !slices.Equal(two, []string{"t-0"}) {
+		t.Errorf("directories %v and %v", one, two)
 	}
 }
 
@@ -344,7 +345,7 @@ func TestDirectoryFails_AndTakesOnlyItsPartitions(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs, "/d1", "/d2")
 	w.apply(topicRecords("t", topicID(1), 4)...)
-	if one, two := len(w.folders("/d1")), len(w.folders("/d2")); one != 2 || two != 2 {
+	if one, two := len(w.dirNames("/d1")), len(w.dirNames("/d2")); one != 2 || two != 2 {
 		t.Fatalf("%d and %d partitions, want two in each directory", one, two)
 	}
 	for i := range int32(4) {
@@ -364,7 +365,7 @@ func TestDirectoryFails_AndTakesOnlyItsPartitions(t *testing.T) {
 			if e := wantErr[*partition.StorageOffline](t, err); e.Dir != "/d2" || !errors.Is(e, syscall.EIO) {
 				t.Errorf("partition %d: %v", i, e)
 			}
-			break // the directory takes the other one along
+			break // the other partition fails with the directory
 		}
 	}
 	for i := range int32(4) {
@@ -416,7 +417,7 @@ func TestMinInSyncReplicas(t *testing.T) {
 	if result := w.append(w.get("alone", 0), "z"); result.HighWatermark != 1 {
 		t.Errorf("one replica: %+v", result)
 	}
-	// A lower minimum lets the high watermark go on.
+	// A lower minimum lets the high watermark advance.
 	relaxed := *strict
 	relaxed.MinInSyncReplicas = 1
 	w.configs["t"] = &relaxed
@@ -427,8 +428,8 @@ func TestMinInSyncReplicas(t *testing.T) {
 	}
 }
 
-// TestAppend_ManyAtOnce checks that the writers of one partition do not get into each other's way, with and without flushing.
-func TestAppend_ManyAtOnce(t *testing.T) {
+// Concurrent appends to one partition do not interfere, with or without flushing.
+func TestAppend_Concurrent(t *testing.T) {
 	for _, flushMessages := range []int64{1, 1 << 62} {
 		fs := errorfs.Wrap(vfs.NewMem(), nil)
 		syncs := 0

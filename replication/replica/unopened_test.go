@@ -15,7 +15,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// holed makes a topic with a log that compaction has left holes in, and from which records were deleted, and returns what is in it.
+// holed creates a topic whose log has compaction gaps and deleted records, and returns its contents.
 func (w *world) holed(topic string) (values []string, start int64) {
 	w.t.Helper()
 	w.compacted(topic)
@@ -36,18 +36,18 @@ func (w *world) holed(topic string) (values []string, start int64) {
 	return w.scan(r), r.LogStartOffset()
 }
 
-// withoutSpace lets everything fail that needs space in a folder.
-func withoutSpace(folder string) errorfs.Inject {
+// withoutSpace fails every operation that needs space in a directory.
+func withoutSpace(directory string) errorfs.Inject {
 	return errorfs.FailWhen(func(op errorfs.Op, path string) bool {
-		return (op == errorfs.OpCreate || op == errorfs.OpWrite) && strings.HasPrefix(path, folder+"/")
+		return (op == errorfs.OpCreate || op == errorfs.OpWrite) && strings.HasPrefix(path, directory+"/")
 	}, syscall.ENOSPC)
 }
 
-// TestFullDisk_AtTheStart: a log that cannot be opened after a crash, for want of space, is opened later as it would have been then: with what the
-// checkpoints say of it, which stays in them.
+// A log that cannot be recovered on a full disk keeps its checkpoint entries, and is recovered from
+// them later.
 func TestFullDisk_AtTheStart(t *testing.T) {
 	for name, goOn := range map[string]func(w *world, disk *vfs.Mem){
-		"space comes back": func(w *world, _ *vfs.Mem) { w.set.janitor.makeRoom() },
+		"space comes back": func(w *world, _ *vfs.Mem) { w.set.janitor.reclaimSpace() },
 		"a delta comes": func(w *world, _ *vfs.Mem) {
 			change := logrecord.NewPartitionChangeRecord()
 			change.PartitionID, change.TopicID, change.Leader = 0, topicID(1), int32(self)
@@ -89,7 +89,7 @@ func TestFullDisk_AtTheStart(t *testing.T) {
 	}
 }
 
-// TestFullDisk_TopicIsDeletedUnopened: its folder goes too, so that a topic can be made under the same name.
+// Deleting an unopened log removes its directory, so that the topic can be recreated.
 func TestFullDisk_TopicIsDeletedUnopened(t *testing.T) {
 	for name, crashed := range map[string]bool{"found at the start": true, "never opened": false} {
 		t.Run(name, func(t *testing.T) {
@@ -114,8 +114,8 @@ func TestFullDisk_TopicIsDeletedUnopened(t *testing.T) {
 			if got := w.append(w.get("t", 0), "new"); got.BaseOffset != 0 || w.failed != nil {
 				t.Errorf("appended at %d; failed: %v", got.BaseOffset, w.failed)
 			}
-			if got := w.folders("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete"}) {
-				t.Errorf("folders %v", got)
+			if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete"}) {
+				t.Errorf("directories %v", got)
 			}
 		})
 	}

@@ -11,8 +11,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestAppend_VerifiedBeforeAnotherLed: while a transaction's coordinator was asked, another broker has led, whose log was shorter, and has ended the
-// transaction there. What the coordinator had said must not begin it anew: nobody would end it.
+// During a verification, another broker led with a shorter log and ended the transaction. The stale
+// verification must not reopen it, because no marker would ever end it.
 func TestAppend_VerifiedBeforeAnotherLed(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, int32(self), 2))

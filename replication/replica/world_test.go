@@ -21,7 +21,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// world is a broker's set of replicas over a disk in memory, and the metadata that it follows.
+// world is a broker's replica set on an in-memory disk, with the metadata that it applies.
 type world struct {
 	t            *testing.T
 	fs           vfs.FS
@@ -33,9 +33,9 @@ type world struct {
 	expirationMs int64 // producer.id.expiration.ms
 	configs      map[string]*TopicConfig
 	changed      changeCounts
-	assign       bool // the controller is told of directories, by assignDirectories
+	assign       bool // send directory assignments, through assignDirectories
 	failed       []string
-	openedLater  []string // what Options.Opened has been told
+	openedLater  []string // the replicas passed to Options.Opened
 	cordoned     []string // cordoned.log.dirs
 
 	opening struct {
@@ -44,7 +44,7 @@ type world struct {
 	}
 }
 
-// changeCounts counts by serial what the set has told of; closing tells from several goroutines.
+// changeCounts counts the set's change notifications by serial. Close notifies concurrently.
 type changeCounts struct{ sync.Map }
 
 func (c *changeCounts) count(serial uint64) {
@@ -82,7 +82,7 @@ func newWorld(t *testing.T, fs vfs.FS, dirs ...string) *world {
 	return w
 }
 
-// start opens the directories and the replicas in them, as a broker does that starts.
+// start opens the directories and their replicas, as a starting broker does.
 func (w *world) start() {
 	w.t.Helper()
 	w.machine.Publish(self)
@@ -122,10 +122,10 @@ func (w *world) startWith(image *metadata.Image) {
 	}
 	if w.assign {
 		o.AssignDirectories = func(context.Context, *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error) {
-			return nil, errors.ErrUnsupported // the test takes the requests where they are made
+			return nil, errors.ErrUnsupported // the test collects the requests itself
 		}
 	}
-	o.Background = func(work func()) { work() } // in the order in which it comes up, so that a test does the same each time
+	o.Background = func(work func()) { work() } // inline, to keep tests deterministic
 	w.set = NewSet(o)
 	w.set.Apply(metadata.DeltaBetween(metadata.NewMachine(metadata.Settings{}).Image(), image))
 }
@@ -155,7 +155,7 @@ func (w *world) replay(records ...logrecord.ClusterRecord) {
 	}
 }
 
-// apply replays records and has the set follow.
+// apply replays records and applies the delta to the set.
 func (w *world) apply(records ...logrecord.ClusterRecord) {
 	w.t.Helper()
 	w.replay(records...)
@@ -164,7 +164,7 @@ func (w *world) apply(records ...logrecord.ClusterRecord) {
 
 func topicID(n byte) uuid.UUID { return uuid.UUID{0: 0x77, 15: n} }
 
-// topic makes the records of a topic that this broker leads alone.
+// topicRecords returns the records of a topic whose only replica is on this broker.
 func topicRecords(name string, id uuid.UUID, partitions int) []logrecord.ClusterRecord {
 	records := []logrecord.ClusterRecord{&logrecord.TopicRecord{Name: name, TopicID: id}}
 	for i := range partitions {

@@ -27,8 +27,8 @@ import (
 	"sluice/storage/partlog"
 )
 
-// broker is what a node has with the role of one: its replicas, what keeps them up with their leaders, and the handlers of requests. How it joins
-// the cluster and leaves it is what broker/internal/lifecycle does, without the waiting.
+// broker is a node's broker role: replicas, fetchers and request handlers. Its registration and
+// shutdown mirror broker/internal/lifecycle without blocking.
 type broker struct {
 	*node
 	set         *replica.Set
@@ -37,23 +37,24 @@ type broker struct {
 	handlers    *api.Handlers // nil until the broker serves
 	incarnation uuid.UUID
 	epoch       int64                  // of the registration, -1 before it
-	opened      bool                   // the logs are
-	applied     bool                   // the first step of the metadata has been
-	busy        map[*fetcher.Loop]bool // with a request under way
-	asking      bool                   // for a change of replicas in sync
-	assigning   bool                   // telling in which directories replicas are
-	beating     bool                   // a heartbeat is under way
+	opened      bool                   // the logs are open
+	applied     bool                   // the first metadata delta has been applied
+	busy        map[*fetcher.Loop]bool // loops with a request in flight
+	asking      bool                   // an AlterPartition request is in flight
+	assigning   bool                   // an AssignReplicasToDirs request is in flight
+	beating     bool                   // a heartbeat is in flight
 	leaving     bool
-	deltas      []*metadata.Delta // that are yet to be applied
+	deltas      []*metadata.Delta // not yet applied
 	buffer      []byte            // of moves between directories
 }
 
-// loadedConfig is the configuration of a scenario's brokers. To load one takes longer than to play some seeds.
+// loadedConfig is the brokers' configuration. It is shared because loading it takes longer than
+// some seeds.
 var loadedConfig = sync.OnceValues(func() (*config.Broker, error) {
 	loaded, _, err := config.Load(config.Sources{Overrides: map[string]string{
 		"node.id": "1", "process.roles": "broker,controller", "log.dirs": directoryPaths[0], "controller.listener.names": controllerListener,
 		"listeners": "PLAINTEXT://:9092,CONTROLLER://:9093", "controller.quorum.voters": "1@localhost:9093",
-		"add.partitions.to.txn.retry.backoff.max.ms": "0", // a wait of its own; the producer waits
+		"add.partitions.to.txn.retry.backoff.max.ms": "0", // the producer retries instead
 	}})
 	return loaded, err
 })
@@ -81,7 +82,7 @@ func (n *node) newBroker() *broker {
 	}
 	b.set = replica.NewSet(replica.Options{
 		NodeID: metadata.BrokerID(n.id), FS: n.fs, Dirs: n.dirs, Log: n.log, NowMs: n.wallMs,
-		BrokerEpoch: func() metadata.BrokerEpoch { return metadata.BrokerEpoch(b.epoch) }, Controller: nobody{}, AssignDirectories: nobody{}.assign,
+		BrokerEpoch: func() metadata.BrokerEpoch { return metadata.BrokerEpoch(b.epoch) }, Controller: noController{}, AssignDirectories: noController{}.assign,
 		Broker: func() *replica.BrokerConfig { return settings }, Topic: func(string) *replica.TopicConfig { return topic },
 		Opened:  func(late []metadata.TopicChange) { b.fetchers.Apply(&metadata.Delta{TopicsChanged: late}) },
 		Changed: func(serial uint64) { b.waiting.Changed(delayed.Key(serial)) }, Background: func(work func()) { work() }, InOrder: true,
@@ -120,7 +121,7 @@ func (b *broker) topicConfig() *replica.TopicConfig {
 	return c
 }
 
-// timer is one of the purgatory's.
+// timer is a purgatory timer.
 type timer struct{ stopped bool }
 
 func (t *timer) Stop() bool {
@@ -129,20 +130,20 @@ func (t *timer) Stop() bool {
 	return !was
 }
 
-// nobody stands where the replicas would ask the controller if they were run: the simulation asks.
-type nobody struct{}
+// noController is a placeholder for the replicas' controller. The simulation sends those requests itself.
+type noController struct{}
 
 var errNobody = errors.New("the simulation asks")
 
-func (nobody) AlterPartition(context.Context, *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
+func (noController) AlterPartition(context.Context, *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
 	return nil, errNobody
 }
 
-func (nobody) assign(context.Context, *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error) {
+func (noController) assign(context.Context, *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error) {
 	return nil, errNobody
 }
 
-// register makes this life the cluster's broker of its id.
+// register registers this incarnation with the controller.
 func (b *broker) register() {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.ClusterID, q.IncarnationID, q.PreviousBrokerEpoch = int32(b.id), clusterID, b.incarnation, -1
@@ -170,7 +171,7 @@ func (b *broker) register() {
 		case 0:
 			b.epoch = r.BrokerEpoch
 			b.note("node %d is registered in epoch %d, the one before was %d", b.id, b.epoch, q.PreviousBrokerEpoch)
-		case kerr.DuplicateBrokerRegistration.Code: // until the session of the last life is over
+		case kerr.DuplicateBrokerRegistration.Code: // until the previous incarnation's session expires
 			b.do(heartbeatMs/2, b.register)
 		default:
 			b.fail("a broker can register", "node %d: %v", b.id, kerr.ErrorForCode(r.ErrorCode))
@@ -178,7 +179,7 @@ func (b *broker) register() {
 	})
 }
 
-// step does what can be done now, and says when there is more, by the steady clock.
+// step does the work that is due, and returns the next deadline on the monotonic clock.
 func (b *broker) step() (nextMs int64) {
 	switch {
 	case !b.opened && b.registered():
@@ -204,13 +205,13 @@ func (b *broker) step() (nextMs int64) {
 	return nextMs
 }
 
-// registered reports whether the metadata here has the registration of this life.
+// registered reports whether the local metadata has this incarnation's registration.
 func (b *broker) registered() bool {
 	known, found := b.controller.Image().Broker(metadata.BrokerID(b.id))
 	return b.epoch >= 0 && found && int64(known.Epoch) >= b.epoch
 }
 
-// open opens the logs, now that the metadata is known up to this broker's registration.
+// open opens the logs once the metadata has caught up to this broker's registration.
 func (b *broker) open() {
 	b.opened = true
 	b.controller.Subscribe(b.follow)
@@ -234,7 +235,8 @@ func (b *broker) open() {
 	b.do(0, unfence)
 }
 
-// follow takes a step of the metadata. On a slow node the followers hear of it some time after the replicas, as others run in between.
+// follow applies a metadata delta. On a slow node the fetchers get it later than the replicas, with
+// other events in between.
 func (b *broker) follow(d *metadata.Delta) {
 	if b.lazyMs == 0 || !b.applied {
 		b.applied = true
@@ -282,7 +284,7 @@ func (v metadataView) Do(context.Context, metadata.Op) (kmsg.Response, error) {
 	return nil, errNobody
 }
 
-// replicas are the broker's as the handlers see them.
+// replicas adapts the broker's replicas for the handlers.
 type replicas struct {
 	*replica.Set
 	harm func(api.Replica) api.Replica
@@ -299,7 +301,7 @@ func (r replicas) Get(topic string, index int32) (api.Replica, error) {
 	return inTurn{found}, nil
 }
 
-// inTurn is a replica that nobody is to write to in another goroutine.
+// inTurn is a replica that handlers must append to inline.
 type inTurn struct{ api.Replica }
 
 func (inTurn) FlushesFirst() bool { return false }
@@ -313,7 +315,7 @@ func (b *broker) answer(request kmsg.Request, answered func([]byte, error)) {
 	})
 }
 
-// beat sends a heartbeat, unless one is under way.
+// beat sends a heartbeat, unless one is in flight.
 func (b *broker) beat(wantShutdown bool, answered func(*kmsg.BrokerHeartbeatResponse, error)) {
 	if answered == nil {
 		answered = func(*kmsg.BrokerHeartbeatResponse, error) {}
@@ -340,7 +342,7 @@ func (b *broker) beat(wantShutdown bool, answered func(*kmsg.BrokerHeartbeatResp
 	})
 }
 
-// leave hands this broker's leaderships back, as long as there is an active controller.
+// leave runs a controlled shutdown, if there is an active controller.
 func (b *broker) leave(left func()) {
 	b.leaving = true
 	untilMs := b.world.nowMs + sessionTimeoutMs
@@ -369,7 +371,7 @@ func (b *broker) close() error {
 	return b.set.Close()
 }
 
-// changeISRs asks for the changes of replicas in sync that the leaders here want.
+// changeISRs sends the local leaders' ISR proposals.
 func (b *broker) changeISRs() {
 	r := b.set.NextISRRequest()
 	if r == nil {
@@ -386,7 +388,7 @@ func (b *broker) changeISRs() {
 	})
 }
 
-// assignDirectories tells the controller in which directories replicas are.
+// assignDirectories sends the pending directory assignments.
 func (b *broker) assignDirectories() {
 	r := b.set.NextAssignment()
 	if r == nil {
@@ -400,7 +402,7 @@ func (b *broker) assignDirectories() {
 	})
 }
 
-// round sends what a fetch loop asks for to its leader. Without anything it returns how long there is nothing.
+// round sends a fetch loop's next request to its leader. If there is none, it returns the time to wait.
 func (b *broker) round(l *fetcher.Loop) (waitMs int64) {
 	request, waitMs := l.Next()
 	if request == nil {
@@ -412,7 +414,7 @@ func (b *broker) round(l *fetcher.Loop) (waitMs int64) {
 	}
 	b.busy[l] = true
 	life := b.life
-	b.request(b.id, leader, brokerDoor, request, requestTimeoutMs, func(response kmsg.Response, err error) {
+	b.request(b.id, leader, viaBroker, request, requestTimeoutMs, func(response kmsg.Response, err error) {
 		b.turn(life, func() {
 			delete(b.busy, l)
 			l.Answered(request, response, err)
@@ -421,7 +423,7 @@ func (b *broker) round(l *fetcher.Loop) (waitMs int64) {
 	return 0
 }
 
-// followers are the broker's replicas as its fetchers know them.
+// followers adapts the broker's replicas for its fetchers.
 type followers struct{ *broker }
 
 func (f followers) Log(topic uuid.UUID, index int32) pull.Log {
@@ -449,7 +451,7 @@ func (f followers) InSync(topic uuid.UUID, index int32) bool {
 }
 func (followers) Throttled(string, int32) bool { return false }
 
-// local is the broker's copy of a partition of the one topic, nil while it has none.
+// local returns the broker's replica of a partition of the test topic, or nil.
 func (b *broker) local(index int) *replica.Replica {
 	if b == nil || !b.opened {
 		return nil

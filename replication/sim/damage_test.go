@@ -55,8 +55,8 @@ func (w *world) allowDamage() {
 		"a link is cut in one direction", "a node is alone", "the network loses much", "a node is slow",
 		"a clock is set", "a leader is elected", "another topic comes or goes", "records are deleted",
 	}
-	for i, trouble := range troubles {
-		if !slices.Contains(harmless, trouble.name) {
+	for i, kind := range faults {
+		if !slices.Contains(harmless, kind.name) {
 			w.weights[i] = 0
 		}
 	}

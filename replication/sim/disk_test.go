@@ -11,28 +11,28 @@ import (
 // The log directories of a node. The first one holds the metadata log, too.
 var directoryPaths = []string{"/a", "/b"}
 
-// disk is what a node keeps: it outlives the node's crashes, and each directory of it can be made to fail.
+// disk is a node's storage, which survives crashes. Each of its directories can fail.
 type disk struct {
 	*vfs.Mem
-	trouble [2]trouble // by directory
-	ailed   bool       // in this life: logs remember that, and are not closed in good order
-	// A crash can come in the middle of something: before the change of the disk that is so many away. left is the disk as that leaves it.
+	fault [2]diskFault // by directory
+	ailed bool         // a fault hit this incarnation, so its logs will not close cleanly
+	// crashIn counts down the disk writes until a crash in mid-operation. left is the disk after it.
 	crashIn int
 	lossy   bool
 	left    *vfs.Mem
 }
 
-// trouble is what a directory does when it is used.
-type trouble int8
+// diskFault is a directory's failure mode.
+type diskFault int8
 
 const (
-	sound    trouble = iota
-	gone             // the device does not answer
-	readOnly         // the system has mounted it read-only, as it does after an error
+	sound    diskFault = iota
+	gone               // the device does not respond
+	readOnly           // remounted read-only, as after an error
 	full
 )
 
-func (t trouble) String() string { return [...]string{"sound", "gone", "read-only", "full"}[t] }
+func (t diskFault) String() string { return [...]string{"sound", "gone", "read-only", "full"}[t] }
 
 // inject is the errorfs.Inject of a node's disk.
 func (n *node) inject(op errorfs.Op, path string, _ int) error {
@@ -45,22 +45,23 @@ func (n *node) inject(op errorfs.Op, path string, _ int) error {
 		}
 	}
 	for i, dir := range directoryPaths {
-		if d.trouble[i] == sound || path != dir && !strings.HasPrefix(path, dir+"/") || op == errorfs.OpClose {
+		if d.fault[i] == sound || path != dir && !strings.HasPrefix(path, dir+"/") || op == errorfs.OpClose {
 			continue
 		}
 		switch {
-		case d.trouble[i] == gone:
+		case d.fault[i] == gone:
 			return syscall.EIO
-		case d.trouble[i] == readOnly && op.Mutates():
+		case d.fault[i] == readOnly && op.Mutates():
 			return syscall.EROFS
-		case d.trouble[i] == full && (op == errorfs.OpWrite || op == errorfs.OpCreate || op == errorfs.OpMkdirAll):
+		case d.fault[i] == full && (op == errorfs.OpWrite || op == errorfs.OpCreate || op == errorfs.OpMkdirAll):
 			return syscall.ENOSPC
 		}
 	}
 	return nil
 }
 
-// crashed is what a crash would leave: of a process, or of the machine, which loses some of what was not flushed.
+// crashed returns the disk after a kill or, if lossy, after a power failure that loses some
+// unflushed data.
 func (d *disk) crashed(w *world, lossy bool) *vfs.Mem {
 	config := vfs.CrashConfig{ProcessOnly: !lossy}
 	if lossy && w.random.IntN(3) > 0 {

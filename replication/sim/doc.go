@@ -1,5 +1,7 @@
-// Package sim holds the simulation of a cluster: seeded, in one goroutine, with a clock, a network and disks of its own. What it runs is the
-// production code: controllers with their quorum and its log, replicas and their logs on vfs.Mem, fetch loops, the handlers of requests, the machine of
-// transactions. Only what waits and sends is the simulation's, and how a broker joins and leaves the cluster. A seed gives exactly one run, so a
-// failing one is a bug report; those that have failed are kept in testdata/seeds. See the tests.
+// Package sim is a deterministic simulation of a cluster; all of it is in test files. It runs the
+// production controllers, quorum, replicas, logs, fetch loops, request handlers and transaction
+// state machine. It simulates the clock, the network, the disks (vfs.Mem) and the broker lifecycle.
+//
+// Everything runs on one goroutine from one seed, so a seed reproduces its run exactly.
+// history_test.go holds the invariants, and testdata/seeds the seeds that have found bugs.
 package sim

@@ -13,7 +13,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// harm is what a test breaks on purpose, to see that the run is found out. The zero value breaks nothing.
+// harm is a deliberate bug that the checkers must detect. The zero value breaks nothing.
 type harm struct {
 	disk    func(vfs.FS) vfs.FS
 	replica func(api.Replica) api.Replica // as the handlers see it
@@ -21,8 +21,8 @@ type harm struct {
 	files   bool                          // files of stopped brokers are damaged, which the cluster must survive
 }
 
-// troubles are all that goes wrong, or is only inconvenient. Each is undone after a while.
-var troubles = []struct {
+// faults lists everything that the simulation injects. Each is undone after a while.
+var faults = []struct {
 	name string
 	do   func(*world, *node)
 }{
@@ -97,15 +97,15 @@ var troubles = []struct {
 			return
 		}
 		i := w.random.IntN(len(n.paths()))
-		n.disk.trouble[i], n.disk.ailed = trouble(w.between(int64(gone), int64(full))), true
-		w.note("directory %s of node %d is %s", n.paths()[i], n.id, n.disk.trouble[i])
+		n.disk.fault[i], n.disk.ailed = diskFault(w.between(int64(gone), int64(full))), true
+		w.note("directory %s of node %d is %s", n.paths()[i], n.id, n.disk.fault[i])
 		w.after(w.between(50, 3000), func() { w.repair(n, i) })
 	}},
 	{"a broker starts without one of its disks", func(w *world, n *node) {
 		if len(n.paths()) < 2 || !n.up || !w.mayEnd(n) {
 			return
 		}
-		n.disk.trouble[1] = trouble(w.between(int64(gone), int64(readOnly)))
+		n.disk.fault[1] = diskFault(w.between(int64(gone), int64(readOnly)))
 		n.crash(false)
 		n.restart(w.between(0, 500))
 		w.after(w.between(500, 5000), func() { w.repair(n, 1) })
@@ -131,7 +131,7 @@ var troubles = []struct {
 
 func (w *world) faultPause() int64 { return w.between(w.faultsMs/2, w.faultsMs*2) }
 
-// fault has one thing go wrong, chosen by the weights of the scenario.
+// fault injects one fault, chosen by the scenario's weights.
 func (w *world) fault() {
 	if w.calm {
 		return
@@ -148,16 +148,16 @@ func (w *world) fault() {
 	for i, weight := range w.weights {
 		if at -= weight; at < 0 {
 			n := w.nodes[w.random.IntN(len(w.nodes))]
-			w.note("trouble: %s (node %d)", troubles[i].name, n.id)
-			troubles[i].do(w, n)
+			w.note("fault: %s (node %d)", faults[i].name, n.id)
+			faults[i].do(w, n)
 			return
 		}
 	}
 }
 
-// repair makes a directory sound. A broker that has given it up has to be started again.
+// repair fixes a directory. A broker that has taken it offline needs a restart.
 func (w *world) repair(n *node, i int) {
-	if n.disk.trouble[i] = sound; !n.up || !slices.ContainsFunc(n.dirs, failed) {
+	if n.disk.fault[i] = sound; !n.up || !slices.ContainsFunc(n.dirs, failed) {
 		return
 	}
 	if !w.mayEnd(n) {
@@ -179,17 +179,17 @@ func (w *world) cut(l link) {
 	w.after(w.between(50, 2000), func() { delete(w.links.cut, l) })
 }
 
-// What may be lost. Where records are flushed before they are acknowledged, any number of brokers may lose what they have not flushed. Where
-// acknowledgements rely on the page cache, they promise what KIP-966 does: with eligible leader replicas and a minimum of two in sync, one broker may
-// lose it, as long as no other ends before the cluster has got over that. Without them not even one: it may be the last in sync, as nobody
-// has noticed that it is gone, and lead when it comes back with less.
+// Limits on data loss. If records are flushed before acknowledgement, any number of brokers may
+// lose unflushed data. Otherwise the guarantee is that of KIP-966: with ELR and
+// min.insync.replicas=2, one broker may lose it, provided that no other stops until the cluster has
+// recovered. Without ELR none may: it could be the last ISR member, and lead with a shorter log.
 
-// mayEnd says whether a node may end its life, in whatever way.
+// mayEnd reports whether a node may stop or crash.
 func (w *world) mayEnd(n *node) bool {
 	return w.flushed || !n.isBroker || !slices.ContainsFunc(w.nodes, func(other *node) bool { return other != n && other.wounded })
 }
 
-// mayLose says whether a node may lose what it has not flushed.
+// mayLose reports whether a node may lose unflushed data.
 func (w *world) mayLose(n *node) bool {
 	if w.flushed || !n.isBroker {
 		return true
@@ -210,16 +210,16 @@ func (w *world) mayLose(n *node) bool {
 	return true
 }
 
-// isWell reports whether a broker is up and about to stay so, and the cluster knows it.
+// isWell reports whether a broker is running, not stopping, and active in the metadata.
 func (w *world) isWell(n *node) bool {
-	if n.dead() || n.stopping || n.wounded || n.disk.trouble != [2]trouble{} || n.disk.crashIn > 0 || n.broker == nil || !n.broker.opened {
+	if n.dead() || n.stopping || n.wounded || n.disk.fault != [2]diskFault{} || n.disk.crashIn > 0 || n.broker == nil || !n.broker.opened {
 		return false
 	}
 	b, found := w.metadata().Broker(metadata.BrokerID(n.id))
 	return found && !b.Fenced && int64(b.Epoch) == n.broker.epoch
 }
 
-// heal notes who has got over a loss: the cluster knows of it, and others lead.
+// heal marks the nodes whose data loss is resolved: the controller knows of it, and others lead.
 func (w *world) heal() {
 	for _, n := range w.nodes {
 		if !n.wounded || n.dead() || !n.broker.opened {
@@ -232,7 +232,7 @@ func (w *world) heal() {
 	}
 }
 
-// administer sends the active controller what an operator wants. What becomes of it is for the image to show.
+// administer sends an admin request to the active controller. Its outcome shows in the image.
 func (w *world) administer(request kmsg.Request) {
 	if n := w.nodes[w.random.IntN(len(w.nodes))]; n.up {
 		n.turn(n.life, func() {
@@ -244,7 +244,7 @@ func (w *world) administer(request kmsg.Request) {
 	}
 }
 
-// reassign moves a partition to other brokers, or calls off what moves.
+// reassign starts or cancels a partition reassignment.
 func (w *world) reassign() {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	t, p := kmsg.NewAlterPartitionAssignmentsRequestTopic(), kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
@@ -260,7 +260,7 @@ func (w *world) reassign() {
 	w.administer(q)
 }
 
-// changeTopics creates a topic that nobody writes to, or deletes it.
+// changeTopics creates or deletes an unused topic.
 func (w *world) changeTopics() {
 	const name = "passing"
 	if t, found := w.metadata().Topic(name); found {
@@ -278,7 +278,7 @@ func (w *world) changeTopics() {
 	w.administer(q)
 }
 
-// deleteRecords deletes some of what all readers have read.
+// deleteRecords deletes some records that all readers have consumed.
 func (w *world) deleteRecords(p int) {
 	to, upTo := w.leader(p), int64(len(w.committed[p]))
 	for _, r := range w.readers {
@@ -295,12 +295,12 @@ func (w *world) deleteRecords(p int) {
 	t.Topic, one.Partition, one.Offset = topicName, int32(p), w.between(0, upTo)
 	t.Partitions = append(t.Partitions, one)
 	q.Topics = append(q.Topics, t)
-	w.request(0, to, brokerDoor, q, 1000, func(response kmsg.Response, err error) {
+	w.request(0, to, viaBroker, q, 1000, func(response kmsg.Response, err error) {
 		w.note("partition %d is to begin at %d: %+v %v", p, one.Offset, response, err)
 	})
 }
 
-// changeVoters takes a controller out of the voters of the metadata quorum, or makes it one.
+// changeVoters adds or removes a quorum voter.
 func (w *world) changeVoters(n *node) {
 	if !w.dynamic || !n.controls {
 		return

@@ -15,7 +15,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// TestHarm breaks one promise at a time in the code under test, where its parts meet, and has the checkers find it.
+// TestHarm breaks one guarantee at a time at an interface of the code under test, and expects the
+// checkers to detect it.
 func TestHarm(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm  harm
@@ -59,7 +60,7 @@ func TestHarm(t *testing.T) {
 	}
 }
 
-// hasty says that records are committed as soon as they are appended.
+// hasty reports records as committed as soon as they are appended.
 type hasty struct{ api.Replica }
 
 func (r hasty) Append(b record.Batch, q partition.AppendQuery, o partlog.Origin, nowMs int64) (partition.AppendResult, error) {
@@ -83,7 +84,7 @@ func (v volatile) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, e
 	return volatileFile{f}, nil
 }
 
-// forgetful has no file quorum-state when a node starts.
+// forgetful loses the quorum-state file at each start.
 type forgetful struct{ vfs.FS }
 
 func (f forgetful) Open(name string) (vfs.File, error) {
@@ -93,21 +94,21 @@ func (f forgetful) Open(name string) (vfs.File, error) {
 	return f.FS.Open(name)
 }
 
-// stubborn keeps what the leader does not have.
+// stubborn never truncates to match the leader.
 type stubborn struct{ pull.Log }
 
 func (s stubborn) Truncate(record.LeaderEpoch, int64) (partition.Position, error) {
 	return s.Position(), nil
 }
 
-// silent knows of no aborted transaction.
+// silent reports no aborted transactions.
 type silent struct{ api.Replica }
 
 func (silent) AbortedTransactions(int64, int64) ([]partlog.AbortedTransaction, error) {
 	return nil, nil
 }
 
-// open shows all readers what is replicated.
+// open lets read_committed consumers read up to the high watermark.
 type open struct{ api.Replica }
 
 func (r open) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
@@ -117,7 +118,7 @@ func (r open) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, 
 	return r.Replica.Read(q)
 }
 
-// anonymous forgets who has written a batch.
+// anonymous drops a batch's producer id.
 type anonymous struct{ api.Replica }
 
 func (r anonymous) Append(b record.Batch, q partition.AppendQuery, o partlog.Origin, nowMs int64) (partition.AppendResult, error) {

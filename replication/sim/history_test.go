@@ -15,16 +15,16 @@ import (
 	"sluice/replication/replica"
 )
 
-// history is what has been seen of the cluster, and what must not change any more because of that. Each method that takes something in checks it.
+// history records observations of the cluster, and checks each new one against the earlier ones.
 type history struct {
 	*world
-	// committed is each partition's records as somebody saw them below a high watermark, by offset.
+	// committed holds each partition's records seen below any high watermark, by offset.
 	committed [][]seen
-	acked     []map[string]int64 // by partition: value → offset that the producer was told
-	leaders   map[leadership]int // who led which partition, or the metadata quorum, in which epoch
+	acked     []map[string]int64 // by partition: value → acknowledged offset
+	leaders   map[leadership]int // the leader of each partition and of the quorum, by epoch
 	epochs    map[int]record.LeaderEpoch
 	images    map[int64]uint64         // of the cluster, by offset
-	at        map[*replica.Replica]*at // what is known of each copy in this life of its broker
+	at        map[*replica.Replica]*at // the last observed state of each replica in its broker's current incarnation
 }
 
 type seen struct {
@@ -41,7 +41,7 @@ type leadership struct {
 
 const metadataLog = -1
 
-// at is how far a copy was when it was last looked at.
+// at is a replica's last observed position.
 type at struct {
 	read, highWatermark int64
 	epoch               record.LeaderEpoch
@@ -56,7 +56,7 @@ func newHistory(w *world) *history {
 	return h
 }
 
-// The rules, as a run that breaks one names it.
+// The invariants, as named in a failure.
 const (
 	ruleOneLeader     = "one leader for an epoch"
 	ruleMonotonic     = "epochs and high watermarks do not go back"
@@ -70,7 +70,7 @@ const (
 	ruleSettles       = "a healed cluster is whole again"
 )
 
-// lead takes note of a leader.
+// lead records a leader.
 func (h *history) lead(of leadership, id int) {
 	if other, led := h.leaders[of]; led && other != id {
 		h.fail(ruleOneLeader, "partition %d (%d is the metadata log): nodes %d and %d both lead in epoch %d", of.partition, metadataLog, other, id, of.epoch)
@@ -78,7 +78,7 @@ func (h *history) lead(of leadership, id int) {
 	h.leaders[of] = id
 }
 
-// published takes note of what a node says the cluster's metadata is.
+// published records a node's metadata image.
 func (h *history) published(n *node, image *metadata.Image) {
 	if n.dead() {
 		return
@@ -96,22 +96,22 @@ func (h *history) published(n *node, image *metadata.Image) {
 	h.images[image.Offset()] = sum
 }
 
-// metadata is the newest that any node has.
+// metadata returns the newest image of any node.
 func (w *world) metadata() *metadata.Image {
 	for _, n := range w.nodes {
 		if n.dead() || n.controller == nil {
 			continue
 		}
 		if image := n.controller.Image(); w.newest == nil || image.Offset() > w.newest.Offset() {
-			w.tellChanges(image)
+			w.traceChanges(image)
 			w.newest = image
 		}
 	}
 	return w.newest
 }
 
-// tellChanges notes what is new about the topic's partitions.
-func (h *history) tellChanges(image *metadata.Image) {
+// traceChanges traces the changes to the topic's partitions.
+func (h *history) traceChanges(image *metadata.Image) {
 	if !h.tracing || h.newest == nil {
 		return
 	}
@@ -126,14 +126,14 @@ func (h *history) tellChanges(image *metadata.Image) {
 	}
 }
 
-// look looks at every node: who leads, the offsets, and what a reader sees below the high watermark.
+// look checks every node's leaders, offsets and committed records.
 func (w *world) look() {
 	w.heal()
 	for _, n := range w.nodes {
 		if n.up {
 			w.lookAtQuorum(n)
 		}
-		if n.up && n.disk.trouble == [2]trouble{} {
+		if n.up && n.disk.fault == [2]diskFault{} {
 			for p := range w.partitions {
 				if r := n.broker.local(p); r != nil && r.Incomplete() == nil {
 					w.lookAt(n, p, r)
@@ -175,7 +175,7 @@ func (h *history) lookAt(n *node, p int, r *replica.Replica) {
 	known.read = h.read(n, p, r, max(known.read, start), high)
 }
 
-// read compares what a replica shows with what others have shown.
+// read compares a replica's records with those seen on others.
 func (h *history) read(n *node, p int, r *replica.Replica, from, to int64) int64 {
 	for from < to {
 		batches := h.batches(n, p, r, from)
@@ -237,14 +237,14 @@ func (h *history) see(n *node, p int, offset int64, value string, epoch record.L
 	}
 }
 
-// acknowledged takes note of what a producer was told.
+// acknowledged records a producer's acknowledgement.
 func (h *history) acknowledged(p int, values []string, base int64) {
 	for i, v := range values {
 		h.acked[p][v] = base + int64(i)
 	}
 }
 
-// committedEnd is the end of what anybody knows to be committed.
+// committedEnd returns the highest offset known to be committed.
 func (h *history) committedEnd(p int) int64 {
 	end := int64(len(h.committed[p]))
 	for _, offset := range h.acked[p] {
@@ -258,19 +258,19 @@ func (h *history) committedEnd(p int) int64 {
 	return end
 }
 
-// finish heals everything and holds the end against the history.
+// finish heals all faults and checks the final state against the history.
 func (w *world) finish() {
 	w.calm = true
 	w.links = links{cut: map[link]bool{}}
 	w.note("all is healed")
 	for _, n := range w.nodes {
-		n.disk.trouble, n.disk.crashIn = [2]trouble{}, 0
+		n.disk.fault, n.disk.crashIn = [2]diskFault{}, 0
 		n.slowMs, n.frozenMs = 0, 0
 		switch {
 		case !n.up:
 			n.start()
 		case slices.ContainsFunc(n.dirs, failed):
-			n.crash(false) // an operator puts a new disk in, and starts the broker again
+			n.crash(false) // as if an operator replaced the disk and restarted the broker
 			n.start()
 		}
 	}
@@ -284,7 +284,7 @@ func (w *world) finish() {
 	w.compareTransactions()
 }
 
-// unsettled says what is not yet as it should be in the end.
+// unsettled describes what has not converged yet.
 func (w *world) unsettled() string {
 	t, found := w.metadata().Topic(topicName)
 	if !found {
@@ -305,7 +305,8 @@ func (w *world) unsettled() string {
 			if r == nil || leader == nil {
 				return fmt.Sprintf("partition %d: broker %d or the leader has no replica: %+v", p, id, registered)
 			}
-			// Followers delete what their leader has deleted. What a leader before it has deleted besides, a new one may still have.
+			// Followers delete up to their leader's log start offset. A new leader may still have
+			// records that an earlier one deleted.
 			if r.HighWatermark() != r.LogEndOffset() || r.LogEndOffset() != leader.LogEndOffset() || r.LogStartOffset() < leader.LogStartOffset() {
 				return fmt.Sprintf("partition %d: the replica of broker %d has %d to %d, committed up to %d, the leader %d to %d: %+v", p, id,
 					r.LogStartOffset(), r.LogEndOffset(), r.HighWatermark(), leader.LogStartOffset(), leader.LogEndOffset(), registered)
@@ -315,7 +316,7 @@ func (w *world) unsettled() string {
 	return w.unfinished()
 }
 
-// compareLogs: all replicas are equal, byte for byte, from where all have records.
+// compareLogs checks that all replicas are byte-identical from their highest log start offset on.
 func (h *history) compareLogs() {
 	t, _ := h.metadata().Topic(topicName)
 	for p, registered := range t.Partitions {
@@ -348,7 +349,7 @@ func (h *history) compareLogs() {
 	}
 }
 
-// compareAcknowledged: every acknowledged record is where its producer was told, and no producer has a gap or a record twice.
+// compareAcknowledged checks that each record is at its acknowledged offset, without gaps or duplicates.
 func (h *history) compareAcknowledged() {
 	for p, all := range h.committed {
 		found, next := map[string]int64{}, map[string]int{}

@@ -9,20 +9,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// links say which messages arrive. Those of clients (node 0) can be lost or late like all others, but no cut is in their way.
+// links decides which messages arrive. Clients (node 0) suffer loss and delay, but no partitions.
 type links struct {
 	cut         map[link]bool
 	loss, twice float64
 	rejected    map[link]bool // a firewall refuses the connections
 	punctual    bool          // no message is late
 	// observe is called for each response that a node sends. May be nil.
-	observe func(by door, request kmsg.Request, responseBytes int)
+	observe func(by listenerKind, request kmsg.Request, responseBytes int)
 }
 
 // link is one direction between two nodes.
 type link struct{ from, to int }
 
-// delay is how long a message is under way. Some are late, and so out of order.
+// delay returns a message's latency. Some are late, and so arrive out of order.
 func (w *world) delay() int64 {
 	if !w.links.punctual && w.random.IntN(50) == 0 {
 		return w.between(0, 300)
@@ -30,14 +30,14 @@ func (w *world) delay() int64 {
 	return w.between(0, 3)
 }
 
-// send has a node send a message, which arrives after a while, or never. Nobody hears from a node that has crashed.
+// send sends a node's message, which is delayed or lost. A crashed node sends nothing.
 func (w *world) send(l link, arrive func()) {
 	if l.from == 0 || !w.nodes[l.from-1].dead() {
 		w.carry(l, arrive)
 	}
 }
 
-// carry has a message arrive after a while, or never. What a node sends to itself arrives at once.
+// carry delays or drops a message. A node's messages to itself arrive immediately.
 func (w *world) carry(l link, arrive func()) {
 	switch {
 	case l.from == l.to:
@@ -59,17 +59,18 @@ var (
 	errRefused  = error(syscall.ECONNREFUSED)
 )
 
-// A door is what a request comes in by.
-type door int8
+// A listenerKind is the listener that receives a request.
+type listenerKind int8
 
 const (
-	brokerDoor     door = iota // the listener for clients and brokers
-	controllerDoor             // that of controller.listener.names
+	viaBroker     listenerKind = iota // the listener for clients and brokers
+	viaController                     // the controller listener
 )
 
-// request sends a request to a node and has its answer come back; answered is called once, at the latest when the time is up. On the way both
-// become bytes. A request that arrives again has been sent again by a client's network, or was held up somewhere: its answer goes nowhere.
-func (w *world) request(from int, to *node, by door, request kmsg.Request, timeoutMs int64, answered func(kmsg.Response, error)) {
+// request sends an encoded request to a node and returns the encoded response. answered is called
+// once, by the timeout at the latest. The network may duplicate a request, and then drops the
+// duplicate's response.
+func (w *world) request(from int, to *node, by listenerKind, request kmsg.Request, timeoutMs int64, answered func(kmsg.Response, error)) {
 	done := false
 	answer := func(response kmsg.Response, err error) {
 		if !done {
@@ -96,7 +97,7 @@ func (w *world) request(from int, to *node, by door, request kmsg.Request, timeo
 		to.turn(to.life, func() {
 			arrived := kmsg.RequestForKey(key)
 			arrived.SetVersion(version)
-			if err := arrived.ReadFrom(slices.Clone(wire)); err != nil { // who gets it may write to it
+			if err := arrived.ReadFrom(slices.Clone(wire)); err != nil { // the receiver may modify it
 				w.fail("messages can be read", "%T version %d: %v", arrived, version, err)
 			}
 			to.serve(by, arrived, func(body []byte, err error) {

@@ -20,7 +20,7 @@ import (
 	"sluice/storage/vfs/errorfs"
 )
 
-// Times are about a quarter of Kafka's defaults, so that a few seconds are a long life.
+// Timeouts are about a quarter of Kafka's defaults, so that a few seconds cover many of them.
 const (
 	electionTimeoutMs = 250
 	fetchTimeoutMs    = 500
@@ -35,38 +35,38 @@ const clusterID = "sim"
 
 const ruleStarts = "a node starts"
 
-// node is one node of the cluster: its disk, which outlives it, and what runs while it is up.
+// node is one cluster node: its disk, which survives restarts, and its running state.
 type node struct {
 	*world
 	id                 int
 	disk               disk
-	fs                 vfs.FS // the disk as this life uses it
+	fs                 vfs.FS // the disk as the current incarnation sees it
 	isBroker, controls bool
-	steadyAheadMs      int64 // of its steady clock, which is never set
+	steadyAheadMs      int64 // offset of its monotonic clock
 	wallAheadMs        int64 // of its wall clock
 	up, stopping       bool
-	life               int // counts starts: what was begun in an earlier one is over
+	life               int // counts starts; events of an earlier incarnation are dropped
 	slowMs             int64
-	freeMs, frozenMs   int64 // when it gets round to the next thing, when it goes on after a pause
-	wakeMs             int64 // when it has itself woken
+	freeMs, frozenMs   int64 // when it can run its next event, and when its pause ends
+	wakeMs             int64 // its next scheduled wake-up
 	controller         *controller.Controller
 	dirs               logdir.Dirs
 	log                *zap.Logger
 	broker             *broker // nil without that role
 	inFlight           []inFlight
-	wounded            bool // it has lost what was not flushed, and the cluster does not know yet
+	wounded            bool // it has lost unflushed data, and the cluster does not know yet
 }
 
 func (n *node) steadyMs() int64 { return n.world.nowMs + n.steadyAheadMs }
 func (n *node) wallMs() int64   { return n.world.nowMs + n.wallAheadMs }
 
-// do has something happen on the node after a while, unless this life of it is over by then.
+// do schedules an event on the node, unless the node restarts first.
 func (n *node) do(afterMs int64, what func()) {
 	life := n.life
 	n.after(afterMs, func() { n.turn(life, what) })
 }
 
-// turn does something as soon as the node gets round to it: one that is slow, or stands still, does all later, in the order in which it came.
+// turn runs an event as soon as the node is free. A slow or paused node runs its events later, in order.
 func (n *node) turn(life int, what func()) {
 	if !n.up || n.life != life {
 		return
@@ -83,10 +83,11 @@ func (n *node) turn(life int, what func()) {
 	n.crashHere()
 }
 
-// dead reports whether the node has crashed, perhaps in the middle of what it does just now: nobody hears of what comes after that.
+// dead reports whether the node has crashed, possibly during the current event, whose remaining
+// effects are then dropped.
 func (n *node) dead() bool { return !n.up || n.disk.left != nil }
 
-// crashHere ends a life that has crashed in the middle of something.
+// crashHere ends an incarnation that crashed in mid-operation.
 func (n *node) crashHere() {
 	if left := n.disk.left; left != nil && n.up {
 		n.note("node %d has crashed in the middle of that", n.id)
@@ -95,7 +96,7 @@ func (n *node) crashHere() {
 	}
 }
 
-// often repeats something as long as this life of the node lasts. The interval is asked for each time.
+// often repeats an event until the node stops. It calls intervalMs for each repeat.
 func (n *node) often(firstMs int64, intervalMs func() int64, what func()) {
 	n.do(firstMs, func() {
 		what()
@@ -103,7 +104,7 @@ func (n *node) often(firstMs int64, intervalMs func() int64, what func()) {
 	})
 }
 
-// settle has the node do all that it can do now, and wakes it when there is more.
+// settle runs the node's due work and schedules its next wake-up.
 func (n *node) settle() {
 	if !n.up {
 		return
@@ -163,7 +164,7 @@ func (n *node) paths() []string {
 	return directoryPaths[:n.directories]
 }
 
-// format makes the node's log directories, once for all lives.
+// format formats the node's log directories, once.
 func (n *node) format() {
 	n.disk.Mem = vfs.NewMem()
 	n.isBroker, n.controls, _ = n.roles(n.id)
@@ -182,16 +183,16 @@ func (n *node) format() {
 	}
 }
 
-// start begins a life. A node that cannot start for what its disk does is started again once that is over.
+// start starts a new incarnation. If a disk fault prevents that, it retries later.
 func (n *node) start() {
 	n.up, n.stopping, n.life = true, false, n.life+1
 	n.slowMs, n.freeMs, n.frozenMs, n.wakeMs = 0, 0, 0, 0
 	n.steadyAheadMs = n.between(-1_000_000, 1_000_000)
 	n.disk.SetClock(n.wallMs)
-	n.disk.ailed = n.disk.trouble != [2]trouble{}
+	n.disk.ailed = n.disk.fault != [2]diskFault{}
 	n.note("node %d starts", n.id)
 	if err := n.open(); err != nil {
-		if n.disk.left == nil && n.disk.trouble == [2]trouble{} {
+		if n.disk.left == nil && n.disk.fault == [2]diskFault{} {
 			n.fail(ruleStarts, "node %d: %v", n.id, err)
 		}
 		n.die("cannot start: %v", err)
@@ -259,17 +260,17 @@ func (n *node) open() error {
 	return nil
 }
 
-// die ends a life because of something that the node has met: its disk, if all is right.
+// die stops the node after a fatal error, which only a disk fault should cause.
 func (n *node) die(format string, args ...any) {
 	n.note("node %d cannot go on: "+format, append([]any{n.id}, args...)...)
-	if n.disk.trouble == [2]trouble{} {
+	if n.disk.fault == [2]diskFault{} {
 		n.fail("only a disk ends a node", "node %d: "+format, append([]any{n.id}, args...)...)
 	}
 	n.crash(false)
 	n.restart(n.between(200, 1500))
 }
 
-// restart begins the next life after a while, unless somebody else has done so by then.
+// restart starts the node after a delay, unless it is already running by then.
 func (n *node) restart(ms int64) {
 	life := n.life
 	n.after(ms, func() {
@@ -279,26 +280,26 @@ func (n *node) restart(ms int64) {
 	})
 }
 
-// crash ends a life at once. lossy: what was not flushed is lost, in part.
+// crash kills the node. If lossy, it loses some unflushed data.
 func (n *node) crash(lossy bool) {
 	n.note("node %d crashes, loses what is not flushed: %v", n.id, lossy)
 	n.end(n.disk.crashed(n.world, lossy), lossy)
 }
 
-// end ends a life that leaves that on the disk.
+// end ends the incarnation and leaves the given disk state.
 func (n *node) end(left *vfs.Mem, lossy bool) {
 	n.up, n.disk.crashIn = false, 0
-	n.close() // on a disk that nobody will ever read: it gives the files back
+	n.close() // only to release the files; that disk is discarded
 	n.left(left, lossy)
 }
 
-// left is what the next life finds.
+// left sets the disk state for the next incarnation.
 func (n *node) left(left *vfs.Mem, lossy bool) {
 	n.wounded = n.wounded || lossy && !n.flushed && n.isBroker
 	n.disk.Mem, n.disk.left, n.disk.crashIn = left, nil, 0
 }
 
-// close ends all that runs. What goes wrong only matters where somebody will read the disk.
+// close stops all components. Its error matters only if the disk is kept.
 func (n *node) close() error {
 	var errs []error
 	if n.broker != nil {
@@ -310,7 +311,7 @@ func (n *node) close() error {
 	return errors.Join(append(errs, n.dirs.Close())...)
 }
 
-// stop ends a life in good order: leaderships are handed back first, as long as there is somebody to take them.
+// stop shuts the node down cleanly, after handing over its leaderships if possible.
 func (n *node) stop(restartMs int64) {
 	n.note("node %d is to stop", n.id)
 	n.stopping = true
@@ -350,13 +351,13 @@ func (n *node) stop(restartMs int64) {
 	resign()
 }
 
-// quorumNetwork takes a controller's requests to the others.
+// quorumNetwork carries a controller's requests to other nodes.
 type quorumNetwork struct {
 	*node
 	life int
 }
 
-// Ask implements controller.Network. Nodes are found by their address: of a bootstrap server nothing else is known.
+// Ask implements controller.Network. It finds nodes by address, because a bootstrap server has no id.
 func (q quorumNetwork) Ask(to transport.Node, request kmsg.Request, _ int16, answered func(kmsg.Response, error)) {
 	back := func(response kmsg.Response, err error) {
 		q.turn(q.life, func() { answered(response, err) })
@@ -366,7 +367,7 @@ func (q quorumNetwork) Ask(to transport.Node, request kmsg.Request, _ int16, ans
 		q.after(0, func() { back(nil, err) })
 		return
 	}
-	q.request(q.id, n, controllerDoor, request, requestTimeoutMs, back)
+	q.request(q.id, n, viaController, request, requestTimeoutMs, back)
 }
 
 // Probe implements controller.Network. A broker listens once it serves.
@@ -385,9 +386,9 @@ func (q quorumNetwork) Probe(broker metadata.SilentBroker, gone func()) {
 // Close implements controller.Network.
 func (quorumNetwork) Close() {}
 
-// serve answers a request that has come in.
-func (n *node) serve(by door, request kmsg.Request, answered func([]byte, error)) {
-	if by == brokerDoor {
+// serve handles an inbound request.
+func (n *node) serve(by listenerKind, request kmsg.Request, answered func([]byte, error)) {
+	if by == viaBroker {
 		if n.broker == nil || n.broker.handlers == nil {
 			answered(nil, errRefused)
 			return
@@ -420,7 +421,7 @@ func (n *node) serve(by door, request kmsg.Request, answered func([]byte, error)
 	}
 }
 
-// operationOf is what a request wants of the active controller; nil for those of the quorum.
+// operationOf returns a request's controller operation, or nil for a quorum request.
 func operationOf(request kmsg.Request) metadata.Op {
 	switch r := request.(type) {
 	case *kmsg.BrokerRegistrationRequest:
@@ -443,7 +444,7 @@ func operationOf(request kmsg.Request) metadata.Op {
 	return nil
 }
 
-// ask takes a request to the active controller, whoever that is by then, until it answers or the time is up.
+// ask sends a request to the current active controller, retrying until a response or the timeout.
 func (n *node) ask(request kmsg.Request, timeoutMs int64, answered func(kmsg.Response, error)) {
 	deadlineMs := n.world.nowMs + timeoutMs
 	var attempt func()
@@ -465,7 +466,7 @@ func (n *node) ask(request kmsg.Request, timeoutMs int64, answered func(kmsg.Res
 			n.fail("the quorum's leader is a node", "%v", err)
 		}
 		life := n.life
-		n.request(n.id, to, controllerDoor, request, min(requestTimeoutMs, deadlineMs-n.world.nowMs), func(response kmsg.Response, err error) {
+		n.request(n.id, to, viaController, request, min(requestTimeoutMs, deadlineMs-n.world.nowMs), func(response kmsg.Response, err error) {
 			n.turn(life, func() {
 				if err != nil {
 					again(err)
@@ -478,7 +479,7 @@ func (n *node) ask(request kmsg.Request, timeoutMs int64, answered func(kmsg.Res
 	attempt()
 }
 
-// tracer keeps what the production code logs.
+// tracer collects the production code's log.
 type tracer struct {
 	n *node
 	zapcore.LevelEnabler
@@ -493,7 +494,7 @@ func (t tracer) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.Checke
 }
 func (t tracer) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	if t.n.dead() {
-		return nil // it is being cleared away
+		return nil // the node is being torn down
 	}
 	text := ""
 	for _, f := range fields {

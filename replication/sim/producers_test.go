@@ -17,7 +17,7 @@ const (
 	produceTimeoutMs = 500
 )
 
-// createTopic waits for a cluster that takes the one topic.
+// createTopic retries until the test topic exists.
 func (w *world) createTopic() {
 	q := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()
@@ -42,7 +42,7 @@ func (w *world) createTopic() {
 				w.fail(ruleSettles, "the topic cannot be created: %v", err)
 			}
 			switch err := kerr.ErrorForCode(r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode); err {
-			case nil, kerr.TopicAlreadyExists: // by a request whose answer did not come in time
+			case nil, kerr.TopicAlreadyExists: // created by a request that timed out
 				created = true
 			default:
 				w.fail(ruleSettles, "the topic cannot be created: %v", err)
@@ -58,7 +58,7 @@ func (w *world) createTopic() {
 	}
 }
 
-// anyone is a node that a client may ask for metadata; nil when it chances on one that is down.
+// anyone picks a random node for a metadata lookup, or returns nil if that node is down.
 func (w *world) anyone() *node {
 	n := w.nodes[w.random.IntN(w.brokers)]
 	if !n.up || n.broker == nil || n.broker.handlers == nil {
@@ -67,7 +67,7 @@ func (w *world) anyone() *node {
 	return n
 }
 
-// leader is who leads a partition, as far as some broker says; nil when nobody is known to.
+// leader returns a partition's leader according to a random broker, or nil.
 func (w *world) leader(p int) *node {
 	asked := w.anyone()
 	if asked == nil {
@@ -80,7 +80,7 @@ func (w *world) leader(p int) *node {
 	return w.nodes[t.Partitions[p].Leader-1]
 }
 
-// write is one batch on its way into a partition: it is sent until it is there.
+// write is one batch, which is retried until it is acknowledged.
 type write struct {
 	*world
 	partition     int
@@ -121,7 +121,7 @@ func (x *write) send() {
 	t.Topic, p.Partition, p.Records = topicName, int32(x.partition), x.batch
 	t.Partitions = append(t.Partitions, p)
 	q.Topics = append(q.Topics, t)
-	x.request(0, to, brokerDoor, q, produceTimeoutMs+200, func(response kmsg.Response, err error) {
+	x.request(0, to, viaBroker, q, produceTimeoutMs+200, func(response kmsg.Response, err error) {
 		if err != nil {
 			again()
 			return
@@ -134,16 +134,16 @@ func (x *write) send() {
 			x.done(nil)
 		case kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions):
 			again()
-		case x.leadsInVain(to):
-			again() // a leader that has been replaced does not know what the new one has
+		case x.isDeposed(to):
+			again() // a deposed leader does not know the new leader's records
 		default:
 			x.done(err)
 		}
 	})
 }
 
-// leadsInVain reports whether a node believes that it leads a partition, while there is a later epoch.
-func (x *write) leadsInVain(n *node) bool {
+// isDeposed reports whether a node still acts as a partition's leader although a later epoch exists.
+func (x *write) isDeposed(n *node) bool {
 	r := n.broker.local(x.partition)
 	if !n.up || r == nil {
 		return true
@@ -153,7 +153,7 @@ func (x *write) leadsInVain(n *node) bool {
 	return leader != partition.BrokerID(n.id) || epoch != t.Partitions[x.partition].LeaderEpoch
 }
 
-// startProducer begins to write: idempotently, with acks=all, one batch after the other.
+// startProducer starts an idempotent acks=all producer with one batch in flight.
 func (w *world) startProducer(id int) {
 	next := make([]int32, w.partitions)
 	w.writing++

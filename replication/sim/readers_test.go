@@ -8,7 +8,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// reader is a consumer that reads the topic from its beginning to its end, from leaders and sometimes from others.
+// reader consumes the whole topic, from leaders and sometimes from followers.
 type reader struct {
 	*world
 	committed bool // with isolation.level=read_committed
@@ -45,7 +45,7 @@ func (r *reader) fetch(p int) {
 	t.TopicID, asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes, asked.CurrentLeaderEpoch = topic.ID, int32(p), r.next[p], 3000, -1
 	t.Partitions = append(t.Partitions, asked)
 	q.Topics = append(q.Topics, t)
-	r.request(0, to, brokerDoor, q, requestTimeoutMs, func(response kmsg.Response, err error) {
+	r.request(0, to, viaBroker, q, requestTimeoutMs, func(response kmsg.Response, err error) {
 		if err != nil {
 			again()
 			return
@@ -57,13 +57,14 @@ func (r *reader) fetch(p int) {
 	})
 }
 
-// take goes through what has come as clients do: records of a producer are left out from where one of its aborted transactions begins to its marker.
+// take processes fetched batches as clients do: it skips a producer's records from the start of an
+// aborted transaction to its marker.
 func (r *reader) take(p int, from *node, got *kmsg.FetchResponseTopicPartition) {
 	aborted := map[int64]bool{}
 	for rest := got.RecordBatches; len(rest) > 0; {
 		b, after, err := record.Split(rest)
 		if err != nil {
-			return // cut short
+			return // a partial batch
 		}
 		rest = after
 		for _, a := range got.AbortedTransactions {
@@ -73,7 +74,7 @@ func (r *reader) take(p int, from *node, got *kmsg.FetchResponseTopicPartition) 
 		}
 		if b.IsControl() {
 			delete(aborted, int64(b.ProducerID()))
-			for i := range got.AbortedTransactions { // it is over
+			for i := range got.AbortedTransactions { // the transaction has ended
 				if a := &got.AbortedTransactions[i]; a.ProducerID == int64(b.ProducerID()) && a.FirstOffset <= b.LastOffset() {
 					a.FirstOffset = -1
 				}
@@ -101,7 +102,7 @@ func (r *reader) see(p int, from *node, value string) {
 	r.values[p] = append(r.values[p], value)
 }
 
-// unfinished says which client has not come to its end.
+// unfinished names a client that has not finished.
 func (w *world) unfinished() string {
 	if w.writing > 0 || w.coordinator.writing > 0 {
 		return fmt.Sprintf("%d producers and %d transactional ones still write", w.writing, w.coordinator.writing)
@@ -116,7 +117,7 @@ func (w *world) unfinished() string {
 	return ""
 }
 
-// compareTransactions: each reader has seen what it should, in order, and each record once.
+// compareTransactions checks that each reader saw the expected records, in order and once.
 func (w *world) compareTransactions() {
 	for _, r := range w.readers {
 		for p, all := range w.committed {

@@ -2,30 +2,31 @@ package sim
 
 import "math/rand/v2"
 
-// scenario is what a seed plays. Each seed leaves most kinds of trouble out, and has more of the others: what goes wrong only in the absence of
-// something is found too.
+// scenario is the configuration that a seed selects. Each seed omits most kinds of fault and
+// injects more of the rest (swarm testing), which also finds bugs that some fault would mask.
 type scenario struct {
 	brokers     int
-	controllers int  // that are voters from the beginning
-	apart       bool // controllers are nodes of their own, and not among the brokers
-	spare       int  // controllers that are none of the voters at first
+	controllers int  // initial voters
+	apart       bool // controllers run on dedicated nodes
+	spare       int  // controllers that start as observers
 	dynamic     bool // voters are in the metadata log (kraft.version 1)
-	autoJoin    bool // spare controllers become voters by themselves
+	autoJoin    bool // spare controllers add themselves as voters
 	directories int  // log directories of a broker
 
 	partitions, replicas, minInSync int
 	producers, transactional        int
 	elr                             bool // eligible leader replicas (KIP-966)
-	// flushed: records are flushed before they are acknowledged, and any number of brokers may lose what was not. Otherwise one may at a time.
+	// flushed: records are flushed before acknowledgement, so any number of brokers may lose
+	// unflushed data. Otherwise only one may at a time.
 	flushed bool
-	balance bool // leaders go back to preferred replicas by themselves
+	balance bool // auto.leader.rebalance.enable
 	lazyMs  int64
 	// measured: metadata fetches and snapshots have production sizes, and images are not compared.
 	measured bool
 
-	loss, twice float64 // messages that are lost, requests that arrive again
-	faultsMs    int64   // how often something goes wrong, about
-	weights     []int   // of the troubles
+	loss, twice float64 // probabilities of message loss and request duplication
+	faultsMs    int64   // approximate interval between faults
+	weights     []int   // of the entries in faults
 	lifeMs      int64
 }
 
@@ -63,7 +64,7 @@ func drawScenario(r *rand.Rand) scenario {
 	if r.IntN(2) == 0 {
 		s.twice = r.Float64() * 0.1
 	}
-	for range troubles {
+	for range faults {
 		weight := 0
 		if r.IntN(3) > 0 {
 			weight = 1 + r.IntN(10)
@@ -80,7 +81,7 @@ func (s *scenario) nodeCount() int {
 	return s.brokers
 }
 
-// roles of a node. Brokers come first; the first controllers are voters from the beginning.
+// roles returns a node's roles. Brokers come first, and the first controllers are the initial voters.
 func (s *scenario) roles(id int) (isBroker, isController, votes bool) {
 	first := 0
 	if s.apart {
@@ -90,7 +91,7 @@ func (s *scenario) roles(id int) (isBroker, isController, votes bool) {
 	return id <= s.brokers, at > 0 && at <= s.controllers+s.spare, at > 0 && at <= s.controllers
 }
 
-// voterIDs are the voters at the beginning.
+// voterIDs returns the initial voters.
 func (s *scenario) voterIDs() (ids []int) {
 	for id := 1; id <= s.nodeCount(); id++ {
 		if _, _, votes := s.roles(id); votes {

@@ -16,7 +16,7 @@ var (
 	firstFlag = flag.Uint64("first", 1, "the first of them")
 )
 
-// TestCluster plays clusters in which everything goes wrong that may. What is held against what was promised is in history_test.go.
+// TestCluster runs clusters under random faults. history_test.go has the invariants.
 func TestCluster(t *testing.T) {
 	if *seedFlag != 0 {
 		explain(t, *seedFlag, harm{})
@@ -29,7 +29,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// explain plays a seed and tells all that happens.
+// explain runs a seed and prints its trace.
 func explain(t *testing.T, seed uint64, h harm) {
 	w, broken := play(seed, h, true)
 	for _, line := range w.trace {
@@ -59,7 +59,8 @@ func TestCluster_SeedIsARun(t *testing.T) {
 	}
 }
 
-// TestSeeds plays again what has failed once. A file is named for what it shows and has the seed in its first line.
+// TestSeeds reruns the seeds that have found bugs. Each file is named after its bug and has the
+// seed on its first line.
 func TestSeeds(t *testing.T) {
 	files, err := filepath.Glob("testdata/seeds/*")
 	if err != nil || len(files) == 0 {

@@ -26,8 +26,8 @@ type controllerWork struct {
 // measure counts the controllers' work until done, or for one heartbeat interval if done is nil.
 func (w *world) measure(t *testing.T, done func() bool) (work controllerWork) {
 	t.Helper()
-	w.links.observe = func(by door, request kmsg.Request, responseBytes int) {
-		if by == controllerDoor {
+	w.links.observe = func(by listenerKind, request kmsg.Request, responseBytes int) {
+		if by == viaController {
 			work.requests++
 			work.responseBytes += responseBytes
 		}

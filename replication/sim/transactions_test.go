@@ -14,18 +14,18 @@ import (
 	"sluice/protocol/record"
 )
 
-// coordinator is the transaction coordinator on a broker that never fails: the real machine, with a log that commits at once. What the simulation is
-// after is what becomes of transactions in the partitions.
+// coordinator is the real transaction state machine on a broker that never fails, with a log that
+// commits immediately. The simulation tests the partitions' side of transactions.
 type coordinator struct {
 	*world
 	machine *txn.Machine
 	parked  map[machine.Token]func(any, error)
 	token   machine.Token
-	ids     record.ProducerID // given out
-	current map[string]string // transactional id → its transaction, as the values are named
-	commits map[string]bool   // transaction → whether it is committed; it is there once that is decided
+	ids     record.ProducerID // allocated so far
+	current map[string]string // transactional id → its current transaction's name, as used in record values
+	commits map[string]bool   // transaction → whether it committed; absent until decided
 	ended   map[machine.Producer]string
-	writing int // producers that have not come to their end
+	writing int // producers that have not finished
 	armedMs int64
 }
 
@@ -62,7 +62,7 @@ func (c *coordinator) Park(_ int32, op func(*txn.Machine, int64, machine.Token) 
 	c.stage(effects)
 }
 
-// EndTransaction implements api.Transactions. Nobody writes markers to the coordinator's own topic.
+// EndTransaction implements api.Transactions. No marker is written to the coordinator's own topic.
 func (c *coordinator) EndTransaction(partition int32, _ runtime.EndTransaction, _ func(error)) {
 	c.fail(rulePanic, "a marker for partition %d of %s", partition, txn.Topic)
 }
@@ -70,7 +70,7 @@ func (c *coordinator) EndTransaction(partition int32, _ runtime.EndTransaction, 
 // Partitions implements api.Transactions.
 func (c *coordinator) Partitions() []int32 { return nil }
 
-// stage does what an operation wants. All of it is committed at once.
+// stage applies an operation's effects and commits them immediately.
 func (c *coordinator) stage(e machine.Effects) {
 	for _, r := range e.Records {
 		c.machine.Replay(0, machine.NoProducer, r)
@@ -112,10 +112,10 @@ func (c *coordinator) arm() {
 	})
 }
 
-// carryOut has the leaders of a decided transaction's partitions write its markers.
+// carryOut sends a decided transaction's markers to its partitions' leaders.
 func (c *coordinator) carryOut(m txn.Markers) {
 	name, again := c.ended[m.Producer]
-	if !again { // each end has an epoch of its own
+	if !again { // each transaction ends with its own epoch
 		name = c.current[m.TransactionalID]
 		c.ended[m.Producer] = name
 	}
@@ -153,7 +153,7 @@ func (c *coordinator) sendMarker(m txn.Markers, p int, done func(error)) {
 	t.Topic, t.Partitions = topicName, []int32{int32(p)}
 	one.Topics = append(one.Topics, t)
 	q.Markers = append(q.Markers, one)
-	c.request(0, to, brokerDoor, q, produceTimeoutMs, func(response kmsg.Response, err error) {
+	c.request(0, to, viaBroker, q, produceTimeoutMs, func(response kmsg.Response, err error) {
 		if err == nil {
 			err = kerr.ErrorForCode(response.(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode)
 		}
@@ -161,7 +161,7 @@ func (c *coordinator) sendMarker(m txn.Markers, p int, done func(error)) {
 	})
 }
 
-// transactional is a producer that writes transactions, one after the other.
+// transactional is a producer that writes transactions sequentially.
 type transactional struct {
 	*world
 	id       string
@@ -176,14 +176,14 @@ func (w *world) startTransactional(id int) {
 	w.after(w.between(0, 50), t.initialize)
 }
 
-// initialize makes this the one producer of its transactional id. What the one before has left open is aborted.
+// initialize fences the transactional id's previous producer and aborts its open transaction.
 func (t *transactional) initialize() {
 	t.coordinator.Park(0, func(m *txn.Machine, nowMs int64, token machine.Token) (machine.Effects, error) {
 		t.coordinator.ids++
 		return m.InitProducerID(nowMs, txn.InitRequest{TransactionalID: t.id, TimeoutMs: 1 << 29, NewProducerID: t.coordinator.ids}, token)
 	}, func(response any, err error) {
 		outcome, _ := response.(txn.Outcome)
-		if err = errors.Join(err, outcome.Err); err != nil { // the last transaction still ends
+		if err = errors.Join(err, outcome.Err); err != nil { // the previous transaction is still completing
 			t.after(t.between(5, 50), t.initialize)
 			return
 		}
@@ -203,10 +203,10 @@ func (t *transactional) begin() {
 	t.write(int(t.between(1, 4)))
 }
 
-// write writes some batches of a transaction, and then ends it: mostly as the producer wants it.
+// write writes some batches, then commits or aborts the transaction.
 func (t *transactional) write(batches int) {
 	if batches == 0 {
-		if t.chance(0.1) { // the producer's process ends, and the next one begins
+		if t.chance(0.1) { // the producer crashes, and a successor starts
 			t.initialize()
 			return
 		}
@@ -242,7 +242,7 @@ func (t *transactional) end(commit bool) {
 	})
 }
 
-// isCommitted reports whether a value was written outside of transactions, or in one that is committed.
+// isCommitted reports whether a value is non-transactional or in a committed transaction.
 func (c *coordinator) isCommitted(value string) bool {
 	name, _, _ := strings.Cut(value, "/")
 	return name[0] != 'x' || c.commits[name]

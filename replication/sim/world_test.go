@@ -10,7 +10,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// world is one simulated cluster. Everything happens in events, one after the other, in one goroutine; what is random comes from one source.
+// world is one simulated cluster. Events run sequentially on one goroutine, with one source of
+// randomness.
 type world struct {
 	scenario
 	seed   uint64
@@ -21,12 +22,12 @@ type world struct {
 	nodes  []*node // by id, from 1 on
 	links  links
 	harm   harm
-	calm   bool            // nothing goes wrong any more
+	calm   bool            // fault injection has ended
 	newest *metadata.Image // that any node has published
 	*history
 	coordinator *coordinator
 	readers     []*reader
-	writing     int // producers that have not come to their end
+	writing     int // producers that have not finished
 
 	damaged []string // the kinds of file damage done so far
 
@@ -34,7 +35,7 @@ type world struct {
 	trace   []string
 }
 
-// startMs is when a world begins.
+// startMs is the simulation's start time.
 const startMs = 1_700_000_000_000
 
 type event struct {
@@ -58,13 +59,13 @@ func (e *events) Pop() any {
 	return last
 }
 
-// after has something happen in so many milliseconds. What is to happen at the same time happens in the order in which it was asked for.
+// after schedules an event in ms milliseconds. Simultaneous events run in scheduling order.
 func (w *world) after(ms int64, do func()) {
 	w.serial++
 	heap.Push(&w.queue, event{atMs: w.nowMs + max(0, ms), serial: w.serial, do: do})
 }
 
-// every repeats something for ever.
+// every repeats an event forever.
 func (w *world) every(ms int64, do func()) {
 	w.after(ms, func() {
 		do()
@@ -72,7 +73,7 @@ func (w *world) every(ms int64, do func()) {
 	})
 }
 
-// run lets events happen until the time has come, or ready says so. It reports whether ready did.
+// run runs events until untilMs or until ready returns true, and reports whether it did.
 func (w *world) run(untilMs int64, ready func() bool) bool {
 	for len(w.queue) > 0 && w.queue[0].atMs <= untilMs {
 		e := heap.Pop(&w.queue).(event)
@@ -102,14 +103,14 @@ func (w *world) Read(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// note keeps what happened, for a run that somebody looks at.
+// note adds a line to the trace, if tracing is on.
 func (w *world) note(format string, args ...any) {
 	if w.tracing {
 		w.trace = append(w.trace, fmt.Sprintf("%8d  ", w.nowMs-startMs)+fmt.Sprintf(format, args...))
 	}
 }
 
-// violation is a promise that was broken. A run ends with the first.
+// violation is a broken invariant. The first one ends the run.
 type violation struct {
 	rule string
 	text string
@@ -123,7 +124,7 @@ func (w *world) fail(rule, format string, args ...any) {
 	panic(&violation{rule, fmt.Sprintf(format, args...), w.nowMs - startMs})
 }
 
-// play runs a seed to its end. Nil is a run in which everything was as promised.
+// play runs a seed to its end. broken is nil if all invariants held.
 func play(seed uint64, h harm, tracing bool) (w *world, broken *violation) {
 	w = newWorld(seed, h, tracing)
 	defer func() {

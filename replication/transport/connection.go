@@ -29,7 +29,7 @@ type connection struct {
 	last     int32           // last correlation id; guarded by writing
 	inFlight chan *call      // calls awaiting a response, in send order
 	reader   *bufio.Reader   // used only by run
-	callers  atomic.Int32    // requests that have been given this connection and have not returned
+	callers  atomic.Int32    // requests that are using this connection
 	state    connectionState // guarded by itself
 }
 
@@ -147,7 +147,7 @@ func (c *connection) connect() error {
 }
 
 // errSelfConnect rejects a TCP self-connection.
-var errSelfConnect = errors.New("connection refused: it would be connected to itself")
+var errSelfConnect = errors.New("connection refused (TCP self-connection)")
 
 // isSelfConnect detects a TCP self-connection. When nothing listens on a local port, the kernel may
 // pick that port as the source, which would keep the awaited node from binding it.
@@ -248,7 +248,7 @@ func (c *connection) request(ctx context.Context, req kmsg.Request, minVersion i
 	}
 }
 
-// longAgo is a deadline that makes a write return.
+// longAgo is a past deadline, which interrupts a write.
 var longAgo = time.Unix(1, 0)
 
 // write sends a request. An interrupted write leaves half a frame behind and ends the connection.

@@ -11,8 +11,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestRequest_NotToItself: a connection whose near end is the port that was dialled is no connection to a node. It takes the port away from the one
-// that is to listen there.
+// A TCP self-connection is rejected, because it holds the port that the node needs to listen on.
 func TestRequest_NotToItself(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -36,8 +36,8 @@ type Options struct {
 	ClientID         string
 	Dial             func(ctx context.Context, network, address string) (net.Conn, error) // a net.Dialer's
 	MaxResponseBytes int                                                                  // a larger response closes the connection
-	// ConnectTimeout is for dialing and the first exchange on a connection. It doubles with each
-	// failure to reach a node, up to ConnectTimeoutMax.
+	// ConnectTimeout covers dialing and the first exchange. It doubles after each failure to reach
+	// a node, up to ConnectTimeoutMax.
 	ConnectTimeout, ConnectTimeoutMax time.Duration
 	Log                               *zap.Logger
 }
@@ -178,7 +178,7 @@ func (c *Client) connection(to Node) (*connection, error) {
 	return fresh, nil
 }
 
-// connectTimeout is for the next attempt to reach a node.
+// connectTimeout returns the timeout of the next connection attempt to a node.
 func (c *Client) connectTimeout(node int32) time.Duration {
 	c.open.Lock()
 	defer c.open.Unlock()

@@ -18,7 +18,8 @@ import (
 	"sluice/protocol/frame"
 )
 
-// A peer is the other side of a connection: it answers each frame with what answer returns, in order; nil for no answer.
+// A peer is the remote side of a connection. It responds to each frame, in order, with the result
+// of answer; nil sends nothing.
 type peer struct {
 	answer func(h frame.RequestHeader, body []byte) []byte
 	dialed int
@@ -57,7 +58,8 @@ func reply(h frame.RequestHeader, resp kmsg.Response) []byte {
 	return frame.PutLength(resp.AppendTo(b))
 }
 
-// serve answers ApiVersions with a few rows, and Metadata with the topic that was asked for, prefixed by the version.
+// serve responds to ApiVersions with a few rows, and to Metadata with the requested topic prefixed
+// by the version.
 func serve(h frame.RequestHeader, body []byte) []byte {
 	switch h.Key {
 	case 18:
@@ -104,7 +106,7 @@ func ask(ctx context.Context, c *Client, topic string, version int16) string {
 	return *resp.(*kmsg.MetadataResponse).ClusterID
 }
 
-// The version sent is the newest of both sides, or below it the caller's; without a common one nothing is sent.
+// A request uses the newest common version, capped by the caller's. Without one, nothing is sent.
 func TestRequest_NegotiatesVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &peer{answer: serve}
@@ -126,10 +128,10 @@ func TestRequest_NegotiatesVersion(t *testing.T) {
 	})
 }
 
-// Requests that wait for answers do not hold up others, and each gets its own answer.
+// Requests in flight do not block later ones, and each gets its own response.
 func TestRequest_Pipelines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var held [][]byte // the peer answers from the fourth request on
+		var held [][]byte // the peer responds only after the fourth request
 		p := &peer{answer: func(h frame.RequestHeader, body []byte) []byte {
 			out := serve(h, body)
 			if h.Key == 3 && len(held) < 3 {
@@ -154,8 +156,9 @@ func TestRequest_Pipelines(t *testing.T) {
 	})
 }
 
-// A deadline that passes ends the connection, so that the next request gets a fresh one; a cancelled request only gives up by itself.
-func TestRequest_GivesUp(t *testing.T) {
+// An expired deadline closes the connection, so the next request gets a new one. A cancellation
+// affects only its own request.
+func TestRequest_DeadlineAndCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &peer{answer: serve}
 		c := newClient(t, p)
@@ -179,7 +182,7 @@ func TestRequest_GivesUp(t *testing.T) {
 	})
 }
 
-// Whatever a peer sends that no answer can be, and its hanging up, fails what waits and breaks only this connection.
+// An invalid response or a disconnect fails the requests in flight and breaks only this connection.
 func TestRequest_BadPeer(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer func(h frame.RequestHeader) []byte
@@ -220,7 +223,7 @@ func TestRequest_BadPeer(t *testing.T) {
 	}
 }
 
-// Close and a node's move fail what waits there.
+// Close and an address change fail the requests in flight.
 func TestClose_AndMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &peer{answer: serve}
@@ -246,8 +249,8 @@ func TestClose_AndMove(t *testing.T) {
 	})
 }
 
-// A node that nobody listens at is unreachable, and is tried again by the next request.
-func TestRequest_NobodyThere(t *testing.T) {
+// A node without a listener is unreachable, and the next request retries it.
+func TestRequest_NoListener(t *testing.T) {
 	refused := errors.New("connection refused")
 	dialed := 0
 	c := New(Options{Dial: func(context.Context, string, string) (net.Conn, error) { dialed++; return nil, refused }, Log: zaptest.NewLogger(t)})
@@ -262,7 +265,7 @@ func TestRequest_NobodyThere(t *testing.T) {
 	}
 }
 
-// Each failed attempt to reach a node doubles the time for the next, up to the bound; one that succeeds puts it back.
+// Each failed connection attempt doubles the timeout, up to the maximum. A success resets it.
 func TestConnectTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		up, p := false, &peer{answer: serve}

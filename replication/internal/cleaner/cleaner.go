@@ -1,5 +1,8 @@
 // Package cleaner schedules log compaction: it picks the dirtiest log that is due, runs package
 // compact on it from a pool of threads, and limits their combined I/O rate.
+//
+// A log is compacted by at most one thread at a time, and only below its checkpointed recovery
+// point. A Cleaner is safe for concurrent use.
 package cleaner
 
 import (
