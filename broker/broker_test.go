@@ -51,7 +51,7 @@ func client(t *testing.T, b *broker.Broker, opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// TestStart_ServesAndForgetsNothing produces, consumes in a group, restarts on the same directory and finds everything again.
+// Records and group offsets survive a restart on the same directory.
 func TestStart_ServesAndForgetsNothing(t *testing.T) {
 	dir := t.TempDir()
 	first := start(t, broker.Config{DataDir: dir})
@@ -98,8 +98,8 @@ func TestStart_ServesAndForgetsNothing(t *testing.T) {
 	}
 }
 
-// TestStart_SaysOneLine: somebody who starts a broker is told where it is, where its data is and what is promised, and nothing else.
-func TestStart_SaysOneLine(t *testing.T) {
+// A start logs one line, with the address, the data directory and the durability.
+func TestStart_LogsOneLine(t *testing.T) {
 	core, lines := observer.New(zap.InfoLevel)
 	dir := t.TempDir()
 	b := start(t, broker.Config{DataDir: dir, Admin: "127.0.0.1:0", Log: zap.New(core)})
@@ -112,7 +112,7 @@ func TestStart_SaysOneLine(t *testing.T) {
 	}
 }
 
-// TestStart_Refuses says, for each reason not to start, what is wrong.
+// Each reason not to start has a clear error.
 func TestStart_Refuses(t *testing.T) {
 	taken := start(t, broker.Config{DataDir: t.TempDir()})
 	dir := t.TempDir()
@@ -179,7 +179,8 @@ func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
 	}
 }
 
-// TestStart_ThatFails_LeavesTheMarkOfACleanStop: the next start need not scan the logs, nor tell the controller that it may have lost something.
+// A failed start keeps the clean shutdown marker, so the next one needs no recovery and reports no
+// possible loss.
 func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
 	taken := start(t, broker.Config{Ephemeral: true})
 	dir := t.TempDir()
@@ -193,7 +194,7 @@ func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
 	}
 }
 
-// TestReady_Unregistered: a broker that somebody has unregistered leads nothing, and says so.
+// An unregistered broker leads nothing and reports that it is not ready.
 func TestReady_Unregistered(t *testing.T) {
 	b := start(t, broker.Config{Ephemeral: true})
 	if err := b.Ready(); err != nil {

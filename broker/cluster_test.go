@@ -16,7 +16,7 @@ import (
 	"sluice/broker"
 )
 
-// until repeats do until it says that it is done, or a minute is over. Between two attempts it waits for nothing but what do itself asks the cluster.
+// until repeats do until it is done or a minute has passed. It does not sleep: do's own requests pace it.
 func until(t *testing.T, what string, do func(ctx context.Context) (done bool, err error)) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -59,8 +59,8 @@ func clusterClient(t *testing.T, c *broker.Cluster, opts ...kgo.Opt) *kgo.Client
 	return cl
 }
 
-// Three nodes elect a controller, create a topic with three replicas, lose the active controller, and go on: requests of clients reach the
-// new one from any broker, partitions have new leaders, and what was acknowledged is there.
+// Three nodes survive the loss of the active controller. Any broker forwards to the new one,
+// partitions get new leaders, and acknowledged records remain.
 func TestCluster_SurvivesTheActiveController(t *testing.T) {
 	cluster := startCluster(t, broker.Config{Ephemeral: true, Overrides: map[string]string{"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}}, 3)
 	cl := clusterClient(t, cluster, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
@@ -119,7 +119,7 @@ func TestCluster_SurvivesTheActiveController(t *testing.T) {
 	}
 }
 
-// A partition moves to other brokers and back, led by whom it should, while it is written to.
+// A partition is reassigned and moved back under writes, with the expected leader each time.
 func TestCluster_Reassignment(t *testing.T) {
 	cluster := startCluster(t, broker.Config{Ephemeral: true}, 3)
 	cl := clusterClient(t, cluster, kgo.DefaultProduceTopic("moving"))
@@ -159,7 +159,7 @@ func TestCluster_Reassignment(t *testing.T) {
 	}
 }
 
-// A second node with the id of one that is alive is told so, and so is one that belongs elsewhere.
+// A duplicate node id and a wrong cluster id fail the start with a clear error.
 func TestStart_RefusalsOfACluster(t *testing.T) {
 	if _, err := broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true}, 12); err == nil {
 		t.Error("a cluster of twelve nodes")
@@ -169,7 +169,7 @@ func TestStart_RefusalsOfACluster(t *testing.T) {
 	}
 }
 
-// A cluster on disk is the same one after a restart, whatever ports its controllers get.
+// A cluster on disk survives a restart, even if its controllers get other ports.
 func TestCluster_Restarts(t *testing.T) {
 	dir := t.TempDir()
 	first := startCluster(t, broker.Config{DataDir: dir}, 3)
@@ -185,7 +185,7 @@ func TestCluster_Restarts(t *testing.T) {
 	if err := first.Stop(ctx); err != nil {
 		t.Fatal(err)
 	}
-	// A single node with the same directory has data of its own there.
+	// A single node keeps separate data in the same directory.
 	alone := start(t, broker.Config{DataDir: dir})
 	if _, err := kadm.NewClient(client(t, alone)).CreateTopic(t.Context(), 4, -1, nil, "node"); err != nil {
 		t.Fatal(err)
@@ -210,7 +210,7 @@ func TestCluster_Restarts(t *testing.T) {
 	})
 }
 
-// TestStartCluster_SharedPlaces: a setting that holds for every node cannot say where one of them is.
+// A setting shared by all nodes cannot name one node's address or directory.
 func TestStartCluster_SharedPlaces(t *testing.T) {
 	dir := t.TempDir()
 	for want, c := range map[string]broker.Config{

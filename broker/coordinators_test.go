@@ -23,7 +23,7 @@ type fullDisk struct {
 
 func (d *fullDisk) Usage(string) (total, free int64, err error) { return 1 << 30, d.free.Load(), nil }
 
-// TestFullDisk_CoordinatesLater: coordinators whose topics are made while the disk is full serve as soon as there is space.
+// Coordinators whose topics are created on a full disk start serving once there is space.
 func TestFullDisk_CoordinatesLater(t *testing.T) {
 	network, disk := new(memnet.Network), &fullDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 29)

@@ -11,7 +11,7 @@ import (
 	"sluice/broker"
 )
 
-// TestCordonedLogDirs: a broker that starts with all log directories cordoned takes no topic, and does as soon as one is open again.
+// A broker with all log directories cordoned accepts no topic until one is uncordoned.
 func TestCordonedLogDirs(t *testing.T) {
 	one, two := t.TempDir(), t.TempDir()
 	b := start(t, broker.Config{Overrides: map[string]string{"log.dirs": one + "," + two, "cordoned.log.dirs": "*"}})

@@ -21,7 +21,7 @@ import (
 	"sluice/broker/memnet"
 )
 
-// startUseStop is the life of a broker in a test of somebody's program: one topic, one record, both ways.
+// startUseStop embeds a broker as a user's test would: it produces and consumes one record.
 func startUseStop(ctx context.Context) (address string, err error) {
 	b, err := broker.Start(ctx, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0"})
 	if err != nil {
@@ -43,7 +43,8 @@ func startUseStop(ctx context.Context) (address string, err error) {
 	return b.Address(), nil
 }
 
-// TestStop_LeavesNothing runs brokers in memory one after the other and at once, and looks for goroutines, files and ports that are left.
+// TestStop_LeavesNothing runs in-memory brokers sequentially and concurrently, and looks for leaked
+// goroutines, files and ports.
 func TestStop_LeavesNothing(t *testing.T) {
 	goroutines, files := goleak.IgnoreCurrent(), openFiles(t)
 	var mu sync.Mutex
@@ -83,7 +84,7 @@ func TestStop_LeavesNothing(t *testing.T) {
 	}
 }
 
-// openFiles counts the process's file descriptors; 0 where the system does not tell.
+// openFiles counts the process's file descriptors, or returns 0 if the system does not list them.
 func openFiles(t *testing.T) int {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -96,8 +97,8 @@ func openFiles(t *testing.T) int {
 	return len(fds)
 }
 
-// TestNetwork_FakeTime runs two brokers and their clients on a network in memory, in the fake time of synctest: a session timeout of 45 s
-// and a retention of ten minutes take no time at all.
+// Two brokers and their clients run on an in-memory network under synctest, so a 45 s session
+// timeout and ten minutes of retention take no real time.
 func TestNetwork_FakeTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(memnet.Network)
@@ -125,7 +126,7 @@ func TestNetwork_FakeTime(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			static := member(kgo.InstanceID("static")) // it does not leave its group when it goes
+			static := member(kgo.InstanceID("static")) // it does not leave its group on close
 			if fetches := static.PollFetches(t.Context()); fetches.NumRecords() != 1 {
 				t.Fatal(fetches.Err())
 			}
@@ -156,7 +157,7 @@ func TestNetwork_FakeTime(t *testing.T) {
 	})
 }
 
-// BenchmarkStartStop is one broker in memory from nothing to nothing: below 5 ms, so that each test can have its own.
+// BenchmarkStartStop starts and stops an in-memory broker. Below 5 ms, each test can afford its own.
 func BenchmarkStartStop(b *testing.B) {
 	for b.Loop() {
 		one, err := broker.Start(b.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})

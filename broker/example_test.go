@@ -11,7 +11,7 @@ import (
 	"sluice/broker/memnet"
 )
 
-// A broker in memory on a free port, for one test.
+// An in-memory broker on a free port, for one test.
 func ExampleStart() {
 	ctx := context.Background()
 	b, err := broker.Start(ctx, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
@@ -32,8 +32,8 @@ func ExampleStart() {
 	// Output: tea
 }
 
-// Several brokers on a network in memory, with settings of Kafka's: no port of the system is used, and all of it can run in a bubble of
-// testing/synctest.
+// Several brokers on an in-memory network, with Kafka settings. They use no system ports, so they
+// can run under testing/synctest.
 func ExampleStart_network() {
 	ctx := context.Background()
 	network := new(memnet.Network)
@@ -59,7 +59,7 @@ func ExampleStart_network() {
 	// Output: written at offset 0
 }
 
-// One broker for many tests: each begins with an empty one.
+// One broker for many tests, reset before each.
 func ExampleBroker_Reset() {
 	ctx := context.Background()
 	b, err := broker.Start(ctx, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})

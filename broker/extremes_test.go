@@ -19,7 +19,7 @@ import (
 	"sluice/broker/memnet"
 )
 
-// extremes are the numbers that are tried of each type: the least and the largest that a config accepts, and those that may mean none or all.
+// extremes are the values tried for each type: its bounds, and those that can mean none or unlimited.
 var extremes = map[string][]string{
 	"short":  {"-32768", "-1", "0", "1", "32767"},
 	"int":    {"-2147483648", "-1", "0", "1", "2147483647"},
@@ -27,25 +27,25 @@ var extremes = map[string][]string{
 	"double": {"-1.7976931348623157E308", "0", "1.7976931348623157E308", "NaN"},
 }
 
-// useless are the settings with which nobody can use a broker, Apache Kafka's neither.
+// useless lists the values that make any broker unusable, including Kafka.
 var useless = map[string][]string{
 	"default.replication.factor":             {"-2147483648", "-1", "0", "2147483647"}, // more than there are brokers, or none
 	"group.initial.rebalance.delay.ms":       {"2147483647"},                           // the first member waits for 24 days
 	"initial.broker.registration.timeout.ms": {"-2147483648", "-1", "0"},
 	"internal.metadata.log.segment.bytes":    {"1"},
-	"log.message.timestamp.before.max.ms":    {"0"}, // the topic is made while the record waits
+	"log.message.timestamp.before.max.ms":    {"0"}, // the record ages while the topic is created
 	"max.connections":                        {"0"}, // a client needs several
 	"message.max.bytes":                      {"0"},
 	"num.partitions":                         {"2147483647"},
-	"offset.metadata.max.bytes":              {"-2147483648", "-1", "0"}, // the client notes its member id
+	"offset.metadata.max.bytes":              {"-2147483648", "-1", "0"}, // the client stores its member id there
 	"offsets.topic.num.partitions":           {"2147483647"},
 	"offsets.topic.replication.factor":       {"32767"},
 	"offsets.topic.segment.bytes":            {"1"}, // a topic's segments are larger
 	"socket.request.max.bytes":               {"1"},
 }
 
-// numericConfigs are the broker configs that have an effect, and a number for a value, with their types. The page that documents the table has
-// them all.
+// numericConfigs returns the effective numeric broker configs and their types, from the generated
+// reference.
 func numericConfigs(t *testing.T) map[string]string {
 	var page bytes.Buffer
 	if err := config.WriteMarkdown(&page); err != nil {
@@ -66,8 +66,8 @@ func numericConfigs(t *testing.T) map[string]string {
 	return found
 }
 
-// TestConfig_Extremes runs a broker with each numeric config at the ends of what Kafka accepts: times that are added to the present, sizes that are
-// doubled, -1 and 0 that mean none or all. Work that is due again at once keeps the fake time from moving, and runs into the limit of the test.
+// TestConfig_Extremes runs a broker with each numeric config at Kafka's bounds, to find overflows
+// and mishandled -1 and 0. A job that is always due stops the fake clock and times the test out.
 func TestConfig_Extremes(t *testing.T) {
 	configs := numericConfigs(t)
 	for _, key := range slices.Sorted(maps.Keys(configs)) {
@@ -91,11 +91,12 @@ func TestConfig_Extremes(t *testing.T) {
 	}
 }
 
-// useWith starts a broker with one more setting, writes, reads in a group, lets some time pass, and does it again.
+// useWith starts a broker with one extra setting, then produces and consumes in a group before and
+// after a pause.
 func useWith(ctx context.Context, key, value string) (err error) {
 	network := new(memnet.Network)
 	b, err := broker.Start(ctx, broker.Config{Dev: true, Ephemeral: true, Network: network, Listen: "b:9092", Overrides: map[string]string{
-		// Segments end soon, so that the background work on logs has something to do.
+		// Roll segments early, so that the background jobs have work.
 		"log.cleanup.policy": "compact,delete", "log.roll.ms": "1000", "log.cleaner.backoff.ms": "1000", "log.initial.task.delay.ms": "1000",
 		key: value,
 	}})

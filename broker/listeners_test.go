@@ -11,9 +11,9 @@ import (
 	"sluice/broker/memnet"
 )
 
-// TestListeners_OtherBrokersComeIn has clients take every connection that max.connections allows: the listener between brokers still takes what it
-// has for itself, and the client makes room.
-func TestListeners_OtherBrokersComeIn(t *testing.T) {
+// When clients hold all of max.connections, the inter-broker listener still accepts its connections
+// and a client's is closed.
+func TestListeners_InterBrokerBypassesMaxConnections(t *testing.T) {
 	network := new(memnet.Network)
 	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{
 		"listeners": "BROKERS://brokers:9092,CLIENTS://clients:9093", "inter.broker.listener.name": "BROKERS",

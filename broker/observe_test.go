@@ -38,7 +38,7 @@ func scrape(t *testing.T, b *broker.Broker, names ...string) map[string]string {
 	return found
 }
 
-// TestMetrics_Transactions opens a transaction and ends it: what is exported of it changes with it.
+// The transaction metrics follow a transaction from its start to its end.
 func TestMetrics_Transactions(t *testing.T) {
 	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
 	cl := client(t, b, kgo.TransactionalID("observed"), kgo.DefaultProduceTopic("watched"), kgo.AllowAutoTopicCreation(), kgo.TransactionTimeout(time.Minute))
@@ -66,7 +66,7 @@ func TestMetrics_Transactions(t *testing.T) {
 	}
 	want("in the transaction", map[string]string{ongoing: "1", committed: "0", lag: "2", late: "0", failures: "0"})
 
-	// Somebody else's producer id is not part of that transaction.
+	// Another producer id is not part of that transaction.
 	id, epoch, err := cl.ProducerID(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -98,9 +98,9 @@ func TestMetrics_Transactions(t *testing.T) {
 	}
 }
 
-// TestMetrics_MadeUpTopics: a name that clients make up gets no series, or they could fill the memory with them, and spoil the page by bytes that
-// are no text.
-func TestMetrics_MadeUpTopics(t *testing.T) {
+// Unknown topic names get no series. Otherwise clients could exhaust memory, or corrupt the page
+// with invalid text.
+func TestMetrics_UnknownTopics(t *testing.T) {
 	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
 	cl := client(t, b, kgo.MaxVersions(kversion.V2_8_0())) // topics by their names
 	produce := kmsg.NewPtrProduceRequest()

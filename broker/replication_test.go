@@ -21,14 +21,14 @@ import (
 	"sluice/broker/memnet"
 )
 
-// threeNodes is a cluster of three nodes with both roles on a network in memory.
+// threeNodes is a cluster of three combined nodes on an in-memory network.
 type threeNodes struct {
 	t       *testing.T
 	network *memnet.Network
 	dirs    [3]string
 	nodes   [3]*broker.Broker
 	log     *zap.Logger
-	tls     *tls.Config // of clients, where the nodes speak TLS to them and among themselves; nil: plaintext
+	tls     *tls.Config // for clients if the nodes use TLS; nil for plaintext
 }
 
 func startThreeNodes(t *testing.T) *threeNodes { return startNodes(t, nil) }
@@ -121,8 +121,8 @@ func (c *threeNodes) client(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-// TestThreeNodes_LeaderStops: records that were acknowledged with acks=all by three nodes are there, in order and once, after the leader has
-// stopped and has come back, and the producer never hears of it.
+// Records acknowledged with acks=all survive a leader restart, in order and once, and the producer
+// sees no error.
 func TestThreeNodes_LeaderStops(t *testing.T) {
 	c := startThreeNodes(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 90*time.Second)
@@ -201,8 +201,7 @@ func TestThreeNodes_LeaderStops(t *testing.T) {
 	}
 }
 
-// TestThreeNodes_Transactions: partitions, groups and coordinators of transactions are spread over three nodes, whose transactions are seen as a
-// whole or not at all.
+// Transactions stay atomic with partitions, groups and coordinators spread over three nodes.
 func TestThreeNodes_Transactions(t *testing.T) {
 	c := startThreeNodes(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
@@ -248,7 +247,7 @@ func TestThreeNodes_Transactions(t *testing.T) {
 	}
 }
 
-// TestThreeNodes_TopicsOnDemand: a topic that is made on demand is in the answer, whichever node has been asked.
+// An auto-created topic is in the first Metadata response from any node.
 func TestThreeNodes_TopicsOnDemand(t *testing.T) {
 	c := startThreeNodes(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -16,9 +16,9 @@ import (
 	"sluice/broker"
 )
 
-// TestReset_ClientsGoOn empties a broker under a producer, a group and an open transaction, again and again: each of them finds a cluster in
-// which nothing has happened, and goes on over the connections that it has.
-func TestReset_ClientsGoOn(t *testing.T) {
+// TestReset_ClientsContinue repeatedly resets a broker under a producer, a group and an open
+// transaction. Each finds an empty cluster and continues on its existing connections.
+func TestReset_ClientsContinue(t *testing.T) {
 	b := start(t, broker.Config{DataDir: t.TempDir()})
 	idempotent := client(t, b, kgo.DefaultProduceTopic("orders"), kgo.AllowAutoTopicCreation(), kgo.RecordRetries(20))
 	readers := client(t, b, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -57,7 +57,7 @@ func TestReset_ClientsGoOn(t *testing.T) {
 		}
 		if topics, err := adm.ListTopicsWithInternal(ctx); err != nil || len(topics) > 0 && round == 0 {
 			for name := range topics {
-				if name != "orders" && name != "__consumer_offsets" { // which the members of the group ask for at once
+				if name != "orders" && name != "__consumer_offsets" { // the group's members recreate it immediately
 					t.Errorf("round %d: %s is still there (%v)", round, name, err)
 				}
 			}
@@ -82,7 +82,7 @@ func TestReset_ClientsGoOn(t *testing.T) {
 			}
 		}
 		transactional.Close()
-		// This client does not take a topic of the same name for the same topic until it is told to.
+		// franz-go keeps a recreated topic's old id until it is purged.
 		idempotent.PurgeTopicsFromClient("orders")
 		readers.PurgeTopicsFromClient("orders")
 		readers.AddConsumeTopics("orders")
@@ -90,7 +90,7 @@ func TestReset_ClientsGoOn(t *testing.T) {
 	}
 }
 
-// TestReset_Cluster empties three nodes by asking any of them: most are not the active controller.
+// Any node can reset the cluster, not only the active controller.
 func TestReset_Cluster(t *testing.T) {
 	cluster := startCluster(t, broker.Config{Ephemeral: true}, 3)
 	for _, asked := range cluster.Nodes() {
@@ -109,7 +109,7 @@ func TestReset_Cluster(t *testing.T) {
 	}
 }
 
-// TestReset_ControllerOnly has no partitions of its own to forget.
+// A controller-only node has no partitions to reset.
 func TestReset_ControllerOnly(t *testing.T) {
 	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Overrides: map[string]string{
 		"process.roles": "controller", "controller.listener.names": "CONTROLLER", "listeners": "CONTROLLER://127.0.0.1:0", "controller.quorum.voters": "1@127.0.0.1:9093",
@@ -123,7 +123,7 @@ func TestReset_ControllerOnly(t *testing.T) {
 	}
 }
 
-// TestReset_Refused is for the dev profile only, and not for web pages.
+// Reset is refused outside the dev profile, and for requests from web pages.
 func TestReset_Refused(t *testing.T) {
 	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
 	post := func(b *broker.Broker, header string) (int, string) {

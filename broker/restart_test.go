@@ -23,7 +23,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// crashing is a cluster of three nodes in memory that can be killed. Its times are Kafka's defaults.
+// crashing is an in-memory cluster of three nodes that can be killed. It uses Kafka's default timeouts.
 type crashing struct {
 	t       *testing.T
 	network *memnet.Network
@@ -63,7 +63,8 @@ func (c *crashing) start(i int) {
 	}
 }
 
-// kill leaves the disks as they are now, and nothing of what the nodes do from here on. Others hear no more of them either, but for an active controller.
+// kill freezes the nodes' disks, so that their later writes are lost. It also silences them, except
+// for an active controller.
 func (c *crashing) kill(nodes ...int) {
 	for _, i := range nodes {
 		c.disks[i] = c.disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true})
@@ -83,8 +84,9 @@ func (c *crashing) stop(nodes ...int) {
 	all.Wait()
 }
 
-// firstAnswer asks a node again and again until it answers, and reports for how long it then left the request waiting. Until then connections are
-// refused, or closed at once in the moment in which the node tries whether its address is free.
+// firstAnswer retries a node until it responds, and returns how long that last request waited.
+// Earlier connections are refused, or closed immediately while the node checks that its address is
+// free.
 func (c *crashing) firstAnswer(i int) (time.Duration, error) {
 	for ; ; time.Sleep(time.Millisecond) { // of fake time
 		began := time.Now()
@@ -109,12 +111,12 @@ func (c *crashing) ask(i int) error {
 	return err
 }
 
-// TestStartsImmediately: only a node by itself, without logs to recover, lets clients wait while it starts.
+// Only a single node with no logs to recover queues connections while it starts.
 func TestStartsImmediately(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		voters []config.Voter
-		log    bool // there is one
+		log    bool // the node has a log
 		clean  bool
 		want   bool
 	}{
@@ -158,12 +160,12 @@ func TestStartsImmediately(t *testing.T) {
 	}
 }
 
-// TestRestart_InGoodOrder: a node that has told the controllers that it ends is not taken for alive when it comes back a moment later.
-func TestRestart_InGoodOrder(t *testing.T) {
+// A node that completed a controlled shutdown can register again immediately.
+func TestRestart_AfterControlledShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCrashing(t)
 		defer c.stop(0, 1, 2)
-		for i, b := range c.nodes { // the next active controller knows nothing of the session of the last, but one of the three only follows
+		for i, b := range c.nodes { // a new active controller has no old sessions, so include a node that is only a follower
 			time.Sleep(time.Minute)
 			if err := b.Stop(t.Context()); err != nil {
 				t.Error(err)
@@ -177,8 +179,8 @@ func TestRestart_InGoodOrder(t *testing.T) {
 	})
 }
 
-// TestRestart_AfterAKill: nodes that were killed and are started again serve within a second, one as well as all of them, although Kafka's session of the
-// processes before them lasts nine. Until they do, they refuse connections.
+// Killed nodes serve within a second of restarting, alone or all together, although their old
+// sessions last nine. Until then they refuse connections.
 func TestRestart_AfterAKill(t *testing.T) {
 	for _, everyone := range []bool{false, true} {
 		t.Run(fmt.Sprintf("everyone=%t", everyone), func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"sluice/broker/memnet"
 )
 
-// clientTLS is that of a client whom the brokers trust, and who trusts them.
+// clientTLS returns the TLS config of a client that trusts the brokers and is trusted by them.
 func clientTLS(t *testing.T) *tls.Config {
 	t.Helper()
 	authority, err := os.ReadFile("ssl/testdata/authority.pem")
@@ -34,7 +34,7 @@ func clientTLS(t *testing.T) *tls.Config {
 	return &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}, ServerName: "localhost"}
 }
 
-// TestSecure_Cluster: three nodes speak TLS with certificates on both sides, to their clients, between brokers and in their quorum.
+// Three nodes use mutual TLS with clients, between brokers and in the quorum.
 func TestSecure_Cluster(t *testing.T) {
 	c := startNodes(t, clientTLS(t))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -63,7 +63,7 @@ func TestSecure_Cluster(t *testing.T) {
 	}
 }
 
-// TestSecure_BadStart: a broker says at once what is wrong with its certificates.
+// Invalid certificates fail the start with a clear error.
 func TestSecure_BadStart(t *testing.T) {
 	for name, test := range map[string]struct {
 		settings map[string]string
@@ -93,7 +93,7 @@ func TestSecure_BadStart(t *testing.T) {
 	}
 }
 
-// TestSecure_NewCertificate exchanges the certificate of a listener by a dynamic config, as Kafka's tools do. One that cannot be used is refused.
+// A dynamic config replaces a listener's certificate, as with Kafka's tools. An unusable one is rejected.
 func TestSecure_NewCertificate(t *testing.T) {
 	network := new(memnet.Network)
 	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{

@@ -19,8 +19,8 @@ import (
 	"sluice/broker"
 )
 
-// TestListOffsets_ByTime_OfARecordLimit: max.decompressed.message.bytes is about records, also where they are searched by time: a batch that
-// unfolds to more was once taken for a broken disk, and ended the broker.
+// max.decompressed.message.bytes limits single records. A search by time must not mistake a batch
+// that decompresses to more for a disk failure.
 func TestListOffsets_ByTime_OfARecordLimit(t *testing.T) {
 	b := start(t, broker.Config{Ephemeral: true})
 	cl := client(t, b, kgo.DefaultProduceTopic("limited"), kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerLinger(time.Second))
@@ -53,9 +53,9 @@ func TestListOffsets_ByTime_OfARecordLimit(t *testing.T) {
 	}
 }
 
-// TestStart_WantsEachLogDirectoryFormatted: one that is missing or empty may be a volume that is not mounted. It was once replaced by an empty
-// one, and its partitions had no leader, nor had they when it was back.
-func TestStart_WantsEachLogDirectoryFormatted(t *testing.T) {
+// A missing or empty log directory may be an unmounted volume. Formatting it would leave its
+// partitions leaderless, even after the volume returns.
+func TestStart_RequiresFormattedLogDirectories(t *testing.T) {
 	a, b := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")
 	c := broker.Config{Properties: map[string]string{
 		"node.id": "1", "process.roles": "broker,controller", "controller.quorum.bootstrap.servers": "localhost:9093", "controller.listener.names": "CONTROLLER",
@@ -94,7 +94,7 @@ func TestStart_WantsEachLogDirectoryFormatted(t *testing.T) {
 	}
 }
 
-// TestStart_InADirectoryOfAnotherKind: folders whose names end with a number were taken for partitions that no topic has, and renamed.
+// Unrelated directories whose names end in a number must not be renamed as stray partitions.
 func TestStart_InADirectoryOfAnotherKind(t *testing.T) {
 	dir := t.TempDir()
 	report := filepath.Join(dir, "report-2026")
@@ -121,9 +121,9 @@ func TestStart_InADirectoryOfAnotherKind(t *testing.T) {
 	stop(t, b)
 }
 
-// TestStart_WhileALogDirectoryIsAway: in the dev profile an empty directory takes the place of a missing one. What was in that has no leader then,
-// however often the broker starts, rather than an empty log.
-func TestStart_WhileALogDirectoryIsAway(t *testing.T) {
+// The dev profile replaces a missing log directory with an empty one. Its partitions stay
+// leaderless across restarts instead of getting empty logs.
+func TestStart_WithMissingLogDirectory(t *testing.T) {
 	const partitions = 8
 	rename := func(t *testing.T, from, to string) {
 		t.Helper()
@@ -137,7 +137,7 @@ func TestStart_WhileALogDirectoryIsAway(t *testing.T) {
 		cl := client(t, started, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("t"), kgo.RequestRetries(0), kgo.MetadataMinAge(10*time.Millisecond))
 		return started, cl, kadm.NewClient(cl)
 	}
-	// wantEnds waits until the partitions that have a leader end as they should.
+	// wantEnds waits until the partitions with a leader have the expected end offsets.
 	wantEnds := func(t *testing.T, adm *kadm.Client, want map[int32]int64) {
 		t.Helper()
 		found := map[int32]int64{}
@@ -216,9 +216,8 @@ func TestStart_WhileALogDirectoryIsAway(t *testing.T) {
 	}
 }
 
-// TestCompactedTopic_BeginsSegmentsByItsLag: a record must not wait for compaction longer than max.compaction.lag.ms, and the last segment is
-// never compacted.
-func TestCompactedTopic_BeginsSegmentsByItsLag(t *testing.T) {
+// The active segment is never compacted, so it must roll within max.compaction.lag.ms.
+func TestCompactedTopic_RollsByMaxCompactionLag(t *testing.T) {
 	for policy, want := range map[string]int{"compact": 2, "compact,delete": 2, "delete": 1} {
 		dir := t.TempDir()
 		cl := client(t, start(t, broker.Config{DataDir: dir}), kgo.DefaultProduceTopic("t"))

@@ -16,12 +16,13 @@ import (
 	"sluice/protocol/record"
 )
 
-// TestTransactions_Refused: a write by two producers at once is refused as a whole, one to a partition that has not joined says why, and a producer id that
-// nobody can have fences nobody. What the transaction's coordinator refuses is told before anything else that is wrong.
+// A request with two producers is rejected whole, a write to a partition outside the transaction
+// gets the reason, and an impossible producer id fences no producer. The coordinator's error takes
+// precedence over others.
 func TestTransactions_Refused(t *testing.T) {
 	b := start(t, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
 	defer stop(t, b)
-	cl := client(t, b, kgo.MaxVersions(kversion.V2_8_0())) // before writes added partitions by themselves
+	cl := client(t, b, kgo.MaxVersions(kversion.V2_8_0())) // before transaction version 2
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 2, 1, nil, "t"); err != nil {
@@ -73,7 +74,7 @@ func TestTransactions_Refused(t *testing.T) {
 		t.Errorf("a transactional batch without a producer: %v", kerr.ErrorForCode(a.ErrorCode))
 	}
 
-	// An end marker in the log of the coordinator means nothing.
+	// A marker in the coordinator's own log has no effect.
 	topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 	topic.Topic = txn.Topic
 	for p := range int32(50) {

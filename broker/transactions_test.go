@@ -17,7 +17,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// pipelined sends requests back to back on a connection of their own, and returns the answers.
+// pipelined sends requests back to back on a new connection and returns the responses.
 func (c *threeNodes) pipelined(ctx context.Context, node int32, requests ...kmsg.Request) []kmsg.Response {
 	c.t.Helper()
 	conn, err := c.network.DialContext(ctx, "tcp", fmt.Sprintf("node%d:9092", node))
@@ -70,8 +70,7 @@ func (c *threeNodes) answer(conn net.Conn, r kmsg.Request, correlationID int32) 
 	return response
 }
 
-// TestThreeNodes_PipelinedTransaction: writes of a transaction that follow each other without a wait keep their order, although some need the
-// transaction's coordinator, which is another broker, and others do not.
+// Pipelined transactional writes keep their order, although only some wait for the remote coordinator.
 func TestThreeNodes_PipelinedTransaction(t *testing.T) {
 	c := startThreeNodes(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
@@ -104,7 +103,7 @@ func TestThreeNodes_PipelinedTransaction(t *testing.T) {
 	if err != nil || created.Topics[0].ErrorCode != 0 {
 		t.Fatal(err, created)
 	}
-	for admin := kadm.NewClient(cl); ; { // until node 1 has heard of them, too
+	for admin := kadm.NewClient(cl); ; { // until node 1 has the metadata too
 		if ends, err := admin.ListEndOffsets(ctx, "t"); err == nil && ends.Error() == nil && len(ends["t"]) == partitions {
 			break
 		}
@@ -116,7 +115,7 @@ func TestThreeNodes_PipelinedTransaction(t *testing.T) {
 	}
 	producer := initProducer(ctx, t, cl, id)
 
-	// Each write adds a partition and goes on with the first one, in turn with those that only go on.
+	// Writes that add a partition alternate with writes that only continue the first one.
 	sequences := make([]int32, partitions)
 	write := func(to ...int32) kmsg.Request {
 		r := kmsg.NewPtrProduceRequest()

@@ -8,7 +8,7 @@ import (
 	"sluice/protocol/frame"
 )
 
-// TestFetchOptions_LargeBatch: a follower takes the largest answer that there can be, as max.message.bytes of a topic bounds a batch, and no setting of the broker.
+// A follower accepts a response of any size, because only the topic's max.message.bytes limits a batch.
 func TestFetchOptions_LargeBatch(t *testing.T) {
 	o := (&Broker{static: &config.Broker{}, sasl: &authn.Authenticator{}}).fetchOptions("fetcher")
 	if n, err := frame.Length([]byte{0x7f, 0xff, 0xff, 0xff}, o.MaxResponseBytes); err != nil {

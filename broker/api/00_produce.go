@@ -51,7 +51,7 @@ import (
 //
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
 
-// adminClient is the client id by which Kafka's own tools may write to internal topics.
+// adminClient is the client id with which Kafka's own tools may write to internal topics.
 const adminClient = "__admin_client"
 
 func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
@@ -136,10 +136,10 @@ func (p *produceCall) refusal() error {
 				return kerr.TransactionalIDAuthorizationFailed
 			}
 			if b := record.Batch(p.request.Topics[i].Partitions[j].Records); b.HasProducerID() {
-				if known && writerOf(b) != producer {
+				if known && batchProducer(b) != producer {
 					return errManyProducers
 				}
-				producer, known = writerOf(b), true
+				producer, known = batchProducer(b), true
 			}
 		}
 	}
@@ -199,8 +199,8 @@ func dedupePartitions(request *kmsg.ProduceRequest) {
 	request.Topics = topics
 }
 
-// mayHaveDuplicates reports whether dedupePartitions may be needed. It does not allocate, and is exact for typical
-// requests: few topics, with partitions ascending or below 1,024.
+// mayHaveDuplicates reports whether dedupePartitions may be needed. It does not allocate, and is
+// exact for typical requests: few topics, with partitions ascending or below 1,024.
 func mayHaveDuplicates(request *kmsg.ProduceRequest) bool {
 	const fewTopics, lowPartitions = 32, 1024
 	if len(request.Topics) > fewTopics {
@@ -327,8 +327,7 @@ func (p *produceCall) write(w *produceWrite) {
 	w.traffic.Produced(count, size)
 }
 
-// isOneBatch reports whether the records of a partition are one batch of the current format, as a
-// Produce request must have them.
+// isOneBatch reports whether records is exactly one batch of format v2, as Produce requires.
 func isOneBatch(records []byte) bool {
 	_, rest, err := record.Split(records)
 	if err != nil || len(rest) == 0 {
@@ -418,7 +417,7 @@ func (p *produceCall) appendLeaderEndpoint(brokers []kmsg.ProduceResponseBroker,
 	return append(brokers, kmsg.ProduceResponseBroker{NodeID: int32(id), Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
 }
 
-// leaderAddress is where a broker can be reached by clients of a listener.
+// leaderAddress is a broker's address on the client's listener.
 func leaderAddress(image *metadata.Image, listener string, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
 	broker, ok := image.Broker(metadata.BrokerID(id))
 	if !ok || broker.Fenced {
@@ -436,7 +435,7 @@ func (p *produceCall) reply() Reply {
 		return Respond(p.response)
 	}
 	if p.failed {
-		return Hangup("an error with acks=0")
+		return Hangup("Produce with acks=0 failed")
 	}
 	return NoReply()
 }

@@ -16,13 +16,13 @@ import (
 	"sluice/replication/metadata"
 )
 
-// restamp computes the CRC of a batch anew after a test has changed it.
+// restamp recomputes a batch's CRC after a test has changed it.
 func restamp(b record.Batch) record.Batch {
 	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }
 
-// V06: what a broker must refuse, and that it harms nothing beside it.
+// V06: invalid batches are rejected without affecting other partitions.
 func TestV06_BatchesThatMustBeRefused(t *testing.T) {
 	edit := func(change func(b record.Batch)) func(t *testing.T) []byte {
 		return func(t *testing.T) []byte {
@@ -36,7 +36,7 @@ func TestV06_BatchesThatMustBeRefused(t *testing.T) {
 		configs []string
 		records func(t *testing.T) []byte
 		want    *kerr.Error
-		indexes []int32 // of the records that are told
+		indexes []int32 // of the records that the response reports
 	}{
 		{name: "flipped payload byte", records: func(t *testing.T) []byte { b := newBatch(t, "a"); b[len(b)-1] ^= 1; return b }, want: kerr.CorruptMessage},
 		{name: "base offset 5", records: edit(func(b record.Batch) { b.SetBaseOffset(5) }), want: kerr.InvalidRecord},
@@ -114,7 +114,7 @@ func TestV06_BatchesThatMustBeRefused(t *testing.T) {
 	}
 }
 
-// latest is the end of a partition as consumers see it.
+// latest returns a partition's latest offset as consumers see it.
 func (c *client) latest(topic string, index int32) int64 {
 	c.w.t.Helper()
 	return c.listOffset(11, topic, index, -1).Offset
@@ -173,7 +173,7 @@ func TestV07_LogAppendTime(t *testing.T) {
 	}
 }
 
-// V08: the size limit is the topic's, on the batch as received, and changes while it runs.
+// V08: the topic's size limit applies to the batch as received, and can change at run time.
 func TestV08_SizeLimits(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 2, "max.message.bytes", "10000")
@@ -204,7 +204,7 @@ func TestV08_SizeLimits(t *testing.T) {
 	})
 }
 
-// V09: the last five batches of a producer are known again when they are sent again.
+// V09: a retry of any of a producer's last five batches is recognized as a duplicate.
 func TestV09_RetriedBatches(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
@@ -236,7 +236,7 @@ func TestV09_RetriedBatches(t *testing.T) {
 		if end := c.latest("t", 0); end != 7 {
 			w.t.Errorf("the log ends at %d, want 7", end)
 		}
-		// Several in flight are judged in the order of their arrival.
+		// Pipelined requests are validated in arrival order.
 		var inFlight []kmsg.Request
 		for sequence := int32(7); sequence < 12; sequence++ {
 			inFlight = append(inFlight, produceRequest(9, -1, "t", buildBatch(w.t, sequenced(id.ProducerID, 0, sequence), "v")))
@@ -256,7 +256,7 @@ func TestV09_RetriedBatches(t *testing.T) {
 	})
 }
 
-// V10: a producer whose state or records are gone, and one that comes back with another epoch.
+// V10: a producer whose state or records are gone, and one that returns with another epoch.
 func TestV10_IdleProducersAndDeletedRecords(t *testing.T) {
 	world(t, map[string]string{"producer.id.expiration.ms": "10000"}, func(w *partitionsWorld) {
 		w.create("t", 1)
@@ -271,7 +271,7 @@ func TestV10_IdleProducersAndDeletedRecords(t *testing.T) {
 				w.t.Errorf("producer %d epoch %d sequence %d: code %d, want %v", id, epoch, sequence, p.ErrorCode, want)
 			}
 		}
-		// (a) idle for longer than its state is kept
+		// (a) its state has expired
 		send(1, 0, 0, nil)
 		send(1, 0, 1, nil)
 		w.pass(11 * time.Second)
@@ -322,7 +322,7 @@ func TestProduce_Acks(t *testing.T) {
 				w.t.Errorf("acks %d: %+v", acks, p)
 			}
 		}
-		// acks=0 has no answer; what follows it does.
+		// acks=0 has no response, but the next request does.
 		c.send(produceRequest(9, 0, "t", newBatch(w.t, "v")))
 		if end := c.latest("t", 0); end != 1 {
 			w.t.Errorf("the log ends at %d, want 1", end)
@@ -373,9 +373,9 @@ func TestProduce_EveryVersion(t *testing.T) {
 	})
 }
 
-// TestProduce_ToATopicMadeAnew: between the moment when the metadata has another topic of the same name and that when its replicas are there, nothing is
-// written to those of the old one, which are about to go.
-func TestProduce_ToATopicMadeAnew(t *testing.T) {
+// After the metadata shows a recreated topic and before its replicas exist, nothing is written to
+// the old topic's replicas.
+func TestProduce_ToRecreatedTopic(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
 		c := w.dial()
@@ -394,7 +394,7 @@ func TestProduce_ToATopicMadeAnew(t *testing.T) {
 	})
 }
 
-// recreateUnseen deletes a topic and makes another of its name, which the replicas hear of when follow is called.
+// recreateUnseen recreates a topic. The replicas apply the change when follow is called.
 func (w *partitionsWorld) recreateUnseen(name string) (follow func()) {
 	w.t.Helper()
 	w.mu.Lock()
@@ -415,7 +415,7 @@ func (w *partitionsWorld) recreateUnseen(name string) (follow func()) {
 	}
 }
 
-// TestProduce_Transactional: nobody has begun a transaction here, so no producer id belongs to a transactional id.
+// No transaction has begun, so no producer id belongs to a transactional id.
 func TestProduce_Transactional(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 2)
@@ -431,7 +431,7 @@ func TestProduce_Transactional(t *testing.T) {
 	})
 }
 
-// TestInitProducerID_Blocks draws more ids than a block has: none twice, none missing.
+// TestInitProducerID_Blocks allocates more ids than a block holds, without duplicates or gaps.
 func TestInitProducerID_Blocks(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		c := w.dial()
@@ -450,7 +450,8 @@ func TestInitProducerID_Blocks(t *testing.T) {
 	})
 }
 
-// TestProduce_NamedTwice: of a partition that is named twice the last records count, in the place of the first; a topic without partitions is not answered.
+// A repeated partition keeps its first position and its last records. A topic without partitions is
+// omitted from the response.
 func TestProduce_NamedTwice(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 2)
@@ -469,7 +470,7 @@ func TestProduce_NamedTwice(t *testing.T) {
 	})
 }
 
-// TestProduce_CorruptInOne: a batch whose length or magic is impossible fails the whole request, with the reason.
+// A batch with an impossible length or magic fails the whole request, with the reason.
 func TestProduce_CorruptInOne(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 2)

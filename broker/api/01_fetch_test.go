@@ -20,14 +20,14 @@ import (
 	"sluice/replication/partition"
 )
 
-// incremental is the next request of a session, which changes nothing unless told.
+// incremental returns a session's next request, without changes.
 func incremental(session, epoch, maxWaitMs, minBytes int32) *kmsg.FetchRequest {
 	q := fetchRequest(12, "", uuid.UUID{})
 	q.SessionID, q.SessionEpoch, q.MaxWaitMillis, q.MinBytes = session, epoch, maxWaitMs, minBytes
 	return q
 }
 
-// session begins one over partitions of a topic from offset 0.
+// session creates a fetch session over partitions of a topic.
 func (c *client) session(topic string, offsets ...int64) int32 {
 	c.w.t.Helper()
 	q := fetchRequest(12, topic, uuid.UUID{}, offsets...)
@@ -54,7 +54,7 @@ func TestV15_LongPollOfAnIdleSession(t *testing.T) {
 				w.t.Fatalf("an idle fetch took %v and has %d topics", waited, len(answer.Topics))
 			}
 		}
-		// A write in the middle of a wait ends it at once.
+		// A write ends the wait immediately.
 		epoch++
 		q := incremental(session, epoch, 500, 1)
 		start := time.Now()
@@ -69,7 +69,7 @@ func TestV15_LongPollOfAnIdleSession(t *testing.T) {
 			answer.Topics[0].Partitions[0].HighWatermark != 1 || !slices.Equal(valuesOf(w.t, answer.Topics[0].Partitions[0].RecordBatches, 0), []string{"v"}) {
 			w.t.Errorf("the answer has %+v", answer.Topics)
 		}
-		// Too few bytes: the whole time, and then what there is.
+		// Below min_bytes, the fetch waits out its time and returns what is available.
 		kilobyte := strings.Repeat("x", 1000)
 		producer.produce("t", newBatch(w.t, kilobyte))
 		epoch++
@@ -78,7 +78,7 @@ func TestV15_LongPollOfAnIdleSession(t *testing.T) {
 		if waited := time.Since(start); waited != 500*time.Millisecond || len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 2 {
 			w.t.Errorf("waited %v and got %d topics", waited, len(answer.Topics))
 		}
-		// Enough of them, in several steps.
+		// Several writes together reach min_bytes.
 		epoch++
 		q = incremental(session, epoch, 5000, 5000)
 		c.send(q)
@@ -126,7 +126,7 @@ func TestFetch_WaitEndsWithTheClientTheTopicAndTheLeader(t *testing.T) {
 	})
 }
 
-// V16: the first batch is whole whatever the limits; otherwise they hold, and everybody gets a turn.
+// V16: the first batch is always returned whole. Otherwise the limits apply, and no partition starves.
 func TestV16_ByteLimits(t *testing.T) {
 	world(t, map[string]string{"fetch.max.bytes": "200000"}, func(w *partitionsWorld) {
 		const partitions = 30
@@ -170,7 +170,7 @@ func TestV16_ByteLimits(t *testing.T) {
 				w.t.Errorf("max_bytes %d: %d bytes of records, want nearly %d", limit, total, want)
 			}
 		}
-		// In a session every partition gets its turn although the first ones could fill every answer.
+		// In a session every partition gets a turn, although the first ones could fill every response.
 		start := fetchRequest(12, "t", uuid.UUID{}, make([]int64, partitions)...)
 		start.SessionEpoch, start.MaxBytes = 0, 1
 		answer := ask[*kmsg.FetchResponse](c, start)
@@ -183,13 +183,14 @@ func TestV16_ByteLimits(t *testing.T) {
 			next.MaxBytes = 1
 			answer = ask[*kmsg.FetchResponse](c, next)
 		}
-		if len(seen) != partitions { // the first answer does not move any
+		if len(seen) != partitions { // the first response does not rotate the partitions
 			w.t.Errorf("after %d answers %d partitions had a turn", partitions, len(seen))
 		}
 	})
 }
 
-// V17: the exact layout of empty and full answers in every version. ask compares each with what kmsg writes.
+// V17: the exact layout of empty and full responses in every version. ask compares each with kmsg's
+// encoding.
 func TestV17_LayoutInEveryVersion(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		full, empty := w.create("full", 1), w.create("empty", 2)
@@ -277,7 +278,7 @@ func TestV19_LeaderEpochs(t *testing.T) {
 				}
 			}
 		}
-		// A reader whose log has gone another way is told where the ways part.
+		// A fetcher whose log has diverged gets the diverging epoch.
 		q := fetchRequest(12, "t", id, 3)
 		q.Topics[0].Partitions[0].LastFetchedEpoch = 0
 		if p := ask[*kmsg.FetchResponse](c, q).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.DivergingEpoch.Epoch != 0 || p.DivergingEpoch.EndOffset != 2 || len(p.RecordBatches) != 0 {
@@ -316,7 +317,7 @@ func TestFetch_OffsetsOutOfRange(t *testing.T) {
 	})
 }
 
-// TestFetch_Sessions walks through what a client does with a session, over topic names and over topic ids.
+// TestFetch_Sessions follows a session's lifecycle, with topic names and with topic ids.
 func TestFetch_Sessions(t *testing.T) {
 	for _, version := range []int16{7, 12, 13, 18} {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {
@@ -366,7 +367,7 @@ func TestFetch_Sessions(t *testing.T) {
 				forgetting := next(3, fetchRequest(version, "first", first, 0, 1).Topics...)
 				forgetting.ForgottenTopics = []kmsg.FetchRequestForgottenTopic{{Topic: "missing", TopicID: uuid.UUID{1: 9}, Partitions: []int32{0}}}
 				expect(ask[*kmsg.FetchResponse](c, forgetting))
-				// A topic is deleted under the session, and another of the same name comes.
+				// A topic in the session is deleted and recreated.
 				w.remove("second")
 				expect(ask[*kmsg.FetchResponse](c, next(4)), fmt.Sprintf("second-0:%d:", kerr.UnknownTopicOrPartition.Code))
 				w.create("second", 1)
@@ -401,7 +402,7 @@ func TestFetch_Sessions(t *testing.T) {
 	}
 }
 
-// TestFetch_Transactions reads a log with an open, an aborted and a committed transaction, as one that was written by Apache Kafka may have.
+// TestFetch_Transactions reads a log with an open, an aborted and a committed transaction.
 func TestFetch_Transactions(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		id := w.create("t", 1)
@@ -447,7 +448,7 @@ func TestFetch_Transactions(t *testing.T) {
 		if p := ask[*kmsg.ListOffsetsResponse](c, list).Topics[0].Partitions[0]; p.Offset != 4 {
 			w.t.Errorf("the latest offset for read_committed is %d, want 4", p.Offset)
 		}
-		// A reader of what is committed waits for the end of the transaction.
+		// A read_committed fetch waits for the transaction to end.
 		waiting := fetchRequest(12, "t", id, 4)
 		waiting.IsolationLevel, waiting.MaxWaitMillis = 1, 10_000
 		start := time.Now()
@@ -460,7 +461,7 @@ func TestFetch_Transactions(t *testing.T) {
 	})
 }
 
-// TestFetch_ManyAbortedTransactions: a small fetch costs little, however many transactions were aborted after what it reads.
+// A small fetch stays cheap, however many transactions were aborted after its range.
 func TestFetch_ManyAbortedTransactions(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		id := w.create("t", 1)
@@ -495,8 +496,8 @@ func TestFetch_ManyAbortedTransactions(t *testing.T) {
 	})
 }
 
-// TestFetch_WaitsWithLittle: what a request has named beside the partitions that it waits for does not stay in memory with it.
-func TestFetch_WaitsWithLittle(t *testing.T) {
+// A parked fetch retains only the partitions that it waits for, not the rest of the request.
+func TestFetch_ParkedFetchDropsItsRequest(t *testing.T) {
 	const named = 50_000
 	for name, test := range map[string]struct {
 		index func(i int) int32
@@ -519,7 +520,7 @@ func TestFetch_WaitsWithLittle(t *testing.T) {
 				memory := func(m *runtime.MemStats) {
 					synctest.Wait()
 					runtime.GC()
-					runtime.GC() // of what is in pools too
+					runtime.GC() // also empties the pools
 					runtime.ReadMemStats(m)
 				}
 				memory(&before)
@@ -541,7 +542,7 @@ func TestFetch_WaitsWithLittle(t *testing.T) {
 	}
 }
 
-// TestFetch_OfAnOldRequestOfASession: the session has gone on over another connection while a fetch waits.
+// The session advances on another connection while a fetch is parked.
 func TestFetch_OfAnOldRequestOfASession(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
@@ -558,8 +559,8 @@ func TestFetch_OfAnOldRequestOfASession(t *testing.T) {
 	})
 }
 
-// V03 a: an answer that takes long holds back the ones after it, and no request.
-func TestFetch_AnswersInOrderOnOneConnection(t *testing.T) {
+// V03 a: a slow response delays later responses, but not the handling of their requests.
+func TestFetch_ResponsesStayInOrder(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
 		c := w.dial()
@@ -578,7 +579,7 @@ func TestFetch_AnswersInOrderOnOneConnection(t *testing.T) {
 	})
 }
 
-// endMarker is what a transaction coordinator writes at the end of a transaction.
+// endMarker builds a transaction marker.
 func endMarker(t testing.TB, producer int64, commit bool) record.Batch {
 	t.Helper()
 	o := sequenced(producer, 0, record.NoSequence).BuilderOptions

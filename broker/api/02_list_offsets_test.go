@@ -10,7 +10,7 @@ import (
 	"sluice/protocol/compress"
 )
 
-// V18: a search by time finds the record, whatever batches it is in, and the same one after a restart.
+// V18: a search by time finds the same record however it is batched, also after a restart.
 func TestV18_ListOffsetsByTime(t *testing.T) {
 	type answer struct{ offset, timestamp int64 }
 	ascending := map[int64]answer{

@@ -236,7 +236,7 @@ func (m *metadataBuilder) add(t *metadata.Topic) {
 
 // list converts broker ids for the response. Version 0 clients expect only live brokers.
 func (m *metadataBuilder) list(brokers []metadata.BrokerID) []int32 {
-	out := m.cut(len(brokers))
+	out := m.allocateIDs(len(brokers))
 	for _, id := range brokers {
 		if m.version > 0 || m.alive(id) {
 			out = append(out, int32(id))
@@ -255,14 +255,14 @@ func (m *metadataBuilder) offlineReplicas(p *metadata.Partition) []int32 {
 	return out
 }
 
-// idsPerCut is how many broker ids are allocated together: a response about many partitions has
-// many lists of few ids.
-const idsPerCut = 1024
+// idsPerAllocation is how many broker ids are allocated together. A response with many partitions
+// has many short replica lists.
+const idsPerAllocation = 1024
 
-// cut allocates an empty list with capacity n.
-func (m *metadataBuilder) cut(n int) []int32 {
+// allocateIDs returns an empty list with capacity n.
+func (m *metadataBuilder) allocateIDs(n int) []int32 {
 	if n > len(m.ids) {
-		m.ids = make([]int32, max(n, idsPerCut))
+		m.ids = make([]int32, max(n, idsPerAllocation))
 	}
 	out := m.ids[:0:n]
 	m.ids = m.ids[n:]

@@ -18,7 +18,8 @@ import (
 	"sluice/replication/partition"
 )
 
-// V04: fifty connections that ask for the same fresh topic at once get one topic, led when the first answer arrives.
+// V04: fifty concurrent requests for a new topic create it once, and it has a leader in the first
+// response.
 func TestV04_FirstMetadataCreatesTheTopic(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"num.partitions": "3"})
 	dial := serveOn(t, h, "PLAINTEXT")
@@ -50,7 +51,8 @@ func TestV04_FirstMetadataCreatesTheTopic(t *testing.T) {
 	}
 }
 
-// followsLater is a node that has the replicas of a topic once somebody has waited for the controller.
+// followsLater is a node that creates a topic's replicas only after a request has waited for the
+// controller.
 type followsLater struct {
 	Controller
 	Replicas
@@ -69,7 +71,7 @@ func (f *followsLater) Get(topic string, index int32) (Replica, error) {
 	return nil, &partition.Unknown{Topic: topic, Partition: index}
 }
 
-// V04: who asks for a topic that another client has had created a moment ago is answered when it can be written to.
+// V04: a request for a topic that another client has just created waits until it is writable.
 func TestV04_TopicOfAnotherClient(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -83,7 +85,7 @@ func TestV04_TopicOfAnotherClient(t *testing.T) {
 	}
 }
 
-// V04 (c): once CreateTopics has answered, another connection finds the topic and its leader.
+// V04 (c): after the CreateTopics response, another connection finds the topic and its leader.
 func TestV04_CreatedTopicIsThere(t *testing.T) {
 	dial := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")
 	dial().mustCreate(topicRequest("made", 1, 1))
@@ -93,7 +95,7 @@ func TestV04_CreatedTopicIsThere(t *testing.T) {
 	}
 }
 
-// After a deletion the first who asks is told that the topic is gone, though it may be created; the next one gets it anew.
+// The first request after a deletion reports the topic as missing, and the next one recreates it.
 func TestMetadata_DeletedTopic_IsGone(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -112,7 +114,7 @@ func TestMetadata_DeletedTopic_IsGone(t *testing.T) {
 	}
 }
 
-// Topics are created only where both the client and the broker want it.
+// A topic is auto-created only if both the client and the broker allow it.
 func TestMetadata_AutoCreation(t *testing.T) {
 	for _, c := range []struct {
 		version      int16
@@ -138,7 +140,7 @@ func TestMetadata_AutoCreation(t *testing.T) {
 	}
 }
 
-// Internal topics that are asked for get the shape their coordinators want.
+// Auto-created internal topics get their coordinators' configs.
 func TestMetadata_CreatesInternalTopicsAsConfigured(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"offsets.topic.num.partitions": "7", "offsets.topic.segment.bytes": "2097152"})
 	request := metadataRequest(12, group.Topic)
@@ -181,7 +183,7 @@ func TestMetadata_NullAndEmpty(t *testing.T) {
 	}
 }
 
-// Every version carries what it has: controller, cluster id, ids, operations.
+// Each version carries its fields: controller, cluster id, topic ids, authorized operations.
 func TestMetadata_EveryVersion(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
 	w.mustCreate(topicRequest("a", 1, 1))
@@ -234,7 +236,7 @@ func TestMetadata_ByID(t *testing.T) {
 	}
 }
 
-// V05: whoever comes in by a listener is told that listener's address, and the same node id everywhere.
+// V05: a client gets the address of the listener that it used, and the same node id on each.
 func TestV05_EachListenerItsAddress(t *testing.T) {
 	h := adminHandlers(t, nil, remoteBroker(1, false, "PLAINTEXT", "INTERNAL"), remoteBroker(2, false, "PLAINTEXT", "INTERNAL"))
 	for listener, want := range map[string][]string{
@@ -267,7 +269,7 @@ func TestV05_EachListenerItsAddress(t *testing.T) {
 	}
 }
 
-// Fenced brokers, and leaders without the client's listener, are told apart as Kafka does.
+// Fenced brokers and leaders without the client's listener are distinguished as in Kafka.
 func TestMetadata_UnreachableBrokers(t *testing.T) {
 	h := adminHandlers(t, nil, remoteBroker(1, false, "PLAINTEXT"), remoteBroker(2, false, "INTERNAL"), remoteBroker(3, false, "PLAINTEXT"))
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -308,7 +310,7 @@ func TestMetadata_UnreachableBrokers(t *testing.T) {
 	}
 }
 
-// BenchmarkMetadata answers for all of 1,000 topics of 3 partitions.
+// BenchmarkMetadata requests all of 1,000 topics with 3 partitions each.
 func BenchmarkMetadata(b *testing.B) {
 	h := adminHandlers(b, nil)
 	w := serveOn(b, h, "PLAINTEXT")()

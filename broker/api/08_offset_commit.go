@@ -13,9 +13,16 @@ import (
 
 // OffsetCommit, versions 0 to 10.
 //
-//	0: stored by the coordinator, not in ZooKeeper. 1: generation and member ID; its commit timestamp is ignored.
-//	2: retention_time_ms, for this commit only. 3: throttle time. 5: retention_time_ms is gone (KIP-211). 6: leader epochs (KIP-320).
-//	7: group_instance_id (KIP-345). 8: flexible. 9: GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848). 10: topic ids (KIP-848).
+//	0   stored by the coordinator, not in ZooKeeper
+//	1   generation and member ID; its commit timestamp is ignored
+//	2   retention_time_ms, for this commit only
+//	3   throttle time
+//	5   retention_time_ms is gone (KIP-211)
+//	6   leader epochs (KIP-320)
+//	7   group_instance_id (KIP-345)
+//	8   flexible
+//	9   GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH (KIP-848)
+//	10  topic ids (KIP-848)
 //
 // Offsets of topics and partitions that exist are committed in one batch, all or none. A commit
 // with generation -1 and no member id comes from a consumer that assigns partitions itself, and is
@@ -25,7 +32,7 @@ import (
 // Differences from Apache Kafka: results are in the order of the request; Kafka puts rejected
 // topics first.
 
-// firstCommitByTopicID is the version of OffsetCommit that names topics by id.
+// firstCommitByTopicID is the first version of OffsetCommit that names topics by id.
 const firstCommitByTopicID = 10
 
 func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) Reply {
@@ -33,7 +40,7 @@ func (h *Handlers) offsetCommit(c *Context, request *kmsg.OffsetCommitRequest) R
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, 0, len(request.Topics))
 	known := *request
 	known.Topics = nil
-	var places [][]*kmsg.OffsetCommitResponseTopicPartition // of known.Topics, in response
+	var places [][]*kmsg.OffsetCommitResponseTopicPartition // the response entry of each partition in known.Topics
 	image := h.Controller.Image()
 	requestDenied := c.require(acl.Read, acl.Group, request.Group)
 	for _, t := range request.Topics {

@@ -13,7 +13,7 @@ import (
 	"sluice/replication/metadata"
 )
 
-// newGroupScript has the topics of a script and a connection.
+// newGroupScript creates a script's topics and a connection.
 func newGroupScript(t *testing.T, w *groupsWorld) (*groupScript, *scriptClient) {
 	t.Helper()
 	s := &groupScript{t: t, address: w.serve(), prefix: "p"}
@@ -68,8 +68,8 @@ func TestV19_CommittedLeaderEpoch(t *testing.T) {
 	}
 }
 
-// V22: a topic that is made anew does not inherit commits, in no version of OffsetFetch, before and after a restart.
-func TestV22_TopicMadeAnewHasNoCommits(t *testing.T) {
+// V22: a recreated topic inherits no commits, in any version of OffsetFetch, before or after a restart.
+func TestV22_RecreatedTopicHasNoCommits(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)
 	s.mustCommit(c, s.commit(8, "g", "", -1, s.topic(), 0, 42))
@@ -89,14 +89,14 @@ func TestV22_TopicMadeAnewHasNoCommits(t *testing.T) {
 	}
 }
 
-// The commit of a topic that was deleted while nobody could clean up is not given out for its namesake.
+// A commit that survived its topic's deletion is not returned for a new topic of the same name.
 func TestOffsetFetch_StaleCommit(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)
 	s.mustCommit(c, s.commit(8, "g", "", -1, s.topic(), 0, 42))
 	remove := kmsg.NewPtrDeleteTopicsRequest()
 	remove.TopicNames = []string{s.topic(), s.other()}
-	if _, err := w.Controller.Do(context.Background(), metadata.DeleteTopics(remove)); err != nil { // behind the coordinator's back
+	if _, err := w.Controller.Do(context.Background(), metadata.DeleteTopics(remove)); err != nil { // bypasses the coordinator
 		t.Fatal(err)
 	}
 	s.prepare(c)
@@ -107,7 +107,7 @@ func TestOffsetFetch_StaleCommit(t *testing.T) {
 	}
 }
 
-// Topics whose id nobody knows are answered after all others, as OffsetFetchRequestTest of Apache Kafka wants it.
+// Unknown topic ids come last, as Kafka's OffsetFetchRequestTest expects.
 func TestOffsetFetch_UnknownTopicIDsComeLast(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)
@@ -125,7 +125,7 @@ func TestOffsetFetch_UnknownTopicIDsComeLast(t *testing.T) {
 	}
 }
 
-// V20 (f): in a version of JoinGroup that has no rebalance timeout the session timeout is taken.
+// V20 (f): a JoinGroup version without a rebalance timeout uses the session timeout.
 func TestV20f_NoRebalanceTimeout(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)
@@ -157,8 +157,8 @@ func TestV20f_NoRebalanceTimeout(t *testing.T) {
 	}
 }
 
-// The first FindCoordinator makes the topic. All that come at the same time are answered with the coordinator, too.
-func TestFindCoordinator_FirstOnesMakeTheTopic(t *testing.T) {
+// The first FindCoordinator creates the topic. Concurrent requests also get the coordinator.
+func TestFindCoordinator_FirstRequestsCreateTheTopic(t *testing.T) {
 	w := newGroupsWorld(t, map[string]string{"offsets.topic.num.partitions": "7"})
 	address := w.serve()
 	var all sync.WaitGroup
@@ -188,7 +188,7 @@ func TestFindCoordinator_FirstOnesMakeTheTopic(t *testing.T) {
 	}
 }
 
-func TestFindCoordinator_TopicCannotBeMade(t *testing.T) {
+func TestFindCoordinator_TopicCannotBeCreated(t *testing.T) {
 	w := newGroupsWorld(t, map[string]string{"offsets.topic.replication.factor": "3"})
 	s := &groupScript{t: t, address: w.serve()}
 	r := kmsg.NewPtrFindCoordinatorRequest()
@@ -199,7 +199,7 @@ func TestFindCoordinator_TopicCannotBeMade(t *testing.T) {
 	}
 }
 
-// Without a coordinator each API says so in its way.
+// Each API reports a missing coordinator in its own format.
 func TestGroups_NotCoordinator(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)
@@ -237,7 +237,8 @@ func TestGroups_NotCoordinator(t *testing.T) {
 	}
 }
 
-// While partitions are being loaded heartbeats succeed, so that members keep their place; all else has to wait.
+// While the coordinator loads, heartbeats succeed so that members stay in the group. Other requests
+// must retry.
 func TestGroups_LoadInProgress(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s, c := newGroupScript(t, w)

@@ -13,8 +13,14 @@ import (
 
 // OffsetFetch, versions 0 to 10. Version 0, which read ZooKeeper, is served like version 1.
 //
-//	2: null topics select all, group error code. 3: throttle time. 5: leader epochs (KIP-320). 6: flexible. 7: require_stable
-//	(KIP-447). 8: several groups (KIP-709). 9: member id and epoch of consumer groups (KIP-848). 10: topic ids.
+//	2   null topics select all, group error code
+//	3   throttle time
+//	5   leader epochs (KIP-320)
+//	6   flexible
+//	7   require_stable (KIP-447)
+//	8   several groups (KIP-709)
+//	9   member id and epoch of consumer groups (KIP-848)
+//	10  topic ids
 //
 // Partitions without a commit have offset -1 and no error, even if there is no such group. Topics
 // are in the order of the request, with unknown ids last.

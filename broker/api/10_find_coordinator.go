@@ -16,8 +16,11 @@ import (
 
 // FindCoordinator, versions 0 to 6.
 //
-//	1: key type, throttle time, error message. 3: flexible. 4: several keys (KIP-699). 5: TRANSACTION_ABORTABLE (KIP-890). 6: share groups
-//	(KIP-932).
+//	1   key type, throttle time, error message
+//	3   flexible
+//	4   several keys (KIP-699)
+//	5   TRANSACTION_ABORTABLE (KIP-890)
+//	6   share groups (KIP-932)
 //
 // The coordinator is the leader of the key's partition: in __consumer_offsets for groups (key type
 // 0), in __transaction_state for transactional ids (key type 1). Share partitions (key type 2) map
@@ -30,8 +33,8 @@ const (
 	coordinatorOfGroup       = 0
 	coordinatorOfTransaction = 1
 	coordinatorOfShare       = 2
-	firstShareCoordinator    = 6 // the version that knows coordinatorOfShare
-	firstFindManyCoordinator = 4 // the version of FindCoordinator with several keys
+	firstShareCoordinator    = 6 // adds coordinatorOfShare
+	firstFindManyCoordinator = 4 // adds multiple keys
 	noNodeID                 = -1
 )
 

@@ -16,8 +16,14 @@ import (
 
 // JoinGroup, versions 0 to 9.
 //
-//	1: rebalance timeout (earlier, the session timeout). 2: throttle time. 4: a first join gets MEMBER_ID_REQUIRED and an id
-//	(KIP-394). 5: group_instance_id (KIP-345). 6: flexible. 7: protocol type (KIP-559). 8: reason (KIP-800). 9: skip_assignment (KIP-814).
+//	1   rebalance timeout (earlier, the session timeout)
+//	2   throttle time
+//	4   a first join gets MEMBER_ID_REQUIRED and an id (KIP-394)
+//	5   group_instance_id (KIP-345)
+//	6   flexible
+//	7   protocol type (KIP-559)
+//	8   reason (KIP-800)
+//	9   skip_assignment (KIP-814)
 //
 // The response waits until all members have rejoined or the rebalance timeout expires.
 //
@@ -31,7 +37,7 @@ import (
 //     INVALID_REQUEST. Kafka returns UNKNOWN_SERVER_ERROR and keeps a member that breaks
 //     DescribeGroups.
 
-// firstRebalanceTimeout is the version of JoinGroup that has a rebalance timeout.
+// firstRebalanceTimeout is the first version of JoinGroup with a rebalance timeout.
 const firstRebalanceTimeout = 1
 
 // firstNullableProtocol is the first JoinGroup version that returns null for a missing protocol
@@ -90,7 +96,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 	return reply
 }
 
-// clientHost prints the address of a client as Kafka does.
+// clientHost formats a client's address as Kafka does.
 func clientHost(a net.Addr) string {
 	if a == nil {
 		return "/"

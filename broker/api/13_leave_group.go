@@ -10,12 +10,15 @@ import (
 
 // LeaveGroup, versions 0 to 5.
 //
-//	1: throttle time. 3: several members, by member id or instance id (KIP-345). 4: flexible. 5: reasons (KIP-800).
+//	1   throttle time
+//	3   several members, by member id or instance id (KIP-345)
+//	4   flexible
+//	5   reasons (KIP-800)
 //
 // Differences from Apache Kafka: the leaving member's pending SyncGroup gets UNKNOWN_MEMBER_ID;
 // Kafka never responds to it.
 
-// firstLeaveManyMembers is the version of LeaveGroup that names several members.
+// firstLeaveManyMembers is the first version of LeaveGroup that names several members.
 const firstLeaveManyMembers = 3
 
 func (h *Handlers) leaveGroup(c *Context, request *kmsg.LeaveGroupRequest) Reply {

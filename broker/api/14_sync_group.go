@@ -12,14 +12,17 @@ import (
 
 // SyncGroup, versions 0 to 5.
 //
-//	1: throttle time. 3: group_instance_id (KIP-345). 4: flexible. 5: protocol type and name, both required (KIP-559).
+//	1   throttle time
+//	3   group_instance_id (KIP-345)
+//	4   flexible
+//	5   protocol type and name, both required (KIP-559)
 //
 // The response waits until the leader's assignment is committed.
 //
 // Differences from Apache Kafka: a second SyncGroup from a waiting member fails the first with
 // REBALANCE_IN_PROGRESS; Kafka never responds to the first.
 
-// firstSyncWithProtocol is the version of SyncGroup that names the protocol.
+// firstSyncWithProtocol is the first version of SyncGroup that names the protocol.
 const firstSyncWithProtocol = 5
 
 func (h *Handlers) syncGroup(c *Context, request *kmsg.SyncGroupRequest) Reply {

@@ -8,8 +8,12 @@ import (
 
 // DescribeGroups, versions 0 to 6.
 //
-//	1: throttle time. 3: authorized operations (KIP-430). 4: group_instance_id (KIP-345). 5: flexible. 6: GROUP_ID_NOT_FOUND with a
-//	message; before, a group that does not exist is Dead (KIP-1043).
+//	1   throttle time
+//	3   authorized operations (KIP-430)
+//	4   group_instance_id (KIP-345)
+//	5   flexible
+//	6   GROUP_ID_NOT_FOUND with a message; before, a group that does not exist is Dead
+//	    (KIP-1043)
 //
 // Differences from Apache Kafka: results are in the order of the request; Kafka sorts them by partition.
 

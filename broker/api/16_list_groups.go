@@ -14,7 +14,10 @@ import (
 
 // ListGroups, versions 0 to 5.
 //
-//	1: throttle time. 3: flexible. 4: states, and a filter by them (KIP-518). 5: types, and a filter by them (KIP-848).
+//	1   throttle time
+//	3   flexible
+//	4   states, and a filter by them (KIP-518)
+//	5   types, and a filter by them (KIP-848)
 //
 // It lists the groups of which this node is the coordinator: clients ask all brokers.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// V25: what is wrong with a new topic gets Kafka's code, and the other topics of the request are created all the same.
-func TestV25_CreateTopicsAnswers(t *testing.T) {
+// V25: an invalid topic gets Kafka's error code, and the request's other topics are still created.
+func TestV25_CreateTopicsErrors(t *testing.T) {
 	h := adminHandlers(t, map[string]string{"num.partitions": "4"})
 	w := serveOn(t, h, "PLAINTEXT")()
 	w.mustCreate(topicRequest("existing", 1, 1), topicRequest("a.b", 1, 1))
@@ -64,7 +64,7 @@ func TestV25_CreateTopicsAnswers(t *testing.T) {
 	}
 }
 
-// V25: validate_only tells whether a topic could be created, and creates nothing; in every version.
+// V25: in every version, validate_only reports whether a topic could be created and creates nothing.
 func TestV25_ValidateOnly(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -82,7 +82,7 @@ func TestV25_ValidateOnly(t *testing.T) {
 	}
 }
 
-// V25: three nodes take an even number of replicas.
+// V25: three nodes accept an even replication factor.
 func TestV25_EvenReplicationFactor(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, nil, remoteBroker(1, false), remoteBroker(2, false), remoteBroker(3, false)), "PLAINTEXT")()
 	w.mustCreate(topicRequest("two", 5, 2))
@@ -123,7 +123,7 @@ func TestDeleteTopics(t *testing.T) {
 	}
 }
 
-// Partitions are added, never taken away.
+// Partitions can be added, but not removed.
 func TestCreatePartitions(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -147,7 +147,7 @@ func TestCreatePartitions(t *testing.T) {
 	}
 }
 
-// A controller that does not answer in time is a time-out for each topic, and the connection goes on.
+// A controller timeout fails each topic with REQUEST_TIMED_OUT, and the connection stays open.
 func TestCreateTopics_TimesOut(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
 	request := createTopics(topicRequest("late", 1, 1), topicRequest("later", 1, 1))

@@ -26,7 +26,7 @@ import (
 // once the abort is prepared. Sluice waits for the abort to complete, so the client's retry
 // succeeds.
 
-// firstInitFenced is the version of InitProducerId with PRODUCER_FENCED.
+// firstInitFenced is the first version of InitProducerId with PRODUCER_FENCED.
 const firstInitFenced = 4
 
 func (h *Handlers) initProducerID(c *Context, request *kmsg.InitProducerIDRequest) Reply {

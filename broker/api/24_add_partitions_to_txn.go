@@ -23,8 +23,8 @@ import (
 // rejected with CONCURRENT_TRANSACTIONS.
 
 const (
-	firstAddManyTransactions = 4 // the version of AddPartitionsToTxn that brokers send
-	firstAddFenced           = 2 // the version with PRODUCER_FENCED, of AddOffsetsToTxn as well
+	firstAddManyTransactions = 4 // the first version that brokers send
+	firstAddFenced           = 2 // adds PRODUCER_FENCED, also to AddOffsetsToTxn
 )
 
 func (h *Handlers) addPartitionsToTxn(c *Context, request *kmsg.AddPartitionsToTxnRequest) Reply {

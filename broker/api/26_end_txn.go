@@ -12,16 +12,20 @@ import (
 
 // EndTxn, versions 0 to 5.
 //
-//	1: like 0. 2: PRODUCER_FENCED. 3: flexible. 4: TRANSACTION_ABORTABLE (KIP-890). 5: the producer's next epoch in the response, or its next
-//	producer id when epochs are used up: transaction version 2 (KIP-890).
+//	1   like 0
+//	2   PRODUCER_FENCED
+//	3   flexible
+//	4   TRANSACTION_ABORTABLE (KIP-890)
+//	5   the producer's next epoch in the response, or its next producer id when epochs are used
+//	    up: transaction version 2 (KIP-890)
 //
 // Differences from Apache Kafka: Kafka responds when the decision is committed, and the producer's
 // next request may get CONCURRENT_TRANSACTIONS until all markers are written. Sluice waits up to a
 // second for the markers.
 
 const (
-	firstEndFenced = 2 // the version of EndTxn with PRODUCER_FENCED
-	firstEndV2     = 5 // the first with transaction version 2
+	firstEndFenced = 2 // adds PRODUCER_FENCED
+	firstEndV2     = 5 // adds transaction version 2
 )
 
 func (h *Handlers) endTxn(c *Context, request *kmsg.EndTxnRequest) Reply {

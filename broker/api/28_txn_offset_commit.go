@@ -17,9 +17,13 @@ import (
 
 // TxnOffsetCommit, versions 0 to 6.
 //
-//	1: like 0. 2: leader epochs. 3: flexible; member id, instance id and generation (KIP-447). 4: TRANSACTION_ABORTABLE (KIP-890). 5: adds
-//	the group to the transaction, as AddOffsetsToTxn does (transaction version 2, KIP-890). 6: topic ids instead of names, and
-//	GROUP_ID_NOT_FOUND (KIP-1319).
+//	1   like 0
+//	2   leader epochs
+//	3   flexible; member id, instance id and generation (KIP-447)
+//	4   TRANSACTION_ABORTABLE (KIP-890)
+//	5   adds the group to the transaction, as AddOffsetsToTxn does (transaction version 2,
+//	    KIP-890)
+//	6   topic ids instead of names, and GROUP_ID_NOT_FOUND (KIP-1319)
 //
 // Offsets stay pending until the transaction commits. A transaction's first commit for a group is
 // verified with the transaction coordinator.
@@ -29,10 +33,10 @@ import (
 
 // Versions of TxnOffsetCommit.
 const (
-	firstOffsetsLoading   = 2 // whose clients know COORDINATOR_LOAD_IN_PROGRESS
-	firstOffsetsAbortable = 4 // with TRANSACTION_ABORTABLE
-	firstOffsetsV2        = 5 // with transaction version 2
-	firstOffsetsTopicID   = 6 // that names topics by id
+	firstOffsetsLoading   = 2 // adds COORDINATOR_LOAD_IN_PROGRESS
+	firstOffsetsAbortable = 4 // adds TRANSACTION_ABORTABLE
+	firstOffsetsV2        = 5 // adds transaction version 2
+	firstOffsetsTopicID   = 6 // adds topic ids
 )
 
 func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequest) Reply {
@@ -40,7 +44,7 @@ func (h *Handlers) txnOffsetCommit(c *Context, request *kmsg.TxnOffsetCommitRequ
 	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, 0, len(request.Topics))
 	known := *request
 	known.Topics = nil
-	var places [][]*kmsg.TxnOffsetCommitResponseTopicPartition // of known.Topics, in response
+	var places [][]*kmsg.TxnOffsetCommitResponseTopicPartition // the response entry of each partition in known.Topics
 	image := h.Controller.Image()
 	requestDenied := c.requireTxnGroup(request.TransactionalID, request.Group)
 	for _, t := range request.Topics {

@@ -44,7 +44,7 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
 		entries, rejected := h.describeResource(c, in)
-		out.ErrorMessage = new(string) // empty rather than null, as Kafka has it here
+		out.ErrorMessage = new(string) // Kafka sends "", not null
 		if rejected != nil {
 			out.ErrorCode, out.ErrorMessage = rejected.Code, &rejected.Message
 		}

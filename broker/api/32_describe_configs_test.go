@@ -19,7 +19,7 @@ func resource(kind int8, name string, keys ...string) kmsg.DescribeConfigsReques
 	return kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name, ConfigNames: keys}
 }
 
-// V26: a topic's and a broker's configs, in every version, with and without synonyms, documentation and a filter.
+// V26: topic and broker configs in every version, with and without synonyms, documentation and a filter.
 func TestV26_DescribeConfigs(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, map[string]string{"ssl.keystore.password": "s3cret"}), "PLAINTEXT")()
 	w.mustCreate(topicRequest("connect-configs", 1, 1, "cleanup.policy", "compact"))
@@ -84,7 +84,7 @@ func byName(r kmsg.DescribeConfigsResponseResource) map[string]kmsg.DescribeConf
 	return m
 }
 
-// V26: resources that are not there are refused in the words of Apache Kafka 4.4.0, others of the request are described all the same.
+// V26: unknown resources get Kafka 4.4.0's messages, and the request's others are still described.
 func TestV26_UnknownResources(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
 	answer := ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4,

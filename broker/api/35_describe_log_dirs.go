@@ -34,7 +34,7 @@ func (h *Handlers) describeLogDirs(c *Context, request *kmsg.DescribeLogDirsRequ
 	return Respond(response)
 }
 
-// requestedReplicas are the partitions that the request names; nil for all.
+// requestedReplicas returns the partitions that the request names, or nil for all.
 func requestedReplicas(request *kmsg.DescribeLogDirsRequest) map[topicPartition]bool {
 	if request.Topics == nil {
 		return nil

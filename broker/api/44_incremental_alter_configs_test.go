@@ -48,7 +48,8 @@ func (w wire) alter(version int16, resources ...kmsg.IncrementalAlterConfigsRequ
 	return got
 }
 
-// V26: a bad alter is answered with INVALID_CONFIG and what is wrong, the connection stays open, and nothing has changed.
+// V26: an invalid change gets INVALID_CONFIG and the reason. The connection stays open and nothing
+// changes.
 func TestV26_BadAlters(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -75,7 +76,7 @@ func TestV26_BadAlters(t *testing.T) {
 	}
 }
 
-// V08: a new limit of a topic holds at once.
+// V08: a topic's new limit applies immediately.
 func TestV08_LimitChangesWithoutRestart(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -97,7 +98,7 @@ func TestV08_LimitChangesWithoutRestart(t *testing.T) {
 	}
 }
 
-// Lists can be appended to and subtracted from, of topics and of brokers.
+// APPEND and SUBTRACT work on the list configs of topics and brokers.
 func TestIncrementalAlterConfigs_Lists(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -120,7 +121,8 @@ func TestIncrementalAlterConfigs_Lists(t *testing.T) {
 	}
 }
 
-// What a broker refuses is INVALID_REQUEST in Kafka's words; each resource is answered, in order, and only good ones change.
+// An invalid broker config gets INVALID_REQUEST with Kafka's message. Results are in request order,
+// and only valid resources change.
 func TestIncrementalAlterConfigs_Brokers(t *testing.T) {
 	h := adminHandlers(t, nil)
 	w := serveOn(t, h, "PLAINTEXT")()
@@ -186,13 +188,13 @@ func TestIncrementalAlterConfigs_Brokers(t *testing.T) {
 	}
 }
 
-// logLevels is one logger, as a program has it.
+// logLevels is a fake set of loggers.
 type logLevels map[string]string
 
 func (l logLevels) Levels() map[string]string { return l }
 func (l logLevels) Set(logger, level string)  { l[logger] = level }
 
-// Log levels are seen and set as Kafka's are.
+// Log levels are described and altered as in Kafka.
 func TestIncrementalAlterConfigs_LogLevels(t *testing.T) {
 	h := adminHandlers(t, nil)
 	levels := logLevels{"root": "INFO"}

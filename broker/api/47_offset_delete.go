@@ -28,7 +28,7 @@ func (h *Handlers) offsetDelete(c *Context, request *kmsg.OffsetDeleteRequest) R
 	known := *request
 	known.Topics = nil
 	topics := make([]kmsg.OffsetDeleteResponseTopic, 0, len(request.Topics))
-	var places [][]*kmsg.OffsetDeleteResponseTopicPartition // of known.Topics, in topics
+	var places [][]*kmsg.OffsetDeleteResponseTopicPartition // the response entry of each partition in known.Topics
 	image := h.Controller.Image()
 	for _, t := range request.Topics {
 		if len(t.Partitions) == 0 {

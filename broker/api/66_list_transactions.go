@@ -14,7 +14,8 @@ import (
 
 // ListTransactions, versions 0 to 2 (KIP-664).
 //
-//	1: only transactions that have been open for some time (KIP-994). 2: only transactional ids that match a pattern (KIP-1152).
+//	1   only transactions that have been open for some time (KIP-994)
+//	2   only transactional ids that match a pattern (KIP-1152)
 //
 // It lists the transactional ids of which this node is the coordinator: clients ask all brokers.
 //

@@ -81,14 +81,14 @@ type partitionPage struct {
 	clusterView
 	context  *Context
 	response *kmsg.DescribeTopicPartitionsResponse
-	cursor   *kmsg.DescribeTopicPartitionsRequestCursor // where to begin; nil: at the start
+	cursor   *kmsg.DescribeTopicPartitionsRequestCursor // nil for the first page
 	left     int64                                      // partitions that still fit
 }
 
 // add adds a topic's result; t is nil for an unknown topic. It returns false if the page is full.
 func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 	if p.left == 0 {
-		p.goOnAt(name, 0)
+		p.continueAt(name, 0)
 		return false
 	}
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
@@ -113,13 +113,13 @@ func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 	p.left -= end - begin
 	p.response.Topics = append(p.response.Topics, out)
 	if end < int64(len(t.Partitions)) {
-		p.goOnAt(name, int32(end))
+		p.continueAt(name, int32(end))
 		return false
 	}
 	return true
 }
 
-func (p *partitionPage) goOnAt(topic string, partition int32) {
+func (p *partitionPage) continueAt(topic string, partition int32) {
 	next := kmsg.NewDescribeTopicPartitionsResponseNextCursor()
 	next.Topic, next.Partition = topic, partition
 	p.response.NextCursor = &next
@@ -131,8 +131,8 @@ func (p *partitionPage) partition(id int32, in *metadata.Partition) kmsg.Describ
 	if reachable, _ := p.leader(in.Leader); reachable {
 		out.LeaderID = int32(in.Leader)
 	}
-	out.Replicas, out.ISR = numbers(in.Replicas), numbers(in.ISR)
-	out.EligibleLeaderReplicas, out.LastKnownELR = numbers(in.ELR), numbers(in.LastKnownELR)
+	out.Replicas, out.ISR = int32IDs(in.Replicas), int32IDs(in.ISR)
+	out.EligibleLeaderReplicas, out.LastKnownELR = int32IDs(in.ELR), int32IDs(in.LastKnownELR)
 	for i := range in.Replicas {
 		if p.offline(in, i) {
 			out.OfflineReplicas = append(out.OfflineReplicas, int32(in.Replicas[i]))
@@ -141,8 +141,8 @@ func (p *partitionPage) partition(id int32, in *metadata.Partition) kmsg.Describ
 	return out
 }
 
-// numbers converts broker ids to a non-null list.
-func numbers(brokers []metadata.BrokerID) []int32 {
+// int32IDs converts broker ids to a non-null list.
+func int32IDs(brokers []metadata.BrokerID) []int32 {
 	out := make([]int32, len(brokers))
 	for i, id := range brokers {
 		out[i] = int32(id)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Pages of partitions follow each other without a gap, whatever their size.
+// Pages of any size cover all partitions without a gap.
 func TestDescribeTopicPartitions_Pages(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, map[string]string{"max.request.partition.size.limit": "4"}), "PLAINTEXT")()
 	w.mustCreate(topicRequest("a", 3, 1), topicRequest("b", 5, 1), topicRequest("c", 1, 1))
@@ -46,7 +46,8 @@ func TestDescribeTopicPartitions_Pages(t *testing.T) {
 	}
 }
 
-// Topics by name are sorted and answered once; those that do not exist say so; a cursor must be among them.
+// Named topics are sorted and deduplicated, unknown ones get an error, and the cursor must name one
+// of them.
 func TestDescribeTopicPartitions_ByName(t *testing.T) {
 	w := serveOn(t, adminHandlers(t, nil), "PLAINTEXT")()
 	w.mustCreate(topicRequest("a", 1, 1), topicRequest("b", 1, 1))

@@ -18,7 +18,8 @@ import (
 // StreamsGroupHeartbeat, versions 0 to 1: joins, stays in or leaves a streams group (KIP-1071), and
 // creates the missing internal topics of its topology.
 //
-//	1: the acceptable recovery lag, the status MISSING_CLIENT_TAGS, and requests for a topology description (KIP-1331).
+//	1   the acceptable recovery lag, the status MISSING_CLIENT_TAGS, and requests for a topology
+//	    description (KIP-1331)
 //
 // The response is UNSUPPORTED_VERSION unless streams.version is 1 and
 // group.coordinator.rebalance.protocols lists streams.

@@ -49,7 +49,7 @@ func (c *Context) authorizeCreate(topic string) bool {
 
 func screenCreateTopics(c *Context, request *kmsg.CreateTopicsRequest) func(*kmsg.CreateTopicsResponse) {
 	denied := removeDenied(&request.Topics, func(t kmsg.CreateTopicsRequestTopic) bool {
-		return t.Topic == metadata.ClusterMetadataTopic || c.authorizeCreate(t.Topic) // nobody may create the former
+		return t.Topic == metadata.ClusterMetadataTopic || c.authorizeCreate(t.Topic) // the metadata topic can never be created
 	})
 	return func(response *kmsg.CreateTopicsResponse) {
 		for i := range response.Topics {

@@ -6,7 +6,7 @@ import (
 	"sluice/protocol/record"
 )
 
-// watchProduce tells an open live view which client sends to which partition. It omits the
+// watchProduce reports to an open live view which client sends to which partition. It omits the
 // brokers' own writes, such as dead letters.
 func watchProduce(c *Context, in inbound) (Reply, bool) {
 	request, isProduce := in.request.(*kmsg.ProduceRequest)

@@ -22,7 +22,7 @@ import (
 	"sluice/replication/metadata"
 )
 
-// clusterOfOne is a controller machine without a log: operations are committed as soon as they are made.
+// clusterOfOne is a controller machine without a log, which commits operations immediately.
 type clusterOfOne struct {
 	sync.Mutex
 	machine *metadata.Machine
@@ -49,7 +49,7 @@ func (c *clusterOfOne) Do(ctx context.Context, op metadata.Op) (kmsg.Response, e
 	return result.Response, nil
 }
 
-// followed is a node that has acted on all of the metadata.
+// followed is a node that has applied all metadata.
 type followed struct{ Replicas }
 
 func (followed) Get(string, int32) (Replica, error) { return nil, nil }
@@ -136,7 +136,7 @@ func serveOn(t testing.TB, h *Handlers, listener string) (dial func() wire) {
 	}
 }
 
-// ask sends a request in its version and reads the answer.
+// ask sends a request in its version and reads the response.
 func ask[R kmsg.Response](w wire, request kmsg.Request) R {
 	w.t.Helper()
 	w.send(kmsg.Key(request.Key()), request.GetVersion(), 1, request.AppendTo(nil))

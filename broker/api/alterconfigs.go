@@ -191,7 +191,7 @@ func (e *configEdit) apply(configs map[string]string) *metadata.Error {
 // rootLogger is the logger whose level cannot be deleted.
 const rootLogger = "root"
 
-// alterLoggers sets log levels, all or none of those that the request names.
+// alterLoggers sets the requested log levels atomically.
 func (h *Handlers) alterLoggers(c *Context, needs acl.Operation, r *alteredResource, validateOnly bool) *metadata.Error {
 	if err := c.requireCluster(needs); err != nil {
 		return &metadata.Error{Code: c.code(err)}

@@ -9,7 +9,7 @@ import (
 // clusterView is one metadata image as seen from a connection's listener.
 type clusterView struct {
 	image    *metadata.Image
-	node     metadata.BrokerID // this one
+	node     metadata.BrokerID // this node
 	listener string
 	host     string // of this node on the listener
 	port     int32

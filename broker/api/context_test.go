@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// One request can name a hundred thousand partitions that do not exist: the table is not searched for each of them.
+// A request can name 100,000 unknown partitions, so mapping each error must not search the table.
 func TestCode_OfKafkasOwnErrorsIsCheap(t *testing.T) {
 	c := &Context{handlers: &Handlers{}}
 	if allocations := testing.AllocsPerRun(10, func() { c.code(kerr.UnknownTopicOrPartition) }); allocations > 5 {

@@ -10,13 +10,13 @@ import (
 	"sluice/replication/metadata"
 )
 
-// faultyController is a Controller with a fault in every operation.
+// faultyController panics in every operation.
 type faultyController struct{ oneImage }
 
 func (faultyController) Do(context.Context, metadata.Op) (kmsg.Response, error) { panic("a fault") }
 
-// A fault in what runs beside the reader ends the connection that asked for it, and nobody else's.
-func TestBeside_Fault(t *testing.T) {
+// A panic in asynchronous work closes only the connection that sent the request.
+func TestAsync_PanicClosesOneConnection(t *testing.T) {
 	h := frontHandlers()
 	h.Controller = faultyController{oneImage{h.Controller.Image()}}
 	dial := serve(t, h, server.Limits{})

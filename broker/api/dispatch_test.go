@@ -27,7 +27,7 @@ import (
 	"sluice/replication/metadata"
 )
 
-// oneImage is a Controller whose image stays as it is.
+// oneImage is a Controller with a fixed image.
 type oneImage struct{ image *metadata.Image }
 
 func (o oneImage) Image() *metadata.Image { return o.image }
@@ -97,7 +97,7 @@ func (w wire) receive() []byte {
 	return b
 }
 
-// closed reports that the server closed the connection without an answer.
+// closed reports whether the server closed the connection without a response.
 func (w wire) closed() bool {
 	n, err := w.Read(make([]byte, 1))
 	return n == 0 && err != nil && !os.IsTimeout(err)
@@ -128,8 +128,8 @@ func apiVersionsBody(version int16, change func(*kmsg.ApiVersionsRequest)) []byt
 	return request.AppendTo(nil)
 }
 
-// V01: a version of ApiVersions that is not known is answered in version 0 with error 35 and the range of key 18, and the connection goes
-// on. The bytes are those that Apache Kafka 4.4.0 sends.
+// V01: an unknown ApiVersions version gets a version 0 response with error 35 and the range of key
+// 18, and the connection stays open. The bytes are those that Kafka 4.4.0 sends.
 func TestV01_ApiVersionsNewerThanTheBroker(t *testing.T) {
 	w := serve(t, frontHandlers(), server.Limits{})()
 	w.send(kmsg.ApiVersions, 127, 1, apiVersionsBody(5, func(r *kmsg.ApiVersionsRequest) { r.UnknownTags.Set(99, []byte("later")) }))
@@ -152,7 +152,8 @@ func TestV01_ApiVersionsNewerThanTheBroker(t *testing.T) {
 	}
 }
 
-// V01: names and versions of client software follow a rule; both or none of cluster and node are given, and they must be ours.
+// V01: the client software name and version are validated. The cluster and node ids must be given
+// together, and must match.
 func TestV01_ApiVersionsRequestIsChecked(t *testing.T) {
 	text := func(s string) *string { return &s }
 	for _, test := range []struct {
@@ -187,7 +188,8 @@ func TestV01_ApiVersionsRequestIsChecked(t *testing.T) {
 	}
 }
 
-// Features come sorted; those that may be off are left out before version 4, which could not read them.
+// Features are sorted. Those with minimum level 0 are omitted before version 4, whose clients
+// cannot parse them.
 func TestApiVersions_Features(t *testing.T) {
 	w := serve(t, frontHandlers(), server.Limits{})()
 	names := func(r *kmsg.ApiVersionsResponse) (names []string) {
@@ -208,7 +210,7 @@ func TestApiVersions_Features(t *testing.T) {
 	}
 }
 
-// servedToClients is the number of APIs that clients are told of.
+// servedToClients returns the number of APIs advertised to clients.
 func servedToClients() int {
 	n := 0
 	for _, row := range indexRows(rows, BrokerListener) {
@@ -260,7 +262,7 @@ func testTable(t *testing.T, kind ListenerKind, all map[int16][2]int16) {
 	}
 }
 
-// What cannot be served ends the connection, with the reason in the log; another connection notices nothing.
+// An unservable request closes its connection and logs the reason. Other connections are unaffected.
 func TestDispatch_Hangups(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	logged := make(chan struct{}, 1)
@@ -301,7 +303,7 @@ func TestDispatch_Hangups(t *testing.T) {
 		}
 		conn.Close()
 		select {
-		case <-logged: // which happens after the client sees the end
+		case <-logged: // logged after the client sees the connection close
 		case <-time.After(20 * time.Second):
 		}
 		entries := logs.TakeAll()
@@ -360,7 +362,7 @@ func TestDoc_IsFresh(t *testing.T) {
 	}
 }
 
-// Whatever the key, version and body, a request is decoded or refused within bounds, and never panics.
+// For any key, version and body, a request is decoded or rejected in bounded memory, without a panic.
 func FuzzDispatch(f *testing.F) {
 	r := capture(f)
 	table := make([]row, len(rows))
@@ -386,7 +388,7 @@ func FuzzDispatch(f *testing.F) {
 	})
 }
 
-// BenchmarkApiVersions is the whole way of a small request: socket, dispatch, handler, answer.
+// BenchmarkApiVersions measures a small request end to end: socket, dispatch, handler, response.
 func BenchmarkApiVersions(b *testing.B) {
 	w := serve(b, frontHandlers(), server.Limits{})()
 	w.SetDeadline(time.Time{})

@@ -6,8 +6,8 @@ import (
 	"sluice/broker/fetchsession"
 )
 
-// A client may leave its answer unread for minutes. Of the partitions that were looked at only the answer is kept meanwhile.
-func TestFetch_AnAnswerHoldsNoPartitions(t *testing.T) {
+// A client may leave a response unread for minutes. Only its encoded bytes are retained meanwhile.
+func TestFetch_ResponseRetainsNoPartitions(t *testing.T) {
 	parts := newFetchParts(2)
 	for i := range parts.all {
 		parts.all[i].partition = &fetchsession.Partition{Key: fetchsession.Key{Topic: "t", Index: int32(i)}}

@@ -28,8 +28,8 @@ func (f *fetchCall) preferredReplica(part *fetchPart) partition.BrokerID {
 	return chooseByRack(f.image, f.context.Listener, rack, part.partition, followers)
 }
 
-// chooseByRack takes the follower in the rack with the most records, and of several the one that
-// caught up last, then the one with the highest id.
+// chooseByRack picks the rack's follower with the highest log end offset. Ties go to the one that
+// caught up last, then to the highest id.
 func chooseByRack(image *metadata.Image, listener, rack string, p *fetchsession.Partition, followers []partition.FollowerView) partition.BrokerID {
 	chosen := partition.FollowerView{Broker: partition.NoBroker}
 	for _, one := range followers {

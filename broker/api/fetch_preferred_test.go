@@ -10,8 +10,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// TestFetch_PreferredReplica: a consumer that names its rack is told of a replica there that is in sync and has the offset (KIP-392), and
-// gets no records from the leader then.
+// A consumer that names its rack is redirected, without records, to an ISR member in that rack that
+// has the offset (KIP-392).
 func TestFetch_PreferredReplica(t *testing.T) {
 	const rackAware = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	for _, test := range []struct {

@@ -117,7 +117,7 @@ func (c *Context) envelope(body []byte) *kmsg.EnvelopeRequest {
 	return envelope
 }
 
-// principalVersion is the version of a principal's bytes, which begin with it.
+// principalVersion is the version that prefixes a serialized principal.
 const principalVersion = 0
 
 // append writes a principal as Kafka's own serializer does.

@@ -8,8 +8,7 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// groupPartition is the partition of __consumer_offsets that holds a group. Before the topic exists
-// it is where the group will be.
+// groupPartition returns a group's partition of __consumer_offsets, even before that topic exists.
 func (h *Handlers) groupPartition(groupID string) int32 {
 	partitions := h.Config().OffsetsTopicNumPartitions
 	if t, ok := h.Controller.Image().Topic(group.Topic); ok {
@@ -49,7 +48,7 @@ func (c *countdown) done() {
 	}
 }
 
-// topicName finds the name of a topic by its id; empty when there is none.
+// topicName returns the name of the topic with an id, or "".
 func (h *Handlers) topicName(id [16]byte) string {
 	if t, ok := h.Controller.Image().TopicByID(uuid.UUID(id)); ok {
 		return t.Name

@@ -24,9 +24,10 @@ var recordFrom = flag.String("kafka", "", "HOST:PORT of an Apache Kafka with gro
 
 const groupAnswers = "testdata/groups-4.4.0.txt"
 
-// TestGroups_AnswersAreKafkas sends the same requests that Apache Kafka 4.4.0 once got, in all versions, and compares the answers. Only
-// what differs from run to run is taken out of them: ids, ports, and the order of lists, which in Kafka is that of hash maps.
-func TestGroups_AnswersAreKafkas(t *testing.T) {
+// TestGroups_ResponsesMatchKafka replays requests in all versions and compares the responses with
+// those recorded from Kafka 4.4.0. It normalizes only ids, ports and the order of lists, which in
+// Kafka is hash order.
+func TestGroups_ResponsesMatchKafka(t *testing.T) {
 	if *recordFrom != "" {
 		s := &groupScript{t: t, address: *recordFrom, prefix: fmt.Sprintf("script%d", time.Now().Unix())}
 		s.run()
@@ -46,7 +47,7 @@ func TestGroups_AnswersAreKafkas(t *testing.T) {
 	}
 }
 
-// A groupScript is a conversation about groups. What is answered goes to out, one line an answer.
+// A groupScript sends group requests and writes one line per response to out.
 type groupScript struct {
 	t               *testing.T
 	address, prefix string
@@ -73,7 +74,7 @@ func (s *groupScript) dial(clientID string) *scriptClient {
 	return &scriptClient{s: s, conn: conn, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))}
 }
 
-// send sends a request; the result reads its answer.
+// send sends a request and returns a function that reads its response.
 func (c *scriptClient) send(request kmsg.Request) (receive func() kmsg.Response) {
 	t := c.s.t
 	t.Helper()
@@ -103,7 +104,7 @@ func (c *scriptClient) send(request kmsg.Request) (receive func() kmsg.Response)
 	}
 }
 
-// ask sends a request and notes the answer under its name.
+// ask sends a request and records the response under a name.
 func (c *scriptClient) ask(name string, request kmsg.Request) kmsg.Response {
 	c.s.t.Helper()
 	response := c.send(request)()
@@ -118,7 +119,7 @@ var (
 	trailingCommas = regexp.MustCompile(`,([}\]])`)
 )
 
-// note writes an answer without what differs from run to run.
+// note writes a response without the fields that vary between runs.
 func (s *groupScript) note(name string, response kmsg.Response) {
 	s.t.Helper()
 	s.sortLists(response)
@@ -145,7 +146,7 @@ func (s *groupScript) note(name string, response kmsg.Response) {
 	fmt.Fprintf(&s.out, "%s v%d: %s\n", name, response.GetVersion(), text)
 }
 
-// sortLists puts what Kafka answers in the order of its hash maps into one that does not change.
+// sortLists sorts the lists that Kafka returns in hash order.
 func (s *groupScript) sortLists(response kmsg.Response) {
 	switch r := response.(type) {
 	case *kmsg.OffsetFetchResponse:
@@ -215,7 +216,7 @@ func (s *groupScript) commit(version int16, group, member string, generation int
 	return r
 }
 
-// fetch asks for partitions of topics, for all without topics.
+// fetch requests the offsets of some topics, or of all if none is given.
 func (s *groupScript) fetch(version int16, group string, topics ...string) *kmsg.OffsetFetchRequest {
 	r := kmsg.NewPtrOffsetFetchRequest()
 	r.Version, r.Group, r.RequireStable = version, group, version == 9
@@ -296,7 +297,7 @@ func (s *groupScript) findCoordinators(admin *scriptClient) {
 	}
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		if admin.send(find(3, 0, s.group()))().(*kmsg.FindCoordinatorResponse).ErrorCode == 0 {
-			break // Apache Kafka needs a while for the first one
+			break // Kafka is slow to serve the first one
 		}
 		if time.Now().After(deadline) {
 			s.t.Fatal("no coordinator")
@@ -385,11 +386,11 @@ func (s *groupScript) offsets(admin, a *scriptClient, member string) {
 	}
 }
 
-// staticMember has a static member join, and another take its place.
+// staticMember joins a static member and then replaces it.
 func (s *groupScript) staticMember(admin, a *scriptClient, member string) {
 	b := s.dial("B")
 	joinB := b.send(s.join(5, "", at("inst"), "range"))
-	// B is in when the group rebalances.
+	// B has joined once the group rebalances.
 	for deadline := time.Now().Add(10 * time.Second); ; {
 		if admin.send(heartbeatOf(4, s.group(), member, 1, nil))().(*kmsg.HeartbeatResponse).ErrorCode != 0 {
 			break

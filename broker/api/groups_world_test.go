@@ -25,7 +25,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// groupsWorld are handlers with a real group coordinator over real logs, on a disk in memory. Whatever is appended is committed at once.
+// groupsWorld runs handlers with a real group coordinator and real logs on an in-memory disk.
+// Appends commit immediately.
 type groupsWorld struct {
 	Controller
 	*Handlers
@@ -43,7 +44,7 @@ func newGroupsWorld(t testing.TB, settings map[string]string) *groupsWorld {
 	w.Handlers.Log = zap.NewNop()
 	w.Handlers.NowMs = func() int64 { return time.Now().UnixMilli() }
 	w.Controller = w.Handlers.Controller
-	w.Handlers.Controller = w // sees topics come and go, as subscribers of the controller do
+	w.Handlers.Controller = w // to observe topic changes, like a controller's subscriber
 	w.start()
 	return w
 }
@@ -112,14 +113,14 @@ func (w *groupsWorld) Do(ctx context.Context, op metadata.Op) (kmsg.Response, er
 	return response, err
 }
 
-// restart drops all that is in memory and loads it again.
+// restart drops the in-memory state and reloads it.
 func (w *groupsWorld) restart() {
 	w.runtime.Close()
 	w.start()
 	w.awaitLoaded()
 }
 
-// awaitLoaded returns when all partitions serve.
+// awaitLoaded waits until all partitions are loaded.
 func (w *groupsWorld) awaitLoaded() {
 	w.t.Helper()
 	deadline := time.Now().Add(10 * time.Second)
@@ -140,7 +141,7 @@ type committedLog struct {
 	*partlog.Log
 	mu       sync.Mutex
 	watchers []func(int64)
-	reading  chan struct{} // reads wait for it to be closed; nil: they do not
+	reading  chan struct{} // if not nil, reads block until it is closed
 }
 
 func (l *committedLog) Append(b record.Batch, v record.Verification, nowMs int64) (int64, error) {
@@ -197,7 +198,7 @@ func (l *committedLog) Watch(f func(int64)) func() {
 func (l *committedLog) MaxBatchBytes() int   { return 1 << 20 }
 func (l *committedLog) Writable(int64) error { return l.Stopped() }
 
-// splitRecords are the records in a log's bytes.
+// splitRecords iterates over the records in a log's bytes.
 func splitRecords(t testing.TB, b []byte) iter.Seq[record.Record] {
 	return func(yield func(record.Record) bool) {
 		for len(b) > 0 {
@@ -218,7 +219,7 @@ func splitRecords(t testing.TB, b []byte) iter.Seq[record.Record] {
 	}
 }
 
-// serveGroups serves handlers with a group coordinator, and returns where.
+// serveGroups serves handlers with a group coordinator and returns the address.
 func serveGroups(t testing.TB) (address string) {
 	t.Helper()
 	return newGroupsWorld(t, nil).serve()

@@ -10,14 +10,14 @@ import (
 	"sluice/broker/internal/codec"
 )
 
-// A member id is made of the client id, which may be as long as a text can be. The member that would have one that is longer is refused, and not
-// written down under an id that its log cannot hold.
+// A member id contains the client id, which can have the maximum string length. A member whose id
+// would be too long for the log is rejected.
 func TestJoinGroup_LongNames(t *testing.T) {
 	w := newGroupsWorld(t, nil)
 	s := &groupScript{t: t, address: w.serve(), prefix: "long"}
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey = "g"
-	s.dial("").send(find)() // makes the topic of groups
+	s.dial("").send(find)() // creates __consumer_offsets
 	w.awaitLoaded()
 	for _, static := range []bool{false, true} {
 		for _, test := range []struct {

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A coordinator hears of a marker that is not committed in time while it still waits for the answer, which is for 30 s.
-func TestWriteTxnMarkers_AnswersInTime(t *testing.T) {
+// A marker that does not commit in time is reported before the coordinator's 30 s request timeout.
+func TestWriteTxnMarkers_RespondsBeforeTheTimeout(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.createOnThree("t")
 		topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()

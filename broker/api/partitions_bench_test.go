@@ -11,7 +11,7 @@ import (
 	"sluice/storage/vfs"
 )
 
-// BenchmarkProduce appends one batch of 16 records of 1 KiB a request, as a producer with the default batch size does.
+// BenchmarkProduce appends 16 records of 1 KiB per request, as with the default batch size.
 func BenchmarkProduce(b *testing.B) {
 	for name, fs := range map[string]func() (vfs.FS, string){
 		"memory": func() (vfs.FS, string) { return vfs.NewMem(), "/d1" },
@@ -26,7 +26,7 @@ func BenchmarkProduce(b *testing.B) {
 			for i := range values {
 				values[i] = strings.Repeat("x", 1024)
 			}
-			// Each request is decoded anew: a handler patches the batch in the frame.
+			// Build each request again, because the handler modifies the batch in place.
 			request := produceRequest(12, 1, "t", newBatch(b, values...))
 			frame := request.AppendTo(nil)
 			copied := make([]byte, len(frame))
@@ -45,7 +45,7 @@ func BenchmarkProduce(b *testing.B) {
 	}
 }
 
-// BenchmarkFetch answers the next request of a session over so many partitions: one of them has a batch that the client has not seen.
+// BenchmarkFetch serves an incremental fetch in which one of many partitions has a new batch.
 func BenchmarkFetch(b *testing.B) {
 	for _, partitions := range []int{1, 100} {
 		for _, news := range []int{1, partitions} {

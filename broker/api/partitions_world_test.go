@@ -34,8 +34,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// partitionsWorld is a broker with real replicas, sessions, purgatory and connections; only the network and the disk are in memory, and
-// metadata comes from records instead of a controller.
+// partitionsWorld is a broker with real replicas, sessions, purgatory and connections. The network
+// and the disk are in memory, and metadata comes from records instead of a controller.
 type partitionsWorld struct {
 	t        testing.TB
 	fs       vfs.FS
@@ -138,7 +138,7 @@ func (w *partitionsWorld) restart() {
 	w.start()
 }
 
-// pass lets time pass: fake time.
+// pass advances the fake time.
 func (w *partitionsWorld) pass(d time.Duration) { time.Sleep(d) }
 
 func nowMs() int64 { return time.Now().UnixMilli() }
@@ -185,7 +185,7 @@ func (w *partitionsWorld) apply(records ...logrecord.ClusterRecord) {
 	w.publish()
 }
 
-// publish lets everybody follow the machine.
+// publish applies the machine's changes to the broker.
 func (w *partitionsWorld) publish() {
 	d := w.machine.Publish(1)
 	w.image.Store(d.Next)
@@ -215,7 +215,7 @@ func (w *partitionsWorld) create(name string, partitions int, configs ...string)
 	return id
 }
 
-// elect makes broker 1 leader again in the next epoch.
+// elect re-elects broker 1 in the next leader epoch.
 func (w *partitionsWorld) elect(name string, index int32) {
 	w.t.Helper()
 	change := logrecord.NewPartitionChangeRecord()
@@ -223,7 +223,7 @@ func (w *partitionsWorld) elect(name string, index int32) {
 	w.apply(change)
 }
 
-// worldReplicas is what the composition root does: concrete replicas as the interface that the handlers declare.
+// worldReplicas adapts a replica.Set to the handlers' interface, as package broker does.
 type worldReplicas struct{ *replica.Set }
 
 func (r worldReplicas) Get(topic string, index int32) (api.Replica, error) {
@@ -250,7 +250,7 @@ func (c *worldController) Do(_ context.Context, op metadata.Op) (kmsg.Response, 
 	return result.Response, nil
 }
 
-// pipeListener is a network in memory.
+// pipeListener is an in-memory listener.
 type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -278,13 +278,13 @@ type pipeConn struct{ net.Conn }
 func (pipeConn) LocalAddr() net.Addr  { return pipeAddr{} }
 func (pipeConn) RemoteAddr() net.Addr { return pipeAddr{} }
 
-// client is one connection that speaks in single requests.
+// client sends individual requests over one connection.
 type client struct {
 	w           *partitionsWorld
 	conn        net.Conn
 	id          string
 	correlation int32
-	pipelined   bool // answers come to requests of sendAll
+	pipelined   bool // the responses belong to sendAll's requests
 }
 
 func (w *partitionsWorld) dial() *client {
@@ -317,7 +317,7 @@ func (c *client) encode(request kmsg.Request) []byte {
 	return b
 }
 
-// sendAll sends requests back to back; the answers are awaited one by one. The network has no buffer, so that this takes a goroutine.
+// sendAll pipelines requests. The network is unbuffered, so it writes from a goroutine.
 func (c *client) sendAll(requests ...kmsg.Request) {
 	var all []byte
 	for _, q := range requests {
@@ -328,7 +328,7 @@ func (c *client) sendAll(requests ...kmsg.Request) {
 	go c.conn.Write(all)
 }
 
-// receive reads the body of the next answer: what follows its header.
+// receive reads the next response's body.
 func (c *client) receive(request kmsg.Request) ([]byte, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(c.conn, length[:]); err != nil {
@@ -348,14 +348,14 @@ func (c *client) receive(request kmsg.Request) ([]byte, error) {
 	return body[header:], nil
 }
 
-// ask sends a request and decodes the answer, which must hold nothing but it.
+// ask sends a request and decodes the response, which must have no trailing bytes.
 func ask[R kmsg.Response](c *client, request kmsg.Request) R {
 	c.w.t.Helper()
 	c.send(request)
 	return await[R](c, request)
 }
 
-// await decodes the answer to a request that has been sent.
+// await decodes the response to a request that was already sent.
 func await[R kmsg.Response](c *client, request kmsg.Request) R {
 	c.w.t.Helper()
 	if c.pipelined {
@@ -382,7 +382,7 @@ func (c *client) closed() bool {
 	return n == 0 && err != nil
 }
 
-// batchOptions are for building batches in tests: an idempotent producer's when a producer id is given.
+// batchOptions describe a test batch. A producer id makes it idempotent.
 type batchOptions struct {
 	record.BuilderOptions
 	timestamps []int64
@@ -428,7 +428,7 @@ func buildBatch(t testing.TB, o batchOptions, values ...string) record.Batch {
 	return built
 }
 
-// produceRequest asks to append to partitions of one topic, in order from 0; a nil entry is left out.
+// produceRequest builds a request for a topic's partitions, numbered from 0. It skips nil entries.
 func produceRequest(version int16, acks int16, topic string, records ...[]byte) *kmsg.ProduceRequest {
 	q := kmsg.NewPtrProduceRequest()
 	q.SetVersion(version)
@@ -447,13 +447,13 @@ func produceRequest(version int16, acks int16, topic string, records ...[]byte) 
 	return q
 }
 
-// produce appends to partitions of one topic with acks=all and returns the answer of the first.
+// produce appends to a topic's partitions with acks=all and returns the first one's result.
 func (c *client) produce(topic string, records ...[]byte) kmsg.ProduceResponseTopicPartition {
 	c.w.t.Helper()
 	return ask[*kmsg.ProduceResponse](c, produceRequest(9, -1, topic, records...)).Topics[0].Partitions[0]
 }
 
-// fetchRequest asks for partitions of one topic, from the offsets given, without a session.
+// fetchRequest builds a sessionless fetch of a topic's partitions from the given offsets.
 func fetchRequest(version int16, topic string, id uuid.UUID, offsets ...int64) *kmsg.FetchRequest {
 	q := kmsg.NewPtrFetchRequest()
 	q.SetVersion(version)

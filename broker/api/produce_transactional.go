@@ -14,7 +14,7 @@ import (
 
 // The versions of Produce that matter to transactions.
 const (
-	firstProduceAbortable = 11 // with TRANSACTION_ABORTABLE
+	firstProduceAbortable = 11 // adds TRANSACTION_ABORTABLE
 	firstProduceV2        = 12 // transaction version 2: the first write adds the partition
 )
 
@@ -42,7 +42,7 @@ func notVerified(cause *kerr.Error) error {
 // connection's other requests.
 func (p *produceCall) transactional() Reply {
 	h := p.handlers
-	producer := writerOf(p.held[0].batch)
+	producer := batchProducer(p.held[0].batch)
 	version := transactionVersionOf(p.context.Version, firstProduceV2)
 	var joining txnflow.Participants
 	blocks := false
@@ -95,7 +95,8 @@ func (p *produceCall) transactional() Reply {
 	return reply
 }
 
-// applyVerification applies the coordinator's results to the held batches. err applies to all that were checked.
+// applyVerification applies the coordinator's results to the held batches. err applies to all that
+// were checked.
 func (p *produceCall) applyVerification(err error) {
 	for i := range p.held {
 		if w := &p.held[i]; w.joining != nil {
@@ -104,7 +105,7 @@ func (p *produceCall) applyVerification(err error) {
 	}
 }
 
-func writerOf(b record.Batch) machine.Producer {
+func batchProducer(b record.Batch) machine.Producer {
 	return machine.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch()}
 }
 

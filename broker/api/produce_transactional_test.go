@@ -14,7 +14,7 @@ import (
 	"sluice/replication/metadata"
 )
 
-// loadingOnce is a transaction coordinator that is loading when it is asked first.
+// loadingOnce is a transaction coordinator that is still loading at the first request.
 type loadingOnce struct {
 	api.Transactions
 	machine *txn.Machine
@@ -30,8 +30,8 @@ func (l *loadingOnce) Submit(_ int32, op func(*txn.Machine, int64) (machine.Effe
 	done(err)
 }
 
-// TestProduce_TransactionBeginsWithItsFirstBatch: a client of version 1 that has several writes under way, of which the coordinator could not confirm the
-// first, must not have the second in the log before it: the first would be out of order from then on, however often it is sent again.
+// A transaction version 1 client pipelines writes, and verification of the first fails. The second
+// must not be appended before it, or every retry of the first would be out of order.
 func TestProduce_TransactionBeginsWithItsFirstBatch(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 1)
@@ -67,7 +67,7 @@ func TestProduce_TransactionBeginsWithItsFirstBatch(t *testing.T) {
 	})
 }
 
-// lateCoordinator is another broker that coordinates a transaction, and has not heard yet of partitions from 1 on.
+// lateCoordinator is a remote transaction coordinator that knows only partition 0 so far.
 type lateCoordinator struct{}
 
 func (lateCoordinator) Request(_ context.Context, _ metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
@@ -89,9 +89,9 @@ func (lateCoordinator) Request(_ context.Context, _ metadata.BrokerID, request k
 	return response, nil
 }
 
-// TestProduce_CoordinatorHearsOfPartitionLater: a partition that is led here exists, whatever the transaction's coordinator knows by now. Clients give up the
-// transaction on OPERATION_NOT_ATTEMPTED, and try again on NOT_ENOUGH_REPLICAS.
-func TestProduce_CoordinatorHearsOfPartitionLater(t *testing.T) {
+// A partition led here exists, even if the coordinator does not know it yet. Clients abort on
+// OPERATION_NOT_ATTEMPTED, but retry on NOT_ENOUGH_REPLICAS.
+func TestProduce_PartitionUnknownToCoordinator(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
 		w.create("t", 2)
 		w.create(txn.Topic, 1)
@@ -101,7 +101,7 @@ func TestProduce_CoordinatorHearsOfPartitionLater(t *testing.T) {
 		w.handlers.Peers = lateCoordinator{}
 		id := "id"
 		c := w.dial()
-		for _, version := range []int16{11, 12} { // of both versions of transactions
+		for _, version := range []int16{11, 12} { // one for each transaction version
 			options := sequenced(5, 0, 0)
 			options.Transactional = true
 			q := produceRequest(version, -1, "t", buildBatch(t, options, "v"), buildBatch(t, options, "v"))

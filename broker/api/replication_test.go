@@ -15,7 +15,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// createOnThree makes a topic with one partition on brokers 1, 2 and 3, led by this one. The others are the test's.
+// createOnThree creates a one-partition topic on brokers 1, 2 and 3, led by 1. The test plays the
+// followers.
 func (w *partitionsWorld) createOnThree(name string, configs ...string) {
 	w.t.Helper()
 	for _, id := range []int32{2, 3} {
@@ -30,7 +31,7 @@ func (w *partitionsWorld) createOnThree(name string, configs ...string) {
 	w.apply(p)
 }
 
-// follow fetches as another replica that has everything up to an offset.
+// follow fetches as a follower whose log ends at an offset.
 func (c *client) follow(broker int32, offset, logStart int64) kmsg.FetchResponseTopicPartition {
 	c.w.t.Helper()
 	q := fetchRequest(12, "t", uuid.UUID{}, offset)
@@ -86,7 +87,7 @@ func TestProduce_WaitsForTheReplicasInSync(t *testing.T) {
 		if waited := time.Since(start); waited != 0 {
 			w.t.Errorf("the wake-up took %v", waited)
 		}
-		// Not in time.
+		// The replication times out.
 		start = time.Now()
 		produce()
 		answer(kerr.RequestTimedOut.Code, 2)
@@ -100,7 +101,7 @@ func TestProduce_WaitsForTheReplicasInSync(t *testing.T) {
 		answer(kerr.RequestTimedOut.Code, 4) // nothing is committed below the minimum
 		produce()
 		answer(kerr.NotEnoughReplicas.Code, -1)
-		// The leader changes while a request waits: the client is told where to go.
+		// The leader changes while a request waits, and the response names the new one.
 		w.shrink(1, 2, 3)
 		produce()
 		change := logrecord.NewPartitionChangeRecord()
@@ -112,7 +113,7 @@ func TestProduce_WaitsForTheReplicasInSync(t *testing.T) {
 			len(response.Brokers) != 1 || response.Brokers[0].Host != "other" || response.Brokers[0].Port != 9092 {
 			w.t.Errorf("%+v, brokers %+v", p, response.Brokers)
 		}
-		// And so is whoever comes now, in the versions that can say it.
+		// So do new requests, in the versions that have the field.
 		for _, version := range []int16{9, 10} {
 			q.SetVersion(version)
 			response := ask[*kmsg.ProduceResponse](producer, q)
@@ -128,7 +129,7 @@ func TestProduce_WaitsForTheReplicasInSync(t *testing.T) {
 				w.t.Errorf("fetch version %d: %+v, brokers %+v", version, p, response.Brokers)
 			}
 		}
-		// A consumer may read from a follower what is committed (KIP-392); before version 11 only from the leader.
+		// From version 11 a consumer may read committed records from a follower (KIP-392).
 		for _, version := range []int16{10, 11} {
 			p := ask[*kmsg.FetchResponse](consumer, fetchRequest(version, "t", w.topicIDs["t"], 0)).Topics[0].Partitions[0]
 			if want := map[int16]int16{10: kerr.NotLeaderForPartition.Code}[version]; p.ErrorCode != want || (len(p.RecordBatches) > 0) != (version >= 11) {
@@ -138,16 +139,16 @@ func TestProduce_WaitsForTheReplicasInSync(t *testing.T) {
 	})
 }
 
-// TestProduce_WaitsWithoutItsRecords: they are in the log, and may be many while a follower is away.
+// A waiting Produce drops its records, which could accumulate while a follower is down.
 func TestProduce_WaitsWithoutItsRecords(t *testing.T) {
 	world(t, nil, func(w *partitionsWorld) {
-		w.createOnThree("t", "compression.type", "lz4") // so that the log, which is in memory here, takes little
+		w.createOnThree("t", "compression.type", "lz4") // keeps the in-memory log small
 		q := produceRequest(9, -1, "t", newBatch(w.t, strings.Repeat("a", 900_000)))
 		collected := func() int64 {
 			var m runtime.MemStats
 			synctest.Wait()
 			runtime.GC()
-			runtime.GC() // of what is in pools too
+			runtime.GC() // also empties the pools
 			runtime.ReadMemStats(&m)
 			return int64(m.HeapAlloc)
 		}

@@ -47,9 +47,9 @@ func Hangup(reason string) Reply { return Reply{kind: replyHangup, reason: reaso
 
 // RawOptions describe a body given to Raw.
 type RawOptions struct {
-	Response   kmsg.Response // what the segments encode, for the error counters only (Records may be empty); may be nil
+	Response   kmsg.Response // the decoded form, only for the error counters; may be nil or lack records
 	ThrottleMs int32         // already in the body; the connection is muted for so long
-	Done       func()        // called once when the segments have been written or dropped: the place to close file slices; may be nil
+	Done       func()        // called once after the segments are written or dropped, to close file slices; may be nil
 }
 
 type rawBody struct {

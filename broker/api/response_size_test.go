@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestBuildSerially_Stopping: of many large answers that wait for each other when the broker begins to stop, only the one under way is made.
+// At shutdown, the large response in progress is completed and the queued ones are dropped.
 func TestBuildSerially_Stopping(t *testing.T) {
 	h := &Handlers{}
 	c := &Context{Context: context.Background()}

@@ -70,7 +70,7 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 		}
 		h.ShareStates.Submit(persister.StatePartition(topic, r.Key), func(m *sharestate.Machine, nowMs int64) (effects machine.Effects, err error) {
 			state, effects, err = m.Do(nowMs, r)
-			// The message tells the machine's refusal from a failure of the log with the same code.
+			// The message distinguishes the machine's rejection from a log failure with the same code.
 			return effects, kafkaerr.FromResponse(c.detailedError(err))
 		}, done)
 	}

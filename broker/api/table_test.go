@@ -9,7 +9,7 @@ import (
 
 var statedVersions = regexp.MustCompile(`(?m)^//.*?\b[Vv]ersions? (\d+)(?:(?: to |–)(\d+))?`)
 
-// The comment of a handler's file, which has the number of its key, states the versions that its row serves.
+// Each handler file's comment states the versions in its row.
 func TestRows_HandlerFilesStateTheirVersions(t *testing.T) {
 	for _, row := range rows {
 		if row.name == "Fetch" && row.listeners == ControllerListener {

@@ -18,12 +18,12 @@ func transactionVersionOf(requestVersion, firstV2 int16) int16 {
 	return 0
 }
 
-// producerOf is a producer as requests name it.
+// producerOf converts a request's producer id and epoch.
 func producerOf(id int64, epoch int16) machine.Producer {
 	return machine.Producer{ID: record.ProducerID(id), Epoch: record.ProducerEpoch(epoch)}
 }
 
-// unfenced replaces PRODUCER_FENCED for clients that do not know it yet.
+// unfenced replaces PRODUCER_FENCED for versions that predate it.
 func unfenced(err error, knowsFenced bool) error {
 	if !knowsFenced && errors.Is(err, kerr.ProducerFenced) {
 		return kerr.InvalidProducerEpoch

@@ -17,7 +17,7 @@ func load(t *testing.T, settings map[string]string) *Broker {
 	return b
 }
 
-// The table is Kafka's, line by line: names, types, defaults, ranges and what may change at run time.
+// The table matches Kafka's names, types, defaults, ranges and update modes.
 func TestTable_IsKafkas(t *testing.T) {
 	file, err := os.Open("testdata/kafka-4.4.0.tsv")
 	if err != nil {
@@ -66,7 +66,7 @@ func TestTable_IsKafkas(t *testing.T) {
 	}
 }
 
-// Every row has words of its own, a default that it accepts itself, and synonyms that exist.
+// Every row has a description, a valid default and synonyms that exist.
 func TestTable_IsConsistent(t *testing.T) {
 	for _, table := range []*table{brokerTable, topicTable, groupTable, clientMetricsTable} {
 		for _, row := range table.rows {

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// shown writes entries in the form of testdata/describe-4.4.0.txt.
+// shown formats entries as in testdata/describe-4.4.0.txt.
 func shown(entries []Entry) []string {
 	text := func(s *string) string {
 		if s == nil {
@@ -47,7 +47,7 @@ func fromFile(t *testing.T, name string) *Broker {
 	return b
 }
 
-// V26: names, values, types, sources, read-only, sensitivity and synonyms are those that a running Apache Kafka 4.4.0 gives.
+// V26: names, values, types, sources, flags and synonyms match those of a running Kafka 4.4.0.
 func TestV26_DescriptionsAreKafkas(t *testing.T) {
 	b := fromFile(t, "testdata/describe.properties")
 	b, _ = b.WithDynamic(map[string]string{"min.insync.replicas": "1"}, nil) // as Kafka sets it with eligible leader replicas on
@@ -71,7 +71,7 @@ func TestV26_DescriptionsAreKafkas(t *testing.T) {
 	}
 }
 
-// Synonyms come in the order in which they count, and begin with the key itself.
+// Synonyms are in order of precedence, starting with the key itself.
 func TestDescribe_SynonymsInPrecedence(t *testing.T) {
 	b := load(t, map[string]string{"log.retention.hours": "24", "log.roll.ms": "5000"})
 	b, warnings := b.WithDynamic(map[string]string{"log.retention.ms": "3000"}, map[string]string{"log.retention.ms": "2000"})
@@ -92,7 +92,7 @@ func TestDescribe_SynonymsInPrecedence(t *testing.T) {
 	}
 }
 
-// Nobody sees passwords, nor keys that may be passwords for all the table knows.
+// Passwords are hidden, and so are unknown keys, which could be passwords.
 func TestDescribe_HidesSecrets(t *testing.T) {
 	b := load(t, map[string]string{
 		"ssl.keystore.password": "s3cret", "listener.name.external.ssl.key.password": "s3cret", "some.plugin.key": "s3cret",
@@ -133,7 +133,7 @@ func TestDescribe_InternalOnlyWhenSet(t *testing.T) {
 	}
 }
 
-// The answer of CreateTopics names the source of every config.
+// The CreateTopics response names the source of every config.
 func TestEffectiveTopicConfigs(t *testing.T) {
 	b := load(t, map[string]string{"log.retention.hours": "2"})
 	got := map[string]string{}

@@ -16,7 +16,7 @@ var perListenerOnly = []string{
 // open only at startup.
 var restartOnly = []string{"listeners", "listener.security.protocol.map"}
 
-// clusterWideListenerKeys are those keys of a listener that may have a default for the whole cluster.
+// clusterWideListenerKeys are the listener keys that may have a cluster-wide default.
 var clusterWideListenerKeys = []string{"max.connections", "max.connection.creation.rate", "num.network.threads"}
 
 // CheckDynamic validates a proposed set of per-broker or cluster-wide dynamic configs and returns

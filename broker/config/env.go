@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// notConfigs are KAFKA_ variables that the apache/kafka image has for the JVM and its logging.
+// notConfigs are the KAFKA_ variables that the apache/kafka image uses for the JVM and its logging.
 var notConfigs = map[string]bool{
 	"KAFKA_VERSION":              true,
 	"KAFKA_HEAP_OPTS":            true,

@@ -34,7 +34,7 @@ type Listener struct {
 	Controller       bool // named in controller.listener.names
 }
 
-// String writes the listener as it is written in a properties file.
+// String formats the listener as in a properties file.
 func (l Listener) String() string {
 	host := l.Host
 	if strings.Contains(host, ":") {
@@ -82,8 +82,7 @@ func parseListeners(entries []string, protocols map[string]SecurityProtocol, con
 	return listeners, nil
 }
 
-// checkPorts refuses two listeners on one port, unless one of them is on an IPv4 and the other on
-// an IPv6 address.
+// checkPorts rejects two listeners on one port, unless one is IPv4 and the other IPv6.
 func checkPorts(listeners []Listener) error {
 	byPort := make(map[int][]Listener)
 	for _, l := range listeners {
@@ -123,7 +122,7 @@ func parseProtocolMap(text string) (map[string]SecurityProtocol, error) {
 	return protocols, nil
 }
 
-// splitCSV splits at commas and leaves out empty members.
+// splitCSV splits at commas and drops empty entries.
 func splitCSV(text string) []string {
 	return slices.DeleteFunc(commaBetween.Split(strings.TrimSpace(text), -1), func(s string) bool { return s == "" })
 }

@@ -64,8 +64,8 @@ type layers struct {
 	runtime Runtime
 }
 
-// Load merges the sources, checks every value and the rules between them, and returns the snapshot.
-// Its error joins one *KeyError for each key that is wrong.
+// Load merges the sources, validates each value and the rules between them, and returns the
+// snapshot. Its error joins one *KeyError per invalid key.
 func Load(sources Sources) (*Broker, []Warning, error) {
 	l := layers{static: make(map[string]string), origin: make(map[string]string)}
 	var warnings []Warning

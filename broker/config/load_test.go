@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// --set wins over the environment, the environment over the file, the file over the profile; and a setting wins as a whole, whichever
-// of its keys is used.
+// The precedence is --set, environment, file, profile. A higher source wins under any of a
+// setting's synonyms.
 func TestLoad_Precedence(t *testing.T) {
 	key := "num.partitions"
 	all := Sources{
@@ -55,7 +55,7 @@ func with(m map[string]string, key, value string) map[string]string {
 	return m
 }
 
-// Within one source the finest unit counts, as in Kafka.
+// Within one source the finest unit wins, as in Kafka.
 func TestLoad_Units(t *testing.T) {
 	for _, c := range []struct {
 		settings                          map[string]string
@@ -75,7 +75,7 @@ func TestLoad_Units(t *testing.T) {
 	}
 }
 
-// Clients see Kafka's default for the send buffer, and connections have it only if somebody has asked for it.
+// DescribeConfigs shows Kafka's default send buffer size, but sockets use only an explicit one.
 func TestLoad_SendBuffer(t *testing.T) {
 	for text, want := range map[string]int{"": -1, "-1": -1, "102400": 102400} {
 		var settings map[string]string
@@ -88,7 +88,7 @@ func TestLoad_SendBuffer(t *testing.T) {
 	}
 }
 
-// What is wrong is said with key, value, place and what would be right.
+// An error names the key, the value, its source and the valid values.
 func TestLoad_Refuses(t *testing.T) {
 	for _, c := range []struct {
 		settings map[string]string
@@ -116,7 +116,7 @@ func TestLoad_Refuses(t *testing.T) {
 		{map[string]string{"controller.quorum.voters": "1@h"}, "Failed to parse host name from entry 1@h"},
 		{map[string]string{"controller.quorum.voters": "2@h:9093", "controller.listener.names": "PLAINTEXT"}, "must name this node (1)"},
 		{map[string]string{"process.roles": "broker"}, "controller.quorum.bootstrap.servers: must be set"},
-		{map[string]string{"process.roles": "broker,broker"}, "controller.quorum.bootstrap.servers: must be set"}, // a double counts once
+		{map[string]string{"process.roles": "broker,broker"}, "controller.quorum.bootstrap.servers: must be set"}, // a duplicate counts once
 		{map[string]string{"listener.name.external.connections.max.reauth.ms": "x"}, "listener.name.external.connections.max.reauth.ms=x (from the properties file): Not a number of type LONG"},
 	} {
 		_, _, err := Load(Sources{Profile: DevProfile(), File: c.settings})
@@ -132,7 +132,8 @@ func TestLoad_Refuses(t *testing.T) {
 	}
 }
 
-// An unknown key is an error where somebody has just typed it, and one warning where files carry keys of plugins.
+// An unknown key is an error on the command line. In a file, which may hold plugins' keys, it is a
+// warning.
 func TestLoad_UnknownKeys(t *testing.T) {
 	for key, want := range map[string]string{
 		"log.retention.hour":       "unknown config; did you mean log.retention.hours?",
@@ -153,7 +154,7 @@ func TestLoad_UnknownKeys(t *testing.T) {
 	}
 }
 
-// A key that changes nothing says so once, unless it was set to what it is anyway.
+// An ignored key logs one warning, unless it is set to its default.
 func TestLoad_IgnoredKeys(t *testing.T) {
 	_, warnings, err := Load(Sources{Profile: DevProfile(), Env: map[string]string{"num.io.threads": "16", "num.network.threads": "3", "rsm.config.x": "y"}})
 	want := []Warning{{"num.io.threads", "the environment", "has no effect: " + goScheduled}}
@@ -162,7 +163,7 @@ func TestLoad_IgnoredKeys(t *testing.T) {
 	}
 }
 
-// V05: listeners and what is advertised for them.
+// V05: listeners and their advertised addresses.
 func TestV05_Listeners(t *testing.T) {
 	b := load(t, map[string]string{
 		"listeners":                      "internal://:19092,EXTERNAL://0.0.0.0:9092,CONTROLLER://[::1]:9093",
@@ -215,7 +216,7 @@ func TestV05_Listeners(t *testing.T) {
 	load(t, map[string]string{"listeners": "PLAINTEXT://127.0.0.1:9092,SSL://[::1]:9092"})
 }
 
-// A controller listener needs no entry in the map as long as nothing but PLAINTEXT is in use.
+// A controller listener needs no entry in the protocol map while only PLAINTEXT is in use.
 func TestLoad_ControllerListenerIsPlaintextByDefault(t *testing.T) {
 	b := load(t, map[string]string{"listeners": "PLAINTEXT://:9092,CTRL://:9093", "controller.listener.names": "CTRL"})
 	if l := b.Listeners[1]; l.SecurityProtocol != Plaintext || !l.Controller {
@@ -227,7 +228,7 @@ func TestLoad_ControllerListenerIsPlaintextByDefault(t *testing.T) {
 	}
 }
 
-// The properties and variables that people bring from Apache Kafka load without a word.
+// Typical Kafka properties and variables load without warnings.
 func TestLoad_AsPeopleBringThem(t *testing.T) {
 	const stock = `
 process.roles=broker,controller
@@ -277,7 +278,8 @@ log.retention.check.interval.ms=300000
 	}
 }
 
-// Dynamic configs lie over static ones, a broker's own over the cluster's; bad stored ones are passed over and told of.
+// Per-broker dynamic configs override cluster-wide ones, which override static ones. Invalid stored
+// values are skipped with a warning.
 func TestWithDynamic(t *testing.T) {
 	static := load(t, map[string]string{"log.retention.hours": "1", "message.max.bytes": "100"})
 	b, warnings := static.WithDynamic(
@@ -296,14 +298,14 @@ func TestWithDynamic(t *testing.T) {
 	if got := static.Topic(nil); got.RetentionMs != hourMs || got.MaxMessageBytes != 100 {
 		t.Errorf("the old snapshot has changed: %+v", got)
 	}
-	// Two values that are fine alone but not together.
+	// Two values that are valid alone but conflict.
 	b, warnings = static.WithDynamic(map[string]string{"log.cleaner.min.compaction.lag.ms": "10", "log.cleaner.max.compaction.lag.ms": "5"}, nil)
 	if len(warnings) != 1 || warnings[0].Key != "log.cleaner.min.compaction.lag.ms" || b.values.int64("log.cleaner.max.compaction.lag.ms") != 5 {
 		t.Errorf("%v", warnings)
 	}
 }
 
-// Brokers' dynamic configs are refused in Kafka's words.
+// Invalid dynamic broker configs get Kafka's messages.
 func TestCheckDynamic(t *testing.T) {
 	b := load(t, nil)
 	for _, c := range []struct {
@@ -333,7 +335,7 @@ func TestCheckDynamic(t *testing.T) {
 	}
 }
 
-// Topics', groups' and subscriptions' configs are refused in Kafka's words.
+// Invalid topic, group and subscription configs get Kafka's messages.
 func TestValidator(t *testing.T) {
 	v := load(t, nil).Validator()
 	for _, c := range []struct {

@@ -58,7 +58,7 @@ func TestParseProperties_Refuses(t *testing.T) {
 	}
 }
 
-// Whatever the bytes, reading ends without a panic, and what is read can be written and read again.
+// Parsing never panics, and its result survives a round trip.
 func FuzzParseProperties(f *testing.F) {
 	for _, seed := range []string{"a=1\nb:2\\\n 3", "#x\r\n!y\n\\u00e4 = \\t", "=\\\\\n\\", "k\\:=v\\ud83d\\ude00", "\xff=\xfe"} {
 		f.Add([]byte(seed))

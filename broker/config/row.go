@@ -87,7 +87,7 @@ var (
 	logFlushSynonyms      = []Synonym{{"log.flush.interval.ms", 1}, {"log.flush.scheduler.interval.ms", 1}}
 )
 
-// Reasons why keys are accepted but change nothing.
+// Reasons why a config is ignored.
 const (
 	goScheduled       = "Sluice uses goroutines instead of thread pools"
 	javaPlugin        = "Java classes cannot be loaded"
@@ -107,7 +107,7 @@ const (
 	metadataDelete    = "old metadata files are deleted immediately"
 )
 
-// section is a part of the table with a heading of docs/CONFIG.md.
+// section is a part of the table, under one heading of docs/CONFIG.md.
 type section struct {
 	title string
 	rows  []Row
@@ -188,7 +188,7 @@ func splitListenerKey(key string) (rest, base string, ok bool) {
 	return rest, rest, true
 }
 
-// brokerRow finds the row of a broker key; a key for one listener has the row of the key that it overrides.
+// brokerRow returns a broker key's row. A listener override shares the row of its base key.
 func brokerRow(key string) *Row {
 	if row := brokerTable.byName[key]; row != nil {
 		return row

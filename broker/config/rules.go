@@ -47,7 +47,7 @@ func (b *Broker) checkNode(problem problemFunc) {
 			problem("controller.quorum.auto.join.enable", "requires the controller role")
 		}
 	case b.IsController:
-		// A broker that is its own and only controller needs neither voters nor a listener for them.
+		// A broker that is its own only controller needs neither voters nor a controller listener.
 		alone := b.IsBroker && !found
 		if !found && !alone {
 			problem("controller.quorum.bootstrap.servers", "must be set, unless controller.quorum.voters is")

@@ -1,11 +1,11 @@
 package config
 
-// Broker is an immutable snapshot of the broker's configuration. Code reads its typed fields; a
-// dynamic change makes a new snapshot (WithDynamic) and publishes the pointer. Fields are named
-// after their Kafka key (message.max.bytes is MessageMaxBytes); those that end in Ms, Seconds,
-// Minutes or Bytes carry that unit. Where Kafka has the same setting at several units
-// (log.retention.hours, .minutes, .ms) only the Ms field exists, already resolved. Times to wait
-// for are at most LongestWaitMs.
+// Broker is an immutable snapshot of the broker's configuration. A dynamic change creates a new one
+// (WithDynamic).
+//
+// Fields are named after their Kafka key: message.max.bytes is MessageMaxBytes. A suffix of Ms,
+// Seconds, Minutes or Bytes is the unit. A setting that Kafka has in several units, such as
+// log.retention.hours, has only the resolved Ms field. Durations are capped at LongestWaitMs.
 type Broker struct {
 	// Node and roles.
 	NodeID                       int32
@@ -39,7 +39,7 @@ type Broker struct {
 
 	// Network.
 	Listeners                    []Listener // every listener, controller ones too
-	AdvertisedListeners          []Listener // of the broker role; those derived from listeners when advertised.listeners is unset
+	AdvertisedListeners          []Listener // of the broker role; derived from listeners if advertised.listeners is unset
 	AdvertisedControllers        []Listener // the controller listeners in advertised.listeners
 	ControllerListenerNames      []string
 	InterBrokerListenerName      string
@@ -160,7 +160,7 @@ type Broker struct {
 
 	layers layers
 	values values
-	topic  *Topic // what a topic without overrides has
+	topic  *Topic // the config of a topic without overrides
 
 	consumerGroup *ConsumerGroup // of a group without overrides; every heartbeat reads it
 }

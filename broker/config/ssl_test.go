@@ -2,7 +2,7 @@ package config
 
 import "testing"
 
-// TestSSL: a listener's own settings lie over those of all, and what needs a restart is not changed by clients.
+// A listener's settings override the broker's, and read-only ones cannot be changed dynamically.
 func TestSSL(t *testing.T) {
 	b := load(t, map[string]string{
 		"listeners": "SSL://:1,EXTERNAL://:2,PLAINTEXT://:3", "listener.security.protocol.map": "SSL:SSL,EXTERNAL:SSL,PLAINTEXT:PLAINTEXT",

@@ -1,6 +1,6 @@
 package config
 
-// clientMetricsRows: defines the configs of a client metrics subscription.
+// clientMetricsRows defines the configs of a client metrics subscription.
 var clientMetricsRows = []Row{
 	{Name: "interval.ms", Type: Int, Default: "300000",
 		Ignored: noClientMetrics,

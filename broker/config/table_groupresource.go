@@ -1,6 +1,6 @@
 package config
 
-// groupResourceRows: defines the per-group configs.
+// groupResourceRows defines the per-group configs.
 var groupResourceRows = []Row{
 	{Name: "consumer.assignment.interval.ms", Type: Int, Default: "1000", Valid: AtLeast(0), Synonyms: same("group.consumer.assignment.interval.ms"),
 		Doc: "Minimum time in milliseconds between target assignments of the group."},

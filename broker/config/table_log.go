@@ -1,6 +1,6 @@
 package config
 
-// logRows: segments, retention, flushing, compaction and what is accepted into a log.
+// logRows: segments, retention, flushing, compaction and record validation.
 var logRows = []Row{
 	{Name: "log.dir", Type: List, Default: "/tmp/kafka-logs", Valid: NonEmptyList,
 		Doc: "The directory, or comma-separated directories, for partition logs when log.dirs is not set."},

@@ -1,6 +1,6 @@
 package config
 
-// metricsRows: defines Kafka's metrics configs.
+// metricsRows defines Kafka's metrics configs.
 var metricsRows = []Row{
 	{Name: "metrics.num.samples", Type: Int, Default: "2", Valid: AtLeast(1),
 		Ignored: javaMetrics,

@@ -1,6 +1,6 @@
 package config
 
-// nodeRows: defines a node's identity, roles and general settings.
+// nodeRows defines a node's identity, roles and general settings.
 var nodeRows = []Row{
 	{Name: "broker.id", Type: Int, Default: "-1",
 		Doc: "The old name of node.id; it must be equal to node.id when both are set."},

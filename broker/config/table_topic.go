@@ -1,6 +1,6 @@
 package config
 
-// topicRows: defines the per-topic configs. Synonyms name the broker's defaults.
+// topicRows defines the per-topic configs. Synonyms name the broker's defaults.
 var topicRows = []Row{
 	{Name: "cleanup.policy", Type: List, Default: "delete", Valid: ListOf("compact", "delete"), Synonyms: same("log.cleanup.policy"),
 		Doc: "The cleanup policy: delete, compact, both, or empty to keep all records."},

@@ -27,16 +27,16 @@ var retired = map[string]string{
 	"zookeeper.set.acl":                          "ZooKeeper is not used; the controllers store the metadata",
 	"zookeeper.max.in.flight.requests":           "ZooKeeper is not used; the controllers store the metadata",
 	"zookeeper.metadata.migration.enable":        "ZooKeeper is not used; the controllers store the metadata",
-	"broker.id.generation.enable":                "node ids are given by node.id",
-	"reserved.broker.max.id":                     "node ids are given by node.id",
+	"broker.id.generation.enable":                "use node.id",
+	"reserved.broker.max.id":                     "use node.id",
 	"inter.broker.protocol.version":              "the protocol level is the feature metadata.version",
 	"log.message.format.version":                 "the log always uses message format v2",
 	"log.message.downconversion.enable":          "records are always converted for old consumers",
 	"log.message.timestamp.difference.max.ms":    "use log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms",
-	"control.plane.listener.name":                "controllers are reached by controller.listener.names",
-	"controlled.shutdown.max.retries":            "a controlled shutdown is not repeated",
-	"controlled.shutdown.retry.backoff.ms":       "a controlled shutdown is not repeated",
-	"leader.imbalance.per.broker.percentage":     "leaders are balanced one by one",
+	"control.plane.listener.name":                "use controller.listener.names",
+	"controlled.shutdown.max.retries":            "controlled shutdown has no retry settings",
+	"controlled.shutdown.retry.backoff.ms":       "controlled shutdown has no retry settings",
+	"leader.imbalance.per.broker.percentage":     "preferred leader elections have no imbalance threshold",
 	"group.coordinator.new.enable":               "there is one group coordinator",
 	"offsets.commit.required.acks":               "offsets are always committed with acks=all",
 	"password.encoder.secret":                    "stored passwords are not encoded",
@@ -52,7 +52,7 @@ var retired = map[string]string{
 	"replica.high.watermark.checkpoint.interval": "use replica.high.watermark.checkpoint.interval.ms",
 }
 
-// nearest is the broker key that a misspelt one most probably means, empty when none is close.
+// nearest returns the broker key closest to a misspelt one, or "" if none is close.
 func nearest(key string) string {
 	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))
 	best, bestDistance := "", max(len(key)/4, 2)+1

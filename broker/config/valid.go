@@ -140,7 +140,7 @@ func (l list) check(r *Row, v value) *Invalid {
 	return nil
 }
 
-// validFunc is a rule that only one or two rows have.
+// validFunc is a custom rule.
 type validFunc struct {
 	text string
 	rule func(r *Row, v value) *Invalid

@@ -10,16 +10,16 @@ import (
 	"sluice/replication/metadata"
 )
 
-// Validator checks the configs that a client wants to set; it is the controller's view of the table (metadata.ConfigValidator).
-// Apache Kafka's controller knows the static configs of its own node only, and so does this one.
+// Validator implements metadata.ConfigValidator for the controller. As in Kafka, it knows only the
+// static configs of its own node.
 type Validator struct{ broker *Broker }
 
 var _ metadata.ConfigValidator = Validator{}
 
-// Validator returns the validator that goes with a snapshot; only its static configs count.
+// Validator returns a validator based on the snapshot's static configs.
 func (b *Broker) Validator() Validator { return Validator{b} }
 
-// Invalid says why a value is refused. Message is the text that clients get, the same as Apache Kafka's.
+// Invalid is a rejected value. Message is Kafka's text, which the client receives.
 type Invalid struct {
 	Key     string
 	Message string
@@ -51,7 +51,7 @@ func (v Validator) ValidateTopicConfigs(configs map[string]string) error {
 	return nil
 }
 
-// parseAll reads configs of a resource other than a broker; each must be in the table.
+// parseAll parses the configs of a resource other than a broker. Each must be in the table.
 func parseAll(t *table, configs map[string]string, kind string) (map[string]value, error) {
 	keys := slices.Sorted(maps.Keys(configs))
 	for _, key := range keys {
@@ -70,7 +70,7 @@ func parseAll(t *table, configs map[string]string, kind string) (map[string]valu
 	return parsed, nil
 }
 
-// groupBounds are the broker keys between which a group's own value must lie; empty for no bound.
+// groupBounds names the broker keys that bound a group's value; "" means no bound.
 var groupBounds = []struct{ key, low, high string }{
 	{"consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms"},
 	{"consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"},
@@ -147,7 +147,7 @@ func (v Validator) ValidateGroupConfigs(configs map[string]string) error {
 	return v.broker.checkQueue(configs)
 }
 
-// ListConfig reports whether the config is a list, to which values can be appended, and its default, "" when it has none.
+// ListConfig reports whether the config is a list, and returns its default or "".
 func (v Validator) ListConfig(t metadata.ResourceType, name string) (isList bool, defaultValue string) {
 	var row *Row
 	switch t {

@@ -113,7 +113,7 @@ func (r *Row) defaultValue() value {
 	return v
 }
 
-// format writes a value in the form in which DescribeConfigs shows it; nil for null.
+// format returns a value as DescribeConfigs shows it, or nil for null.
 func (r *Row) format(v value) *string {
 	if v.null {
 		return nil
@@ -134,8 +134,8 @@ func (r *Row) format(v value) *string {
 	return &s
 }
 
-// formatDouble writes a number as Java does: always with a decimal point, with an exponent outside
-// [0.001, 10 million).
+// formatDouble formats a number as Java does: always with a decimal point, and with an exponent
+// outside [0.001, 10 million).
 func formatDouble(d float64) string {
 	switch {
 	case math.IsNaN(d):

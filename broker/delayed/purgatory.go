@@ -16,7 +16,7 @@ import (
 	"sluice/internal/clock"
 )
 
-// Key names one thing that can change. Keys are never used twice.
+// Key identifies a piece of state that operations can watch. Keys are never reused.
 type Key uint64
 
 // AnyKey is passed to Ready when any of the watched keys may have changed.
@@ -31,7 +31,7 @@ type Outcome int8
 const (
 	// Satisfied: Ready has returned true.
 	Satisfied Outcome = iota
-	// Expired: the time to wait is over.
+	// Expired: the timeout has elapsed.
 	Expired
 	// Cancelled: the context ended or the purgatory was closed.
 	Cancelled
@@ -58,7 +58,7 @@ type Timer interface{ Stop() bool }
 // Purgatory holds parked operations by the keys that they watch.
 type Purgatory struct {
 	after    func(wait time.Duration, f func()) Timer
-	start    func(f func()) // runs f, mostly in a goroutine of its own
+	start    func(f func()) // runs f, usually on a new goroutine
 	shards   [shardCount]shard
 	armed    [shardCount]armedShard
 	watchers atomic.Uint64 // created so far
@@ -97,7 +97,7 @@ type ticket struct {
 		sync.Mutex
 		checking bool
 		again    bool    // a key changed during Ready
-		over     bool    // time is up, or the operation is cancelled
+		over     bool    // the operation has expired or was cancelled
 		why      Outcome // if over
 		done     bool
 	}
@@ -144,7 +144,7 @@ func (p *Purgatory) Park(ctx context.Context, op Operation, keys []Key, wait tim
 	}
 }
 
-// Changed lets the operations that watch key finish if they are ready.
+// Changed completes the ready operations that watch key.
 func (p *Purgatory) Changed(key Key) {
 	var keys [8]Key
 	finished := 0
@@ -179,10 +179,10 @@ func (p *Purgatory) Recheck() {
 	}
 }
 
-// Len is the number of operations that wait.
+// Len returns the number of parked operations.
 func (p *Purgatory) Len() int { return int(p.parked.Load()) }
 
-// Close finishes every operation as cancelled, and each one parked from now on.
+// Close cancels every parked operation, and any that is parked later.
 func (p *Purgatory) Close() {
 	p.closed.Store(true)
 	for i := range p.shards {
@@ -234,7 +234,7 @@ func (t *ticket) check(key Key) (o Outcome, over bool) {
 	}
 }
 
-// end finishes the operation although it is not ready.
+// end finishes an operation that has expired or was cancelled.
 func (t *ticket) end(why Outcome) {
 	t.turn.Lock()
 	if t.turn.done || t.turn.over {

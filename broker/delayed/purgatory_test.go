@@ -65,7 +65,7 @@ func TestPark_FinishesInTheGoroutineOfTheChange(t *testing.T) {
 	expect(t, c, "waiting")
 	value.Store(2)
 	p.Changed(9)
-	expect(t, c, "waiting") // nobody said that 7 or 8 changed
+	expect(t, c, "waiting") // Changed was not called for 7 or 8
 	p.Changed(8)
 	expect(t, c, "satisfied")
 	p.Changed(7)
@@ -84,7 +84,7 @@ func TestPark_SeesWhatChangedBefore(t *testing.T) {
 	expect(t, c, "satisfied")
 }
 
-// An operation that may not wait is over when Park returns: whether a change comes a moment later makes no difference to its client.
+// An operation with no wait finishes before Park returns, so a later change cannot affect it.
 func TestPark_WithoutTime(t *testing.T) {
 	p := New()
 	var value atomic.Int64
@@ -145,7 +145,7 @@ func TestPark_EndsWithItsContextAndWithThePurgatory(t *testing.T) {
 	})
 }
 
-// TestReady_MayCauseAChangeItself is about a look at a log that takes its directory offline, of which the operation is told in turn.
+// Ready can itself cause a change, as when reading a log takes its directory offline.
 func TestReady_MayCauseAChangeItself(t *testing.T) {
 	p := New()
 	var value atomic.Int64
@@ -180,7 +180,7 @@ func TestChanged_AsksInOrderOfArrival(t *testing.T) {
 	}
 }
 
-// held is ready at once, and finished when it is let.
+// held is always ready, but Finish blocks until it is released.
 type held struct {
 	release <-chan struct{}
 	over    func()
@@ -195,7 +195,7 @@ func (h held) Finish(Outcome) {
 	h.over()
 }
 
-// TestChanged_DoesNotFinishManyItself: who writes a record does not have to answer a hundred readers first.
+// A producer must not have to complete a hundred fetches inline.
 func TestChanged_DoesNotFinishManyItself(t *testing.T) {
 	p := New()
 	release := make(chan struct{})
@@ -208,7 +208,7 @@ func TestChanged_DoesNotFinishManyItself(t *testing.T) {
 		}
 		p.Park(t.Context(), h, []Key{3}, time.Hour)
 	}
-	p.Changed(3) // would wait for ever
+	p.Changed(3) // would block forever
 	close(release)
 	over.Wait()
 	if n := p.Len(); n != 0 {
@@ -216,7 +216,8 @@ func TestChanged_DoesNotFinishManyItself(t *testing.T) {
 	}
 }
 
-// TestPark_UnderManyChanges looks for lost wake-ups and double ends: every operation must finish, exactly once, and be asked by one at a time.
+// TestPark_UnderManyChanges looks for lost wake-ups. Every operation must finish exactly once, and
+// its Ready calls must not overlap.
 func TestPark_UnderManyChanges(t *testing.T) {
 	p := New()
 	const keys, operations, changers = 5, 2000, 4
@@ -269,13 +270,13 @@ func TestPark_UnderManyChanges(t *testing.T) {
 	}
 }
 
-// never is not ready until told.
+// never is not ready until the test sets ready.
 type never struct{ ready bool }
 
 func (n *never) Ready(Key) bool { return n.ready }
 func (n *never) Finish(Outcome) {}
 
-func BenchmarkChanged_NobodyWaits(b *testing.B) {
+func BenchmarkChanged_NoWaiters(b *testing.B) {
 	p := New()
 	for b.Loop() {
 		p.Changed(42)

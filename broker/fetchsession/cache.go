@@ -20,8 +20,7 @@ var (
 	ErrTopicIDs     = errors.New("fetch session mixes topic ids and names")
 )
 
-// Epochs of a request with a fixed meaning. A session counts from 1 up and, at the largest number,
-// starts at 1 again.
+// Request epochs with a fixed meaning. A session's epoch starts at 1 and wraps back to 1.
 const (
 	// InitialEpoch requests a full fetch and a new session.
 	InitialEpoch int32 = 0
@@ -29,7 +28,7 @@ const (
 	FinalEpoch int32 = -1
 )
 
-// NoSession is the id that stands for none.
+// NoSession is the session id of a sessionless fetch.
 const NoSession int32 = 0
 
 // minEvictionMs is the idle time after which any session can be evicted, and the age after which a
@@ -40,14 +39,14 @@ const minEvictionMs = 120_000
 // clients fall back to full fetches. Kafka has no such limit.
 const maxPartitions = 1 << 20
 
-// Cache holds the sessions of a broker. Its methods may be called from any goroutine.
+// Cache holds a broker's sessions. It is safe for concurrent use.
 type Cache struct {
 	slots    int
 	randomID func() int32
 	mu       struct {
 		sync.Mutex
 		sessions   map[int32]*session
-		used       list.List // of *session, longest unused first
+		used       list.List // of *session, least recently used first
 		partitions int
 		evictions  int64
 	}
@@ -59,15 +58,15 @@ type Stats struct {
 	Evictions            int64 // since start
 }
 
-// New returns a cache for at most slots sessions. randomID supplies session ids; they should be
-// hard to guess. Ids that are taken, or not above 0, are drawn again.
+// New returns a cache for at most slots sessions. randomID supplies session ids, which should be
+// hard to guess. It is called again if an id is in use or not positive.
 func New(slots int, randomID func() int32) *Cache {
 	c := &Cache{slots: slots, randomID: randomID}
 	c.mu.sessions = make(map[int32]*session)
 	return c
 }
 
-// Stats returns the present figures.
+// Stats returns the current counts.
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,8 +84,8 @@ type session struct {
 	// Guarded by Cache.mu.
 	at         *list.Element
 	lastUsedMs int64
-	size       int  // partitions when used last
-	old        bool // existed for longer than minEvictionMs when used last
+	size       int  // number of partitions at the last use
+	old        bool // older than minEvictionMs at the last use
 
 	state struct {
 		sync.Mutex

@@ -14,7 +14,7 @@ type Key struct {
 	Index   int32
 }
 
-// Partition is one partition that a fetcher asks for.
+// Partition is one requested partition.
 type Partition struct {
 	Key Key // as in the request
 	// Topic is the topic's name; with topic ids it is empty until it has been resolved.

@@ -20,7 +20,7 @@ func ask(topic string, index int32, offset int64) *Partition {
 	return &Partition{Key: Key{Topic: topic, Index: index}, Topic: topic, FetchOffset: offset, MaxBytes: 1 << 20, LeaderEpoch: -1, LastFetchedEpoch: -1}
 }
 
-// serve ends a fetch as if each partition had the answer given, and returns the session and the partitions that are told.
+// serve finishes a fetch with the given results, and returns the session id and the included partitions.
 func serve(t *testing.T, f *Fetch, nowMs int64, answers map[string]Answer) (id int32, told []string) {
 	t.Helper()
 	if !f.Enter() {
@@ -55,7 +55,7 @@ func equal(t *testing.T, got []string, want string) {
 	}
 }
 
-func TestIncremental_TellsOnlyNews(t *testing.T) {
+func TestIncremental_ReturnsOnlyChanges(t *testing.T) {
 	c := New(10, counting())
 	id, told := serve(t, begin(t, c, Request{Epoch: InitialEpoch, Partitions: []*Partition{ask("a", 0, 0), ask("a", 1, 0), ask("b", 0, 0)}}, 0), 0, nil)
 	equal(t, told, "a-0 a-1 b-0")
@@ -80,7 +80,7 @@ func TestIncremental_TellsOnlyNews(t *testing.T) {
 	_, told = serve(t, begin(t, c, empty, 0), 0, failing)
 	equal(t, told, "b-0")
 	empty.Epoch = 6
-	_, told = serve(t, begin(t, c, empty, 0), 0, failing) // an error is told as long as it lasts
+	_, told = serve(t, begin(t, c, empty, 0), 0, failing) // an error is reported as long as it lasts
 	equal(t, told, "b-0")
 	empty.Epoch = 7
 	_, told = serve(t, begin(t, c, empty, 0), 0, map[string]Answer{"a-1": {HighWatermark: 5}, "b-0": {LogStartOffset: 3}}) // and so is its end
@@ -171,7 +171,7 @@ func TestFull_PartitionNamedTwice(t *testing.T) {
 	}
 }
 
-// TestEnter_OldRequestOfASession is about a fetch that waits while the client has gone on, with the next request, over another connection.
+// A parked fetch is fenced by the session's next request on another connection.
 func TestEnter_OldRequestOfASession(t *testing.T) {
 	c := New(10, counting())
 	id, _ := serve(t, begin(t, c, Request{Partitions: []*Partition{ask("a", 0, 0)}}, 0), 0, nil)
@@ -185,7 +185,7 @@ func TestEnter_OldRequestOfASession(t *testing.T) {
 	}
 }
 
-// TestEnter_WhileTheNewerRequestIsServed: what a follower's fetch changes can end its own earlier one, in the same goroutine.
+// A follower's fetch can complete its own earlier one, on the same goroutine.
 func TestEnter_WhileTheNewerRequestIsServed(t *testing.T) {
 	c := New(10, counting())
 	id, _ := serve(t, begin(t, c, Request{Follower: true, Partitions: []*Partition{ask("a", 0, 0)}}, 0), 0, nil)
@@ -206,8 +206,8 @@ func TestEpoch_StartsAgainAfterTheLargest(t *testing.T) {
 	}
 }
 
-// TestEviction plays sessions that want a slot against those that have one. Each step creates a session "consumer" or "follower" with so many
-// partitions at a time in seconds, or uses one; after it, the ids that are left are compared.
+// Each step creates a consumer or follower session of some size at a time in seconds, or uses an
+// existing one. It then compares the remaining session ids.
 func TestEviction(t *testing.T) {
 	type step struct {
 		at         int64 // s
@@ -274,7 +274,7 @@ func TestEviction(t *testing.T) {
 	}
 }
 
-// TestPartitions_AreBounded: a fetcher that asks for too much gets no session, and one that grows too large loses it.
+// A fetch with too many partitions gets no session, and a session that grows too large is evicted.
 func TestPartitions_AreBounded(t *testing.T) {
 	c := New(10, counting())
 	many := func(topic string, count int) []*Partition {
@@ -312,10 +312,10 @@ func TestPartitions_AreBounded(t *testing.T) {
 	}
 }
 
-// TestSessions_HoldWhatTheyCount: a session of one partition takes the memory of one, whatever the requests have named that it came by.
+// A session's memory depends on its partitions, not on the size of the requests that built it.
 func TestSessions_HoldWhatTheyCount(t *testing.T) {
 	const sessions, named = 5, 10_000
-	// many are partitions in one piece of memory, as a request has them.
+	// many returns partitions that share one allocation, as in a request.
 	many := func(index func(i int) int32) []*Partition {
 		all, pointers := make([]Partition, named), make([]*Partition, named)
 		for i := range all {
@@ -386,9 +386,10 @@ func BenchmarkIncremental_100Partitions_OneChanged(b *testing.B) {
 	}
 }
 
-// A follower may have left aside what it was told of a partition: one whose log diverges truncates it and takes nothing else of the answer. When it names
-// the partition again it is told again, also when nothing is written any more. A consumer is not, as in Apache Kafka.
-func TestIncremental_TellsFollowersWhatTheyNameAgain(t *testing.T) {
+// A diverging follower truncates and ignores the rest of that partition's response. When it names
+// the partition again, the response must include it even without a change. As in Kafka, that does
+// not apply to consumers.
+func TestIncremental_ResendsPartitionsThatFollowersName(t *testing.T) {
 	for follower, want := range map[bool]string{true: "a-0", false: ""} {
 		c := New(10, counting())
 		at := map[string]Answer{"a-0": {HighWatermark: 5}, "a-1": {HighWatermark: 7}}

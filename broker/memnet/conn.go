@@ -93,8 +93,8 @@ func (s *stream) end() {
 	s.changedLocked()
 }
 
-// breakOff closes the reading end, and reports whether it was open.
-func (s *stream) breakOff() bool {
+// closeRead closes the reading end, and reports whether it was open.
+func (s *stream) closeRead() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	was := s.broken
@@ -144,7 +144,7 @@ func (d *deadline) hasPassed() bool {
 
 func (d *deadline) passedLocked() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
 
-// wait returns when the stream has changed or the deadline should be looked at again.
+// wait blocks until the stream or the deadline changes.
 func (d *deadline) wait(changed <-chan struct{}) {
 	d.mu.Lock()
 	own, passed := d.changed, d.passedLocked()
@@ -199,7 +199,7 @@ func (c *conn) CloseWrite() error {
 // Close implements net.Conn.
 func (c *conn) Close() error {
 	c.out.end()
-	if !c.in.breakOff() {
+	if !c.in.closeRead() {
 		return c.fault("close", net.ErrClosed)
 	}
 	c.readBy.set(time.Time{}) // stop the timers

@@ -23,7 +23,7 @@ type Network struct {
 // firstPort is the lowest ephemeral port.
 const firstPort = 49152
 
-// backlog is how many connections wait to be accepted; further ones are refused.
+// backlog limits the connections waiting to be accepted. Further ones are refused.
 const backlog = 1024
 
 // Listen listens on HOST:PORT. Port 0 selects a free port. Wildcard hosts are not supported.
@@ -33,7 +33,7 @@ func (n *Network) Listen(address string) (net.Listener, error) {
 		return nil, &net.OpError{Op: "listen", Net: "mem", Err: err}
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
-		return nil, &net.OpError{Op: "listen", Net: "mem", Err: fmt.Errorf("%s: name a host, a network in memory has no interfaces", address)}
+		return nil, &net.OpError{Op: "listen", Net: "mem", Err: fmt.Errorf("%s: wildcard hosts are not supported on an in-memory network", address)}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

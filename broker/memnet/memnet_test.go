@@ -34,7 +34,7 @@ func connect(t *testing.T, n *memnet.Network, address string) (near, far net.Con
 	return near, far
 }
 
-// TestConn_CarriesBytesBothWays moves more than a connection holds, both ways at once.
+// TestConn_CarriesBytesBothWays sends more than the buffer size in both directions concurrently.
 func TestConn_CarriesBytesBothWays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := connect(t, new(memnet.Network), "host:9092")
@@ -61,7 +61,7 @@ func TestConn_CarriesBytesBothWays(t *testing.T) {
 	})
 }
 
-// TestConn_Deadlines end reads and writes that wait, and only those; a new deadline counts for who waits already.
+// Deadlines end only blocked reads and writes. A new deadline applies to calls that are already blocked.
 func TestConn_Deadlines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := connect(t, new(memnet.Network), "host:9092")
@@ -111,7 +111,7 @@ func TestConn_Close(t *testing.T) {
 	}
 }
 
-// TestNetwork_Addresses are taken, refused and given back.
+// An address can be bound, refused while in use, and released.
 func TestNetwork_Addresses(t *testing.T) {
 	var n memnet.Network
 	l, err := n.Listen("host:9092")
