@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -70,10 +72,14 @@ func (n *trial) restartEach(t *testing.T) {
 // awaitGroupsRead waits until so many groups have got records.
 func (n *trial) awaitGroupsRead(t *testing.T, groups int) {
 	t.Helper()
-	sluicetest.Until(t, progressLimit, "the consumers' first records", func() bool {
+	sluicetest.Eventually(t, progressLimit, func(context.Context) error {
+		problems := n.found()
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return len(n.groups) == groups
+		if len(n.groups) != groups {
+			return fmt.Errorf("only groups %v have read records; problems: %q", slices.Sorted(maps.Keys(n.groups)), problems)
+		}
+		return nil
 	})
 }
 
