@@ -27,9 +27,8 @@ const Decided = "decided"
 
 // Beyond are the things that tests wait for and that no API's absence shows.
 var Beyond = map[string]string{
-	Decided:     "nothing: it passes only because Apache Kafka is slower, or is about a decision of ours (README, how it differs)",
-	"TLS":       "TLS",
-	"observers": "what a test looks at beside the protocol: JMX, log files, another process",
+	Decided:     "deliberate difference",
+	"observers": "depends on Kafka's internals",
 }
 
 // Entry is a line of waiting.txt, or of needs.txt.
@@ -40,7 +39,7 @@ type Entry struct {
 	Suite, Tests string
 	// Pattern is what a line of needs.txt has in place of the name: for the tests of every suite of Apache Kafka's own.
 	Pattern *regexp.Regexp
-	// Comment is the comment on the line above the entry, if any.
+	// Comment is the comment on the line above the entry or its block of entries, if any.
 	Comment string
 	// File and Line are where it stands.
 	File string
@@ -116,6 +115,8 @@ func parse(text string) ([]Entry, error) {
 		e := Entry{For: fields[0], Suite: fields[1], Tests: strings.TrimSpace(strings.TrimPrefix(rest, fields[1])), File: "waiting.txt", Line: i + 1}
 		if i > 0 && strings.HasPrefix(lines[i-1], "# ") {
 			e.Comment = lines[i-1][2:]
+		} else if n := len(entries); n > 0 && entries[n-1].Line == i {
+			e.Comment = entries[n-1].Comment
 		}
 		if slices.ContainsFunc(entries, func(o Entry) bool { return o.Covers(e.Suite, e.Tests) }) {
 			return nil, fmt.Errorf("waiting.txt:%d: %s %s is covered by a line above", i+1, e.Suite, e.Tests)

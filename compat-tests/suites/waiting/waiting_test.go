@@ -15,6 +15,9 @@ func TestList(t *testing.T) {
 	if err != nil || len(entries) != 2 {
 		t.Fatalf("%v, %v", entries, err)
 	}
+	if entries[1].Comment != "why" {
+		t.Errorf("the second entry of a block has the reason %q", entries[1].Comment)
+	}
 	for _, c := range []struct {
 		suite, test string
 		covered     [2]bool
