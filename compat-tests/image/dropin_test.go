@@ -45,6 +45,20 @@ func TestImage_HealthChecksAndInitSteps(t *testing.T) {
 	c.stop()
 }
 
+func TestImage_ApacheStartScripts(t *testing.T) {
+	for name, script := range map[string]string{
+		"entry point": "echo export KAFKA_NODE_ID=4 >> /etc/kafka/docker/configure; exec /__cacert_entrypoint.sh /etc/kafka/docker/run",
+		"steps":       "cd /etc/kafka/docker; . ./bash-config; export KAFKA_NODE_ID=4; . ./configureDefaults; . ./configure; . ./launch",
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := run(t, newRoot(t), nil, "sh", "-ec", script)
+			c.waitForLog(started)
+			c.wantOutput("/opt/kafka/bin/kafka-metadata-quorum.sh --bootstrap-server localhost:9092 describe --status", `LeaderId: +4\n`)
+			c.stop()
+		})
+	}
+}
+
 func TestImage_StorageAndServerStart(t *testing.T) {
 	c := run(t, newRoot(t), nil, "sh", "-ec", `printf '%s\n' node.id=4 process.roles=broker,controller log.dirs=/tmp/data > /tmp/p
 kafka-storage.sh format -t "$(kafka-storage.sh random-uuid)" -c /tmp/p

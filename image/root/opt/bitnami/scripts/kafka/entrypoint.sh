@@ -1,3 +1,3 @@
 #!/bin/sh
-# Commands written for Bitnami's image pass run.sh to this script.
+# Commands written for Bitnami's and Apache's images pass the start script to an entry point.
 exec "$@"
