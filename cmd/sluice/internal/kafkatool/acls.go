@@ -40,7 +40,7 @@ func acls(ctx context.Context, in *invocation) error {
 	f.BoolVar(&t.force, "force", false, "remove without asking")
 	in.args = withoutClusterName(in.args)
 	changing := []string{"allow-principal", "deny-principal", "allow-host", "deny-host", "producer", "consumer", "idempotent"}
-	return in.runAction(ctx, map[string]action{
+	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
 		"add":    {t.add, changing},
 		"remove": {t.remove, changing},
 		"list":   {t.list, []string{"principal"}},

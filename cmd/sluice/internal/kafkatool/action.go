@@ -17,8 +17,7 @@ type action struct {
 
 // runAction parses the command line, connects, and runs the selected action. It refuses the flags
 // of other actions: ignoring --dry-run on a deletion would do harm.
-func (in *invocation) runAction(ctx context.Context, actions map[string]action) error {
-	conn := in.connectionFlags("", "")
+func (in *invocation) runAction(ctx context.Context, conn *connection, actions map[string]action) error {
 	names := slices.Sorted(maps.Keys(actions))
 	for _, name := range names {
 		in.flags.Bool(name, false, "action")

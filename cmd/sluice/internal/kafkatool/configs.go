@@ -26,6 +26,7 @@ type entityType struct {
 var entityTypes = map[string]entityType{
 	"topics":  {"topic", kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig},
 	"brokers": {"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig},
+	"groups":  {"group", kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig},
 }
 
 type configsTool struct {
@@ -42,7 +43,7 @@ func configs(ctx context.Context, in *invocation) error {
 	f.StringVar(&t.add, "add-config", "", "configs to set, as a=1,b=[x,y]")
 	f.StringSliceVar(&t.remove, "delete-config", nil, "configs to remove, as a,b")
 	f.BoolVar(&t.all, "all", false, "include static and default values")
-	return in.runAction(ctx, map[string]action{
+	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
 		"describe": {t.describe, []string{"all"}},
 		"alter":    {t.alter, []string{"add-config", "delete-config"}},
 	})
@@ -58,12 +59,9 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 	}
 	names := t.names
 	if len(names) == 0 {
-		metadata, err := c.Admin.Metadata(ctx)
-		if err != nil {
+		var err error
+		if names, err = kind.list(ctx, c); err != nil {
 			return err
-		}
-		if names = metadata.Topics.Names(); kind.resource == kmsg.ConfigResourceTypeBroker {
-			names = append(strings.Split(joinIDs(metadata.Brokers.NodeIDs()), ","), "")
 		}
 	}
 	for _, name := range names {
@@ -77,6 +75,36 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 		}
 	}
 	return nil
+}
+
+// list returns the names of all entities of this type.
+func (kind entityType) list(ctx context.Context, c *connect.Client) ([]string, error) {
+	if kind.resource == kmsg.ConfigResourceTypeGroupConfig {
+		return listConfigurableGroups(ctx, c)
+	}
+	metadata, err := c.Admin.Metadata(ctx)
+	if kind.resource == kmsg.ConfigResourceTypeBroker {
+		return append(strings.Split(joinIDs(metadata.Brokers.NodeIDs()), ","), ""), err
+	}
+	return metadata.Topics.Names(), err
+}
+
+// listConfigurableGroups includes the groups that have configs but do not exist yet.
+func listConfigurableGroups(ctx context.Context, c *connect.Client) ([]string, error) {
+	groups, groupsErr := c.Admin.ListGroups(ctx)
+	request := kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}}
+	response, err := request.RequestWith(ctx, c)
+	if err := cmp.Or(groupsErr, err); err != nil {
+		return nil, err
+	}
+	names := groups.Groups()
+	for _, resource := range response.ConfigResources {
+		if response.Version > 0 { // version 0 lists only client metrics
+			names = append(names, resource.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), kerr.ErrorForCode(response.ErrorCode)
 }
 
 func (t *configsTool) print(kind entityType, name string, configs []configEntry) {
@@ -95,7 +123,11 @@ func (t *configsTool) print(kind entityType, name string, configs []configEntry)
 		}
 		var synonyms []string
 		for _, s := range config.ConfigSynonyms {
-			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", s.Source, s.Name, orNull(s.Value)))
+			source := s.Source.String()
+			if s.Source == kmsg.ConfigSourceGroupConfig {
+				source = "DYNAMIC_GROUP_CONFIG"
+			}
+			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", source, s.Name, orNull(s.Value)))
 		}
 		t.printf("  %s=%s sensitive=%t synonyms={%s}\n", config.Name, orNull(config.Value), config.IsSensitive, strings.Join(synonyms, ", "))
 	}

@@ -12,12 +12,12 @@ import (
 type entitySelection struct{ types, names []string }
 
 func (e *entitySelection) addFlags(in *invocation) {
-	in.flags.Func("entity-type", "topics, brokers, users, clients or ips; users and clients combine", func(typeName string) error {
+	in.flags.Func("entity-type", "topics, brokers, groups, users, clients or ips; users and clients combine", func(typeName string) error {
 		e.types = append(e.types, typeName)
 		return nil
 	})
 	e.addNameFlags(in, "entity-name", "entity-default")
-	for _, noun := range []string{"topic", "broker", "user", "client", "ip"} {
+	for _, noun := range []string{"topic", "broker", "group", "user", "client", "ip"} {
 		e.addNameFlags(in, noun, noun+"-defaults", noun+"s")
 	}
 }
@@ -34,7 +34,7 @@ func (e *entitySelection) addNameFlags(in *invocation, nameFlag, defaultFlag str
 		}
 		return add(name)
 	})
-	if nameFlag != "topic" {
+	if nameFlag != "topic" && nameFlag != "group" {
 		in.flags.BoolFunc(defaultFlag, "select the defaults", func(value string) error {
 			if value != "true" {
 				return errors.New("the flag takes no value")
@@ -49,11 +49,11 @@ func (e *entitySelection) check(in *invocation) error {
 	case types == "":
 		return errors.New("--entity-type is required")
 	case entityTypes[types].noun == "" && quotaTypes[types] == "" && types != "clients with users":
-		return fmt.Errorf("--entity-type %s is not supported: want topics, brokers, users, clients or ips", types)
+		return fmt.Errorf("--entity-type %s is not supported: want topics, brokers, groups, users, clients or ips", types)
 	case len(e.names) > len(e.types):
 		return errors.New("each entity type takes one --entity-name or --entity-default")
-	case types == "topics" && slices.Contains(e.names, ""):
-		return errors.New("--entity-default does not apply to topics")
+	case (types == "topics" || types == "groups") && slices.Contains(e.names, ""):
+		return fmt.Errorf("--entity-default does not apply to %s", types)
 	case in.flags.Changed("entity-type") &&
 		slices.ContainsFunc([]string{"user", "user-defaults", "client", "client-defaults"}, in.flags.Changed):
 		return errors.New("--entity-type cannot be combined with --user or --client")

@@ -80,11 +80,16 @@ func (c *connection) admin(ctx context.Context, run func(context.Context, *conne
 	return run(ctx, client)
 }
 
-// skippedProperties either tune the Java client without changing a result, or belong to the console
-// producer or consumer, which take theirs before they connect.
+// skippedProperties are accepted because tools often share a properties file with an application.
 var skippedProperties = []string{
-	"request.timeout.ms", "retries", "retry.backoff.ms", "linger.ms", "batch.size", "client.dns.lookup", "session.timeout.ms",
-	"acks", "compression.type", "group.id", "auto.offset.reset", "enable.auto.commit", "isolation.level",
+	// These tune the Java client without changing a result.
+	"request.timeout.ms", "retries", "retry.backoff.ms", "reconnect.backoff.ms", "reconnect.backoff.max.ms", "client.dns.lookup",
+	"connections.max.idle.ms", "metadata.max.age.ms", "linger.ms", "batch.size", "buffer.memory", "session.timeout.ms",
+	"heartbeat.interval.ms", "auto.commit.interval.ms", "max.poll.records", "max.poll.interval.ms", "fetch.min.bytes", "fetch.max.wait.ms",
+	// Kafka's console tools override these.
+	"key.serializer", "value.serializer", "key.deserializer", "value.deserializer",
+	// The console producer and consumer take these before they connect.
+	"acks", "compression.type", "partitioner.class", "group.id", "auto.offset.reset", "enable.auto.commit", "isolation.level",
 }
 
 // open waits until a broker responds. Init containers rely on Kafka's tools doing so.

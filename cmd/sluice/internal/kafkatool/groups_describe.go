@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,15 +23,18 @@ type group struct {
 	coordinator    kadm.BrokerDetail
 	members        []member
 	committed      kadm.Offsets
+
+	epoch, targetEpoch int32 // -1 in a classic group
 }
 
 type member struct {
 	id, host, client string
-	assigned         kadm.TopicsSet
+	assigned, target kadm.TopicsSet
+	epoch            int32 // -1 in a classic group
 }
 
 func loadGroup(ctx context.Context, c *connect.Client, name string) (group, error) {
-	g := group{name: name}
+	g := group{name: name, epoch: -1, targetEpoch: -1}
 	err := retry(ctx, func(ctx context.Context) error { return g.loadClassic(ctx, c) }) // the coordinator may be loading
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		err = g.loadConsumer(ctx, c)
@@ -62,7 +66,7 @@ func (g *group) loadClassic(ctx context.Context, c *connect.Client) error {
 				assigned.Add(topic.Topic, topic.Partitions...)
 			}
 		}
-		g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, assigned})
+		g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, assigned, nil, -1})
 	}
 	return nil
 }
@@ -83,8 +87,9 @@ func (g *group) loadConsumer(ctx context.Context, c *connect.Client) error {
 		return err
 	}
 	g.state, g.assignor, g.coordinator = described.State, described.AssignorName, described.Coordinator
+	g.epoch, g.targetEpoch = described.Epoch, described.AssignmentEpoch
 	for _, m := range described.Members {
-		g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, m.Assignment})
+		g.members = append(g.members, member{m.MemberID, m.ClientHost, m.ClientID, m.Assignment, m.TargetAssignment, m.MemberEpoch})
 	}
 	return nil
 }
@@ -98,20 +103,23 @@ func (t *groupsTool) describe(ctx context.Context, c *connect.Client, g group) e
 		fmt.Fprintf(t.Err, "\nConsumer group '%s' has no active members.\n", g.name)
 	}
 	switch {
-	case t.state && t.members:
+	case t.states != "" && t.members:
 		return errors.New("give only one of --state and --members")
-	case t.state:
+	case t.states != "" && t.states != anyState:
+		return errors.New("--state takes a value only with --list")
+	case t.states != "":
 		coordinator := fmt.Sprintf("%s  (%d)", address(g.coordinator), g.coordinator.NodeID)
-		return t.printTable("GROUP|COORDINATOR (ID)|ASSIGNMENT-STRATEGY|STATE|#MEMBERS",
-			[][]any{{g.name, coordinator, cmp.Or(g.assignor, "-"), g.state, len(g.members)}})
+		return t.printTable("GROUP|COORDINATOR (ID)|ASSIGNMENT-STRATEGY|STATE|+GROUP-EPOCH|+TARGET-ASSIGNMENT-EPOCH|#MEMBERS",
+			[][]any{{g.name, coordinator, cmp.Or(g.assignor, "-"), g.state, formatEpoch(g.epoch), formatEpoch(g.targetEpoch), len(g.members)}})
 	case t.members:
 		var rows [][]any
 		for _, m := range g.members {
 			partitions := 0
 			m.assigned.Each(func(string, int32) { partitions++ })
-			rows = append(rows, []any{g.name, m.id, m.host, m.client, partitions})
+			rows = append(rows, []any{g.name, m.id, m.host, m.client, partitions,
+				formatEpoch(m.epoch), formatAssignment(m.assigned), formatEpoch(g.targetEpoch), formatAssignment(m.target)})
 		}
-		return t.printTable("GROUP|CONSUMER-ID|HOST|CLIENT-ID|#PARTITIONS", rows)
+		return t.printTable("GROUP|CONSUMER-ID|HOST|CLIENT-ID|#PARTITIONS|+CURRENT-EPOCH|+CURRENT-ASSIGNMENT|+TARGET-EPOCH|+TARGET-ASSIGNMENT", rows)
 	}
 	return t.describeOffsets(ctx, c, g)
 }
@@ -131,10 +139,10 @@ func (t *groupsTool) describeOffsets(ctx context.Context, c *connect.Client, g g
 	}
 	var rows [][]any
 	partitions.Sorted().Each(func(topic string, partition int32) {
-		var current, logEnd, lag any = "-", "-", "-"
+		var epoch, current, logEnd, lag any = "-", "-", "-", "-"
 		committed, hasCommit := g.committed.Lookup(topic, partition)
 		if hasCommit {
-			current = committed.At
+			epoch, current = formatEpoch(committed.LeaderEpoch), committed.At
 		}
 		if end, ok := ends.Lookup(topic, partition); ok && end.Err == nil {
 			if logEnd = end.Offset; hasCommit {
@@ -145,7 +153,23 @@ func (t *groupsTool) describeOffsets(ctx context.Context, c *connect.Client, g g
 		if i := slices.IndexFunc(g.members, func(m member) bool { return m.assigned.Lookup(topic, partition) }); i >= 0 {
 			owner = g.members[i]
 		}
-		rows = append(rows, []any{g.name, topic, partition, current, logEnd, lag, owner.id, owner.host, owner.client})
+		rows = append(rows, []any{g.name, topic, partition, epoch, current, logEnd, lag, owner.id, owner.host, owner.client})
 	})
-	return t.printTable("GROUP|TOPIC|PARTITION|CURRENT-OFFSET|LOG-END-OFFSET|LAG|CONSUMER-ID|HOST|CLIENT-ID", rows)
+	return t.printTable("GROUP|TOPIC|PARTITION|+LEADER-EPOCH|CURRENT-OFFSET|LOG-END-OFFSET|LAG|CONSUMER-ID|HOST|CLIENT-ID", rows)
+}
+
+func formatEpoch(epoch int32) string {
+	if epoch < 0 {
+		return "-"
+	}
+	return fmt.Sprint(epoch)
+}
+
+// formatAssignment returns text such as "lines:0;orders:0,1".
+func formatAssignment(assigned kadm.TopicsSet) string {
+	var topics []string
+	for _, topic := range assigned.Sorted() {
+		topics = append(topics, topic.Topic+":"+joinIDs(topic.Partitions))
+	}
+	return cmp.Or(strings.Join(topics, ";"), "-")
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +16,7 @@ import (
 	"sluice/cmd/sluice/cli/connect"
 )
 
-var resetTargets = []string{"to-earliest", "to-latest", "to-offset", "to-datetime", "shift-by"}
+var resetTargets = []string{"to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "by-duration", "shift-by"}
 
 // offsetRanges are the valid offsets of partitions, by topic.
 type offsetRanges = map[string]map[int32]connect.Range
@@ -31,14 +32,17 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client, g group) erro
 	case len(g.members) > 0:
 		return fmt.Errorf("offsets can only be reset if the group '%s' is inactive, but the current state is %s", g.name, g.state)
 	}
-	ranges, err := t.resetScope(ctx, c, g)
+	ranges, err := t.selectedRanges(ctx, c, g)
 	if err != nil {
 		return err
 	}
 	var offsets kadm.Offsets
-	if target == "shift-by" {
+	switch target {
+	case "shift-by":
 		offsets, err = t.shifted(g, ranges)
-	} else {
+	case "to-current":
+		offsets = currentOffsets(g, ranges)
+	default:
 		offsets, err = t.resolved(ctx, c, target, ranges)
 	}
 	if err == nil && t.execute && len(offsets) > 0 {
@@ -57,8 +61,8 @@ func (t *groupsTool) reset(ctx context.Context, c *connect.Client, g group) erro
 	return t.printTable("GROUP|TOPIC|PARTITION|NEW-OFFSET", rows)
 }
 
-// resetScope returns the partitions that --topic or --all-topics selects.
-func (t *groupsTool) resetScope(ctx context.Context, c *connect.Client, g group) (offsetRanges, error) {
+// selectedRanges returns the partitions that --topic or --all-topics selects.
+func (t *groupsTool) selectedRanges(ctx context.Context, c *connect.Client, g group) (offsetRanges, error) {
 	var selected kadm.TopicsList
 	if len(t.topics) == 0 {
 		selected = g.committed.TopicsSet().Sorted()
@@ -93,6 +97,19 @@ func (t *groupsTool) resetScope(ctx context.Context, c *connect.Client, g group)
 	return scope, nil
 }
 
+func currentOffsets(g group, ranges offsetRanges) (offsets kadm.Offsets) {
+	for topic, partitions := range ranges {
+		for partition, r := range partitions {
+			at := r.End
+			if current, ok := g.committed.Lookup(topic, partition); ok {
+				at = current.At
+			}
+			offsets.AddOffset(topic, partition, at, -1)
+		}
+	}
+	return offsets
+}
+
 func (t *groupsTool) shifted(g group, ranges offsetRanges) (offsets kadm.Offsets, err error) {
 	by, err := t.flags.GetInt64("shift-by")
 	for topic, partitions := range ranges {
@@ -112,6 +129,12 @@ func (t *groupsTool) resolved(ctx context.Context, c *connect.Client, target str
 	switch {
 	case target == "to-earliest" || target == "to-latest":
 		text = strings.TrimPrefix(target, "to-")
+	case target == "by-duration":
+		ago, err := parseISODuration(text)
+		if err != nil {
+			return nil, err
+		}
+		text = fmt.Sprint("@", max(t.Start.Add(-ago).UnixMilli(), 0))
 	case target == "to-datetime" && !strings.Contains(text, "T"):
 		return nil, fmt.Errorf("--to-datetime %s: want YYYY-MM-DDThh:mm:ss.sss", text)
 	}
@@ -126,4 +149,18 @@ func (t *groupsTool) resolved(ctx context.Context, c *connect.Client, target str
 		}
 	}
 	return offsets, err
+}
+
+// isoDuration matches java.time.Duration's format without signs.
+var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:([\d.]+)S)?)?$`)
+
+func parseISODuration(text string) (time.Duration, error) {
+	if parts := isoDuration.FindStringSubmatch(text); parts != nil && strings.Join(parts[1:], "") != "" {
+		// Go has no unit for days. ParseDuration adds up the repeated hours and detects an overflow.
+		days := strings.Repeat("0"+parts[1]+"h", 24)
+		if d, err := time.ParseDuration(days + "0" + parts[2] + "h0" + parts[3] + "m0" + parts[4] + "s"); err == nil {
+			return d, nil
+		}
+	}
+	return 0, fmt.Errorf("--by-duration %s: want PnDTnHnMnS, such as PT30M, of at most 290 years", text)
 }

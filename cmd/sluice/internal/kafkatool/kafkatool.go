@@ -9,11 +9,15 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+
+	"sluice/cmd/sluice/cli/connect"
 )
 
 // tools maps each name to its front end. image/tools lists the same names.
@@ -26,15 +30,21 @@ var tools = map[string]func(context.Context, *invocation) error{
 	"kafka-acls":                acls,
 	"kafka-broker-api-versions": brokerAPIVersions,
 	"kafka-cluster":             cluster,
+	"kafka-get-offsets":         getOffsets,
+	"kafka-metadata-quorum":     metadataQuorum,
 	"kafka-storage":             storage,
 	"kafka-server-start":        serverStart,
 	"cub":                       cub,
 }
 
+// errDone ends a tool successfully before it connects.
+var errDone = errors.New("done")
+
 // Process is the environment that a tool runs in.
 type Process struct {
 	In       io.Reader
 	Out, Err io.Writer
+	Start    time.Time                  // the reference for relative times
 	Sluice   func(args ...string) error // runs one of Sluice's own commands
 }
 
@@ -52,7 +62,7 @@ func Run(ctx context.Context, argv []string, p Process) (exitCode int, isTool bo
 		}
 		in := &invocation{Process: p, args: argv[i+1:], flags: pflag.NewFlagSet(name, pflag.ContinueOnError)}
 		in.flags.SetOutput(p.Err)
-		if err := tool(ctx, in); err != nil && !errors.Is(err, pflag.ErrHelp) {
+		if err := tool(ctx, in); err != nil && !errors.Is(err, pflag.ErrHelp) && !errors.Is(err, errDone) {
 			fmt.Fprintf(p.Err, "%s: %v\n", name, err)
 			return 1, true
 		}
@@ -70,11 +80,16 @@ type invocation struct {
 
 // parse parses the flags, and requires one argument for each name in operands.
 func (in *invocation) parse(operands ...string) error {
-	if err := in.flags.Parse(in.args); err != nil {
+	version := in.flags.Bool("version", false, "print the Kafka release that this tool stands in for")
+	if err := in.flags.Parse(canonicalArgs(in.flags, in.args)); err != nil {
 		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedName() == "zookeeper" {
 			return fmt.Errorf("%w (there is no ZooKeeper; use --bootstrap-server with a broker's address)", err)
 		}
 		return fmt.Errorf("%w (this is Sluice's version of the tool; --help lists the supported flags)", err)
+	}
+	if *version {
+		in.printf("%s.0 (Sluice)\n", connect.ReleaseAt(math.MaxInt16))
+		return errDone
 	}
 	if in.flags.NArg() != len(operands) {
 		return fmt.Errorf("got the arguments %q; usage: %s [FLAGS] %s", in.flags.Args(), in.flags.Name(), strings.Join(operands, " "))

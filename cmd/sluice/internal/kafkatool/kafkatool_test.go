@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/cmd/sluice/cli/connect"
 )
@@ -32,6 +33,19 @@ func TestTakeSecurity_SASL(t *testing.T) {
 	for _, protocol := range []string{"SASL_SSL", "TLS"} {
 		if _, err := takeSecurity(settings{"security.protocol": protocol}, &login); err == nil {
 			t.Errorf("%s without further settings was accepted", protocol)
+		}
+	}
+}
+
+func TestParseISODuration(t *testing.T) {
+	for text, want := range map[string]time.Duration{"P2D": 48 * time.Hour, "pt1h30m": 90 * time.Minute, "P1DT0.5S": 24*time.Hour + time.Second/2} {
+		if got, err := parseISODuration(text); got != want || err != nil {
+			t.Errorf("%s: got %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "PT", "1h", "P1M", "-PT1H", "PT1.2.3S", "P999999D"} {
+		if got, err := parseISODuration(text); err == nil {
+			t.Errorf("%q was accepted as %v", text, got)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -34,6 +35,10 @@ func consoleProducer(ctx context.Context, in *invocation) error {
 	conn := in.connectionFlags("", "")
 	topic := in.flags.String("topic", "", "the topic to write to")
 	codecName := in.flags.String("compression-codec", "", "none, gzip, snappy, lz4 or zstd")
+	in.flags.Lookup("compression-codec").NoOptDefVal = "gzip"
+	synchronous := in.flags.Bool("sync", false, "wait for each record's acknowledgement")
+	in.flags.Uint32("batch-size", 0, "no effect, like batch.size")
+	in.flags.Uint64("timeout", 0, "no effect, like linger.ms")
 	acks := in.flags.String("request-required-acks", "", "all, 1 or 0")
 	readerProperties := in.flags.StringArray("reader-property", nil, "how to split a line, `KEY=VALUE`, such as parse.key=true")
 	in.alias("reader-property", "property")
@@ -51,10 +56,12 @@ func consoleProducer(ctx context.Context, in *invocation) error {
 	s, fileErr := conn.properties()
 	codec, codecErr := takeChoice(s, "compression.type", "none", codecs)
 	options, acksErr := takeChoice(s, "acks", "all", acksOptions)
+	partitioner, partitionerErr := takePartitioner(s)
 	format, formatErr := newLineFormat(*readerProperties)
-	if err := cmp.Or(fileErr, codecErr, acksErr, formatErr); err != nil {
+	if err := cmp.Or(fileErr, codecErr, acksErr, partitionerErr, formatErr); err != nil {
 		return err
 	}
+	options = slices.Concat(options, partitioner)
 	c, err := conn.open(ctx, s, append(options, kgo.DefaultProduceTopic(*topic), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codec),
 		kgo.ProducerBatchMaxBytes(maxRecordBytes), kgo.MaxBufferedBytes(maxBufferedBytes), kgo.RecordDeliveryTimeout(defaultTimeout))...)
 	if err != nil {
@@ -71,12 +78,27 @@ func consoleProducer(ctx context.Context, in *invocation) error {
 				fail(err)
 			}
 		})
+		if *synchronous {
+			_ = c.Flush(producing) // fails only if producing has ended
+		}
 		return producing.Err() == nil
 	})
 	flushing, cancel := c.Bound(ctx)
 	defer cancel()
 	flushErr := c.Flush(flushing)
 	return cmp.Or(c.Refused("write to the topic "+*topic, cmp.Or(context.Cause(producing), flushErr), ""), readErr)
+}
+
+func takePartitioner(s settings) ([]kgo.Opt, error) {
+	const roundRobin = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
+	switch class := s.take("partitioner.class", ""); class {
+	case "":
+		return nil, nil
+	case roundRobin:
+		return []kgo.Opt{kgo.RecordPartitioner(kgo.RoundRobinPartitioner())}, nil
+	default:
+		return nil, fmt.Errorf("partitioner.class=%s: Java classes cannot be loaded; want %s", class, roundRobin)
+	}
 }
 
 // readRecords yields each line of standard input until yield returns false.

@@ -24,7 +24,7 @@ type topicsTool struct {
 	configs           []string
 
 	ifExists, ifNotExists, excludeInternal bool
-	underReplicated, unavailable           bool
+	summaryOnly                            bool
 }
 
 func topics(ctx context.Context, in *invocation) error {
@@ -37,12 +37,16 @@ func topics(ctx context.Context, in *invocation) error {
 	f.BoolVar(&t.ifExists, "if-exists", false, "succeed if the topic is missing")
 	f.BoolVar(&t.ifNotExists, "if-not-exists", false, "succeed if the topic exists")
 	f.BoolVar(&t.excludeInternal, "exclude-internal", false, "omit internal topics")
-	f.BoolVar(&t.underReplicated, "under-replicated-partitions", false, "show only under-replicated partitions")
-	f.BoolVar(&t.unavailable, "unavailable-partitions", false, "show only partitions without a leader")
-	return in.runAction(ctx, map[string]action{
+	f.BoolVar(&t.summaryOnly, "topics-with-overrides", false, "show only the first line of each topic that has configs")
+	describeFlags := []string{"if-exists", "topics-with-overrides"}
+	for _, filter := range partitionFilters {
+		f.Bool(filter.flag, false, "show only partitions "+filter.help)
+		describeFlags = append(describeFlags, filter.flag)
+	}
+	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
 		"list":     {run: t.list},
 		"create":   {t.create, []string{"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists"}},
-		"describe": {t.describe, []string{"if-exists", "under-replicated-partitions", "unavailable-partitions"}},
+		"describe": {t.describe, describeFlags},
 		"alter":    {t.alter, []string{"if-exists", "partitions"}},
 		"delete":   {t.delete, []string{"if-exists"}},
 	})
