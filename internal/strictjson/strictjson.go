@@ -12,6 +12,9 @@ import (
 	"strings"
 )
 
+// ErrIncomplete is returned for data that ends before the value does.
+var ErrIncomplete = errors.New("the JSON is incomplete")
+
 // Unmarshal decodes exactly one JSON value into v.
 func Unmarshal(data []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
@@ -23,9 +26,14 @@ func Unmarshal(data []byte, v any) error {
 			err = fmt.Errorf("%s: %w", mismatch.Field, err)
 		}
 	}
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		if breaks := bytes.Count(data[:min(max(syntax.Offset-1, 0), int64(len(data)))], []byte("\n")); breaks > 0 {
+			err = fmt.Errorf("line %d: %w", breaks+1, err)
+		}
+	}
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the JSON is incomplete")
+		return ErrIncomplete
 	case err != nil:
 		return err
 	case strings.TrimSpace(string(data[d.InputOffset():])) != "":

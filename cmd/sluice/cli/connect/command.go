@@ -29,7 +29,7 @@ The file is ` + "contexts.properties" + ` in the sluice subdirectory of your con
   prod.sasl-user=alice
   prod.sasl-password-file=prod-password
 
-Keys:` + wrapKeys() + `.
+Keys: ` + wrapKeys() + `.
 Paths are relative to the file's directory. The current context applies unless --context,
 $SLUICE_CONTEXT, -b or $SLUICE_BOOTSTRAP selects a cluster.`,
 		Example: `  sluice context list

@@ -171,7 +171,13 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 			return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
 		}
 		var j jsonInput
-		if err := strictjson.Unmarshal(line, &j); err != nil {
+		switch err := strictjson.Unmarshal(line, &j); {
+		case err == nil:
+		case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
+			return nil, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
+		case errors.Is(err, strictjson.ErrIncomplete):
+			return nil, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
+		default:
 			return nil, fmt.Errorf("not a record in JSON: %w", err)
 		}
 		return j.record(o.keepPartition)
