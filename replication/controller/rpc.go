@@ -312,7 +312,9 @@ func (c *Controller) describe(resp *kmsg.DescribeQuorumResponse, d quorum.Descri
 	for _, voter := range d.VoterSet {
 		node := kmsg.DescribeQuorumResponseNode{NodeID: voter.ID}
 		for _, e := range voter.Endpoints {
-			node.Listeners = append(node.Listeners, kmsg.DescribeQuorumResponseNodeListener{Name: e.Name, Host: e.Host, Port: e.Port})
+			if e.Name != "" { // a quorum of one may have no controller listener
+				node.Listeners = append(node.Listeners, kmsg.DescribeQuorumResponseNodeListener{Name: e.Name, Host: e.Host, Port: e.Port})
+			}
 		}
 		resp.Nodes = append(resp.Nodes, node)
 	}

@@ -56,3 +56,24 @@ func TestStep(t *testing.T) {
 		t.Error("not refused at once")
 	}
 }
+
+// Kafka's Java client throws on an endpoint without a listener name.
+func TestDescribeQuorum_VoterWithoutAListener(t *testing.T) {
+	fsys := vfs.NewMem()
+	format(t, fsys)
+	c, err := Open(options(t, fsys))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var described *kmsg.DescribeQuorumResponse
+	if err := c.Answer(describeQuorum(), "CONTROLLER", func(r kmsg.Response) { described = r.(*kmsg.DescribeQuorumResponse) }); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Step(); err != nil {
+		t.Fatal(err)
+	}
+	if len(described.Nodes) != 1 || len(described.Nodes[0].Listeners) != 0 {
+		t.Errorf("nodes %+v, want one without listeners", described.Nodes)
+	}
+}

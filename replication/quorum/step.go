@@ -261,6 +261,8 @@ func (c *Core) checked(k Known, handle func() error) error {
 	switch {
 	case k.Error == BrokerNotAvailable: // the peer is shutting down
 		return nil
+	case k.Epoch < 0 && k.Error == InconsistentClusterID:
+		return fmt.Errorf("request rejected: %s: the peer belongs to another cluster; compare cluster.id in each node's meta.properties", k.Error)
 	case k.Epoch < 0 && k.Error != NoError: // a top-level error
 		return fmt.Errorf("request rejected: %s", k.Error)
 	case k.Epoch < c.epoch || k.Error == UnknownLeaderEpoch:
