@@ -77,12 +77,13 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 		for _, key := range slices.Sorted(maps.Keys(s.values)) {
 			row := brokerRow(key)
 			switch {
+			case row == nil && pluginKey(key):
 			case row == nil && s.name == sourceOverrides:
 				errs = append(errs, &KeyError{Key: key, Source: sourceOverrides, Message: unknownKey(key)})
 				continue
-			case row == nil && !pluginKey(key):
+			case row == nil:
 				warnings = append(warnings, Warning{Key: key, Source: s.name, Message: unknownKey(key)})
-			case row != nil && row.Ignored != "" && s.name != sourceProfile && changesDefault(row, s.values[key]):
+			case row.Ignored != "" && s.name != sourceProfile && changesDefault(row, s.values[key]):
 				warnings = append(warnings, Warning{Key: key, Source: s.name, Message: "has no effect: " + row.Ignored})
 			}
 		}

@@ -154,6 +154,15 @@ func TestLoad_UnknownKeys(t *testing.T) {
 	}
 }
 
+func TestLoad_PluginKeysOnTheCommandLine(t *testing.T) {
+	_, warnings, err := Load(Sources{Profile: DevProfile(), Overrides: map[string]string{
+		"config.providers": "env", "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+	}})
+	if err != nil || len(warnings) != 0 {
+		t.Errorf("warnings %v, error %v", warnings, err)
+	}
+}
+
 // An ignored key logs one warning, unless it is set to its default.
 func TestLoad_IgnoredKeys(t *testing.T) {
 	_, warnings, err := Load(Sources{Profile: DevProfile(), Env: map[string]string{"num.io.threads": "16", "num.network.threads": "3", "rsm.config.x": "y"}})

@@ -52,6 +52,9 @@ func runDemo(ctx context.Context, f serveFlags, out io.Writer) error {
 	defer cancel()
 	demo, err := broker.StartDemo(interrupted, c)
 	if err != nil {
+		if interrupted.Err() != nil && ctx.Err() == nil {
+			return errors.New("stopped before the demo had started")
+		}
 		return err
 	}
 	fmt.Fprintf(out, "Console      http://%[1]s/\nGuided tour  http://%[1]s/#/tour\nKafka        %[2]s\n\nPress Ctrl-C to stop.\n",

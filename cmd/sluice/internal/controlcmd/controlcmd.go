@@ -121,8 +121,13 @@ func parseNumber(name, text string) (int32, error) {
 	return int32(n), nil
 }
 
-// clampMs keeps a duration that is out of range invalid, for the broker to reject.
-func clampMs(d time.Duration) int32 { return int32(min(max(d.Milliseconds(), -1), math.MaxInt32)) }
+// clampMs rounds up to milliseconds. A duration out of range stays invalid, for the broker to reject.
+func clampMs(d time.Duration) int32 {
+	if d < 0 {
+		return -1
+	}
+	return int32(min(math.Ceil(float64(d)/float64(time.Millisecond)), math.MaxInt32))
+}
 
 func duration[N int32 | int64](ms N) time.Duration { return time.Duration(ms) * time.Millisecond }
 
