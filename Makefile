@@ -297,6 +297,10 @@ perf-local: build perf ## measure startup time, memory and reset time, compared 
 perf: ## build the load generator, compat-tests/bin/perf
 	cd compat-tests && go build -o bin/perf ./perf
 
+.PHONY: charts
+charts: ## draw the charts of docs/PERFORMANCE.md from its tables; needs gnuplot
+	tools/charts/draw
+
 # ---- the console
 
 .PHONY: console-install console-test console-types console-screenshots perf-console
