@@ -150,10 +150,10 @@ func (b *fetchBody) reply() Reply {
 		at = c.at
 	}
 	segments = append(segments, server.Segment{Bytes: b.buffer.B[at:]})
-	errors := b.errors()
+	failures := b.failures()
 	b.all.free() // several times the size of the response, which may wait for a slow client
 	b.all, b.included = nil, nil
-	return Raw(segments, RawOptions{Response: errors, Done: b.done})
+	return rawWithFailures(segments, failures, b.done)
 }
 
 func (b *fetchBody) done() {
@@ -169,24 +169,14 @@ func (b *fetchBody) estimate() int {
 	return head + len(b.included)*part + b.runs()*topic
 }
 
-// errors returns a response with only the error codes, for the metrics, or nil if there are none.
-func (b *fetchBody) errors() kmsg.Response {
-	var response *kmsg.FetchResponse
-	for i := range b.included {
-		if b.included[i].code == 0 {
-			continue
+// failures returns the error codes of the failed partitions, for the metrics.
+func (b *fetchBody) failures() (codes []int16) {
+	for _, part := range b.included {
+		if part.code != 0 {
+			codes = append(codes, part.code)
 		}
-		if response == nil {
-			response = kmsg.NewPtrFetchResponse()
-			response.Version = b.version
-			response.Topics = make([]kmsg.FetchResponseTopic, 1)
-		}
-		response.Topics[0].Partitions = append(response.Topics[0].Partitions, kmsg.FetchResponseTopicPartition{ErrorCode: b.included[i].code})
 	}
-	if response == nil {
-		return nil
-	}
-	return response
+	return codes
 }
 
 func (b *fetchBody) append(dst []byte) []byte {

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"runtime"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/fetchsession"
 )
@@ -18,5 +21,35 @@ func TestFetch_ResponseRetainsNoPartitions(t *testing.T) {
 	defer reply.raw.Done()
 	if body.all != nil || body.included != nil {
 		t.Error("the partitions are held until the answer is written")
+	}
+}
+
+// The memory budget covers only the encoded response, so reporting its errors must cost little more.
+func TestFetch_FailedPartitionsAllocateLittle(t *testing.T) {
+	const partitions = 100_000
+	parts := newFetchParts(partitions)
+	for i := range parts.all {
+		parts.all[i].partition = &fetchsession.Partition{Key: fetchsession.Key{Topic: "t", Index: int32(i)}}
+		parts.all[i].code = kerr.UnknownTopicOrPartition.Code
+		parts.included = append(parts.included, &parts.all[i])
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	reply := (&fetchBody{version: 12, all: parts, included: parts.included}).reply()
+	runtime.ReadMemStats(&after)
+	defer reply.raw.Done()
+
+	encoded := uint64(len(reply.raw.segments[0].Bytes))
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 4*encoded {
+		t.Errorf("allocated %d bytes for a response of %d", allocated, encoded)
+	}
+	failed := 0
+	reply.eachCode(func(code int16) {
+		if code == kerr.UnknownTopicOrPartition.Code {
+			failed++
+		}
+	})
+	if failed != partitions {
+		t.Errorf("counted %d errors, want %d", failed, partitions)
 	}
 }

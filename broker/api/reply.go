@@ -55,12 +55,18 @@ type RawOptions struct {
 type rawBody struct {
 	segments []server.Segment
 	RawOptions
+	failures []int16 // error codes for the counters, where Response would be too large
 }
 
 // Raw sends a body that the handler has encoded, which may include file ranges. The segments
 // exclude the response header.
 func Raw(segments []server.Segment, o RawOptions) Reply {
-	return Reply{kind: replyRaw, raw: &rawBody{segments, o}}
+	return Reply{kind: replyRaw, raw: &rawBody{segments: segments, RawOptions: o}}
+}
+
+// rawWithFailures is Raw for a body whose partitions failed with the given error codes.
+func rawWithFailures(segments []server.Segment, failures []int16, done func()) Reply {
+	return Reply{kind: replyRaw, raw: &rawBody{segments: segments, RawOptions: RawOptions{Done: done}, failures: failures}}
 }
 
 // Pending promises a response. The handler returns reply and calls complete later, from any
@@ -80,6 +86,9 @@ func (r Reply) eachCode(f func(code int16)) {
 	response := r.response
 	if r.raw != nil {
 		response = r.raw.Response
+		for _, code := range r.raw.failures {
+			f(code)
+		}
 	}
 	if response != nil {
 		codec.EachCode(response, f)

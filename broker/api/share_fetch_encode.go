@@ -15,7 +15,7 @@ type shareFetchBody struct {
 	encoded  []byte // since the last file range
 	segments []server.Segment
 	nodes    []kmsg.ShareFetchResponseNodeEndpoint
-	failed   []kmsg.ShareFetchResponseTopicPartition // for the error counters
+	failed   []int16 // error codes, for the metrics
 }
 
 // noTaggedFields ends every structure of the response.
@@ -37,15 +37,12 @@ func (c *Context) encodeShareFetch(parts *shareParts, lockMs int32) Reply {
 		dst = kbin.AppendCompactString(kbin.AppendInt32(dst, n.NodeID), n.Host)
 		dst = append(kbin.AppendCompactNullableString(kbin.AppendInt32(dst, n.Port), n.Rack), noTaggedFields)
 	}
-	options := RawOptions{Done: func() {
+	segments := append(b.segments, server.Segment{Bytes: append(dst, noTaggedFields)})
+	return rawWithFailures(segments, b.failed, func() {
 		for _, p := range parts.byID {
 			p.Close()
 		}
-	}}
-	if b.failed != nil {
-		options.Response = &kmsg.ShareFetchResponse{Version: c.Version, Topics: []kmsg.ShareFetchResponseTopic{{Partitions: b.failed}}}
-	}
-	return Raw(append(b.segments, server.Segment{Bytes: append(dst, noTaggedFields)}), options)
+	})
 }
 
 func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
@@ -54,7 +51,7 @@ func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
 		code := c.code(err)
 		dst = kbin.AppendCompactNullableString(kbin.AppendInt16(dst, code), kafkaerr.Message(err))
 		if code != 0 {
-			b.failed = append(b.failed, kmsg.ShareFetchResponseTopicPartition{ErrorCode: code})
+			b.failed = append(b.failed, code)
 		}
 	}
 	leader, epoch := c.leaderHint(p.ID, cmp.Or(p.Err, p.ackErr), &b.nodes)

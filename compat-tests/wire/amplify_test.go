@@ -160,7 +160,12 @@ func TestBadInput_SessionAskedByMany(t *testing.T) {
 			break
 		}
 	}
-	t.Logf("%d MiB after %d answers", p.ResidentBytes()>>20, next.SessionEpoch-1)
-	sluicetest.Until(t, 10*time.Second, "answers are not made any more", func() bool { return strings.Contains(p.Output(), "responses use too much memory") })
+	resident := p.ResidentBytes()
+	t.Logf("%d MiB after %d answers", resident>>20, next.SessionEpoch-1)
+	if resident > mostForOne+4*limit {
+		t.Errorf("%d MiB resident", resident>>20)
+	}
+	// The broker refuses the next fetch or closes the slow readers, whichever limit it reaches first.
+	sluicetest.Until(t, 10*time.Second, "a connection is closed for memory", func() bool { return strings.Contains(p.Output(), "(queued.max.request.bytes)") })
 	wantAlive(t, p)
 }

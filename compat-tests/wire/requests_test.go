@@ -84,6 +84,10 @@ func (p plausible) fill(v reflect.Value, field string) {
 		if field == "ProducerEpoch" {
 			v.SetInt(-1)
 		}
+		switch v.Interface().(type) {
+		case kmsg.ACLResourceType, kmsg.ACLResourcePatternType, kmsg.ACLOperation, kmsg.ACLPermissionType:
+			v.SetInt(3) // valid in all four; 0 is UNKNOWN, which makes the request malformed
+		}
 	}
 }
 
