@@ -33,7 +33,7 @@ func startBystander(t *testing.T, address string) *bystander {
 	t.Helper()
 	c := sluicetest.Dial(t, address)
 	topic := fresh("bystander")
-	createTopic(t, c, topic, 1)
+	createTopic(t, c, topic, 1, "retention.ms", "-1") // its records are dated 1970
 	b := &bystander{stop: make(chan struct{})}
 	timed := func(f func()) {
 		start := time.Now()
