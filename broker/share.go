@@ -19,7 +19,7 @@ import (
 func (b *Broker) openShares(node coordhost.Node) {
 	b.shareStates = coordhost.NewShareStates(node)
 	creator := autocreate.Creator{
-		Config: b.settings.Broker, Controller: clusterController{b.controller}, Channel: b.channel, Log: b.log,
+		Config: b.settings.Broker, Controller: clusterController{b.controller}, Channel: b.channel, Log: autocreate.NewLog(b.log),
 		Uptime: func() time.Duration { return b.clients.handlers.Uptime() },
 	}
 	state := &persister.Client{Image: node.Image, Brokers: b.newBrokers("share-state"), CreateTopic: creator.CreateInternal, Clock: b.clock}

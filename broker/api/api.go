@@ -113,6 +113,7 @@ type Handlers struct {
 	markers         *txnflow.MarkerWriter
 	queues          txnflow.ProducerQueues
 	streamsTopics   autocreate.StreamsTopics
+	creationLog     autocreate.Log
 	stopping        atomic.Bool
 	stopped         chan struct{} // closed when stopping is set
 }
@@ -130,7 +131,7 @@ func New(deps Deps) *Handlers {
 	}
 	deps.Clock = clock.OrSystem(deps.Clock)
 	h := &Handlers{
-		Deps: deps, stages: stages, stopped: make(chan struct{}),
+		Deps: deps, stages: stages, stopped: make(chan struct{}), creationLog: autocreate.NewLog(deps.Log),
 		table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener),
 	}
 	h.initTransactions()
@@ -163,7 +164,7 @@ func (h *Handlers) initTransactions() {
 func (h *Handlers) topicCreator() autocreate.Creator {
 	return autocreate.Creator{
 		Config: h.Config, Controller: h.Controller, Channel: backend.ChannelFunc(h.channel),
-		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.Log, Uptime: h.Uptime,
+		Replicas: h.Replicas, Waiting: h.Waiting, Deleted: h.Deleted, Log: h.creationLog, Uptime: h.Uptime,
 	}
 }
 

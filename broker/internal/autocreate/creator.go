@@ -28,12 +28,8 @@ import (
 	"sluice/replication/partition"
 )
 
-const (
-	// applyTimeout limits the wait for this node to apply a creation, which takes milliseconds.
-	applyTimeout = time.Second
-	// maxLoggedNames limits the topic names in one log line.
-	maxLoggedNames = 10
-)
+// applyTimeout limits the wait for this node to apply a creation, which takes milliseconds.
+const applyTimeout = time.Second
 
 // Creator creates topics through the active controller. It has no state of its own.
 type Creator struct {
@@ -43,7 +39,7 @@ type Creator struct {
 	Replicas   backend.Replicas
 	Waiting    *delayed.Purgatory
 	Deleted    *DeletedTopics
-	Log        *zap.Logger
+	Log        Log
 	Uptime     func() time.Duration // since the node began to serve clients; may be nil
 }
 
@@ -72,7 +68,7 @@ func (c Creator) applied(topic string) bool {
 func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 	results, err := c.request(ctx, names)
 	if err != nil {
-		c.logFor(names, clientID).Warn("automatic topic creation failed", zap.Error(err))
+		about(c.Log.failures, names, clientID).Warn("automatic topic creation failed", zap.Error(err))
 		return
 	}
 	var created, existing, failed []string
@@ -89,21 +85,16 @@ func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 		}
 	}
 	if created != nil {
-		c.logFor(created, clientID).Info("topics created automatically")
+		about(c.Log.events, created, clientID).Info("topics created automatically")
 	}
 	if firstFailure != nil {
-		c.logFor(failed, clientID).Warn("automatic topic creation failed",
+		about(c.Log.failures, failed, clientID).Warn("automatic topic creation failed",
 			zap.NamedError("first", kerr.ErrorForCode(firstFailure.ErrorCode)),
 			zap.Stringp("reason", firstFailure.ErrorMessage))
 	}
 	wait := &applyWait{creator: c, topics: append(existing, created...), done: make(chan struct{})}
 	c.Waiting.Park(ctx, wait, []delayed.Key{delayed.Metadata}, applyTimeout)
 	<-wait.done
-}
-
-func (c Creator) logFor(topics []string, clientID string) *zap.Logger {
-	return c.Log.With(zap.Strings("topics", topics[:min(len(topics), maxLoggedNames)]),
-		zap.Int("count", len(topics)), zap.String("client", clientID))
 }
 
 // CreateInternal creates a coordinator's topic. On failure it logs the cause and returns
@@ -124,7 +115,7 @@ func (c Creator) CreateInternal(ctx context.Context, name string) error {
 			err = fmt.Errorf("%w: %s", err, *result.ErrorMessage)
 		}
 	}
-	c.Log.Warn(message, zap.String("topic", name), zap.Error(err))
+	c.Log.failures.Warn(message, zap.String("topic", name), zap.Error(err))
 	return kerr.CoordinatorNotAvailable
 }
 

@@ -58,7 +58,7 @@ func (s *StreamsTopics) Create(c Creator, nowMs int64, groupID string, topics []
 	go func() {
 		failure := c.createForStreams(groupID, topics)
 		if failure != "" && failure != last.failure {
-			c.Log.Warn("failed to create the internal topics of a streams group", zap.String("group", groupID), zap.String("reason", failure))
+			c.Log.failures.Warn("failed to create the internal topics of a streams group", zap.String("group", groupID), zap.String("reason", failure))
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (c Creator) createForStreams(groupID string, topics []kmsg.TopicInfo) (fail
 		}
 	}
 	if created > 0 {
-		c.Log.Info("created the internal topics of a streams group", zap.String("group", groupID), zap.Int("count", created))
+		c.Log.events.Info("created the internal topics of a streams group", zap.String("group", groupID), zap.Int("count", created))
 	}
 	return strings.Join(failures, ", ")
 }
