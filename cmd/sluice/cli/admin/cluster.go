@@ -55,7 +55,7 @@ func newClusterDescribeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe",
 		Short: "Show the cluster id, brokers and partition health",
-		Long: `Show the cluster id, the brokers with their advertised addresses, and partition health. SPEAKS is
+		Long: `Show the cluster id, the brokers with their advertised addresses, and partition health. KAFKA is
 the newest Apache Kafka release that the broker's API versions match. A fenced broker is registered
 but not serving.`,
 		Example: `  sluice cluster describe
@@ -156,7 +156,7 @@ func (d describedCluster) write(w io.Writer) error {
 	if d.OutOfSync > 0 {
 		fmt.Fprintf(w, "%s with replicas out of sync\n", count(d.OutOfSync, "partition"))
 	}
-	table := output.NewTable("BROKER", "ADDRESS", "RACK", "LEADS", "REPLICAS", "SPEAKS", "")
+	table := output.NewTable("BROKER", "ADDRESS", "RACK", "LEADS", "REPLICAS", "KAFKA", "")
 	for _, b := range d.Brokers {
 		role := " "
 		switch {

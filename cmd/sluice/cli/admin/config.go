@@ -271,7 +271,7 @@ func configValue(c kadm.Config) string {
 }
 
 // sourceName returns the display name of a config source. The protocol has one static source for
-// the properties file, flags, environment and profile.
+// the properties file, flags, environment and profile. The names are part of the JSON output.
 func sourceName(s kmsg.ConfigSource) string {
 	switch s {
 	case kmsg.ConfigSourceDynamicTopicConfig:

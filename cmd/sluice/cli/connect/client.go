@@ -23,8 +23,9 @@ type Client struct {
 	Admin  *kadm.Client
 	Target Target
 
-	timeout time.Duration
-	dialled *dialer
+	timeout   time.Duration
+	dialled   *dialer
+	responded bool // a broker responded to Open
 }
 
 // Open connects to the selected cluster. It returns once a broker responds, or with an explained
@@ -44,6 +45,7 @@ func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 		c.Close()
 		return nil, c.Explain(err)
 	}
+	c.responded = true
 	return c, nil
 }
 

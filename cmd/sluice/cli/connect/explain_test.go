@@ -72,6 +72,15 @@ func TestExplain(t *testing.T) {
 	}
 }
 
+// Once a broker has responded, a timeout says nothing about the listener.
+func TestExplain_TimeoutAfterResponse(t *testing.T) {
+	c := &Client{Target: Target{Seeds: []string{"kafka:9092"}}, timeout: time.Second, dialled: &dialer{}, responded: true}
+	err := c.Explain(context.DeadlineExceeded)
+	if !strings.Contains(err.Error(), "no active controller") || exit.Code(err) != exit.Unreachable {
+		t.Errorf("got %q with exit code %d", err, exit.Code(err))
+	}
+}
+
 // TestRefused keeps the broker's own sentence, and Kafka's name for it.
 func TestRefused(t *testing.T) {
 	c := &Client{dialled: &dialer{failures: map[string]error{}}}

@@ -104,7 +104,7 @@ func (r *report) write(w io.Writer) error {
 			clock = fmt.Sprintf(", whose clock is %+d ms from this machine's", *r.ClockAheadMs)
 		}
 		fmt.Fprintf(w, "cluster %s, controller %d%s\n\n", output.Clean(r.ClusterID), r.Controller, clock)
-		table := output.NewTable("BROKER", "ADVERTISES", "RESOLVES TO", "CONNECT", "ANSWER", "SPEAKS", "STATE")
+		table := output.NewTable("BROKER", "ADVERTISES", "RESOLVES TO", "CONNECT", "RESPONSE", "KAFKA", "STATE")
 		for _, b := range r.Brokers {
 			state := string(b.Trouble)
 			if b.Trouble == "" {
