@@ -81,6 +81,7 @@ func (b *Broker) dialer(listener string) ssl.Dialer {
 func (b *Broker) fetchOptions(clientID string) transport.Options {
 	o := b.transportOptions(clientID, b.static.InterBrokerListenerName)
 	o.MaxResponseBytes = math.MaxInt32
+	o.ReuseResponses = true // a fetcher appends the records before its next request
 	return o
 }
 

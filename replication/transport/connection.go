@@ -47,6 +47,7 @@ type call struct {
 	key, version  int16
 	correlationID int32
 	response      kmsg.Response
+	pooled        *[]byte       // backs response; nil if it is not from the pool
 	done          chan struct{} // closed when response has been read
 }
 
@@ -232,6 +233,7 @@ func (c *connection) request(ctx context.Context, req kmsg.Request, minVersion i
 	}
 	select {
 	case <-pending.done:
+		c.client.lent.replace(pending.pooled)
 		return pending.response, nil
 	case <-c.broken:
 	case <-ctx.Done():
@@ -294,7 +296,7 @@ func (c *connection) readResponse() error {
 	if err != nil {
 		return err
 	}
-	body := make([]byte, n)
+	body, pooled := c.allocate(n)
 	if _, err := io.ReadFull(c.reader, body); err != nil {
 		return err
 	}
@@ -314,6 +316,16 @@ func (c *connection) readResponse() error {
 	if err := pending.response.ReadFrom(body); err != nil {
 		return fmt.Errorf("decode %s v%d response: %w", kmsg.NameForKey(pending.key), pending.version, err)
 	}
+	pending.pooled = pooled
 	close(pending.done)
 	return nil
+}
+
+// allocate returns room for a response of n bytes, and its buffer if that is from the pool.
+func (c *connection) allocate(n int) (body []byte, pooled *[]byte) {
+	if !c.client.options.ReuseResponses || n < minPooledBytes || n > maxPooledBytes {
+		return make([]byte, n), nil
+	}
+	pooled = newResponseBuffer(n)
+	return *pooled, pooled
 }

@@ -40,6 +40,9 @@ type Options struct {
 	// a node, up to ConnectTimeoutMax.
 	ConnectTimeout, ConnectTimeoutMax time.Duration
 	Log                               *zap.Logger
+	// ReuseResponses saves an allocation per response. The caller must send one request at a time,
+	// and a response's byte slices are valid only until the next request.
+	ReuseResponses bool
 }
 
 // Defaults of Options, and the limit on in-flight requests per connection.
@@ -80,6 +83,7 @@ type Client struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	lent    loan // with ReuseResponses
 
 	open struct {
 		sync.Mutex
@@ -120,6 +124,7 @@ func (c *Client) RequestAtLeast(ctx context.Context, to Node, req kmsg.Request, 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	c.lent.replace(nil) // a request that waits holds no buffer
 	connection, err := c.connection(to)
 	if err != nil {
 		return nil, &Unreachable{to, err}
