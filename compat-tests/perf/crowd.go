@@ -21,6 +21,7 @@ func runCrowd(ctx context.Context, args []string) error {
 	partitions := fs.Int("partitions", 50_000, "partitions, each with one record")
 	conns := fs.Int("conns", 10_000, "idle connections")
 	groups := fs.Int("groups", 1000, "consumer groups")
+	scrub := fs.Duration("scrub", time.Minute, "pause for Sluice's first scrubber pass, which recurs only every six hours")
 	settle := fs.Duration("settle", 20*time.Second, "pause before each measurement")
 	window := fs.Duration("window", 40*time.Second, "length of each measurement")
 	if err := fs.Parse(args); err != nil {
@@ -50,6 +51,9 @@ func runCrowd(ctx context.Context, args []string) error {
 		res.lower(name, 100*used.Seconds()/window.Seconds(), "% of a core")
 		return err
 	}
+	if err := sleepFor(ctx, *scrub); err != nil {
+		return err
+	}
 	if err := measure("idle_cpu_without_groups"); err != nil {
 		return err
 	}
@@ -59,7 +63,7 @@ func runCrowd(ctx context.Context, args []string) error {
 	}
 	defer cl.Close()
 	for i := range *groups {
-		const heartbeatInterval = 5 * time.Second // the brokers' default; the members spread over it
+		const heartbeatInterval = 5 * time.Second // Kafka's default; the members spread over it
 		time.AfterFunc(heartbeatInterval*time.Duration(i)/time.Duration(*groups), func() {
 			cancel(holdMembership(ctx, cl, topics[i%len(topics)]))
 		})

@@ -40,7 +40,8 @@ compare() {
   start_secure kafka "$port"
   start_secure sluice $((port + 1))
   rm -f "$results"
-  "$perf" compare -rounds "$rounds" -scenarios "$list" -json "$results" ${ONLY:+-only "$ONLY"} "${peers[@]}" >&2
+  "$perf" compare -rounds "$rounds" -scenarios "$list" -json "$results" ${ONLY:+-only "$ONLY"} "${peers[@]}" >&2 ||
+    say "some runs failed"
   end_all
   "$perf" table -scenarios "$list" "$results"
 }
@@ -53,7 +54,7 @@ for part; do
       command_of sluice "$port" "$run/shutdown"
       "$perf" shutdown -bootstrap "127.0.0.1:$port" -log "$run/shutdown.log" -- "${argv[@]}" ;;
     crowd)
-      command_of sluice "$port" "$run/crowd"
+      command_of sluice "$port" "$run/crowd" group.consumer.heartbeat.interval.ms=5000 # Kafka's default
       begin "$port" "$run/crowd.log"
       "$perf" crowd -bootstrap "127.0.0.1:$port" -pid "$pid"
       end -KILL ;;
