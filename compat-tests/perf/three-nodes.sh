@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Every figure of three-nodes.txt, of three nodes of Apache Kafka and three of Sluice beside each other, as a table in Markdown: three-nodes.sh > TABLE
 #
-# Each node is broker and controller, and has the page cache's durability. Everything is on loopback; what it starts it stops. Five minutes for five
+# Each node is broker and controller, and has the page cache's durability. Everything is on loopback; what it starts it stops. Twenty minutes for five
 # rounds.
 #
 #   ROUNDS (5)   PORT (24500: Kafka's three, Sluice's 10 above; controllers 100 above those)   RUN (a new folder: data and results)
@@ -33,6 +33,8 @@ done
 for n in 0 1 2; do "$sluice" wait -b "127.0.0.1:$((first + n))" >&2; done
 
 addresses() { echo "127.0.0.1:$1,127.0.0.1:$(($1 + 1)),127.0.0.1:$(($1 + 2))"; }
+# Three JVMs on two cores need several gigabytes of traffic before their CPU per GB settles.
+"$perf" compare -rounds 7 -warmup=false -scenarios "$list" -only rf3-1K -peer "kafka=$(addresses "$port")@$kafka_pids" >&2
 "$perf" compare -rounds "$rounds" -scenarios "$list" -json "$results" ${ONLY:+-only "$ONLY"} \
   -peer "kafka=$(addresses "$port")@$kafka_pids" -peer "sluice=$(addresses "$first")@$sluice_pids" >&2 || say "some runs failed"
 echo "$(date -I), commit $(git -C "$here" rev-parse --short HEAD), $rounds rounds interleaved in $((($(date +%s) - began) / 60)) minutes, load average at the end $(cut -d' ' -f1-3 /proc/loadavg), \`compat-tests/perf/three-nodes.sh\`:"
