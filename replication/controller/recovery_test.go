@@ -427,9 +427,9 @@ func TestOpen_Refuses(t *testing.T) {
 		change func(t *testing.T, fsys *vfs.Mem, o *Options)
 		want   string
 	}{
-		"not a voter":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 2}} }, "must include this controller (1)"},
-		"no voters": {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = nil }, "the quorum has no known voters"},
-		"voter twice":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 1}, {ID: 1}} }, "voter 1 occurs twice"},
+		"not a voter": {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 2}} }, "must include this controller (1)"},
+		"no voters":   {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = nil }, "the quorum has no known voters"},
+		"voter twice": {func(_ *testing.T, _ *vfs.Mem, o *Options) { o.Voters = []transport.Node{{ID: 1}, {ID: 1}} }, "voter 1 occurs twice"},
 		"other voters before": {func(t *testing.T, fsys *vfs.Mem, _ *Options) {
 			write(t, fsys, quorumStateFile, `{"clusterId":"","leaderId":2,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":1},{"voterId":2}],"data_version":0}`)
 		}, "lists the voters"},
