@@ -68,7 +68,7 @@ func (c Creator) applied(topic string) bool {
 func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 	results, err := c.request(ctx, names)
 	if err != nil {
-		about(c.Log.failures, names, clientID).Warn("automatic topic creation failed", zap.Error(err))
+		withRequest(c.Log.failures, names, clientID).Warn("automatic topic creation failed", zap.Error(err))
 		return
 	}
 	var created, existing, failed []string
@@ -85,10 +85,10 @@ func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 		}
 	}
 	if created != nil {
-		about(c.Log.events, created, clientID).Info("topics created automatically")
+		withRequest(c.Log.events, created, clientID).Info("topics created automatically")
 	}
 	if firstFailure != nil {
-		about(c.Log.failures, failed, clientID).Warn("automatic topic creation failed",
+		withRequest(c.Log.failures, failed, clientID).Warn("automatic topic creation failed",
 			zap.NamedError("first", kerr.ErrorForCode(firstFailure.ErrorCode)),
 			zap.Stringp("reason", firstFailure.ErrorMessage))
 	}

@@ -26,8 +26,8 @@ func NewLog(log *zap.Logger) Log {
 	}))}
 }
 
-// about adds the fields that identify a client's request.
-func about(log *zap.Logger, topics []string, clientID string) *zap.Logger {
+// withRequest adds the fields that identify a client's request.
+func withRequest(log *zap.Logger, topics []string, clientID string) *zap.Logger {
 	return log.With(zap.Strings("topics", topics[:min(len(topics), maxLoggedNames)]),
 		zap.Int("count", len(topics)), zap.String("client", clientID))
 }

@@ -42,7 +42,7 @@ func (c *Client) Explain(err error) error {
 		}
 		if c.responded {
 			return exit.With(exit.Unreachable, fmt.Errorf("%s is reachable, but the request did not complete within %v: the cluster may be overloaded "+
-				"or have no active controller; run `sluice cluster quorum`, or raise --timeout", where, c.timeout))
+				"or have no active controller; run `sluice cluster quorum describe`, or raise --timeout", where, c.timeout))
 		}
 		return exit.With(exit.Unreachable, fmt.Errorf("%s did not respond within %v: is that a Kafka listener? Run `sluice doctor %s`, or raise --timeout", where, c.timeout, c.Target.Seeds[0]))
 	}
