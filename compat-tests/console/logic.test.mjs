@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { integer, timestamp } from '../../broker/internal/console/web/lib/format.js'
+import { integer, timestamp, totalLag } from '../../broker/internal/console/web/lib/format.js'
 import { advance, rate } from '../../broker/internal/console/web/live/model.js'
 import { fromHex, indentJSON, toText } from '../../broker/internal/console/web/records/codec.js'
 
@@ -41,4 +41,8 @@ test('frames yield rates and events', () => {
     ['t-0 elected broker 1 as leader', 'Broker 0 left the ISR of t-0', 'g rebalanced to 1 member'])
   model = advance(model, frame(1000, 1, ['9007199254740995', '9007199254740995'], [{}]))
   assert.deepEqual(model.moves, [], 'a replica that comes back has not copied its whole log')
+})
+
+test('a total leaves out unknown lags', () => {
+  assert.equal(totalLag([{ lag: '2' }, { lag: '-1' }, { lag: '3' }]), 5n)
 })

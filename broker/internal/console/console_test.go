@@ -218,6 +218,19 @@ func TestGroupsOfEveryType(t *testing.T) {
 	})
 }
 
+// A group that has committed nothing is not caught up: its lag is unknown.
+func TestLagWithoutCommits(t *testing.T) {
+	withCluster(t, nil, func(c cluster) {
+		c.fill("t")
+		c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		for range 10 {
+			settle()
+		}
+		c.expect(1, "GET group?group=g", 200, `"lag":"-1","members"`, `!"lag":"0"`)
+		c.expect(1, "GET groups", 200, `"lag":"-1","topics":[{"topic":"t","lag":"-1"}]`)
+	})
+}
+
 func TestACLsApplyOnEveryBroker(t *testing.T) {
 	withCluster(t, secured, func(c cluster) {
 		admin, alice := c.as("admin"), c.as("alice")

@@ -23,7 +23,7 @@ type group struct {
 	State       string        `json:"state"`
 	Assignor    string        `json:"assignor"`
 	Coordinator int32         `json:"coordinator"`
-	Lag         int64         `json:"lag,string"`
+	Lag         int64         `json:"lag,string" doc:"-1 if no partition's lag is known."`
 	Members     []member      `json:"members"`
 	Offsets     []groupOffset `json:"offsets"`
 
@@ -113,6 +113,7 @@ func (g *group) addAssigned() {
 // setLag fills in the partitions that have an offset. The coordinator returns offsets only for
 // topics that the user may describe, whereas an assignment can name any topic.
 func (g *group) setLag(all reports) {
+	g.Lag = -1
 	for i := range g.Offsets {
 		o := &g.Offsets[i]
 		if log, known := all.log(o.Topic, o.Partition); known && o.Committed >= 0 {
@@ -121,8 +122,16 @@ func (g *group) setLag(all reports) {
 				o.Lag = max(0, o.End-max(o.Committed, log.Start))
 			}
 		}
-		g.Lag += max(0, o.Lag)
+		g.Lag = addLag(g.Lag, o.Lag)
 	}
+}
+
+// addLag adds two lags, of which either can be unknown (-1). The sum is unknown if both are.
+func addLag(a, b int64) int64 {
+	if a < 0 || b < 0 {
+		return max(a, b)
+	}
+	return a + b
 }
 
 func (c *call) setLags(groups []group) {
@@ -165,9 +174,10 @@ func (c *call) listGroups(empty) (groupList, error) {
 		s := groupSummary{Name: g.Name, Type: g.Type, State: g.State, Members: len(g.Members), Lag: g.Lag}
 		for i, o := range g.Offsets {
 			if i == 0 || g.Offsets[i-1].Topic != o.Topic {
-				s.Topics = append(s.Topics, topicLag{Topic: o.Topic})
+				s.Topics = append(s.Topics, topicLag{Topic: o.Topic, Lag: -1})
 			}
-			s.Topics[len(s.Topics)-1].Lag += max(0, o.Lag)
+			topic := &s.Topics[len(s.Topics)-1]
+			topic.Lag = addLag(topic.Lag, o.Lag)
 		}
 		list.Groups = append(list.Groups, s)
 	}

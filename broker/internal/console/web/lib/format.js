@@ -15,6 +15,9 @@ export const plural = (n, noun) => `${integer(n)} ${noun}${n === 1 ? '' : 's'}`
 /** @template T @param {T[]} items @param {(item: T) => string | number | bigint} value */
 export const sum = (items, value) => items.reduce((total, item) => total + BigInt(value(item)), 0n)
 
+/** Leaves out unknown lags. @param {{ lag: string }[]} groups */
+export const totalLag = (groups) => sum(groups.filter((g) => BigInt(g.lag) > 0n), (g) => g.lag)
+
 /** @param {number} n */
 export function bytes(n) {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']

@@ -60,7 +60,7 @@ const producerCard = (sample, id) => h('div.actor', { 'data-anchor': `producer $
 const groupCard = (sample, { name, type, state, members, lag }) => h('div.actor', { 'data-anchor': `group ${name}` },
   h('strong', {}, link('group', name)),
   muted(`${type} · ${plural(members.length, 'member')}`),
-  row(badge('violet', `lag ${compact(Number(lag))}`), state !== 'Stable' && stateBadge(state)),
+  row(badge('violet', `lag ${Number(lag) < 0 ? '–' : compact(Number(lag))}`), state !== 'Stable' && stateBadge(state)),
   throttleBadge(sample, members.map((m) => m.client_id)))
 
 /** @param {Page} page @param {Sample} sample @param {BrokerStatus} broker */

@@ -1,7 +1,7 @@
 // The list of groups of every type.
 
 import { api } from '../lib/api.js'
-import { integer, sum } from '../lib/format.js'
+import { integer, sum, totalLag } from '../lib/format.js'
 import { list, numeric } from '../ui/table.js'
 import { emptyState, link, pageHeader, row, stateBadge, stats, unreachableNotice } from '../ui/widgets.js'
 
@@ -17,7 +17,7 @@ export default (page) => page.show({
       Groups: integer(groups.length),
       Stable: integer(groups.filter((g) => g.state === 'Stable').length),
       Members: integer(sum(groups, (g) => g.members)),
-      'Total lag': integer(sum(groups, (g) => g.lag)),
+      'Total lag': integer(totalLag(groups)),
     }),
     groupList(page, groups),
   ],

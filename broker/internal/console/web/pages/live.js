@@ -1,7 +1,7 @@
 // The front page: an animated picture of the cluster.
 
 import { h } from '../lib/dom.js'
-import { compact, integer, sum } from '../lib/format.js'
+import { compact, integer, sum, totalLag } from '../lib/format.js'
 import { SAMPLE_MS, feed } from '../live/feed.js'
 import { rate } from '../live/model.js'
 import { Painter } from '../live/painter.js'
@@ -32,7 +32,7 @@ export default function (page) {
           'Brokers up': `${brokers.filter((b) => b.state === 'up').length} of ${brokers.length}`,
           Produced: `${compact(rate(sample, 'append'))}/s`,
           Consumed: `${compact(rate(sample, 'consume'))}/s`,
-          Lag: integer(sum(groups, (g) => g.lag)),
+          Lag: integer(totalLag(groups)),
           'Under-replicated': integer(sum(topics, (t) => t.under_replicated)),
           Offline: integer(sum(topics, (t) => t.offline)),
         }),
