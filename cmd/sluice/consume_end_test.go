@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -167,5 +168,23 @@ func TestConsume_CommitsPastTransactionMarkers(t *testing.T) {
 	offsets, err := kadm.NewClient(c).FetchOffsets(t.Context(), "audit")
 	if at := offsets["t"][0].At; err != nil || at != 2 {
 		t.Fatalf("committed offset %d, want 2: %v", at, err)
+	}
+}
+
+func TestConsumeUntilEnd_FailsWithoutACoordinator(t *testing.T) {
+	t.Parallel()
+	// With Kafka's defaults, one node cannot create the offsets topic.
+	b, err := broker.Start(t.Context(), broker.Config{AutoFormat: true, Ephemeral: true, Listen: "127.0.0.1:0"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	direct := &stallingBroker{Broker: b, t: t, address: b.Address()}
+	direct.produce("", "unread")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err = direct.consume(ctx, io.Discard, "--group", "g", "--timeout", "3s")
+	if exit.Code(err) != exit.Unreachable || !strings.Contains(err.Error(), "no coordinator") {
+		t.Fatalf("exit code %d: %v", exit.Code(err), err)
 	}
 }

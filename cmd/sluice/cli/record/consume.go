@@ -250,7 +250,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 	var printed int64
 	var buffer []byte
 	lastHeard, warned := time.Now(), false
-	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), committed: o.committed}
+	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), group: o.group, committed: o.committed}
 	end.progressed()
 	var incomplete error
 	for incomplete == nil && !remaining.done() && (o.max == 0 || printed < o.max) {

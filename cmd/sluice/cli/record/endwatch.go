@@ -27,6 +27,7 @@ type endWatch struct {
 	client    *connect.Client
 	remaining *remaining
 	topics    []string
+	group     string
 	committed bool
 
 	progressAt, probedAt time.Time
@@ -60,8 +61,11 @@ func (w *endWatch) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if w.remaining.joining() { // the cluster responds; a rebalance may wait for dead members
-		w.progressed()
+	if w.remaining.joining() {
+		if err := w.client.Admin.FindGroupCoordinators(ctx, w.group).Error(); err != nil {
+			return err
+		}
+		w.progressed() // the group has a coordinator, whose rebalance may wait for dead members
 		return nil
 	}
 	for _, u := range w.remaining.unread() {
