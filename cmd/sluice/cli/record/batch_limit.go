@@ -2,9 +2,12 @@ package record
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/cli/connect"
 )
@@ -21,17 +24,25 @@ const (
 func largestBatch(ctx context.Context, c *connect.Client, topic string) int32 {
 	asking, cancel := c.Bound(ctx)
 	defer cancel()
-	configs, err := c.Admin.DescribeTopicConfigs(asking, topic)
-	if n, ok := number(configs, "max.message.bytes"); err == nil && ok {
-		return n
+	cluster, err := c.Admin.Metadata(kadm.WithAuthorizedOps(asking), topic)
+	if err != nil {
+		return batchBytesDefault
 	}
-	if brokers, err := c.Admin.BrokerMetadata(asking); err == nil {
-		configs, err = c.Admin.DescribeBrokerConfigs(asking, brokers.Controller)
+	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
+	// before Kafka 2.3 report no operations.
+	switch t := cluster.Topics[topic]; {
+	case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
+		configs, err := c.Admin.DescribeBrokerConfigs(asking, cluster.Controller)
 		if n, ok := number(configs, "message.max.bytes"); err == nil && ok {
 			return n
 		}
+	case len(t.AuthorizedOperations) == 0 || slices.Contains(t.AuthorizedOperations, kadm.OpDescribeConfigs):
+		configs, err := c.Admin.DescribeTopicConfigs(asking, topic)
+		if n, ok := number(configs, "max.message.bytes"); err == nil && ok {
+			return n
+		}
 	}
-	return batchBytesDefault // the user may have WRITE without DESCRIBE_CONFIGS
+	return batchBytesDefault
 }
 
 func number(configs kadm.ResourceConfigs, name string) (int32, bool) {
