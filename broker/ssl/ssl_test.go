@@ -102,6 +102,8 @@ func TestLoad(t *testing.T) {
 		"PEM without a chain":     {keysOf("keystore.type=PEM", "keystore.location=testdata/key.pem"), "no BEGIN CERTIFICATE"},
 		"PEM of two minds":        {keysOf("keystore.type=PEM", "keystore.key="+text(t, "key.pem"), "keystore.certificate.chain="+text(t, "authority.pem")), "does not match the private key"},
 		"PEM text as JKS":         {keysOf("keystore.key=x", "keystore.certificate.chain=y"), "ssl.keystore.type=PEM"},
+		"PEM file as JKS":         {keysOf("keystore.location=testdata/broker.pem", "keystore.password=x"), "the file is PEM: set ssl.keystore.type"},
+		"trust PEM file as JKS":   {keysOf("truststore.location=testdata/authority.pem"), "or ssl.truststore.type to PEM"},
 		"PEM key alone":           {keysOf("keystore.type=PEM", "keystore.key=x"), "not ssl.keystore.certificate.chain"},
 		"PEM chain alone":         {keysOf("keystore.type=PEM", "keystore.certificate.chain=x"), "not ssl.keystore.key"},
 		"PEM twice":               {keysOf("keystore.type=PEM", "keystore.key=x", "keystore.certificate.chain=x", "keystore.location=x"), "set only one"},
@@ -115,7 +117,6 @@ func TestLoad(t *testing.T) {
 		"SSLv3":                   {keysOf("enabled.protocols=SSLv3"), `"SSLv3" is not one of`},
 		"no such suite":           {keysOf("cipher.suites=ROT13"), `unknown suite "ROT13"`},
 		"some of TLS 1.3":         {keysOf("cipher.suites=TLS_AES_256_GCM_SHA384"), "add TLS_AES_128_GCM_SHA256 and TLS_CHACHA20_POLY1305_SHA256, or remove TLS_AES_256_GCM_SHA384"},
-		"PEM by no type":          {keysOf("keystore.location=testdata/broker.pem", "keystore.password=x"), "for PEM, set ssl.keystore.type"},
 		"suite of another time":   {keysOf("enabled.protocols=TLSv1.3", "cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"), "no suite matches a version"},
 		"other identification":    {keysOf("endpoint.identification.algorithm=LDAPS"), "want https"},
 	} {

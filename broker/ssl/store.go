@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -218,7 +219,7 @@ func trustOfJKS(content []byte, password string) ([]*x509.Certificate, error) {
 func keysOfPKCS12(content []byte, password string) ([]tls.Certificate, error) {
 	key, leaf, others, err := pkcs12.DecodeChain(content, password)
 	if err != nil {
-		return nil, pkcs12Error(err)
+		return nil, pkcs12Error(content, err)
 	}
 	one, err := pair(key, issuers(leaf, others))
 	return []tls.Certificate{one}, err
@@ -247,16 +248,19 @@ func trustOfPKCS12(content []byte, password string) ([]*x509.Certificate, error)
 	_, leaf, others, notKeyStore := pkcs12.DecodeChain(content, password)
 	switch {
 	case notKeyStore != nil:
-		return nil, pkcs12Error(err)
+		return nil, pkcs12Error(content, err)
 	case len(others) > 0: // the library does not say which of them are trusted
 		return nil, errors.New("the store holds a private key: use a file with only trusted certificates (keytool -importcert makes one)")
 	}
 	return []*x509.Certificate{leaf}, nil // Java trusts the certificate of a private key, too
 }
 
-func pkcs12Error(err error) error {
+func pkcs12Error(content []byte, err error) error {
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return errors.New("the password is wrong")
 	}
-	return fmt.Errorf("the file is neither PKCS #12 nor JKS (for PEM, set ssl.keystore.type or ssl.truststore.type): %w", err)
+	if block, _ := pem.Decode(content); block != nil {
+		return errors.New("the file is PEM: set ssl.keystore.type or ssl.truststore.type to PEM")
+	}
+	return fmt.Errorf("the file is neither PKCS #12 nor JKS: %w", err)
 }
