@@ -78,6 +78,7 @@ func (b *Broker) warnAboutProfile() {
 			"select Kafka's defaults with --profile kafka or SLUICE_PROFILE=kafka")
 	case kraft.Listener(c) == "" && max(c.OffsetsTopicReplicationFactor, c.TransactionStateLogReplicationFactor) > 1:
 		b.log.Warn("a single node cannot create replicated internal topics; for groups and transactions, set " +
-			"offsets.topic.replication.factor, transaction.state.log.replication.factor and transaction.state.log.min.isr to 1")
+			"offsets.topic.replication.factor, transaction.state.log.replication.factor and transaction.state.log.min.isr to 1; " +
+			"for share groups, also share.coordinator.state.topic.replication.factor and share.coordinator.state.topic.min.isr")
 	}
 }

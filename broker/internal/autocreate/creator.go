@@ -109,7 +109,8 @@ func (c Creator) CreateInternal(ctx context.Context, name string) error {
 			return nil
 		case kerr.InvalidReplicationFactor.Code:
 			message += "; its replication factor (offsets.topic.replication.factor, " +
-				"transaction.state.log.replication.factor) must not exceed the number of brokers"
+				"transaction.state.log.replication.factor, share.coordinator.state.topic.replication.factor) " +
+				"must not exceed the number of brokers"
 		}
 		if err = kerr.ErrorForCode(result.ErrorCode); result.ErrorMessage != nil {
 			err = fmt.Errorf("%w: %s", err, *result.ErrorMessage)

@@ -91,7 +91,7 @@ func (f *loginFailure) advice(fallback string) string {
 	case s.DelegationToken:
 		return "check the token's id and base64 HMAC, that it has not expired, and that all nodes have the same delegation.token.secret.key"
 	case s.Mechanism == "PLAIN":
-		return fmt.Sprintf("check the password against the option user_%s in the listener's JAAS; users from `sluice user` log in by SCRAM (the listener offers %q)", s.User, f.offered)
+		return fmt.Sprintf("check the password against the broker's --user flag or the option user_%s in the listener's JAAS; users from `sluice user` log in by SCRAM (the listener offers %q)", s.User, f.offered)
 	default:
 		return fmt.Sprintf("check the password, and with `sluice user list` that %s has a %s credential: each mechanism has its own", s.User, s.Mechanism)
 	}

@@ -19,9 +19,10 @@ func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reset",
 		Short: "Empty a Sluice broker of the dev profile, without a restart",
-		Long: `Empty a Sluice broker of the dev profile, without a restart: topics, groups, transactions, producer
-state and dynamic configs are deleted. Clients stay connected. Restart consumers: one may otherwise continue at its
-old offset in a new topic of the same name.
+		Long: `Empty a Sluice broker of the dev profile, without a restart. It deletes topics, groups,
+transactions, producer state, dynamic configs, quotas, ACLs and stored SCRAM users. Clients stay
+connected. Restart consumers: one may otherwise continue at its old offset in a new topic of the
+same name.
 
 The broker refuses if it runs with Kafka's defaults. A secured broker needs a login and, with ACLs, ALTER on the cluster.
 
