@@ -362,3 +362,5 @@ func startsImmediately(c *config.Broker, dirs logdir.Dirs) bool {
 
 // dispatcher lets a server bind before its handlers exist. Handlers is set before Serve is called.
 type dispatcher struct{ *api.Handlers }
+
+var _ server.Orderer = dispatcher{}

@@ -579,6 +579,26 @@ func TestFetch_ResponsesStayInOrder(t *testing.T) {
 	})
 }
 
+// A request behind a parked Fetch must not see an older log than the Fetch returns. The Java
+// consumer would compute a negative lag, on which Kafka Streams stops processing.
+func TestFetch_LaterRequestSeesWhatTheFetchReturned(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.create("t", 1)
+		c := w.dial()
+		parked := fetchRequest(12, "t", uuid.UUID{}, 0)
+		parked.MaxWaitMillis = 3000
+		latest := listOffsetsRequest(5, "t", 0, -1)
+		c.sendAll(parked, latest)
+		synctest.Wait()
+		w.dial().produce("t", newBatch(w.t, "v"))
+		fetched := await[*kmsg.FetchResponse](c, parked).Topics[0].Partitions[0].HighWatermark
+		listed := await[*kmsg.ListOffsetsResponse](c, latest).Topics[0].Partitions[0].Offset
+		if fetched != 1 || listed != 1 {
+			w.t.Errorf("Fetch reports end offset %d, then ListOffsets %d; want 1 from both", fetched, listed)
+		}
+	})
+}
+
 // endMarker builds a transaction marker.
 func endMarker(t testing.TB, producer int64, commit bool) record.Batch {
 	t.Helper()

@@ -36,6 +36,13 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	return server.Hangup(c.hangupReason(reply))
 }
 
+// Pipelined implements server.Orderer. The requests that nodes send to controllers never wait,
+// because a slow forwarded request would delay the heartbeats behind it.
+func (h *Handlers) Pipelined(key int16) bool {
+	row := h.table.find(key)
+	return row != nil && (row.overlaps || row.listeners == ControllerListener)
+}
+
 func (h *Handlers) newContext(r *server.Request) *Context {
 	software := r.Conn.ClientSoftware()
 	c := &Context{

@@ -7,10 +7,10 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 var rows = []row{
 	//     key               min max  handler
 	route(kmsg.Metadata, 0, 13, (*Handlers).metadata),
-	route(kmsg.Produce, 0, 13, (*Handlers).produce),
+	route(kmsg.Produce, 0, 13, (*Handlers).produce).pipelined(),
 	route(kmsg.Fetch, 0, 18, (*Handlers).fetch),
 	route(kmsg.ListOffsets, 0, 11, (*Handlers).listOffsets),
-	route(kmsg.OffsetCommit, 0, 10, (*Handlers).offsetCommit),
+	route(kmsg.OffsetCommit, 0, 10, (*Handlers).offsetCommit).pipelined(),
 	route(kmsg.OffsetFetch, 0, 10, (*Handlers).offsetFetch),
 	route(kmsg.FindCoordinator, 0, 6, (*Handlers).findCoordinator),
 	route(kmsg.JoinGroup, 0, 9, (*Handlers).joinGroup),
@@ -26,10 +26,10 @@ var rows = []row{
 	route(kmsg.StreamsGroupTopologyDescriptionUpdate, 0, 0, (*Handlers).streamsGroupTopologyDescriptionUpdate),
 	route(kmsg.DeleteRecords, 0, 2, (*Handlers).deleteRecords),
 	route(kmsg.InitProducerID, 0, 5, (*Handlers).initProducerID),
-	route(kmsg.AddPartitionsToTxn, 0, 5, (*Handlers).addPartitionsToTxn),
+	route(kmsg.AddPartitionsToTxn, 0, 5, (*Handlers).addPartitionsToTxn).pipelined(),
 	route(kmsg.AddOffsetsToTxn, 0, 4, (*Handlers).addOffsetsToTxn),
 	route(kmsg.EndTxn, 0, 5, (*Handlers).endTxn),
-	route(kmsg.WriteTxnMarkers, 1, 2, (*Handlers).writeTxnMarkers),
+	route(kmsg.WriteTxnMarkers, 1, 2, (*Handlers).writeTxnMarkers).pipelined(),
 	route(kmsg.TxnOffsetCommit, 0, 6, (*Handlers).txnOffsetCommit),
 	route(kmsg.DescribeTransactions, 0, 0, (*Handlers).describeTransactions),
 	route(kmsg.ListTransactions, 0, 2, (*Handlers).listTransactions),
@@ -61,16 +61,16 @@ var rows = []row{
 	// Share groups.
 	route(kmsg.ShareGroupHeartbeat, 1, 1, (*Handlers).shareGroupHeartbeat),
 	route(kmsg.ShareGroupDescribe, 1, 1, (*Handlers).shareGroupDescribe),
-	route(kmsg.ShareFetch, 1, 2, (*Handlers).shareFetch),
-	route(kmsg.ShareAcknowledge, 1, 2, (*Handlers).shareAcknowledge),
+	route(kmsg.ShareFetch, 1, 2, (*Handlers).shareFetch).pipelined(),
+	route(kmsg.ShareAcknowledge, 1, 2, (*Handlers).shareAcknowledge).pipelined(),
 	route(kmsg.DescribeShareGroupOffsets, 0, 1, (*Handlers).describeShareGroupOffsets),
 	route(kmsg.AlterShareGroupOffsets, 0, 0, (*Handlers).alterShareGroupOffsets),
 	route(kmsg.DeleteShareGroupOffsets, 0, 0, (*Handlers).deleteShareGroupOffsets),
-	route(kmsg.InitializeShareGroupState, 0, 0, (*Handlers).initializeShareGroupState),
-	route(kmsg.ReadShareGroupState, 0, 0, (*Handlers).readShareGroupState),
-	route(kmsg.WriteShareGroupState, 0, 1, (*Handlers).writeShareGroupState),
-	route(kmsg.DeleteShareGroupState, 0, 0, (*Handlers).deleteShareGroupState),
-	route(kmsg.ReadShareGroupStateSummary, 0, 1, (*Handlers).readShareGroupStateSummary),
+	route(kmsg.InitializeShareGroupState, 0, 0, (*Handlers).initializeShareGroupState).pipelined(),
+	route(kmsg.ReadShareGroupState, 0, 0, (*Handlers).readShareGroupState).pipelined(),
+	route(kmsg.WriteShareGroupState, 0, 1, (*Handlers).writeShareGroupState).pipelined(),
+	route(kmsg.DeleteShareGroupState, 0, 0, (*Handlers).deleteShareGroupState).pipelined(),
+	route(kmsg.ReadShareGroupStateSummary, 0, 1, (*Handlers).readShareGroupStateSummary).pipelined(),
 
 	// Authentication.
 	route(kmsg.SASLHandshake, 0, 1, (*Handlers).saslHandshake).on(BrokerListener | ControllerListener),
@@ -134,6 +134,8 @@ type row struct {
 	forward bool
 	// fromEnvelope allows the request inside an Envelope.
 	fromEnvelope bool
+	// overlaps lets the request start while earlier ones on its connection are pending.
+	overlaps bool
 	// failed builds the response for a request-level error.
 	failed func(request kmsg.Request, code int16, message *string) kmsg.Response
 }
@@ -170,6 +172,13 @@ func (r row) on(listeners ListenerKind) row {
 // enveloped allows the request inside an Envelope.
 func (r row) enveloped() row {
 	r.fromEnvelope = true
+	return r
+}
+
+// pipelined exempts an API from waiting for the earlier requests of its connection. That suits
+// requests whose throughput matters and whose response reports only their own outcome.
+func (r row) pipelined() row {
+	r.overlaps = true
 	return r
 }
 

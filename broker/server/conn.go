@@ -1,8 +1,9 @@
 // Package server accepts connections, reads Kafka request frames, passes them to a Dispatcher and
 // writes the responses. It has no knowledge of individual APIs.
 //
-// Invariants: a connection's requests are dispatched, and its responses written, in order. Frames
-// and unsent responses are charged to a memory budget.
+// Invariants: a connection's requests are dispatched, and its responses written, in order. An
+// Orderer decides which requests also wait for earlier pending replies. Frames and unsent responses
+// are charged to a memory budget.
 //
 // Concurrency: one reader goroutine per connection reads, dispatches and writes immediate
 // responses, so a simple request needs no handoff. The goroutine that completes a Pending writes it
@@ -55,13 +56,15 @@ type ClientSoftware struct{ Name, Version string }
 // queue holds the requests whose replies are not written yet, in order.
 type queue struct {
 	sync.Mutex
-	changed     sync.Cond // a reply was written, the writer ended or the connection was closed
+	changed     sync.Cond // a reply was written, none is pending, the writer ended or the connection closed
 	first, last *Request
 	count       int       // requests in the list or being written
 	unsentBytes int       // bytes of responses in memory
 	writing     bool      // a writer is active; it alone dequeues, and rechecks before it exits
 	closed      bool      // no further request is queued
 	sentAt      time.Time // of the last write, or of the accept
+
+	pending atomic.Int32 // requests in stateWaiting; changed under the lock
 }
 
 func newConn(s *Server, l *ListenerConfig, socket net.Conn) *Conn {
@@ -261,6 +264,7 @@ func (c *Conn) handle(r *Request) {
 		return
 	}
 	if r.state == stateWaiting {
+		q.pending.Add(1)
 		q.push(r)
 		q.Unlock()
 		return
@@ -316,6 +320,9 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 		r.kind, r.response, r.reason, r.completed = kind, response, reason, time.Now()
 		r.recycle()
 		c.ready(r)
+		if q.pending.Add(-1) == 0 {
+			q.changed.Broadcast()
+		}
 		start := q.writable()
 		inline := start && c.canWriteInline(q.first)
 		if start {

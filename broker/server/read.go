@@ -103,6 +103,9 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.awaitTurn(length); err != nil {
+		return nil, err
+	}
 	if err := c.awaitUnmuted(); err != nil { // before the frame takes memory
 		return nil, err
 	}

@@ -109,6 +109,7 @@ type Timing struct {
 // Server owns the listeners and the connections.
 type Server struct {
 	dispatcher Dispatcher
+	orderer    Orderer // the dispatcher, or nil if it is not one
 	log        *zap.Logger
 	closeLog   *zap.Logger // sampled to closeLogsPerSecond
 	observer   Observer
@@ -146,6 +147,7 @@ const closeLogsPerSecond = 10
 // New returns a server that is not listening yet.
 func New(o Options) *Server {
 	s := &Server{dispatcher: o.Dispatcher, log: o.Log, observer: o.Observer, listen: o.Listen, stop: make(chan struct{})}
+	s.orderer, _ = o.Dispatcher.(Orderer)
 	if s.listen == nil {
 		s.listen = func(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 	}
