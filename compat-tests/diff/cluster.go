@@ -62,7 +62,7 @@ func (c *clusters) coordinate(t *testing.T) {
 	r := c.run(t, "who coordinates", 999, newReport())
 	defer r.close()
 	r.both(func(_ int, s *side) {
-		for _, topic := range []string{"__consumer_offsets", "__transaction_state"} {
+		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {
 			create := assignedTopic(topic, slices.Repeat([][]int32{{1, 2, 3}}, 50), "cleanup.policy", "compact", "segment.bytes", "104857600")
 			if resp, ok := s.once("setup", create, 7).(*kmsg.CreateTopicsResponse); !ok || resp.Topics[0].ErrorCode != 0 {
 				t.Errorf("%s: create %s: %+v", s.name, topic, resp)

@@ -73,7 +73,7 @@ func startClusters(t *testing.T) *clusters {
 		l := sluicetest.Layout{Hosts: c.hosts[side], Properties: clusterProperties}
 		if side == 0 || withItself() {
 			for _, k := range sluicetest.NewKafkaCluster(t, script, l) {
-				k.Env = []string{"KAFKA_REF_OPTS=-Xms128m -Xmx512m"}
+				k.Env = []string{"KAFKA_REF_OPTS=-Xms128m -Xmx1500m"} // the scenarios leave thousands of partitions
 				c.nodes[side] = append(c.nodes[side], k)
 			}
 		} else {

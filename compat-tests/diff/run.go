@@ -185,11 +185,17 @@ func (r *Run) exchange(version int16, build func(s *side) kmsg.Request) [2]answe
 
 // ask sends a request to both brokers and compares the answers. keep, if given, sees each broker's response.
 func ask[R kmsg.Response](r *Run, step string, version int16, build func(s *side) kmsg.Request, keep ...func(s *side, resp R)) {
-	if r.replicas != nil && followsOthers(build(r.sides[0])) {
+	first := build(r.sides[0]) // only once: building can advance a share session's epoch
+	if r.replicas != nil && followsOthers(first) {
 		askSettled(r, step, version, build, keep...)
 		return
 	}
-	r.send(version, build)
+	r.send(version, func(s *side) kmsg.Request {
+		if s == r.sides[0] {
+			return first
+		}
+		return build(s)
+	})
 	take(r, fmt.Sprintf("%s v%d", step, version), keep...)
 }
 

@@ -65,6 +65,14 @@ func (r *Run) limitTo(key string, value float64) (remove func()) {
 	r.topic(r.name(key), 1)
 	return func() {
 		r.alterQuota("client-id="+clientID, quotaOp{Key: key, Remove: true})
+		// Kafka's controller applies the change after it responds, and mutes a throttled connection.
+		r.until("the controller has removed the quota", func(s *side) bool {
+			defer s.conn("probe").close()
+			dryRun := createTopics(r.name(key+"-removed"), 1, 1)
+			dryRun.ValidateOnly = true
+			resp, ok := s.once("probe", dryRun, 7).(*kmsg.CreateTopicsResponse)
+			return ok && resp.Topics[0].ErrorCode == 0
+		})
 		r.topic(r.name(key+"-removed"), 1)
 	}
 }
