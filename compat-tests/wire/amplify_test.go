@@ -114,14 +114,17 @@ func TestBadInput_RepetitionByMany(t *testing.T) {
 	configs.SetVersion(4)
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("wire")).AppendRequest(nil, configs, 1)
 	before, most := p.ResidentBytes(), int64(0)
-	for range 30 {
+	const clients = 30
+	for range clients {
 		if _, err := sluicetest.Dial(t, p.Address).Write(frame); err != nil {
 			t.Fatal(err)
 		}
 	}
-	sluicetest.Until(t, 2*time.Minute, "answers are not made any more", func() bool {
+	// A slow host sheds each client before the next response is built, so nothing is refused.
+	sluicetest.Until(t, 2*time.Minute, "requests are refused, or every client is shed", func() bool {
 		most = max(most, p.ResidentBytes()-before)
-		return strings.Contains(p.Output(), "responses use too much memory")
+		output := p.Output()
+		return strings.Contains(output, "responses use too much memory") || strings.Count(output, "reads responses too slowly") >= clients
 	})
 	t.Logf("%d MiB more", most>>20)
 	if most > mostForOne+4*limit {
