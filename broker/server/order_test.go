@@ -64,7 +64,7 @@ func TestOrder_WaitIsBounded(t *testing.T) {
 			t.Errorf("the waiting request holds %d bytes", used)
 		}
 		c.Close()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(2 * time.Minute) // fake time, past the idle timeout
 		if s.Connections() != 0 || len(d.seen) != 1 {
 			t.Errorf("%d connections and %d dispatched requests, want 0 and 1", s.Connections(), len(d.seen))
 		}
