@@ -1,6 +1,8 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -126,10 +128,13 @@ func (h *Handlers) addOrVerify(c *Context, asked *kmsg.AddPartitionsToTxnRequest
 		done()
 	case asked.VerifyOnly:
 		h.txns.Submit(asked.TransactionalID, func(m *txn.Machine, _ int64) (machine.Effects, error) {
+			var rejection error
 			setAll(func(topic string, p *kmsg.AddPartitionsToTxnResponseTransactionTopicPartition) int16 {
-				return backend.ErrorCode(m.VerifyPartition(asked.TransactionalID, producer, topic, p.Partition))
+				err := m.VerifyPartition(asked.TransactionalID, producer, topic, p.Partition)
+				rejection = cmp.Or(rejection, err)
+				return backend.ErrorCode(err)
 			})
-			return machine.Effects{}, nil
+			return m.ConfirmRejection(asked.TransactionalID, producer, rejection), nil
 		}, func(err error) {
 			if err != nil {
 				failed := c.code(err)

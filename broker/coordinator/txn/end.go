@@ -36,7 +36,7 @@ func (m *Machine) EndTxn(nowMs int64, req EndRequest, token machine.Token) (mach
 	}
 	switch {
 	case err != nil:
-		return machine.Effects{}, err
+		return m.ConfirmRejection(t.id, req.Producer, err), err
 	case next == nil: // retry of a completed request
 		return machine.Effects{Answers: []machine.Answer{{Token: token, Response: Outcome{Producer: t.identity()}}}}, nil
 	}

@@ -68,7 +68,9 @@ func (h *harness) apply(e machine.Effects) {
 			value = nil
 		}
 		h.log = append(h.log, logged{key, value})
-		h.m.Replay(int64(len(h.log)-1), machine.NoProducer, r)
+		if !e.Live {
+			h.m.Replay(int64(len(h.log)-1), machine.NoProducer, r)
+		}
 	}
 	for _, request := range e.Outside {
 		switch request := request.(type) {
@@ -218,10 +220,10 @@ func (h *harness) initWith(req InitRequest) (Outcome, error) {
 		req.NewProducerID = h.nextID
 		e, err = h.m.InitProducerID(h.nowMs, req, t)
 	}
+	h.apply(e)
 	if err != nil {
 		return Outcome{}, err
 	}
-	h.apply(e)
 	return h.answers[t], h.answers[t].Err
 }
 
@@ -237,9 +239,7 @@ func (h *harness) mustInit(id string) machine.Producer {
 func (h *harness) add(id string, p machine.Producer, version int16, partitions ...TopicPartitions) error {
 	h.t.Helper()
 	e, err := h.m.AddPartitions(h.nowMs, AddRequest{TransactionalID: id, Producer: p, Partitions: partitions, TransactionVersion: version})
-	if err == nil {
-		h.apply(e)
-	}
+	h.apply(e)
 	return err
 }
 
@@ -258,9 +258,7 @@ func (h *harness) end(id string, p machine.Producer, commit, v2 bool) (machine.T
 		req.NewProducerID = h.nextID
 		e, err = h.m.EndTxn(h.nowMs, req, t)
 	}
-	if err == nil {
-		h.apply(e)
-	}
+	h.apply(e)
 	return t, err
 }
 

@@ -42,7 +42,7 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 	case t.status.deciding():
 		return machine.Effects{}, kerr.ConcurrentTransactions
 	case req.Current != nil && !t.belongsTo(*req.Current):
-		return machine.Effects{}, kerr.ProducerFenced
+		return m.ConfirmRejection(t.id, *req.Current, kerr.ProducerFenced), kerr.ProducerFenced
 	case t.status == Ongoing:
 		next, err := m.fence(nowMs, t, req.NewProducerID)
 		if err != nil {
@@ -51,10 +51,13 @@ func (m *Machine) InitProducerID(nowMs int64, req InitRequest, token machine.Tok
 		return m.decide(t.id, next, &completion{token: token, outcome: Outcome{Err: kerr.ConcurrentTransactions}}), nil
 	}
 	next, err := t.initialized(nowMs, req)
-	if err != nil {
-		return machine.Effects{}, err
+	switch {
+	case err == nil:
+		return m.given(t.id, next, token), nil
+	case req.Current != nil:
+		return m.ConfirmRejection(t.id, *req.Current, err), err
 	}
-	return m.given(t.id, next, token), nil
+	return machine.Effects{}, err
 }
 
 // belongsTo reports whether p has the current producer id, or the previous one because it missed

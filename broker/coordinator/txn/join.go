@@ -18,7 +18,7 @@ type AddRequest struct {
 func (m *Machine) AddPartitions(nowMs int64, req AddRequest) (machine.Effects, error) {
 	t := m.transactions[req.TransactionalID]
 	if err := t.check(req.Producer); err != nil {
-		return machine.Effects{}, err
+		return m.ConfirmRejection(req.TransactionalID, req.Producer, err), err
 	}
 	if t.status == Ongoing && t.partitions.containsAll(req.Partitions) {
 		return machine.Effects{}, nil
@@ -50,7 +50,8 @@ func (t *transaction) check(p machine.Producer) error {
 }
 
 // VerifyPartition returns nil if the partition is in the producer's transaction,
-// TRANSACTION_ABORTABLE if not, or the error that prevents the check.
+// TRANSACTION_ABORTABLE if not, or the error that prevents the check. The caller passes an error to
+// ConfirmRejection.
 func (m *Machine) VerifyPartition(transactionalID string, p machine.Producer, topic string, partition int32) error {
 	t := m.transactions[transactionalID]
 	switch {

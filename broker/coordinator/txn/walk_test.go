@@ -69,13 +69,7 @@ func TestRandomWalk(t *testing.T) {
 				h.report(left)
 			case 8:
 				h.sleep(r.Int64N(70_000))
-				for _, waiting := range h.wantIDs {
-					h.nextID++
-					if e, err := h.m.AbortTimedOut(h.nowMs, waiting, h.nextID); err == nil {
-						h.apply(e)
-					}
-				}
-				h.wantIDs = nil
+				h.supplyProducerIDs()
 			case 9:
 				switch s := h.m.transactions[id]; {
 				case r.IntN(3) == 0:
@@ -90,12 +84,24 @@ func TestRandomWalk(t *testing.T) {
 		h.manual = false
 		h.report(nil)
 		h.sleep(200_000)
+		h.supplyProducerIDs()
 		for id, s := range h.m.transactions {
 			if !s.status.idle() {
 				t.Fatalf("seed %d: %q is left %v", seed, id, s.status)
 			}
 		}
 	}
+}
+
+// supplyProducerIDs resumes the timeout aborts that wait for a new producer id.
+func (h *harness) supplyProducerIDs() {
+	for _, waiting := range h.wantIDs {
+		h.nextID++
+		if e, err := h.m.AbortTimedOut(h.nowMs, waiting, h.nextID); err == nil {
+			h.apply(e)
+		}
+	}
+	h.wantIDs = nil
 }
 
 // checkDecisions holds each transactional id's state against the one before.

@@ -1,6 +1,7 @@
 package txnflow
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -42,10 +43,12 @@ func (r *Router) Join(transactionalID string, p machine.Producer, partitions Par
 	}
 	r.Submit(transactionalID, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
 		if transactionVersion < record.TransactionsV2 {
+			var rejection error
 			for _, a := range partitions {
 				a.Err = m.VerifyPartition(transactionalID, p, a.Topic, a.Partition)
+				rejection = cmp.Or(rejection, a.Err)
 			}
-			return machine.Effects{}, nil
+			return m.ConfirmRejection(transactionalID, p, rejection), nil
 		}
 		return m.AddPartitions(nowMs, txn.AddRequest{TransactionalID: transactionalID, Producer: p, Partitions: partitions.byTopic(), TransactionVersion: transactionVersion})
 	}, joined)
