@@ -1,7 +1,9 @@
 import java.util.Properties;
+import org.apache.kafka.common.errors.InvalidTxnStateException;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 
 /** Copies a topic exactly once. Arguments: input topic, output topic, then KEY=VALUE configs. */
 public final class Copy {
@@ -19,6 +21,11 @@ public final class Copy {
         StreamsBuilder builder = new StreamsBuilder();
         builder.stream(args[0]).to(args[1]);
         KafkaStreams streams = new KafkaStreams(builder.build(), configs);
+        // A deposed Kafka coordinator can reject a valid commit. Streams recovers from PRODUCER_FENCED
+        // by itself, but not from INVALID_TXN_STATE.
+        streams.setUncaughtExceptionHandler(e -> e.getCause() instanceof InvalidTxnStateException
+                ? StreamThreadExceptionResponse.REPLACE_THREAD
+                : StreamThreadExceptionResponse.SHUTDOWN_CLIENT);
         Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
         streams.start();
     }

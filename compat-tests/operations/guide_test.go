@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -96,6 +97,8 @@ type machine struct {
 	env   []string
 	local *strings.Replacer // maps the pages' hosts, ports and paths to the test's
 	units map[string]*sluicetest.Program
+
+	runsKafka atomic.Bool // the service started last is Kafka
 }
 
 func newMachines(t *testing.T, n int) (machines []*machine) {
@@ -153,6 +156,7 @@ func (m *machine) systemctl(args string) {
 	name := words[len(words)-1]
 	switch unit := m.units[name]; strings.Join(words[:len(words)-1], " ") {
 	case "start", "enable --now":
+		m.runsKafka.Store(name == "kafka")
 		unit.Launch()
 	case "stop", "disable --now":
 		if unit.Running() && unit.Terminate(patience) != 0 && name == "sluice" {

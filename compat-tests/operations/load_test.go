@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
 )
@@ -26,7 +29,7 @@ const (
 func aborted(number int) bool { return number/transactionSize%4 == 3 }
 
 // load is a transactional producer of numbered records, and readers that must each get every
-// committed record. No transaction may fail.
+// committed record. No transaction may fail, except as endTxnWatcher describes.
 type load struct {
 	t            *testing.T
 	options      []kgo.Opt
@@ -43,28 +46,65 @@ func newLoad(m *machine, options ...kgo.Opt) *load {
 		kgo.RetryTimeout(patience), kgo.RequestRetries(1000), kgo.UnknownTopicRetries(-1))}
 }
 
-// repeat calls step at a steady pace with a new client, until stop is called or the test ends.
-func (l *load) repeat(step func(context.Context, *kgo.Client), options ...kgo.Opt) (stop func()) {
-	cl, err := kgo.NewClient(slices.Concat(l.options, options, []kgo.Opt{kgo.WithContext(l.t.Context())})...)
-	must(l.t, err)
+// repeat calls step at a steady pace with a new client, until stop is called or the test ends. It
+// replaces the client if step asks for that.
+func (l *load) repeat(step func(context.Context, *kgo.Client) (replace bool), options ...kgo.Opt) (stop func()) {
+	options = slices.Concat(l.options, options, []kgo.Opt{kgo.WithContext(l.t.Context())})
 	ctx, cancel := context.WithCancel(l.t.Context())
+	active := func() bool { return ctx.Err() == nil && !l.t.Failed() }
 	var running sync.WaitGroup
 	running.Go(func() {
-		defer cl.Close()
-		for pace := time.Tick(200 * time.Millisecond); ctx.Err() == nil && !l.t.Failed(); <-pace {
-			step(ctx, cl)
+		for pace := time.Tick(200 * time.Millisecond); active(); {
+			cl, err := kgo.NewClient(options...)
+			if err != nil {
+				l.t.Error(err)
+				return
+			}
+			for active() && !step(ctx, cl) {
+				<-pace
+			}
+			cl.Close()
 		}
 	})
 	l.t.Cleanup(running.Wait)
 	return func() { cancel(); running.Wait() }
 }
 
-func (l *load) startProducer() {
-	l.stopProducer = l.repeat(func(_ context.Context, cl *kgo.Client) {
-		if err := l.transact(l.t.Context(), cl); err != nil && !l.t.Failed() {
+// startProducer starts the producer. mayRunKafka are the nodes that do not always run Sluice.
+func (l *load) startProducer(mayRunKafka ...*machine) {
+	watcher := &endTxnWatcher{nodes: mayRunKafka}
+	l.stopProducer = l.repeat(func(_ context.Context, cl *kgo.Client) (replace bool) {
+		watcher.fromKafka.Store(false)
+		switch err := l.transact(l.t.Context(), cl); {
+		case watcher.rejectedByKafka(err):
+			l.t.Logf("Kafka rejected EndTxn at record %d; retrying with a new producer: %v", l.produced.Load(), err)
+			return true
+		case err != nil && !l.t.Failed():
 			l.t.Errorf("transaction at record %d: %v", l.produced.Load(), err)
 		}
-	}, kgo.TransactionalID("app-producer"), kgo.TransactionTimeout(patience), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+		return false
+	}, kgo.TransactionalID("app-producer"), kgo.TransactionTimeout(patience), kgo.WithHooks(watcher),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+}
+
+// endTxnWatcher records whether the last EndTxn response came from Kafka. A Kafka 4 coordinator
+// that has lost its partition responds from stale state until it resigns, and can reject a
+// transaction that began on its successor. Sluice must never do that.
+type endTxnWatcher struct {
+	nodes     []*machine
+	fromKafka atomic.Bool
+}
+
+func (w *endTxnWatcher) OnBrokerRead(from kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.EndTxn.Int16() {
+		w.fromKafka.Store(slices.ContainsFunc(w.nodes, func(m *machine) bool {
+			return m.id == int(from.NodeID) && m.runsKafka.Load()
+		}))
+	}
+}
+
+func (w *endTxnWatcher) rejectedByKafka(err error) bool {
+	return w.fromKafka.Load() && (errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidTxnState))
 }
 
 func (l *load) transact(ctx context.Context, cl *kgo.Client) error {
@@ -77,10 +117,10 @@ func (l *load) transact(ctx context.Context, cl *kgo.Client) error {
 		records = append(records, &kgo.Record{Topic: ordersTopic, Value: []byte(strconv.Itoa(first + i))})
 	}
 	if err := cl.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		return err
+		return fmt.Errorf("produce: %w", err)
 	}
 	if err := cl.EndTransaction(ctx, kgo.TransactionEndTry(!aborted(first))); err != nil {
-		return err
+		return fmt.Errorf("end: %w", err)
 	}
 	l.produced.Add(transactionSize)
 	return nil
@@ -100,7 +140,7 @@ type settleFunc func(*kgo.Client, []*kgo.Record) bool
 // addReader starts a reader. Without settle it has no group, and must get each record only once.
 func (l *load) addReader(name string, settle settleFunc, options ...kgo.Opt) {
 	r := &reader{name: name, grouped: settle != nil}
-	poll := func(ctx context.Context, cl *kgo.Client) {
+	poll := func(ctx context.Context, cl *kgo.Client) (replace bool) {
 		records := cl.PollFetches(ctx).Records()
 		confirmed := settle == nil || settle(cl, records)
 		for _, record := range records {
@@ -109,6 +149,7 @@ func (l *load) addReader(name string, settle settleFunc, options ...kgo.Opt) {
 				l.t.Errorf("%s got record %q (partition %d, offset %d), which is aborted or a duplicate", name, record.Value, record.Partition, record.Offset)
 			}
 		}
+		return false
 	}
 	r.start = func() { r.stop = l.repeat(poll, options...) }
 	r.start()

@@ -3,6 +3,7 @@ package operations
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -90,7 +91,7 @@ func TestMigrationGuide(t *testing.T) {
 			"commit.interval.ms=500", "transaction.timeout.ms=60000", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
 			"sasl.jaas.config="+scramLogin+` username="app" password="secret";`)})
 		l.addReader("the output of Kafka Streams", nil, kgo.ConsumeTopics(copiesTopic))
-		l.startProducer()
+		l.startProducer(nodes...)
 		l.awaitProgress()
 		t.Log(g.run("Check the cluster 1", one), one.shell("sluice group list"))
 
@@ -105,6 +106,7 @@ func TestMigrationGuide(t *testing.T) {
 		}
 		l.finish()
 		streams.Terminate(patience)
+		wantOnlyKafkaRejections(t, streams, nodes)
 		awaitInSync(nodes)
 		for _, m := range nodes {
 			m.units["kafka"].Kill() // without a quorum, the last node's controlled shutdown takes minutes
@@ -112,6 +114,22 @@ func TestMigrationGuide(t *testing.T) {
 		wantEqualReplicas(t, nodes)
 		g.wantAllRan()
 	})
+}
+
+// wantOnlyKafkaRejections checks that a Kafka node logged each INVALID_TXN_STATE that the Streams
+// application recovered from. See endTxnWatcher.
+func wantOnlyKafkaRejections(t *testing.T, streams *sluicetest.Program, nodes []*machine) {
+	t.Helper()
+	rejection := regexp.MustCompile(`TransactionalId: app-streams\S+ state is \w+, but received transaction marker`)
+	logged := 0
+	for _, m := range nodes {
+		logged += len(rejection.FindAllString(m.units["kafka"].Output(), -1))
+	}
+	if replaced := strings.Count(streams.Output(), "Replacing thread"); replaced > logged {
+		t.Errorf("Streams replaced %d threads, but Kafka rejected only %d commits", replaced, logged)
+	} else if replaced > 0 {
+		t.Logf("Kafka rejected %d commits of Streams", logged)
+	}
 }
 
 // startSecuredKafka starts three nodes, where the SCRAM user app may use names that begin with app-.
