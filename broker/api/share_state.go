@@ -24,6 +24,15 @@ type stateCall struct {
 	emptyTopic bool
 }
 
+// stateFailurePrefixes start Kafka's message when the coordinator could not run an operation.
+var stateFailurePrefixes = map[sharestate.Op]string{
+	sharestate.Initialize: "Unable to initialize share group state: ",
+	sharestate.Read:       "Unable to read share group state: ",
+	sharestate.Write:      "Unable to write share group state: ",
+	sharestate.Delete:     "Unable to delete share group state: ",
+	sharestate.Summarize:  "Unable to read share group state summary: ",
+}
+
 // stateResult fills in one partition of the response.
 type stateResult func(s sharestate.State, code int16, message *string)
 
@@ -56,8 +65,12 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 			if err != nil {
 				state = sharestate.State{Completed: -1}
 			}
-			if kafkaerr.Message(err) == nil {
-				err = machine.OperationError(err)
+			if err != nil && denied == nil && kafkaerr.Message(err) == nil {
+				code, message := c.errorFor(machine.OperationError(err))
+				if message != nil {
+					message = new(stateFailurePrefixes[call.op] + *message)
+				}
+				err = kafkaerr.FromResponse(code, message)
 			}
 			if code, message := c.detailedError(err); call.op != sharestate.Read || size.add(elementBytes*len(state.Batches)) {
 				call.results[i](state, code, message)
