@@ -50,8 +50,8 @@ func (t *transaction) check(p machine.Producer) error {
 }
 
 // VerifyPartition returns nil if the partition is in the producer's transaction,
-// TRANSACTION_ABORTABLE if not, or the error that prevents the check. The caller passes an error to
-// ConfirmRejection.
+// TRANSACTION_ABORTABLE if not, or the error that prevents the check. Before the caller responds
+// with that error, it must commit the effects of ConfirmRejection.
 func (m *Machine) VerifyPartition(transactionalID string, p machine.Producer, topic string, partition int32) error {
 	t := m.transactions[transactionalID]
 	switch {

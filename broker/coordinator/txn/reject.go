@@ -11,7 +11,7 @@ import (
 // ConfirmRejection returns the effects that must commit before err is returned to producer p. err
 // may be nil.
 //
-// A deposed coordinator serves requests until it applies the leader change. By then the producer
+// A deposed coordinator serves requests until it applies the leader change. Meanwhile the producer
 // may have opened a transaction or received an epoch on the new coordinator, so a valid request
 // looks invalid here. The effects rewrite the unchanged state, which only the current coordinator
 // can commit; a deposed one returns a retriable error instead.
