@@ -58,6 +58,9 @@ var listenerEntry = regexp.MustCompile(`^(.*)://\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0
 func parseListeners(entries []string, protocols map[string]SecurityProtocol, controllerNames []string) ([]Listener, error) {
 	var listeners []Listener
 	for _, entry := range entries {
+		if len(entry) > maxRegisteredBytes {
+			return nil, fmt.Errorf("an entry is longer than %d bytes", maxRegisteredBytes)
+		}
 		m := listenerEntry.FindStringSubmatch(entry)
 		if m == nil || m[1] == "" {
 			return nil, fmt.Errorf("%q is not of the form NAME://HOST:PORT", entry)

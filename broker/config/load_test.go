@@ -110,6 +110,8 @@ func TestLoad_Refuses(t *testing.T) {
 		{map[string]string{"max.connections.per.ip.overrides": "host"}, `"host" is not of the form ADDRESS:LIMIT`},
 		{map[string]string{"connections.max.idle.ms": "50"}, "must be below connections.max.idle.ms (50)"},
 		{map[string]string{"replica.fetch.wait.max.ms": "40000", "replica.socket.timeout.ms": "50000"}, "must not be above replica.lag.time.max.ms (30000)"},
+		{map[string]string{"broker.rack": strings.Repeat("r", 1<<15)}, "must not be longer than 32767 bytes"},
+		{map[string]string{"advertised.listeners": "PLAINTEXT://" + strings.Repeat("h", 1<<15) + ":1"}, "an entry is longer than 32767 bytes"},
 		{map[string]string{"cordoned.log.dirs": "/x"}, "/x is not among log.dirs"},
 		{map[string]string{"group.min.session.timeout.ms": "2000000"}, "must not be above group.max.session.timeout.ms (1800000)"},
 		{map[string]string{"group.consumer.heartbeat.interval.ms": "1"}, "must be between group.consumer.min.heartbeat.interval.ms (100)"},

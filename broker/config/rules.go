@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -9,13 +10,19 @@ import (
 // A problemFunc reports a violated rule and the key to change.
 type problemFunc func(key, format string, args ...any)
 
-// checkNode validates the node id, roles and voters.
+// maxRegisteredBytes limits the strings in a node's registration, which are protocol strings.
+const maxRegisteredBytes = math.MaxInt16
+
+// checkNode validates the node id, rack, roles and voters.
 func (b *Broker) checkNode(problem problemFunc) {
 	v := b.values
 	if v.null("node.id") {
 		problem("node.id", "must be set to this node's unique id in the cluster")
 	} else if b.NodeID != v.int32("broker.id") {
 		problem("broker.id", "must be the same as node.id (%d), which replaces it", b.NodeID)
+	}
+	if len(b.BrokerRack) > maxRegisteredBytes {
+		problem("broker.rack", "must not be longer than %d bytes", maxRegisteredBytes)
 	}
 	if len(b.ProcessRoles) == 0 && b.layers.static["zookeeper.connect"] != "" {
 		problem("process.roles", "must be set: these settings are for a ZooKeeper broker, and ZooKeeper is not used. "+
