@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/codec"
 	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
@@ -44,6 +45,9 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
 		entries, rejected := h.describeResource(c, in)
+		if tooLong := checkValueLengths(entries); tooLong != nil {
+			entries, rejected = nil, tooLong
+		}
 		out.ErrorMessage = new(string) // Kafka sends "", not null
 		if rejected != nil {
 			out.ErrorCode, out.ErrorMessage = rejected.Code, &rejected.Message
@@ -59,6 +63,20 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 		response.Resources = append(response.Resources, out)
 	}
 	return Respond(response)
+}
+
+// checkValueLengths rejects a static config that is longer than a protocol string. Dynamic configs
+// are limited when they are set.
+func checkValueLengths(entries []config.Entry) *metadata.Error {
+	tooLong := func(value *string) bool { return value != nil && len(*value) > codec.MaxStringBytes }
+	for i := range entries {
+		e := &entries[i]
+		if tooLong(e.Value) || slices.ContainsFunc(e.Synonyms, func(s config.SynonymEntry) bool { return tooLong(s.Value) }) {
+			return &metadata.Error{Code: kerr.UnknownServerError.Code, Message: fmt.Sprintf(
+				"The value of %s is longer than %d bytes. Request the other configs by name.", e.Name, codec.MaxStringBytes)}
+		}
+	}
+	return nil
 }
 
 func describable(t kmsg.ConfigResourceType) bool {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -116,5 +117,18 @@ func TestV26_UnknownResources(t *testing.T) {
 		if r.ErrorCode != 42 || nullable(r.ErrorMessage) != kerr.InvalidRequest.Description {
 			t.Errorf("%+v", r)
 		}
+	}
+}
+
+// A static config can be longer than a protocol string. Only the resource that includes it fails.
+func TestDescribeConfigs_ValueTooLong(t *testing.T) {
+	w := serveOn(t, adminHandlers(t, map[string]string{"ssl.provider": strings.Repeat("x", 1<<15)}), "PLAINTEXT")()
+	got := ask[*kmsg.DescribeConfigsResponse](w, describeConfigs(4, resource(4, "1"), resource(4, "1", "node.id"))).Resources
+	const want = "The value of ssl.provider is longer than 32767 bytes. Request the other configs by name."
+	if all := got[0]; all.ErrorCode != kerr.UnknownServerError.Code || *all.ErrorMessage != want || len(all.Configs) != 0 {
+		t.Errorf("all configs: error %d, %q, %d configs", all.ErrorCode, *all.ErrorMessage, len(all.Configs))
+	}
+	if named := got[1]; named.ErrorCode != 0 || len(named.Configs) != 1 {
+		t.Errorf("one config: %+v", named)
 	}
 }

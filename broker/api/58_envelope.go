@@ -85,6 +85,10 @@ func (c *Context) seal(r Reply) Reply {
 		return Respond(envelope)
 	}
 	r.response.SetVersion(c.Version)
-	envelope.ResponseData = codec.AppendResponse(frame.AppendResponseHeader(nil, c.Key, c.Version, c.CorrelationID), r.response)
+	var err error
+	envelope.ResponseData, err = codec.AppendResponse(frame.AppendResponseHeader(nil, c.Key, c.Version, c.CorrelationID), r.response)
+	if err != nil {
+		envelope.ErrorCode = kerr.UnknownServerError.Code
+	}
 	return Respond(envelope)
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/codec"
 )
 
 // Call runs an in-process request against the controller APIs and waits for the response. Version
@@ -81,7 +83,7 @@ func (r Reply) body(version int16) ([]byte, error) {
 	switch r.kind {
 	case replyRespond:
 		r.response.SetVersion(version)
-		return r.response.AppendTo(nil), nil
+		return codec.AppendResponse(nil, r.response)
 	case replyRaw:
 		defer r.discard()
 		var body []byte

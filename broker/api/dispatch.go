@@ -25,7 +25,11 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 	r.Conn.Identify(c.Principal.Type, c.Principal.Name, c.ClientID)
 	switch reply.kind {
 	case replyRespond:
-		return server.Now(c.encode(reply.response))
+		response, err := c.encode(reply.response)
+		if err == nil {
+			return server.Now(response)
+		}
+		reply = Hangup(err.Error())
 	case replyRaw:
 		return server.Now(c.encodeRaw(reply.raw))
 	case replyPending:
@@ -79,7 +83,11 @@ func (c *Context) send(r Reply) {
 	}()
 	switch r.kind {
 	case replyRespond:
-		pending.Complete(c.encode(r.response))
+		if response, err := c.encode(r.response); err != nil {
+			pending.Hangup(c.hangupReason(Hangup(err.Error())))
+		} else {
+			pending.Complete(response)
+		}
 	case replyRaw:
 		pending.Complete(c.encodeRaw(r.raw))
 	case replyNone:
@@ -105,14 +113,19 @@ func (c *Context) header(size int) *server.Buffer {
 	return head
 }
 
-func (c *Context) encode(response kmsg.Response) server.Response {
+func (c *Context) encode(response kmsg.Response) (server.Response, error) {
 	response.SetVersion(c.Version)
 	last := &c.handlers.responseBytes[c.Key] // the key has a row, so it is in range
 	head := c.header(max(int(last.Load()), minResponseBytes))
-	head.B = codec.AppendResponse(head.B, response)
+	encoded, err := codec.AppendResponse(head.B, response)
+	if err != nil {
+		head.Free()
+		return server.Response{}, err
+	}
+	head.B = encoded
 	last.Store(int32(len(head.B)))
 	// Like Kafka since 2.0, mute the connection after the response in every version.
-	return server.Response{Head: head, ThrottleMs: Respond(response).throttleMs()}
+	return server.Response{Head: head, ThrottleMs: Respond(response).throttleMs()}, nil
 }
 
 func (c *Context) encodeRaw(raw *rawBody) server.Response {

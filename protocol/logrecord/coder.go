@@ -22,6 +22,13 @@ type Tag struct {
 // maxStringBytes is Kafka's limit on a string's length, although the flexible encoding allows more.
 const maxStringBytes = 1<<15 - 1
 
+// mustEncode checks the result of a kmsg encoder, which is nil if a string exceeds maxStringBytes.
+// Callers reject such strings earlier; the log would store a nil value as a tombstone.
+func mustEncode(encoded []byte) []byte {
+	assert.That(encoded != nil, "string too long for a log record")
+	return encoded
+}
+
 // coder visits a record's fields in wire order, either encoding to dst or decoding from r. One
 // field list serves both directions. All records use the flexible encoding (KIP-482).
 type coder struct {

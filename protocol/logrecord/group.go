@@ -69,13 +69,13 @@ func ParseGroupKey(key []byte) (GroupKey, error) {
 // AppendOffsetCommitKey appends the key of a group's committed offset of one partition.
 func AppendOffsetCommitKey(dst []byte, group, topic string, partition int32) []byte {
 	k := kmsg.OffsetCommitKey{Version: KeyOffsetCommit, Group: group, Topic: topic, Partition: partition}
-	return k.AppendTo(dst)
+	return mustEncode(k.AppendTo(dst))
 }
 
 // AppendGroupMetadataKey appends the key of a classic group's state.
 func AppendGroupMetadataKey(dst []byte, group string) []byte {
 	k := kmsg.GroupMetadataKey{Version: KeyGroupMetadata, Group: group}
-	return k.AppendTo(dst)
+	return mustEncode(k.AppendTo(dst))
 }
 
 // ParseOffsetCommitValue reads a committed offset, in any version. Fields that the version lacks
@@ -106,7 +106,7 @@ func AppendOffsetCommitValue(dst []byte, v kmsg.OffsetCommitValue) []byte {
 	if v.ExpireTimestamp > 0 {
 		v.Version = expiringOffsetCommitValue
 	}
-	return v.AppendTo(dst)
+	return mustEncode(v.AppendTo(dst))
 }
 
 // ParseGroupMetadataValue reads the state of a classic group, in any version. Fields that the
@@ -139,7 +139,7 @@ func ParseGroupMetadataValue(value []byte) (kmsg.GroupMetadataValue, error) {
 // (v.Version is ignored).
 func AppendGroupMetadataValue(dst []byte, v kmsg.GroupMetadataValue) []byte {
 	v.Version = writtenGroupMetadataValue
-	return v.AppendTo(dst)
+	return mustEncode(v.AppendTo(dst))
 }
 
 func checkValueVersion(value []byte, max int16) error {

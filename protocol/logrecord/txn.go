@@ -44,7 +44,7 @@ func ParseTransactionKey(key []byte) (TransactionKey, error) {
 // AppendTransactionKey appends the key of a transactional id's state.
 func AppendTransactionKey(dst []byte, transactionalID string) []byte {
 	k := kmsg.TxnMetadataKey{Version: KeyTransaction, TransactionalID: transactionalID}
-	return k.AppendTo(dst)
+	return mustEncode(k.AppendTo(dst))
 }
 
 // ParseTransactionValue reads the state of a transactional id, in any version. Fields that the
@@ -62,4 +62,6 @@ func ParseTransactionValue(value []byte) (kmsg.TxnMetadataValue, error) {
 }
 
 // AppendTransactionValue appends the state of a transactional id in version v.Version.
-func AppendTransactionValue(dst []byte, v kmsg.TxnMetadataValue) []byte { return v.AppendTo(dst) }
+func AppendTransactionValue(dst []byte, v kmsg.TxnMetadataValue) []byte {
+	return mustEncode(v.AppendTo(dst))
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -166,7 +167,11 @@ func (c *connection) learnVersions(opened net.Conn) error {
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
 	req.SetVersion(apiVersionsVersion)
 	pending := newCall(req, 0)
-	if _, err := opened.Write(c.encode(req, pending)); err != nil {
+	bytes, err := c.encode(req, pending)
+	if err != nil {
+		return err
+	}
+	if _, err := opened.Write(bytes); err != nil {
 		return err
 	}
 	c.inFlight <- pending
@@ -190,12 +195,14 @@ func newCall(req kmsg.Request, correlationID int32) *call {
 	return &call{key: req.Key(), version: req.GetVersion(), correlationID: correlationID, response: resp, done: make(chan struct{})}
 }
 
-func (c *connection) encode(req kmsg.Request, pending *call) []byte {
+func (c *connection) encode(req kmsg.Request, pending *call) ([]byte, error) {
 	clientID := c.client.options.ClientID
 	b := make([]byte, frame.LengthBytes, 256)
 	b = frame.AppendRequestHeader(b, frame.RequestHeader{Key: pending.key, Version: pending.version, CorrelationID: pending.correlationID, ClientID: &clientID})
-	b = req.AppendTo(b)
-	return frame.PutLength(b)
+	if b = req.AppendTo(b); b == nil {
+		return nil, fmt.Errorf("cannot encode %s request: a string exceeds %d bytes", kmsg.NameForKey(pending.key), math.MaxInt16)
+	}
+	return frame.PutLength(b), nil
 }
 
 // supported returns the node's range for an API, or -1 to -1 if it lacks the API.
@@ -265,7 +272,10 @@ func (c *connection) write(ctx context.Context, req kmsg.Request) (*call, error)
 	}
 	c.last++
 	pending := newCall(req, c.last)
-	bytes := c.encode(req, pending)
+	bytes, err := c.encode(req, pending)
+	if err != nil {
+		return nil, err
+	}
 	select {
 	case c.inFlight <- pending: // before the write, so that the reader finds it
 	case <-c.broken:
@@ -274,7 +284,7 @@ func (c *connection) write(ctx context.Context, req kmsg.Request) (*call, error)
 		return nil, ctx.Err()
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.state.net.SetWriteDeadline(longAgo) })
-	_, err := c.state.net.Write(bytes)
+	_, err = c.state.net.Write(bytes)
 	interrupted := !stop()
 	if err != nil || interrupted {
 		c.abandon(fmt.Errorf("write: %w", errors.Join(err, ctx.Err())))

@@ -128,6 +128,20 @@ func TestRequest_NegotiatesVersion(t *testing.T) {
 	})
 }
 
+// A request that cannot be encoded fails alone: the connection stays usable.
+func TestRequest_StringTooLong(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &peer{answer: serve}
+		c := newClient(t, p)
+		if got, want := ask(t.Context(), c, strings.Repeat("x", 1<<15), 0), "cannot encode Metadata request: a string exceeds 32767 bytes"; got != want {
+			t.Errorf("got %.100s, want %s", got, want)
+		}
+		if got := ask(t.Context(), c, "a", 0); got != "v9 a" || p.dialed != 1 {
+			t.Errorf("next request: %s, on connection %d", got, p.dialed)
+		}
+	})
+}
+
 // Requests in flight do not block later ones, and each gets its own response.
 func TestRequest_Pipelines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

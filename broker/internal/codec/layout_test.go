@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -83,6 +84,8 @@ func TestLayout_FollowsTheEncoder(t *testing.T) {
 // A string one byte over the limit is rejected in every field of every flexible request.
 func TestDecode_LongText(t *testing.T) {
 	longest := strings.Repeat("x", MaxStringBytes)
+	// kmsg refuses to encode a longer string, so the test edits the encoded request.
+	compact := func(s string) []byte { return append(binary.AppendUvarint(nil, uint64(len(s)+1)), s...) }
 	charge := func(int) bool { return true }
 	found := 0
 	eachRequestVersion(func(request kmsg.Request, name string) {
@@ -90,24 +93,23 @@ func TestDecode_LongText(t *testing.T) {
 			return // two bytes cannot say a longer length
 		}
 		for _, text := range texts(reflect.ValueOf(request).Elem(), "") {
-			refused := func(value string) bool {
-				text.value.SetString(value)
-				defer text.value.SetString("")
+			refused := func(body []byte) bool {
 				into := kmsg.RequestForKey(request.Key())
 				into.SetVersion(request.GetVersion())
-				return DecodeRequest(into, request.AppendTo(nil), charge) != nil
+				return DecodeRequest(into, body, charge) != nil
 			}
 			text.value.SetString(longest)
-			present := len(request.AppendTo(nil)) > MaxStringBytes
+			body := request.AppendTo(nil)
+			text.value.SetString("")
+			present := len(body) > MaxStringBytes
 			if !present || text.name == ".ClusterID" && (request.Key() == int16(kmsg.Fetch) || request.Key() == int16(kmsg.FetchSnapshot)) {
-				text.value.SetString("")
 				continue // the version has no such field, or as a tagged one
 			}
 			found++
-			if refused(longest) {
+			if refused(body) {
 				t.Errorf("%s: %s of %d bytes is refused", name, text.name, MaxStringBytes)
 			}
-			if !refused(longest + "x") {
+			if !refused(bytes.Replace(body, compact(longest), compact(longest+"x"), 1)) {
 				t.Errorf("%s: %s of %d bytes is taken", name, text.name, MaxStringBytes+1)
 			}
 		}

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"sync"
@@ -70,29 +71,34 @@ func eachResult(response kmsg.Response, f func(p *codePlan, v reflect.Value)) {
 	planCodes(v.Type()).walk(v, f)
 }
 
+// ErrStringTooLong is returned for a response that Kafka's protocol cannot represent.
+var ErrStringTooLong = fmt.Errorf("cannot encode the response: a string exceeds %d bytes", MaxStringBytes)
+
 // AppendResponse appends the encoded response to dst. An error message that quotes client input can
-// exceed MaxStringBytes and corrupt the encoding, so it is truncated, in response too. Kafka
-// returns UNKNOWN_SERVER_ERROR in that case.
-func AppendResponse(dst []byte, response kmsg.Response) []byte {
-	encoded := response.AppendTo(dst)
-	if len(encoded)-len(dst) <= MaxStringBytes {
-		return encoded
+// exceed MaxStringBytes, so it is truncated, in response too; Kafka returns UNKNOWN_SERVER_ERROR in
+// that case. Any other string over the limit gives ErrStringTooLong.
+func AppendResponse(dst []byte, response kmsg.Response) ([]byte, error) {
+	if dst == nil {
+		dst = []byte{} // kmsg reports failure as nil, so an empty encoding must not be nil
 	}
-	cut := false
-	eachResult(response, func(p *codePlan, v reflect.Value) {
-		if p.message < 0 {
-			return
-		}
-		if message, _ := v.Field(p.message).Interface().(*string); message != nil && len(*message) > MaxStringBytes {
-			short := strings.ToValidUTF8((*message)[:MaxStringBytes], "")
-			v.Field(p.message).Set(reflect.ValueOf(&short))
-			cut = true
-		}
-	})
-	if cut {
-		return response.AppendTo(dst)
+	if encoded := response.AppendTo(dst); encoded != nil {
+		return encoded, nil
 	}
-	return encoded
+	eachResult(response, truncateMessage)
+	if encoded := response.AppendTo(dst); encoded != nil {
+		return encoded, nil
+	}
+	return nil, ErrStringTooLong
+}
+
+func truncateMessage(p *codePlan, v reflect.Value) {
+	if p.message < 0 {
+		return
+	}
+	if message, _ := v.Field(p.message).Interface().(*string); message != nil && len(*message) > MaxStringBytes {
+		short := strings.ToValidUTF8((*message)[:MaxStringBytes], "")
+		v.Field(p.message).Set(reflect.ValueOf(&short))
+	}
 }
 
 func (p *codePlan) walk(v reflect.Value, f func(p *codePlan, v reflect.Value)) {

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -37,7 +38,11 @@ func TestAppendResponse_LongMessage(t *testing.T) {
 			sent.SetVersion(version)
 			got := kmsg.NewPtrIncrementalAlterConfigsResponse()
 			got.SetVersion(version)
-			if err := got.ReadFrom(AppendResponse([]byte("head"), sent)[len("head"):]); err != nil {
+			encoded, err := AppendResponse([]byte("head"), sent)
+			if err != nil {
+				t.Fatalf("version %d: %v", version, err)
+			}
+			if err := got.ReadFrom(encoded[len("head"):]); err != nil {
 				t.Fatalf("version %d: %v", version, err)
 			}
 			first := got.Resources[0]
@@ -45,6 +50,18 @@ func TestAppendResponse_LongMessage(t *testing.T) {
 				len(*first.ErrorMessage) < min(len(message), MaxStringBytes-1) || got.Resources[1].ResourceName != "u" {
 				t.Errorf("version %d: %d, %q, message of %d bytes", version, first.ErrorCode, first.ResourceName, len(*first.ErrorMessage))
 			}
+		}
+	}
+}
+
+// Only error messages are truncated. Any other long string makes the response unencodable.
+func TestAppendResponse_LongField(t *testing.T) {
+	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
+	response.Resources = []kmsg.IncrementalAlterConfigsResponseResource{{ResourceName: strings.Repeat("x", MaxStringBytes+1)}}
+	for version := range response.MaxVersion() + 1 {
+		response.SetVersion(version)
+		if _, err := AppendResponse(nil, response); !errors.Is(err, ErrStringTooLong) {
+			t.Errorf("version %d: %v", version, err)
 		}
 	}
 }
