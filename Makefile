@@ -112,6 +112,9 @@ apidiff: release-source ## check that the exported Go API is compatible with the
 	go -C tools/apidiff test .
 	go -C tools/apidiff run . $(RELEASE_DIR) $(CURDIR)
 
+# By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
+race race-concurrent: export GORACE ?= atexit_sleep_ms=0
+
 .PHONY: race
 race: ## run all unit tests with the race detector
 	CGO_ENABLED=1 go test -race -timeout 30m ./...
