@@ -74,7 +74,7 @@ func (m *Machine) updateTopologyDescription(req *kmsg.StreamsGroupTopologyDescri
 	case req.TopologyEpoch != g.topology.epoch:
 		return errorf(kerr.InvalidRequest, "Topology epoch %d does not match the group's current topology epoch %d.",
 			req.TopologyEpoch, g.topology.epoch)
-	case len(req.AppendTo(nil)) > maxDescriptionBytes:
+	case isDescriptionTooLarge(req):
 		g.description.tooLarge = true
 		return errorf(kerr.StreamsTopologyDescriptionUpdateFailed, "The topology description exceeds %d bytes.", maxDescriptionBytes)
 	case !hasValidNodeTypes(&req.TopologyDescription):
@@ -82,6 +82,11 @@ func (m *Machine) updateTopologyDescription(req *kmsg.StreamsGroupTopologyDescri
 	}
 	g.description.graph = new(kmsg.StreamsGroupDescribeResponseGroupTopologyDescription(req.TopologyDescription))
 	return nil
+}
+
+func isDescriptionTooLarge(req *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) bool {
+	encoded := req.AppendTo(nil) // nil if a string exceeds the protocol's limit
+	return encoded == nil || len(encoded) > maxDescriptionBytes
 }
 
 func hasValidNodeTypes(d *kmsg.TopologyDescription) bool {

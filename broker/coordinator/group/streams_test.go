@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -216,6 +217,12 @@ func TestStreams_TopologyDescription(t *testing.T) {
 	h.reload()
 	check(true, descriptionNotStored)
 	h.wantCode(push("a", 0, strings.Repeat("n", maxDescriptionBytes), sourceNode), kerr.StreamsTopologyDescriptionUpdateFailed)
+	many := &kmsg.StreamsGroupTopologyDescriptionUpdateRequest{Group: "g", MemberID: "a"}
+	node := kmsg.TopologyDescriptionNode{Name: strings.Repeat("n", 1024), NodeType: sourceNode}
+	many.TopologyDescription.Subtopologies = []kmsg.TopologyDescriptionSubtopology{{
+		Nodes: slices.Repeat([]kmsg.TopologyDescriptionNode{node}, maxDescriptionBytes/1024),
+	}}
+	h.wantCode(h.m.UpdateTopologyDescription(many).ErrorCode, kerr.StreamsTopologyDescriptionUpdateFailed)
 	h.sleep(descriptionRetryMs)
 	check(false, descriptionNotStored)
 }
