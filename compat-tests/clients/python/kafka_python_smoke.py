@@ -21,8 +21,12 @@ def produce(codec, count, prefix):
 
 
 def consumer(client):
-    return KafkaConsumer(TOPIC, bootstrap_servers=BOOTSTRAP, group_id=GROUP, client_id=client, auto_offset_reset="earliest", enable_auto_commit=False,
-                         session_timeout_ms=10000, heartbeat_interval_ms=500)
+    c = KafkaConsumer(TOPIC, bootstrap_servers=BOOTSTRAP, group_id=GROUP, client_id=client, auto_offset_reset="earliest", enable_auto_commit=False,
+                      session_timeout_ms=10000, heartbeat_interval_ms=500)
+    # Load the metadata before joining. Otherwise kafka-python 3.0.12 rejoins when it arrives, and
+    # hangs without an assignment if a poll times out during that rejoin. It does so with Kafka too.
+    assert len(c.partitions_for_topic(TOPIC)) == 6
+    return c
 
 
 def poll(c, seen):
