@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/codec"
+	"sluice/broker/server"
 )
 
 // A member id contains the client id, which can have the maximum string length. A member whose id
@@ -53,4 +54,18 @@ func TestJoinGroup_LongNames(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A response that cannot be encoded closes only its own connection.
+func TestDispatch_UnencodableResponse(t *testing.T) {
+	h := frontHandlers()
+	h.Features[1].Name = strings.Repeat("x", codec.MaxStringBytes+1) // listed from version 3
+	dial := serve(t, h, server.Limits{})
+	bystander, asking := dial(), dial()
+	asking.send(kmsg.ApiVersions, 3, 1, apiVersionsBody(3, nil))
+	if !asking.closed() {
+		t.Error("the connection is not closed")
+	}
+	bystander.send(kmsg.ApiVersions, 0, 1, apiVersionsBody(0, nil))
+	bystander.apiVersionsResponse(0, 1)
 }

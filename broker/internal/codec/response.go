@@ -75,8 +75,8 @@ func eachResult(response kmsg.Response, f func(p *codePlan, v reflect.Value)) {
 var ErrStringTooLong = fmt.Errorf("cannot encode the response: a string exceeds %d bytes", MaxStringBytes)
 
 // AppendResponse appends the encoded response to dst. An error message that quotes client input can
-// exceed MaxStringBytes, so it is truncated, in response too; Kafka returns UNKNOWN_SERVER_ERROR in
-// that case. Any other string over the limit gives ErrStringTooLong.
+// exceed MaxStringBytes. AppendResponse truncates it, which modifies response; Kafka would return
+// UNKNOWN_SERVER_ERROR. For any other string over the limit, it returns ErrStringTooLong.
 func AppendResponse(dst []byte, response kmsg.Response) ([]byte, error) {
 	if dst == nil {
 		dst = []byte{} // kmsg reports failure as nil, so an empty encoding must not be nil
