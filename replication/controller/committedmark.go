@@ -15,10 +15,14 @@ import (
 // It lets a start tell a torn tail from lost records. Committed records are never truncated, so an
 // outdated value remains a valid lower bound: updates need no sync, and Kafka or an earlier
 // release may use the directory in between.
+//
+// The file holds the value twice. An update overwrites it in place, and a power failure that tears
+// the write then leaves one valid copy, old or new.
 const committedFile = "sluice-committed-offset"
 
 const (
-	committedFileBytes = 12 // the offset and its CRC-32C
+	committedCopyBytes = 12 // the offset and its CRC-32C
+	committedFileBytes = 2 * committedCopyBytes
 	noCommittedMark    = -1
 )
 
@@ -26,19 +30,23 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func encodeCommitted(offset int64) []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, committedFileBytes), uint64(offset))
-	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+	return append(b, b...)
 }
 
-// readCommitted returns noCommittedMark if the file is missing or damaged.
+// readCommitted returns the highest valid copy, or noCommittedMark if there is none.
 func readCommitted(fsys vfs.FS, dir string) (int64, error) {
 	b, err := checkpoint.ReadFile(fsys, dir+"/"+committedFile, committedFileBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.As(err, new(*checkpoint.Corrupt)) {
 		return noCommittedMark, err
 	}
-	if len(b) != committedFileBytes || crc32.Checksum(b[:8], castagnoli) != binary.BigEndian.Uint32(b[8:]) {
-		return noCommittedMark, nil
+	offset := int64(noCommittedMark)
+	for ; len(b) >= committedCopyBytes; b = b[committedCopyBytes:] {
+		if crc32.Checksum(b[:8], castagnoli) == binary.BigEndian.Uint32(b[8:]) {
+			offset = max(offset, int64(binary.BigEndian.Uint64(b)))
+		}
 	}
-	return int64(binary.BigEndian.Uint64(b)), nil
+	return offset, nil
 }
 
 // committedMark is the open committedFile.
