@@ -45,7 +45,7 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
 		entries, rejected := h.describeResource(c, in)
-		if tooLong := checkValueLengths(entries); tooLong != nil {
+		if tooLong := checkValueLengths(entries, request.IncludeSynonyms); tooLong != nil {
 			entries, rejected = nil, tooLong
 		}
 		out.ErrorMessage = new(string) // Kafka sends "", not null
@@ -67,11 +67,11 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 
 // checkValueLengths rejects a static config that is longer than a protocol string. Dynamic configs
 // are limited when they are set.
-func checkValueLengths(entries []config.Entry) *metadata.Error {
+func checkValueLengths(entries []config.Entry, synonyms bool) *metadata.Error {
 	tooLong := func(value *string) bool { return value != nil && len(*value) > codec.MaxStringBytes }
 	for i := range entries {
 		e := &entries[i]
-		if tooLong(e.Value) || slices.ContainsFunc(e.Synonyms, func(s config.SynonymEntry) bool { return tooLong(s.Value) }) {
+		if tooLong(e.Value) || synonyms && slices.ContainsFunc(e.Synonyms, func(s config.SynonymEntry) bool { return tooLong(s.Value) }) {
 			return &metadata.Error{Code: kerr.UnknownServerError.Code, Message: fmt.Sprintf(
 				"The value of %s is longer than %d bytes. Request the other configs by name.", e.Name, codec.MaxStringBytes)}
 		}

@@ -132,3 +132,16 @@ func TestDescribeConfigs_ValueTooLong(t *testing.T) {
 		t.Errorf("one config: %+v", named)
 	}
 }
+
+// An overridden static value is sent only as a synonym, so it fails only a request for synonyms.
+func TestDescribeConfigs_SynonymTooLong(t *testing.T) {
+	w := serveOn(t, adminHandlers(t, map[string]string{"log.retention.ms": strings.Repeat("0", 1<<15) + "1"}), "PLAINTEXT")()
+	w.mustCreate(topicRequest("t", 1, 1, "retention.ms", "5"))
+	for synonyms, want := range map[bool]int16{false: 0, true: kerr.UnknownServerError.Code} {
+		request := describeConfigs(4, resource(2, "t", "retention.ms"))
+		request.IncludeSynonyms = synonyms
+		if got := ask[*kmsg.DescribeConfigsResponse](w, request).Resources[0].ErrorCode; got != want {
+			t.Errorf("synonyms %v: error %d, want %d", synonyms, got, want)
+		}
+	}
+}
