@@ -90,7 +90,13 @@ var entryPoints = map[string]func(*testing.T, *Handlers, kmsg.Request) []byte{
 	},
 	"Answer": func(t *testing.T, h *Handlers, request kmsg.Request) []byte {
 		done := make(chan []byte, 1)
-		h.Answer(t.Context(), request, func(body []byte, _ error) { done <- body })
+		h.Answer(t.Context(), request, func(body []byte, err error) {
+			if err != nil {
+				done <- nil
+				return
+			}
+			done <- append([]byte{}, body...) // not nil, even if it is empty
+		})
 		return <-done
 	},
 }
@@ -183,6 +189,32 @@ func TestPipeline_StageControlsTheOutcome(t *testing.T) {
 				}
 				if _, created := h.Controller.Image().Topic("t"); got != test.want || created != test.created {
 					t.Errorf("got %s, created %v; want %s, %v", got, created, test.want, test.created)
+				}
+			})
+		}
+	}
+}
+
+// A response that cannot be encoded fails its request, instead of reaching the caller empty.
+func TestPipeline_UnencodableResponse(t *testing.T) {
+	overlong := func() Reply {
+		return Respond(&kmsg.CreateTopicsResponse{Topics: []kmsg.CreateTopicsResponseTopic{{Topic: strings.Repeat("x", 1<<15)}}})
+	}
+	for when, respond := range map[string]func(*Context) Reply{
+		"now":   func(*Context) Reply { return overlong() },
+		"later": func(c *Context) Reply { go c.complete(overlong()); return pendingReply },
+	} {
+		for _, entry := range []string{"Dispatch", "Envelope", "Answer"} { // Call does not encode.
+			t.Run(when+"/"+entry, func(t *testing.T) {
+				h := adminHandlers(t, nil)
+				insertStage(h, stage{onRequest: func(c *Context, _ inbound) (Reply, bool) {
+					if c.Key == int16(kmsg.Envelope) {
+						return Reply{}, false
+					}
+					return respond(c), true
+				}})
+				if body := entryPoints[entry](t, h, createOne()); body != nil {
+					t.Errorf("got a response of %d bytes", len(body))
 				}
 			})
 		}
