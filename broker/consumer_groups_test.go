@@ -131,6 +131,9 @@ func TestConsumerGroups_SurviveTheirCoordinator(t *testing.T) {
 	}
 	for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.ServerSideBalancer(), kgo.ConsumeRegex(), kgo.ConsumeTopics("^t$")}, nil} {
 		common := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.HeartbeatInterval(100 * time.Millisecond)}
+		// franz-go's ConsumerGroupHeartbeat keeps dialing a stopped coordinator until a metadata
+		// refresh removes that broker.
+		common = append(common, kgo.MetadataMaxAge(time.Second))
 		clusterClient(t, cluster, append(common, opts...)...)
 	}
 	balanced := func(each int) (coordinator int32, members string) {
