@@ -39,10 +39,13 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// In this seed a segment is replaced by a copy of equal length from before a truncation.
+// In these seeds a segment is replaced by a copy from before a truncation: the active segment by
+// one of equal length, and a closed segment by a shorter one.
 func TestDamage_OlderCopyWithDivergedRecords(t *testing.T) {
-	if _, broken := play(2557, harm{files: true}, false); broken != nil {
-		t.Error(broken)
+	for _, seed := range []uint64{2557, 2572} {
+		if _, broken := play(seed, harm{files: true}, false); broken != nil {
+			t.Errorf("seed %d, %v", seed, broken)
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ func (l *Log) verifyEpochs(m manifest) error {
 	}
 	l.epochs.TruncateFromStart(start)
 	if m.segments != nil && m.epochs == l.epochsFingerprint() {
-		return l.noteDivergedEnd()
+		return errors.Join(l.noteDivergedSegments(m), l.noteDivergedEnd())
 	}
 	if match, err := l.epochsMatchBatches(); match || err != nil {
 		return err

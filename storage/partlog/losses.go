@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -83,6 +84,29 @@ func (l *Log) noteShort(s *segment.Segment, a audit, m manifest, next int64) {
 	if shrunk && a.Incomplete || a.UnreadBytes == 0 && indexedPastEnd && (shrunk || indexed.TimestampMs > a.Largest.TimestampMs) {
 		l.noteLoss(s.BaseOffset(), a.NextOffset, next)
 	}
+}
+
+// noteDivergedSegments records the batches that contradict the verified leader epochs, in the
+// segments whose size has changed since the manifest was written. Such a segment is a copy from
+// before a truncation. A refetch from its end would keep records that were never committed.
+func (l *Log) noteDivergedSegments(m manifest) error {
+	for _, s := range l.list() {
+		if e, listed := m.segments[s.BaseOffset()]; !listed || e.logBytes == s.Size() {
+			continue
+		}
+		from, to := int64(math.MaxInt64), int64(0)
+		err := s.Visit(max(s.BaseOffset(), l.start.Load()), func(b record.Batch) (bool, error) {
+			if want := l.epochs.ForOffset(b.LastOffset()); want >= 0 && b.LeaderEpoch() >= 0 && b.LeaderEpoch() != want {
+				from, to = min(from, b.BaseOffset()), b.NextOffset()
+			}
+			return true, nil
+		})
+		if err != nil && !errors.As(err, new(*record.Corrupt)) {
+			return err
+		}
+		l.noteLoss(s.BaseOffset(), from, to)
+	}
+	return nil
 }
 
 // noteDivergedEnd records a loss if the last batch is older than the verified leader epochs say.

@@ -2,6 +2,7 @@ package partlog
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"testing"
 
@@ -92,6 +93,53 @@ func TestOpen_SegmentFromBeforeATruncation_IsALoss(t *testing.T) {
 	writeFile(t, o.FS, file, older)
 	if got := mustOpen(t, o).Losses(); !slices.Equal(got, []Gap{{File: file, From: 1, To: 2}}) {
 		t.Errorf("losses %v, want offset 1", got)
+	}
+}
+
+// The loss begins at the first diverged record, not where the older copy ends.
+func TestOpen_ClosedSegmentFromBeforeATruncation_IsALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		diverged []record.LeaderEpoch // of the older copy's batches from offset 1 on
+		lost     bool
+	}{
+		"earlier epoch":        {[]record.LeaderEpoch{0, 0}, true},
+		"later epoch":          {[]record.LeaderEpoch{2, 2}, true},
+		"reaches next segment": {[]record.LeaderEpoch{0, 0, 0}, true},
+		"only short":           {[]record.LeaderEpoch{1, 1}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}
+			l, file := mustOpen(t, o), segmentPath(0, segment.LogSuffix)
+			replicate := func(valueBytes int, epochs ...record.LeaderEpoch) {
+				for _, epoch := range epochs {
+					b := plain(t, valueBytes, 1)
+					b.SetBaseOffset(l.LogEndOffset())
+					b.SetLeaderEpoch(epoch)
+					if _, err := l.AppendAsFollower(b, 1); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			replicate(10, 0)
+			replicate(10, c.diverged...)
+			older := readFile(t, o.FS, file)
+			if err := l.TruncateTo(1); err != nil {
+				t.Fatal(err)
+			}
+			replicate(20, 1, 1, 1)
+			if err := l.Roll(math.MaxInt64, 1); err != nil {
+				t.Fatal(err)
+			}
+			replicate(20, 3)
+			if err := l.Close(); err != nil {
+				t.Fatal(err)
+			}
+			writeFile(t, o.FS, file, older)
+			got := mustOpen(t, o).Losses()
+			if slices.Contains(got, Gap{File: file, From: 1, To: int64(1 + len(c.diverged))}) != c.lost {
+				t.Errorf("losses %v, want one from offset 1: %v", got, c.lost)
+			}
+		})
 	}
 }
 
