@@ -48,19 +48,20 @@ func (l *Log) verifyIndexes(f dirListing, n int) error {
 		}
 		l.report(report)
 		if a.UnreadBytes > 0 {
-			l.markUnverified(segments[i])
+			l.markUnverified(segments[i], a.NextOffset)
 		}
 	}
 	return nil
 }
 
 // markUnverified keeps a damaged segment out of the manifest, so that the next Open audits it
-// again: by then its log file may have been restored.
-func (l *Log) markUnverified(s *segment.Segment) {
+// again: by then its log file may have been restored. A truncation to unreadableFrom or below
+// removes the damage, and the mark with it.
+func (l *Log) markUnverified(s *segment.Segment, unreadableFrom int64) {
 	if l.unverified == nil {
-		l.unverified = map[*segment.Segment]bool{}
+		l.unverified = map[*segment.Segment]int64{}
 	}
-	l.unverified[s] = true
+	l.unverified[s] = unreadableFrom
 }
 
 // rebuilt rebuilds the indexes of a segment. The result replaces s, which the caller closes.
@@ -71,7 +72,7 @@ func (l *Log) rebuilt(s *segment.Segment) (*segment.Segment, error) {
 	}
 	rebuilt, err := s.Rebuilt(l.config.Load().IndexIntervalBytes, a.aborted)
 	if err == nil && a.UnreadBytes > 0 {
-		l.markUnverified(rebuilt)
+		l.markUnverified(rebuilt, a.NextOffset)
 	}
 	return rebuilt, err
 }

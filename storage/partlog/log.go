@@ -121,8 +121,8 @@ type Log struct {
 
 	agings atomic.Pointer[[]aging] // see Age; replaced under mu, never modified
 
-	manifestSum uint32                    // checksum of the manifest on disk
-	unverified  map[*segment.Segment]bool // left out of the manifest
+	manifestSum uint32                     // checksum of the manifest on disk
+	unverified  map[*segment.Segment]int64 // first unreadable offsets; see markUnverified
 }
 
 // pendingRemoval is a renamed file or segment awaiting removal.

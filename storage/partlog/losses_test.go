@@ -171,3 +171,28 @@ func TestOpen_ShortOrMissingSegmentOfACompactedLog_IsALoss(t *testing.T) {
 		}
 	}
 }
+
+// A segment returns to the manifest once its damage is truncated, so that a later loss is found.
+func TestOpen_SegmentShortAgainAfterARefetch_IsALoss(t *testing.T) {
+	mem, c, all := threeSegments(t)
+	o := Options{FS: mem, Dir: "/t-0", Config: c, CleanShutdown: true, RecoveryPoint: 6}
+	file := segmentPath(2, segment.LogSuffix)
+	for round := range 2 {
+		writeFile(t, mem, file, readFile(t, mem, file)[:len(all[2])+70])
+		l := mustOpen(t, o)
+		if want := []Gap{{file, 3, 4}}; !slices.Equal(l.Losses(), want) {
+			t.Fatalf("round %d: losses %v, want %v", round, l.Losses(), want)
+		}
+		if err := l.TruncateTo(3); err != nil {
+			t.Fatal(err)
+		}
+		for _, b := range all[3:] {
+			if _, err := l.AppendAsFollower(b, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := l.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -70,7 +70,7 @@ func (l *Log) saveManifest() {
 	b := binary.BigEndian.AppendUint16(make([]byte, 4), manifestVersion)
 	b = binary.BigEndian.AppendUint32(b, l.epochsFingerprint())
 	for _, s := range l.list() {
-		if s.Created() && !l.unverified[s] {
+		if _, unverified := l.unverified[s]; s.Created() && !unverified {
 			b = binary.BigEndian.AppendUint64(b, uint64(s.BaseOffset()))
 			b = binary.BigEndian.AppendUint64(b, uint64(s.Size()))
 			b = binary.BigEndian.AppendUint32(b, s.Fingerprint())

@@ -55,6 +55,9 @@ func (l *Log) truncateTo(offset int64) error {
 	if err := active.TruncateTo(offset, l.config.Load().IndexIntervalBytes); err != nil {
 		return err
 	}
+	if offset <= l.unverified[active] {
+		delete(l.unverified, active)
+	}
 	if len(active.Quarantined()) > 0 {
 		active.Quarantine(nil)
 		_ = l.saveQuarantine() // the scrubber drops stale entries
