@@ -12,7 +12,7 @@ import (
 // reached the disk.
 func tornMarks(from, to int64) (marks []string) {
 	before, after := string(encodeCommitted(from)), string(encodeCommitted(to))
-	for cut := range before {
+	for cut := range len(before) {
 		marks = append(marks, after[:cut]+before[cut:], before[:cut]+after[cut:])
 	}
 	return marks

@@ -86,9 +86,9 @@ func (l *Log) noteShort(s *segment.Segment, a audit, m manifest, next int64) {
 	}
 }
 
-// noteDivergedSegments records the batches that contradict the verified leader epochs, in the
-// segments whose size has changed since the manifest was written. Such a segment is a copy from
-// before a truncation. A refetch from its end would keep records that were never committed.
+// noteDivergedSegments checks each segment whose size differs from the manifest. If its batches
+// contradict the verified leader epochs, it is a copy from before a truncation. The loss begins at
+// the first such batch: a refetch from the segment's end would keep uncommitted records.
 func (l *Log) noteDivergedSegments(m manifest) error {
 	for _, s := range l.list() {
 		if e, listed := m.segments[s.BaseOffset()]; !listed || e.logBytes == s.Size() {

@@ -69,24 +69,28 @@ func TestOpen_UnwrittenSectorEndingInAHeader_IsNoLoss(t *testing.T) {
 	}
 }
 
-func TestOpen_SegmentFromBeforeATruncation_IsALoss(t *testing.T) {
-	o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}
-	l, file := mustOpen(t, o), segmentPath(0, segment.LogSuffix)
-	replicate := func(offset int64, epoch record.LeaderEpoch) {
-		b := plain(t, 10, 1)
-		b.SetBaseOffset(offset)
+// replicateEpochs appends a batch of one record for each epoch, as a follower.
+func replicateEpochs(t *testing.T, l *Log, valueBytes int, epochs ...record.LeaderEpoch) {
+	t.Helper()
+	for _, epoch := range epochs {
+		b := plain(t, valueBytes, 1)
+		b.SetBaseOffset(l.LogEndOffset())
 		b.SetLeaderEpoch(epoch)
 		if _, err := l.AppendAsFollower(b, 1); err != nil {
 			t.Fatal(err)
 		}
 	}
-	replicate(0, 0)
-	replicate(1, 0)
+}
+
+func TestOpen_SegmentFromBeforeATruncation_IsALoss(t *testing.T) {
+	o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}
+	l, file := mustOpen(t, o), segmentPath(0, segment.LogSuffix)
+	replicateEpochs(t, l, 10, 0, 0)
 	older := readFile(t, o.FS, file)
 	if err := l.TruncateTo(1); err != nil {
 		t.Fatal(err)
 	}
-	replicate(1, 1)
+	replicateEpochs(t, l, 10, 1)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -110,27 +114,17 @@ func TestOpen_ClosedSegmentFromBeforeATruncation_IsALoss(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := Options{FS: vfs.NewMem(), Dir: "/t-0", CleanShutdown: true}
 			l, file := mustOpen(t, o), segmentPath(0, segment.LogSuffix)
-			replicate := func(valueBytes int, epochs ...record.LeaderEpoch) {
-				for _, epoch := range epochs {
-					b := plain(t, valueBytes, 1)
-					b.SetBaseOffset(l.LogEndOffset())
-					b.SetLeaderEpoch(epoch)
-					if _, err := l.AppendAsFollower(b, 1); err != nil {
-						t.Fatal(err)
-					}
-				}
-			}
-			replicate(10, 0)
-			replicate(10, c.diverged...)
+			replicateEpochs(t, l, 10, 0)
+			replicateEpochs(t, l, 10, c.diverged...)
 			older := readFile(t, o.FS, file)
 			if err := l.TruncateTo(1); err != nil {
 				t.Fatal(err)
 			}
-			replicate(20, 1, 1, 1)
+			replicateEpochs(t, l, 20, 1, 1, 1)
 			if err := l.Roll(math.MaxInt64, 1); err != nil {
 				t.Fatal(err)
 			}
-			replicate(20, 3)
+			replicateEpochs(t, l, 20, 3)
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
 			}
