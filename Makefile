@@ -15,9 +15,17 @@ RELEASE_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/sluice/release-$(RELEASE)
 # Outside the main module, only code added after this revision is linted.
 LINT_BASE := 960d8cc
 
-.PHONY: help
-help: ## list the targets
-	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 22
+COMMON_TARGETS := run build install dist test check docs smoke console-test test-full
+# Turns "target: prerequisites ## text" into two columns.
+DESCRIBE := sed -E 's/^([a-z-]+):.*\#\# /  \1	/' | expand -t 24
+
+.PHONY: help help-all
+help:
+	@for target in $(COMMON_TARGETS); do grep -hE "^$$target:.*## " $(MAKEFILE_LIST); done | $(DESCRIBE)
+	@printf '\n`make help-all` lists every target.\n'
+
+help-all:
+	@grep -hE '^(# ---- |[a-z-]+:.*## )' $(MAKEFILE_LIST) | awk 'sub(/^# ---- /, "") && NR > 1 { print "" } 1' | $(DESCRIBE)
 
 # ---- getting started
 
@@ -144,12 +152,13 @@ sizes: ## list the longest files and the packages with the most exports
 
 COMPAT := cd compat-tests && SLUICE=$(CURDIR)/bin/sluice
 
+APT_INSTALL := apt-get update -q && apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends
 # COMMAND:PACKAGE
 SYSTEM_PACKAGES := kcat:kcat unzip:unzip ip:iproute2 nft:nftables busybox:busybox-static nc.openbsd:netcat-openbsd shellcheck:shellcheck=0.9.*
 .PHONY: system-packages
 system-packages: ## install the Debian packages that the tests and linters need, if missing (root)
 	@missing=; for pair in $(SYSTEM_PACKAGES); do command -v $${pair%:*} > /dev/null || missing="$$missing $${pair#*:}"; done; \
-	  [ -z "$$missing" ] || { apt-get update -q && apt-get install -y -q --no-install-recommends $$missing; }
+	  [ -z "$$missing" ] || { $(APT_INSTALL) $$missing; }
 
 .PHONY: smoke-install
 smoke-install: ## install the smoke test's clients, except those matching SKIP
@@ -207,6 +216,7 @@ fixtures: build ## test the pytest, JUnit 5 and Node fixtures
 
 .PHONY: compat-windows
 compat-windows: ## run the Windows build under Wine: retention, compaction, deletion, kill and restart
+	$(MAKE) system-packages SYSTEM_PACKAGES='/usr/lib/wine/wine64:wine64 x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64-win32'
 	GOOS=windows GOARCH=amd64 go build -ldflags '$(LDFLAGS)' -o bin/sluice-windows-amd64.exe ./cmd/sluice
 	cd compat-tests && SLUICE=$(CURDIR)/bin/sluice-windows-amd64.exe go test -count=1 -timeout 10m -v ./windows
 
@@ -226,6 +236,8 @@ diff-cluster: build ## run the differential test on three nodes; SCENARIOS filte
 .PHONY: compat-cluster
 compat-cluster: build ## test separate node roles, min.insync.replicas and Kafka's tools on a cluster
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run 'TestRoles|TestV31|TestKafkaTools'
+
+# ---- faults, operations, frameworks and performance
 
 .PHONY: proof-kill
 proof-kill: build ## run 50 rounds of kill -9 and recovery
@@ -308,7 +320,7 @@ charts: ## draw the charts of docs/PERFORMANCE.md from its tables; needs gnuplot
 
 .PHONY: console-install console-test console-types console-screenshots perf-console
 console-install: ## install the browser tests' npm packages and, if missing, Chromium (root)
-	command -v "$${CHROMIUM:-chromium}" > /dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends chromium fonts-inter; }
+	command -v "$${CHROMIUM:-chromium}" > /dev/null || { $(APT_INSTALL) chromium fonts-inter; }
 	cd compat-tests/console && npm install --no-package-lock --no-audit --no-fund --loglevel error
 
 console-test: build console-install ## test the console and the guided tour in Chromium
@@ -325,11 +337,15 @@ console-screenshots: build console-install ## retake the pictures in docs/CONSOL
 perf-console: build console-install ## measure page loads with 5,000 topics, and the CPU cost of an open console
 	$(COMPAT) node console/measure.mjs
 
-# ---- the tests that .ci/run leaves out; each part runs alone
+# ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
 FULL := $(addprefix full-,unit damage platforms wire usage console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
-test-full: system-packages ## run every full-* part, continuing after a failure
+# A test that lacks root, a program or a kernel feature fails instead of skipping.
+$(FULL): export SLUICE_TEST_STRICT := 1
+$(FULL): system-packages
+
+test-full: ## run the slow tests that CI leaves out, continuing after a failure (root)
 	$(MAKE) -k -j1 $(FULL)
 
 full-unit: race ## race detector on all packages, and 2000 runs of each fuzz target
@@ -345,7 +361,7 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 	$(COMPAT) go test -count=1 -timeout 30m ./wire/... ./durability/...
 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
-	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/...
+	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/... ./sluicetest/...
 
 full-console: console-test ## the console in a browser
 

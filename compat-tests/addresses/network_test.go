@@ -49,6 +49,6 @@ func (n *network) publish(t *testing.T, outside, inside int) {
 	cmd := exec.Command("ip", append(n.host.Exec()[1:], "nft", "-f", "-")...)
 	cmd.Stdin = strings.NewReader(rules)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: ports cannot be published, as nftables does not work here (%v: %s)", err, strings.TrimSpace(string(out)))
+		sluicetest.SkipMissing(t, "ports cannot be published, as nftables does not work here (%v: %s)", err, strings.TrimSpace(string(out)))
 	}
 }

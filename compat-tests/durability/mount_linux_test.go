@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"sluice/compat-tests/sluicetest"
 )
 
 // mountSmall makes a directory that is a file system of its own, of that many bytes, or says loudly that it could not.
@@ -15,7 +17,7 @@ func mountSmall(t *testing.T, bytes string) string {
 		t.Fatal(err)
 	}
 	if err := syscall.Mount("none", dir, "tmpfs", 0, "size="+bytes); err != nil {
-		t.Skipf("NOT TESTED: a file system of %s could not be mounted (%v). Run this as root.", bytes, err)
+		sluicetest.SkipMissing(t, "a file system of %s could not be mounted (%v). Run this as root.", bytes, err)
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
@@ -29,7 +31,7 @@ func mountSmall(t *testing.T, bytes string) string {
 func coverReadOnly(t *testing.T, dir string) (uncover func()) {
 	t.Helper()
 	if err := syscall.Mount("none", dir, "tmpfs", syscall.MS_RDONLY, ""); err != nil {
-		t.Skipf("NOT TESTED: a read-only file system could not be mounted over %s (%v). Run this as root.", dir, err)
+		sluicetest.SkipMissing(t, "a read-only file system could not be mounted over %s (%v). Run this as root.", dir, err)
 	}
 	covered := true
 	uncover = func() {

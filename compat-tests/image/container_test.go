@@ -69,7 +69,7 @@ func newRoot(t *testing.T) string {
 	sluicetest.Need(t, "busybox", "busybox-static")
 	sluicetest.Need(t, "nc.openbsd", "netcat-openbsd")
 	if os.Geteuid() != 0 {
-		t.Skip("NOT TESTED: a root file system can only be entered by root")
+		sluicetest.SkipMissing(t, "a root file system can only be entered by root")
 	}
 	root := filepath.Join(t.TempDir(), "root")
 	if err := os.MkdirAll(filepath.Join(root, "etc"), 0o755); err != nil {

@@ -113,8 +113,8 @@ var steps = []step{
 	{line: "sluice dump data/orders-0/00000000000000000000.log", want: "count=1"},
 	{line: "sluice dump --verify data"},
 
-	{line: "docker build -t sluice .", elsewhere: "compat-tests/image, without an engine"},
-	{line: "docker run -p 9092:9092 sluice", elsewhere: "compat-tests/image, without an engine"},
+	{line: "docker build -t sluice .", elsewhere: "compat-tests/containers"},
+	{line: "docker run -p 9092:9092 sluice", elsewhere: "compat-tests/containers"},
 }
 
 // kafkaProperties is the server.properties of a single node that comes with Apache Kafka, without its comments.
@@ -145,15 +145,18 @@ type claim struct {
 
 // claims are looked into at the end, when the last broker of the steps is still there.
 var claims = []claim{
-	{"`make help` lists all targets", func(u *user) {
-		help := u.must("make help")
+	{"`make help` lists", func(u *user) {
+		if common := u.must("make help"); !strings.Contains(common, "  test ") || !strings.Contains(common, "make help-all") {
+			u.t.Errorf("make help lacks a common target or the pointer to the rest:\n%s", common)
+		}
+		help := u.must("make help-all")
 		makefile, err := os.ReadFile(filepath.Join(u.dir, "Makefile"))
 		if err != nil {
 			u.t.Fatal(err)
 		}
 		for _, target := range regexp.MustCompile(`(?m)^\.PHONY: ([a-z-]+)$`).FindAllStringSubmatch(string(makefile), -1) {
-			if !regexp.MustCompile(`(?m)^` + target[1] + `\s`).MatchString(help) {
-				u.t.Errorf("make help does not list %s", target[1])
+			if !regexp.MustCompile(`(?m)^  ` + target[1] + `\s`).MatchString(help) {
+				u.t.Errorf("make help-all does not list %s", target[1])
 			}
 		}
 	}},

@@ -15,13 +15,13 @@ type Namespace string
 
 var namespaces atomic.Int64
 
-// NewNamespace makes one with a loopback interface, or skips the test and says loudly why it could not. It is gone when the test ends.
+// NewNamespace makes one with a loopback interface, or calls SkipMissing. It is gone when the test ends.
 func NewNamespace(t testing.TB, name string) Namespace {
 	t.Helper()
 	Need(t, "ip", "iproute2")
 	n := Namespace(fmt.Sprintf("sluice-%d-%d-%s", os.Getpid(), namespaces.Add(1), name))
 	if out, err := exec.Command("ip", "netns", "add", string(n)).CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: no network namespace could be made (%v: %s). Run this as root.", err, strings.TrimSpace(string(out)))
+		SkipMissing(t, "no network namespace could be made (%v: %s). Run this as root.", err, strings.TrimSpace(string(out)))
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("ip", "netns", "delete", string(n)).CombinedOutput(); err != nil {
@@ -57,14 +57,14 @@ func (n Namespace) Run(t testing.TB, line string) {
 	}
 }
 
-// Need installs a program of a Debian package when it is missing, or skips the test and says loudly that it could not.
+// Need installs a program of a Debian package when it is missing, or calls SkipMissing.
 func Need(t testing.TB, program, debianPackage string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err == nil {
 		return
 	}
-	install := "apt-get update -q && apt-get install -y -q --no-install-recommends " + debianPackage
+	install := "apt-get update -q && apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends " + debianPackage
 	if out, err := exec.Command("sh", "-c", install).CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: there is no %s, and %s could not be installed: %v\n%s", program, debianPackage, err, out)
+		SkipMissing(t, "there is no %s, and %s could not be installed: %v\n%s", program, debianPackage, err, out)
 	}
 }

@@ -102,7 +102,7 @@ func TestModified(t *testing.T) {
 		write(name)
 	}
 	if _, err := git(root, "init", "-q"); err != nil {
-		t.Skipf("NOT TESTED: no git: %v", err)
+		t.Fatalf("git init: %v", err)
 	}
 	if changed, err := modified(here); err != nil || changed != "" {
 		t.Errorf("%q, %v", changed, err)
