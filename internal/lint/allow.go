@@ -285,4 +285,5 @@ var wallClock = []string{
 	"replication/controller",
 	"replication/fetcher",
 	"replication/replica",
+	"storage/vfs", // waits for other programs to close a file on Windows
 }

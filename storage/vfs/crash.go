@@ -31,8 +31,9 @@ func (m *Mem) CrashClone(cfg CrashConfig) *Mem {
 	assert.That(!m.ephemeral, "crash clone of an ephemeral file system")
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	clone := &Mem{nowMs: m.nowMs}
-	k := &crash{CrashConfig: cfg, copies: map[*node]*node{}, names: map[*node]map[string]*node{}}
+	clone := &Mem{nowMs: m.nowMs, rules: m.rules}
+	clone.quota.capacity.Store(m.quota.capacity.Load())
+	k := &crash{CrashConfig: cfg, clone: clone, copies: map[*node]*node{}, names: map[*node]map[string]*node{}}
 	for _, c := range k.survivors(m.pending) {
 		for i, s := range c.slots[:c.count] {
 			put(k.entries(s.dir), s.name, c.nodes[i])
@@ -45,6 +46,7 @@ func (m *Mem) CrashClone(cfg CrashConfig) *Mem {
 // crash is the state of one CrashClone call.
 type crash struct {
 	CrashConfig
+	clone  *Mem
 	names  map[*node]map[string]*node // surviving entries of the directories that have pending changes
 	copies map[*node]*node
 }
@@ -76,12 +78,13 @@ func (k *crash) survivors(pending []nameChange) []nameChange {
 		return pending[:k.Rand.IntN(len(pending))]
 	}
 	lost := map[slot]bool{}
+	key := func(s slot) slot { return slot{s.dir, k.clone.rules.key(s.name)} }
 	var kept []nameChange
 	for _, c := range pending {
 		slots := c.slots[:c.count]
-		if k.Rand.IntN(2) == 0 || slices.ContainsFunc(slots, func(s slot) bool { return lost[s] }) {
+		if k.Rand.IntN(2) == 0 || slices.ContainsFunc(slots, func(s slot) bool { return lost[key(s)] }) {
 			for _, s := range slots {
-				lost[s] = true
+				lost[key(s)] = true
 			}
 			continue
 		}
@@ -98,6 +101,7 @@ func (k *crash) copy(n *node) *node {
 	k.copies[n] = c
 	if !n.isDir {
 		c.content = k.copyContent(n.content)
+		k.clone.quota.used.Add(occupied(c.content.size))
 		return c
 	}
 	entries, ok := k.names[n]
@@ -107,6 +111,7 @@ func (k *crash) copy(n *node) *node {
 	c.entries = make(map[string]*node, len(entries))
 	for _, name := range sortedNames(entries) { // in order, so that one seed gives one clone
 		c.entries[name] = k.copy(entries[name])
+		k.clone.addRefs(c.entries[name], 1, 0)
 	}
 	c.durable = maps.Clone(c.entries)
 	return c

@@ -9,7 +9,9 @@
 //   - Bytes are durable after the file's Sync. Creations, renames and removals are durable after the
 //     directory's SyncDir. Before that, a power failure may keep, lose or tear them.
 //   - A removed file stays readable through open handles. Windows refuses to remove or rename an
-//     open file or its directory, so portable callers close it first.
+//     open file or its directory, so portable callers close it first. Another program may have it
+//     open too, so they also expect ErrInUse.
+//   - Names that differ only in case may be the same name.
 package vfs
 
 import (

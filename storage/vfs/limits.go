@@ -18,8 +18,14 @@ const (
 // FilesOfLogs is how many files logs may keep open between uses.
 func FilesOfLogs() int { return min(maxCachedFiles, MaxOpenFiles()/4) }
 
-// FilesOfResponses is how many files unsent fetch responses may keep open.
-func FilesOfResponses() int { return MaxOpenFiles() / 16 }
+// FilesOfResponses is how many files unsent fetch responses may keep open. On Windows it is none,
+// because a slow consumer would block the renames of retention, truncation and topic deletion.
+func FilesOfResponses() int {
+	if !RenamesOpenFiles(OS()) {
+		return 0
+	}
+	return MaxOpenFiles() / 16
+}
 
 // FilesOfConnections is how many connections a server may accept without starving the logs.
 func FilesOfConnections() int {
@@ -37,9 +43,15 @@ func OutOfDescriptors(err error) bool {
 	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
 }
 
-// Passing reports whether err is transient: a full disk or quota, or too many open files.
-func Passing(err error) bool {
-	return slices.ContainsFunc(transientErrors, func(cause error) bool { return errors.Is(err, cause) })
+// OutOfSpace reports whether err means that the disk or the user's quota is full.
+func OutOfSpace(err error) bool { return isAny(err, spaceErrors) }
+
+// Passing reports whether err is transient: a full disk or quota, too many open files, or a file
+// in use.
+func Passing(err error) bool { return OutOfSpace(err) || isAny(err, transientErrors) }
+
+func isAny(err error, causes []error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // SyncFailed reports whether err came from a sync. The kernel may drop the dirty pages and let the

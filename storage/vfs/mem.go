@@ -26,7 +26,8 @@ type Mem struct {
 	nowMs   func() int64
 	// An ephemeral file system keeps no durable image, so removed and overwritten data is freed.
 	ephemeral bool
-	quota     *quota // nil without a capacity
+	quota     quota
+	rules     Rules
 }
 
 // node is a file or a directory.
@@ -59,7 +60,9 @@ type nameChange struct {
 
 // NewMem returns an empty file system. Modification times are zero until SetClock.
 func NewMem() *Mem {
-	return &Mem{root: newDirNode(0o755), nowMs: func() int64 { return 0 }}
+	m := &Mem{root: newDirNode(0o755), nowMs: func() int64 { return 0 }}
+	m.quota.capacity.Store(unlimited)
+	return m
 }
 
 // NewEphemeral returns an empty file system without crash tracking, so removed and overwritten data
@@ -95,7 +98,7 @@ func (m *Mem) find(elements []string) (*node, error) {
 		if !n.isDir {
 			return nil, syscall.ENOTDIR
 		}
-		next, ok := n.entries[e]
+		next, ok := n.entries[m.rules.spelling(n, e)]
 		if !ok {
 			return nil, fs.ErrNotExist
 		}
@@ -118,7 +121,8 @@ func (m *Mem) findSlot(name string) (slot, *node, error) {
 	if !dir.isDir {
 		return slot{}, nil, syscall.ENOTDIR
 	}
-	return slot{dir, elements[last]}, dir.entries[elements[last]], nil
+	s := slot{dir, m.rules.spelling(dir, elements[last])}
+	return s, dir.entries[s.name], nil
 }
 
 // set changes one slot.
@@ -129,11 +133,11 @@ func (m *Mem) set(s slot, n *node) {
 func (m *Mem) change(c nameChange) {
 	now := m.nowMs()
 	for _, n := range c.nodes {
-		m.quota.ref(n) // before any unref, so that a rename does not free the file
+		m.addRefs(n, 1, 0) // first, so that a rename does not free the file
 	}
 	for i := range c.count {
 		s := c.slots[i]
-		m.quota.unref(s.dir.entries[s.name])
+		m.addRefs(s.dir.entries[s.name], -1, 0)
 		put(s.dir.entries, s.name, c.nodes[i])
 		s.dir.modMs = now
 	}
@@ -185,7 +189,7 @@ func (m *Mem) openFile(name string, flag int, perm fs.FileMode) (*memFile, error
 	}
 	access := flag & (os.O_RDONLY | os.O_WRONLY | os.O_RDWR)
 	f := &memFile{fs: m, node: n, name: name, readable: access != os.O_WRONLY, writable: access != os.O_RDONLY}
-	m.quota.ref(n)
+	m.addRefs(n, 0, 1)
 	if flag&os.O_TRUNC != 0 && f.writable {
 		m.quota.resize(name, n.content.size, 0)
 		n.content.truncate(0)
@@ -200,7 +204,7 @@ func (m *Mem) MkdirAll(dir string, perm fs.FileMode) error {
 	defer m.gate.Unlock()
 	n := m.root
 	for _, e := range split(dir) {
-		next, ok := n.entries[e]
+		next, ok := n.entries[m.rules.spelling(n, e)]
 		if !ok {
 			next = newDirNode(perm.Perm())
 			next.modMs = m.nowMs()
@@ -225,6 +229,8 @@ func (m *Mem) Remove(name string) error {
 		err = fs.ErrNotExist
 	case n.isDir && len(n.entries) > 0:
 		err = syscall.ENOTEMPTY
+	case m.rules.inUse(n):
+		err = ErrInUse
 	default:
 		m.set(s, nil)
 		return nil
@@ -240,19 +246,27 @@ func (m *Mem) RemoveAll(name string) error {
 	if errors.Is(err, fs.ErrNotExist) || err == nil && n == nil {
 		return nil
 	}
+	if err == nil {
+		err = m.removeAll(s, n)
+	}
 	if err != nil {
 		return pathError("remove", name, err)
 	}
-	m.removeAll(s, n)
 	return nil
 }
 
 // removeAll removes the leaves first, one file per step, as the operating system would.
-func (m *Mem) removeAll(s slot, n *node) {
+func (m *Mem) removeAll(s slot, n *node) error {
 	for _, name := range sortedNames(n.entries) {
-		m.removeAll(slot{n, name}, n.entries[name])
+		if err := m.removeAll(slot{n, name}, n.entries[name]); err != nil {
+			return err
+		}
+	}
+	if m.rules.inUse(n) {
+		return ErrInUse
 	}
 	m.set(s, nil)
+	return nil
 }
 
 func sortedNames(entries map[string]*node) []string {
@@ -264,7 +278,7 @@ func sortedNames(entries map[string]*node) []string {
 	return names
 }
 
-// Rename implements FS with the rules of POSIX.
+// Rename implements FS with the rules of POSIX. With FoldCase it cannot change only the case.
 func (m *Mem) Rename(oldName, newName string) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
@@ -289,8 +303,10 @@ func (m *Mem) rename(oldName, newName string) error {
 	switch {
 	case replaced == n:
 		return nil
-	case n.isDir && strings.HasPrefix(path.Clean("/"+newName), path.Clean("/"+oldName)+"/"):
+	case n.isDir && strings.HasPrefix(m.rules.key(path.Clean("/"+newName)), m.rules.key(path.Clean("/"+oldName))+"/"):
 		return fs.ErrInvalid
+	case m.rules.inUse(n), m.rules.inUse(replaced):
+		return ErrInUse
 	case replaced == nil:
 	case replaced.isDir && !n.isDir:
 		return fs.ErrExist
@@ -384,8 +400,8 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	}
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	m.quota.unref(f.node) // the lock does not keep the file open
 	if f.node.locked {
+		m.addRefs(f.node, 0, -1)
 		return nil, pathError("lock", name, ErrLocked)
 	}
 	f.node.locked = true
@@ -404,17 +420,19 @@ func (l *memLock) Close() error {
 	if l.closed {
 		return fs.ErrClosed
 	}
-	l.closed, l.node.locked = true, false
+	l.closed = true
+	l.node.locked = false
+	l.m.addRefs(l.node, 0, -1)
 	return nil
 }
 
-// Usage implements FS: both results are unknown unless the file system is from NewBounded.
+// Usage implements FS: both results are unknown unless the file system has a capacity.
 func (m *Mem) Usage(dir string) (totalBytes, freeBytes int64, err error) {
 	if _, err := m.Stat(dir); err != nil {
 		return -1, -1, fmt.Errorf("usage: %w", err)
 	}
-	if q := m.quota; q != nil {
-		return q.capacity, max(0, q.capacity-q.used.Load()), nil
+	if capacity := m.quota.capacity.Load(); capacity != unlimited {
+		return capacity, max(0, capacity-m.quota.used.Load()), nil
 	}
 	return -1, -1, nil
 }

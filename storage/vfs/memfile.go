@@ -27,7 +27,8 @@ type content struct {
 	size       int64
 	slots      []pageSlot // pages beyond the slice are zero
 	generation uint64
-	refs       int // names and open files; counted only under a quota
+	names      int // directory entries
+	handles    int // open files and locks
 
 	// tracked is false in an ephemeral file system; then there is no durable image.
 	tracked     bool
@@ -256,6 +257,6 @@ func (f *memFile) Close() error {
 	}
 	f.fs.gate.RLock()
 	defer f.fs.gate.RUnlock()
-	f.fs.quota.unref(f.node)
+	f.fs.addRefs(f.node, 0, -1)
 	return nil
 }

@@ -18,29 +18,36 @@ type osFile struct{ *os.File }
 
 var errAppendFlag = errors.New("O_APPEND is not supported")
 
-func (osFS) Open(name string) (File, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	return osFile{f}, nil
-}
+func (o osFS) Open(name string) (File, error) { return o.OpenFile(name, os.O_RDONLY, 0) }
 
 func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
 	if flag&os.O_APPEND != 0 {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: errAppendFlag}
 	}
-	f, err := os.OpenFile(name, flag, perm)
+	var f *os.File
+	err := whenShared(func() (err error) {
+		f, err = os.OpenFile(name, flag, perm)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	return osFile{f}, nil
 }
 
+func (osFS) Remove(name string) error {
+	return whenClosed(func() error { return os.Remove(name) })
+}
+
+func (osFS) RemoveAll(name string) error {
+	return whenClosed(func() error { return removeAll(name) })
+}
+
+func (osFS) Rename(oldName, newName string) error {
+	return whenClosed(func() error { return os.Rename(oldName, newName) })
+}
+
 func (osFS) MkdirAll(dir string, perm fs.FileMode) error { return os.MkdirAll(dir, perm) }
-func (osFS) Remove(name string) error                    { return os.Remove(name) }
-func (osFS) RemoveAll(name string) error                 { return removeAll(name) }
-func (osFS) Rename(oldName, newName string) error        { return os.Rename(oldName, newName) }
 func (osFS) Stat(name string) (fs.FileInfo, error)       { return os.Stat(name) }
 func (osFS) ReadDir(dir string) ([]fs.DirEntry, error)   { return os.ReadDir(dir) }
 func (osFS) SyncDir(dir string) error                    { return syncDir(dir) }

@@ -10,7 +10,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var transientErrors = []error{unix.ENOSPC, unix.EDQUOT, unix.EMFILE, unix.ENFILE}
+var (
+	spaceErrors     = []error{unix.ENOSPC, unix.EDQUOT}
+	transientErrors = []error{unix.EMFILE, unix.ENFILE, ErrInUse}
+)
 
 // MaxOpenFiles returns the process's descriptor limit, which includes connections.
 func MaxOpenFiles() int {
@@ -20,6 +23,10 @@ func MaxOpenFiles() int {
 	}
 	return int(min(limit.Cur, math.MaxInt32))
 }
+
+// These systems have no sharing rules, so an open file delays nothing.
+func whenShared(op func() error) error { return op() }
+func whenClosed(op func() error) error { return op() }
 
 func removeAll(name string) error { return os.RemoveAll(name) }
 

@@ -10,9 +10,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-var transientErrors = []error{
-	windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL, windows.ERROR_TOO_MANY_OPEN_FILES,
-	syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, // from vfs.Mem and tests
+var transientErrors = []error{windows.ERROR_TOO_MANY_OPEN_FILES, syscall.EMFILE, syscall.ENFILE, ErrInUse}
+
+var spaceErrors = []error{
+	windows.ERROR_DISK_FULL, windows.ERROR_HANDLE_DISK_FULL,
+	syscall.ENOSPC, syscall.EDQUOT, // from Mem
 }
 
 // MaxOpenFiles stands in for the process's descriptor limit, which Windows does not have.

@@ -60,7 +60,7 @@ func TestBounded_Accounting(t *testing.T) {
 			}
 			used = 0
 			for n := range live {
-				if used += occupied(n.content.size); n.content.refs < 1 {
+				if used += occupied(n.content.size); n.content.names+n.content.handles < 1 {
 					t.Fatalf("seed %d: a live file was freed", seed)
 				}
 			}

@@ -28,6 +28,9 @@ func WithReserve(fsys FS, n int) *Reserved {
 	return r
 }
 
+// Unwrap returns the underlying file system.
+func (r *Reserved) Unwrap() FS { return r.FS }
+
 // Close releases the reserve. The file system stays usable without it.
 func (r *Reserved) Close() error {
 	r.mu.Lock()

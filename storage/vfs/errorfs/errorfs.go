@@ -99,6 +99,9 @@ func Wrap(inner vfs.FS, inject Inject) *FS {
 	return f
 }
 
+// Unwrap returns the underlying file system.
+func (f *FS) Unwrap() vfs.FS { return f.inner }
+
 // SetInject replaces the injection from the next operation on.
 func (f *FS) SetInject(inject Inject) {
 	if inject == nil {
