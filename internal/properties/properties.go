@@ -17,7 +17,10 @@ import (
 // MaxBytes is the size limit of Read and ReadFile.
 const MaxBytes = 1 << 20
 
-// SyntaxError reports a malformed escape sequence.
+// maxProperties limits the distinct keys of a file. Each costs far more memory than its text.
+const maxProperties = 10_000
+
+// SyntaxError reports a malformed escape sequence, or the first property beyond the limit.
 type SyntaxError struct {
 	Line   int // the first line of the property, counted from 1
 	Reason string
@@ -75,6 +78,9 @@ func Parse(text string) (map[string]string, error) {
 		}
 		if err != nil {
 			return nil, &SyntaxError{Line: number, Reason: err.Error()}
+		}
+		if len(values) > maxProperties {
+			return nil, &SyntaxError{Line: number, Reason: fmt.Sprintf("more than %d properties", maxProperties)}
 		}
 	}
 }

@@ -1,5 +1,6 @@
 // Package strictjson decodes JSON that a user wrote. It rejects unknown fields and trailing data,
-// and describes a type mismatch in JSON's terms instead of Go's.
+// and describes a type mismatch in JSON's terms instead of Go's. Limits bounds a document before
+// it is decoded.
 package strictjson
 
 import (
@@ -15,7 +16,8 @@ import (
 // ErrIncomplete is returned for data that ends before the value does.
 var ErrIncomplete = errors.New("the JSON is incomplete")
 
-// Unmarshal decodes exactly one JSON value into v.
+// Unmarshal decodes exactly one JSON value into v. If v has a slice or a map, the caller first
+// applies Limits to data.
 func Unmarshal(data []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()

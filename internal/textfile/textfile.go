@@ -32,19 +32,39 @@ func ReadFile(name string, limit int) ([]byte, error) {
 	return text, nil
 }
 
-// ReadAll decodes at most limit bytes of text. Unlike NewReader it rejects NUL bytes, which
-// indicate a binary file or UTF-16 without a BOM.
+// ReadAll reads all of NewBoundedReader.
 func ReadAll(r io.Reader, limit int) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(NewReader(r), int64(limit)+1))
-	switch {
-	case err != nil:
+	text, err := io.ReadAll(NewBoundedReader(r, limit))
+	if err != nil {
 		return nil, err
-	case len(text) > limit:
-		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, limit)
-	case bytes.IndexByte(text, 0) >= 0:
-		return nil, errors.New("contains NUL bytes (binary, or UTF-16 without a byte order mark): save it as UTF-8")
 	}
 	return text, nil
+}
+
+// NewBoundedReader decodes at most limit bytes of text. Unlike NewReader it ends with an error if
+// the text has NUL bytes, which indicate a binary file or UTF-16 without a BOM.
+func NewBoundedReader(r io.Reader, limit int) io.Reader {
+	return &boundedReader{text: io.LimitedReader{R: NewReader(r), N: int64(limit) + 1}, limit: limit}
+}
+
+type boundedReader struct {
+	text   io.LimitedReader // exhausted by the first byte beyond the limit
+	limit  int
+	hasNUL bool // in the text so far
+}
+
+func (b *boundedReader) Read(p []byte) (int, error) {
+	n, err := b.text.Read(p)
+	if bytes.IndexByte(p[:n], 0) >= 0 {
+		b.hasNUL = true
+	}
+	switch {
+	case b.text.N == 0:
+		return 0, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, b.limit)
+	case b.hasNUL && errors.Is(err, io.EOF):
+		return n, errors.New("contains NUL bytes (binary, or UTF-16 without a byte order mark): save it as UTF-8")
+	}
+	return n, err
 }
 
 // NewReader decodes a stream. It returns each line as soon as the line is complete, so it suits

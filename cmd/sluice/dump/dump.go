@@ -174,7 +174,7 @@ func (p *printer) damageAt(position int64, format string, args ...any) {
 	p.damage(fmt.Sprintf("byte %d", position), format, args...)
 }
 
-// content reads the whole file. It is for indexes and other small files.
+// content reads the whole file. It is for indexes and producer snapshots.
 func (p *printer) content() ([]byte, error) { return checkpoint.ReadFile(p.fs, p.path, math.MaxInt32) }
 
 // baseOffset parses the offset in the file name; ok is false if there is none.

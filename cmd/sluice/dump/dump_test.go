@@ -170,3 +170,15 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestFile_RefusesAStateFileThatANodeWould(t *testing.T) {
+	m := vfs.NewMem()
+	state := `{"data_version":0,"leaderEpoch":1,"currentVoters":[` + strings.Repeat("{},", 1<<19) + `{}]}`
+	if err := checkpoint.WriteFile(m, "quorum-state", []byte(state)); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	if err := File(&out, m, "quorum-state", Options{}); err == nil || !strings.Contains(out.String()+err.Error(), "the limit is 1048576") {
+		t.Errorf("%v, %.100s", err, &out)
+	}
+}

@@ -10,11 +10,19 @@ import (
 	"sluice/storage/checkpoint"
 )
 
+// maxStateBytes limits the text files that are not lists of partitions or epochs.
+const maxStateBytes = 1 << 20
+
+// text reads a whole text file. The limits are those of a node, which refuses a larger file too.
+func (p *printer) text(maxBytes int64) ([]byte, error) {
+	return checkpoint.ReadFile(p.fs, p.path, maxBytes)
+}
+
 // epochEntry is a leader epoch and its start offset.
 type epochEntry struct{ epoch, start int64 }
 
 func (p *printer) epochEntries(one func(epochEntry)) error {
-	content, err := p.content()
+	content, err := p.text(checkpoint.MaxBytes)
 	if err != nil {
 		return err
 	}
@@ -48,7 +56,7 @@ func (p *printer) leaderEpochs() error {
 
 // offsets prints an offset checkpoint.
 func (p *printer) offsets() error {
-	content, err := p.content()
+	content, err := p.text(checkpoint.MaxBytes)
 	if err != nil {
 		return err
 	}
@@ -60,7 +68,7 @@ func (p *printer) offsets() error {
 }
 
 func (p *printer) partitionMetadata() error {
-	content, err := p.content()
+	content, err := p.text(maxStateBytes)
 	if err != nil {
 		return err
 	}
@@ -72,7 +80,7 @@ func (p *printer) partitionMetadata() error {
 }
 
 func (p *printer) metaProperties() error {
-	content, err := p.content()
+	content, err := p.text(maxStateBytes)
 	if err != nil {
 		return err
 	}
@@ -84,7 +92,7 @@ func (p *printer) metaProperties() error {
 }
 
 func (p *printer) cleanShutdown() error {
-	content, err := p.content()
+	content, err := p.text(maxStateBytes)
 	if err != nil {
 		return err
 	}
@@ -97,7 +105,7 @@ func (p *printer) cleanShutdown() error {
 
 // quorumState prints a quorum member's persisted election state.
 func (p *printer) quorumState() error {
-	content, err := p.content()
+	content, err := p.text(maxStateBytes)
 	if err != nil {
 		return err
 	}

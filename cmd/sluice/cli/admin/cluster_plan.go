@@ -3,6 +3,8 @@ package admin
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 
 	"sluice/internal/strictjson"
@@ -11,6 +13,9 @@ import (
 
 // maxPlanBytes leaves room for several hundred thousand partitions.
 const maxPlanBytes = 256 << 20
+
+// planLimits keep a decoded plan about as small as its text may be.
+var planLimits = strictjson.Limits{Depth: 32, Length: 1_000_000, Values: 10_000_000}
 
 // planEntry is one partition of a plan file. Pointers distinguish a missing or null value from 0.
 type planEntry struct {
@@ -26,7 +31,7 @@ func readPlan(name string) (r reassignment, err error) {
 	if name == "" {
 		return r, nil
 	}
-	content, err := textfile.ReadFile(name, maxPlanBytes)
+	content, err := readPlanText(name)
 	if err != nil {
 		return r, fmt.Errorf("cannot read the plan: %w", err)
 	}
@@ -58,6 +63,19 @@ func readPlan(name string) (r reassignment, err error) {
 		r.Partitions = append(r.Partitions, p)
 	}
 	return r, nil
+}
+
+func readPlanText(name string) ([]byte, error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // only read
+	text, err := io.ReadAll(planLimits.Reader(textfile.NewBoundedReader(file, maxPlanBytes)))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return text, nil
 }
 
 func (e planEntry) target() (placement, error) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -91,30 +90,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 		r = textfile.NewReader(r)
 	}
 	if o.layout != "" {
-		reader, err := kgo.NewRecordReader(r, o.layout)
-		if err != nil {
-			return nil, exit.Usagef("--format: %w", err)
-		}
-		number, lines, what := 0, isLine(o.layout), "record"
-		if lines {
-			what = "line"
-		}
-		return func() (*kgo.Record, error) {
-			record := &kgo.Record{Partition: -1}
-			number++
-			switch err := reader.ReadRecordInto(record); {
-			case errors.Is(err, io.ErrUnexpectedEOF):
-				return nil, fmt.Errorf("%s %d: unexpected end of input for --format %q", what, number, o.layout)
-			case errors.Is(err, io.EOF):
-				return nil, err
-			case err != nil:
-				return nil, fmt.Errorf("%s %d: the input does not match --format %q: %w", what, number, o.layout, err)
-			case lines && (bytes.IndexByte(record.Key, '\n') >= 0 || bytes.IndexByte(record.Value, '\n') >= 0):
-				return nil, fmt.Errorf("line %d: incomplete record for --format %q", number, o.layout)
-			}
-			record.Topic = "" // the command names the topic
-			return o.finish(record), nil
-		}, nil
+		return o.openLayout(r)
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
@@ -156,13 +132,6 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		return len(data), data, nil
 	}
 	return 0, nil, nil
-}
-
-// isLine reports whether layout describes one line, without sized or braced fields, which may
-// contain newlines. A newline in a parsed field then means that a delimiter was missing.
-func isLine(layout string) bool {
-	line, ends := strings.CutSuffix(layout, `\n`)
-	return ends && !strings.ContainsAny(line, "{\n") && !slices.ContainsFunc([]string{`\n`, "%K", "%V", "%H", "%T"}, func(s string) bool { return strings.Contains(line, s) })
 }
 
 func (o inputOptions) parse(line []byte) (*kgo.Record, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/cmd/sluice/cli/connect"
 	"sluice/internal/recordjson"
 	"sluice/internal/strictjson"
 )
@@ -51,7 +52,13 @@ type inputHeader struct {
 // inputHeaders is an array of headers, or an object that maps header keys to values.
 type inputHeaders []inputHeader
 
+// headerLimits applies to the only field of a line that decodes to one Go value per element.
+var headerLimits = strictjson.Limits{Length: connect.MaxHeaders}
+
 func (h *inputHeaders) UnmarshalJSON(source []byte) error {
+	if err := headerLimits.Check(source); err != nil {
+		return fmt.Errorf("headers: %w", err)
+	}
 	var byKey map[string]jsonText
 	if json.Unmarshal(source, &byKey) == nil {
 		for _, key := range slices.Sorted(maps.Keys(byKey)) {
@@ -59,6 +66,9 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 		}
 	} else if err := strictjson.Unmarshal(source, (*[]inputHeader)(h)); err != nil {
 		return fmt.Errorf("headers: %w", err)
+	}
+	if len(*h) > connect.MaxHeaders { // the objects of a repeated field add up
+		return connect.ErrTooManyHeaders
 	}
 	return nil
 }

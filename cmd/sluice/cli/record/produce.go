@@ -222,6 +222,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	var mu sync.Mutex
 	written := writtenTopic{Topic: topic, Records: []writtenRecord{}}
 	acknowledged := 0
+	producer := c.Producer()
 	var inputErr error
 	for {
 		record, err := next()
@@ -239,7 +240,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 		}
 		prepare(record)
 		stalled.sent()
-		c.Produce(ctx, record, func(r *kgo.Record, err error) {
+		producer.Produce(ctx, record, func(r *kgo.Record, err error) {
 			stalled.answered()
 			mu.Lock()
 			defer mu.Unlock()

@@ -207,3 +207,18 @@ func TestMeasureConsume_BrokerGone(t *testing.T) {
 		t.Errorf("%+v, %v; want exit code %d", m, err, exit.Unreachable)
 	}
 }
+
+func TestInput_LayoutAcceptsALastLineWithoutANewline(t *testing.T) {
+	for _, text := range []string{"a\tone", "a\tone\n"} {
+		next, err := inputOptions{layout: `%k\t%v\n`}.open(strings.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := next(); err != nil || string(r.Value) != "one" {
+			t.Errorf("%q: %v, %v", text, r, err)
+		}
+		if _, err := next(); !errors.Is(err, io.EOF) {
+			t.Errorf("%q: %v, want the end", text, err)
+		}
+	}
+}

@@ -20,6 +20,7 @@ import (
 	"sluice/cmd/sluice/cli/adminport"
 	"sluice/cmd/sluice/cli/exit"
 	"sluice/cmd/sluice/cli/output"
+	"sluice/internal/strictjson"
 )
 
 const (
@@ -28,6 +29,9 @@ const (
 	// operationTimeout applies without --timeout. It exceeds the broker's own limit.
 	operationTimeout = time.Minute
 )
+
+// responseLimits protect the command from whatever listens on the address that it was given.
+var responseLimits = strictjson.Limits{Bytes: 16 << 20, Depth: 32, Length: 100_000, Values: 1_000_000}
 
 // NewCommands returns `sluice fault`, `node`, `clock`, `snapshot` and `trace`.
 func NewCommands() []*cobra.Command {
@@ -99,7 +103,7 @@ func (r request) send(ctx context.Context, client *adminport.Client, result any)
 		return err
 	}
 	defer func() { _ = response.Body.Close() }() // only read
-	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
+	if err := json.NewDecoder(responseLimits.Reader(response.Body)).Decode(result); err != nil {
 		return fmt.Errorf("unexpected response from %s: %w", client.Address, err)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/cmd/sluice/cli/connect"
 	"sluice/cmd/sluice/cli/output"
 	"sluice/internal/textfile"
 )
@@ -72,8 +73,9 @@ func consoleProducer(ctx context.Context, in *invocation) error {
 	// The first delivery failure stops the input. Lines before a malformed one are still delivered.
 	producing, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	producer := c.Producer()
 	readErr := in.readRecords(format, func(r *kgo.Record) bool {
-		c.Produce(producing, r, func(_ *kgo.Record, err error) {
+		producer.Produce(producing, r, func(_ *kgo.Record, err error) {
 			if err != nil {
 				fail(err)
 			}
@@ -153,6 +155,9 @@ func (f lineFormat) parse(line string) (*kgo.Record, error) {
 		return r, err
 	}
 	for text := range strings.SplitSeq(string(headers), f.headerSeparator) {
+		if len(r.Headers) == connect.MaxHeaders {
+			return nil, connect.ErrTooManyHeaders
+		}
 		name, value, found := strings.Cut(text, f.headerKeyEnd)
 		header := kgo.RecordHeader{Key: name}
 		if found {
