@@ -10,28 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/scan"
-	"sluice/protocol/compress"
 )
 
 const (
 	// A fetch asks for fetchBytesPerOffset for each offset that it needs, up to maxFetchOffsets.
 	fetchBytesPerOffset = 1 << 10
 	maxFetchOffsets     = 1 << 10
-	// maxDecompressedBytes bounds the records of one fetch, and so the largest readable batch.
-	maxDecompressedBytes = 64 << 20
 )
-
-// decompressor fails once the batches of a response exceed its budget.
-type decompressor struct{ budget int }
-
-func (d *decompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if codec == kgo.CodecNone {
-		return src, nil
-	}
-	out, err := compress.Decompress(nil, compress.Codec(codec), src, d.budget)
-	d.budget -= len(out)
-	return out, err
-}
 
 // fetcher reads a topic from its leaders. With committed, it omits aborted transactions.
 func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch {
@@ -64,7 +49,7 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 			starts, err := c.admin.ListStartOffsets(ctx, *t.Topic)
 			return nil, max(r.Start, starts[*t.Topic][r.Partition].Offset), err
 		}
-		decoded, next := kgo.ProcessFetchPartition(options, fetched, &decompressor{maxDecompressedBytes}, nil)
+		decoded, next := kgo.ProcessFetchPartition(options, fetched, new(decompressor), nil)
 		if next > r.Start { // the next fetch retries a batch that did not fit
 			return decoded.Records, next, nil
 		}

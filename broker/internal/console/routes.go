@@ -68,8 +68,8 @@ func (c Console) Routes() []httpapi.Route {
 		route(c, "POST /console/queue", writes, "Create a queue", (*call).createQueue),
 		route(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
 		route(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
-		route(c, "DELETE /console/queue/records", writes, "Purge a queue", (*call).purgeQueue),
-		route(c, "POST /console/queue/redrive", writes, "Redrive dead letters", (*call).redrive),
+		route(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
+		route(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
 
 		route(c, "GET /console/acls", describes, "List ACLs", (*call).listACLs),
 		route(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),

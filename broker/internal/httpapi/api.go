@@ -9,20 +9,25 @@ import (
 	"sluice/broker/internal/control"
 )
 
-// maxStreams limits concurrent event streams, so that they leave connections for other requests.
-const maxStreams = 16
+const (
+	// maxStreams limits concurrent event streams, so that they leave connections for other requests.
+	maxStreams = 16
+	// maxLargeBodies limits the concurrent requests whose body may exceed defaultBodyBytes. Otherwise
+	// every connection could hold megabytes.
+	maxLargeBodies = 4
+)
 
 // API is the handler of every path under Prefix.
 type API struct {
-	mux     *http.ServeMux
-	streams chan struct{} // a semaphore
-	closed  context.Context
-	close   context.CancelFunc
+	mux                  *http.ServeMux
+	streams, largeBodies chan struct{} // semaphores
+	closed               context.Context
+	close                context.CancelFunc
 }
 
 // New serves the routes and their description, GET /api/v1/openapi.json.
 func New(guard control.Guard, routes []Route) *API {
-	a := &API{mux: http.NewServeMux(), streams: make(chan struct{}, maxStreams)}
+	a := &API{mux: http.NewServeMux(), streams: make(chan struct{}, maxStreams), largeBodies: make(chan struct{}, maxLargeBodies)}
 	a.closed, a.close = context.WithCancel(context.Background())
 	description := JSON("GET /openapi.json", control.Read, "Describe this API",
 		func(context.Context, Empty) (map[string]any, error) { return OpenAPI(routes), nil })
@@ -62,6 +67,14 @@ func (a *API) serve(route Route, w http.ResponseWriter, r *http.Request) error {
 			defer func() { <-a.streams }()
 		default:
 			return Errorf(http.StatusTooManyRequests, "%d event streams are already open", maxStreams)
+		}
+	}
+	if route.bodyBytes > defaultBodyBytes && (r.ContentLength < 0 || r.ContentLength > defaultBodyBytes) {
+		select {
+		case a.largeBodies <- struct{}{}:
+			defer func() { <-a.largeBodies }()
+		default:
+			return Errorf(http.StatusTooManyRequests, "%d requests with a large body are already in progress", maxLargeBodies)
 		}
 	}
 	ctx, cancel := context.WithCancel(r.Context())

@@ -14,12 +14,19 @@ import (
 	"sluice/internal/strictjson"
 )
 
+// bodyLimits apply to every route, beside its own limit on bytes. The largest request that the
+// console makes is a search, with eight values for each partition of the topic.
+var bodyLimits = strictjson.Limits{Depth: 32, Length: 100_000, Values: 500_000}
+
 // decodeBody treats an empty body as an empty object. It ignores Content-Type, so `curl -d` works;
 // the guard's Origin check is what stops forms on other sites.
 func decodeBody(r *http.Request, request any) error {
-	body, err := io.ReadAll(r.Body)
+	body, err := io.ReadAll(bodyLimits.Reader(r.Body))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return Errorf(http.StatusRequestEntityTooLarge, "the request body exceeds %d bytes", tooLarge.Limit)
+	}
+	if tooLarge, ok := errors.AsType[*strictjson.LimitError](err); ok {
+		return Errorf(http.StatusRequestEntityTooLarge, "request body: %w", tooLarge)
 	}
 	if err == nil && len(bytes.TrimSpace(body)) > 0 {
 		err = strictjson.Unmarshal(body, request)

@@ -6,13 +6,18 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"sync"
 	"time"
 
 	"sluice/broker/internal/control"
 )
 
-// eventTimeout disconnects a caller that has stopped reading.
-const eventTimeout = 30 * time.Second
+const (
+	// eventTimeout disconnects a caller that has stopped reading.
+	eventTimeout = 30 * time.Second
+	// keepAliveInterval is well below the time after which proxies close a silent response: 60 s in nginx.
+	keepAliveInterval = 15 * time.Second
+)
 
 // Stream returns a route that responds with server-sent events, each one JSON value. The handler
 // must return when its context ends. An error before the stream opens is an ordinary error
@@ -22,8 +27,11 @@ func Stream[Req, Event any](pattern string, access control.Access, summary strin
 ) Route {
 	route := Raw(pattern, access, summary, streamType, func(ctx context.Context, request Req, w http.ResponseWriter) error {
 		events := &Events[Event]{w: w}
+		w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
+		stop := events.keepAlive()
+		defer stop()
 		err := handle(ctx, request, events)
-		if !events.open {
+		if !events.isOpen() {
 			return err
 		}
 		if err != nil && ctx.Err() == nil {
@@ -35,10 +43,40 @@ func Stream[Req, Event any](pattern string, access control.Access, summary strin
 	return route
 }
 
-// Events writes one event stream. It is not safe for concurrent use.
+// Events writes one event stream. The handler's goroutine writes the events, and that of keepAlive
+// writes comments between them.
 type Events[Event any] struct {
+	mu   sync.Mutex // held for each write
 	w    http.ResponseWriter
-	open bool
+	open bool // set by the handler's first write; from then on the status cannot change
+}
+
+// keepAlive writes comments to the open stream. After stop returns, it no longer uses the response.
+func (e *Events[Event]) keepAlive() (stop func()) {
+	stopping := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		for ticks := time.Tick(keepAliveInterval); ; {
+			select {
+			case <-stopping:
+				return
+			case <-ticks:
+			}
+			if e.isOpen() {
+				_ = e.write(": alive\n\n") // a failed write ends the request's context
+			}
+		}
+	})
+	return func() {
+		close(stopping)
+		running.Wait()
+	}
+}
+
+func (e *Events[Event]) isOpen() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.open
 }
 
 // Open sends the response header, which shows the caller that its subscription is in place.
@@ -56,6 +94,8 @@ func (e *Events[Event]) send(fields string, value any) error {
 }
 
 func (e *Events[Event]) write(format string, args ...any) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	e.open = true
 	response := http.NewResponseController(e.w)
 	_ = response.SetWriteDeadline(time.Now().Add(eventTimeout)) // a test's recorder has no deadlines
