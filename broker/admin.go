@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/control"
 	"sluice/broker/internal/httpapi"
 	"sluice/broker/server"
+	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )
 
@@ -62,10 +63,30 @@ func (b *Broker) openAdmin() error {
 
 // currentAdminSecurity prefers a serving node, because a stopped one misses revocations.
 func (b *Broker) currentAdminSecurity() control.Security {
-	if node, err := b.servingNode(); err == nil {
-		return node.adminSecurity()
+	node, err := b.servingNode()
+	if err != nil {
+		node = b.live()
 	}
-	return b.live().adminSecurity()
+	security := node.adminSecurity()
+	if !node.static.IsBroker {
+		// Before the start the brokers are unknown, so assume that they authenticate.
+		security.BrokersAuthenticate = !security.Started || hasSecuredListener(node.controller.Image())
+	}
+	return security
+}
+
+// hasSecuredListener reports whether a registered broker has a listener other than PLAINTEXT. A
+// registration does not say whether an SSL listener requires certificates.
+func hasSecuredListener(image *metadata.Image) bool {
+	const plaintext = 0
+	for broker := range image.Brokers() {
+		for _, endpoint := range broker.Endpoints {
+			if endpoint.SecurityProtocol != plaintext {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (b *Broker) serveMetrics(w http.ResponseWriter, r *http.Request) {

@@ -23,8 +23,9 @@ const (
 	readTimeout   = 10 * time.Second
 	writeTimeout  = 60 * time.Second // a large scrape over a slow link
 	idleTimeout   = 2 * time.Minute
-	headerBytes   = 16 << 10
-	bodyBytes     = 64 << 10
+	// An access token may have 64 KiB, and arrives in a header or in the body of a login.
+	headerBytes = 80 << 10
+	bodyBytes   = 80 << 10
 )
 
 // Options configure a Server.

@@ -106,3 +106,22 @@ func TestServer_NeverServed(t *testing.T) {
 		t.Errorf("it still listens: %v", err)
 	}
 }
+
+func TestServer_AdmitsTheLargestAccessToken(t *testing.T) {
+	token := strings.Repeat("x", 64<<10)
+	_, url := start(t, Options{Metrics: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, err := io.ReadAll(r.Body); err != nil {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+		}
+	})})
+	request, _ := http.NewRequest(http.MethodGet, url+"/metrics", strings.NewReader(`{"token":"`+token+`"}`))
+	request.Header.Set("Authorization", "Bearer "+token)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Error(response.Status)
+	}
+}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"crypto/sha256"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -9,58 +10,109 @@ import (
 )
 
 const (
-	failureWindow     = time.Minute
-	failuresPerWindow = 10
-	maxTrackedSources = 1 << 16 // further sources share one counter
+	failureWindow      = time.Minute
+	maxAccountFailures = 10  // in a window, from one source
+	maxSourceFailures  = 100 // in a window, for all accounts
+	maxTracked         = 1 << 16
 
-	// maxConcurrentChecks bounds the CPU that password hashing takes, and by how much concurrent
-	// attempts can exceed failuresPerWindow.
-	maxConcurrentChecks = 4
+	// maxConcurrentHashes bounds the CPU that password checks take, and by how much concurrent
+	// guesses can exceed the limits on failures.
+	maxConcurrentHashes = 4
 )
 
 var errTooManyFailures = &refusal{http.StatusTooManyRequests, "too many failed logins from your address: retry in a minute"}
 
-// attempts limits failed logins per IPv4 address or IPv6 /64 network. It does not count per user,
-// which would let anybody lock a user out.
-type attempts struct {
-	checking chan struct{}
-
-	mu        sync.Mutex
-	windowEnd time.Time
-	failures  map[netip.Prefix]int
+// A claim is who a caller says it is, before that is checked.
+type claim struct {
+	mechanism string // "Basic", "Bearer" or "TLS"
+	name      string // the user, the whole token, or the certificate's subject
 }
 
-func newAttempts() *attempts { return &attempts{checking: make(chan struct{}, maxConcurrentChecks)} }
+// An account is a claim made from one source, which is an IPv4 address or an IPv6 /64 network.
+type account struct {
+	source netip.Prefix
+	claim  [sha256.Size]byte // a digest, because the caller chooses the length
+}
 
-// try runs check, unless the source has failed too often.
-func (a *attempts) try(ctx context.Context, from netip.Addr, check func() error) error {
-	select {
-	case a.checking <- struct{}{}:
-		defer func() { <-a.checking }()
-	case <-ctx.Done():
-		return ctx.Err()
+func accountOf(from netip.Addr, c claim) account {
+	source := netip.PrefixFrom(from, min(from.BitLen(), 64)).Masked()
+	return account{source, sha256.Sum256([]byte(c.mechanism + " " + c.name))}
+}
+
+// attempts limits failed logins. Counting by user alone would let anybody lock a user out, and
+// counting by source alone would let one user lock out everyone behind a proxy. So it counts each
+// pair, and gives a source a larger limit that stops guessing across users.
+type attempts struct {
+	hashing chan struct{} // a semaphore
+
+	mu        sync.Mutex
+	windowEnd time.Time // both maps are emptied at the first use from then on
+	// The failures in the window. A map gains no key once it has maxTracked, except the zero Prefix.
+	bySource  map[netip.Prefix]int
+	byAccount map[account]int
+}
+
+func newAttempts() *attempts { return &attempts{hashing: make(chan struct{}, maxConcurrentHashes)} }
+
+// try runs check, unless the caller has failed too often. A refused attempt is not counted, so one
+// account cannot use up its source's limit.
+func (a *attempts) try(ctx context.Context, from netip.Addr, claimed claim, check func() error) error {
+	// Only passwords take a slot: a token may wait seconds for the identity provider's keys. The slot
+	// comes before the limit, so that a queued guess sees the failures of those ahead of it.
+	if claimed.mechanism == "Basic" {
+		select {
+		case a.hashing <- struct{}{}:
+			defer func() { <-a.hashing }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	if a.count(from, 0) >= failuresPerWindow {
+	who := accountOf(from, claimed)
+	if a.isBlocked(who) {
 		return errTooManyFailures
 	}
 	err := check()
 	if err != nil {
-		a.count(from, 1)
+		a.countFailure(who)
 	}
 	return err
 }
 
-// count adds n to a source's failures in the current window and returns the total.
-func (a *attempts) count(from netip.Addr, n int) int {
+func (a *attempts) isBlocked(who account) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now := time.Now(); !now.Before(a.windowEnd) {
-		a.windowEnd, a.failures = now.Add(failureWindow), map[netip.Prefix]int{}
+	a.advanceWindowLocked()
+	return a.byAccount[who] >= maxAccountFailures || a.bySource[a.sourceLocked(who)] >= maxSourceFailures
+}
+
+func (a *attempts) countFailure(who account) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.advanceWindowLocked()
+	source := a.sourceLocked(who)
+	if a.byAccount[who] == 0 && len(a.byAccount) >= maxTracked {
+		// The account cannot be tracked, so its source gets only as many attempts as one account.
+		a.bySource[source] += maxSourceFailures / maxAccountFailures
+		return
 	}
-	source := netip.PrefixFrom(from, min(from.BitLen(), 64)).Masked()
-	if _, tracked := a.failures[source]; !tracked && len(a.failures) >= maxTrackedSources {
-		source = netip.Prefix{}
+	a.byAccount[who]++
+	a.bySource[source]++
+}
+
+func (a *attempts) advanceWindowLocked() {
+	now := time.Now()
+	if now.Before(a.windowEnd) {
+		return
 	}
-	a.failures[source] += n
-	return a.failures[source]
+	a.windowEnd = now.Add(failureWindow)
+	a.bySource = map[netip.Prefix]int{}
+	a.byAccount = map[account]int{}
+}
+
+// sourceLocked returns the key of bySource. The sources that do not fit share the zero Prefix.
+func (a *attempts) sourceLocked(who account) netip.Prefix {
+	if a.bySource[who.source] == 0 && len(a.bySource) >= maxTracked {
+		return netip.Prefix{}
+	}
+	return who.source
 }

@@ -1,9 +1,12 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
+	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -23,14 +26,37 @@ func (g Guard) Browsers(next http.Handler) http.Handler {
 
 // checkOrigin stops a web page from using its visitor's access to the admin port, either directly
 // (cross-site request forgery) or by pointing its own host name at the port (DNS rebinding).
+//
+// A page can make a GET that does not look like a browser's, so with alwaysCheckHost every caller
+// needs a name that cannot be rebound.
 func (g Guard) checkOrigin(r *http.Request, alwaysCheckHost bool) error {
-	if host := hostOf(r.Host); (alwaysCheckHost || fromBrowser(r)) && !g.trusts(host) {
+	needsTrust := fromBrowser(r) || alwaysCheckHost && !isSingleLabel(r.Host)
+	if host := hostOf(r.Host); needsTrust && !g.trusts(host) {
 		return fmt.Errorf("host %q is not trusted: use localhost or an IP address, or add it to sluice.admin.trusted.hosts", host)
 	}
-	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return fmt.Errorf("a web page of another origin may not change a broker: %w", err)
+	if err := new(http.CrossOriginProtection).Check(r); err != nil && !g.trustsOrigin(r) {
+		return fmt.Errorf("a web page of another origin may not change a broker (behind a proxy, add its host to sluice.admin.trusted.hosts): %w", err)
 	}
 	return nil
+}
+
+// isSingleLabel reports whether the host has no dot, like a container's name. Only the local network
+// resolves such a name, so no site on the internet can rebind it.
+func isSingleLabel(host string) bool { return host != "" && !strings.Contains(host, ".") }
+
+// trustsOrigin accepts a page behind a proxy that rewrites Host. Over plain HTTP a browser sends no
+// Sec-Fetch-Site, so only the operator's list can tell that page from another site's. If the header
+// is present, it decides. An entry with a port admits only that port.
+func (g Guard) trustsOrigin(r *http.Request) bool {
+	origin, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil || origin.Host == "" || r.Header.Get("Sec-Fetch-Site") != "" {
+		return false
+	}
+	originPort := cmp.Or(origin.Port(), map[string]string{"http": "80", "https": "443"}[origin.Scheme])
+	return slices.ContainsFunc(g.Config().AdminTrustedHosts, func(entry string) bool {
+		_, port, _ := net.SplitHostPort(entry) // empty if the entry has none
+		return hostOf(entry) == hostOf(origin.Host) && (port == "" || port == originPort)
+	})
 }
 
 // fromBrowser is reliable for methods other than GET and HEAD, which always carry an Origin. Every
@@ -41,7 +67,7 @@ func fromBrowser(r *http.Request) bool {
 
 // trusts reports whether the host cannot be rebound, or was named by the operator.
 func (g Guard) trusts(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" {
+	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
 	}
 	c := g.Config()

@@ -82,12 +82,11 @@ func (g Guard) Check(r *http.Request, access Access) error {
 }
 
 func (g Guard) admit(r *http.Request, access Access) (found login, err error) {
-	// A page can make a GET that does not look like a browser's, so reads always need a trusted Host.
 	if err := g.checkOrigin(r, isRead(r)); err != nil {
 		return login{}, err
 	}
 	c := g.Config()
-	if !isOpen(c, r) {
+	if !g.isOpen(c, r) {
 		if g.Logins != nil {
 			found, err = g.Logins.identify(c, r)
 		}
@@ -101,12 +100,30 @@ func (g Guard) admit(r *http.Request, access Access) (found login, err error) {
 	return found, err
 }
 
-// isOpen reports whether a login would make no difference to the caller. Controller listeners count
-// only on a node that has no others.
-func isOpen(c *config.Broker, r *http.Request) bool {
-	return c.AdminUnrestricted || c.AuthorizerClassName == "" && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
-		return (!l.Controller || !c.IsBroker) && acceptsAnonymous(c, l, r)
-	})
+// isOpen reports whether a login would make no difference to the caller.
+func (g Guard) isOpen(c *config.Broker, r *http.Request) bool {
+	switch {
+	case c.AdminUnrestricted:
+		return true
+	case c.AuthorizerClassName != "", isRemote(r) && g.clientsLogIn(c):
+		return false
+	}
+	// No remote caller is kept out by a login here, so a proxy on this host may publish the node.
+	return slices.ContainsFunc(clientListeners(c), func(l config.Listener) bool { return acceptsAnonymous(c, l, isLocal(r)) })
+}
+
+// clientsLogIn reports whether any client listener requires a login. The listeners beside such a one
+// are usually for the nodes alone, and rely on a firewall that the admin port would bypass.
+func (g Guard) clientsLogIn(c *config.Broker) bool {
+	if !c.IsBroker && g.Logins != nil && g.Logins.node().BrokersAuthenticate {
+		return true
+	}
+	return slices.ContainsFunc(clientListeners(c), func(l config.Listener) bool { return requiresLogin(c, l) })
+}
+
+// clientListeners includes controller listeners only on a node that has no others.
+func clientListeners(c *config.Broker) []config.Listener {
+	return slices.DeleteFunc(slices.Clone(c.Listeners), func(l config.Listener) bool { return l.Controller && c.IsBroker })
 }
 
 // admitAnonymous decides about a caller without credentials on a node that is not open. Only the
@@ -114,12 +131,16 @@ func isOpen(c *config.Broker, r *http.Request) bool {
 // plaintext inter-broker listener behind a firewall.
 func (g Guard) admitAnonymous(c *config.Broker, r *http.Request) error {
 	if g.Logins != nil {
-		if acceptsAnonymous(c, g.Logins.listener, r) {
+		mayBeAnonymous := !isRemote(r) || !g.clientsLogIn(c) || c.AdminListenerName() != ""
+		if mayBeAnonymous && acceptsAnonymous(c, g.Logins.listener, !isRemote(r)) {
 			return nil
 		}
 		if methods := g.Logins.methods(c); len(methods) > 0 {
 			return &refusal{http.StatusUnauthorized, "login required: present a " + strings.Join(methods, " or a ")}
 		}
+	}
+	if isRemote(r) && g.clientsLogIn(c) {
+		return restricted("clients of this cluster log in, but this node has no listener that could check your login")
 	}
 	return restricted("no listener accepts unauthenticated clients from your address")
 }
@@ -129,12 +150,13 @@ func restricted(reason string) error {
 		reason + "; the operator can lift this rule with sluice.admin.unrestricted=true")
 }
 
-// acceptsAnonymous reports whether the caller could connect to the listener without credentials.
-func acceptsAnonymous(c *config.Broker, l config.Listener, r *http.Request) bool {
-	if isLoopback(l.Host) && !isLocal(r) {
-		return false
-	}
-	return l.SecurityProtocol == config.Plaintext || l.SecurityProtocol == config.SSL && clientAuth(c, l) != "required"
+// acceptsAnonymous reports whether a caller could connect to the listener without credentials.
+func acceptsAnonymous(c *config.Broker, l config.Listener, local bool) bool {
+	return (local || !isLoopback(l.Host)) && !requiresLogin(c, l)
+}
+
+func requiresLogin(c *config.Broker, l config.Listener) bool {
+	return l.SecurityProtocol.UsesSASL() || clientAuth(c, l) == "required"
 }
 
 func clientAuth(c *config.Broker, l config.Listener) string {
@@ -146,7 +168,20 @@ func clientAuth(c *config.Broker, l config.Listener) string {
 
 func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-// isLocal reports whether the request came from this host.
+// proxyHeaders are the headers that proxies add. A caller that forges one only loses access.
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+
+// sidecarSources are the addresses from which Istio passes on the connections of other pods.
+var sidecarSources = []netip.Addr{netip.MustParseAddr("127.0.0.6"), netip.MustParseAddr("::6")}
+
+// isRemote reports whether the caller is on another host, or may be because a proxy passed the
+// request on. nginx adds no header by default, but then it speaks HTTP/1.0, as hardly any client does.
+func isRemote(r *http.Request) bool {
+	return !isLocal(r) || !r.ProtoAtLeast(1, 1) || slices.Contains(sidecarSources, remoteAddr(r)) ||
+		slices.ContainsFunc(proxyHeaders, func(name string) bool { return len(r.Header.Values(name)) > 0 })
+}
+
+// isLocal reports whether the connection came from this host.
 func isLocal(r *http.Request) bool {
 	remote := hostOf(r.RemoteAddr)
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)

@@ -68,7 +68,7 @@ func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
 }
 
 func TestGuard_Browsers(t *testing.T) {
-	g := guard(t, "sluice.admin.unrestricted=true sluice.admin.trusted.hosts=Console.example advertised.listeners=PLAINTEXT://kafka:9092")
+	g := guard(t, "sluice.admin.unrestricted=true sluice.admin.trusted.hosts=Console.example,proxy.example:8080 advertised.listeners=PLAINTEXT://kafka:9092")
 	for _, test := range []struct {
 		method, host, headers string
 		monitoring, guarded   bool
@@ -85,6 +85,19 @@ func TestGuard_Browsers(t *testing.T) {
 		{"GET", "[::1]:9644", "User-Agent=Gecko", true, true},
 		{"GET", "kafka:9644", "User-Agent=Gecko", true, true},
 		{"GET", "console.EXAMPLE.", "User-Agent=Gecko", true, true},
+		{"GET", "kafka.localhost:9644", "User-Agent=Gecko", true, true},
+		// A container's name:
+		{"GET", "broker:9644", "", true, true},
+		{"GET", "broker:9644", "User-Agent=Gecko", false, false},
+		{"GET", "broker.:9644", "", true, false},
+		// A proxy on plain HTTP that rewrites Host:
+		{"POST", "127.0.0.1:9644", "Origin=http://console.example:8080", true, true},
+		{"POST", "127.0.0.1:9644", "Origin=http://proxy.example:8080", true, true},
+		{"POST", "127.0.0.1:9644", "Origin=http://proxy.example:3000", false, false},
+		{"POST", "127.0.0.1:9644", "Origin=http://console.example Sec-Fetch-Site=cross-site", false, false},
+		{"POST", "127.0.0.1:9644", "Origin=http://console.example.other.example", false, false},
+		{"POST", "127.0.0.1:9644", "Origin=http://localhost:3000", false, false},
+		{"POST", "127.0.0.1:9644", "Origin=http://kafka:3000", false, false},
 	} {
 		r := httptest.NewRequest(test.method, "http://"+test.host+"/", nil)
 		for name, value := range pairs(test.headers) {

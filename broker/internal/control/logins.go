@@ -21,7 +21,12 @@ type Security struct {
 	Authorizer    *authz.Authorizer
 	Audit         *audit.Log
 	Started       bool // until then, the credentials in the metadata are missing or stale
+	// BrokersAuthenticate is set if a registered broker has a listener that may require a login. It
+	// matters on a controller, which has no client listener of its own.
+	BrokersAuthenticate bool
 }
+
+var errInvalidCredentials = &refusal{http.StatusUnauthorized, "login failed: invalid credentials"}
 
 var errStarting = &refusal{http.StatusServiceUnavailable, "the node is starting and cannot check credentials yet"}
 
@@ -97,13 +102,21 @@ func (l *Logins) methods(c *config.Broker) []string {
 // identify checks the credentials of a request. If it has none, the login has no user.
 func (l *Logins) identify(c *config.Broker, r *http.Request) (login, error) {
 	if l.listener.SecurityProtocol == config.SSL && hasCertificate(r) {
-		return l.check(c, r, "TLS", func(a *authn.Authenticator) (found authn.Login, err error) {
+		return l.check(c, r, claim{"TLS", string(r.TLS.VerifiedChains[0][0].RawSubject)}, func(a *authn.Authenticator) (found authn.Login, err error) {
 			found.User, err = a.CertificateUser(l.listener.Name, r.TLS.VerifiedChains[0][0])
 			return found, err
 		})
 	}
 	if !l.listener.SecurityProtocol.UsesSASL() {
 		return login{}, nil
+	}
+	// The cookie comes first, because a proxy with its own login forwards its Authorization header.
+	node, id := l.node(), sessionID(c, r)
+	if id != "" && !node.Started {
+		return login{}, errStarting
+	}
+	if found, ok := l.sessions.find(id, node.Authenticator); ok {
+		return found, l.checkConnection(c, r)
 	}
 	if header := r.Header.Get("Authorization"); header != "" {
 		var given credentials
@@ -113,29 +126,22 @@ func (l *Logins) identify(c *config.Broker, r *http.Request) (login, error) {
 		}
 		return l.checkCredentials(c, r, given)
 	}
-	node, id := l.node(), sessionID(r)
-	if id != "" && !node.Started {
-		return login{}, errStarting
-	}
-	if found, ok := l.sessions.find(id, node.Authenticator); ok {
-		return found, l.checkConnection(c, r)
-	}
 	return login{}, nil
 }
 
 func (l *Logins) checkCredentials(c *config.Broker, r *http.Request, given credentials) (login, error) {
 	if given.Token != "" {
-		return l.check(c, r, "Bearer", func(a *authn.Authenticator) (authn.Login, error) {
+		return l.check(c, r, claim{"Bearer", given.Token}, func(a *authn.Authenticator) (authn.Login, error) {
 			return a.CheckToken(r.Context(), l.listener.Name, given.Token)
 		})
 	}
-	return l.check(c, r, "Basic", func(a *authn.Authenticator) (authn.Login, error) {
+	return l.check(c, r, claim{"Basic", given.User}, func(a *authn.Authenticator) (authn.Login, error) {
 		return a.CheckPassword(l.listener.Name, given.User, given.Password)
 	})
 }
 
 // check runs verify within the limit on failed logins. The cause of a failure goes only to the log.
-func (l *Logins) check(c *config.Broker, r *http.Request, mechanism string, verify func(*authn.Authenticator) (authn.Login, error)) (found login, err error) {
+func (l *Logins) check(c *config.Broker, r *http.Request, claimed claim, verify func(*authn.Authenticator) (authn.Login, error)) (found login, err error) {
 	if err := l.checkConnection(c, r); err != nil {
 		return login{}, err
 	}
@@ -143,18 +149,18 @@ func (l *Logins) check(c *config.Broker, r *http.Request, mechanism string, veri
 	if !node.Started {
 		return login{}, errStarting
 	}
-	err = l.attempts.try(r.Context(), remoteAddr(r), func() (err error) {
+	err = l.attempts.try(r.Context(), remoteAddr(r), claimed, func() (err error) {
 		found.Login, err = verify(node.Authenticator)
 		return err
 	})
 	if err == nil {
 		return found, nil
 	}
-	node.Authenticator.LogFailure(actor(r, found.User), mechanism, err)
+	node.Authenticator.LogFailure(actor(r, found.User), claimed.mechanism, err)
 	if errors.Is(err, errTooManyFailures) {
 		return login{}, err
 	}
-	return login{}, &refusal{http.StatusUnauthorized, "login failed: invalid credentials"}
+	return login{}, errInvalidCredentials
 }
 
 // checkConnection requires of the HTTP connection what the listener requires of its own.

@@ -151,7 +151,7 @@ func TestLogins_AdmitWhomTheListenerWould(t *testing.T) {
 	check(withSASL+withACLs, "/own", "200 alice", alice)
 	check(withSASL+withACLs, "/cluster", "403 User:alice needs", alice)
 	check(withSASL+withACLs, "/cluster", "200 admin", admin)
-	check(withSASL+openInside, "/cluster", "200 ANONYMOUS")
+	check(withSASL+openInside, "/cluster", "401")
 	check(withSASL+openInside+withACLs, "/cluster", "401")
 	check(withSASL+openInside+withACLs+"sluice.admin.listener.name=plaintext", "/cluster", "200 ANONYMOUS")
 	check(withACLs+"listeners=PLAINTEXT://:9092 super.users=User:admin", "/cluster", "403 User:ANONYMOUS needs", admin)
@@ -164,7 +164,7 @@ func TestLogins_AdmitWhomTheListenerWould(t *testing.T) {
 func TestLogins_AreLimitedAndAudited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, admin := newPort(t, withSASL+withACLs), basic("admin", "hunter2")
-		for i := range failuresPerWindow {
+		for i := range maxAccountFailures {
 			p.expect(t, "GET /own", "200", admin, from("[2001:db8::1]:1")) // does not reset the count
 			p.expect(t, "GET /own", "401", basic("admin", "hunter3"), from(fmt.Sprintf("[2001:db8::%d]:1", i)))
 		}
@@ -173,7 +173,7 @@ func TestLogins_AreLimitedAndAudited(t *testing.T) {
 		p.expect(t, "POST /cluster", "403", basic("alice", "hunter2"))
 		<-time.After(failureWindow)
 		p.expect(t, "GET /own", "200", admin, from("[2001:db8::99]:1"))
-		for message, want := range map[string]int{"login failed": failuresPerWindow + 1, "administrative change": 1, "access denied": 1} {
+		for message, want := range map[string]int{"login failed": maxAccountFailures + 1, "administrative change": 1, "access denied": 1} {
 			if got := p.logs.FilterMessage(message).Len(); got != want {
 				t.Errorf("%d lines of %q, want %d", got, message, want)
 			}

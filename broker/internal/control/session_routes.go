@@ -2,8 +2,12 @@ package control
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net"
 	"net/http"
+
+	"sluice/broker/config"
 )
 
 // sessionState is the response of the /session routes.
@@ -19,7 +23,7 @@ func (g Guard) sessionRoute(act func(http.ResponseWriter, *http.Request) (string
 		c := g.Config()
 		state := sessionState{Methods: []string{}}
 		err := g.checkOrigin(r, true)
-		if err == nil && !isOpen(c, r) {
+		if err == nil && !g.isOpen(c, r) {
 			state.LoginRequired = g.admitAnonymous(c, r) != nil
 			if g.Logins != nil {
 				state.Methods = g.Logins.methods(c)
@@ -38,6 +42,9 @@ func (g Guard) sessionRoute(act func(http.ResponseWriter, *http.Request) (string
 
 func (g Guard) currentUser(_ http.ResponseWriter, r *http.Request) (string, error) {
 	found, err := g.Logins.identify(g.Config(), r)
+	if fromBrowser(r) && (errors.Is(err, errInvalidCredentials) || errors.Is(err, errTooManyFailures)) {
+		return "", nil // the Authorization header is a proxy's: let the console show its login form
+	}
 	return found.User, err
 }
 
@@ -50,8 +57,8 @@ func (g Guard) logIn(w http.ResponseWriter, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	g.Logins.sessions.end(sessionID(r))
-	cookie := sessionCookie(r)
+	g.Logins.sessions.end(sessionID(g.Config(), r))
+	cookie := sessionCookie(g.Config(), r)
 	if cookie.Value, err = g.Logins.sessions.add(found.Login); err != nil {
 		return "", err
 	}
@@ -60,21 +67,26 @@ func (g Guard) logIn(w http.ResponseWriter, r *http.Request) (string, error) {
 }
 
 func (g Guard) logOut(w http.ResponseWriter, r *http.Request) (string, error) {
-	g.Logins.sessions.end(sessionID(r))
-	cookie := sessionCookie(r)
+	g.Logins.sessions.end(sessionID(g.Config(), r))
+	cookie := sessionCookie(g.Config(), r)
 	cookie.MaxAge = -1
 	http.SetCookie(w, cookie)
 	return "", nil
 }
 
-// sessionCookie has the port in its name, because the nodes on one host share a cookie jar.
-func sessionCookie(r *http.Request) *http.Cookie {
+// sessionCookie returns the node's cookie without a value. The nodes on one host share a cookie jar,
+// so the name has the port and the node id. It has no Path: a browser then uses the directory of
+// /session, which includes the prefix under which a proxy serves the node.
+func sessionCookie(c *config.Broker, r *http.Request) *http.Cookie {
 	_, port, _ := net.SplitHostPort(r.Host)
-	return &http.Cookie{Name: "sluice_session_" + port, Path: "/", HttpOnly: true, Secure: r.TLS != nil, SameSite: http.SameSiteStrictMode}
+	return &http.Cookie{
+		Name: fmt.Sprintf("sluice_session_%s_%d", port, c.NodeID), HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
+	}
 }
 
-func sessionID(r *http.Request) string {
-	if cookie, err := r.Cookie(sessionCookie(r).Name); err == nil {
+func sessionID(c *config.Broker, r *http.Request) string {
+	if cookie, err := r.Cookie(sessionCookie(c, r).Name); err == nil {
 		return cookie.Value
 	}
 	return ""
