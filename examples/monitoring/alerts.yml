@@ -133,9 +133,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped records because it could not write their dead letters."
 
+      # A lag of 1 is normal on a transactional topic: a consumer that commits the last record's
+      # offset plus one stays behind the commit marker.
       - alert: SluiceGroupStalled
         expr: |-
-          sluice_group_lag_records > 0
+          sluice_group_lag_records > 1
           and changes(sluice_group_committed_offset[5m]) == 0
           and on (cluster, group) sluice_group_members > 0
         for: 10m

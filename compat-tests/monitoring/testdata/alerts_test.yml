@@ -165,3 +165,16 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceGroupStalled",cluster="bad"}', value: 1}]
+  # Both groups are behind a commit marker. More records arrive only for the bad one.
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_group_committed_offset{cluster="ok",group="g"}', values: 5+0x30}
+      - {series: 'sluice_group_committed_offset{cluster="bad",group="g"}', values: 5+0x30}
+      - {series: 'sluice_group_lag_records{cluster="ok",group="g"}', values: 1+0x30}
+      - {series: 'sluice_group_lag_records{cluster="bad",group="g"}', values: 1+0x10 2+0x19}
+      - {series: 'sluice_group_members{cluster="ok",group="g"}', values: 1+0x30}
+      - {series: 'sluice_group_members{cluster="bad",group="g"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceGroupStalled",cluster="bad"}', value: 1}]
