@@ -1,17 +1,19 @@
 # The container image: one static binary, bash, nc and BusyBox. See docs/CONTAINER.md.
-#   docker buildx build --platform linux/amd64,linux/arm64 -t sluice .
-FROM --platform=$BUILDPLATFORM golang:1.27 AS build
+#
+# This file must also build on Podman 4.3, which wants full image names, and on Docker without
+# buildx. Neither sets $BUILDPLATFORM, so every stage runs on the target's architecture.
+FROM docker.io/library/golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG TARGETOS TARGETARCH VERSION=devel
-RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
+ARG VERSION=devel
+RUN CGO_ENABLED=0 go build -tags nethttpomithttp2 -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
 RUN image/layout /root-of-image /sluice && mkdir -p /root-of-image/etc/ssl/certs && cp /etc/ssl/certs/ca-certificates.crt /root-of-image/etc/ssl/certs
 
-FROM debian:bookworm-slim AS base
+FROM docker.io/library/debian:bookworm-slim AS base
 RUN apt-get update && apt-get install -y --no-install-recommends netcat-openbsd
-COPY --from=busybox:1.37-musl /bin/busybox /usr/local/bin/busybox
+COPY --from=docker.io/library/busybox:1.37-musl /bin/busybox /usr/local/bin/busybox
 COPY image/base /base
 RUN sh /base /root-of-image
 
@@ -25,5 +27,7 @@ ENV container=oci
 EXPOSE 9092 9644
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --start-interval=1s CMD ["sluice", "wait", "--quiet", "--timeout", "3s", "--admin", "localhost:9644"]
+# The retries give recovery over a minute. A start period would delay the first check on Docker 25
+# and later, unless it came with --start-interval, which older builders reject.
+HEALTHCHECK --interval=2s --timeout=5s --retries=15 CMD ["sluice", "wait", "--quiet", "--timeout", "3s", "--admin", "localhost:9644"]
 CMD ["/etc/kafka/docker/run"]

@@ -30,21 +30,6 @@ func decodeExample(t *testing.T, name string, into any, found func() bool) {
 	}
 }
 
-func composeNodes(t *testing.T) (nodes []exampleNode) {
-	var file struct {
-		Services map[string]struct{ Environment map[string]string }
-	}
-	decodeExample(t, "compose.yaml", &file, func() bool { return file.Services != nil })
-	for name, service := range file.Services {
-		node := exampleNode{host: name}
-		for key, value := range service.Environment {
-			node.env = append(node.env, key+"="+value)
-		}
-		nodes = append(nodes, node)
-	}
-	return nodes
-}
-
 type httpProbe struct {
 	Get struct{ Path, Port string } `yaml:"httpGet"`
 }
@@ -90,13 +75,10 @@ func statefulSetNodes(t *testing.T) (nodes []exampleNode) {
 	return nodes
 }
 
-func TestImage_ClusterExamples(t *testing.T) {
-	t.Run("compose", func(t *testing.T) { runExample(t, composeNodes(t), "localhost:19092") })
-	t.Run("statefulset", func(t *testing.T) { runExample(t, statefulSetNodes(t), "localhost:9092") })
-}
-
-// runExample connects the nodes by a bridge in a namespace of its own.
-func runExample(t *testing.T, nodes []exampleNode, bootstrap string) {
+// TestImage_StatefulSet connects the example's pods by a bridge in a namespace of its own.
+func TestImage_StatefulSet(t *testing.T) {
+	const bootstrap = "localhost:9092"
+	nodes := statefulSetNodes(t)
 	var roots []string
 	hosts := "127.0.0.1 localhost container\n"
 	for i, node := range nodes {

@@ -1,5 +1,5 @@
 // Package image tests the container image without a container engine: the root file system that the Dockerfile lays out, in namespaces, with the
-// environments and start scripts that people and Testcontainers bring for apache/kafka.
+// environments and start scripts that people bring for other Kafka images. Package containers tests it on an engine.
 package image
 
 import (
@@ -64,7 +64,7 @@ func TestImage_WithoutAnything(t *testing.T) {
 	again.stop()
 }
 
-// healthyWithin is how soon a container with nothing in it must be healthy: the first health check that Docker makes is after a second.
+// healthyWithin is how soon a container with nothing in it must be healthy: the first health check that Docker makes is after two seconds.
 const healthyWithin = 10 * time.Second
 
 // TestImage_OneVariable sets one config, and keeps the defaults of all others.
@@ -130,39 +130,6 @@ offsets.topic.replication.factor=1
 			t.Errorf("reset with a properties file: %d, %s", code, out)
 		}
 		c.stop()
-	}
-}
-
-// The environment, command and start script of Testcontainers' KafkaContainer for apache/kafka (its modules for Java and Go; the former's command
-// waits for a file of its own, too, in newer versions).
-var testcontainersEnv = []string{
-	"CLUSTER_ID=4L6g3nShT-eMCtK--X86sw",
-	"KAFKA_LISTENERS=PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094",
-	"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-	"KAFKA_INTER_BROKER_LISTENER_NAME=BROKER", "KAFKA_PROCESS_ROLES=broker,controller", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
-	"KAFKA_NODE_ID=1", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1", "KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS=1",
-	"KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1", "KAFKA_TRANSACTION_STATE_LOG_MIN_ISR=1",
-	"KAFKA_LOG_FLUSH_INTERVAL_MESSAGES=9223372036854775807", "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS=0",
-}
-
-func TestImage_Testcontainers(t *testing.T) {
-	for _, test := range []struct {
-		name, script, command string
-		env                   []string
-	}{
-		{"java", "/tmp/testcontainers_start.sh", "while [ ! -f /tmp/testcontainers_start.sh ]; do sleep 0.1; done; /tmp/testcontainers_start.sh", nil},
-		{"java, with a voter", "/tmp/testcontainers_start.sh", "while [ ! -f /tmp/testcontainers_start.sh ]; do sleep 0.1; done; /tmp/testcontainers_start.sh", []string{"KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094"}},
-		{"go", "/usr/sbin/testcontainers_start.sh", "while [ ! -f /usr/sbin/testcontainers_start.sh ]; do sleep 0.1; done; bash /usr/sbin/testcontainers_start.sh", []string{"KAFKA_BROKER_ID=1"}},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			c := run(t, newRoot(t), append(testcontainersEnv, test.env...), "sh", "-c", test.command)
-			c.copyIn(test.script, "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://container:9093\n/etc/kafka/docker/run \n", 0o777)
-			c.waitForLog(".*Transitioning from RECOVERY to RUNNING.*")
-			c.wantRoundTrip("localhost:9092")
-			if out := c.must("sluice", "cluster", "describe", "-b", "localhost:9093"); !strings.Contains(out, "container:9093") {
-				t.Errorf("the listener of other containers tells another address:\n%s", out)
-			}
-		})
 	}
 }
 

@@ -1,0 +1,13 @@
+"""Starts the image with Testcontainers for Python. ../testcontainers_test.go describes the protocol."""
+
+import sys
+
+from testcontainers.community.kafka import KafkaContainer
+
+image, mode = sys.argv[1:]
+container = KafkaContainer(image)
+if mode == "kraft":
+    container.with_kraft()
+with container:
+    print("bootstrap", container.get_bootstrap_server(), flush=True)
+    sys.stdin.read()
