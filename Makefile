@@ -9,9 +9,12 @@ TAGS := nethttpomithttp2
 export GOFLAGS := -trimpath -tags=$(TAGS) $(GOFLAGS)
 export CGO_ENABLED := 0
 
-# The release whose API and data every later revision must support.
-RELEASE := 960d8cc
-RELEASE_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/sluice/release-$(RELEASE)
+# The last release, whose API and data every later revision must support, and those before it.
+RELEASE := 38aacca
+EARLIER_RELEASES := 960d8cc
+RELEASES := $(sort $(RELEASE) $(EARLIER_RELEASES))
+RELEASE_PREFIX := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/sluice/release-
+RELEASE_DIR := $(RELEASE_PREFIX)$(RELEASE)
 # Outside the main module, only code added after this revision is linted.
 LINT_BASE := 960d8cc
 
@@ -105,15 +108,15 @@ docs-check: docs ## check that the generated pages are current
 	git diff --exit-code -- docs/APIS.md docs/CLI.md docs/CONFIG.md docs/METRICS.md docs/PROFILES.md
 	go -C compat-tests test ./suites/...
 
-$(RELEASE_DIR):
+$(addprefix $(RELEASE_PREFIX),$(RELEASES)): $(RELEASE_PREFIX)%:
 	rm -rf $@.tmp && mkdir -p $@.tmp
-	git archive -o $@.tmp/source.tar $(RELEASE)
+	git archive -o $@.tmp/source.tar $*
 	cd $@.tmp && tar xf source.tar && rm source.tar
 	mv $@.tmp $@
 
 .PHONY: release-source
-release-source: $(RELEASE_DIR) ## extract the last release from git history and download its modules
-	go -C $(RELEASE_DIR) list -deps ./... > /dev/null
+release-source: $(addprefix $(RELEASE_PREFIX),$(RELEASES)) ## extract the releases from git history and download their modules
+	for dir in $^; do go -C $$dir list -deps ./... > /dev/null || exit 1; done
 
 .PHONY: apidiff
 apidiff: release-source ## check that the exported Go API is compatible with the last release
@@ -169,12 +172,13 @@ smoke: build ## run the common client libraries against the broker
 	$(COMPAT) go test -count=1 -timeout 40m -v ./clients/... -skip TestInstall
 
 .PHONY: release-binary
-release-binary: release-source ## build the last release
-	go -C $(RELEASE_DIR) build -ldflags=-s -o bin/sluice ./cmd/sluice
+release-binary: release-source ## build the releases
+	for release in $(RELEASES); do go -C $(RELEASE_PREFIX)$$release build -ldflags=-s -o bin/sluice ./cmd/sluice || exit 1; done
 
 .PHONY: compat-upgrade
-compat-upgrade: build release-binary ## check that data written by the last release opens whole
-	$(COMPAT) SLUICE_RELEASE=$(RELEASE_DIR)/bin/sluice go test -count=1 -timeout 15m -parallel 6 -v ./upgrade
+compat-upgrade: build release-binary ## check that data written by each release opens whole
+	$(COMPAT) SLUICE_RELEASES='$(foreach release,$(RELEASES),$(release)=$(RELEASE_PREFIX)$(release)/bin/sluice)' \
+	  go test -count=1 -timeout 15m -parallel 6 -v ./upgrade
 
 .PHONY: compat-interchange
 compat-interchange: build ## exchange data directories with Kafka and read our files with its tools
@@ -339,7 +343,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage containers console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -362,6 +366,13 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/... ./sluicetest/...
+
+CONTAINER_PACKAGES := podman:podman crun:crun /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns \
+  iptables:iptables debootstrap:debootstrap docker-compose:docker-compose
+full-containers: build bin/golangci-lint ## the image built with Podman, both Compose examples, and Testcontainers for Java, Go, Python and Node
+	$(MAKE) system-packages SYSTEM_PACKAGES='$(CONTAINER_PACKAGES)'
+	$(COMPAT) go test -count=1 -timeout 40m -v ./containers
+	cd compat-tests/containers/go && ../../../bin/golangci-lint run ./...
 
 full-console: console-test ## the console in a browser
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -18,12 +19,12 @@ import (
 // cluster is a test's connection to the nodes, which keep their addresses across the upgrade.
 type cluster struct {
 	t      *testing.T
-	nodes  *sluicetest.Cluster
+	nodes  *nodes
 	client *kgo.Client
 	admin  *kadm.Client
 }
 
-func connect(t *testing.T, nodes *sluicetest.Cluster) *cluster {
+func connect(t *testing.T, nodes *nodes) *cluster {
 	c := &cluster{t: t, nodes: nodes}
 	c.client = c.newClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	c.admin = kadm.NewClient(c.client)
@@ -54,6 +55,27 @@ func (c *cluster) eventually(condition func(context.Context) error) {
 		defer cancel()
 		return condition(ctx)
 	})
+}
+
+// tryCLI runs a client command of the binary that the nodes run, and returns its standard output.
+func (c *cluster) tryCLI(ctx context.Context, args ...string) ([]byte, error) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, c.nodes.Nodes[0].Binary, args...)
+	cmd.Args = append(cmd.Args, "--bootstrap-server", strings.Join(c.nodes.Bootstrap(), ","), "--timeout", timeout.String())
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("sluice %s: %w\n%s%s", strings.Join(args, " "), err, out, &stderr)
+	}
+	return out, nil
+}
+
+// cli is tryCLI for a command that must succeed.
+func (c *cluster) cli(args ...string) []byte {
+	c.t.Helper()
+	out, err := c.tryCLI(c.t.Context(), args...)
+	c.must(err)
+	return out
 }
 
 // createTopic creates a topic with a replica on every node and the smallest segments.

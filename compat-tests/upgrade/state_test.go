@@ -49,7 +49,10 @@ func (c *cluster) state(ctx context.Context) (state, error) {
 		}
 	}
 	metadata.Topics.FilterInternal()
-	return s, errors.Join(c.addConfigs(ctx, s, metadata.Topics.Names()), c.addLogs(ctx, s),
+	if len(c.nodes.logins) > 0 {
+		err = errors.Join(c.addUsers(ctx, s), c.addACLs(ctx, s), c.addQuotas(ctx, s))
+	}
+	return s, errors.Join(err, c.addConfigs(ctx, s, metadata.Topics.Names()), c.addLogs(ctx, s),
 		c.addProducers(ctx, s, metadata.Topics.TopicsSet()), c.addGroups(ctx, s))
 }
 
@@ -110,9 +113,73 @@ func (c *cluster) addGroups(ctx context.Context, s state) error {
 	groups, err := c.admin.ListGroups(ctx)
 	for _, g := range groups {
 		s.add("group %s: protocol type %q", g.Group, g.ProtocolType)
+		if g.ProtocolType == "share" {
+			continue // The queue workload checks its state.
+		}
 		offsets, fetchErr := c.admin.FetchOffsets(ctx, g.Group)
 		err = errors.Join(err, fetchErr, offsets.Error())
 		offsets.Each(func(o kadm.OffsetResponse) { s.add("group %s: %+v", g.Group, o.Offset) })
 	}
 	return err
+}
+
+func (c *cluster) addUsers(ctx context.Context, s state) error {
+	users, err := c.admin.DescribeUserSCRAMs(ctx)
+	for _, user := range users {
+		for _, credential := range user.CredInfos {
+			s.add("user %s: %v", user.User, credential)
+		}
+	}
+	return errors.Join(err, users.Error())
+}
+
+func (c *cluster) addACLs(ctx context.Context, s state) error {
+	everything := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations(kadm.OpAny).
+		Allow().AllowHosts().Deny().DenyHosts()
+	results, err := c.admin.DescribeACLs(ctx, everything)
+	for _, result := range results {
+		err = errors.Join(err, result.Err)
+		for _, acl := range result.Described {
+			s.add("ACL %+v", acl)
+		}
+	}
+	return err
+}
+
+func (c *cluster) addQuotas(ctx context.Context, s state) error {
+	quotas, err := c.admin.DescribeClientQuotas(ctx, false, nil)
+	for _, quota := range quotas {
+		var entity []string
+		for _, component := range quota.Entity {
+			entity = append(entity, component.String())
+		}
+		slices.Sort(entity)
+		for _, value := range quota.Values {
+			s.add("quota of %v: %v", entity, value)
+		}
+	}
+	return err
+}
+
+// awaitState returns the state once the cluster can report it.
+func (c *cluster) awaitState() state {
+	c.t.Helper()
+	var s state
+	c.eventually(func(ctx context.Context) (err error) {
+		s, err = c.state(ctx)
+		return err
+	})
+	return s
+}
+
+// wantState waits, because high watermarks and coordinators recover asynchronously.
+func (c *cluster) wantState(want state) {
+	c.t.Helper()
+	c.eventually(func(ctx context.Context) error {
+		got, err := c.state(ctx)
+		if err != nil {
+			return err
+		}
+		return want.diff(got)
+	})
 }

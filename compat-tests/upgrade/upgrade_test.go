@@ -1,66 +1,55 @@
-// Package upgrade checks that data written by the last release opens whole in the current build.
-// `make compat-upgrade` builds the release from git history and names it in $SLUICE_RELEASE.
+// Package upgrade checks that data written by each release opens whole in the current build.
+// `make compat-upgrade` builds the releases from git history and lists them in $SLUICE_RELEASES.
 package upgrade
 
 import (
-	"context"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"sluice/compat-tests/sluicetest"
 )
 
 // timeout bounds each wait for the cluster. Only a failing test reaches it.
 const timeout = 2 * time.Minute
 
-var settings = []string{
-	"group.initial.rebalance.delay.ms=0",
-	"log.cleaner.backoff.ms=100",
-	"log.flush.start.offset.checkpoint.interval.ms=100",
-	"offsets.topic.num.partitions=3",
-	"transaction.state.log.num.partitions=3",
-	// Makes recovery read a metadata snapshot as well as the log.
-	"metadata.log.max.record.bytes.between.snapshots=2048",
-}
+type release struct{ revision, binary string }
 
-func oneNode(t *testing.T, binary string) *sluicetest.Cluster {
-	var args []string
-	for _, setting := range settings {
-		args = append(args, "--set", setting)
-	}
-	node := sluicetest.New(t, args...)
-	node.Binary = binary
-	return &sluicetest.Cluster{Nodes: []*sluicetest.Process{node}}
-}
+// first reports whether this is the first release, which has no queues, users, ACLs, quotas or
+// snapshots.
+func (r release) first() bool { return strings.HasPrefix(r.revision, "960d8cc") }
 
-func threeNodes(dynamic bool) func(*testing.T, string) *sluicetest.Cluster {
-	return func(t *testing.T, binary string) *sluicetest.Cluster {
-		return sluicetest.NewCluster(t, sluicetest.Layout{
-			Hosts: sluicetest.LoopbackHosts(t, 3), Properties: settings, Dynamic: dynamic, Binary: binary,
-		})
+// releases parses $SLUICE_RELEASES, a list of REVISION=BINARY.
+func releases(t *testing.T) []release {
+	t.Helper()
+	var all []release
+	for pair := range strings.FieldsSeq(os.Getenv("SLUICE_RELEASES")) {
+		revision, binary, _ := strings.Cut(pair, "=")
+		all = append(all, release{revision, binary})
 	}
+	if len(all) == 0 {
+		t.Fatal("$SLUICE_RELEASES is not set: run `make compat-upgrade`")
+	}
+	return all
 }
 
 func TestReleaseDataOpensWhole(t *testing.T) {
-	release := os.Getenv("SLUICE_RELEASE")
-	if release == "" {
-		t.Fatal("$SLUICE_RELEASE is not set: run `make compat-upgrade`")
-	}
-	for layout, create := range map[string]func(*testing.T, string) *sluicetest.Cluster{
-		"one node": oneNode, "three static voters": threeNodes(false), "three dynamic voters": threeNodes(true),
-	} {
-		for ending, signal := range map[string]os.Signal{"clean": syscall.SIGTERM, "killed": syscall.SIGKILL} {
-			t.Run(layout+"/"+ending, func(t *testing.T) {
-				t.Parallel()
-				testUpgrade(t, create(t, release), signal)
-			})
+	t.Parallel()
+	for _, r := range releases(t) {
+		for layout, create := range map[string]func(*testing.T, release) *nodes{
+			"one node": oneNode, "three static voters": threeNodes(false), "three dynamic voters": threeNodes(true),
+		} {
+			for ending, signal := range map[string]os.Signal{"clean": syscall.SIGTERM, "killed": syscall.SIGKILL} {
+				t.Run(r.revision+"/"+layout+"/"+ending, func(t *testing.T) {
+					t.Parallel()
+					testUpgrade(t, create(t, r), r.workloads(), signal)
+				})
+			}
 		}
 	}
 }
 
-func testUpgrade(t *testing.T, nodes *sluicetest.Cluster, signal os.Signal) {
+func testUpgrade(t *testing.T, nodes *nodes, workloads []workload, signal os.Signal) {
 	nodes.Launch()
 	nodes.WaitReady()
 	c := connect(t, nodes)
@@ -68,32 +57,10 @@ func testUpgrade(t *testing.T, nodes *sluicetest.Cluster, signal os.Signal) {
 	for _, write := range workloads {
 		checks = append(checks, write(c))
 	}
-	var before state
-	c.eventually(func(ctx context.Context) (err error) {
-		before, err = c.state(ctx)
-		return err
-	})
+	before := c.awaitState()
 
-	for _, node := range nodes.Nodes {
-		node.Signal(signal)
-	}
-	for _, node := range nodes.Nodes {
-		if code := node.WaitEnd(timeout); signal == syscall.SIGTERM && code != 0 {
-			t.Fatalf("the release exited with status %d", code)
-		}
-		node.Binary = sluicetest.Binary(t)
-	}
-	nodes.Launch()
-	nodes.WaitReady()
-
-	// High watermarks and coordinators recover asynchronously.
-	c.eventually(func(ctx context.Context) error {
-		after, err := c.state(ctx)
-		if err != nil {
-			return err
-		}
-		return before.diff(after)
-	})
+	nodes.upgrade(t, signal)
+	c.wantState(before)
 	for _, check := range checks {
 		check()
 	}

@@ -17,9 +17,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Each workload stores one kind of data with the release. The function that it returns runs after
-// the upgrade and checks that the current build continues from that data.
-var workloads = []func(*cluster) func(){topics, transactions, idempotence, groups, compaction}
+// A workload stores one kind of data with the release. The function that it returns runs after the
+// upgrade and checks that the current build continues from that data.
+type workload func(*cluster) func()
+
+// workloads returns those that the release can run.
+func (r release) workloads() []workload {
+	all := []workload{topics, transactions, idempotence, groups, compaction}
+	if r.first() {
+		return all
+	}
+	return append(all, queue, users, acls, quotas)
+}
 
 func topics(c *cluster) func() {
 	const topic = "plain"

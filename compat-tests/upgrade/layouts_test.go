@@ -1,0 +1,100 @@
+package upgrade
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"testing"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+var settings = []string{
+	"group.initial.rebalance.delay.ms=0",
+	"log.cleaner.backoff.ms=100",
+	"log.flush.start.offset.checkpoint.interval.ms=100",
+	"offsets.topic.num.partitions=3",
+	"transaction.state.log.num.partitions=3",
+	// Makes recovery read a metadata snapshot as well as the log.
+	"metadata.log.max.record.bytes.between.snapshots=2048",
+}
+
+// laterSettings are for the features that the first release lacks. The nodes and the test's own
+// clients use the plaintext listeners, as super users.
+var laterSettings = []string{
+	"share.coordinator.state.topic.num.partitions=3",
+	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+	"super.users=User:ANONYMOUS",
+	"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+	"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:SASL_PLAINTEXT",
+	"connection.failed.authentication.delay.ms=0",
+}
+
+// loginPort is free because each node of a cluster has an address of its own.
+const loginPort = ":23094"
+
+// nodes are the processes of one test.
+type nodes struct {
+	*sluicetest.Cluster
+	// logins are the addresses of the SASL listeners. A cluster without them has no authorizer either.
+	logins []string
+}
+
+func setFlags(settings ...string) []string {
+	var flags []string
+	for _, setting := range settings {
+		flags = append(flags, "--set", setting)
+	}
+	return flags
+}
+
+func oneNode(t *testing.T, r release) *nodes {
+	node := sluicetest.New(t)
+	node.Binary = r.binary
+	n := &nodes{Cluster: &sluicetest.Cluster{Nodes: []*sluicetest.Process{node}}}
+	if r.first() {
+		node.Args = append(node.Args, setFlags(settings...)...)
+		return n
+	}
+	n.logins = []string{sluicetest.FreeAddress(t)}
+	listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,LOGIN://%s", node.Address, n.logins[0])
+	node.Args = slices.Concat([]string{"--admin", node.Admin, "--data", node.DataDir},
+		setFlags(settings...), setFlags(laterSettings...), setFlags(listeners))
+	return n
+}
+
+func threeNodes(dynamic bool) func(*testing.T, release) *nodes {
+	return func(t *testing.T, r release) *nodes {
+		hosts := sluicetest.LoopbackHosts(t, 3)
+		n := &nodes{Cluster: sluicetest.NewCluster(t, sluicetest.Layout{
+			Hosts: hosts, Properties: settings, Dynamic: dynamic, Binary: r.binary,
+		})}
+		if r.first() {
+			return n
+		}
+		for i, host := range hosts {
+			login := host.IP + loginPort
+			listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s,LOGIN://%s", host.Broker(), host.Controller(), login)
+			n.Nodes[i].Args = slices.Concat(n.Nodes[i].Args, setFlags(laterSettings...), setFlags(listeners))
+			n.logins = append(n.logins, login)
+		}
+		return n
+	}
+}
+
+// upgrade ends the release with a signal, and starts the current build on its data.
+func (n *nodes) upgrade(t *testing.T, signal os.Signal) {
+	t.Helper()
+	for _, node := range n.Nodes {
+		node.Signal(signal)
+	}
+	for _, node := range n.Nodes {
+		if code := node.WaitEnd(timeout); signal == syscall.SIGTERM && code != 0 {
+			t.Fatalf("the release exited with status %d", code)
+		}
+		node.Binary = sluicetest.Binary(t)
+	}
+	n.Launch()
+	n.WaitReady()
+}
