@@ -31,6 +31,7 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 			named[req.Topics[i].Topic]++
 		}
 		var records []logrecord.ClusterRecord
+		spellings := m.spellings()
 		for i := range req.Topics {
 			in := &req.Topics[i]
 			if named[in.Topic] < 0 {
@@ -49,12 +50,17 @@ func CreateTopicsWithin(req *kmsg.CreateTopicsRequest, quota MutationQuota) Op {
 				created, rejected = m.createTopic(in, &out)
 			}
 			if rejected == nil {
+				rejected = spellings.check(in.Topic)
+			}
+			if rejected == nil {
 				rejected = quota.charge(int(out.NumPartitions))
 			}
 			if rejected != nil {
 				created, out = nil, kmsg.NewCreateTopicsResponseTopic()
 				out.Topic, out.ErrorCode, out.ErrorMessage = in.Topic, rejected.Code, rejected.message()
 				out.Configs = []kmsg.CreateTopicsResponseTopicConfig{} // null means not authorized
+			} else {
+				spellings.add(in.Topic)
 			}
 			named[in.Topic] = -1
 			resp.Topics = append(resp.Topics, out)

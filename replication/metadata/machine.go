@@ -32,6 +32,10 @@ type Settings struct {
 	Configs                   ConfigValidator
 	KRaft                     KRaft     // nil for a static quorum that cannot be upgraded
 	Random                    io.Reader // for topic ids and replica placement
+	// FoldsCase means that this node's disk ignores case in names. The brokers' disks are taken to
+	// do the same, so a topic may not differ only in case from another, or from InternalTopics.
+	FoldsCase      bool
+	InternalTopics []string
 }
 
 // A Result is an operation's planned effect, not yet applied.

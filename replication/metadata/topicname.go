@@ -44,3 +44,39 @@ func collisionKey(name string) (key string, can bool) {
 	}
 	return strings.ReplaceAll(name, ".", "_"), true
 }
+
+// spellings maps a topic name in lower case to the spelling that is in use. Each topic's partition
+// directories are named after it, so a disk that ignores case has room for only one. It is nil, and
+// accepts every name, on other disks.
+type spellings map[string]string
+
+func (m *Machine) spellings() spellings {
+	if !m.settings.FoldsCase {
+		return nil
+	}
+	s := spellings{}
+	for name := range m.next.topics.from("") {
+		s.add(name)
+	}
+	// Last, so that an earlier topic cannot keep an internal one from being created.
+	s.add(ClusterMetadataTopic)
+	for _, name := range m.settings.InternalTopics {
+		s.add(name)
+	}
+	return s
+}
+
+func (s spellings) add(name string) {
+	if s != nil {
+		s[strings.ToLower(name)] = name
+	}
+}
+
+func (s spellings) check(name string) *Error {
+	other, taken := s[strings.ToLower(name)]
+	if !taken || other == name {
+		return nil
+	}
+	return &Error{codeInvalidTopic, "Topic '" + name + "' collides with existing topic: " + other +
+		". The log directory's file system ignores case, so it cannot store both."}
+}

@@ -1,7 +1,6 @@
 package logdir
 
 import (
-	"errors"
 	"fmt"
 	"os"
 
@@ -57,6 +56,9 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 	if err != nil {
 		return "", err
 	}
+	if err := d.claimName(tp, topicID); err != nil {
+		return "", err
+	}
 	dir := d.file(name)
 	err = d.attempt(func() error {
 		err := d.fs.MkdirAll(dir, 0o755)
@@ -76,11 +78,12 @@ func (d *Dir) CreateFuture(tp TopicPartition, topicID uuid.UUID) (string, error)
 		}
 		return err
 	})
-	if err != nil {
-		return "", err
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if err != nil {
+		d.releaseNameLocked(tp)
+		return "", err
+	}
 	d.mu.future[tp] = future{name, topicID}
 	return dir, nil
 }
@@ -95,17 +98,14 @@ func (d *Dir) PromoteFuture(tp TopicPartition) (string, error) {
 		return "", fmt.Errorf("log directory %s has no future log of %s: %w", d.path, tp, os.ErrNotExist)
 	}
 	dir := d.PartitionPath(tp)
-	err := d.do(func() error {
-		// An unclean shutdown may have left unsynced directory entries.
-		if err := d.fs.SyncDir(d.file(f.name)); err != nil {
-			return err
-		}
-		if err := d.fs.Rename(d.file(f.name), dir); err != nil {
-			return err
-		}
-		return d.fs.SyncDir(d.path)
-	})
-	if err != nil {
+	// An unclean shutdown may have left unsynced directory entries.
+	if err := d.do(func() error { return d.fs.SyncDir(d.file(f.name)) }); err != nil {
+		return "", err
+	}
+	if err := d.attempt(func() error { return d.fs.Rename(d.file(f.name), dir) }); err != nil {
+		return "", err
+	}
+	if err := d.do(func() error { return d.fs.SyncDir(d.path) }); err != nil {
 		return "", err
 	}
 	d.mu.Lock()
@@ -123,25 +123,18 @@ func (d *Dir) DeleteFuture(tp TopicPartition, nowMs int64) error {
 	if !ok {
 		return d.usable()
 	}
-	var name string
-	err := d.do(func() (err error) {
-		if name, err = markedName(tp, Deleted, d.o.Random); err != nil {
-			return err
-		}
-		return errors.Join(d.fs.Rename(d.file(f.name), d.file(name)), d.fs.SyncDir(d.path))
-	})
-	if err != nil {
+	if _, err := d.depart(departure{TopicPartition: tp, from: f.name, kind: Deleted, sinceMs: nowMs}); err != nil {
 		return err
 	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	delete(d.mu.future, tp)
-	d.mu.deleted = append(d.mu.deleted, deletion{name, nowMs})
-	return nil
+	d.releaseNameLocked(tp)
+	d.mu.Unlock()
+	return d.do(func() error { return d.fs.SyncDir(d.path) })
 }
 
 // RetirePartition is a durable DeletePartition for a moved partition, whose stale log must not
-// reappear after a crash.
+// reappear after a crash. If its rename has to wait, the metadata tells the two copies apart.
 func (d *Dir) RetirePartition(tp TopicPartition, nowMs int64) error {
 	if err := d.DeletePartition(tp, nowMs); err != nil {
 		return err

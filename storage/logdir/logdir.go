@@ -78,26 +78,31 @@ type Dir struct {
 	// volume is open as long as the lock is held, so that it sees every write error. May be nil.
 	volume vfs.Volume
 
+	foldsCase     bool // names that differ only in case are the same name
 	clean         bool
 	previousEpoch int64
 	checkpoints   map[string]map[TopicPartition]int64 // as read when opened, by file name
 
+	// vacating is held while a departure is retried, so that a name is not reused before its old
+	// directory has gone. It is taken before mu.
+	vacating sync.Mutex
+
 	mu struct {
 		sync.Mutex
-		failure  error
-		closed   bool
-		current  map[TopicPartition]uuid.UUID
-		future   map[TopicPartition]future
-		created  map[TopicPartition]bool // since the last SyncCreated
-		deleted  []deletion
+		failure error
+		closed  bool
+		current map[TopicPartition]uuid.UUID
+		future  map[TopicPartition]future
+		created map[TopicPartition]bool // since the last SyncCreated
+		// owners maps a lower-cased partition to the one that has, or is getting, a current or
+		// future directory of that name. It stays empty unless foldsCase.
+		owners map[TopicPartition]TopicPartition
+		// leaving holds the directories that are in neither current nor future, but still have their
+		// name because the system refused the rename.
+		leaving  []departure
+		deleted  []deletion // renamed and awaiting removal, oldest first
 		warnings []error
 	}
-}
-
-// deletion is a directory that waits to be removed.
-type deletion struct {
-	name    string
-	sinceMs int64 // math.MinInt64 if found by Open
 }
 
 // ioFault is a device or permission error, not a misconfiguration. OpenAll continues without the
@@ -355,7 +360,7 @@ func (d *Dir) MarkCleanShutdown(brokerEpoch int64) error {
 	if err := d.SyncCreated(); err != nil {
 		return err
 	}
-	return d.do(func() error { return checkpoint.WriteCleanShutdown(d.fs, d.path, brokerEpoch) })
+	return d.attempt(func() error { return checkpoint.WriteCleanShutdown(d.fs, d.path, brokerEpoch) })
 }
 
 // Usage returns the size of the volume and the bytes that may still be written; -1 where unknown.

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -38,6 +37,10 @@ func (e *InconsistentTopicID) Error() string {
 // scan lists the directory.
 func (d *Dir) scan() error {
 	d.mu.current, d.mu.future, d.mu.created = map[TopicPartition]uuid.UUID{}, map[TopicPartition]future{}, map[TopicPartition]bool{}
+	d.mu.owners = map[TopicPartition]TopicPartition{}
+	if err := d.probeCase(); err != nil {
+		return err
+	}
 	entries, err := d.fs.ReadDir(d.path)
 	if err != nil {
 		return err
@@ -61,6 +64,7 @@ func (d *Dir) scan() error {
 				return err
 			}
 			d.mu.future[tp] = future{name, id}
+			d.ownNameLocked(tp)
 		default:
 			id, err := d.topicID(name)
 			if err != nil {
@@ -72,6 +76,7 @@ func (d *Dir) scan() error {
 				}
 			}
 			d.mu.current[tp] = id
+			d.ownNameLocked(tp)
 		}
 	}
 	return nil
@@ -117,8 +122,9 @@ func (d *Dir) Count() int {
 func (d *Dir) PartitionPath(tp TopicPartition) string { return d.file(DirName(tp)) }
 
 // CreatePartition creates a partition directory and returns its path. An existing one is kept if
-// its topic id matches; otherwise the error is *InconsistentTopicID. It survives power loss only
-// after SyncCreated.
+// its topic id matches; otherwise the error is *InconsistentTopicID. The error is *UnusableName if
+// the file system cannot give the partition a directory of its own. A new directory survives power
+// loss only after SyncCreated.
 func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, error) {
 	if !validTopic(tp.Topic) || tp.Partition < 0 {
 		return "", fmt.Errorf("create %q partition %d: invalid topic or partition", tp.Topic, tp.Partition)
@@ -135,6 +141,10 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 		return dir, d.usable()
 	case exists && !stored.IsZero():
 		return "", &InconsistentTopicID{TopicPartition: tp, Stored: stored, Wanted: topicID}
+	case !exists:
+		if err := d.claimName(tp, topicID); err != nil {
+			return "", err
+		}
 	}
 	err := d.attempt(func() error {
 		if err := d.fs.MkdirAll(dir, 0o755); err != nil {
@@ -142,11 +152,12 @@ func (d *Dir) CreatePartition(tp TopicPartition, topicID uuid.UUID) (string, err
 		}
 		return d.writeTopicID(dir, topicID)
 	})
-	if err != nil {
-		return "", err
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if err != nil {
+		d.releaseNameLocked(tp)
+		return "", err
+	}
 	d.mu.current[tp] = topicID
 	d.mu.created[tp] = true
 	return dir, nil
@@ -226,86 +237,4 @@ func (d *Dir) syncPartition(dir string) error {
 		return err
 	}
 	return d.fs.SyncDir(dir)
-}
-
-// DeletePartition renames a partition directory for RemoveDeleted, which frees its name
-// immediately. A missing partition is not an error. The log must be closed; reads of open files
-// continue.
-func (d *Dir) DeletePartition(tp TopicPartition, nowMs int64) error {
-	name, err := d.renameAs(tp, Deleted)
-	if err != nil || name == "" {
-		return err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mu.deleted = append(d.mu.deleted, deletion{name, nowMs})
-	return nil
-}
-
-// MarkStray renames an unassigned partition's directory, keeping its data, and returns the new
-// path, or "" if it does not exist.
-func (d *Dir) MarkStray(tp TopicPartition) (string, error) {
-	name, err := d.renameAs(tp, Stray)
-	if err != nil || name == "" {
-		return "", err
-	}
-	return d.file(name), nil
-}
-
-// renameAs renames a partition's directory and returns the new name, or "" if the partition does
-// not exist. The rename need not be durable: a directory that reappears under its old name is
-// recognized by its topic id.
-func (d *Dir) renameAs(tp TopicPartition, kind Kind) (string, error) {
-	d.mu.Lock()
-	_, exists := d.mu.current[tp]
-	d.mu.Unlock()
-	if !exists {
-		return "", d.usable()
-	}
-	var name string
-	err := d.do(func() (err error) {
-		if name, err = markedName(tp, kind, d.o.Random); err != nil {
-			return err
-		}
-		return d.fs.Rename(d.PartitionPath(tp), d.file(name))
-	})
-	if err != nil {
-		return "", err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.mu.current, tp)
-	delete(d.mu.created, tp)
-	return name, nil
-}
-
-// RemoveDeleted removes the deleted directories found by Open, then those deleted at least delayMs
-// ago, and returns their number.
-func (d *Dir) RemoveDeleted(nowMs, delayMs int64) (int, error) {
-	removed := 0
-	for {
-		next, ok := d.nextDeleted(nowMs - delayMs)
-		if !ok {
-			return removed, d.usable()
-		}
-		if err := d.attempt(func() error { return d.fs.RemoveAll(d.file(next.name)) }); err != nil {
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			d.mu.deleted = slices.Insert(d.mu.deleted, 0, next)
-			return removed, err
-		}
-		removed++
-	}
-}
-
-// nextDeleted dequeues the oldest deletion if it is due.
-func (d *Dir) nextDeleted(limitMs int64) (next deletion, ok bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if len(d.mu.deleted) == 0 || d.mu.deleted[0].sinceMs > limitMs {
-		return deletion{}, false
-	}
-	next = d.mu.deleted[0]
-	d.mu.deleted = d.mu.deleted[1:]
-	return next, true
 }

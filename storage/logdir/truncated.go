@@ -50,15 +50,3 @@ func (d *Dir) RemoveTruncated(limitMs int64) (removed []string, err error) {
 	}
 	return removed, nil
 }
-
-// AwaitsRemoval reports whether a deleted directory of the partition is still on disk.
-func (d *Dir) AwaitsRemoval(tp TopicPartition) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, deleted := range d.mu.deleted {
-		if named, _, err := ParseDirName(deleted.name); err == nil && named == tp {
-			return true
-		}
-	}
-	return false
-}
