@@ -63,6 +63,7 @@ type Broker struct {
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
+	disk       *datadir.Disk // fs with the reserves of dirs
 	dirs       logdir.Dirs
 	clusterID  string
 	controller *controller.Controller // an observer on nodes without the controller role

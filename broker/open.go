@@ -15,6 +15,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/advertise"
+	"sluice/broker/internal/backend"
 	"sluice/broker/internal/coordhost"
 	"sluice/broker/internal/datadir"
 	"sluice/broker/internal/feature"
@@ -46,7 +47,8 @@ func (b *Broker) open(ctx context.Context) error {
 			b.fs = datadir.NewEphemeralFS(b.static.EphemeralMaxBytes)
 		}
 	}
-	dirs, metadataDir, err := datadir.Open(b.fs, b.static, datadir.Options{
+	b.disk = datadir.NewDisk(b.fs, backend.IsInternalTopic)
+	dirs, metadataDir, err := datadir.Open(b.disk, b.static, datadir.Options{
 		AutoFormat: b.config.Dev || b.config.AutoFormat || b.config.Ephemeral, Ephemeral: b.config.Ephemeral,
 		ClusterID: b.config.ClusterID, Log: b.log,
 	})
@@ -55,6 +57,7 @@ func (b *Broker) open(ctx context.Context) error {
 	}
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
 	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
+	b.goRun(background, "the disk reserve", b.disk.Run)
 	b.closers = append(b.closers, b.console.close)
 	b.metrics = metrics.New(b.config.Version)
 	b.metrics.SetQuotas(b.quotas.Metrics)
@@ -172,11 +175,13 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 	}
 	endpoints := advertise.ControllerEndpoints(b.static, b.withBoundPorts(b.static.Listeners))
 	o := kraft.Options(b.static, b.clusterID, endpoints)
-	o.FS, o.Dir, o.DirectoryID = b.fs, metadataDir, directory
+	o.FS, o.Dir, o.DirectoryID = b.disk, metadataDir, directory
+	o.Machine.InternalTopics = backend.InternalTopics()
+	o.Machine.FoldsCase = slices.ContainsFunc(b.dirs, (*logdir.Dir).FoldsCase)
 	o.Dial, o.Random, o.Log = b.dialer(o.Listener), cryptorand.Reader, b.log
 	o.NowMs, o.MonotonicMs = b.clock.NowMs, monotonicMs()
 	if !b.config.Ephemeral {
-		reserved := vfs.WithReserve(b.fs, vfs.FilesOfMetadata())
+		reserved := vfs.WithReserve(b.disk, vfs.FilesOfMetadata())
 		o.FS, b.closers = reserved, append(b.closers, reserved.Close)
 	}
 	b.controller, err = controller.Open(o)
@@ -236,7 +241,7 @@ func (b *Broker) sharedDeps() api.Deps {
 func (b *Broker) openPartitions() {
 	b.registration = lifecycle.NewBroker(b.static, b.channel, b.controller.Image, b.controller.AppliedOffset, func() []uuid.UUID { return b.replicas.CordonedDirectories() }, b.dirs, b.log)
 	b.replicas = replica.NewSet(replica.Options{
-		NodeID: b.nodeID(), FS: b.fs, Dirs: b.dirs, Log: b.log, NowMs: b.clock.NowMs,
+		NodeID: b.nodeID(), FS: b.disk, Dirs: b.dirs, Log: b.log, NowMs: b.clock.NowMs,
 		Clock: b.clock, MonotonicMs: monotonicMs(),
 		BrokerEpoch:       b.registration.Epoch,
 		Controller:        isrController{b.channel},
@@ -247,6 +252,7 @@ func (b *Broker) openPartitions() {
 		Progress:          b.recoveryProgress(),
 		Opened:            b.followOpened,
 		Failed:            b.directoryFailed,
+		Internal:          backend.IsInternalTopic,
 	})
 	b.closers = append(b.closers, b.replicas.Close)
 	b.scrubber = b.newScrubber()

@@ -153,7 +153,7 @@ var edges = map[string][]string{
 	"cmd/sluice/cli/record":          {"internal/recordjson", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "cmd/sluice/cli/admin", "internal/strictjson", "internal/textfile"}, // admin: completes names of topics
 	"cmd/sluice/cli/wait":            {"cmd/sluice/internal/voters", "cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/connect"},
 	"cmd/sluice/cli/reset":           {"cmd/sluice/cli/adminport", "cmd/sluice/cli/exit"},
-	"cmd/sluice/internal/controlcmd": {"broker", "cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/internal/timespan"},
+	"cmd/sluice/internal/controlcmd": {"internal/strictjson", "broker", "cmd/sluice/cli/adminport", "cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/internal/timespan"},
 	"cmd/sluice/cli/adminport":       {"broker/config", "cmd/sluice/cli/connect", "cmd/sluice/cli/exit"},
 	"cmd/sluice/cli/doctor":          {"cmd/sluice/cli/exit", "cmd/sluice/cli/output", "cmd/sluice/cli/connect", "internal/oauth"},
 }

@@ -173,7 +173,10 @@ func (s *snapshots) keep(c *Controller, stored []storedSnapshot) error {
 		if slices.ContainsFunc(stored, func(kept storedSnapshot) bool { return kept.id == snapshot.id }) {
 			continue
 		}
-		if err := c.options.FS.Remove(c.dir + "/" + snapshotName(snapshot.id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		err := c.options.FS.Remove(c.dir + "/" + snapshotName(snapshot.id))
+		if errors.Is(err, vfs.ErrInUse) {
+			c.log.Warn("cannot remove an old metadata snapshot; it stays until the next start", zap.Error(err))
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}

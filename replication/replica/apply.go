@@ -73,9 +73,10 @@ type change struct {
 
 // job is one replica to be opened or created.
 type job struct {
-	topic *topic
-	index int32
-	dir   *directory
+	topic   *topic
+	index   int32
+	dir     *directory
+	retried bool // an earlier attempt was deferred
 }
 
 func (s *Set) plan(d *metadata.Delta) *plan {
@@ -220,6 +221,7 @@ func (s *Set) deleteTopic(t *metadata.Topic) {
 
 // deletePartition deletes this broker's replica of a partition, if any.
 func (s *Set) deletePartition(t *topic, index int32) {
+	s.opener.nameFreed()
 	if r := t.replicas[index]; r != nil {
 		s.deleteReplica(r)
 		return

@@ -103,8 +103,8 @@ const (
 	cleanedOffsets  = "compacted offsets"
 )
 
-// SaveLogStartOffsets checkpoints the log start offsets. On a full disk a background job does so
-// later.
+// SaveLogStartOffsets checkpoints the log start offsets. If there is no space for that, a
+// background job does so later.
 func (s *Set) SaveLogStartOffsets() { s.checkpointer.writeAll(logStartOffsets) }
 
 // write writes one checkpoint of one directory.
@@ -128,17 +128,24 @@ func (c *checkpointer) writeAll(name string) (all bool) {
 		if d.offlineError() != nil {
 			continue
 		}
-		if c.set.full(d) { // the old checkpoint only makes recovery slower
+		// On a full disk, an old checkpoint only makes recovery slower. The log start offsets are the
+		// exception: without them, deleted records would reappear or look lost.
+		full := c.set.full(d)
+		if full && name != logStartOffsets {
 			all = false
 			continue
 		}
-		// Call fail without mu: it takes write locks, whose holders may be waiting for mu.
-		if err := c.write(name, d); err != nil {
-			all = false
+		err := c.write(name, d)
+		if err == nil {
+			continue
+		}
+		all = false
+		if !full || !vfs.OutOfSpace(err) {
 			c.set.options.Log.Error("failed to write checkpoint", zap.String("checkpoint", name), zap.String("dir", d.Path()), zap.Error(err))
-			if !vfs.Passing(err) || d.dir.Failure() != nil {
-				c.set.fail(d, err)
-			}
+		}
+		// Call fail without mu: it takes write locks, whose holders may be waiting for mu.
+		if !vfs.Passing(err) || d.dir.Failure() != nil {
+			c.set.fail(d, err)
 		}
 	}
 	return all

@@ -7,9 +7,12 @@ import (
 	"slices"
 	"sync"
 
+	"go.uber.org/zap"
+
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
+	"sluice/storage/vfs"
 )
 
 // Close flushes and closes every log, writes the checkpoints and clean shutdown markers, and closes
@@ -126,6 +129,10 @@ func (s *Set) closeDirectory(d *directory, replicas []*Replica, clean bool) erro
 	}
 	if err == nil && clean {
 		err = d.dir.MarkCleanShutdown(int64(epoch))
+	}
+	if vfs.Passing(err) && d.dir.Failure() == nil {
+		s.options.Log.Warn("log directory not closed cleanly; the next start recovers it", zap.String("dir", d.Path()), zap.Error(err))
+		err = nil
 	}
 	return errors.Join(err, d.dir.Close())
 }

@@ -186,7 +186,7 @@ func (d *directory) checkpoint(name string, next offsets, write func(offsets) er
 // logFull logs that a directory is full, at a limited rate.
 func (s *Set) logFull(d *directory, err error) {
 	if d.fullLogLimit.due(s.options.NowMs()) {
-		s.options.Log.Error("log directory is full or too many files are open; rejecting produce requests, still serving reads",
+		s.options.Log.Error("log directory is full, too many files are open or a file is in use; rejecting produce requests, still serving reads",
 			zap.String("dir", d.Path()), zap.Error(err))
 	}
 }

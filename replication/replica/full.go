@@ -8,10 +8,10 @@ import (
 	"sluice/storage/partlog"
 )
 
-// A full disk or exhausted file descriptors do not take a directory offline. The affected log
-// rejects writes, keeps serving reads, and is reopened when the condition clears. Reopening keeps
-// acknowledged records and truncates a torn tail. Meanwhile any other ISR members continue without
-// this replica.
+// A full disk, exhausted file descriptors or a file in use on Windows do not take a directory
+// offline. The affected log rejects appends, keeps serving reads and deleting old records, and is
+// reopened when the condition clears. Reopening keeps acknowledged records and truncates a torn
+// tail. Meanwhile any other ISR members continue without this replica.
 
 const (
 	// reopenIntervalMs is the minimum interval between attempts to reopen a log; each one scans the
@@ -81,6 +81,7 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	}
 	r.writer.reopenedMs = nowMs
 	before := r.log()
+	before.CloseIdleFiles()
 	err = r.set.checkpointer.lower(r) // the failed write may have been a truncation's checkpoint
 	var after *partlog.Log
 	if err == nil {
@@ -94,10 +95,10 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 		}
 	}
 	if err != nil {
-		r.logger().Warn("failed to reopen log after a full disk; will retry", zap.Error(err))
+		r.logger().Warn("failed to reopen log after a transient storage error; will retry", zap.Error(err))
 		return false
 	}
-	r.logger().Info("reopened log after a full disk",
+	r.logger().Info("reopened log after a transient storage error",
 		zap.Int64("log_end_offset", after.LogEndOffset()))
 	r.restoreEpoch(after)
 	r.current.Store(&stored{log: after, dir: d})

@@ -2,24 +2,47 @@ package replica
 
 import (
 	"go.uber.org/zap"
+
+	"sluice/storage/partlog"
 )
 
 // janitor does the periodic work on all logs: retention, flushing and expiry.
 type janitor struct{ set *Set }
 
-// retain applies the retention settings.
+// retain applies the retention settings. It leaves full directories to reclaimSpace.
 func (j *janitor) retain() {
+	roomy := map[*directory]bool{}
+	for _, d := range j.set.dirs {
+		roomy[d] = !j.set.full(d)
+	}
+	j.shrinkLogs(func(d *directory) bool { return roomy[d] }, (*partlog.Log).Retain)
+	j.expireTruncated()
+}
+
+// shrinkFunc deletes from a log, as Log.Retain does.
+type shrinkFunc func(l *partlog.Log, nowMs, highWatermark int64) (deleted int, err error)
+
+// shrinkLogs deletes old segments of the logs in the selected directories.
+func (j *janitor) shrinkLogs(selected func(*directory) bool, shrink shrinkFunc) {
 	moved := false
 	for r := range j.set.table.eachUsable {
-		if m := r.move.Load(); m != nil {
+		if m := r.move.Load(); m != nil && selected(m.dir) {
 			// An error stops the future log, and the move's next step handles it.
-			_, _ = m.log.Retain(j.set.options.NowMs(), r.HighWatermark())
+			_, _ = shrink(m.log, j.set.options.NowMs(), r.HighWatermark())
 		}
-		before := r.LogStartOffset()
-		deleted, err := r.log().Retain(j.set.options.NowMs(), r.HighWatermark())
-		if err != nil {
+		if !selected(r.directory()) {
+			continue
+		}
+		log := r.log()
+		before, stopped := log.LogStartOffset(), log.Stopped()
+		deleted, err := shrink(log, j.set.options.NowMs(), r.HighWatermark())
+		switch {
+		case err != nil && err != stopped: // what stopped the log has been reported
 			j.set.report(r, "delete old segments", err)
-		} else if deleted > 0 {
+		case stopped == nil && log.Stopped() != nil:
+			j.set.report(r, "roll before deleting the active segment", log.Stopped())
+		}
+		if deleted > 0 {
 			r.logger().Info("deleted old segments",
 				zap.Int("segments", deleted), zap.Int64("log_start_offset", r.LogStartOffset()))
 		}
@@ -31,29 +54,45 @@ func (j *janitor) retain() {
 	if moved { // or the next start could mistake the deleted segments for lost ones
 		j.set.SaveLogStartOffsets()
 	}
-	j.expireTruncated()
 }
 
-// reclaimIntervalMs is the file delete delay, with a floor so that an idle broker does not spin.
+// reclaimIntervalMs is the file delete delay, within bounds: an idle broker must not spin, and a
+// full disk must not wait.
 func (j *janitor) reclaimIntervalMs() int64 {
-	return max(j.set.options.Broker().FileDeleteDelayMs, 100)
+	return min(max(j.set.options.Broker().FileDeleteDelayMs, 100), 1000)
 }
 
-// reclaimSpace removes deleted partitions, then opens the replicas that were waiting for space.
+// reclaimSpace removes deleted partitions and frees full directories. It then opens the replicas
+// that were waiting for either.
 func (j *janitor) reclaimSpace() {
-	j.removeDeleted()
+	for _, d := range j.set.dirs {
+		switch {
+		case d.offlineError() != nil:
+		case j.set.full(d):
+			j.free(d)
+		default:
+			j.removeDeleted(d, j.set.options.Broker().FileDeleteDelayMs)
+		}
+	}
 	j.set.opener.openMissing()
 }
 
-// removeDeleted removes the files of deleted topics once the file delete delay has passed.
-func (j *janitor) removeDeleted() {
-	for _, d := range j.set.dirs {
-		if d.offlineError() != nil {
-			continue
-		}
-		if _, err := d.dir.RemoveDeleted(j.set.options.NowMs(), j.set.options.Broker().FileDeleteDelayMs); err != nil && d.dir.Failure() != nil {
-			j.set.fail(d, err)
-		}
+// free removes everything from a full directory that is due for deletion, without waiting for the
+// retention check or the file delete delay.
+func (j *janitor) free(d *directory) {
+	j.removeDeleted(d, 0)
+	only := func(other *directory) bool { return other == d }
+	// Reclaim only renames, so the log start offsets are checkpointed before the files go, if there
+	// is space for that. Otherwise the last step writes the checkpoint in the freed space.
+	j.shrinkLogs(only, (*partlog.Log).Reclaim)
+	j.shrinkLogs(only, func(l *partlog.Log, _, _ int64) (int, error) { return 0, l.Purge() })
+	j.set.SaveLogStartOffsets()
+}
+
+// removeDeleted removes the files of the partitions that were deleted at least delayMs ago.
+func (j *janitor) removeDeleted(d *directory, delayMs int64) {
+	if _, err := d.dir.RemoveDeleted(j.set.options.NowMs(), delayMs); err != nil && d.dir.Failure() != nil {
+		j.set.fail(d, err)
 	}
 }
 

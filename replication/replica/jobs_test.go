@@ -128,10 +128,11 @@ func TestRun_RetainsAndForgetsProducers(t *testing.T) {
 	})
 }
 
-// A file delete delay of 0 must not make an idle broker poll every millisecond.
-func TestRun_ReclaimIntervalHasAFloor(t *testing.T) {
+// A file delete delay of 0 must not make an idle broker poll every millisecond, and a long one
+// must not keep a full disk waiting.
+func TestRun_ReclaimIntervalIsBounded(t *testing.T) {
 	w := newWorld(t, vfs.NewMem())
-	for delayMs, want := range map[int64]int64{0: 100, 1: 100, 1000: 1000, 60_000: 60_000} {
+	for delayMs, want := range map[int64]int64{0: 100, 1: 100, 1000: 1000, 60_000: 1000} {
 		w.set.options.Broker = func() *BrokerConfig { return &BrokerConfig{FileDeleteDelayMs: delayMs} }
 		if got := w.set.janitor.reclaimIntervalMs(); got != want {
 			t.Errorf("log.segment.delete.delay.ms=%d: looks every %d ms, want %d", delayMs, got, want)

@@ -24,6 +24,7 @@ type opener struct {
 	logs, opened, scanned atomic.Int64 // the fields of Opening
 	done                  atomic.Bool  // start-up is over
 	deferred              atomic.Bool  // some replicas wait for free space
+	nameless              atomic.Bool  // some replicas wait for another partition to give up its name
 }
 
 // takeCleanShutdowns removes the clean shutdown markers before any log is opened.
@@ -77,7 +78,7 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 		found = j.dir.found(tp)
 		found.clean = found.clean && !op.set.started // an earlier attempt may have left it half repaired
 	}
-	if (op.set.started || !held) && op.set.full(j.dir) { // at start-up, existing logs open regardless
+	if op.waitsForSpace(j, held) {
 		op.deferred.Store(true)
 		op.set.logFull(j.dir, syscall.ENOSPC)
 		return nil, &partition.StorageFull{Dir: j.dir.Path(), Err: syscall.ENOSPC}
@@ -107,6 +108,19 @@ func (op *opener) openReplica(j job) (*Replica, error) {
 	}
 	op.set.mover.resume(r)
 	return r, nil
+}
+
+// waitsForSpace reports whether a log must not be opened because its directory is full. At start-up
+// existing logs open regardless, and so do the coordinators' logs at any time: consumers need them
+// to finish the records that fill the disk.
+func (op *opener) waitsForSpace(j job, held bool) bool {
+	if held && !op.set.started {
+		return false
+	}
+	if internal := op.set.options.Internal; internal != nil && internal(j.topic.name) && !j.retried {
+		return false
+	}
+	return op.set.full(j.dir)
 }
 
 func (op *opener) openLog(d *directory, name string, id uuid.UUID, index int32, config *TopicConfig, found checkpoints) (*partlog.Log, error) {
@@ -167,13 +181,16 @@ func (op *opener) retryOpening() (opened []metadata.TopicChange) {
 		}
 		var missing []int32
 		for i, err := range known.missing {
-			if full := (*partition.StorageFull)(nil); known.replicas[i] == nil && errors.As(err, &full) {
+			if known.replicas[i] == nil && mayOpenLater(err) {
 				missing = append(missing, int32(i))
 			}
 		}
 		if missing != nil {
 			op.set.planTopic(p, t, missing)
 		}
+	}
+	for i := range p.jobs {
+		p.jobs[i].retried = true
 	}
 	op.open(p)
 	op.set.publishPlan(p)
@@ -187,9 +204,24 @@ func (op *opener) retryOpening() (opened []metadata.TopicChange) {
 	return opened
 }
 
+// mayOpenLater reports whether a replica that failed to open with err waits for space or for a name.
+func mayOpenLater(err error) bool {
+	return errors.As(err, new(*partition.StorageFull)) || errors.As(err, new(*logdir.UnusableName))
+}
+
+// nameFreed retries the replicas whose directory name was taken, after a partition was deleted.
+func (op *opener) nameFreed() {
+	if op.nameless.Swap(false) {
+		op.deferred.Store(true)
+	}
+}
+
 // openFailed handles a failure to open a replica, and returns the error for requests to it.
 func (op *opener) openFailed(j job, tp logdir.TopicPartition, err error) error {
 	op.set.options.Log.Error("failed to open partition", zap.Stringer("partition", tp), zap.String("dir", j.dir.Path()), zap.Error(err))
+	if errors.As(err, new(*logdir.UnusableName)) {
+		op.nameless.Store(true)
+	}
 	if vfs.Passing(err) && j.dir.dir.Failure() == nil {
 		op.deferred.Store(true)
 		return &partition.StorageFull{Dir: j.dir.Path(), Err: err}

@@ -89,6 +89,9 @@ type Options struct {
 	// Failed is called when a log directory goes offline, with the number still online. It must not
 	// block. May be nil.
 	Failed func(dir string, err error, online int)
+	// Internal reports whether a topic is a coordinator's. Its logs are created even on a full disk,
+	// in case FS has held back space for them. May be nil.
+	Internal func(topic string) bool
 	// InOrder opens and closes logs sequentially, for deterministic tests.
 	InOrder bool
 }

@@ -74,7 +74,7 @@ func TestApply_CreateDeleteCreateAgain(t *testing.T) {
 	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-0", "t-0-delete", "t-1-delete"}) {
 		t.Errorf("directories %v", got)
 	}
-	w.set.janitor.removeDeleted()
+	w.set.janitor.reclaimSpace()
 	if got := w.dirNames("/d1"); !slices.Equal(got, []string{"t-0"}) {
 		t.Errorf("directories after removal %v", got)
 	}

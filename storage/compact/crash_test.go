@@ -55,6 +55,7 @@ func TestClean_CrashAnywhere_LosesNothing(t *testing.T) {
 	for seed := range uint64(2) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		mem := vfs.NewMem()
+		mem.SetRules(vfs.Rules{WindowsSharing: true}) // stricter, and otherwise the same
 		faults := errorfs.Wrap(mem, nil)
 		w := newWorld(t, faults)
 		w.config.SegmentBytes = 800 + r.IntN(3000)

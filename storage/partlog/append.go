@@ -125,7 +125,7 @@ func (l *Log) appended(end int64) {
 	l.busy = true
 	l.end.Store(end)
 	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
-		if err := l.removePending(false); err != nil {
+		if err := l.removePending(l.nowMs); err != nil {
 			_ = l.failed("remove deleted segments", err) // fails the next append; this one succeeded
 		}
 	}

@@ -151,7 +151,7 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 		if errors.Is(err, segment.ErrInUse) {
 			return err
 		}
-		return l.failed("swap in a compacted segment", err)
+		return l.failedRenamingLocked("swap in a compacted segment", err)
 	}
 	cleaned.NamesSynced(cleaned.Names())
 	replaced := append(slices.Clone(segments[:at]), cleaned)
@@ -192,12 +192,8 @@ func (l *Log) scheduleRemoval(old []*segment.Segment) error {
 		if i == 0 {
 			continue
 		}
-		snapshot, err := l.snapshots.MarkDeleted(s.BaseOffset())
-		if err != nil {
+		if err := l.discardSnapshot(s.BaseOffset()); err != nil {
 			return err
-		}
-		if snapshot != "" {
-			l.removals = append(l.removals, pendingRemoval{atMs: atMs, path: snapshot})
 		}
 	}
 	return nil

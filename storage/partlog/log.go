@@ -2,7 +2,8 @@
 // point, leader epoch cache and producer state.
 //
 // A log always has at least one segment, and records below the recovery point are durable. After a
-// failed write it rejects writes until it is reopened.
+// failed write it rejects writes until it is reopened. If the cause was transient, such as a full
+// disk, it still deletes old records.
 //
 // A Log is safe for concurrent use. A mutex serializes changes, including background work (Flush,
 // Retain, ExpireProducers). Reads do not take it: they use an immutable segment list and atomically
@@ -11,6 +12,7 @@ package partlog
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -114,7 +116,10 @@ type Log struct {
 	renamed   bool               // segments were deleted since the directory was synced
 	flushesTo int64              // target recovery point of the flush in progress
 	preparing bool               // prepareRoll is in progress
-	busy      bool               // something was appended since the last Retain
+	// outdated means that the segment list may not match the directory. A failed truncation,
+	// deletion or swap sets it, and only reopening the log clears it.
+	outdated bool
+	busy     bool // something was appended since the last Retain
 	// The lowest truncation offset since the last call to Truncated, if any.
 	truncatedTo    int64
 	truncatedSince bool
@@ -123,13 +128,6 @@ type Log struct {
 
 	manifestSum uint32                     // checksum of the manifest on disk
 	unverified  map[*segment.Segment]int64 // first unreadable offsets; see markUnverified
-}
-
-// pendingRemoval is a renamed file or segment awaiting removal.
-type pendingRemoval struct {
-	atMs    int64
-	segment *segment.Segment // nil for a single file
-	path    string           // of the single file
 }
 
 // list returns the current segments.
@@ -254,7 +252,7 @@ func (l *Log) OpenTransaction(id record.ProducerID, e record.ProducerEpoch, sequ
 func (l *Log) AdvanceLogStartOffset(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.writable(); err != nil {
+	if err := l.shrinkableLocked(); err != nil {
 		return err
 	}
 	if offset > l.end.Load() {
@@ -286,6 +284,15 @@ func (l *Log) writable() error {
 	return l.Stopped()
 }
 
+// shrinkableLocked is writable for the deletion of old records. That must go on after a transient
+// fault, because it is what frees a full disk.
+func (l *Log) shrinkableLocked() error {
+	if f := l.fault.Load(); f != nil && f.Passing() && !l.outdated && !l.closed.Load() {
+		return nil
+	}
+	return l.writable()
+}
+
 // Stopped returns the *Fault that stopped writes, or nil.
 func (l *Log) Stopped() error {
 	if f := l.fault.Load(); f != nil {
@@ -305,6 +312,27 @@ func (l *Log) failed(op string, err error) error {
 	}
 	l.fault.CompareAndSwap(nil, f)
 	return f
+}
+
+// failedRenamingLocked is failed for an operation that may have renamed some of its files.
+func (l *Log) failedRenamingLocked(op string, err error) error {
+	l.outdated = true
+	return l.failed(op, err)
+}
+
+// CloseIdleFiles closes the files that no reader is using. Call it before opening the directory of
+// a stopped log again: recovery may have to replace them, which Windows refuses while they are open.
+func (l *Log) CloseIdleFiles() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.list() {
+		s.CloseIdle()
+	}
+	for _, d := range l.removals {
+		if d.segment != nil {
+			d.segment.CloseIdle()
+		}
+	}
 }
 
 // Close flushes, writes the producer snapshot and closes all files. The recovery point then is the
@@ -332,7 +360,7 @@ func (l *Log) closeWith(finish func() error) error {
 
 // writeFinal completes the indexes and takes the producer snapshot. The caller holds both locks.
 func (l *Log) writeFinal() error {
-	if err := l.removePending(true); err != nil {
+	if err := l.removePending(math.MaxInt64); err != nil {
 		return err
 	}
 	active := l.last()

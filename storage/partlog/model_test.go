@@ -443,6 +443,7 @@ func TestLog_Model(t *testing.T) {
 		seed := rapid.Uint64().Draw(t, "seed")
 		k := &checked{t: t, mem: vfs.NewMem(), now: 10_000, rand: rand.New(rand.NewPCG(seed, 1)), sequences: map[record.ProducerID]int32{}, inTxn: map[record.ProducerID]bool{}}
 		k.c = k.config(t)
+		k.mem.SetRules(vfs.Rules{WindowsSharing: rapid.Bool().Draw(t, "windows")})
 		k.mem.SetClock(func() int64 { return k.now })
 		if err := k.mem.MkdirAll("/data/topic-0", 0o755); err != nil {
 			t.Fatal(err)

@@ -1,6 +1,7 @@
 package partlog
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -157,7 +158,11 @@ func (l *Log) removeLeftovers(orphans, leftovers []string) error {
 				return err
 			}
 		}
-		if err := l.fs.Remove(path.Join(l.dir, name)); err != nil {
+		err := l.fs.Remove(path.Join(l.dir, name))
+		if errors.Is(err, vfs.ErrInUse) && strings.HasSuffix(name, segment.DeletedSuffix) {
+			continue // harmless until the next Open
+		}
+		if err != nil {
 			return err
 		}
 	}

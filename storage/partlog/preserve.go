@@ -28,37 +28,42 @@ func (l *Log) TruncateInto(offset int64, dir string) error {
 	l.noteTruncation(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
-	err := l.preserve(offset, dir)
+	// The copy comes first, so that a full disk leaves the log unchanged.
+	later, err := l.preserveTail(offset, dir)
+	if err != nil {
+		return l.failed("truncate", err)
+	}
+	err = l.moveOut(later, dir)
 	if err == nil {
 		err = l.truncateTo(offset)
 	}
 	if err != nil {
-		return l.failed("truncate", err)
+		return l.failedRenamingLocked("truncate", err)
 	}
 	return nil
 }
 
-// preserve copies or moves the batches from offset on to dir. The copy comes first, so that a full
-// disk leaves the log unchanged.
-func (l *Log) preserve(offset int64, dir string) error {
+// preserveTail creates dir and copies to it the batches from offset to the end of their segment. It
+// returns the segments after that one.
+func (l *Log) preserveTail(offset int64, dir string) (later []*segment.Segment, err error) {
 	if offset >= l.end.Load() {
-		return nil
+		return nil, nil
 	}
 	if err := l.fs.MkdirAll(dir, 0o755); err != nil {
-		return err
+		return nil, err
 	}
 	if err := l.fs.SyncDir(path.Dir(dir)); err != nil {
-		return err
+		return nil, err
 	}
 	segments := l.list()
 	cut := floor(segments, offset)
 	if cut >= 0 {
 		if err := l.copyTail(segments[cut], offset, dir); err != nil {
 			_ = l.fs.Remove(dir) // only succeeds if it is empty
-			return err
+			return nil, err
 		}
 	}
-	return l.moveOut(segments[cut+1:], dir)
+	return segments[cut+1:], nil
 }
 
 // moveOut moves the log files of the last segments to dir.

@@ -2,52 +2,83 @@ package partlog
 
 import (
 	"errors"
-	"os"
 	"slices"
 
 	"sluice/storage/segment"
+	"sluice/storage/vfs"
 )
 
 // Retain deletes the segments below the high watermark that breach retention by time, size or log
 // start offset, and returns their number. The log start offset may advance. It also removes files
 // deleted FileDeleteDelayMs ago, rebuilds indexes that readers found damaged, and frees the buffers
-// of a log idle since the last call.
+// of a log idle since the last call. A segment that is in use on Windows stays until a later call.
 func (l *Log) Retain(nowMs, highWatermark int64) (int, error) {
+	return l.shrink(nowMs, highWatermark, false)
+}
+
+// Reclaim is Retain for a full disk, and needs no free space. It also deletes the active segment if
+// that is entirely below the log start offset, and leaves the indexes alone. Purge frees the space.
+func (l *Log) Reclaim(nowMs, highWatermark int64) (int, error) {
+	return l.shrink(nowMs, highWatermark, true)
+}
+
+func (l *Log) shrink(nowMs, highWatermark int64, full bool) (int, error) {
 	l.flushing.Lock()
 	l.mu.Lock()
-	deleted, rolled, err := l.retain(nowMs, highWatermark)
+	active := l.last()
+	deleted, err := l.shrinkLocked(nowMs, highWatermark, full)
+	rolled := l.last().BaseOffset() != active.BaseOffset()
 	l.mu.Unlock()
 	l.flushing.Unlock()
-	if err != nil || !rolled {
+	if err != nil || !rolled || l.Stopped() != nil {
 		return deleted, err
 	}
 	return deleted, l.flushRolled()
 }
 
-func (l *Log) retain(nowMs, highWatermark int64) (deleted int, rolled bool, err error) {
-	if err := l.writable(); err != nil {
-		return 0, false, err
+func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, err error) {
+	if err := l.shrinkableLocked(); err != nil {
+		return 0, err
 	}
 	l.at(nowMs)
-	c := l.config.Load()
-	conditions := []func(*Config) deletable{l.belowStart, l.beyondSize, l.beyondTime}
-	if !c.Delete {
-		conditions = conditions[:1]
+	if deleted, err = l.deleteExpiredLocked(highWatermark, full); err != nil {
+		return deleted, l.failed("delete old segments", err)
 	}
-	for _, condition := range conditions {
-		n, r, err := l.deleteOldest(highWatermark, condition(c))
-		deleted, rolled = deleted+n, rolled || r
-		if err != nil {
-			return deleted, rolled, l.failed("delete old segments", err)
-		}
+	if err := l.removePending(l.nowMs); err != nil {
+		return deleted, l.failed("remove deleted segments", err)
 	}
-	if err := l.removePending(false); err != nil {
-		return deleted, rolled, l.failed("remove deleted segments", err)
+	if full || l.Stopped() != nil { // indexes need space
+		return deleted, nil
 	}
 	if err := l.maintainIndexes(); err != nil {
-		return deleted, rolled, l.failed("write indexes", err)
+		return deleted, l.failed("write indexes", err)
 	}
-	return deleted, rolled, nil
+	return deleted, nil
+}
+
+// deleteExpiredLocked applies the conditions in Kafka's order. Each is evaluated after the deletions
+// of the one before.
+func (l *Log) deleteExpiredLocked(highWatermark int64, full bool) (deleted int, err error) {
+	c := l.config.Load()
+	conditions := []func(*Config) deletable{func(*Config) deletable { return l.belowStart(full) }}
+	if c.Delete {
+		conditions = append(conditions, l.beyondSize, l.beyondTime)
+	}
+	for _, condition := range conditions {
+		expired, err := l.countOldest(highWatermark, condition(c))
+		if err != nil {
+			return deleted, err
+		}
+		n, err := l.deleteOldestLocked(expired)
+		deleted += n
+		if errors.Is(err, segment.ErrPostponed) {
+			return deleted, nil
+		}
+		if err != nil {
+			return deleted, err
+		}
+	}
+	return deleted, nil
 }
 
 // deletable reports whether a segment may be deleted, given the next one's base offset.
@@ -55,10 +86,13 @@ type deletable func(s *segment.Segment, next int64) (bool, error)
 
 func none(*segment.Segment, int64) (bool, error) { return false, nil }
 
-// belowStart selects inactive segments entirely below the log start offset.
-func (l *Log) belowStart(*Config) deletable {
+// belowStart selects segments entirely below the log start offset. As in Kafka, it normally spares
+// the active one.
+func (l *Log) belowStart(activeToo bool) deletable {
 	start, active := l.start.Load(), l.last()
-	return func(s *segment.Segment, next int64) (bool, error) { return s != active && next <= start, nil }
+	return func(s *segment.Segment, next int64) (bool, error) {
+		return (activeToo || s != active) && next <= start, nil
+	}
 }
 
 // beyondSize selects segments while at least RetentionBytes would remain.
@@ -90,58 +124,104 @@ func (l *Log) beyondTime(c *Config) deletable {
 	}
 }
 
-// deleteOldest deletes the oldest segments while they are below the high watermark and meet the
-// condition. It rolls the active segment first if that is one of them.
-func (l *Log) deleteOldest(highWatermark int64, condition deletable) (deleted int, rolled bool, err error) {
+// countOldest counts the oldest segments that are below the high watermark and meet the condition.
+// An empty active segment does not count.
+func (l *Log) countOldest(highWatermark int64, condition deletable) (int, error) {
 	segments := l.list()
-	for deleted < len(segments) {
-		s := segments[deleted]
+	for i, s := range segments {
 		next := l.end.Load()
-		if deleted+1 < len(segments) {
-			next = segments[deleted+1].BaseOffset()
-		} else if s.Size() == 0 {
-			break
+		if i+1 < len(segments) {
+			next = segments[i+1].BaseOffset()
+		} else if s.Size() == 0 || s.BaseOffset() == next {
+			return i, nil
 		}
 		if highWatermark < next {
-			break
+			return i, nil
 		}
 		if ok, err := condition(s, next); err != nil || !ok {
-			if err != nil {
-				return 0, false, err
-			}
+			return i, err
+		}
+	}
+	return len(segments), nil
+}
+
+// deleteOldestLocked deletes the n oldest segments, which may include the active one, and returns
+// how many of them it deleted.
+func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
+	if n == 0 {
+		return 0, nil
+	}
+	if n == len(l.list()) {
+		if err := l.replaceActiveLocked(); err != nil {
+			return 0, err
+		}
+	}
+	segments := l.list()
+	if n == len(segments)-1 {
+		// Only the active segment will record the log end offset, so it must be durable.
+		if err := l.persistEnd(); err != nil {
+			return 0, err
+		}
+	}
+	// Renamed files stay readable, so the list and the log start offset follow the renames. They
+	// then cover exactly the segments that could be deleted.
+	for _, s := range segments[:n] {
+		if err = l.discardOldestLocked(s); err != nil {
 			break
 		}
 		deleted++
 	}
-	if deleted == 0 {
-		return 0, false, nil
+	if deleted > 0 {
+		l.advanceStart(segments[deleted].BaseOffset())
+		l.publish(slices.Clone(segments[deleted:]))
 	}
-	if deleted == len(segments) {
-		if rolled, err = l.roll(l.end.Load()); err != nil {
-			return 0, rolled, err
-		}
-		segments = l.list()
-	}
-	if deleted == len(segments)-1 {
-		// Only the active segment will record the log end offset, so it must be durable.
-		if err := l.persistEnd(); err != nil {
-			return 0, rolled, err
-		}
-	}
-	l.advanceStart(segments[deleted].BaseOffset())
-	l.publish(slices.Clone(segments[deleted:]))
-	for i, s := range segments[:deleted] {
-		if l.renamed {
-			// Make each deletion durable before the next, so that a crash leaves no gap.
-			if err := l.syncDir(); err != nil {
-				return i, rolled, err
-			}
-		}
-		if err := l.discard(s); err != nil {
-			return i, rolled, err
+	return deleted, err
+}
+
+func (l *Log) discardOldestLocked(s *segment.Segment) error {
+	if l.renamed {
+		// Make each deletion durable before the next, so that a crash leaves no gap.
+		if err := l.syncDir(); err != nil {
+			return err
 		}
 	}
-	return deleted, rolled, nil
+	if err := l.discardSegment(s); err != nil {
+		if !errors.Is(err, segment.ErrPostponed) {
+			l.outdated = true
+		}
+		return err
+	}
+	// Open removes a snapshot that is left below the log start offset.
+	if err := l.discardSnapshot(s.BaseOffset()); err != nil && !vfs.Passing(err) {
+		l.outdated = true
+		return err
+	}
+	return nil
+}
+
+// replaceActiveLocked starts an empty active segment, so that all others can be deleted.
+//
+// A roll writes indexes and a producer snapshot. Without space for them the log stops, and the new
+// segment starts without them. Nothing is lost: the indexes are about to be deleted, and Open
+// discards a snapshot at the log start offset.
+func (l *Log) replaceActiveLocked() error {
+	end := l.end.Load()
+	if l.Stopped() == nil {
+		_, err := l.roll(end)
+		if !vfs.Passing(err) || vfs.SyncFailed(err) {
+			return err
+		}
+		_ = l.failed("roll", err)
+	}
+	// Until it is deleted, the old segment must be whole and durable before its successor.
+	if err := l.last().Seal(end); err != nil {
+		return err
+	}
+	if err := l.syncDir(); err != nil {
+		return err
+	}
+	l.publish(append(slices.Clone(l.list()), l.newSegment(end)))
+	return nil
 }
 
 // persistEnd durably creates the active segment, even if empty: its name records the log end offset.
@@ -157,32 +237,6 @@ func (l *Log) persistEnd() error {
 		return err
 	}
 	active.NamesSynced(active.Names())
-	return nil
-}
-
-// removePending removes the deleted files whose delay has passed, or all of them.
-func (l *Log) removePending(all bool) error {
-	for len(l.removals) > 0 && (all || l.removals[0].atMs <= l.nowMs) {
-		if l.renamed {
-			// Otherwise a crash could leave indexes without their log file, which Open takes for a loss.
-			if err := l.syncDir(); err != nil {
-				return err
-			}
-		}
-		d := l.removals[0]
-		l.removals[0] = pendingRemoval{}
-		l.removals = l.removals[1:]
-		if d.segment != nil {
-			if err := d.segment.Remove(); err != nil {
-				return err
-			}
-		} else if err := l.fs.Remove(d.path); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-	}
-	if len(l.removals) == 0 {
-		l.removals = nil
-	}
 	return nil
 }
 

@@ -29,7 +29,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
 	if err := l.truncateTo(offset); err != nil {
-		return l.failed("truncate", err)
+		return l.failedRenamingLocked("truncate", err)
 	}
 	return nil
 }
@@ -72,27 +72,6 @@ func (l *Log) truncateTo(offset int64) error {
 	return l.syncDir()
 }
 
-// discard renames a segment's files for later removal. It does not change the segment list.
-func (l *Log) discard(s *segment.Segment) error {
-	if i := slices.Index(l.rolled, s); i >= 0 {
-		l.rolled = slices.Delete(slices.Clone(l.rolled), i, i+1)
-	}
-	if !s.Created() {
-		return nil
-	}
-	if err := s.MarkDeleted(); err != nil {
-		return err
-	}
-	l.renamed = true
-	atMs := l.nowMs + l.config.Load().FileDeleteDelayMs
-	l.removals = append(l.removals, pendingRemoval{atMs: atMs, segment: s})
-	snapshot, err := l.snapshots.MarkDeleted(s.BaseOffset())
-	if snapshot != "" && err == nil {
-		l.removals = append(l.removals, pendingRemoval{atMs: atMs, path: snapshot})
-	}
-	return err
-}
-
 // syncDir syncs the partition directory. The caller holds mu.
 func (l *Log) syncDir() error {
 	err := l.fs.SyncDir(l.dir)
@@ -102,16 +81,21 @@ func (l *Log) syncDir() error {
 	return err
 }
 
-// discardFromEnd deletes the log's last segments, newest first, so that a crash leaves no gap.
+// discardFromEnd deletes segments that have left the end of the list, newest first, so that a crash
+// leaves no gap.
 func (l *Log) discardFromEnd(segments []*segment.Segment) error {
-	for _, s := range slices.Backward(segments) {
+	for i, s := range slices.Backward(segments) {
 		if !s.Created() {
 			continue
 		}
-		if err := l.discard(s); err != nil {
-			return err
+		err := l.discard(s)
+		if err == nil {
+			err = l.syncDir()
 		}
-		if err := l.syncDir(); err != nil {
+		if err != nil {
+			for _, left := range segments[:i+1] { // Discard reaches only the list
+				left.Close()
+			}
 			return err
 		}
 	}
@@ -134,7 +118,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
 	if err := l.startOver(offset); err != nil {
-		return l.failed("truncate", err)
+		return l.failedRenamingLocked("truncate", err)
 	}
 	return nil
 }

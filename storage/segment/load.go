@@ -199,9 +199,9 @@ func (s *Segment) Rebuilt(indexIntervalBytes int, aborted []AbortedTxn) (*Segmen
 	n.created, n.names, n.namesSynced = true, s.names, s.namesSynced
 	n.size.Store(s.size.Load())
 	n.rebuilding.Store(true)
-	err := n.rebuildTxns(aborted, s.txns.written)
+	err := n.rebuildTxns(aborted, s)
 	if err == nil {
-		err = n.rebuild(indexIntervalBytes)
+		err = n.rebuild(indexIntervalBytes, s)
 	}
 	if err != nil {
 		n.Close()
@@ -212,8 +212,8 @@ func (s *Segment) Rebuilt(indexIntervalBytes int, aborted []AbortedTxn) (*Segmen
 
 // rebuildTxns writes the transaction index. It is renamed before the other indexes, or a crash
 // could erase the evidence of damage.
-func (s *Segment) rebuildTxns(aborted []AbortedTxn, replace bool) error {
-	if len(aborted) == 0 && !replace {
+func (s *Segment) rebuildTxns(aborted []AbortedTxn, old *Segment) error {
+	if len(aborted) == 0 && !old.txns.written {
 		return nil
 	}
 	if err := s.txns.create(); err != nil {
@@ -227,21 +227,24 @@ func (s *Segment) rebuildTxns(aborted []AbortedTxn, replace bool) error {
 	if err := s.txns.sync(); err != nil {
 		return err
 	}
-	if err := s.rebuilt(&s.txns.handle); err != nil {
+	if err := s.rebuilt(&s.txns.handle, old); err != nil {
 		return err
 	}
 	return s.fs.SyncDir(s.dir)
 }
 
-// rebuilt renames a completed index file into place.
-func (s *Segment) rebuilt(h *handle) error {
+// rebuilt renames a completed index file over that of old. Windows needs both to be closed.
+func (s *Segment) rebuilt(h *handle, old *Segment) error {
+	replaced := []*Segment{old}
+	lockHandles(replaced)
+	defer unlockHandles(replaced)
 	h.close()
 	h.closing.Store(false)
 	name := s.path(h.kind)
 	return s.fs.Rename(name, strings.TrimSuffix(name, CleanedSuffix))
 }
 
-func (s *Segment) rebuild(indexIntervalBytes int) error {
+func (s *Segment) rebuild(indexIntervalBytes int, old *Segment) error {
 	if err := s.resetIndexes(); err != nil {
 		return err
 	}
@@ -257,7 +260,7 @@ func (s *Segment) rebuild(indexIntervalBytes int) error {
 		return err
 	}
 	for _, h := range []*handle{&s.offsets.handle, &s.times.handle} {
-		if err := s.rebuilt(h); err != nil {
+		if err := s.rebuilt(h, old); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,6 @@
 package segment
 
 import (
-	"errors"
 	"math"
 	"os"
 	"path"
@@ -448,53 +447,11 @@ func (s *Segment) Deleted() bool { return s.deleted.Load() }
 // is false during a quarantine: indexes cannot be rebuilt from damaged batches.
 func (s *Segment) Suspect() bool { return s.suspect.Load() && len(s.Quarantined()) == 0 }
 
-// each calls f for each file that exists.
-func (s *Segment) each(f func(h *handle) error) error {
-	exists := [fileKinds]bool{s.created, s.offsets.written, s.times.written, s.txns.written}
-	for kind, h := range s.handlesOf() {
-		if !exists[kind] {
-			continue
-		}
-		if err := f(h); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// MarkDeleted renames the files so that a restart ignores them. They stay readable until Remove.
-func (s *Segment) MarkDeleted() error {
-	names := []*Segment{s}
-	lockHandles(names)
-	defer unlockHandles(names)
-	return s.markDeletedHeld(DeletedSuffix)
-}
-
-func (s *Segment) markDeletedHeld(suffix string) error {
-	if s.deleted.Load() {
-		return nil
-	}
-	if err := s.each(func(h *handle) error {
-		name := s.path(h.kind)
-		return s.fs.Rename(name, name+suffix)
-	}); err != nil {
-		return err
-	}
-	s.deletedAs = suffix
-	s.deleted.Store(true)
-	return nil
-}
-
-// Remove removes the files after MarkDeleted. Readers with the log file open can finish. Missing
-// files are not an error: a later segment with the same base offset may have been removed first.
-func (s *Segment) Remove() error {
-	s.Close()
-	return s.each(func(h *handle) error {
-		if err := s.fs.Remove(s.path(h.kind)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
-		return nil
-	})
+// CloseIdle closes the files that are not in use. The next use opens them again.
+func (s *Segment) CloseIdle() {
+	alone := []*Segment{s}
+	lockHandles(alone)
+	unlockHandles(alone)
 }
 
 // Close closes each file once it is no longer in use.

@@ -1,20 +1,16 @@
 package segment
 
 import (
-	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 
 	"sluice/internal/assert"
+	"sluice/storage/vfs"
 )
 
 // ErrInUse means that readers have the files open on a system that cannot rename open files.
-var ErrInUse = errors.New("files of a segment are being read")
-
-// renamesOpenFiles reports whether the system renames files that are open.
-const renamesOpenFiles = runtime.GOOS != "windows"
+var ErrInUse = fmt.Errorf("a segment is being read: %w", vfs.ErrInUse)
 
 // NewCleaned returns an empty segment for compaction output. A restart ignores its files until
 // Swap.
@@ -50,7 +46,7 @@ func Swap(cleaned *Segment, old []*Segment) error {
 	all := append(slices.Clone(old), cleaned)
 	free := lockHandles(all)
 	defer unlockHandles(all)
-	if !free && !renamesOpenFiles {
+	if !free && !vfs.RenamesOpenFiles(cleaned.fs) {
 		return ErrInUse
 	}
 	// Recovery discards the new segment while any of its files is still .cleaned.
@@ -63,7 +59,7 @@ func Swap(cleaned *Segment, old []*Segment) error {
 	// Files replaced by an earlier compaction may still exist and have readers.
 	suffix := fmt.Sprintf(".%d%s", cleaned.handles.swaps.Add(1), DeletedSuffix)
 	for _, s := range old {
-		if err := s.markDeletedHeld(suffix); err != nil {
+		if err := s.markDeletedLocked(s.path(logFile)+suffix, suffix); err != nil {
 			return err
 		}
 	}

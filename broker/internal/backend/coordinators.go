@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"slices"
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
@@ -37,6 +38,9 @@ type Transactions interface {
 const ShareStateTopic = "__share_group_state"
 
 // IsInternalTopic reports whether a topic holds a coordinator's state.
-func IsInternalTopic(name string) bool {
-	return name == group.Topic || name == txn.Topic || name == ShareStateTopic
-}
+func IsInternalTopic(name string) bool { return slices.Contains(internalTopics[:], name) }
+
+// InternalTopics returns the names for which IsInternalTopic is true.
+func InternalTopics() []string { return slices.Clone(internalTopics[:]) }
+
+var internalTopics = [...]string{group.Topic, txn.Topic, ShareStateTopic}

@@ -9,8 +9,10 @@ import (
 
 // NewEphemeralFS returns the file system of an in-memory broker. Only appends to partitions fail at
 // the capacity. The metadata log and checkpoints stay writable, so that topics can still be deleted.
+// The reserve of a Disk comes on top of the capacity.
 func NewEphemeralFS(capacityBytes int64) vfs.FS {
-	return vfs.NewBounded(capacityBytes, func(name string) bool {
+	reserveBytes := min(maxReserveBytes, capacityBytes/(reserveShare-1))
+	return vfs.NewBounded(capacityBytes+reserveBytes, func(name string) bool {
 		return path.Ext(name) != segment.LogSuffix || path.Dir(name) == metadataLogPath(memoryDir)
 	})
 }

@@ -1,6 +1,6 @@
 // Package datadir formats and opens a node's log directories and its metadata directory. It never
-// overwrites a formatted directory. Its functions run before the node starts any goroutine; a file
-// lock excludes other processes.
+// overwrites a formatted directory. Except for Disk, it runs before the node starts any goroutine;
+// a file lock excludes other processes.
 package datadir
 
 import (
@@ -62,8 +62,8 @@ type Options struct {
 	Log        *zap.Logger
 }
 
-// Open opens and locks the log directories.
-func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, metadataDir string, err error) {
+// Open opens and locks the log directories, and has fsys hold space in them.
+func Open(fsys *Disk, loaded *config.Broker, o Options) (opened logdir.Dirs, metadataDir string, err error) {
 	dirs, metadataDir := directories(loaded, o.Ephemeral)
 	if o.AutoFormat {
 		if err := formatEmpty(fsys, withMetadataDir(dirs, metadataDir), metadataDir, loaded, o.ClusterID); err != nil {
@@ -80,6 +80,7 @@ func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, me
 	if err := checkMetadataLog(fsys, loaded, opened, o); err != nil {
 		return nil, "", errors.Join(err, opened.Close())
 	}
+	fsys.Hold(withMetadataDir(pathsOf(opened.Live()), metadataDir))
 	if id := opened[0].ClusterID(); o.ClusterID != "" && o.ClusterID != id {
 		o.Log.Warn("data directory has a different cluster id; ignoring the requested one", zap.String("cluster_id", id), zap.String("asked_for", o.ClusterID))
 	}
@@ -92,6 +93,14 @@ func Open(fsys vfs.FS, loaded *config.Broker, o Options) (opened logdir.Dirs, me
 		}
 	}
 	return opened, metadataDir, nil
+}
+
+func pathsOf(dirs logdir.Dirs) []string {
+	paths := make([]string, len(dirs))
+	for i, d := range dirs {
+		paths[i] = d.Path()
+	}
+	return paths
 }
 
 // advise appends the operator's next step to a directory error.

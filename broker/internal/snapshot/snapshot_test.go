@@ -141,3 +141,13 @@ func TestNamesAndDeletion(t *testing.T) {
 		t.Errorf("after Delete: %v\n%s", err, left)
 	}
 }
+
+func TestDelete_FreesAFullDisk(t *testing.T) {
+	disk, _, current := diverged(t)
+	disk.SetFreeBytes(0)
+	check(t, twoNodes(disk).Delete("s"))
+	list, err := twoNodes(disk).List()
+	if _, free, _ := disk.Usage("/"); err != nil || len(list) != 0 || free == 0 || contents(disk, "/") != current {
+		t.Errorf("snapshots %v, %v; %d bytes are free", list, err, free)
+	}
+}

@@ -166,15 +166,38 @@ func (s Store) Save(snapshot Snapshot) (_ Snapshot, err error) {
 
 // Delete removes a snapshot. The nodes may be running.
 func (s Store) Delete(name string) error {
-	c, _, err := s.find(name)
+	c, e, err := s.find(name)
 	if err != nil {
 		return err
 	}
 	c.remove(name)
-	if err := s.write(c); err != nil {
+	err = s.write(c)
+	if vfs.OutOfSpace(err) && c.Restoring == nil {
+		if err := s.removeFirstCopy(e); err != nil {
+			return err
+		}
+		err = s.write(c)
+	}
+	if err != nil {
 		return err
 	}
 	return s.prune()
+}
+
+// removeFirstCopy frees space for the catalog. The rename comes first, so that after a crash Restore
+// finds the copy missing rather than incomplete.
+func (s Store) removeFirstCopy(e entry) error {
+	d := s[0]
+	if err := d.FS.RemoveAll(d.join(stagedDir)); err != nil {
+		return err
+	}
+	if err := d.FS.Rename(d.join(savedDir, e.ID), d.join(stagedDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := d.FS.SyncDir(d.join(savedDir)); err != nil {
+		return err
+	}
+	return d.FS.RemoveAll(d.join(stagedDir))
 }
 
 // locked runs f while it holds the locks that exclude a broker, and prunes afterwards.
