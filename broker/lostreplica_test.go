@@ -131,7 +131,8 @@ func (c *lossCluster) expectRecords(count int) {
 		r, err := b.replicas.Get("t", 0)
 		c.must(err)
 		c.must(r.Incomplete())
-		if sizes = append(sizes, r.SizeBytes()); r.LogEndOffset() != int64(count) || sizes[i] != sizes[0] {
+		sizes = append(sizes, r.SizeBytes())
+		if r.LogEndOffset() != int64(count) || sizes[i] != sizes[0] {
 			c.t.Errorf("node %d ends at %d, want %d; sizes %v", i+1, r.LogEndOffset(), count, sizes)
 		}
 	}
@@ -178,7 +179,8 @@ func TestLostReplica_LastLeaderIsRestored(t *testing.T) {
 			for _, stop := range []string{"stopped", "killed"} {
 				t.Run(name+"/"+minISR+"/"+stop, func(t *testing.T) {
 					runLossCluster(t, minISR, []int32{1, 2, 3}, func(c *lossCluster) {
-						if c.shutDown(2, 1); stop == "killed" {
+						c.shutDown(2, 1)
+						if stop == "killed" {
 							c.kill(0)
 						} else {
 							c.shutDown(0)
@@ -216,7 +218,8 @@ func TestLostReplica_AllShort_LongestLeads(t *testing.T) {
 		runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
 			c.shutDown(2, 1, 0)
 			for i := range c.nodes {
-				if c.removeSegment(i, 20); i != longest {
+				c.removeSegment(i, 20)
+				if i != longest {
 					c.removeSegment(i, 10)
 				}
 			}

@@ -79,6 +79,9 @@ func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs 
 		return false, &partition.Diverged{FetchOffset: f.FetchOffset, LogEndOffset: end}
 	}
 	if len(f.Batches) > 0 {
+		if err := r.closeGapsLocked(); err != nil { // a full disk may have kept a truncation from it
+			return false, err
+		}
 		if err := r.appendReplicatedLocked(f, nowMs); err != nil {
 			return false, err
 		}

@@ -1,11 +1,7 @@
 package replica
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path"
 
 	"sluice/replication/internal/recovery"
 	"sluice/storage/checkpoint"
@@ -15,82 +11,50 @@ import (
 	"sluice/storage/vfs"
 )
 
-// lossFile holds a loss in the partition's directory. Opening a log repairs its files and lowers
-// its checkpoints, so without it a second restart would find no evidence. Kafka ignores the file.
-const (
-	lossFile         = "sluice-recovery"
-	maxLossFileBytes = 64 << 10
-)
-
 // loss describes the records that a log lacks. The zero value means that it lacks none.
 type loss struct {
-	Doubt  recovery.Doubt `json:"doubt,omitempty"`
-	Reason string         `json:"reason,omitempty"` // names the file
-	// GapOffset is the first missing offset if records follow it, otherwise nil.
+	// Doubt is the strongest evidence found. It only rises, until the replica is trusted again.
+	Doubt recovery.Doubt `json:"doubt,omitempty"`
+	// Reason is the first finding of that strength, and names the file. It is set with Doubt.
+	Reason string `json:"reason,omitempty"`
+	// GapOffset is the first missing offset that no leader has accepted, if records follow it. The
+	// audit sets it, and the truncation that removes those records clears it.
 	GapOffset *int64 `json:"gap_offset,omitempty"`
-	// AcceptedTo is the offset below which gaps are final, because the replica has led with them.
-	AcceptedTo int64 `json:"accepted_to,omitempty"`
-
-	saved bool // lossFile holds a doubt
 }
 
-func readLoss(fsys vfs.FS, dir string) (loss, error) {
-	var l loss
-	name := path.Join(dir, lossFile)
-	content, err := checkpoint.ReadFile(fsys, name, maxLossFileBytes)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return l, nil
-	case err != nil && !errors.As(err, new(*checkpoint.Corrupt)):
-		return l, &partlog.Fault{Op: "read", Path: name, Err: err}
-	case json.Unmarshal(content, &l) != nil, l.Doubt < recovery.None, l.Doubt > recovery.Damaged,
-		l.GapOffset != nil && *l.GapOffset < 0:
-		l = loss{Doubt: recovery.Damaged, Reason: name + " is corrupt"}
-	}
-	l.saved = l.Doubt != recovery.None
-	return l, nil
-}
-
-// save makes l durable in dir. The zero value removes the file.
-func (l *loss) save(fsys vfs.FS, dir string) (err error) {
-	name := path.Join(dir, lossFile)
-	if *l != (loss{}) {
-		content, _ := json.Marshal(l) // cannot fail for these types
-		err = checkpoint.WriteFile(fsys, name, append(content, '\n'))
-	} else if err = fsys.Remove(name); err == nil || errors.Is(err, fs.ErrNotExist) {
-		err = fsys.SyncDir(dir)
-	}
-	if err != nil {
-		return &partlog.Fault{Op: "write", Path: name, Err: err}
-	}
-	return nil
-}
-
-// add records evidence. The first of the strongest findings gives the reason.
 func (l *loss) add(doubt recovery.Doubt, format string, args ...any) {
-	if doubt > l.Doubt {
-		l.Doubt, l.Reason = doubt, fmt.Sprintf(format, args...)
-	}
-}
-
-func (l *loss) addGap(doubt recovery.Doubt, gap *partlog.Gap) {
-	if gap == nil || gap.To <= l.AcceptedTo {
+	if doubt <= l.Doubt {
 		return
 	}
-	l.add(doubt, "%s is missing or incomplete: offsets %d to %d are gone", gap.File, gap.From, gap.To-1)
-	if l.GapOffset == nil || gap.From < *l.GapOffset {
-		l.GapOffset = &gap.From
-	}
+	l.Doubt = doubt
+	l.Reason = fmt.Sprintf(format, args...)
 }
 
-// audit compares a log that the broker held before its restart with the checkpoints.
+// known reports whether records are missing for certain, as opposed to unverified.
+func (l *loss) known() bool { return l.Doubt > recovery.Unverified }
+
+// audit looks for lost records in a log that the broker held before its restart. It has two steps,
+// because opening the log repairs some of the evidence and produces the rest.
 type audit struct {
 	fs          vfs.FS
-	dir         string // of the partition
-	exists      bool
-	compacted   bool
-	checkpoints checkpoints
-	head        *partlog.Gap
+	dir         string       // of the partition
+	exists      bool         // dir was there before the log was opened
+	compacted   bool         // compaction may explain any gap between segments
+	checkpoints checkpoints  // as found at start-up; unknown if they are another topic's
+	head        *partlog.Gap // the missing first segments, or nil
+}
+
+// findings is the result of an audit.
+type findings struct {
+	stored  ledger // what the partition's ledgerFile holds
+	current ledger // stored, with the new evidence and without the gaps that no longer exist
+}
+
+// withoutNewLoss returns the stored ledger, less the gaps that no longer exist.
+func (f findings) withoutNewLoss(logEndOffset int64) ledger {
+	l := f.current
+	l.loss = f.stored.endingAt(logEndOffset).loss
+	return l
 }
 
 // beginAudit collects the evidence that opening the log destroys.
@@ -106,39 +70,56 @@ func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, exists boo
 	return a
 }
 
-// afterOpen returns what the log lacks, including what an earlier start found. electable
-// says whether the metadata counts on this replica to hold all committed records.
-func (a *audit) afterOpen(log *partlog.Log, electable bool) (loss, error) {
-	l, err := readLoss(a.fs, a.dir)
+// afterOpen returns what the log lacks, including what an earlier start found. electable says
+// whether the metadata counts on this replica to hold all committed records.
+//
+// Among equally strong findings the first gives the reason, so the checks that name a file exactly
+// come before those that only compare offsets.
+func (a *audit) afterOpen(log *partlog.Log, electable bool) (findings, error) {
+	stored, err := readLedger(a.fs, a.dir)
 	if err != nil {
-		return l, err
+		return findings{}, err
 	}
+	l := stored
 	// After an unclean stop, only the recovery point proves that records reached the disk.
 	unflushed := recovery.Damaged
 	if !a.checkpoints.clean {
 		unflushed = recovery.Short
 		l.add(recovery.Unverified, "unclean shutdown")
 	}
-	for _, gap := range log.Losses() {
-		l.addGap(recovery.Damaged, &gap)
+	if err := a.checkGaps(&l, log, unflushed); err != nil {
+		return findings{}, err
 	}
-	l.addGap(recovery.Damaged, log.DisplacedEnd(max(a.checkpoints.recoveryPoint, a.checkpoints.highWatermark)))
-	l.addGap(unflushed, a.head)
-	if !a.compacted {
-		gap, err := log.FirstGap(max(a.checkpoints.cleanedTo, l.AcceptedTo))
-		if err != nil {
-			return l, err
-		}
-		l.addGap(recovery.Damaged, gap)
-	}
-	a.checkEnd(&l, log, unflushed)
+	a.checkEnd(&l.loss, log, unflushed)
 	if !a.exists && !a.checkpoints.clean && electable {
 		l.add(recovery.Short, "%s is missing", a.dir)
 	}
-	if l.GapOffset != nil && *l.GapOffset >= log.LogEndOffset() {
-		l.GapOffset = nil // recovery has cut the log there
+	// Last, because recovery may have cut the log at a gap that the checks above have reported.
+	return findings{stored: stored, current: l.endingAt(log.LogEndOffset())}, nil
+}
+
+func (a *audit) checkGaps(l *ledger, log *partlog.Log, unflushed recovery.Doubt) error {
+	for _, gap := range log.Losses() {
+		l.addGap(recovery.Damaged, gap)
 	}
-	return l, nil
+	if gap := log.DisplacedEnd(max(a.checkpoints.recoveryPoint, a.checkpoints.highWatermark)); gap != nil {
+		l.addGap(recovery.Damaged, *gap)
+	}
+	if a.head != nil {
+		l.addGap(unflushed, *a.head)
+	}
+	if a.compacted {
+		return nil
+	}
+	gaps, err := log.Gaps(a.checkpoints.cleanedTo)
+	for _, gap := range gaps {
+		doubt := recovery.Damaged
+		if gap.To <= l.AcceptedTo {
+			doubt = recovery.Unverified
+		}
+		l.addGap(doubt, gap)
+	}
+	return err
 }
 
 func (a *audit) checkEnd(l *loss, log *partlog.Log, unflushed recovery.Doubt) {

@@ -9,6 +9,7 @@ import (
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/cleaner"
+	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"
 	"sluice/storage/partlog"
@@ -40,6 +41,9 @@ type Replica struct {
 		sync.Mutex
 		state      *partition.State
 		reopenedMs int64 // time of the last attempt to reopen the log
+		// ledger is what the partition's ledgerFile holds. The audit reads it, saveLedgerLocked
+		// changes both together, and a move to another log directory leaves it behind.
+		ledger ledger
 	}
 	// flush lets concurrent appends share one fsync.
 	flush     sync.Mutex
@@ -289,9 +293,23 @@ func (r *Replica) advanceLocked(config *TopicConfig, nowMs int64) {
 	if flushesFirst(config) {
 		end = r.log().RecoveryPoint()
 	}
-	if r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.set.member) {
+	moved := r.writer.state.AdvanceHighWatermark(end, config.MinInSyncReplicas, r.set.lagClockMs(nowMs), r.set.lagTimeMaxMs.Load(), r.awaitedMember)
+	if moved {
 		r.highWatermark.Store(r.writer.state.HighWatermark())
 	}
+}
+
+// awaitedMember is Set.member for the high watermark, which also waits for followers that are about
+// to join the ISR. One whose disk is full or has failed is not, however recently it was caught up.
+func (r *Replica) awaitedMember(id partition.BrokerID) (partition.Member, bool) {
+	m, registered := r.set.member(id)
+	if !registered {
+		return m, false
+	}
+	if p, ok := r.metadata(); ok && !r.set.directoryOnline(p, metadata.BrokerID(id)) {
+		m.Serves = false
+	}
+	return m, true
 }
 
 // changed notifies listeners and delayed operations. The caller must not hold the write lock.

@@ -81,11 +81,23 @@ func (r scrubbed) Compacted(offset int64) bool {
 }
 
 func (r scrubbed) GapsAcceptedTo() int64 {
-	l, err := readLoss(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
+	l, err := readLedger(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
 	if err != nil {
 		return r.LogEndOffset() // unknown: leave gaps to the next pass
 	}
-	return l.AcceptedTo
+	if len(l.Accepted) == 0 {
+		return l.AcceptedTo
+	}
+	return l.Accepted[len(l.Accepted)-1].To
+}
+
+// GapAccepted reads the ledger from its file, because the scrubber does not take the write lock.
+func (r scrubbed) GapAccepted(offset int64) bool {
+	l, err := readLedger(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
+	if err != nil {
+		return true // unknown: leave the gap to the next pass
+	}
+	return offset < l.AcceptedTo || slices.ContainsFunc(l.Accepted, func(gap offsetRange) bool { return gap.From <= offset && offset < gap.To })
 }
 
 func (r scrubbed) ResetCleaner() error {

@@ -11,25 +11,38 @@ import (
 	"sluice/replication/internal/recovery"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
+	"sluice/storage/vfs"
 )
 
 // suspect is the state of a replica whose log may lack committed records; package recovery
 // describes the protocol. A replica becomes suspect only when its log is opened. It is trusted
 // again once it has caught up with a leader, has the best log, or is elected by the operator.
 //
-// The replica's write lock guards the fields that are not atomic, and all changes.
+// The goroutine that applies metadata, the handlers of followers' Fetch requests, the fetcher and
+// the periodic review all change it, each under the replica's write lock. The atomic fields are
+// also read without that lock.
 type suspect struct {
-	loss        atomic.Pointer[loss]
-	steppedDown atomic.Bool // the replica is to be assigned to metadata.DirectoryLost
+	// loss is never nil, and its Doubt is never None. A truncation replaces it to clear GapOffset.
+	loss atomic.Pointer[loss]
+	// steppedDown makes the assigner report metadata.DirectoryLost, so that the replica is not
+	// elected. The review sets it when the replica declines leadership, and clears it when the
+	// replica has left the ISR or, without a leader, can stand for election again.
+	steppedDown atomic.Bool
 
-	partition *metadata.Partition // as last registered
-	electedMs int64               // when the current leader epoch was registered
-	retryMs   int64               // when a replica that timed out stands for election again
-	reports   map[partition.BrokerID]report
-	// unearnedISR is set while the replica is in the ISR because it was elected, not because a
-	// leader saw it catch up.
+	// partition is the last registration, and nil before the first.
+	partition *metadata.Partition
+	// electedMs is when the current leader epoch was registered. The wait for peers starts then.
+	electedMs int64
+	// retryMs is when the replica stands for election again. It is set when that wait times out.
+	retryMs int64
+	// reports holds the followers' latest Fetch requests. A new leader epoch clears it.
+	reports map[partition.BrokerID]report
+	// unearnedISR is true while the replica is in the ISR because it was elected, not because a
+	// leader saw it catch up. An election sets it, and leaving the ISR clears it.
 	unearnedISR bool
-	caughtUp    bool // it has reached the high watermark of the current leader
+	// caughtUp is set by a fetch that reaches the leader's high watermark. A new leader epoch
+	// clears it.
+	caughtUp bool
 }
 
 // report is what a follower's Fetch request revealed.
@@ -38,14 +51,11 @@ type report struct {
 	log         partition.Position
 }
 
-// maxUnverifiedWaitMs bounds how long a log with no sign of loss waits for its peers to report.
-const maxUnverifiedWaitMs = 5000
-
 // Incomplete returns an error that names the file if the log is known to lack records and has not
 // been restored from another replica yet.
 func (r *Replica) Incomplete() error {
 	if s := r.suspect.Load(); s != nil {
-		if l := s.loss.Load(); l.Doubt > recovery.Unverified {
+		if l := s.loss.Load(); l.known() {
 			return errors.New(l.Reason)
 		}
 	}
@@ -68,35 +78,67 @@ func (r *Replica) electable() bool {
 	return ok && slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), r.set.options.NodeID)
 }
 
-// distrust acts on the audit of a log that was just opened.
-func (r *Replica) distrust(l loss) error {
+// distrust acts on the audit of a log that was just opened. It runs before the replica is published
+// and its checkpoints are lowered, so a known loss is durable before its evidence is gone.
+func (r *Replica) distrust(f findings) error {
+	r.writer.Lock()
+	defer r.writer.Unlock()
+	r.writer.ledger = f.stored
 	p, ok := r.metadata()
-	if !ok || l.Doubt == recovery.None {
+	if !ok {
 		return nil
 	}
-	alone, known := len(p.Replicas) == 1, l.Doubt > recovery.Unverified
-	if !r.set.canResign() || alone && l.Doubt < recovery.Damaged {
-		if known {
-			r.logger().Error("log has lost records; continuing with the rest", zap.String("reason", l.Reason))
-		}
-		return nil
+	l, alone := f.current.loss, len(p.Replicas) == 1
+	withholds := l.Doubt > recovery.None && r.set.canResign() && (!alone || l.Doubt == recovery.Damaged)
+	if !withholds {
+		return r.continueWithLocked(f)
 	}
-	if known {
-		message := "log has lost records; it will not lead while another replica has more"
-		if alone {
-			message = "log has lost records and has no other replica; partition is offline"
-		}
-		r.logger().Error(message, zap.String("reason", l.Reason), zap.String("next_step", r.advice(alone)))
-		if err := errors.Join(r.syncPartitionDir(), r.saveLoss(l)); err != nil {
+	// An unverified log costs no write here: a kill is evidence again, and saveDoubt covers a stop.
+	next := f.withoutNewLoss(r.LogEndOffset())
+	if l.known() {
+		r.logLoss(l, alone)
+		if err := r.syncPartitionDir(); err != nil {
 			return err
 		}
-		l.saved = true
+		next = f.current
+	}
+	if err := r.saveLedgerLocked(next); err != nil {
+		return err
 	}
 	s := &suspect{reports: map[partition.BrokerID]report{}}
 	s.loss.Store(&l)
 	r.suspect.Store(s)
 	r.set.suspects.add(r)
 	return nil
+}
+
+// continueWithLocked trusts a log at once: it is complete, or no other replica can be asked.
+func (r *Replica) continueWithLocked(f findings) error {
+	l := f.current.loss
+	var err error
+	switch {
+	case l.known():
+		// The gaps stay unaccepted, so that a later start can still fetch them from a peer.
+		r.logger().Error("log has lost records; continuing with the rest", zap.String("reason", l.Reason))
+		err = r.saveLedgerLocked(f.withoutNewLoss(r.LogEndOffset()))
+	case l.GapOffset != nil:
+		r.logger().Warn("log has gaps that an earlier release accepted", zap.Int64("first_missing_offset", *l.GapOffset))
+		err = r.settleLocked(l)
+	default:
+		err = r.saveLedgerLocked(f.current.settled(nil))
+	}
+	if vfs.Passing(err) {
+		return nil // retention must be able to free the disk; the next start writes the ledger
+	}
+	return err
+}
+
+func (r *Replica) logLoss(l loss, alone bool) {
+	message := "log has lost records; it will not lead while another replica has more"
+	if alone {
+		message = "log has lost records and has no other replica; partition is offline"
+	}
+	r.logger().Error(message, zap.String("reason", l.Reason), zap.String("next_step", r.advice(alone)))
 }
 
 func (r *Replica) advice(alone bool) string {
@@ -107,26 +149,20 @@ func (r *Replica) advice(alone bool) string {
 	return "start all other replicas; if one is permanently lost and the partition has no leader, " + accept
 }
 
-func (r *Replica) saveLoss(l loss) error {
-	return l.save(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
-}
-
-// saveDoubt keeps a clean shutdown from vouching for a log that is still unverified.
-func (r *Replica) saveDoubt() error {
-	if s := r.suspect.Load(); s != nil && !s.loss.Load().saved {
-		return r.saveLoss(*s.loss.Load())
-	}
-	return nil
-}
-
-// register takes a new registration of the partition.
+// register takes a new registration of the partition. The caller holds the replica's write lock.
 func (s *suspect) register(p *metadata.Partition, self metadata.BrokerID, nowMs int64) {
 	if s.partition == nil || p.LeaderEpoch != s.partition.LeaderEpoch {
 		clear(s.reports)
-		s.electedMs, s.caughtUp = nowMs, false
+		s.electedMs = nowMs
+		s.caughtUp = false
 	}
 	s.partition = p
-	s.unearnedISR = p.Leader == self || s.unearnedISR && slices.Contains(p.ISR, self)
+	switch {
+	case p.Leader == self:
+		s.unearnedISR = true
+	case !slices.Contains(p.ISR, self):
+		s.unearnedISR = false
+	}
 }
 
 // noteFollower records the position in a Fetch request that the replica refuses to serve.
@@ -144,158 +180,6 @@ func (r *Replica) noteFollower(q partition.ReadQuery) {
 	s.reports[f.Broker] = report{f.BrokerEpoch, partition.Position{
 		LogStartOffset: f.LogStartOffset, LogEndOffset: f.FetchOffset, LastEpoch: q.LastFetchedEpoch,
 	}}
-}
-
-// review advances a suspect replica, and reports whether it has started to lead.
-func (r *Replica) review(nowMs int64) (leads bool) {
-	if r.suspect.Load() == nil {
-		return false
-	}
-	r.writer.Lock()
-	s := r.suspect.Load()
-	if s == nil || s.partition == nil || r.Gone() != nil {
-		r.writer.Unlock()
-		return false
-	}
-	var err error
-	if s.partition.Leader == r.set.options.NodeID {
-		err = r.reviewElectedLocked(s, nowMs)
-	} else {
-		err = r.reviewFollowerLocked(s, nowMs)
-	}
-	leads = r.writer.state.Leads()
-	r.writer.Unlock()
-	if err != nil {
-		_ = r.check(err) // logs it; the next review retries
-	}
-	r.set.assigner.check(r)
-	if leads {
-		r.changed()
-	}
-	return leads
-}
-
-func (r *Replica) reviewFollowerLocked(s *suspect, nowMs int64) error {
-	if s.partition.Leader == metadata.NoBroker {
-		s.steppedDown.Store(r.viewLocked(s, nowMs).Blocked() || nowMs < s.retryMs)
-		return nil
-	}
-	s.steppedDown.Store(s.unearnedISR)
-	// A new leader's high watermark can lag, so reaching it does not justify a place in the ELR.
-	if !s.caughtUp || s.unearnedISR || slices.Contains(s.partition.ELR, r.set.options.NodeID) {
-		return nil
-	}
-	incomplete := r.Incomplete() != nil
-	if err := r.trustLocked(s); err != nil {
-		return err
-	}
-	if incomplete {
-		r.logger().Info("log restored from the leader", zap.Int64("log_end_offset", r.LogEndOffset()))
-	}
-	return nil
-}
-
-func (r *Replica) reviewElectedLocked(s *suspect, nowMs int64) error {
-	if !r.set.directoryOnline(s.partition, r.set.options.NodeID) {
-		// Only an operator's unclean election picks a replica whose directory is offline.
-		return r.leadLocked(s, nowMs)
-	}
-	state := r.writer.state
-	if s.steppedDown.Load() || state.Proposing() {
-		return nil
-	}
-	view := r.viewLocked(s, nowMs)
-	switch action, successor := view.Decide(); action {
-	case recovery.Wait:
-	case recovery.Lead:
-		return r.leadLocked(s, nowMs)
-	case recovery.Nominate:
-		theirs := s.reports[successor]
-		r.logger().Warn("handing leadership to a replica with a more complete log",
-			zap.Int32("successor", int32(successor)), zap.Int64("log_end_offset", view.Log.LogEndOffset),
-			zap.Int64("successor_log_end_offset", theirs.log.LogEndOffset))
-		r.propose(state.ProposeSuccessor(partition.ISRMember{Broker: successor, Epoch: theirs.brokerEpoch}, r.set.brokerEpoch()))
-	case recovery.StepDown:
-		r.logger().Warn("declining leadership: log may be incomplete", zap.String("reason", s.loss.Load().Reason))
-		s.steppedDown.Store(true)
-		if view.WaitedMs >= view.TimeoutMs {
-			s.retryMs = nowMs + view.TimeoutMs // an operator can elect only while there is no leader
-		}
-	}
-	return nil
-}
-
-func (r *Replica) viewLocked(s *suspect, nowMs int64) recovery.View {
-	v := recovery.View{
-		Doubt: s.loss.Load().Doubt, Log: r.Position(), CommittedEnd: r.HighWatermark(),
-		WaitedMs: nowMs - s.electedMs, TimeoutMs: r.set.lagTimeMaxMs.Load(),
-	}
-	if v.Doubt == recovery.Unverified {
-		v.TimeoutMs = min(v.TimeoutMs, maxUnverifiedWaitMs)
-	}
-	for _, broker := range s.partition.Replicas {
-		id := partition.BrokerID(broker)
-		if id == r.set.nodeID() {
-			continue
-		}
-		member, _ := r.set.member(id)
-		theirs, reported := s.reports[id]
-		current := theirs.brokerEpoch == member.Epoch || theirs.brokerEpoch == partition.AnyBrokerEpoch
-		v.Peers = append(v.Peers, recovery.Peer{
-			ID: id, Serving: member.Serves, InISR: r.writer.state.InSync(id),
-			Eligible: member.Serves && slices.Contains(s.partition.ELR, broker) && r.set.directoryOnline(s.partition, broker),
-			Reported: reported && current && member.Serves, Log: theirs.log,
-		})
-	}
-	return v
-}
-
-// leadLocked accepts the log as it is and starts to lead in the current epoch.
-func (r *Replica) leadLocked(s *suspect, nowMs int64) error {
-	lost := r.Incomplete()
-	if err := r.trustLocked(s); err != nil {
-		return err
-	}
-	end, epoch := r.LogEndOffset(), s.partition.LeaderEpoch
-	if lost != nil {
-		r.logger().Error("leading with an incomplete log: no available replica has more",
-			zap.Int64("log_end_offset", end), zap.Error(lost))
-	}
-	r.writer.state.AssumeLeadership(end, nowMs)
-	r.log().AssignEpochStart(epoch, end)
-	r.advanceLocked(r.config.Load(), nowMs)
-	r.role.Store(&role{leader: r.set.nodeID(), leaderEpoch: epoch, epochStartOffset: end})
-	return nil
-}
-
-// trustLocked ends the suspicion, on disk too.
-func (r *Replica) trustLocked(s *suspect) error {
-	if l := s.loss.Load(); l.saved {
-		rest := loss{AcceptedTo: l.AcceptedTo}
-		if l.GapOffset != nil {
-			rest.AcceptedTo = r.LogEndOffset()
-		}
-		if err := r.set.checkpointer.lower(r); err != nil {
-			return err
-		}
-		if err := r.saveLoss(rest); err != nil {
-			return err
-		}
-	}
-	r.suspect.Store(nil)
-	return nil
-}
-
-// closeGapLocked records that a truncation has removed the gap and everything after it.
-func (r *Replica) closeGapLocked() error {
-	if _, ok := r.gapOffset(); !ok {
-		return nil
-	}
-	s := r.suspect.Load()
-	l := *s.loss.Load()
-	l.GapOffset = nil
-	s.loss.Store(&l)
-	return r.saveLoss(l)
 }
 
 // positionBefore returns the position that the log would have if it ended at offset.

@@ -15,6 +15,8 @@ type suspectList struct {
 	set *Set
 	mu  struct {
 		sync.Mutex
+		// replicas includes every suspect replica. The audit adds to it, and current drops those
+		// that are no longer suspect. The mutex is taken after a replica's write lock.
 		replicas []*Replica
 	}
 }
@@ -48,7 +50,8 @@ func (l *suspectList) intervalMs() int64 {
 func (l *suspectList) review() {
 	var leading []metadata.TopicChange
 	for _, r := range l.current() {
-		if !r.review(l.set.lagClockMs(l.set.options.NowMs())) {
+		leads := r.review(l.set.lagClockMs(l.set.options.NowMs()))
+		if !leads {
 			continue
 		}
 		if t, ok := l.set.image.Load().TopicByID(r.topicID); ok {

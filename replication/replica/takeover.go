@@ -46,6 +46,9 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	if m.mu.ended || r.Gone() != nil || m.mu.noted != m.mu.truncations || mv.set.cleaner.Busy(cleanerLog{r}) {
 		return false, nil
 	}
+	if _, gap := r.gapOffset(); gap || r.Incomplete() != nil {
+		return false, nil // the copy has no ledger, and would hide the loss from the next start
+	}
 	for old := r.log(); m.log.LogEndOffset() < old.LogEndOffset(); {
 		end := m.log.LogEndOffset()
 		batches, err := r.batchesFrom(end, mv.set.options.Broker().MoveBytes, buffer)
@@ -72,6 +75,7 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	old := r.current.Load()
 	r.restoreEpoch(next)
 	r.current.Store(&stored{log: next, dir: m.dir})
+	r.writer.ledger = ledger{} // the copy's segments are contiguous, so it has no gaps to accept
 	next.SetConfig(&r.config.Load().Log)
 	old.dir.planned--
 	m.dir.planned++

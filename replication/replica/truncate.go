@@ -90,5 +90,5 @@ func (r *Replica) truncatedLocked(err error) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.set.checkpointer.lower(r), r.closeGapLocked())
+	return errors.Join(r.set.checkpointer.lower(r), r.closeGapsLocked())
 }

@@ -43,10 +43,11 @@ func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
 	return nil
 }
 
-// FirstGap returns the first gap between two segments that ends after offset, or nil. It reads the
-// last batch headers of each closed segment. Compaction also leaves gaps, so the caller passes an
-// offset past the compacted range. A segment with unreadable headers is left to the scrubber.
-func (l *Log) FirstGap(offset int64) (*Gap, error) {
+// Gaps returns the gaps between two segments that end after offset, in ascending order. It reads
+// the last batch headers of each closed segment. Compaction also leaves gaps, so the caller passes
+// an offset past the compacted range. A segment with unreadable headers is left to the scrubber.
+func (l *Log) Gaps(offset int64) ([]Gap, error) {
+	var gaps []Gap
 	segments := l.list()
 	for i, s := range segments[:len(segments)-1] {
 		next := segments[i+1].BaseOffset()
@@ -61,10 +62,21 @@ func (l *Log) FirstGap(offset int64) (*Gap, error) {
 			return nil, &Fault{Op: "read", Path: l.dir, Err: err}
 		}
 		if gap := gapBetween(l.dir, end, next); gap != nil {
-			return gap, nil
+			gaps = append(gaps, *gap)
 		}
 	}
-	return nil, nil
+	return gaps, nil
+}
+
+// FirstGap returns the first of Gaps, or nil.
+//
+// Deprecated: Use Gaps. A gap that the caller has accepted would hide the later ones.
+func (l *Log) FirstGap(offset int64) (*Gap, error) {
+	gaps, err := l.Gaps(offset)
+	if len(gaps) == 0 {
+		return nil, err
+	}
+	return &gaps[0], nil
 }
 
 // endBefore returns the offset after the last batch of s, or next if s reaches it.
@@ -89,6 +101,4 @@ func gapBetween(dir string, from, to int64) *Gap {
 }
 
 // ActiveFile returns the path of the active segment's log file, which need not exist yet.
-func (l *Log) ActiveFile() string {
-	return path.Join(l.dir, segment.FileName(l.last().BaseOffset(), segment.LogSuffix))
-}
+func (l *Log) ActiveFile() string { return l.logPath(l.last().BaseOffset()) }

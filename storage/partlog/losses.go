@@ -14,6 +14,9 @@ import (
 	"sluice/storage/vfs"
 )
 
+// The note functions below run inside Open, before another goroutine can reach the log, and so take
+// no lock. Each runs before the repair that would erase its evidence.
+
 // Losses returns the records that Open found missing for a reason that neither a crash nor
 // compaction explains. Open repairs the evidence, so a later Open does not report them again.
 func (l *Log) Losses() []Gap { return l.losses }
@@ -46,7 +49,8 @@ func (l *Log) logPath(base int64) string {
 }
 
 func (l *Log) noteLoss(base, from, to int64) {
-	if from = max(from, l.start.Load()); from < to {
+	from = max(from, l.start.Load())
+	if from < to {
 		l.losses = append(l.losses, Gap{File: l.logPath(base), From: from, To: to})
 	}
 }
@@ -81,7 +85,9 @@ func (l *Log) noteShort(s *segment.Segment, a audit, m manifest, next int64) {
 	shrunk := m.segments[s.BaseOffset()].logBytes > s.Size()
 	indexed := a.indexedLargest
 	indexedPastEnd := indexed.TimestampMs >= 0 && indexed.Offset >= a.NextOffset && indexed.Offset < next
-	if shrunk && a.Incomplete || a.UnreadBytes == 0 && indexedPastEnd && (shrunk || indexed.TimestampMs > a.Largest.TimestampMs) {
+	cutInBatch := shrunk && a.Incomplete
+	cutBetweenBatches := a.UnreadBytes == 0 && indexedPastEnd && (shrunk || indexed.TimestampMs > a.Largest.TimestampMs)
+	if cutInBatch || cutBetweenBatches {
 		l.noteLoss(s.BaseOffset(), a.NextOffset, next)
 	}
 }
@@ -97,7 +103,8 @@ func (l *Log) noteDivergedSegments(m manifest) error {
 		from, to := int64(math.MaxInt64), int64(0)
 		err := s.Visit(max(s.BaseOffset(), l.start.Load()), func(b record.Batch) (bool, error) {
 			if want := l.epochs.ForOffset(b.LastOffset()); want >= 0 && b.LeaderEpoch() >= 0 && b.LeaderEpoch() != want {
-				from, to = min(from, b.BaseOffset()), b.NextOffset()
+				from = min(from, b.BaseOffset())
+				to = b.NextOffset()
 			}
 			return true, nil
 		})
@@ -148,15 +155,17 @@ func (l *Log) keepTail(r *Recovery, s *segment.Segment, f vfs.File, position, si
 		l.noteLoss(s.BaseOffset(), from, following[len(following)-1].BaseOffset())
 	case tail.NextHeader >= 0:
 		to := from
-		if _, err := segment.ScanValid(f, tail.NextHeader, size, from, func(b record.Batch, _ segment.Location) error {
+		_, err := segment.ScanValid(f, tail.NextHeader, size, from, func(b record.Batch, _ segment.Location) error {
 			to = b.NextOffset()
 			return nil
-		}); err != nil {
+		})
+		if err != nil {
 			return err
 		}
 		l.noteLoss(s.BaseOffset(), from, to)
 	}
-	if err := l.makeKeepDir(r); err != nil || r.KeptIn == "" {
+	err = l.makeKeepDir(r)
+	if err != nil || r.KeptIn == "" {
 		return err
 	}
 	return l.writeKept(r.KeptIn, from, io.NewSectionReader(f, position, size-position))
@@ -168,7 +177,7 @@ func (l *Log) dropSegments(r *Recovery, segments []*segment.Segment) error {
 	if err := l.makeKeepDir(r); err != nil {
 		return err
 	}
-	if r.KeptIn != "" {
+	if r.KeptIn != "" { // before the discard, which deletes whatever files are left
 		if err := l.moveOut(segments, r.KeptIn); err != nil {
 			return err
 		}
@@ -176,6 +185,8 @@ func (l *Log) dropSegments(r *Recovery, segments []*segment.Segment) error {
 	return l.discardFromEnd(segments)
 }
 
+// makeKeepDir sets r.KeptIn and creates it durably, so that a crash cannot lose the files moved
+// there. It leaves r.KeptIn empty if the log keeps nothing.
 func (l *Log) makeKeepDir(r *Recovery) error {
 	if l.keepDir == nil || r.KeptIn != "" {
 		return nil

@@ -36,22 +36,24 @@ const (
 // Peer is another replica of the partition.
 type Peer struct {
 	ID       partition.BrokerID
-	Serving  bool // its broker is neither fenced nor shutting down
-	InISR    bool
-	Eligible bool // it is in the ELR, and the controller could elect it now
-	Reported bool // it has fetched in this leader epoch and broker epoch, so Log is valid
-	Log      partition.Position
+	Serving  bool               // its broker is neither fenced nor shutting down
+	InISR    bool               // a leader saw it catch up, or this replica has nominated it
+	Eligible bool               // it is in the ELR, and the controller could elect it now
+	Reported bool               // it has fetched in this leader epoch and broker epoch, so Log is valid
+	Log      partition.Position // its log up to the first gap that it has not accepted
 }
 
 // View is the input of a decision.
 type View struct {
+	// Doubt is never None: a trusted replica leads without a decision.
 	Doubt Doubt
-	// Log is the local log up to its first gap.
+	// Log is the local log up to the first gap that it has not accepted.
 	Log partition.Position
 	// CommittedEnd is the local high watermark. It exceeds Log.LogEndOffset if committed records
 	// follow a gap. A peer that ends before it is not complete either, and is not preferred.
 	CommittedEnd int64
-	Peers        []Peer
+	// Peers holds all other assigned replicas, whether or not they have reported.
+	Peers []Peer
 	// WaitedMs is the time since the election, and TimeoutMs the limit for peers to report.
 	WaitedMs, TimeoutMs int64
 }
@@ -71,6 +73,11 @@ const (
 )
 
 // Decide returns the next action of an elected replica, and the peer to nominate.
+//
+//  1. Step down for a peer that the controller vouches for. That needs no comparison, so no wait.
+//  2. Wait for the silent peers, since any of them may have the best log. If one stays silent, a
+//     known loss waits for the operator, and an unverified log goes on without that peer.
+//  3. Only then compare the logs.
 func (v View) Decide() (Action, partition.BrokerID) {
 	waiting := v.anyPeer(func(p Peer) bool { return !p.Reported })
 	switch {
@@ -119,7 +126,8 @@ func (v View) best() partition.BrokerID {
 	for _, p := range v.Peers {
 		order := cmp.Or(cmp.Compare(epoch(p.Log), epoch(best)), cmp.Compare(p.Log.LogEndOffset, best.LogEndOffset))
 		if p.Reported && p.Log.LogEndOffset >= v.CommittedEnd && order > 0 {
-			id, best = p.ID, p.Log
+			id = p.ID
+			best = p.Log
 		}
 	}
 	return id
