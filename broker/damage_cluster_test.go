@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -35,13 +36,15 @@ var damageTopics = []string{"events", "table", "last"}
 
 // diskCluster runs one node on each in-memory disk, in a synctest bubble.
 type diskCluster struct {
-	t       *testing.T
-	network memnet.Network
-	disks   []*vfs.Mem
-	nodes   []*Broker // nil while stopped
-	log     *zap.Logger
-	logs    *observer.ObservedLogs
-	clients []*kgo.Client
+	t         *testing.T
+	network   memnet.Network
+	disks     []*vfs.Mem
+	mount     func(node int, disk *vfs.Mem) vfs.FS // the disk as a node sees it
+	nodes     []*Broker                            // nil while stopped
+	log       *zap.Logger
+	overrides map[string]string // of the configs below
+	logs      *observer.ObservedLogs
+	clients   []*kgo.Client
 }
 
 func cloneDisks(disks []*vfs.Mem) (clones []*vfs.Mem) {
@@ -54,6 +57,7 @@ func cloneDisks(disks []*vfs.Mem) (clones []*vfs.Mem) {
 func newDiskCluster(t *testing.T, disks []*vfs.Mem) *diskCluster {
 	core, logs := observer.New(zap.WarnLevel)
 	c := &diskCluster{t: t, disks: disks, nodes: make([]*Broker, len(disks)), log: zap.New(core), logs: logs}
+	c.mount = func(_ int, disk *vfs.Mem) vfs.FS { return disk }
 	t.Cleanup(func() { _ = c.stop() }) // a damaged node may fail to stop cleanly
 	return c
 }
@@ -71,8 +75,8 @@ func (c *diskCluster) config(i int) Config {
 		voters = append(voters, fmt.Sprintf("%d@node%[1]d:9093", i+1))
 	}
 	replicas, minISR := fmt.Sprint(len(c.disks)), fmt.Sprint(min(len(c.disks), 2))
-	return Config{
-		Dev: true, DataDir: damageDataDir, disk: c.disks[i], Network: &c.network, ClusterID: "ZGFtYWdlLW1hdHJpeC0wMQ", Log: c.log.With(zap.Int("node", i+1)),
+	config := Config{
+		Dev: true, DataDir: damageDataDir, disk: c.mount(i, c.disks[i]), Network: &c.network, ClusterID: "ZGFtYWdlLW1hdHJpeC0wMQ", Log: c.log.With(zap.Int("node", i+1)),
 		Overrides: map[string]string{
 			"node.id": fmt.Sprint(i + 1), "controller.quorum.voters": strings.Join(voters, ","), "controller.listener.names": "CONTROLLER",
 			"listeners":                  fmt.Sprintf("PLAINTEXT://node%d:9092,CONTROLLER://node%[1]d:9093", i+1),
@@ -85,16 +89,21 @@ func (c *diskCluster) config(i int) Config {
 			"metadata.max.idle.interval.ms": "0", "metadata.log.segment.ms": "30000",
 		},
 	}
+	maps.Copy(config.Overrides, c.overrides)
+	return config
 }
 
 // start starts the stopped nodes together.
-func (c *diskCluster) start() error {
+func (c *diskCluster) start() error { return c.startNodes([]int{0, 1, 2}[:len(c.nodes)]...) }
+
+// startNodes starts those of the nodes that are stopped, together.
+func (c *diskCluster) startNodes(nodes ...int) error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
 	defer cancel()
 	errs := make([]error, len(c.nodes))
 	var all sync.WaitGroup
 	for i, b := range c.nodes {
-		if b == nil {
+		if b == nil && slices.Contains(nodes, i) {
 			all.Go(func() { c.nodes[i], errs[i] = Start(ctx, c.config(i)) })
 		}
 	}
@@ -296,7 +305,8 @@ func (c *diskCluster) consume(ctx context.Context, client *kgo.Client, topic str
 		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Topic: topic, Offset: offset, IsolationLevel: kgo.ReadCommitted()},
 			&response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-		if records = append(records, fetched.Records...); next <= offset {
+		records = append(records, fetched.Records...)
+		if next <= offset {
 			return records
 		}
 		offset = next
@@ -313,7 +323,8 @@ func (c *diskCluster) facts() (facts []string) {
 	var times []int64
 	for _, topic := range damageTopics {
 		for _, r := range c.consume(ctx, client, topic) {
-			if say(recordFact(r)); r.Topic == "events" && r.Offset >= deletedBelow {
+			say(recordFact(r))
+			if r.Topic == "events" && r.Offset >= deletedBelow {
 				times = append(times, r.Timestamp.UnixMilli())
 			}
 		}

@@ -13,7 +13,6 @@ import (
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
-	"sluice/storage/partlog"
 )
 
 // The broker reports a replica's directory to the controller whenever the metadata differs
@@ -23,7 +22,10 @@ import (
 type assigner struct {
 	set  *Set
 	wake chan struct{} // capacity 1; signals pending work
-	mu   sync.Mutex    // guards move.asked
+	mu   sync.Mutex    // guards move.asked and unopened
+	// unopened has an entry for each replica that waits for free space to create or open its log.
+	// checkPlan adds it, renews it in each leader epoch, and drops it when the wait is over.
+	unopened map[isrKey]epochSeen
 }
 
 // maxAssignments limits the replicas in one request.
@@ -128,6 +130,7 @@ func (a *assigner) check(r *Replica) {
 
 // checkPlan is check for all partitions of a plan.
 func (a *assigner) checkPlan(p *plan) {
+	a.noteUnopened(p)
 	for _, c := range p.changes {
 		for _, i := range c.partitions {
 			r := c.topic.replicas[i]
@@ -145,6 +148,7 @@ func (a *assigner) run(ctx context.Context) {
 	for {
 		select {
 		case <-a.wake:
+		case <-a.unopenedDue():
 		case <-ctx.Done():
 			return
 		}
@@ -188,7 +192,8 @@ func (a *assigner) nextRequest() *kmsg.AssignReplicasToDirsRequest {
 			if r == nil && !a.yieldsUnopened(t, int32(i)) || r != nil && (!a.reportable(r) || a.registered(r, id)) {
 				continue
 			}
-			if count++; count > maxAssignments {
+			count++
+			if count > maxAssignments {
 				return request
 			}
 			addAssignment(request, id, t.id, int32(i))
@@ -222,7 +227,8 @@ func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUI
 	if at < 0 {
 		d := kmsg.NewAssignReplicasToDirsRequestDirectory()
 		d.ID = id
-		at, request.Directories = len(request.Directories), append(request.Directories, d)
+		at = len(request.Directories)
+		request.Directories = append(request.Directories, d)
 	}
 	d := &request.Directories[at]
 	if n := len(d.Topics); n == 0 || d.Topics[n-1].TopicID != topic {
@@ -251,33 +257,4 @@ func assignError(response *kmsg.AssignReplicasToDirsResponse) error {
 		}
 	}
 	return nil
-}
-
-// yieldsFullDisk reports whether r should leave the ISR, by assignment to DirectoryLost, because
-// its disk is full. The last ISR member stays and serves reads.
-func (a *assigner) yieldsFullDisk(r *Replica) bool {
-	fault := (*partlog.Fault)(nil)
-	if !errors.As(r.log().Stopped(), &fault) || !fault.Passing() {
-		return false
-	}
-	t, ok := a.set.image.Load().TopicByID(r.topicID)
-	if !ok || int(r.index) >= len(t.Partitions) {
-		return false
-	}
-	p, self := &t.Partitions[r.index], a.set.options.NodeID
-	return othersInSync(p, self) && (slices.Contains(p.ISR, self) || assignedTo(p, self) == metadata.DirectoryLost)
-}
-
-// yieldsUnopened is yieldsFullDisk for a replica that could not be opened. Only a leader is
-// reported: if all replicas were, none could lead once there is space.
-func (a *assigner) yieldsUnopened(t *topic, index int32) bool {
-	if full := (*partition.StorageFull)(nil); t.replicas[index] != nil || !errors.As(t.missing[index], &full) || a.registeredAt(t.id, index, metadata.DirectoryLost) {
-		return false
-	}
-	now, ok := a.set.image.Load().TopicByID(t.id)
-	if !ok {
-		return false
-	}
-	p := &now.Partitions[index]
-	return p.Leader == a.set.options.NodeID && othersInSync(p, a.set.options.NodeID)
 }
