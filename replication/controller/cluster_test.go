@@ -40,6 +40,7 @@ type node struct {
 	disk *vfs.Mem
 	o    Options
 	stop func()
+	done chan error // receives the result of Run, which stop expects to be nil
 }
 
 func newWorld(t *testing.T) *world {
@@ -89,6 +90,7 @@ func (w *world) start(n *node) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
+	n.done = done
 	go func() { done <- c.Run(ctx) }()
 	w.mu.Lock()
 	n.Controller = c

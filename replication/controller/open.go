@@ -77,6 +77,9 @@ func (c *Controller) open() error {
 	}
 	c.options.Machine.KRaft = kraft{c}
 	c.machine = metadata.NewMachine(c.options.Machine)
+	if err := c.discardDiverged(); err != nil {
+		return err
+	}
 	if err := c.verify(); err != nil {
 		return err
 	}
@@ -90,7 +93,8 @@ func (c *Controller) open() error {
 	if err != nil {
 		return err
 	}
-	if c.bootstrap, err = c.bootstrapRecords(); err != nil {
+	c.bootstrap, err = c.bootstrapRecords()
+	if err != nil {
 		return err
 	}
 	if err := c.openPartition(); err != nil {
@@ -112,7 +116,9 @@ func (c *Controller) open() error {
 	if err := c.mark.open(fsys, c.dir); err != nil {
 		return err
 	}
-	if c.core, err = quorum.New(config, hard, state, c.options.MonotonicMs()); err != nil {
+	state.CommittedEnd = c.mark.offset
+	c.core, err = quorum.New(config, hard, state, c.options.MonotonicMs())
+	if err != nil {
 		return err
 	}
 	return c.advance()
@@ -122,7 +128,7 @@ func (c *Controller) open() error {
 func (c *Controller) quorumConfig() (quorum.Config, error) {
 	o := &c.options
 	config := quorum.Config{
-		ID: quorum.NodeID(o.Machine.NodeID), DirectoryID: o.DirectoryID, Listener: o.Listener, AutoJoin: o.AutoJoin,
+		ID: quorum.NodeID(o.Machine.NodeID), DirectoryID: o.DirectoryID, Listener: o.Listener, AutoJoin: o.AutoJoin, CompareCommitted: true,
 		ElectionTimeoutMs: o.Timing.ElectionTimeoutMs, FetchTimeoutMs: o.Timing.FetchTimeoutMs, BackoffMaxMs: o.Timing.BackoffMaxMs,
 		RequestTimeoutMs: o.Timing.RequestTimeoutMs, RetryBackoffMs: o.Timing.RetryBackoffMs,
 		FetchMaxBytes: o.Timing.FetchMaxBytes, FetchSnapshotMaxBytes: o.Timing.FetchSnapshotMaxBytes, FetchMaxWaitMs: fetchMaxWaitMs,
@@ -143,7 +149,8 @@ func (c *Controller) quorumConfig() (quorum.Config, error) {
 		voters = append(voters, record.Voter{ID: v.ID, Endpoints: []record.VoterEndpoint{{Name: o.Listener, Host: v.Host, Port: uint16(v.Port)}}})
 	}
 	var err error
-	if config.Voters, err = quorum.NewVoterSet(voters); err != nil {
+	config.Voters, err = quorum.NewVoterSet(voters)
+	if err != nil {
 		return config, fmt.Errorf("controller.quorum.voters: %w", err)
 	}
 	if ids := config.Voters.IDs(); o.Controller && len(ids) > 0 && !slices.Contains(ids, config.ID) {

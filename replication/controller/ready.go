@@ -26,6 +26,9 @@ func (c *Controller) advance() error {
 }
 
 func (c *Controller) work(r quorum.Ready) error {
+	if err := c.checkHistory(r); err != nil {
+		return err
+	}
 	if r.Leadership != nil {
 		c.leadershipChanged(*r.Leadership)
 	}

@@ -118,7 +118,7 @@ func (s *survey) copyOriginals(entries []fs.DirEntry) (string, error) {
 		return "", err
 	}
 	for _, e := range entries {
-		if e.IsDir() || e.Name() == consentFile {
+		if e.IsDir() || e.Name() == consentFile || e.Name() == divergedConsentFile {
 			continue
 		}
 		info, err := e.Info()

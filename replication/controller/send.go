@@ -40,6 +40,7 @@ func (c *Controller) send(e quorum.Envelope) {
 			if err == nil && c.lostLeader != nil && *c.lostLeader == e.To {
 				c.lostLeader = nil
 			}
+			c.warnIfBehind(m)
 			if err != nil {
 				c.log.Debug("quorum request failed", zap.Int32("to", int32(e.To)), zap.String("api", kmsg.NameForKey(req.Key())), zap.Error(err))
 				c.requestFailed(e, err)

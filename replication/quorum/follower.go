@@ -19,6 +19,9 @@ type follower struct {
 	snapshot    *snapshotFetch // set while fetching a snapshot instead of records
 	installing  bool           // the driver is installing the snapshot
 	badSnapshot int64          // retry time after an unusable snapshot
+	// compareAt is the offset of the committed record to compare with the leader's before any other
+	// fetch. It is set with the role and cleared, to 0, by the first successful response.
+	compareAt int64
 }
 
 // snapshotFetch is the progress of a snapshot download.
@@ -28,7 +31,7 @@ type snapshotFetch struct {
 }
 
 func newFollower(c *Core) *follower {
-	return &follower{deadline: c.nowMs + c.config.FetchTimeoutMs, voterMs: c.nowMs + c.config.FetchTimeoutMs}
+	return &follower{deadline: c.nowMs + c.config.FetchTimeoutMs, voterMs: c.nowMs + c.config.FetchTimeoutMs, compareAt: c.comparisonOffset()}
 }
 
 func (c *Core) becomeFollower(epoch record.LeaderEpoch, leaderID NodeID, endpoints []record.VoterEndpoint) {
@@ -151,6 +154,8 @@ func (c *Core) fetchResponse(m FetchResponse) error {
 		return nil
 	}
 	switch {
+	case f.compareAt > 0:
+		return f.comparisonResponse(c, m)
 	case m.Diverging != nil:
 		if err := c.truncate(*m.Diverging); err != nil {
 			return err
@@ -183,8 +188,8 @@ func (c *Core) truncate(d EpochEnd) error {
 	} else {
 		offset = end
 	}
-	if d.EndOffset < c.highWatermark || offset < max(c.highWatermark, c.log.start) {
-		return fmt.Errorf("leader %d of epoch %d diverges from this log at offset %d, below the high watermark %d", c.leaderID, c.epoch, min(offset, d.EndOffset), c.highWatermark)
+	if min(offset, d.EndOffset) < max(c.committedEnd(), c.log.start) {
+		return c.divergedBelowCommitted(min(offset, d.EndOffset))
 	}
 	c.log.truncate(offset)
 	c.states.truncate(offset)

@@ -136,6 +136,9 @@ func (c *Core) overdueMs() (at int64, busy bool) {
 }
 
 func (c *Core) fetchRequest() FetchRequest {
+	if f, ok := c.role.(*follower); ok && f.compareAt > 0 {
+		return c.comparisonRequest(f.compareAt)
+	}
 	return FetchRequest{
 		Replica: c.own, Epoch: c.epoch, Offset: c.log.end, LastFetchedEpoch: c.log.lastEpoch(), HighWatermark: c.highWatermark,
 		MaxWaitMs: c.config.FetchMaxWaitMs, MaxBytes: c.config.FetchMaxBytes,

@@ -36,6 +36,9 @@ type Config struct {
 	// AutoJoin makes an observer with Endpoints add itself as a voter
 	// (controller.quorum.auto.join.enable).
 	AutoJoin bool
+	// CompareCommitted makes a follower fetch its last committed batch from each new leader first,
+	// for Ready.Compare. Epochs and offsets alone do not tell two histories apart.
+	CompareCommitted bool
 
 	ElectionTimeoutMs     int64               // randomized to [n, 2n)
 	FetchTimeoutMs        int64               // controller.quorum.fetch.timeout.ms
@@ -67,6 +70,8 @@ type LogState struct {
 	Snapshots   []SnapshotID // ascending, including the bootstrap snapshot
 	Voters      []VotersAt   // sets of voters in the newest snapshot and in the log, ascending
 	Versions    []VersionAt  // levels of kraft.version there, ascending
+	// CommittedEnd is an offset below which the log is known to be committed, or 0.
+	CommittedEnd int64
 }
 
 // A Core is one replica of the quorum.
@@ -84,6 +89,9 @@ type Core struct {
 	role            role
 	highWatermark   int64 // -1 while unknown
 	persistedEnd    int64 // the log is durable up to here
+	// committedAtStart is LogState.CommittedEnd and never changes. It is not the high watermark,
+	// which would publish old metadata before the replica has heard from a leader.
+	committedAtStart int64
 
 	peers      map[NodeID]*peer
 	requestID  uint64
@@ -133,7 +141,7 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 		config: config, own: ReplicaKey{config.ID, config.DirectoryID}, log: newEpochLog(log), nowMs: nowMs,
 		states: history{static: config.Voters, voters: log.Voters, versions: log.Versions},
 		epoch:  state.Epoch, leaderID: state.LeaderID, voted: state.Voted,
-		persistedEnd: log.EndOffset, peers: map[NodeID]*peer{}, reportedHW: -1,
+		persistedEnd: log.EndOffset, committedAtStart: min(log.CommittedEnd, log.EndOffset), peers: map[NodeID]*peer{}, reportedHW: -1,
 	}
 	c.saved = savedState{state, c.KRaftVersion()}
 	c.ready = newReady()
@@ -145,7 +153,8 @@ func New(config Config, state HardState, log LogState, nowMs int64) (*Core, erro
 		return nil, fmt.Errorf("the log from offset %d to %d is not contiguous with the latest snapshot at offset %d", log.StartOffset, log.EndOffset, latest.EndOffset)
 	}
 	// A snapshot holds only committed records.
-	if c.highWatermark = c.log.latestSnapshot().EndOffset; c.highWatermark == 0 {
+	c.highWatermark = c.log.latestSnapshot().EndOffset
+	if c.highWatermark == 0 {
 		c.highWatermark = -1
 	}
 	switch endpoints := c.Voters().endpoints(state.LeaderID); {

@@ -5,6 +5,10 @@ import "sluice/protocol/record"
 // Ready is the core's pending output. The driver processes the fields in order and calls Persisted
 // when appended records are durable.
 type Ready struct {
+	// Conflict, when not nil, is fatal. The driver stops without carrying out the other fields.
+	Conflict *Conflict
+	// Compare, when not nil, has to be checked before the other fields are carried out.
+	Compare *Comparison
 	// State, when not nil, has to be durable before any of Messages and Replies is sent: they carry
 	// votes and claims of leadership.
 	State *HardState
@@ -31,7 +35,7 @@ func newReady() Ready { return Ready{TruncateTo: -1} }
 
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
-	return r.State == nil && r.Snapshot == nil && r.TruncateTo < 0 && len(r.Append) == 0 && len(r.Messages) == 0 && len(r.Replies) == 0 &&
+	return r.Conflict == nil && r.Compare == nil && r.State == nil && r.Snapshot == nil && r.TruncateTo < 0 && len(r.Append) == 0 && len(r.Messages) == 0 && len(r.Replies) == 0 &&
 		r.Leadership == nil && !r.HighWatermarkMoved
 }
 

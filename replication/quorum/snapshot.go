@@ -10,7 +10,9 @@ func (f *follower) startSnapshot(c *Core, id SnapshotID) error {
 	switch {
 	case id.EndOffset <= 0 || id.Epoch < 0 || id.Epoch > c.epoch:
 		return fmt.Errorf("leader %d of epoch %d names a snapshot at offset %d of epoch %d", c.leaderID, c.epoch, id.EndOffset, id.Epoch)
-	case id.EndOffset < c.highWatermark || id.EndOffset <= c.log.end && id.Epoch == c.log.lastEpoch() || slices.Contains(c.log.snapshots, id):
+	case id.EndOffset < c.committedEnd() || id.Epoch < c.EpochAt(c.committedEnd()).Epoch:
+		return c.conflict("leader %d of epoch %d names a snapshot at offset %d of epoch %d; the log here ends at %d in epoch %d, and is committed up to %d", c.leaderID, c.epoch, id.EndOffset, id.Epoch, c.log.end, c.log.lastEpoch(), c.committedEnd())
+	case id.EndOffset <= c.log.end && id.Epoch == c.log.lastEpoch() || slices.Contains(c.log.snapshots, id):
 		return fmt.Errorf("leader %d of epoch %d names a snapshot at offset %d of epoch %d; the log here ends at %d in epoch %d, and is committed up to %d", c.leaderID, c.epoch, id.EndOffset, id.Epoch, c.log.end, c.log.lastEpoch(), c.highWatermark)
 	}
 	f.snapshot = &snapshotFetch{id: id}

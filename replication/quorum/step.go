@@ -66,7 +66,8 @@ func (c *Core) Request(token Token, m Message) {
 	}
 }
 
-// Response handles the response to request id. An error is for logging; the core has recovered.
+// Response handles the response to request id. An error is for logging: the core has recovered, or
+// reports a Conflict in the next Ready.
 func (c *Core) Response(from NodeID, id uint64, m Message) error {
 	if !c.complete(from, id) {
 		return nil // timed out, or sent by a previous role
@@ -269,7 +270,7 @@ func (c *Core) checked(k Known, handle func() error) error {
 		return nil
 	case k.Epoch > c.epoch || k.Error == FencedLeaderEpoch || k.Error == NotLeaderOrFollower:
 		if e := c.follow(k.LeaderID, k.Epoch, k.Endpoints); e != NoError {
-			return fmt.Errorf("a response names leader %d of epoch %d, which contradicts leader %d of epoch %d", k.LeaderID, k.Epoch, c.leaderID, c.epoch)
+			return c.contradicted(k)
 		}
 		return nil
 	case k.Error == InvalidVoterKey:

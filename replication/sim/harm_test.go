@@ -26,7 +26,7 @@ func TestHarm(t *testing.T) {
 			harm{replica: func(r api.Replica) api.Replica { return hasty{r} }}, []string{ruleAcknowledged, ruleSequences},
 		},
 		"a disk that says it has flushed": {
-			harm{disk: func(f vfs.FS) vfs.FS { return volatile{f} }}, []string{ruleAcknowledged, ruleCommittedStay, ruleOneMetadata, ruleMonotonic, ruleSequences, ruleStarts},
+			harm{disk: func(f vfs.FS) vfs.FS { return volatile{f} }}, []string{ruleAcknowledged, ruleCommittedStay, ruleOneMetadata, ruleMonotonic, ruleSequences, ruleStarts, ruleOnlyDisks},
 		},
 		"votes are forgotten": {
 			harm{disk: func(f vfs.FS) vfs.FS { return forgetful{f} }}, []string{ruleOneLeader, ruleMonotonic},

@@ -33,7 +33,10 @@ const (
 
 const clusterID = "sim"
 
-const ruleStarts = "a node starts"
+const (
+	ruleStarts    = "a node starts"
+	ruleOnlyDisks = "only a disk ends a node"
+)
 
 // node is one cluster node: its disk, which survives restarts, and its running state.
 type node struct {
@@ -215,7 +218,8 @@ func (n *node) open() error {
 		n.fs = n.harm.disk(n.fs)
 	}
 	var err error
-	if n.dirs, err = logdir.OpenAll(n.fs, n.paths(), logdir.Options{ClusterID: clusterID, NodeID: int32(n.id), Random: n.world, InOrder: true}); err != nil {
+	n.dirs, err = logdir.OpenAll(n.fs, n.paths(), logdir.Options{ClusterID: clusterID, NodeID: int32(n.id), Random: n.world, InOrder: true})
+	if err != nil {
 		return err
 	}
 	o := controller.Options{
@@ -251,7 +255,8 @@ func (n *node) open() error {
 			o.Voters = append(o.Voters, transport.Node{ID: int32(id), Host: "node", Port: id})
 		}
 	}
-	if n.controller, err = controller.Open(o); err != nil {
+	n.controller, err = controller.Open(o)
+	if err != nil {
 		return err
 	}
 	if !n.measured {
@@ -264,7 +269,7 @@ func (n *node) open() error {
 func (n *node) die(format string, args ...any) {
 	n.note("node %d cannot go on: "+format, append([]any{n.id}, args...)...)
 	if n.disk.fault == [2]diskFault{} {
-		n.fail("only a disk ends a node", "node %d: "+format, append([]any{n.id}, args...)...)
+		n.fail(ruleOnlyDisks, "node %d: "+format, append([]any{n.id}, args...)...)
 	}
 	n.crash(false)
 	n.restart(n.between(200, 1500))
