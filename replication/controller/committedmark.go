@@ -56,7 +56,8 @@ type committedMark struct {
 }
 
 func (m *committedMark) open(fsys vfs.FS, dir string) (err error) {
-	if m.offset, err = readCommitted(fsys, dir); err != nil {
+	m.offset, err = readCommitted(fsys, dir)
+	if err != nil {
 		return err
 	}
 	if m.offset == noCommittedMark {

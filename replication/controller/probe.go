@@ -40,7 +40,8 @@ func (c *Controller) probe(nowMs int64) {
 // listener refused connections. The refusal stands in for the overdue heartbeat.
 func (c *Controller) probeLostLeader(nowMs int64) {
 	lost := c.lostLeader
-	if c.lostLeader = nil; lost == nil || c.options.ProbeAfterMs == 0 {
+	c.lostLeader = nil
+	if lost == nil || c.options.ProbeAfterMs == 0 {
 		return
 	}
 	for _, silent := range c.machine.Silent(0, nowMs) {

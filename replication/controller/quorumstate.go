@@ -109,7 +109,8 @@ func parseQuorumState(path string, content []byte, voters quorum.VoterSet) (quor
 		for _, v := range s.CurrentVoters {
 			named = append(named, quorum.NodeID(v.VoterID))
 		}
-		if slices.Sort(named); !slices.Equal(named, voters.IDs()) {
+		slices.Sort(named)
+		if !slices.Equal(named, voters.IDs()) {
 			return noState, fmt.Errorf("%s lists the voters %v, but controller.quorum.voters has %v", path, named, voters.IDs())
 		}
 	}

@@ -130,7 +130,8 @@ func TestCommit_GroupSharesASync(t *testing.T) {
 	answers := 0
 	for i := range 100 {
 		group = append(group, &task{op: createTopic(fmt.Sprintf("t%d", i), 1), respond: func(response kmsg.Response, err error) {
-			if answers++; err != nil || response == nil {
+			answers++
+			if err != nil || response == nil {
 				t.Error(err)
 			}
 		}})

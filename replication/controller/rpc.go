@@ -36,7 +36,8 @@ func (c *Controller) validCluster(id *string) bool {
 func (c *Controller) vote(req *kmsg.VoteRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.VoteResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.requestError(req.ClusterID, about)
+	if resp.ErrorCode != 0 {
 		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
@@ -58,7 +59,8 @@ func (c *Controller) vote(req *kmsg.VoteRequest, listener string) rpc {
 func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.BeginQuorumEpochResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.requestError(req.ClusterID, about)
+	if resp.ErrorCode != 0 {
 		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
@@ -81,7 +83,8 @@ func (c *Controller) beginQuorumEpoch(req *kmsg.BeginQuorumEpochRequest, listene
 func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.EndQuorumEpochResponse)
 	about := len(req.Topics) == 1 && isMetadata(req.Topics[0].Topic) && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.requestError(req.ClusterID, about)
+	if resp.ErrorCode != 0 {
 		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
@@ -113,7 +116,8 @@ func (c *Controller) endQuorumEpoch(req *kmsg.EndQuorumEpochRequest, listener st
 func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchResponse)
 	about := len(req.Topics) == 1 && req.Topics[0].TopicID == topicID && len(req.Topics[0].Partitions) == 1 && req.Topics[0].Partitions[0].Partition == 0
-	if resp.ErrorCode = c.requestError(req.ClusterID, about); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.requestError(req.ClusterID, about)
+	if resp.ErrorCode != 0 {
 		return fixedResponse(resp)
 	}
 	p := req.Topics[0].Partitions[0]
@@ -149,7 +153,8 @@ func (c *Controller) fetch(req *kmsg.FetchRequest, listener string) rpc {
 // fetchSnapshot handles a follower's request for a chunk of a snapshot.
 func (c *Controller) fetchSnapshot(req *kmsg.FetchSnapshotRequest, listener string) rpc {
 	resp := req.ResponseKind().(*kmsg.FetchSnapshotResponse)
-	if resp.ErrorCode = c.requestError(req.ClusterID, len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1); resp.ErrorCode != 0 {
+	resp.ErrorCode = c.requestError(req.ClusterID, len(req.Topics) == 1 && len(req.Topics[0].Partitions) == 1)
+	if resp.ErrorCode != 0 {
 		return fixedResponse(resp)
 	}
 	topic, p := req.Topics[0].Topic, req.Topics[0].Partitions[0]

@@ -136,7 +136,8 @@ func (c *Controller) readSnapshotPiece(r quorum.FetchSnapshotResponse) (quorum.F
 		return r, err
 	}
 	defer f.Close()
-	if r.Size, err = f.Size(); err != nil {
+	r.Size, err = f.Size()
+	if err != nil {
 		return r, err
 	}
 	if r.Position >= r.Size {

@@ -210,7 +210,8 @@ func (w *snapshotWriter) batch(control bool, records []record.Record) {
 func (w *snapshotWriter) add(r logrecord.ClusterRecord, version int16) {
 	value := logrecord.AppendCluster(nil, r, version)
 	w.pending = append(w.pending, record.Record{TimestampMs: w.nowMs, Value: value})
-	if w.bytes += len(value) + recordOverhead; w.bytes >= maxSnapshotBatchBytes || len(w.pending) >= maxSnapshotBatchRecords {
+	w.bytes += len(value) + recordOverhead
+	if w.bytes >= maxSnapshotBatchBytes || len(w.pending) >= maxSnapshotBatchRecords {
 		w.flush()
 	}
 }

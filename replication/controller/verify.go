@@ -58,11 +58,14 @@ func surveyLog(fsys vfs.FS, dir string) (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.committed, err = readCommitted(fsys, dir); err != nil {
+	s.committed, err = readCommitted(fsys, dir)
+	if err != nil {
 		return nil, err
 	}
-	if s.marked = s.committed != noCommittedMark; !s.marked {
-		if s.closed, _, err = checkpoint.ReadCleanShutdown(fsys, path.Dir(dir)); err != nil {
+	s.marked = s.committed != noCommittedMark
+	if !s.marked {
+		s.closed, _, err = checkpoint.ReadCleanShutdown(fsys, path.Dir(dir))
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -168,7 +171,8 @@ func (s *survey) checkSegment(name string, last bool) error {
 			return err
 		}
 		if s.damage == nil && !s.closed && s.next >= s.committed && (s.marked || last && tail.NextHeader < 0) {
-			if s.torn, err = tail.Torn(f, position, size); s.torn || err != nil {
+			s.torn, err = tail.Torn(f, position, size)
+			if s.torn || err != nil {
 				return err
 			}
 		}

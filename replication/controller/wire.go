@@ -261,7 +261,8 @@ func parseBatches(bytes []byte) (batches []quorum.Batch, err error) {
 		}
 		batch := quorum.Batch{BaseOffset: b.BaseOffset(), Count: b.NextOffset() - b.BaseOffset(), Epoch: b.LeaderEpoch(), Payload: b}
 		if b.IsControl() {
-			if batch.Controls, err = controlsOf(b); err != nil {
+			batch.Controls, err = controlsOf(b)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -81,7 +81,8 @@ func CreateACLs(req *kmsg.CreateACLsRequest) Op {
 			if added[b] || m.next.security.aclIndex.Contains(b) {
 				continue
 			}
-			if added[b] = true; len(added) > maxRecordsPerOp {
+			added[b] = true
+			if len(added) > maxRecordsPerOp {
 				return Result{}, errTooLarge
 			}
 			id, err := uuid.New(m.settings.Random)
@@ -161,7 +162,8 @@ func DeleteACLs(req *kmsg.DeleteACLsRequest) Op {
 			if len(removed) > maxRecordsPerOp {
 				return Result{}, reject(kerr.InvalidRequest, "Cannot remove more than %d acls in a single delete operation.", maxRecordsPerOp)
 			}
-			if matches += len(out.MatchingACLs); matches > maxACLMatches || comparisons > maxACLComparisons {
+			matches += len(out.MatchingACLs)
+			if matches > maxACLMatches || comparisons > maxACLComparisons {
 				return Result{}, errTooLarge
 			}
 		}

@@ -91,7 +91,8 @@ func (m *Machine) replayPartition(r *logrecord.PartitionRecord) error {
 	if slices.Equal(p.ISR, p.Replicas) {
 		p.ISR = p.Replicas // common case: share the immutable array
 	}
-	if p.Directories, err = directoriesFor(p.Replicas, r.Directories); err != nil {
+	p.Directories, err = directoriesFor(p.Replicas, r.Directories)
+	if err != nil {
 		return err
 	}
 	switch n := int32(len(t.Partitions)); {
@@ -152,7 +153,8 @@ func (p Partition) merge(r *logrecord.PartitionChangeRecord) (Partition, error) 
 		directories = p.Directories
 	}
 	var err error
-	if p.Directories, err = directoriesFor(p.Replicas, directories); err != nil {
+	p.Directories, err = directoriesFor(p.Replicas, directories)
+	if err != nil {
 		return p, err
 	}
 	if r.Leader != logrecord.NoLeaderChange {

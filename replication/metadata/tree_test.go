@@ -94,12 +94,14 @@ func TestTree_IterationStops(t *testing.T) {
 	}
 	n := 0
 	for range tr.all() {
-		if n++; n == 100 {
+		n++
+		if n == 100 {
 			break
 		}
 	}
 	for range tr.from(250) {
-		if n++; n == 120 {
+		n++
+		if n == 120 {
 			break
 		}
 	}

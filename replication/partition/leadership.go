@@ -76,7 +76,8 @@ func (s *State) Register(r Registration, logEndOffset, nowMs int64) Change {
 	}
 	switch {
 	case leads && newEpoch:
-		if s.epochStartOffset = logEndOffset; !ledBefore {
+		s.epochStartOffset = logEndOffset
+		if !ledBefore {
 			s.ledSince = r.LeaderEpoch
 		}
 		return Leads

@@ -224,8 +224,8 @@ func TestHighWatermark_IsWhatTheInSyncReplicasHave(t *testing.T) {
 			id := BrokerID(x>>33%3 + 1)
 			if id == 1 {
 				ends[1] += int64(x >> 40 % 3)
-			} else if ends[id] += int64(x >> 40 % 3); ends[id] > ends[1] {
-				ends[id] = ends[1]
+			} else {
+				ends[id] = min(ends[id]+int64(x>>40%3), ends[1])
 			}
 			if id != 1 {
 				if _, err := s.FollowerFetched(FollowerFetch{Broker: id, FetchOffset: ends[id], LeaderEndOffset: ends[1], NowMs: int64(step)}, record.NoLeaderEpoch, serves); err != nil {

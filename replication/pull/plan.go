@@ -203,7 +203,8 @@ func (p *Plan) throttle(one *part, throttled bool) {
 	if one.Throttled == throttled {
 		return
 	}
-	if one.Throttled = throttled; throttled {
+	one.Throttled = throttled
+	if throttled {
 		p.throttled[one.Key] = one
 	} else {
 		delete(p.throttled, one.Key)

@@ -187,7 +187,8 @@ func (h *harness) run(d *datadriven.TestData) string {
 		h.nowMs += ms
 	case "next":
 		var wait int64
-		if h.asked, wait = h.plan.Next(h.nowMs); h.asked == nil {
+		h.asked, wait = h.plan.Next(h.nowMs)
+		if h.asked == nil {
 			return fmt.Sprintf("nothing, wait %d\n", wait)
 		}
 		return printRequest(h.asked)
@@ -218,7 +219,8 @@ func (h *harness) answer(d *datadriven.TestData) {
 	}
 	var code int16
 	var name string
-	if d.MaybeScanArgs(h.t, "error", &name); name != "" {
+	d.MaybeScanArgs(h.t, "error", &name)
+	if name != "" {
 		code = errorCode(name)
 	}
 	switch h.asked.(type) {

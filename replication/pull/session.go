@@ -81,11 +81,13 @@ func forgetPartition(request *kmsg.FetchRequest, k Key) {
 // advanceSession advances the session epoch. A leader whose session cache is full returns id 0,
 // and every request is then a full fetch.
 func (p *Plan) advanceSession(id int32) {
-	if p.id = id; id == 0 {
+	p.id = id
+	if id == 0 {
 		p.epoch = 0
 		return
 	}
-	if p.epoch++; p.epoch < 0 {
+	p.epoch++
+	if p.epoch < 0 {
 		p.epoch = 1
 	}
 }

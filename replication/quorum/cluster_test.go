@@ -285,7 +285,8 @@ func (c *cluster) storePiece(n *testNode, p SnapshotPiece) {
 	if int64(len(n.piece)) != p.Position {
 		c.fault("%d stores a piece at %d of a snapshot after %d bytes", n.id, p.Position, len(n.piece))
 	}
-	if n.piece = append(n.piece, p.Bytes...); !p.Last {
+	n.piece = append(n.piece, p.Bytes...)
+	if !p.Last {
 		return
 	}
 	var s testSnapshot

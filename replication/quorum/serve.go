@@ -92,7 +92,8 @@ func (c *Core) serveSnapshot(m FetchSnapshotRequest) FetchSnapshotResponse {
 	if e == NoError && m.Position < 0 {
 		e = PositionOutOfRange
 	}
-	if r.Known = c.known(e); e == NoError {
+	r.Known = c.known(e)
+	if e == NoError {
 		l.heardFrom(c, m.Replica)
 	}
 	return r

@@ -42,11 +42,13 @@ func TestElection_SuccessorOnAnotherDisk(t *testing.T) {
 			}
 		}
 	}
-	if votes(2); c.Role() == Leader {
+	votes(2)
+	if c.Role() == Leader {
 		t.Fatalf("leader of epoch %d by the vote of one of three", c.Epoch())
 	}
 	votes(2, 3) // the previous attempt has timed out
-	if votes(2, 3); c.Role() != Leader {
+	votes(2, 3)
+	if c.Role() != Leader {
 		t.Fatalf("%s of epoch %d with the votes of two of three", c.Role(), c.Epoch())
 	}
 }

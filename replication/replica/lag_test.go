@@ -13,11 +13,13 @@ func TestShrink_IgnoresWallClock(t *testing.T) {
 	w.set.options.MonotonicMs = func() int64 { return monotonicMs }
 	w.apply(&logrecord.TopicRecord{Name: "t", TopicID: topicID(1)}, partitionRecord(topicID(1), 0, 1, 2))
 	w.nowMs += 3_600_000
-	if w.set.isr.shrink(); w.set.NextISRRequest() != nil {
+	w.set.isr.shrink()
+	if w.set.NextISRRequest() != nil {
 		t.Error("a wall-clock jump shrank the ISR")
 	}
 	monotonicMs += 30_001
-	if w.set.isr.shrink(); w.set.NextISRRequest() == nil {
+	w.set.isr.shrink()
+	if w.set.NextISRRequest() == nil {
 		t.Error("a lagging follower stayed in the ISR")
 	}
 }

@@ -334,7 +334,8 @@ func TestMove_FailingDirectories(t *testing.T) {
 			count := 0
 			faults.SetInject(func(op errorfs.Op, path string, _ int) error {
 				if op.Mutates() && strings.HasPrefix(path, to) {
-					if count++; count > n {
+					count++
+					if count > n {
 						return fault
 					}
 				}

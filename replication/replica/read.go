@@ -91,7 +91,8 @@ func (r *Replica) read(q partition.ReadQuery, now *role) (partition.ReadResult, 
 	}
 	if q.LastFetchedEpoch != record.NoLeaderEpoch {
 		var err error
-		if result.Diverging, err = r.diverging(q, result.LogStartOffset); err != nil || result.Diverging != nil {
+		result.Diverging, err = r.diverging(q, result.LogStartOffset)
+		if err != nil || result.Diverging != nil {
 			return result, partlog.Slice{}, err
 		}
 	}

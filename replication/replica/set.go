@@ -157,11 +157,13 @@ func (s *Set) LogDirs() []partition.LogDir {
 	described := make([]partition.LogDir, 0, len(s.dirs))
 	for _, d := range s.dirs {
 		l := partition.LogDir{Path: d.Path(), TotalBytes: -1, UsableBytes: -1, Cordoned: s.cordoned(d)}
-		if l.Err = d.offlineError(); l.Err != nil {
+		l.Err = d.offlineError()
+		if l.Err != nil {
 			described = append(described, l)
 			continue
 		}
-		if l.TotalBytes, l.UsableBytes, l.Err = d.dir.Usage(); l.Err != nil {
+		l.TotalBytes, l.UsableBytes, l.Err = d.dir.Usage()
+		if l.Err != nil {
 			s.fail(d, l.Err)
 			described = append(described, l)
 			continue

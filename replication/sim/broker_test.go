@@ -244,7 +244,8 @@ func (b *broker) follow(d *metadata.Delta) {
 		b.fetchers.Apply(d)
 		return
 	}
-	if b.deltas = append(b.deltas, d); len(b.deltas) == 1 {
+	b.deltas = append(b.deltas, d)
+	if len(b.deltas) == 1 {
 		b.applyNext()
 	}
 }
@@ -254,7 +255,8 @@ func (b *broker) applyNext() {
 	b.set.Apply(d)
 	b.do(b.between(0, b.lazyMs), func() {
 		b.fetchers.Apply(d)
-		if b.deltas = b.deltas[1:]; len(b.deltas) > 0 {
+		b.deltas = b.deltas[1:]
+		if len(b.deltas) > 0 {
 			b.applyNext()
 		}
 	})

@@ -38,8 +38,10 @@ func (t diskFault) String() string { return [...]string{"sound", "gone", "read-o
 func (n *node) inject(op errorfs.Op, path string, _ int) error {
 	d := &n.disk
 	if d.crashIn > 0 && op.Mutates() {
-		if d.crashIn--; d.crashIn == 0 {
-			if d.lossy = d.lossy && n.mayLose(n); n.mayEnd(n) {
+		d.crashIn--
+		if d.crashIn == 0 {
+			d.lossy = d.lossy && n.mayLose(n)
+			if n.mayEnd(n) {
 				d.left = d.crashed(n.world, d.lossy)
 			}
 		}

@@ -146,7 +146,8 @@ func (w *world) fault() {
 	}
 	at := w.random.IntN(sum)
 	for i, weight := range w.weights {
-		if at -= weight; at < 0 {
+		at -= weight
+		if at < 0 {
 			n := w.nodes[w.random.IntN(len(w.nodes))]
 			w.note("fault: %s (node %d)", faults[i].name, n.id)
 			faults[i].do(w, n)
@@ -157,7 +158,8 @@ func (w *world) fault() {
 
 // repair fixes a directory. A broker that has taken it offline needs a restart.
 func (w *world) repair(n *node, i int) {
-	if n.disk.fault[i] = sound; !n.up || !slices.ContainsFunc(n.dirs, failed) {
+	n.disk.fault[i] = sound
+	if !n.up || !slices.ContainsFunc(n.dirs, failed) {
 		return
 	}
 	if !w.mayEnd(n) {

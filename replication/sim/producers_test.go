@@ -98,7 +98,8 @@ func (w *world) newWrite(p, count int, o record.BuilderOptions, name string) *wr
 		b.Add(record.Record{TimestampMs: w.nowMs + int64(i), Value: []byte(x.values[i])})
 	}
 	var err error
-	if x.batch, err = b.Build(); err != nil {
+	x.batch, err = b.Build()
+	if err != nil {
 		w.fail(rulePanic, "build: %v", err)
 	}
 	return x

@@ -40,7 +40,8 @@ func (w *world) measure(t *testing.T, done func() bool) (work controllerWork) {
 		w.run(w.nowMs+heartbeatMs, nil)
 	}
 	for done != nil && !done() {
-		if w.run(w.nowMs+5, nil); w.nowMs > deadlineMs {
+		w.run(w.nowMs+5, nil)
+		if w.nowMs > deadlineMs {
 			t.Fatal("the cluster does not settle")
 		}
 	}

@@ -133,7 +133,8 @@ func (c *coordinator) carryOut(m txn.Markers) {
 				if err != nil && !errors.Is(err, kerr.InvalidProducerEpoch) {
 					left = left.With(txn.TopicPartitions{Topic: t.Topic, Partitions: []int32{p}})
 				}
-				if open--; open == 0 {
+				open--
+				if open == 0 {
 					c.stage(c.machine.MarkersWritten(c.nowMs, m.TransactionalID, m.Attempt, left))
 				}
 			})
