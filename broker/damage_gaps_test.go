@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/storage/checkpoint"
@@ -31,11 +29,7 @@ func (c *lossCluster) expectSegments(bases ...int64) {
 			want = append(want, base+i)
 		}
 	}
-	c.withClient(func(ctx context.Context, cl *kgo.Client) {
-		_, err := kadm.NewClient(cl).ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
-		c.must(err)
-		time.Sleep(time.Second)
-	})
+	c.electPreferred()
 	c.expectLeader(1)
 	c.withClient(func(ctx context.Context, cl *kgo.Client) {
 		for ctx.Err() == nil && !slices.Contains(got, want[len(want)-1]) {

@@ -164,6 +164,14 @@ func (c *lossCluster) electUnclean() {
 	time.Sleep(time.Second)
 }
 
+func (c *lossCluster) electPreferred() {
+	c.withClient(func(ctx context.Context, cl *kgo.Client) {
+		_, err := kadm.NewClient(cl).ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
+		c.must(err)
+	})
+	time.Sleep(time.Second)
+}
+
 var replicaLosses = map[string]func(*lossCluster){
 	"directory":            func(c *lossCluster) { c.must(c.disks[0].RemoveAll("/data/t-0")) },
 	"first segment":        func(c *lossCluster) { c.removeSegment(0, 0) },
