@@ -3,7 +3,9 @@ package broker
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -23,7 +25,15 @@ type fullDisk struct {
 
 func (d *fullDisk) Usage(string) (total, free int64, err error) { return 1 << 30, d.free.Load(), nil }
 
-// Coordinators whose topics are created on a full disk start serving once there is space.
+func (d *fullDisk) MkdirAll(dir string, perm fs.FileMode) error {
+	if d.free.Load() < 4096 {
+		return syscall.ENOSPC
+	}
+	return d.FS.MkdirAll(dir, perm)
+}
+
+// Coordinators whose topics are created on a full disk, beyond the help of its reserve, start
+// serving once there is space.
 func TestFullDisk_CoordinatesLater(t *testing.T) {
 	network, disk := new(memnet.Network), &fullDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 29)

@@ -84,14 +84,16 @@ func TestV30_FullDisk(t *testing.T) {
 	if got := endOf(t, p.Address, "full"); got != end {
 		t.Fatalf("the log ends at %d, %d records were acknowledged", got, end)
 	}
-	// The metadata log has room of its own: topics are made, that of the first group among them, although their partitions have to wait for space.
+	// The metadata log has room of its own: topics are made, although their partitions have to wait for space.
 	for i := range 100 {
 		createTopic(t, p.Address, fmt.Sprintf("later-%d", i), 1)
 	}
-	admin := kadm.NewClient(cl)
-	if _, err := admin.FetchOffsets(ctx, "readers"); err == nil {
-		t.Error("a group has a coordinator on a full disk")
-	}
+	// The coordinators use the reserve, so that consumers can drain the disk.
+	sluicetest.Eventually(t, 30*time.Second, func(ctx context.Context) error {
+		var offsets kadm.Offsets
+		offsets.AddOffset("full", 0, 1, -1)
+		return kadm.NewClient(cl).CommitAllOffsets(ctx, "readers", offsets)
+	})
 	if err := errors.Join(os.Remove(filler), os.Remove(rest)); err != nil {
 		t.Fatal(err)
 	}
@@ -123,21 +125,31 @@ func TestV30_FullDisk(t *testing.T) {
 	end = writeBatches(t, p.Address, "full", 10, 1, valueBytes)
 	checkLog(t, p.Address, "full", 0, end, valueBytes)
 
-	// A start needs room for the indexes of the metadata log. Without it the broker says so and ends, and has broken nothing.
+	// The broker starts without a free byte, and retention then frees the disk.
 	p.Kill()
 	if err := fill(filler); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatal(err)
 	}
 	p.Launch()
-	if code := p.WaitEnd(20 * time.Second); code == 0 || !strings.Contains(p.Output(), "no space left on device") {
-		t.Errorf("started on a full disk: exit code %d, %s", code, p.Output())
-	}
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
-	}
-	p.Launch()
-	p.WaitReady()
+	sluicetest.Eventually(t, 30*time.Second, func(context.Context) error {
+		if _, reason := p.Ready(); !strings.Contains(reason, "is full") {
+			return fmt.Errorf("not ready because: %s", reason)
+		}
+		return nil
+	})
 	checkLog(t, p.Address, "full", 0, end, valueBytes)
+	cl = once(t, p.Address)
+	altered, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.bytes", Value: kadm.StringPtr("0")}}, "full")
+	if err != nil || altered[0].Err != nil {
+		t.Fatal(altered, err)
+	}
+	sluicetest.Eventually(t, 30*time.Second, func(ctx context.Context) error {
+		offset, err := tryProduce(ctx, cl, "full", 0, valueOf(end, valueBytes))
+		if err == nil && offset != end {
+			t.Fatalf("the first record after retention is at %d, want %d", offset, end)
+		}
+		return err
+	})
 	verifyDirectory(t, p, p.DataDir)
 }
 

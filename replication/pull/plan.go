@@ -33,6 +33,11 @@ type Log interface {
 	LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd
 }
 
+// shrinkingLog is a Log that can delete old records while it accepts no appends.
+type shrinkingLog interface {
+	FollowLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error
+}
+
 // Throttle is the replication quota for throttled replicas outside the ISR (leader and
 // follower.replication.throttled.*).
 type Throttle interface {
@@ -107,6 +112,9 @@ const (
 	fetching state = iota
 	wantsLatest
 	wantsEarliest
+	// wantsSpace means that the log is full and must not fetch. It asks for the leader's log start
+	// offset instead, because deleting what the leader has deleted may be the only way to free it.
+	wantsSpace
 )
 
 // part is one partition of a plan.
@@ -310,8 +318,11 @@ func (p *Plan) release(nowMs int64) {
 			return false
 		}
 		if one.Log.Ready(nowMs) != nil {
-			p.postpone(one, nowMs)
-			return false
+			if _, shrinks := one.Log.(shrinkingLog); !shrinks {
+				p.postpone(one, nowMs)
+				return false
+			}
+			one.state = wantsSpace
 		}
 		one.heldUntilMs = 0
 		if one.state != fetching {

@@ -222,6 +222,10 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 		p.hold(one, nowMs)
 		return
 	}
+	if one.state == wantsSpace {
+		p.followLogStart(one, answer.Offset, nowMs)
+		return
+	}
 	end := one.Log.Position().LogEndOffset
 	if one.state == wantsLatest {
 		if answer.Offset < end {
@@ -239,4 +243,15 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 		return
 	}
 	p.truncated(one, one.Log.Position(), nil, nowMs)
+}
+
+// followLogStart lets a full log delete the records that the leader has deleted. The partition then
+// backs off again, and release decides whether it can fetch.
+func (p *Plan) followLogStart(one *part, leaderStartOffset, nowMs int64) {
+	one.state = fetching
+	if err := one.Log.(shrinkingLog).FollowLogStart(one.LeaderEpoch, leaderStartOffset); err != nil {
+		p.handleLogError(one, "advance the log start offset", err, nowMs)
+		return
+	}
+	p.hold(one, nowMs)
 }

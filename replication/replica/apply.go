@@ -165,7 +165,7 @@ func (r *Replica) register(p *metadata.Partition, nowMs int64) {
 		return
 	}
 	if suspect != nil {
-		suspect.register(p, r.set.options.NodeID, nowMs)
+		suspect.registerLocked(p, r.set.options.NodeID, nowMs)
 	}
 	if changed == partition.Leads {
 		r.log().AssignEpochStart(p.LeaderEpoch, end)
@@ -232,7 +232,9 @@ func (s *Set) deletePartition(t *topic, index int32) {
 		if d.offlineError() != nil {
 			continue
 		}
-		s.checkpointer.stale = d.forget(tp) || s.checkpointer.stale
+		if d.forget(tp) {
+			s.checkpointer.stale = true
+		}
 		if err := d.dir.DeletePartition(tp, s.options.NowMs()); err != nil {
 			s.fail(d, err)
 		}

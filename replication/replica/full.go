@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/protocol/record"
 	"sluice/storage/partlog"
 )
 
@@ -61,6 +62,33 @@ func (r *Replica) Ready(nowMs int64) error {
 	err := r.readyLocked(nowMs)
 	r.writer.Unlock()
 	return r.check(err)
+}
+
+// FollowLogStart deletes the records below the leader's log start offset. It is for a follower that
+// cannot fetch because its disk is full, and otherwise learns that offset from each fetch.
+func (r *Replica) FollowLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error {
+	before := r.LogStartOffset()
+	err := r.followLogStart(leaderEpoch, leaderStartOffset)
+	if r.LogStartOffset() != before {
+		r.changed()
+	}
+	return r.check(err)
+}
+
+func (r *Replica) followLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error {
+	r.writer.Lock()
+	defer r.writer.Unlock()
+	if err := r.following(leaderEpoch); err != nil {
+		return err
+	}
+	log := r.log()
+	if err := log.AdvanceLogStartOffset(min(leaderStartOffset, r.Position().LogEndOffset)); err != nil {
+		return err
+	}
+	// Retention stops at the high watermark, which must therefore not stay below the log start offset.
+	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
+	r.highWatermark.Store(r.writer.state.HighWatermark())
+	return nil
 }
 
 func (r *Replica) readyLocked(nowMs int64) error {

@@ -84,7 +84,7 @@ func TestFullDisk_ReplicaLeavesTheISR(t *testing.T) {
 }
 
 // A leader whose log cannot be created hands over, unless it is the only replica. Such a follower
-// leaves the ISR like any lagging one.
+// leaves the ISR a little later.
 func TestFullDisk_LeaderWithoutLogHandsOver(t *testing.T) {
 	fs := errorfs.Wrap(vfs.NewMem(), nil)
 	w := newWorld(t, fs)

@@ -149,8 +149,8 @@ func (r *Replica) advice(alone bool) string {
 	return "start all other replicas; if one is permanently lost and the partition has no leader, " + accept
 }
 
-// register takes a new registration of the partition. The caller holds the replica's write lock.
-func (s *suspect) register(p *metadata.Partition, self metadata.BrokerID, nowMs int64) {
+// registerLocked takes a new registration of the partition. The caller holds the replica's write lock.
+func (s *suspect) registerLocked(p *metadata.Partition, self metadata.BrokerID, nowMs int64) {
 	if s.partition == nil || p.LeaderEpoch != s.partition.LeaderEpoch {
 		clear(s.reports)
 		s.electedMs = nowMs
