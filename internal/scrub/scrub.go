@@ -41,8 +41,8 @@ type Replica interface {
 	Peers() []metadata.BrokerID
 	// Compacted reports whether compaction may have removed records at or above offset.
 	Compacted(offset int64) bool
-	// GapsAcceptedTo returns the offset below which missing records were given up for good.
-	GapsAcceptedTo() int64
+	// GapAccepted reports whether the record at offset is missing and was given up for good.
+	GapAccepted(offset int64) bool
 	// ResetCleaner waits until no compaction runs on the quarantined log, and durably marks the
 	// whole log as not yet compacted.
 	ResetCleaner() error
