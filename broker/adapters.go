@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -119,30 +118,6 @@ func (f followers) InSync(topic uuid.UUID, index int32) bool {
 // Throttled reports whether the follower throttle applies to the partition.
 func (f followers) Throttled(topic string, index int32) bool {
 	return f.settings.ReplicaTopic(topic).ThrottledFollowers.Has(index, f.static.NodeID)
-}
-
-// peers sends requests to other brokers. Each component has its own connections, because a slow
-// response delays all later ones on the same connection.
-type peers struct {
-	client  *transport.Client
-	address func(metadata.BrokerID) (transport.Node, bool)
-}
-
-var _ backend.Peers = peers{}
-
-func (b *Broker) newPeers(use string) peers {
-	client := transport.New(b.transportOptions(fmt.Sprintf("broker-%d-%s", b.static.NodeID, use), b.static.InterBrokerListenerName))
-	b.closers = append(b.closers, client.Close)
-	return peers{client: client, address: b.brokerAddress}
-}
-
-// Request implements backend.Peers.
-func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
-	node, ok := p.address(to)
-	if !ok {
-		return nil, fmt.Errorf("broker %d has no registered inter-broker endpoint", to)
-	}
-	return p.client.Request(ctx, node, request)
 }
 
 // clusterController adapts the controller to backend.Controller, mapping its errors to Kafka's.

@@ -22,6 +22,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/delayed"
+	"sluice/broker/internal/activity"
 	"sluice/broker/internal/audit"
 	"sluice/broker/internal/authn"
 	"sluice/broker/internal/authz"
@@ -31,6 +32,7 @@ import (
 	"sluice/broker/internal/lifecycle"
 	"sluice/broker/internal/listener"
 	"sluice/broker/internal/liveconfig"
+	"sluice/broker/internal/localclient"
 	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
@@ -63,16 +65,17 @@ type Broker struct {
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
-	disk       *datadir.Disk // fs with the reserves of dirs
-	dirs       logdir.Dirs
-	clusterID  string
-	controller *controller.Controller // an observer on nodes without the controller role
-	channel    *lifecycle.Channel
-	metrics    *metrics.Broker
-	console    consoleState
-	scrape     http.Handler  // of metrics; nil without an admin server
-	peers      listenerGroup // controller listeners; server is nil if there are none
-	*role                    // nil on a controller-only node
+	disk         *datadir.Disk // fs with the reserves of dirs
+	dirs         logdir.Dirs
+	clusterID    string
+	controller   *controller.Controller // an observer on nodes without the controller role
+	channel      *lifecycle.Channel
+	metrics      *metrics.Broker
+	activity     activity.Monitor // records only while a console shows its live view
+	localClients *localclient.Brokers
+	scrape       http.Handler  // of metrics; nil without an admin server
+	peers        listenerGroup // controller listeners; server is nil if there are none
+	*role                      // nil on a controller-only node
 
 	ready          atomic.Bool
 	hasStarted     atomic.Bool                     // stays set after Stop
@@ -157,7 +160,7 @@ func (s *slot) start(ctx context.Context, c Config, static *config.Broker) (_ *B
 	if b.quotas, err = quota.New(b.static.Quotas(), clock.System()); err != nil {
 		return nil, err
 	}
-	if err := b.open(ctx); err != nil {
+	if err := b.openUnlessFailed(ctx); err != nil {
 		b.stopBackground()
 		return nil, errors.Join(err, b.close())
 	}

@@ -2,28 +2,14 @@ package broker
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"net"
 	"slices"
-	"strconv"
 
 	"sluice/broker/internal/console"
-	"sluice/broker/internal/console/activity"
-	"sluice/broker/internal/console/relay"
 	"sluice/broker/internal/httpapi"
-	"sluice/replication/metadata"
 )
 
-// consoleState is what a node holds while a console is open. Both parts free themselves afterwards.
-type consoleState struct {
-	activity activity.Monitor
-	peers    relay.Pool
-}
-
-func (s *consoleState) close() error {
-	s.activity.Stop()
-	s.peers.Close()
+func (b *Broker) stopActivity() error {
+	b.activity.Stop()
 	return nil
 }
 
@@ -57,36 +43,8 @@ func (b *Broker) consoleNode() (console.Node, error) {
 		}
 	}
 	return console.Node{
-		ID: best.NodeID(), Image: best.controller.Image(), Link: best.consoleLink, ClockOffsetMs: b.controls.Clock().OffsetMs,
+		ID: best.NodeID(), Image: best.controller.Image(), Brokers: best.localClients, ClockOffsetMs: b.controls.Clock().OffsetMs,
 	}, nil
-}
-
-// consoleLink reaches a broker in this process directly, and others on the inter-broker listener.
-func (b *Broker) consoleLink(ctx context.Context, id int32) (relay.Link, error) {
-	for _, node := range b.localNodes() {
-		if node.NodeID() == id && node.serving() == nil && node.role != nil {
-			return node.clients.handlers.Relay, nil
-		}
-	}
-	registered, ok := b.controller.Image().Broker(metadata.BrokerID(id))
-	if !ok {
-		return nil, fmt.Errorf("broker %d is not registered", id)
-	}
-	listener := b.static.ConsoleListenerName()
-	endpoint, ok := registered.Endpoints[listener]
-	switch {
-	case !ok:
-		return nil, fmt.Errorf("broker %d has no listener %s: check this node's inter.broker.listener.name", id, listener)
-	case b.role == nil && endpoint.SecurityProtocol != 0:
-		return nil, fmt.Errorf("a controller has no credentials for listener %s: open the console of a broker", listener)
-	}
-	dial := b.dialer(listener)
-	if dial == nil {
-		dial = new(net.Dialer).DialContext
-	}
-	return b.console.peers.Link(ctx, id, func(ctx context.Context) (net.Conn, error) {
-		return dial(ctx, "tcp", net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port))))
-	})
 }
 
 // consoleReport returns nil if the console is off, so that the broker serves no other node's either.
@@ -95,6 +53,6 @@ func (b *Broker) consoleReport() func(query []byte) ([]byte, error) {
 		return nil
 	}
 	return console.Reporter{
-		Image: b.controller.Image, Replicas: b.replicas, Activity: &b.console.activity, Connections: b.clients.server.Snapshot,
+		Image: b.controller.Image, Replicas: b.replicas, Activity: &b.activity, Connections: b.clients.server.Snapshot,
 	}.Report
 }

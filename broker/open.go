@@ -36,6 +36,24 @@ import (
 	"sluice/storage/vfs"
 )
 
+// openUnlessFailed is open, but gives up on a fatal error. The start would otherwise wait forever
+// for a component that has stopped, such as the metadata log.
+func (b *Broker) openUnlessFailed(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-b.Failed():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if err := b.open(ctx); err != nil {
+		return cmp.Or(b.Err(), err)
+	}
+	return nil
+}
+
 // open starts the components in dependency order: storage, sockets, the metadata quorum and, on a
 // broker, registration, replicas and client listeners.
 func (b *Broker) open(ctx context.Context) error {
@@ -58,7 +76,8 @@ func (b *Broker) open(ctx context.Context) error {
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
 	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
 	b.goRun(background, "the disk reserve", b.disk.Run)
-	b.closers = append(b.closers, b.console.close)
+	b.localClients = b.newLocalClients()
+	b.closers = append(b.closers, b.localClients.Close, b.stopActivity)
 	b.metrics = metrics.New(b.config.Version)
 	b.metrics.SetQuotas(b.quotas.Metrics)
 	if err := b.bind(); err != nil {
@@ -189,7 +208,7 @@ func (b *Broker) openQuorum(background context.Context, metadataDir string) erro
 		return err
 	}
 	b.closers = append(b.closers, b.controller.Close)
-	remote := transport.New(b.transportOptions(fmt.Sprint(b.static.NodeID), kraft.Listener(b.static)))
+	remote := transport.New(b.transportOptions(b.peerClientID("controller-channel"), kraft.Listener(b.static)))
 	b.closers = append(b.closers, remote.Close)
 	b.channel = &lifecycle.Channel{
 		NodeID: b.static.NodeID, Quorum: b.controller, Remote: remote,
@@ -305,7 +324,7 @@ func (b *Broker) serveClients(quorum inspect.Quorum) error {
 	deps.Shares, deps.ShareStates, deps.ShareOffsets = b.shares, b.shareStates, b.shareOffsets
 	started := b.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return b.clock.Elapsed() - started }
-	deps.Activity, deps.ConsoleReport = &b.console.activity, b.consoleReport()
+	deps.Activity, deps.ConsoleReport = &b.activity, b.consoleReport()
 	deps.CheckSSL = b.tls.Check
 	b.clients.handlers.Handlers = api.New(deps)
 	b.closers = append(b.closers, func() error {

@@ -71,8 +71,11 @@ func (c *threeNodes) start(i int) {
 	}
 	if c.tls != nil {
 		maps.Copy(settings, map[string]string{
-			"listeners": "SSL://" + host + ":9092,CONTROLLER://" + host + ":9093", "security.inter.broker.protocol": "SSL",
-			"listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL", "ssl.client.auth": "required",
+			"listeners": "SSL://" + host + ":9092,CONTROLLER://" + host + ":9093,NODES://" + host + ":9094", "inter.broker.listener.name": "NODES",
+			"listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL,NODES:SSL", "ssl.client.auth": "required",
+			// There is one certificate. It stands for User:node between brokers, and for a super user elsewhere.
+			"ssl.principal.mapping.rules": "RULE:^.*$/admin/", "listener.name.nodes.ssl.principal.mapping.rules": "RULE:^.*$/node/",
+			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
 			"ssl.keystore.location": "ssl/testdata/broker.p12", "ssl.keystore.password": "opensesame",
 			"ssl.truststore.location": "ssl/testdata/trust.p12", "ssl.truststore.password": "opensesame",
 		})

@@ -34,12 +34,17 @@ func clientTLS(t *testing.T) *tls.Config {
 	return &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}, ServerName: "localhost"}
 }
 
-// Three nodes use mutual TLS with clients, between brokers and in the quorum.
+// Three nodes use mutual TLS with clients, between brokers and in the quorum. Between brokers they
+// have only CLUSTER_ACTION.
 func TestSecure_Cluster(t *testing.T) {
 	c := startNodes(t, clientTLS(t))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cl := c.client(kgo.DefaultProduceTopic("t"), kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"), kgo.TransactionalID("x"))
+	nodes := kadm.NewACLs().Allow("User:node").Clusters().Operations(kadm.OpClusterAction).ResourcePatternType(kadm.ACLPatternLiteral)
+	if _, err := kadm.NewClient(cl).CreateACLs(ctx, nodes); err != nil {
+		t.Fatal(err)
+	}
 	if r, err := kadm.NewClient(cl).CreateTopic(ctx, 3, 3, nil, "t"); err != nil || r.Err != nil {
 		t.Fatal(err, r.Err)
 	}

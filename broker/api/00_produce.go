@@ -18,7 +18,6 @@ import (
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
-	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )
 
@@ -410,24 +409,11 @@ func (p *produceCall) appendLeaderEndpoint(brokers []kmsg.ProduceResponseBroker,
 			return brokers
 		}
 	}
-	endpoint, rack, ok := leaderAddress(p.handlers.Controller.Image(), p.context.Listener, id)
+	endpoint, rack, ok := p.context.leaderAddress(p.handlers.Controller.Image(), id)
 	if !ok {
 		return brokers
 	}
 	return append(brokers, kmsg.ProduceResponseBroker{NodeID: int32(id), Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
-}
-
-// leaderAddress is a broker's address on the client's listener.
-func leaderAddress(image *metadata.Image, listener string, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
-	broker, ok := image.Broker(metadata.BrokerID(id))
-	if !ok || broker.Fenced {
-		return endpoint, nil, false
-	}
-	endpoint, ok = broker.Endpoints[listener]
-	if broker.Rack != "" {
-		rack = &broker.Rack
-	}
-	return endpoint, rack, ok
 }
 
 func (p *produceCall) reply() Reply {

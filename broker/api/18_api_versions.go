@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/noderpc"
 	"sluice/broker/server"
 	"sluice/replication/metadata"
 )
@@ -32,7 +33,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return Respond(response)
 	}
-	if c.Request != nil {
+	if c.origin == originNetwork {
 		c.Request.Conn.SetClientSoftware(server.ClientSoftware{Name: request.ClientSoftwareName, Version: request.ClientSoftwareVersion})
 	}
 	image := h.Controller.Image()
@@ -49,6 +50,9 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		if key.MaxVersion >= key.MinVersion {
 			response.ApiKeys = append(response.ApiKeys, key)
 		}
+	}
+	if c.offersNodeCalls(request) {
+		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: noderpc.Key.Int16()})
 	}
 	for _, feature := range h.Features {
 		if request.Version < 4 && feature.Min == 0 {

@@ -10,6 +10,7 @@ package api
 // UNSUPPORTED_VERSION, and one that may not be forwarded gets INVALID_REQUEST.
 
 import (
+	"bytes"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,20 +21,12 @@ import (
 )
 
 func (h *Handlers) envelope(c *Context, request *kmsg.EnvelopeRequest) Reply {
-	inner := &Context{
-		Context: c.Context, Listener: c.Listener, LocalAddr: c.LocalAddr, NowMs: c.NowMs,
-		Request: c.Request, handlers: h, origin: originForwarded,
-	}
+	inner := c.nested(originForwarded)
 	body, code := inner.open(request)
 	if code != nil {
 		return Respond(failed(request, code.Code, nil))
 	}
-	inner.sink = func(r Reply) { c.complete(c.guard(func() Reply { return inner.seal(r) })) }
-	reply := h.invokeEncoded(inner, body)
-	if reply.kind == replyPending {
-		return reply
-	}
-	return inner.seal(reply)
+	return c.invokeNested(inner, body, inner.seal)
 }
 
 // open fills in c from an envelope and returns the inner request's body.
@@ -45,7 +38,7 @@ func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
 	if n := len(request.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {
 		return nil, kerr.InvalidRequest
 	}
-	c.RemoteAddr = &net.TCPAddr{IP: net.IP(request.ClientHostAddress)}
+	c.RemoteAddr = &net.TCPAddr{IP: bytes.Clone(request.ClientHostAddress)} // outlives the frame buffer
 	header, body, err := frame.ParseRequestHeader(request.RequestData, nil)
 	if err != nil {
 		return nil, kerr.UnsupportedVersion
@@ -62,6 +55,17 @@ func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
 		return nil, kerr.InvalidRequest
 	}
 	return body, nil
+}
+
+// envelopedRow returns the row for the request in an Envelope, or nil if it may not arrive that way.
+func (c *Context) envelopedRow() *row {
+	if c.origin == originDelegated {
+		return c.handlers.delegatedRow(c.Key)
+	}
+	if row := c.handlers.controllerTable.find(c.Key); row != nil && row.fromEnvelope {
+		return row
+	}
+	return nil
 }
 
 // seal wraps the inner request's reply in an Envelope response.

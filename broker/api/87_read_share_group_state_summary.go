@@ -3,10 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/share/sharestate"
-	"sluice/internal/acl"
-	"sluice/internal/queue/queuewire"
 )
 
 // ReadShareGroupStateSummary, versions 0 to 1: the epochs and start offsets of share partitions.
@@ -14,8 +11,8 @@ import (
 // 1: the count of finished records, for lag (KIP-1226).
 
 func (h *Handlers) readShareGroupStateSummary(c *Context, request *kmsg.ReadShareGroupStateSummaryRequest) Reply {
-	if call := queuewire.Get[shareadmin.Call](&request.UnknownTags); call != nil && h.shareGroupsEnabled() && c.requireCluster(acl.ClusterAction) == nil {
-		return h.serveQueueCall(c, call)
+	if reply, handled := h.callInSummary(c, request); handled {
+		return reply
 	}
 	call, response := &stateCall{op: sharestate.Summarize, group: request.GroupID}, &kmsg.ReadShareGroupStateSummaryResponse{}
 	for _, t := range request.Topics {

@@ -3,6 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/noderpc"
 	"sluice/internal/acl"
 )
 
@@ -101,6 +102,7 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.RemoveRaftVoter:            onCluster(acl.Alter).refusedBy(defaultMessage),
 
 	// Between nodes.
+	noderpc.Key:                     onCluster(acl.ClusterAction),
 	kmsg.Vote:                       onCluster(acl.ClusterAction),
 	kmsg.BeginQuorumEpoch:           onCluster(acl.ClusterAction),
 	kmsg.EndQuorumEpoch:             onCluster(acl.ClusterAction),

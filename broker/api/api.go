@@ -18,18 +18,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/broker/internal/activity"
 	"sluice/broker/internal/audit"
 	"sluice/broker/internal/authn"
 	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/console/activity"
 	"sluice/broker/internal/fault"
 	"sluice/broker/internal/quota"
 	"sluice/broker/internal/share"
@@ -94,7 +93,7 @@ type Deps struct {
 
 	// Activity feeds the console's live view. May be nil.
 	Activity *activity.Monitor
-	// ConsoleReport describes this broker to a console. If nil, consoles' Envelopes are refused.
+	// ConsoleReport describes this broker to a console. If nil, the broker serves no console.
 	ConsoleReport func(query []byte) ([]byte, error)
 
 	// Uptime is how long the node has been serving clients. May be nil.
@@ -106,9 +105,9 @@ type Handlers struct {
 	Deps
 	stages          []stage
 	table           index
-	controllerTable index                         // serves Call and Envelope
-	largeResponse   sync.Mutex                    // held while building a response with many parts
-	responseBytes   [kmsg.MaxKey + 1]atomic.Int32 // last response size per key, to size the next buffer
+	controllerTable index                            // serves Call and Envelope
+	largeResponse   sync.Mutex                       // held while building a response with many parts
+	responseBytes   [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
 	txns            *txnflow.Router
 	markers         *txnflow.MarkerWriter
 	queues          txnflow.ProducerQueues

@@ -65,7 +65,7 @@ func (h *Handlers) Answer(ctx context.Context, request kmsg.Request, answered fu
 }
 
 func (h *Handlers) internalContext(ctx context.Context, table index, request kmsg.Request) (*Context, error) {
-	row := table.find(request.Key())
+	row := table.findOrPrivate(request.Key())
 	if row == nil {
 		return nil, fmt.Errorf("unsupported API %s", kmsg.NameForKey(request.Key()))
 	}

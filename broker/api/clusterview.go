@@ -2,8 +2,9 @@ package api
 
 import (
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/console/relay"
+	"sluice/broker/internal/noderpc"
 	"sluice/replication/metadata"
+	"sluice/replication/partition"
 )
 
 // clusterView is one metadata image as seen from a connection's listener.
@@ -14,11 +15,11 @@ type clusterView struct {
 	host     string // of this node on the listener
 	port     int32
 	reached  bool // this node advertises the listener
-	relayed  bool // the client is a console, which addresses brokers by ID
+	relayed  bool // the client is inside a node, and addresses brokers by ID
 }
 
 func (h *Handlers) clusterView(c *Context) clusterView {
-	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener, relayed: c.origin == originConsole}
+	v := clusterView{image: h.Controller.Image(), node: h.NodeID, listener: c.Listener, relayed: c.origin == originDelegated}
 	a := backend.Arrival{Listener: c.Listener, Local: c.LocalAddr, Remote: c.RemoteAddr}
 	if c.Request != nil {
 		a.ServerName = c.Request.Conn.ServerName()
@@ -30,7 +31,7 @@ func (h *Handlers) clusterView(c *Context) clusterView {
 // endpoint returns a broker's address on the listener, if it has one.
 func (v *clusterView) endpoint(b *metadata.Broker) (host string, port int32, ok bool) {
 	if v.relayed {
-		return relay.Host(int32(b.ID)), relay.Port, true
+		return noderpc.Host(int32(b.ID)), noderpc.Port, true
 	}
 	if b.ID == v.node {
 		return v.host, v.port, v.reached
@@ -84,4 +85,26 @@ func (v *clusterView) controller() int32 {
 		}
 	}
 	return -1
+}
+
+// listenerAddress is an unfenced broker's address on a listener.
+func listenerAddress(image *metadata.Image, listener string, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
+	broker, ok := image.Broker(metadata.BrokerID(id))
+	if !ok || broker.Fenced {
+		return endpoint, nil, false
+	}
+	endpoint, ok = broker.Endpoints[listener]
+	if broker.Rack != "" {
+		rack = &broker.Rack
+	}
+	return endpoint, rack, ok
+}
+
+// leaderAddress is the address to give this client in a leader hint.
+func (c *Context) leaderAddress(image *metadata.Image, id partition.BrokerID) (endpoint metadata.Endpoint, rack *string, ok bool) {
+	endpoint, rack, ok = listenerAddress(image, c.Listener, id)
+	if c.origin == originDelegated {
+		endpoint.Host, endpoint.Port = noderpc.Host(int32(id)), noderpc.Port
+	}
+	return endpoint, rack, ok
 }

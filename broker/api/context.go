@@ -51,7 +51,7 @@ type Principal struct {
 var Anonymous = Principal{Type: "User", Name: "ANONYMOUS"}
 
 // internalPrincipal identifies in-process requests. An Envelope can name any principal, so a stage
-// that grants privileges must check for originInternal, not for this value.
+// that grants privileges must check the origin, not for this value.
 var internalPrincipal = Principal{Type: "Node", Name: "INTERNAL"}
 
 // charge counts memory that the request holds; see server.Request.Charge.

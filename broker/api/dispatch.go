@@ -43,8 +43,19 @@ func (h *Handlers) Dispatch(r *server.Request) server.Reply {
 // Pipelined implements server.Orderer. The requests that nodes send to controllers never wait,
 // because a slow forwarded request would delay the heartbeats behind it.
 func (h *Handlers) Pipelined(key int16) bool {
-	row := h.table.find(key)
+	row := h.table.findOrPrivate(key)
 	return row != nil && (row.overlaps || row.listeners == ControllerListener)
+}
+
+// networkRow returns the row for a request from a connection, or nil.
+func (h *Handlers) networkRow(key int16, listener string) *row {
+	if row := h.table.find(key); row != nil {
+		return row
+	}
+	if key == nodeCallRow.key && h.servesNodes(listener) {
+		return &nodeCallRow
+	}
+	return h.compatRow(key, listener)
 }
 
 func (h *Handlers) newContext(r *server.Request) *Context {
@@ -101,8 +112,11 @@ func (c *Context) hangupReason(r Reply) string {
 	if r.kind == replyUnreadable {
 		return r.reason
 	}
-	return fmt.Sprintf("%s version %d: %s", kmsg.NameForKey(c.Key), c.Version, r.reason)
+	return fmt.Sprintf("%s version %d: %s", c.row.name, c.Version, r.reason)
 }
+
+// privateKeySlot stands for the key of NodeCall in arrays that are indexed by Kafka's keys.
+const privateKeySlot = kmsg.MaxKey + 1
 
 // minResponseBytes is the minimum initial size of a response buffer.
 const minResponseBytes = 512
@@ -115,7 +129,7 @@ func (c *Context) header(size int) *server.Buffer {
 
 func (c *Context) encode(response kmsg.Response) (server.Response, error) {
 	response.SetVersion(c.Version)
-	last := &c.handlers.responseBytes[c.Key] // the key has a row, so it is in range
+	last := &c.handlers.responseBytes[min(c.Key, privateKeySlot)] // the key has a row, so it is not negative
 	head := c.header(max(int(last.Load()), minResponseBytes))
 	encoded, err := codec.AppendResponse(head.B, response)
 	if err != nil {

@@ -90,7 +90,7 @@ func (f *fetchCall) leaders(included []*fetchPart) []kmsg.FetchResponseBroker {
 		for j := range brokers {
 			known = known || brokers[j].NodeID == int32(id)
 		}
-		endpoint, rack, ok := leaderAddress(f.image, f.context.Listener, id)
+		endpoint, rack, ok := f.context.leaderAddress(f.image, id)
 		if ok && !known {
 			brokers = append(brokers, kmsg.FetchResponseBroker{NodeID: int32(id), Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
 		}

@@ -36,7 +36,7 @@ func chooseByRack(image *metadata.Image, listener, rack string, p *fetchsession.
 		if !one.InSync || one.LogEndOffset < p.FetchOffset || one.LogStartOffset > p.FetchOffset {
 			continue
 		}
-		if _, its, ok := leaderAddress(image, listener, one.Broker); !ok || its == nil || *its != rack {
+		if _, its, ok := listenerAddress(image, listener, one.Broker); !ok || its == nil || *its != rack {
 			continue
 		}
 		if chosen.Broker == partition.NoBroker || cmp.Or(

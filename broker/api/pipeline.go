@@ -20,8 +20,8 @@ var stages = []stage{
 	{origins: originNetwork, onRequest: traceRequest},
 	{origins: originNetwork, onRequest: injectFault, onReply: finishFault},
 	{origins: originNetwork, onRequest: watchProduce},
-	{origins: originNetwork | originConsole, onRequest: forwardToController},
-	{origins: anyOrigin &^ originInternal, onRequest: checkAccess, onReply: reportScreened},
+	{origins: clientOrigins, onRequest: forwardToController},
+	{origins: anyOrigin &^ ownOrigins, onRequest: checkAccess, onReply: reportScreened},
 }
 
 // origin is how a request reached this node. The values are bits, so they also form sets.
@@ -35,10 +35,17 @@ const (
 	originForwarded
 	// originInternal is a request that this process makes on its own behalf.
 	originInternal
-	// originConsole is a request that a console makes on behalf of its user.
-	originConsole
+	// originDelegated is a request that a service on some node makes for its user, in noderpc.AsUser.
+	originDelegated
+	// originNode is a request that another node makes on its own behalf, in noderpc.AsNode. As with
+	// originDelegated, the call around it has passed the pipeline first.
+	originNode
 
-	anyOrigin = originNetwork | originForwarded | originInternal | originConsole
+	// ownOrigins are the cluster's own requests, to which no ACL or quota applies.
+	ownOrigins = originInternal | originNode
+	// clientOrigins are a client's requests as it sent them to a broker.
+	clientOrigins = originNetwork | originDelegated
+	anyOrigin     = ownOrigins | clientOrigins | originForwarded
 )
 
 // A stage is one step of the pipeline. Either hook may be nil. Per-request state belongs in
@@ -78,6 +85,24 @@ func (h *Handlers) invoke(c *Context, in inbound) Reply {
 // invokeEncoded is invoke for a request in wire format.
 func (h *Handlers) invokeEncoded(c *Context, body []byte) Reply {
 	return h.invoke(c, inbound{request: c.row.newRequest(), body: body, encoded: true})
+}
+
+// nested returns the Context for a request inside c's. It shares c's connection and frame buffer.
+func (c *Context) nested(o origin) *Context {
+	return &Context{
+		Context: c.Context, Listener: c.Listener, LocalAddr: c.LocalAddr, NowMs: c.NowMs,
+		Request: c.Request, handlers: c.handlers, origin: o,
+	}
+}
+
+// invokeNested runs a nested request. seal turns its final reply into that of c.
+func (c *Context) invokeNested(inner *Context, body []byte, seal func(Reply) Reply) Reply {
+	inner.sink = func(r Reply) { c.complete(c.guard(func() Reply { return seal(r) })) }
+	reply := c.guard(func() Reply { return c.handlers.invokeEncoded(inner, body) })
+	if reply.kind == replyPending {
+		return reply
+	}
+	return seal(reply)
 }
 
 func (h *Handlers) descend(c *Context, in inbound) Reply {

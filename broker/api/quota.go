@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/noderpc"
 	"sluice/broker/internal/quota"
 	"sluice/broker/server"
 	"sluice/internal/acl"
@@ -20,7 +21,7 @@ type quotaUsage struct {
 	timed      bool          // the client has a request quota
 	withheld   bool          // the fetch returns no records because of a quota
 	throttleMs atomic.Int32  // the longest throttle time so far
-	started    time.Duration // since the request was received; valid if timed
+	started    time.Duration // a reading of Context.elapsed; valid if timed
 }
 
 func (u *quotaUsage) raise(ms int32) { u.throttleMs.Store(max(u.throttleMs.Load(), ms)) }
@@ -38,13 +39,15 @@ func (c *Context) quota(kind quota.Kind) (quota.Quota, bool) {
 func (c *Context) quotaExempt() bool {
 	switch kmsg.Key(c.Key) {
 	case kmsg.ApiVersions:
-		session := c.session()
-		return session != nil && !session.Authenticated()
+		if session := c.session(); session != nil && !session.Authenticated() {
+			return true
+		}
+		return peerClientID.MatchString(c.ClientID) && c.mayCluster(acl.ClusterAction)
 	case kmsg.AddPartitionsToTxn:
 		return c.Version >= 4 && c.mayCluster(acl.ClusterAction)
 	case kmsg.SASLHandshake, kmsg.SASLAuthenticate:
 		return true
-	case kmsg.WriteTxnMarkers, kmsg.Envelope,
+	case noderpc.Key, kmsg.WriteTxnMarkers, kmsg.Envelope,
 		kmsg.InitializeShareGroupState, kmsg.ReadShareGroupState, kmsg.WriteShareGroupState,
 		kmsg.DeleteShareGroupState, kmsg.ReadShareGroupStateSummary:
 		return c.mayCluster(acl.ClusterAction)
@@ -54,29 +57,44 @@ func (c *Context) quotaExempt() bool {
 }
 
 // startMetering decides whether quotas apply to a request, and charges a Produce request's size.
-func startMetering(c *Context, _ inbound) (Reply, bool) {
-	if c.origin != originNetwork || c.handlers.Kind != BrokerListener || c.quotaExempt() {
+func startMetering(c *Context, in inbound) (Reply, bool) {
+	if c.origin&clientOrigins == 0 || c.handlers.Kind != BrokerListener || c.quotaExempt() {
 		return Reply{}, false
 	}
 	c.usage.metered = true
-	if _, c.usage.timed = c.quota(quota.Request); c.usage.timed {
-		c.usage.started = c.Request.Elapsed()
+	_, c.usage.timed = c.quota(quota.Request)
+	if c.usage.timed {
+		c.usage.started = c.elapsed()
 	}
 	if kmsg.Key(c.Key) == kmsg.Produce {
-		c.chargeProduce()
+		c.chargeProduce(in)
 	}
 	return Reply{}, false
 }
 
 // chargeProduce mutes the connection without waiting for the response. Otherwise requests
 // pipelined behind one with acks=all would pass unthrottled.
-func (c *Context) chargeProduce() {
-	if q, limited := c.quota(quota.Produce); limited {
-		if ms := q.Record(float64(c.Request.Size())); ms > 0 {
-			c.usage.raise(ms)
-			c.Request.Conn.Mute(milliseconds(ms))
-		}
+func (c *Context) chargeProduce(in inbound) {
+	q, limited := c.quota(quota.Produce)
+	if !limited {
+		return
 	}
+	size := len(in.body)
+	if c.origin == originNetwork {
+		size = c.Request.Size() // with the header, as in Kafka
+	}
+	if ms := q.Record(float64(size)); ms > 0 {
+		c.usage.raise(ms)
+		c.mute(ms)
+	}
+}
+
+// elapsed reads the clock that measures request time. A call within the process has no Request.
+func (c *Context) elapsed() time.Duration {
+	if c.Request == nil {
+		return c.handlers.Clock.Elapsed()
+	}
+	return c.Request.Elapsed()
 }
 
 // chargeRequestTime records the time that the connection's goroutine spent on the request.
@@ -85,7 +103,7 @@ func (c *Context) chargeRequestTime() {
 		return
 	}
 	if q, limited := c.quota(quota.Request); limited {
-		q.Charge(100 * (c.Request.Elapsed() - c.usage.started).Seconds())
+		q.Charge(100 * (c.elapsed() - c.usage.started).Seconds())
 	}
 }
 
@@ -161,7 +179,7 @@ func (c *Context) shareFetchAllowance(maxBytes int64) int64 {
 // version of the API whose clients understand THROTTLING_QUOTA_EXCEEDED.
 func (c *Context) mutationQuota(strictSince int16) metadata.MutationQuota {
 	q, limited := c.handlers.Quotas.Find(quota.Mutation, c.Principal.Name, c.ClientID)
-	if !limited || c.origin == originInternal {
+	if !limited || c.origin&ownOrigins != 0 {
 		return nil
 	}
 	return func(partitions int) bool {

@@ -135,7 +135,7 @@ func (c *Context) leaderHint(id share.ID, err error, nodes *[]kmsg.ShareFetchRes
 	}
 	leader = int32(at.Leader)
 	listed := slices.ContainsFunc(*nodes, func(n kmsg.ShareFetchResponseNodeEndpoint) bool { return n.NodeID == leader })
-	if endpoint, rack, ok := leaderAddress(image, c.Listener, partition.BrokerID(leader)); ok && !listed && at.Leader != c.handlers.NodeID {
+	if endpoint, rack, ok := c.leaderAddress(image, partition.BrokerID(leader)); ok && !listed && at.Leader != c.handlers.NodeID {
 		*nodes = append(*nodes, kmsg.ShareFetchResponseNodeEndpoint{NodeID: leader, Host: endpoint.Host, Port: int32(endpoint.Port), Rack: rack})
 	}
 	return leader, int32(at.LeaderEpoch)

@@ -11,13 +11,12 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/share/sharestate"
 	"sluice/internal/queue/queuewire"
 	"sluice/protocol/uuid"
 )
 
-// Three APIs take a tagged field for queues. Their handlers authorize the request as usual first.
+// Two APIs take a tagged field for queues. Their handlers authorize the request as usual first.
 
 // maxPeekedRecords limits the records that one response lists, over all partitions.
 const maxPeekedRecords = 100_000
@@ -65,15 +64,4 @@ func (h *Handlers) moveShareOffsets(c *Context, request *kmsg.AlterShareGroupOff
 		outcomes[key.Topic] = cmp.Or(outcomes[key.Topic], errs[i])
 	}
 	return outcomes, nil
-}
-
-// serveQueueCall serves another broker's call.
-func (h *Handlers) serveQueueCall(c *Context, call *shareadmin.Call) Reply {
-	return c.async(func() kmsg.Response {
-		result, err := h.ShareOffsets.Queues.Serve(c, call)
-		result.ErrorCode, result.ErrorMessage = c.detailedError(err)
-		response := &kmsg.ReadShareGroupStateSummaryResponse{}
-		queuewire.Put(&response.UnknownTags, result)
-		return response
-	})
 }

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/codec"
+	"sluice/broker/internal/noderpc"
 )
 
 // logRequest writes the request log, at debug level.
@@ -44,7 +45,7 @@ func checkVersion(c *Context, _ inbound) (Reply, bool) {
 	switch row := c.row; {
 	case row.min <= c.Version && c.Version <= row.max:
 		return Reply{}, false
-	case row.key == int16(kmsg.ApiVersions) && c.origin&(originNetwork|originConsole) != 0:
+	case row.key == int16(kmsg.ApiVersions) && c.origin&clientOrigins != 0:
 		c.Version = 0
 		return Respond(unsupportedApiVersions(row)), true
 	default:
@@ -58,7 +59,13 @@ func decodeBody(c *Context, in inbound) (Reply, bool) {
 		return Reply{}, false
 	}
 	in.request.SetVersion(c.Version)
-	if err := codec.DecodeRequest(in.request, in.body, c.charge); err != nil {
+	var err error
+	if call, private := in.request.(*noderpc.Request); private {
+		err = call.ReadFrom(in.body) // codec knows only Kafka's layouts
+	} else {
+		err = codec.DecodeRequest(in.request, in.body, c.charge)
+	}
+	if err != nil {
 		return unreadable("malformed %s request, version %d: %v", c.row.name, c.Version, err), true
 	}
 	return Reply{}, false

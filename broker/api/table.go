@@ -169,6 +169,12 @@ func (r row) on(listeners ListenerKind) row {
 	return r
 }
 
+// named names a row whose key kmsg does not know.
+func (r row) named(name string) row {
+	r.name = name
+	return r
+}
+
 // enveloped allows the request inside an Envelope.
 func (r row) enveloped() row {
 	r.fromEnvelope = true
@@ -213,4 +219,12 @@ func (t index) find(key int16) *row {
 		return nil
 	}
 	return t[key]
+}
+
+// findOrPrivate is find, and also knows NodeCall.
+func (t index) findOrPrivate(key int16) *row {
+	if key == nodeCallRow.key {
+		return &nodeCallRow
+	}
+	return t.find(key)
 }

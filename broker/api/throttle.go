@@ -19,8 +19,14 @@ func (c *Context) throttle(reply Reply, ms int32) Reply {
 	} else if response, ok := reply.response.(kmsg.SetThrottleResponse); ok {
 		response.SetThrottle(ms)
 	}
+	c.mute(ms)
+	return reply
+}
+
+// mute pauses the client's connection. That of a nested request belongs to a node, so it stays open;
+// package localclient enforces the pause of a delegated request.
+func (c *Context) mute(ms int32) {
 	if c.origin == originNetwork {
 		c.Request.Conn.Mute(milliseconds(ms))
 	}
-	return reply
 }

@@ -44,7 +44,7 @@ func TestNemesis(t *testing.T) {
 		hosts = sluicetest.LoopbackHosts(t, *nodes)
 	}
 	if err := n.mount(t, hosts); err != nil {
-		t.Logf("NOT TESTED: full disks, for which each node needs file systems of its own. Run this as root. %v", err)
+		sluicetest.Missing(t, "full disks, for which each node needs file systems of its own. Run this as root. %v", err)
 	} else {
 		n.harms = append(n.harms, diskHarms...)
 	}

@@ -29,6 +29,8 @@ var clientTLS *tls.Config
 
 // secured puts SASL_SSL on every listener. Brokers and librdkafka use SCRAM;
 // controllers and other clients use PLAIN. Sessions are short, so that they expire during faults.
+// Between brokers a node is the user node, who has only CLUSTER_ACTION. In the quorum it must be a
+// super user, because the election precedes the ACLs.
 func secured(t *testing.T, l sluicetest.Layout) sluicetest.Layout {
 	t.Helper()
 	stores, pathErr := filepath.Abs("../../broker/ssl/testdata")
@@ -42,8 +44,9 @@ func secured(t *testing.T, l sluicetest.Layout) sluicetest.Layout {
 	t.Setenv("JAVA_TOOL_OPTIONS", "-Djdk.net.hosts.file=/etc/hosts") // keeps Java's SASL from querying DNS
 	t.Setenv("SECURE_CA", stores+"/authority.pem")
 
-	const module, own = ".sasl.jaas.config=org.apache.kafka.common.security.", ` required username="node" password="secret"`
-	const plainUsers = module + "plain.PlainLoginModule" + own + ` user_node="secret" user_app="secret" user_guest="secret";`
+	const module = ".sasl.jaas.config=org.apache.kafka.common.security."
+	const plainUsers = module + `plain.PlainLoginModule required username="controller" password="secret"` +
+		` user_controller="secret" user_admin="secret" user_app="secret" user_guest="secret";`
 	l.Properties = append(slices.Clone(l.Properties),
 		"listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL", "inter.broker.listener.name=PLAINTEXT",
 		"ssl.keystore.type=PEM", "ssl.keystore.location="+stores+"/broker.pem",
@@ -52,8 +55,8 @@ func secured(t *testing.T, l sluicetest.Layout) sluicetest.Layout {
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", "connections.max.reauth.ms=20000",
 		"sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512", "sasl.mechanism.controller.protocol=PLAIN",
 		"listener.name.plaintext.plain"+plainUsers, "listener.name.controller.plain"+plainUsers,
-		"listener.name.plaintext.scram-sha-512"+module+"scram.ScramLoginModule"+own+";",
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node")
+		"listener.name.plaintext.scram-sha-512"+module+`scram.ScramLoginModule required username="node" password="secret";`,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:controller;User:admin")
 	l.Format = func(int) []string {
 		return []string{"--add-scram", "SCRAM-SHA-512=[name=node,password=secret]", "--add-scram", "SCRAM-SHA-512=[name=app,password=secret]"}
 	}
@@ -67,17 +70,21 @@ func loginOptions(user string) []kgo.Opt {
 	return []kgo.Opt{kgo.DialTLSConfig(clientTLS), kgo.SASL(plain.Auth{User: user, Pass: "secret"}.AsMechanism())}
 }
 
-// grantAccess creates the ACLs of app on a secured cluster, and waits until every broker has them.
+// grantAccess creates the ACLs of node and app on a secured cluster, and waits until every broker has them.
 func (n *trial) grantAccess(t *testing.T) {
 	t.Helper()
 	if clientTLS == nil {
 		return
 	}
-	node := openAs(t, "node", n.Bootstrap())
-	defer node.Close()
+	admin := openAs(t, "admin", n.Bootstrap())
+	defer admin.Close()
+	// The nodes' ACL comes first, so that a broker that serves app also serves its peers.
+	nodes := kadm.NewACLs().Allow("User:node").Clusters().Operations(kadm.OpClusterAction).ResourcePatternType(kadm.ACLPatternLiteral)
 	acls := kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
-	if _, err := kadm.NewClient(node).CreateACLs(t.Context(), acls); err != nil {
-		t.Fatal(err)
+	for _, grant := range []*kadm.ACLBuilder{nodes, acls} {
+		if _, err := kadm.NewClient(admin).CreateACLs(t.Context(), grant); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, broker := range n.client.SeedBrokers() {
 		sluicetest.Eventually(t, time.Minute, func(ctx context.Context) error {

@@ -266,7 +266,8 @@ func (c *Client) createDeadLetters(ctx context.Context, q Created, replicas int1
 	maxBytes, _ := strconv.ParseInt(source["max.message.bytes"], 10, 32) // validated by the broker
 	_, err = c.ensureTopic(ctx, q.DeadLetterTopic, 1, replicas, map[string]*string{
 		acceptsDeadLettersKey: new("true"), queuewire.Owner: &q.Name, "retention.ms": new("-1"),
-		"max.message.bytes": new(fmt.Sprint(min(maxBytes+letterHeadroom, math.MaxInt32))),
+		"message.timestamp.type": new("CreateTime"), // as on the dead-letter topics that a broker creates
+		"max.message.bytes":      new(fmt.Sprint(min(maxBytes+letterHeadroom, math.MaxInt32))),
 	})
 	return err
 }

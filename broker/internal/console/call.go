@@ -3,8 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"time"
@@ -13,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/console/relay"
 	"sluice/broker/internal/control"
+	"sluice/broker/internal/localclient"
+	"sluice/broker/internal/noderpc"
 )
 
 // brokerTimeout is how long a page waits for one broker before it does without that broker's part.
@@ -24,7 +23,7 @@ const brokerTimeout = 3 * time.Second
 type call struct {
 	context.Context
 	node    Node
-	user    relay.User
+	user    localclient.User
 	brokers []int32 // unfenced
 	client  *kgo.Client
 	admin   *kadm.Client
@@ -42,7 +41,7 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	caller := control.CallerOf(ctx)
 	call := &call{
 		Context: ctx, node: node,
-		user: relay.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
+		user: localclient.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
 	}
 	for b := range node.Image.Brokers() {
 		if !b.Fenced {
@@ -62,24 +61,20 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 
 func (c *call) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
 	seed := c.brokers[max(0, slices.Index(c.brokers, c.node.ID))]
-	return kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(relay.Host(seed)), kgo.Dialer(c.dial), kgo.ClientID(relay.ClientID), kgo.WithContext(c),
-		kgo.DisableClientMetrics(), kgo.RetryTimeout(brokerTimeout), kgo.MetadataMinAge(100 * time.Millisecond),
+	return c.node.Brokers.NewClient(c, c.user, seed, append([]kgo.Opt{
+		kgo.ClientID(noderpc.ConsoleClientID), kgo.RetryTimeout(brokerTimeout), kgo.MetadataMinAge(100 * time.Millisecond),
 	}, extra...)...)
 }
 
-func (c *call) dial(ctx context.Context, _, address string) (net.Conn, error) {
-	broker, ok := relay.NodeOf(address)
-	if !ok {
-		return nil, &net.OpError{Op: "dial", Err: fmt.Errorf("unknown broker address %s", address)}
+// fetchFrom sends a Fetch, and repeats it while the user's quota withholds the records. The client
+// waits out the throttle time in between.
+func (c *call) fetchFrom(ctx context.Context, broker int32, request *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+	for {
+		response, err := request.RequestWith(ctx, c.client.Broker(int(broker)))
+		if err != nil || len(response.Topics) > 0 || response.ThrottleMillis == 0 {
+			return response, err
+		}
 	}
-	link, err := c.node.Link(ctx, broker)
-	if err != nil {
-		return nil, err
-	}
-	near, far := net.Pipe()
-	go link.Serve(c, far, c.user)
-	return near, nil
 }
 
 // askBrokers calls ask for all unfenced brokers at once. It returns the results by broker, and the

@@ -1,9 +1,9 @@
 // Package console is the web console: the embedded pages in web/, and the JSON routes behind them.
 //
-// The console is a Kafka client. Each HTTP request gets its own client, whose requests package
-// relay runs as the logged-in user, so ACLs apply as they do on the wire. What Kafka's APIs do not
-// offer cheaply comes from each broker's report, and is shown only for resources that the user
-// could describe.
+// The console is a Kafka client. Each HTTP request gets its own client from package localclient,
+// which acts as the logged-in user, so ACLs and quotas apply as they do on the wire. What Kafka's
+// APIs do not offer cheaply comes from each broker's report, and is shown only for resources that
+// the user could describe.
 //
 // The package keeps no state and runs no goroutine between requests.
 package console
@@ -13,8 +13,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/broker/internal/console/relay"
 	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/localclient"
 	"sluice/replication/metadata"
 )
 
@@ -49,9 +49,9 @@ type Console struct {
 
 // Node is the console's way into the cluster.
 type Node struct {
-	ID    int32
-	Image *metadata.Image
-	Link  func(ctx context.Context, broker int32) (relay.Link, error)
+	ID      int32
+	Image   *metadata.Image
+	Brokers *localclient.Brokers
 	// ClockOffsetMs is how far the test controls have advanced the clock of the coordinators and the
 	// share partitions. Pages compare times with the browser's clock, so the routes subtract it.
 	ClockOffsetMs int64

@@ -1,22 +1,17 @@
 package console_test
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/broker/internal/console/relay"
-	"sluice/protocol/frame"
 )
 
 // fill creates a topic with a partition on each broker, and the record "hello" in both.
@@ -258,45 +253,4 @@ func TestACLsApplyOnEveryBroker(t *testing.T) {
 		admin.expect(1, fmt.Sprintf("DELETE "+grant, "READ"), 200)
 		admin.expect(1, "GET acls", 200, "DESCRIBE", "!READ")
 	})
-}
-
-func TestRelayRefusals(t *testing.T) {
-	withCluster(t, secured, func(c cluster) {
-		c.as("admin").expect(1, `POST acl {"principal":"User:alice","host":"*","permission":"ALLOW","operation":"CLUSTER_ACTION",
-			"resource_type":"CLUSTER","pattern":"LITERAL","resource":"kafka-cluster"}`, 200)
-		for _, test := range []struct {
-			peer    string
-			kind    relay.Kind
-			request kmsg.Request
-			want    error
-		}{
-			{"admin", relay.KafkaRequest, new(kmsg.MetadataRequest), nil},
-			{"admin", relay.KafkaRequest, &kmsg.CreateDelegationTokenRequest{Version: 1}, kerr.InvalidRequest},
-			{"alice", relay.KafkaRequest, new(kmsg.MetadataRequest), kerr.ClusterAuthorizationFailed},
-			{"alice", relay.ReportQuery, new(kmsg.MetadataRequest), kerr.ClusterAuthorizationFailed},
-		} {
-			var pool relay.Pool
-			link, err := pool.Link(c.Context(), 1, c.as(test.peer).logIn)
-			if err == nil {
-				_, err = link.Send(c.Context(), relay.User{Name: "admin"}, test.kind, encode(test.request)[frame.LengthBytes:])
-			}
-			if pool.Close(); err != test.want {
-				c.Errorf("%s sending %T: got %v, want %v", test.peer, test.request, err, test.want)
-			}
-		}
-	})
-}
-
-func encode(r kmsg.Request) []byte { return kmsg.NewRequestFormatter().AppendRequest(nil, r, 0) }
-
-func (c cluster) logIn(ctx context.Context) (net.Conn, error) {
-	conn, err := c.network.DialContext(ctx, "tcp", c.nodes[1].Address())
-	if err != nil {
-		return nil, err
-	}
-	conn.Write(encode(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}))
-	conn.Write(encode(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + c.user + "\x00secret")}))
-	settle()
-	_, err = conn.Read(make([]byte, 1024))
-	return conn, err
 }

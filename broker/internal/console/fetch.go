@@ -37,12 +37,12 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 		if committed {
 			request.IsolationLevel, options.IsolationLevel = 1, kgo.ReadCommitted()
 		}
-		response, err := request.RequestWith(ctx, c.client.Broker(int(leader)))
+		response, err := c.fetchFrom(ctx, leader, request)
 		if err != nil {
 			return nil, 0, err
 		}
 		if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-			return nil, 0, cmp.Or(kerr.ErrorForCode(response.ErrorCode), fmt.Errorf("broker %d throttled the fetch", leader))
+			return nil, 0, cmp.Or(kerr.ErrorForCode(response.ErrorCode), fmt.Errorf("the response of broker %d lacks the partition", leader))
 		}
 		fetched := &response.Topics[0].Partitions[0]
 		if fetched.ErrorCode == kerr.OffsetOutOfRange.Code { // retention overtook the scan

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/console/activity"
+	"sluice/broker/internal/activity"
 )
 
 // The most topics and groups in a frame.

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
-	"sluice/broker/internal/console/activity"
-	"sluice/broker/internal/console/relay"
+	"sluice/broker/internal/activity"
+	"sluice/broker/internal/noderpc"
 	"sluice/broker/server"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -44,7 +44,7 @@ type Reporter struct {
 	Connections func() []server.ConnSnapshot
 }
 
-// Report takes the data of a relay.ReportQuery and returns that of the response.
+// Report serves noderpc.Report.
 func (r Reporter) Report(query []byte) ([]byte, error) {
 	var q reportQuery
 	if err := json.Unmarshal(query, &q); err != nil {
@@ -86,18 +86,7 @@ type reports map[int32]report
 
 func (c *call) reports(q reportQuery) (all reports, unreachable []int32) {
 	return askBrokers(c, func(ctx context.Context, broker int32) (r report, err error) {
-		query, err := json.Marshal(q)
-		if err != nil {
-			return r, err
-		}
-		link, err := c.node.Link(ctx, broker)
-		if err != nil {
-			return r, err
-		}
-		response, err := link.Send(ctx, c.user, relay.ReportQuery, query)
-		if err == nil {
-			err = json.Unmarshal(response, &r)
-		}
+		err = c.node.Brokers.Sender(broker).CallJSON(ctx, noderpc.Report, q, &r)
 		return r, err
 	})
 }

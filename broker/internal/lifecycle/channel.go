@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/codec"
+	"sluice/broker/internal/noderpc"
 	"sluice/protocol/record"
 	"sluice/replication/transport"
 )
@@ -100,7 +101,7 @@ func (c *Channel) attempt(ctx context.Context, request kmsg.Request) (kmsg.Respo
 	}
 	done := make(chan result, 1)
 	go func() {
-		response, err := c.Remote.Request(ctx, leader, request)
+		response, err := noderpc.Peer{Client: c.Remote, Node: leader}.Request(ctx, request)
 		done <- result{response, err}
 	}()
 	tick := time.NewTicker(leaderInterval)

@@ -139,7 +139,10 @@ func (w *letterWriter) create(ctx context.Context) error {
 	l, request := w.source.leader, kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: w.topic, NumPartitions: -1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: config.DeadLetterTopicKey, Value: new("true")}},
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{
+			{Name: config.DeadLetterTopicKey, Value: new("true")},
+			{Name: "message.timestamp.type", Value: new("CreateTime")}, // as in Kafka, whatever the broker's default
+		},
 	}}
 	response, err := l.Controller.Request(ctx, request)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/noderpc"
 	"sluice/protocol/uuid"
 )
 
@@ -23,7 +24,7 @@ const (
 var confidential = []kmsg.Key{
 	kmsg.SASLAuthenticate, kmsg.AlterUserSCRAMCredentials, kmsg.AlterConfigs, kmsg.IncrementalAlterConfigs,
 	kmsg.CreateDelegationToken, kmsg.RenewDelegationToken, kmsg.ExpireDelegationToken,
-	kmsg.DescribeDelegationToken, kmsg.Envelope,
+	kmsg.DescribeDelegationToken, kmsg.Envelope, noderpc.Key,
 }
 
 // render encodes a request or response as JSON of bounded size. It shows only the length of byte

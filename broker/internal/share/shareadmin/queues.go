@@ -12,6 +12,7 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/kafkaerr"
+	"sluice/broker/internal/noderpc"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/sharestate"
@@ -26,9 +27,8 @@ type Queues struct {
 	Brokers backend.Peers // reaches this broker too
 }
 
-// Call is a request between brokers. It is the tagged field of an otherwise empty
-// ReadShareGroupStateSummary request, which needs CLUSTER_ACTION and which Kafka answers without
-// a Result.
+// Call is the request of noderpc.Queue. Brokers of different releases exchange it and its Result as
+// JSON, so their fields may be added to but not changed.
 type Call struct {
 	// For a partition's leader: inspect a queue, or purge it below an offset.
 	Group     []byte // JSON strings cannot hold every group ID
@@ -71,17 +71,18 @@ func (q *Queues) callLeader(ctx context.Context, key sharestate.Key, c Call) (Re
 }
 
 func (q *Queues) call(ctx context.Context, to metadata.BrokerID, c Call) (Result, error) {
-	request := kmsg.NewPtrReadShareGroupStateSummaryRequest()
-	queuewire.Put(&request.UnknownTags, c)
-	response, err := q.Brokers.Request(ctx, to, request)
-	if err != nil {
-		return Result{}, kerr.LeaderNotAvailable
+	send := noderpc.Sender(func(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+		response, err := q.Brokers.Request(ctx, to, request)
+		if err != nil {
+			return nil, kerr.LeaderNotAvailable
+		}
+		return response, nil
+	})
+	var r Result
+	if err := send.CallJSON(ctx, noderpc.Queue, c, &r); err != nil {
+		return Result{}, err
 	}
-	r := queuewire.Get[Result](&response.(*kmsg.ReadShareGroupStateSummaryResponse).UnknownTags)
-	if r == nil {
-		return Result{}, kafkaerr.New(kerr.UnsupportedVersion, "A broker does not support queues, or denies CLUSTER_ACTION to its peers.")
-	}
-	return *r, kafkaerr.FromResponse(r.ErrorCode, r.ErrorMessage)
+	return r, kafkaerr.FromResponse(r.ErrorCode, r.ErrorMessage)
 }
 
 // Serve runs a Call on this broker. The caller adds the error to the result.

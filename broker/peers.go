@@ -1,0 +1,117 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/localclient"
+	"sluice/broker/internal/noderpc"
+	"sluice/replication/metadata"
+	"sluice/replication/transport"
+)
+
+// peerClientID returns the client ID of this node's connections for one use. Other nodes recognize
+// a node by this form.
+func (b *Broker) peerClientID(use string) string {
+	return fmt.Sprintf("broker-%d-%s", b.static.NodeID, use)
+}
+
+// peers sends this node's own requests to other brokers. Each component has its own connections,
+// because a slow response delays all later ones on the same connection.
+type peers struct {
+	client  *transport.Client
+	address func(metadata.BrokerID) (transport.Node, bool)
+}
+
+var _ backend.Peers = peers{}
+
+func (b *Broker) newPeers(use string) peers {
+	client := transport.New(b.transportOptions(b.peerClientID(use), b.static.InterBrokerListenerName))
+	b.closers = append(b.closers, client.Close)
+	return peers{client: client, address: b.brokerAddress}
+}
+
+// Request implements backend.Peers.
+func (p peers) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
+	node, ok := p.address(to)
+	if !ok {
+		return nil, fmt.Errorf("broker %d has no registered inter-broker endpoint", to)
+	}
+	return noderpc.Peer{Client: p.client, Node: node}.Request(ctx, request)
+}
+
+// anyBroker is a backend.Peers that also reaches this broker, without a connection. It must only be
+// used once the broker serves clients, because the handlers exist only from then on.
+type anyBroker struct {
+	self   metadata.BrokerID
+	local  *dispatcher
+	remote backend.Peers
+}
+
+func (b *Broker) newBrokers(use string) anyBroker {
+	return anyBroker{self: b.nodeID(), local: b.clients.handlers, remote: b.newPeers(use)}
+}
+
+// Request implements backend.Peers.
+func (a anyBroker) Request(ctx context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
+	if to == a.self {
+		return a.local.send(ctx, request)
+	}
+	return a.remote.Request(ctx, to, request)
+}
+
+// send is the noderpc.Sender of a broker in this process.
+func (d *dispatcher) send(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	var response kmsg.Response
+	done := make(chan error, 1)
+	d.Answer(ctx, request, func(body []byte, err error) {
+		response = request.ResponseKind()
+		if err == nil {
+			err = response.ReadFrom(body)
+		}
+		done <- err
+	})
+	select {
+	case err := <-done:
+		return response, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// newLocalClients returns the way to the brokers for the services that act for a user.
+func (b *Broker) newLocalClients() *localclient.Brokers {
+	return localclient.New(localclient.Options{
+		InProcess: b.brokerInProcess, Locate: b.locateBroker,
+		Transport: b.transportOptions(b.peerClientID("local-client"), b.static.ConsoleListenerName()),
+	})
+}
+
+func (b *Broker) brokerInProcess(id int32) noderpc.Sender {
+	for _, node := range b.localNodes() {
+		if node.NodeID() == id && node.serving() == nil && node.role != nil {
+			return node.clients.handlers.send
+		}
+	}
+	return nil
+}
+
+// locateBroker is brokerAddress for any node: a controller has no inter-broker listener itself.
+func (b *Broker) locateBroker(id int32) (transport.Node, error) {
+	registered, ok := b.controller.Image().Broker(metadata.BrokerID(id))
+	if !ok {
+		return transport.Node{}, fmt.Errorf("broker %d is not registered", id)
+	}
+	listener := b.static.ConsoleListenerName()
+	at, ok := registered.Endpoints[listener]
+	switch {
+	case !ok:
+		return transport.Node{}, fmt.Errorf("broker %d has no listener %s: check this node's inter.broker.listener.name", id, listener)
+	case b.role == nil && at.SecurityProtocol != 0:
+		return transport.Node{}, fmt.Errorf("a controller has no credentials for listener %s: open the console of a broker", listener)
+	}
+	return transport.Node{ID: id, Host: at.Host, Port: int(at.Port)}, nil
+}
