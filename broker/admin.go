@@ -9,8 +9,8 @@ import (
 
 	"sluice/broker/admin"
 	"sluice/broker/config"
-	"sluice/broker/internal/control"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/guard"
+	"sluice/broker/internal/web/route"
 	"sluice/broker/server"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
@@ -24,45 +24,57 @@ func (b *Broker) openAdmin() error {
 	if b.config.Admin == "" || b.config.Admin == "off" {
 		return nil
 	}
-	if b.scrape = b.metrics.Handler(); b != b.handle {
-		return nil
+	b.scrape = b.metrics.Handler()
+	if b != b.handle {
+		return nil // a restart: the server is running
 	}
-	logins, err := control.NewLogins(b.static, b.currentAdminSecurity)
+	// The guard comes first, because an error in its configuration must not leave the port bound.
+	g, err := guard.New(b.static, guard.Options{
+		Address:  b.config.Admin,
+		Config:   func() *config.Broker { return b.live().settings.Broker() },
+		Security: b.currentAdminSecurity,
+	})
 	if err != nil {
 		return err
 	}
+	listener, err := b.listenAdmin()
+	if err != nil {
+		return err
+	}
+	b.adminAPI = route.New(apiDialect, g, b.apiRoutes())
+	b.admin = admin.New(admin.Options{
+		Middleware: g.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: b.adminAPI,
+		Listener: listener, Metrics: http.HandlerFunc(b.serveMetrics), Ready: b.Ready, Log: b.log,
+		TLS:       b.tls.Admin(b.static, g.Listener()),
+		Version:   admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
+		Responded: func(status int) { b.live().metrics.HTTPResponded("admin", status) },
+	})
+	b.mountRoutes(g)
+	b.admin.Serve()
+	return nil
+}
+
+func (b *Broker) listenAdmin() (net.Listener, error) {
 	listener, err := b.config.listen(b.config.Admin)
 	if server.IsAddressInUse(err) && b.config.AdminFallback {
 		host, _, _ := net.SplitHostPort(b.config.Admin) // listen has parsed it
-		if listener, err = b.config.listen(net.JoinHostPort(host, "0")); err == nil {
+		listener, err = b.config.listen(net.JoinHostPort(host, "0"))
+		if err == nil {
 			b.log.Warn("admin port in use; using a free port; select this broker with `sluice reset -b HOST:PORT`",
 				zap.String("in_use", b.config.Admin), zap.Stringer("admin", listener.Addr()))
 		}
 	}
 	switch {
 	case server.IsAddressInUse(err):
-		return fmt.Errorf("the admin address %s is in use by another program: stop that one, choose another address by --admin HOST:PORT, or none by --admin off", b.config.Admin)
+		return nil, fmt.Errorf("the admin address %s is in use by another program: stop that one, choose another address by --admin HOST:PORT, or none by --admin off", b.config.Admin)
 	case err != nil:
-		return fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
+		return nil, fmt.Errorf("the admin server (another address: --admin HOST:PORT, none: --admin off): %w", err)
 	}
-	guard := control.Guard{Config: func() *config.Broker { return b.live().settings.Broker() }, Address: b.config.Admin, Logins: logins}
-	b.adminAPI = httpapi.New(guard, b.apiRoutes())
-	b.admin = admin.New(admin.Options{
-		Middleware: guard.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: b.adminAPI,
-		Listener: listener, Metrics: http.HandlerFunc(b.serveMetrics), Ready: b.Ready, Log: b.log,
-		TLS:     b.tls.Admin(b.static, logins.Listener()),
-		Version: admin.Version{Version: b.config.Version, Kafka: kafkaRelease},
-	})
-	for pattern, handler := range control.Routes(guard, control.Node{InstanceID: b.instanceID, Reset: b.Reset}) {
-		b.admin.Handle(pattern, handler)
-	}
-	b.newConsole().Mount(b.admin.Handle)
-	b.admin.Serve()
-	return nil
+	return listener, nil
 }
 
 // currentAdminSecurity prefers a serving node, because a stopped one misses revocations.
-func (b *Broker) currentAdminSecurity() control.Security {
+func (b *Broker) currentAdminSecurity() guard.Security {
 	node, err := b.servingNode()
 	if err != nil {
 		node = b.live()
@@ -87,8 +99,4 @@ func hasSecuredListener(image *metadata.Image) bool {
 		}
 	}
 	return false
-}
-
-func (b *Broker) serveMetrics(w http.ResponseWriter, r *http.Request) {
-	b.live().scrape.ServeHTTP(w, r)
 }

@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/authn"
-	"sluice/broker/internal/control"
+	"sluice/broker/internal/web/guard"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )
@@ -40,8 +40,8 @@ func (b *Broker) newAuthenticator(ctx context.Context) (*authn.Authenticator, er
 	})
 }
 
-func (b *Broker) adminSecurity() control.Security {
-	return control.Security{Authenticator: b.sasl, Authorizer: b.authorizer, Audit: b.audit, Started: b.hasStarted.Load()}
+func (b *Broker) adminSecurity() guard.Security {
+	return guard.Security{Authenticator: b.sasl, Authorizer: b.authorizer, Audit: b.audit, Started: b.hasStarted.Load()}
 }
 
 // maintainCredentials refreshes key sets and removes expired delegation tokens in the background.

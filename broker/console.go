@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"sluice/broker/internal/console"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/route"
 )
 
 func (b *Broker) stopActivity() error {
@@ -24,7 +24,7 @@ func (b *Broker) newConsole() console.Console {
 	}
 }
 
-func (b *Broker) consoleRoutes() []httpapi.Route {
+func (b *Broker) consoleRoutes() []route.Route {
 	if b.config.demo == nil {
 		return b.newConsole().Routes()
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/broker/internal/demo"
-	"sluice/broker/internal/httpapi"
 )
 
 // TestConsoleTypes checks that the front end's types match the routes. To regenerate them, run
@@ -23,7 +22,7 @@ func TestConsoleTypes(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Stop(t.Context())
-	encoded, _ := json.Marshal(httpapi.OpenAPI(b.apiRoutes()))
+	encoded, _ := json.Marshal(apiDialect.OpenAPI(b.apiRoutes()))
 	var api struct {
 		Paths map[string]map[string]struct {
 			Responses map[string]struct {
@@ -40,7 +39,7 @@ func TestConsoleTypes(t *testing.T) {
 	for path, methods := range api.Paths {
 		for method, operation := range methods {
 			for _, content := range operation.Responses["200"].Content {
-				routes = append(routes, fmt.Sprintf("  '%s %s': %s\n", strings.ToUpper(method), strings.TrimPrefix(path, httpapi.Prefix), ts.of(content.Schema)))
+				routes = append(routes, fmt.Sprintf("  '%s %s': %s\n", strings.ToUpper(method), strings.TrimPrefix(path, apiDialect.Prefix), ts.of(content.Schema)))
 			}
 		}
 	}

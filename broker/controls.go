@@ -13,10 +13,10 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/fault"
-	"sluice/broker/internal/httpapi"
 	"sluice/broker/internal/kraft"
 	"sluice/broker/internal/links"
 	"sluice/broker/internal/trace"
+	"sluice/broker/internal/web"
 	"sluice/internal/clock"
 )
 
@@ -133,13 +133,13 @@ func pollUntil(ctx context.Context, check func() error) error {
 }
 
 func invalidf(format string, args ...any) error {
-	return httpapi.Errorf(http.StatusBadRequest, format, args...)
+	return web.Errorf(http.StatusBadRequest, format, args...)
 }
 
 func notFoundf(format string, args ...any) error {
-	return httpapi.Errorf(http.StatusNotFound, format, args...)
+	return web.Errorf(http.StatusNotFound, format, args...)
 }
 
 func conflictf(format string, args ...any) error {
-	return httpapi.Errorf(http.StatusConflict, format, args...)
+	return web.Errorf(http.StatusConflict, format, args...)
 }

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"sluice/broker/internal/control"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/guard"
+	"sluice/broker/internal/web/route"
 )
 
 // The requests and responses of the test controls' routes.
 type (
-	noContent = httpapi.Empty
+	noContent = route.Empty
 
 	faultID struct {
 		ID int64 `path:"id" json:"-"`
@@ -49,23 +49,23 @@ type (
 )
 
 // likeReset is the access level of the controls that act: they are allowed only where reset is.
-const likeReset = control.Destroy
+const likeReset = guard.Destroy
 
 // controlRoutes returns the routes of the test controls.
-func (b *Broker) controlRoutes() []httpapi.Route {
+func (b *Broker) controlRoutes() []route.Route {
 	c := b.controls
 	routes := slices.Concat(c.requestRoutes(), c.nodeRoutes(), c.stateRoutes())
-	for i, route := range routes {
-		routes[i] = route.When(b.controlsEnabled)
+	for i, r := range routes {
+		routes[i] = r.When(b.controlsEnabled)
 	}
 	return routes
 }
 
-func (c *Controls) requestRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.JSON("GET /faults", control.Read, "List the faults and their hits",
+func (c *Controls) requestRoutes() []route.Route {
+	return []route.Route{
+		route.JSON("GET /faults", guard.Read, "List the faults and their hits",
 			func(context.Context, noContent) (faultList, error) { return faultList{c.Faults()}, nil }),
-		httpapi.JSON("POST /faults", likeReset, "Add a fault",
+		route.JSON("POST /faults", likeReset, "Add a fault",
 			func(_ context.Context, f Fault) (FaultStatus, error) { return c.AddFault(f) }),
 		actionRoute("DELETE /faults/{id}", "Remove a fault",
 			func(_ context.Context, r faultID) error { return c.RemoveFault(r.ID) }),
@@ -73,23 +73,23 @@ func (c *Controls) requestRoutes() []httpapi.Route {
 			c.ClearFaults()
 			return nil
 		}),
-		httpapi.Stream("GET /trace", likeReset, "Stream requests and their responses", c.streamTrace),
+		route.Stream("GET /trace", likeReset, "Stream requests and their responses", c.streamTrace),
 	}
 }
 
-func (c *Controls) nodeRoutes() []httpapi.Route {
+func (c *Controls) nodeRoutes() []route.Route {
 	nodes := func(err error) (nodeList, error) { return nodeList{c.Nodes()}, err }
 	onNode := func(f func(context.Context, int32) error) func(context.Context, nodeRequest) (nodeList, error) {
 		return func(ctx context.Context, r nodeRequest) (nodeList, error) { return nodes(f(ctx, r.ID)) }
 	}
-	return []httpapi.Route{
-		httpapi.JSON("GET /nodes", control.Read, "List the nodes in this process",
+	return []route.Route{
+		route.JSON("GET /nodes", guard.Read, "List the nodes in this process",
 			func(context.Context, noContent) (nodeList, error) { return nodes(c.usable()) }),
-		httpapi.JSON("POST /nodes/{id}/stop", likeReset, "Stop a node, except for its admin port", onNode(c.StopNode)),
-		httpapi.JSON("POST /nodes/{id}/start", likeReset, "Start a stopped node", onNode(c.StartNode)),
-		httpapi.JSON("POST /nodes/{id}/isolate", likeReset, "Cut a node off from the other nodes", onNode(c.IsolateNode)),
-		httpapi.JSON("POST /nodes/{id}/heal", likeReset, "End a node's isolation and follower delay", onNode(c.HealNode)),
-		httpapi.JSON("POST /nodes/{id}/slow", likeReset, "Delay a node's replication",
+		route.JSON("POST /nodes/{id}/stop", likeReset, "Stop a node, except for its admin port", onNode(c.StopNode)),
+		route.JSON("POST /nodes/{id}/start", likeReset, "Start a stopped node", onNode(c.StartNode)),
+		route.JSON("POST /nodes/{id}/isolate", likeReset, "Cut a node off from the other nodes", onNode(c.IsolateNode)),
+		route.JSON("POST /nodes/{id}/heal", likeReset, "End a node's isolation and follower delay", onNode(c.HealNode)),
+		route.JSON("POST /nodes/{id}/slow", likeReset, "Delay a node's replication",
 			func(ctx context.Context, r slowRequest) (nodeList, error) {
 				return nodes(c.SlowFollower(ctx, r.ID, time.Duration(r.DelayMs)*time.Millisecond))
 			}),
@@ -102,22 +102,22 @@ func (c *Controls) nodeRoutes() []httpapi.Route {
 	}
 }
 
-func (c *Controls) stateRoutes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.JSON("GET /clock", control.Read, "Read the clock",
+func (c *Controls) stateRoutes() []route.Route {
+	return []route.Route{
+		route.JSON("GET /clock", guard.Read, "Read the clock",
 			func(context.Context, noContent) (ClockStatus, error) { return c.Clock(), nil }),
-		httpapi.JSON("POST /clock/advance", likeReset, "Advance the clock and wait for the effects",
+		route.JSON("POST /clock/advance", likeReset, "Advance the clock and wait for the effects",
 			func(ctx context.Context, r advanceRequest) (ClockStatus, error) {
 				ms := min(max(r.Ms, 0), maxClockOffset.Milliseconds()+1) // stays invalid, but cannot overflow
 				err := c.AdvanceClock(ctx, time.Duration(ms)*time.Millisecond)
 				return c.Clock(), err
 			}),
-		httpapi.JSON("GET /snapshots", control.Read, "List the snapshots",
+		route.JSON("GET /snapshots", guard.Read, "List the snapshots",
 			func(context.Context, noContent) (snapshotList, error) {
 				snapshots, err := c.Snapshots()
 				return snapshotList{snapshots}, err
 			}),
-		httpapi.JSON("PUT /snapshots/{name}", likeReset, "Save a snapshot",
+		route.JSON("PUT /snapshots/{name}", likeReset, "Save a snapshot",
 			func(ctx context.Context, r snapshotName) (Snapshot, error) { return c.SaveSnapshot(ctx, r.Name) }),
 		actionRoute("POST /snapshots/{name}/restore", "Restore a snapshot",
 			func(ctx context.Context, r snapshotName) error { return c.RestoreSnapshot(ctx, r.Name) }),
@@ -127,12 +127,12 @@ func (c *Controls) stateRoutes() []httpapi.Route {
 }
 
 // actionRoute returns the route of a control that has no result.
-func actionRoute[Req any](pattern, summary string, f func(context.Context, Req) error) httpapi.Route {
-	return httpapi.JSON(pattern, likeReset, summary,
+func actionRoute[Req any](pattern, summary string, f func(context.Context, Req) error) route.Route {
+	return route.JSON(pattern, likeReset, summary,
 		func(ctx context.Context, r Req) (noContent, error) { return noContent{}, f(ctx, r) })
 }
 
-func (c *Controls) streamTrace(ctx context.Context, f TraceFilter, stream *httpapi.Events[TraceEvent]) error {
+func (c *Controls) streamTrace(ctx context.Context, f TraceFilter, stream *route.Events[TraceEvent]) error {
 	events, err := c.Trace(ctx, f)
 	if err != nil {
 		return err

@@ -2,17 +2,17 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/control"
 	"sluice/replication/metadata"
 )
 
 // ErrResetRefused is returned by Reset outside the dev profile.
-var ErrResetRefused = control.ErrResetRefused
+var ErrResetRefused = errors.New("reset is for the dev profile, and this broker runs with Kafka's defaults; delete topics by name")
 
 // Reset empties the cluster without a restart. It deletes all topics (and with them groups,
 // transactions and producer state), dynamic configs, ACLs, credentials and quotas, and returns when

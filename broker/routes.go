@@ -3,13 +3,16 @@ package broker
 import (
 	"slices"
 
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/route"
 )
+
+// apiDialect is the form of the admin port's JSON API.
+var apiDialect = route.Dialect{Title: "Sluice admin API", Prefix: "/api/v1", ContentType: "application/json", ErrorBody: route.NewProblem}
 
 // apiRoutes is the table of routes under /api/v1. The admin server outlives a node that the test
 // controls stop or restart, so a handler must call servingNode on each request and keep none of
 // the node's components.
-func (b *Broker) apiRoutes() []httpapi.Route {
+func (b *Broker) apiRoutes() []route.Route {
 	return slices.Concat(b.controlRoutes(), b.consoleRoutes())
 }
 

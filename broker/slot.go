@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/admin"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/route"
 	"sluice/broker/ssl"
 	"sluice/replication/fetcher"
 	"sluice/replication/transport"
@@ -28,7 +28,7 @@ type slot struct {
 	instanceID string                 // random for each Start
 	fs         vfs.FS
 	admin      *admin.Server // nil if it is off
-	adminAPI   *httpapi.API
+	adminAPI   *route.API
 
 	chosenPorts   map[string][]string // the addresses bound for an address with port 0, in order
 	followerDelay atomic.Pointer[followerDelay]

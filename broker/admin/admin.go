@@ -3,30 +3,22 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"runtime"
-	"sync/atomic"
-	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/broker/internal/web"
 )
 
-// Limits on an HTTP client.
-const (
-	headerTimeout = 5 * time.Second
-	readTimeout   = 10 * time.Second
-	writeTimeout  = 60 * time.Second // a large scrape over a slow link
-	idleTimeout   = 2 * time.Minute
-	// An access token may have 64 KiB, and arrives in a header or in the body of a login.
-	headerBytes = 80 << 10
-	bodyBytes   = 80 << 10
-)
+// bodyBytes limits the bodies outside Options.API. A login may carry an access token of 64 KiB.
+const bodyBytes = 80 << 10
 
 // Options configure a Server.
 type Options struct {
@@ -44,6 +36,8 @@ type Options struct {
 	MaxConnections int
 	// API serves the paths under /api/ and enforces its own body limits. May be nil.
 	API http.Handler
+	// Responded is called with the status of each finished request. May be nil.
+	Responded func(status int)
 }
 
 // Version is the response of /version.
@@ -55,49 +49,35 @@ type Version struct {
 
 // Server serves the admin port.
 type Server struct {
-	listener net.Listener
-	http     *http.Server
-	mux      *http.ServeMux
-	log      *zap.Logger
-	done     chan struct{}
-	serving  atomic.Bool
+	web *web.Server
+	mux *http.ServeMux // every route but those of Options.API
 }
 
 // New returns a server. Serve starts it.
 func New(o Options) *Server {
-	s := &Server{listener: o.Listener, mux: http.NewServeMux(), log: o.Log, done: make(chan struct{})}
-	if s.log == nil {
-		s.log = zap.NewNop()
-	}
-	s.http = &http.Server{
-		Handler:           http.MaxBytesHandler(s.mux, bodyBytes),
-		ReadHeaderTimeout: headerTimeout,
-		ReadTimeout:       readTimeout,
-		WriteTimeout:      writeTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    headerBytes,
-		ErrorLog:          zap.NewStdLog(s.log),
-	}
+	mux := monitoringRoutes(o)
+	handler := http.MaxBytesHandler(mux, bodyBytes)
 	if o.API != nil {
 		root := http.NewServeMux()
-		root.Handle("/", s.http.Handler)
+		root.Handle("/", handler)
 		root.Handle("/api/", o.API)
-		s.http.Handler = root
+		handler = root
 	}
 	if o.Middleware != nil {
-		s.http.Handler = o.Middleware(s.http.Handler)
+		handler = o.Middleware(handler)
 	}
-	if o.TLS != nil {
-		s.acceptTLS(o.TLS)
-	}
-	if o.MaxConnections > 0 {
-		s.http.ConnState = limitConnections(o.MaxConnections)
-	}
-	if o.Version.Go == "" {
-		o.Version.Go = runtime.Version()
-	}
-	s.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok") })
-	s.mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) {
+	return &Server{mux: mux, web: web.NewServer(web.Options{
+		Name: "admin", Listener: o.Listener, Handler: handler, Log: cmp.Or(o.Log, zap.NewNop()),
+		TLS: o.TLS, MaxConnections: o.MaxConnections, Responded: o.Responded,
+	})}
+}
+
+func monitoringRoutes(o Options) *http.ServeMux {
+	version := o.Version
+	version.Go = cmp.Or(version.Go, runtime.Version())
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { plain(w, http.StatusOK, "ok") })
+	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) {
 		if o.Ready != nil {
 			if err := o.Ready(); err != nil {
 				plain(w, http.StatusServiceUnavailable, err.Error())
@@ -106,60 +86,28 @@ func New(o Options) *Server {
 		}
 		plain(w, http.StatusOK, "ready")
 	})
-	s.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		json.NewEncoder(w).Encode(o.Version)
+		json.NewEncoder(w).Encode(version)
 	})
 	if o.Metrics != nil {
-		s.mux.Handle("GET /metrics", o.Metrics)
+		mux.Handle("GET /metrics", o.Metrics)
 	}
-	return s
-}
-
-func limitConnections(limit int) func(net.Conn, http.ConnState) {
-	var open atomic.Int64
-	return func(conn net.Conn, state http.ConnState) {
-		switch state {
-		case http.StateNew:
-			if open.Add(1) > int64(limit) {
-				_ = conn.Close()
-			}
-		case http.StateClosed, http.StateHijacked:
-			open.Add(-1)
-		}
-	}
+	return mux
 }
 
 // Handle mounts a handler. It must be called before Serve.
 func (s *Server) Handle(pattern string, handler http.Handler) { s.mux.Handle(pattern, handler) }
 
 // Addr returns the bound address.
-func (s *Server) Addr() net.Addr { return s.listener.Addr() }
+func (s *Server) Addr() net.Addr { return s.web.Addr() }
 
 // Serve starts serving in the background.
-func (s *Server) Serve() {
-	s.serving.Store(true)
-	go func() {
-		defer close(s.done)
-		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-			s.log.Error("admin server failed", zap.Error(err))
-		}
-	}()
-}
+func (s *Server) Serve() { s.web.Serve() }
 
 // Shutdown stops accepting connections and waits for in-flight requests. If ctx ends first, it
 // aborts them.
-func (s *Server) Shutdown(ctx context.Context) error {
-	err := s.http.Shutdown(ctx)
-	if err != nil {
-		s.http.Close()
-	}
-	s.listener.Close() // http.Server closes it only after Serve
-	if s.serving.Load() {
-		<-s.done
-	}
-	return err
-}
+func (s *Server) Shutdown(ctx context.Context) error { return s.web.Shutdown(ctx) }
 
 func plain(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -115,6 +115,7 @@ func (b *Broker) collect(emit page) {
 	})
 	b.collectRequests(emit)
 	b.collectQuotas(emit)
+	b.collectHTTP(emit)
 	if state := b.state.Load(); state != nil {
 		state.collect(emit)
 	}

@@ -17,6 +17,7 @@ import (
 type Broker struct {
 	topics    sync.Map // name to *Topic
 	listeners sync.Map // name to *listener
+	http      sync.Map // httpSeries to *atomic.Uint64
 	apis      [kmsg.MaxKey + 1]atomic.Pointer[api]
 	other     api // keys beyond those known
 	state     atomic.Pointer[State]

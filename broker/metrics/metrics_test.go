@@ -29,6 +29,8 @@ func populated() *Broker {
 	b.ConnectionOpened("PLAINTEXT")
 	b.ConnectionClosed("PLAINTEXT")
 	b.ConnectionRefused("PLAINTEXT")
+	b.HTTPResponded("admin", 401)
+	b.HTTPResponded("admin", 401)
 	topic := b.AddTopic("orders")
 	topic.Produced(10, 1000)
 	topic.Produced(1, 100)
@@ -98,6 +100,9 @@ func TestBroker_Exports(t *testing.T) {
 # HELP sluice_topic_bytes_in_total Record batches appended for producers, as stored; replication not counted.
 # TYPE sluice_topic_bytes_in_total counter
 sluice_topic_bytes_in_total{topic="orders"} 1100
+# HELP sluice_http_responses_total Finished HTTP responses, by the name of the port (admin) and the status code.
+# TYPE sluice_http_responses_total counter
+sluice_http_responses_total{port="admin",status="401"} 2
 # HELP sluice_connections Open client connections.
 # TYPE sluice_connections gauge
 sluice_connections{listener="PLAINTEXT"} 1
@@ -157,7 +162,7 @@ sluice_cleaner_dirtiest_ratio 0.25
 # TYPE sluice_cleaner_uncleanable_partitions gauge
 sluice_cleaner_uncleanable_partitions{log_dir="/d1"} 1
 `
-	if err := testutil.GatherAndCompare(gatherer(populated()), strings.NewReader(want), "sluice_topic_bytes_in_total", "sluice_connections",
+	if err := testutil.GatherAndCompare(gatherer(populated()), strings.NewReader(want), "sluice_topic_bytes_in_total", "sluice_connections", "sluice_http_responses_total",
 		"sluice_request_phase_seconds_total", "sluice_response_errors_total", "sluice_group_lag_records",
 		"sluice_groups", "sluice_group_rebalances_total",
 		"sluice_last_stable_offset_lag_records", "sluice_partitions_with_late_transactions", "sluice_transaction_verification_failures_total",

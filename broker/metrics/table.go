@@ -46,6 +46,7 @@ const (
 	connections
 	connectionsOpened
 	connectionsRefused
+	httpResponses
 	ready
 	logDirOffline
 	logDirFull
@@ -157,6 +158,8 @@ var table = [rowCount]Row{
 		"Client connections accepted.", "kafka.server:type=socket-server-metrics,name=connection-creation-total"},
 	connectionsRefused: {"sluice_connections_refused_total", Counter, "connections", []string{"listener"},
 		"Client connections closed immediately because of max.connections.per.ip.", ""},
+	httpResponses: {"sluice_http_responses_total", Counter, "responses", []string{"port", "status"},
+		"Finished HTTP responses, by the name of the port (admin) and the status code.", ""},
 
 	ready: {"sluice_ready", Gauge, "boolean", nil,
 		"1 while /ready succeeds. For a broker, that means it can accept a Produce request.", "kafka.server:type=KafkaServer,name=BrokerState"},

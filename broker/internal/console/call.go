@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/control"
 	"sluice/broker/internal/localclient"
 	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/web/guard"
 )
 
 // brokerTimeout is how long a page waits for one broker before it does without that broker's part.
@@ -38,7 +38,7 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	caller := control.CallerOf(ctx)
+	caller := guard.CallerOf(ctx)
 	call := &call{
 		Context: ctx, node: node,
 		user: localclient.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web"
 )
 
 // configKinds maps a kind of resource to its type, and to the source of values set on the resource.
@@ -44,7 +44,7 @@ func (c *call) describeConfigs(q configResource) (configs []config, err error) {
 		return nil, errConfigKind
 	}
 	if id, err := strconv.ParseInt(q.Name, 10, 32); q.Kind == "broker" && err == nil && !slices.Contains(c.brokers, int32(id)) {
-		return nil, httpapi.Errorf(http.StatusNotFound, "Broker %d is not running, or does not exist.", id)
+		return nil, web.Errorf(http.StatusNotFound, "Broker %d is not running, or does not exist.", id)
 	}
 	request := kmsg.DescribeConfigsRequest{
 		Resources:            []kmsg.DescribeConfigsRequestResource{{ResourceType: kind.resource, ResourceName: q.Name}},

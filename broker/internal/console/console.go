@@ -13,8 +13,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/broker/internal/httpapi"
 	"sluice/broker/internal/localclient"
+	"sluice/broker/internal/web/route"
 	"sluice/replication/metadata"
 )
 
@@ -64,6 +64,6 @@ type settings struct {
 	Tour     bool   `json:"tour"`
 }
 
-func (c Console) settings(context.Context, httpapi.Empty) (settings, error) {
+func (c Console) settings(context.Context, route.Empty) (settings, error) {
 	return settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour}, nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web"
 	"sluice/internal/queue"
 )
 
@@ -31,15 +31,15 @@ func withStatus(err error) error {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return errors.New("a broker did not respond")
 	case errors.Is(err, queue.ErrNotFound):
-		return httpapi.Errorf(http.StatusNotFound, "%w", err)
+		return web.Errorf(http.StatusNotFound, "%w", err)
 	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters):
-		return httpapi.Errorf(http.StatusConflict, "%w", err)
+		return web.Errorf(http.StatusConflict, "%w", err)
 	case !ok:
 		return err
 	case statusOfError[kafka.Code] != 0:
-		return httpapi.Errorf(statusOfError[kafka.Code], "%w", err)
+		return web.Errorf(statusOfError[kafka.Code], "%w", err)
 	case strings.HasSuffix(kafka.Message, "_AUTHORIZATION_FAILED"):
-		return httpapi.Errorf(http.StatusForbidden, "%w", err)
+		return web.Errorf(http.StatusForbidden, "%w", err)
 	case kafka.Retriable:
 		return err
 	}
@@ -47,7 +47,7 @@ func withStatus(err error) error {
 }
 
 func badRequest(format string, args ...any) error {
-	return httpapi.Errorf(http.StatusBadRequest, format, args...)
+	return web.Errorf(http.StatusBadRequest, format, args...)
 }
 
 // explain replaces the generic description of a Kafka error with a specific message, if there is one.

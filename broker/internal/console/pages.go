@@ -12,7 +12,7 @@ import (
 )
 
 //go:embed web/index.html web/*.svg web/*.js web/*/*.js web/css
-var web embed.FS
+var pageFiles embed.FS
 
 // securityPolicy allows only the embedded files. Trusted Types make the browser reject innerHTML
 // and the like, so names and record contents can reach a page only as text.
@@ -38,7 +38,7 @@ func (c Console) Mount(handle func(pattern string, h http.Handler)) {
 
 func serveFile(w http.ResponseWriter, r *http.Request) {
 	name := cmp.Or(r.PathValue("file"), "index.html")
-	content, err := web.ReadFile("web/" + name)
+	content, err := pageFiles.ReadFile("web/" + name)
 	if err != nil || name == "index.html" && r.URL.Path != "/" {
 		http.NotFound(w, r)
 		return

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/console/scan"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web"
 )
 
 // previewBytes is how much of each key and value a page of records holds.
@@ -81,7 +81,7 @@ func (c *call) readRecord(q recordPosition) (found *kafkaRecord, err error) {
 		return nil
 	})
 	if err == nil && found == nil {
-		err = httpapi.Errorf(http.StatusNotFound, "partition %d has no record at offset %d", q.Partition, q.Offset)
+		err = web.Errorf(http.StatusNotFound, "partition %d has no record at offset %d", q.Partition, q.Offset)
 	}
 	return found, err
 }

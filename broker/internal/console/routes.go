@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"time"
 
-	"sluice/broker/internal/control"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web/guard"
+	"sluice/broker/internal/web/route"
 )
 
 const (
@@ -19,71 +19,72 @@ const (
 // A need is what a route requires of sluice.console.access and of the admin port's guard.
 type need struct {
 	level  Level
-	access control.Access
+	access guard.Access
 }
 
 var (
-	describes = need{Metadata, control.Read}
-	reads     = need{Read, control.Read}
-	writes    = need{Write, control.Write}
-	destroys  = need{Write, control.Destroy}
+	describes = need{Metadata, guard.Read}
+	reads     = need{Read, guard.Read}
+	writes    = need{Write, guard.Write}
+	destroys  = need{Write, guard.Destroy}
 )
 
-type empty = httpapi.Empty
+type empty = route.Empty
 
 // Routes returns the console's part of /api/v1. Names are query parameters rather than path
 // segments, because a group or a user may be called "..".
-func (c Console) Routes() []httpapi.Route {
-	return []httpapi.Route{
-		c.guard(describes, httpapi.JSON("GET /console/settings", control.Read, "Describe the console", c.settings)),
-		route(c, "GET /console/live", describes, "Sample the live view", (*call).live),
-		route(c, "GET /console/cluster", describes, "Describe brokers and quorum", (*call).cluster),
-		route(c, "GET /console/clients", describes, "List connected clients", (*call).clients),
-		route(c, "GET /console/transactions", describes, "List open transactions", (*call).transactions),
+func (c Console) Routes() []route.Route {
+	return []route.Route{
+		c.restrict(describes, route.JSON("GET /console/settings", guard.Read, "Describe the console", c.settings)),
+		callRoute(c, "GET /console/live", describes, "Sample the live view", (*call).live),
+		callRoute(c, "GET /console/cluster", describes, "Describe brokers and quorum", (*call).cluster),
+		callRoute(c, "GET /console/clients", describes, "List connected clients", (*call).clients),
+		callRoute(c, "GET /console/transactions", describes, "List open transactions", (*call).transactions),
 
-		route(c, "GET /console/topics", describes, "List topics", (*call).listTopics),
-		route(c, "GET /console/topic", describes, "Describe a topic", (*call).describeTopic),
-		route(c, "POST /console/topic", writes, "Create a topic", (*call).createTopic),
-		route(c, "DELETE /console/topic", destroys, "Delete a topic", (*call).deleteTopic),
-		route(c, "PUT /console/topic/partitions", writes, "Add partitions", (*call).growTopic),
-		route(c, "GET /console/configs", describes, "Describe configs", (*call).describeConfigs),
-		route(c, "PUT /console/configs", writes, "Set or unset a config", (*call).alterConfig),
+		callRoute(c, "GET /console/topics", describes, "List topics", (*call).listTopics),
+		callRoute(c, "GET /console/topic", describes, "Describe a topic", (*call).describeTopic),
+		callRoute(c, "POST /console/topic", writes, "Create a topic", (*call).createTopic),
+		callRoute(c, "DELETE /console/topic", destroys, "Delete a topic", (*call).deleteTopic),
+		callRoute(c, "PUT /console/topic/partitions", writes, "Add partitions", (*call).growTopic),
+		callRoute(c, "GET /console/configs", describes, "Describe configs", (*call).describeConfigs),
+		callRoute(c, "PUT /console/configs", writes, "Set or unset a config", (*call).alterConfig),
 
-		route(c, "POST /console/records/search", reads, "Read a page of records", (*call).searchRecords).WithBodyLimit(largeBodyBytes),
-		route(c, "GET /console/record", reads, "Read one whole record", (*call).readRecord),
-		route(c, "POST /console/record", writes, "Produce a record", (*call).produce).WithBodyLimit(largeBodyBytes),
-		route(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords),
-		c.guard(reads, httpapi.Raw("GET /console/records/export", control.Read, "Export records", "application/jsonl",
+		callRoute(c, "POST /console/records/search", reads, "Read a page of records", (*call).searchRecords).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "GET /console/record", reads, "Read one whole record", (*call).readRecord),
+		callRoute(c, "POST /console/record", writes, "Produce a record", (*call).produce).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords),
+		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",
 			func(ctx context.Context, q recordQuery, w http.ResponseWriter) error {
 				return c.run(ctx, func(c *call) error { return c.export(q, w) })
 			})),
 
-		route(c, "GET /console/groups", describes, "List groups", (*call).listGroups),
-		route(c, "GET /console/group", describes, "Describe a group", (*call).describeGroup),
-		route(c, "DELETE /console/group", writes, "Delete a group", (*call).deleteGroup),
-		route(c, "PUT /console/group/offsets", writes, "Reset a group's offsets", (*call).resetOffsets),
+		callRoute(c, "GET /console/groups", describes, "List groups", (*call).listGroups),
+		callRoute(c, "GET /console/group", describes, "Describe a group", (*call).describeGroup),
+		callRoute(c, "DELETE /console/group", writes, "Delete a group", (*call).deleteGroup),
+		callRoute(c, "PUT /console/group/offsets", writes, "Reset a group's offsets", (*call).resetOffsets),
 
-		route(c, "GET /console/queues", describes, "List queues", (*call).listQueues),
-		route(c, "GET /console/queue", describes, "Describe a queue", (*call).describeQueue),
-		route(c, "POST /console/queue", writes, "Create a queue", (*call).createQueue),
-		route(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
-		route(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
-		route(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
-		route(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
+		callRoute(c, "GET /console/queues", describes, "List queues", (*call).listQueues),
+		callRoute(c, "GET /console/queue", describes, "Describe a queue", (*call).describeQueue),
+		callRoute(c, "POST /console/queue", writes, "Create a queue", (*call).createQueue),
+		callRoute(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
+		callRoute(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
+		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
+		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
 
-		route(c, "GET /console/acls", describes, "List ACLs", (*call).listACLs),
-		route(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),
-		route(c, "DELETE /console/acl", writes, "Delete an ACL", (*call).deleteACL),
-		route(c, "GET /console/users", describes, "List SCRAM credentials", (*call).listUsers),
-		route(c, "PUT /console/user", writes, "Set a SCRAM credential", (*call).setUser),
-		route(c, "DELETE /console/user", writes, "Delete a SCRAM credential", (*call).deleteUser),
-		route(c, "GET /console/quotas", describes, "List quotas", (*call).listQuotas),
-		route(c, "PUT /console/quota", writes, "Set or remove a quota", (*call).alterQuota),
+		callRoute(c, "GET /console/acls", describes, "List ACLs", (*call).listACLs),
+		callRoute(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),
+		callRoute(c, "DELETE /console/acl", writes, "Delete an ACL", (*call).deleteACL),
+		callRoute(c, "GET /console/users", describes, "List SCRAM credentials", (*call).listUsers),
+		callRoute(c, "PUT /console/user", writes, "Set a SCRAM credential", (*call).setUser),
+		callRoute(c, "DELETE /console/user", writes, "Delete a SCRAM credential", (*call).deleteUser),
+		callRoute(c, "GET /console/quotas", describes, "List quotas", (*call).listQuotas),
+		callRoute(c, "PUT /console/quota", writes, "Set or remove a quota", (*call).alterQuota),
 	}
 }
 
-func route[Req, Resp any](c Console, pattern string, n need, summary string, handle func(*call, Req) (Resp, error)) httpapi.Route {
-	return c.guard(n, httpapi.JSON(pattern, n.access, summary, func(ctx context.Context, request Req) (response Resp, err error) {
+// callRoute returns a route whose handler acts as a Kafka client of the caller.
+func callRoute[Req, Resp any](c Console, pattern string, n need, summary string, handle func(*call, Req) (Resp, error)) route.Route {
+	return c.restrict(n, route.JSON(pattern, n.access, summary, func(ctx context.Context, request Req) (response Resp, err error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		err = c.run(ctx, func(c *call) (err error) {
@@ -95,8 +96,8 @@ func route[Req, Resp any](c Console, pattern string, n need, summary string, han
 	}))
 }
 
-func (c Console) guard(n need, r httpapi.Route) httpapi.Route {
-	return r.GuardedBy(control.Guard.AsCaller).When(func() error { return c.Level.require(n.level) })
+func (c Console) restrict(n need, r route.Route) route.Route {
+	return r.GuardedBy(guard.Guard.AsCaller).When(func() error { return c.Level.require(n.level) })
 }
 
 // replaceNilSlices makes empty lists encode as [] instead of null, as their schemas promise.

@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/broker/internal/control"
-	"sluice/broker/internal/httpapi"
+	"sluice/broker/internal/web"
+	"sluice/broker/internal/web/guard"
+	"sluice/broker/internal/web/route"
 )
 
 // A step's topic is tourPrefix and the step's ID.
@@ -48,11 +49,11 @@ const (
 )
 
 // Routes returns the tour's part of /api/v1.
-func (d *Demo) Routes() []httpapi.Route {
-	return []httpapi.Route{
-		httpapi.JSON("PUT /demo/steps/{step}", control.Write, "Start a tour step's topic and consumers", d.begin),
-		httpapi.JSON("GET /demo/steps/{step}", control.Read, "List what a step's consumers received", d.received),
-		httpapi.JSON("POST /demo/send", control.Write, "Produce records to a step's topic", d.send),
+func (d *Demo) Routes() []route.Route {
+	return []route.Route{
+		route.JSON("PUT /demo/steps/{step}", guard.Write, "Start a tour step's topic and consumers", d.begin),
+		route.JSON("GET /demo/steps/{step}", guard.Read, "List what a step's consumers received", d.received),
+		route.JSON("POST /demo/send", guard.Write, "Produce records to a step's topic", d.send),
 	}
 }
 
@@ -89,7 +90,7 @@ func (s *stepState) receive(consumer string, r *kgo.Record) kgo.AckStatus {
 func (d *Demo) begin(ctx context.Context, q stepID) (step, error) {
 	t, known := tourSteps[q.Step]
 	if !known {
-		return step{}, httpapi.Errorf(http.StatusNotFound, "the tour has no step %q", q.Step)
+		return step{}, web.Errorf(http.StatusNotFound, "the tour has no step %q", q.Step)
 	}
 	t.name = tourPrefix + q.Step
 	s := step{Topic: t.name}
@@ -124,7 +125,7 @@ func (d *Demo) state(id string) (*stepState, error) {
 	if s := d.steps[id]; s != nil {
 		return s, nil
 	}
-	return nil, httpapi.Errorf(http.StatusNotFound, "step %q has not been started", id)
+	return nil, web.Errorf(http.StatusNotFound, "step %q has not been started", id)
 }
 
 type deliveryList struct {
@@ -167,7 +168,7 @@ func (d *Demo) send(ctx context.Context, q sendRequest) (sent receipt, err error
 	}
 	producer, topic := d.producers[q.Producer], tourPrefix+id // fixed once a step has begun
 	if producer == nil || q.Count > maxSendRecords || q.Padding > maxPaddingBytes {
-		return sent, httpapi.Errorf(http.StatusBadRequest,
+		return sent, web.Errorf(http.StatusBadRequest,
 			"want a known producer, at most %d records and at most %d bytes of padding", maxSendRecords, maxPaddingBytes)
 	}
 	before, err := kadm.NewClient(producer).ListEndOffsets(ctx, topic)

@@ -1,4 +1,4 @@
-package control
+package guard
 
 import (
 	"encoding/base64"

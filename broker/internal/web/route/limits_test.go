@@ -1,4 +1,4 @@
-package httpapi
+package route
 
 import (
 	"context"
@@ -11,8 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/broker/config"
-	"sluice/broker/internal/control"
+	"sluice/broker/internal/web/guard"
 )
 
 type upload struct {
@@ -23,14 +22,14 @@ type upload struct {
 
 func uploadAPI() *API {
 	count := func(_ context.Context, u upload) (int, error) { return len(u.Items), nil }
-	return New(control.Guard{Config: func() *config.Broker { return &config.Broker{AdminUnrestricted: true} }}, []Route{
-		JSON("POST /upload", control.Write, "Count", count).WithBodyLimit(8 << 20),
+	return New(testDialect, openGuard(), []Route{
+		JSON("POST /upload", guard.Write, "Count", count).WithBodyLimit(8 << 20),
 	})
 }
 
 func post(api *API, body io.Reader) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost"+Prefix+"/upload", body))
+	api.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "http://localhost"+testDialect.Prefix+"/upload", body))
 	return w
 }
 
@@ -79,7 +78,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("", strings.Repeat("[", 40))
 	api := uploadAPI()
 	f.Fuzz(func(t *testing.T, query, body string) {
-		r, w := httptest.NewRequest(http.MethodPost, "http://localhost"+Prefix+"/upload", strings.NewReader(body)), httptest.NewRecorder()
+		r, w := httptest.NewRequest(http.MethodPost, "http://localhost"+testDialect.Prefix+"/upload", strings.NewReader(body)), httptest.NewRecorder()
 		r.URL.RawQuery = query
 		api.ServeHTTP(w, r)
 		switch w.Code {
@@ -103,7 +102,7 @@ func TestStream_PassesAProxy(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
 		w := httptest.NewRecorder()
-		testAPI().ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+Prefix+"/idle", nil))
+		testAPI().ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+testDialect.Prefix+"/idle", nil))
 		if got := w.Result().Header.Get("X-Accel-Buffering"); got != "no" {
 			t.Errorf("X-Accel-Buffering: %q", got)
 		}

@@ -1,4 +1,4 @@
-package control
+package guard
 
 import (
 	"cmp"
@@ -11,13 +11,14 @@ import (
 	"strings"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/web"
 )
 
 // Browsers applies the rules for web pages to every route, the monitoring routes included.
 func (g Guard) Browsers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := g.checkOrigin(r, false); err != nil {
-			refuse(w, r, err)
+		if err := g.checkOrigin(g.options.Config(), r, false); err != nil {
+			g.refuse(w, r, err)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -29,12 +30,12 @@ func (g Guard) Browsers(next http.Handler) http.Handler {
 //
 // A page can make a GET that does not look like a browser's, so with alwaysCheckHost every caller
 // needs a name that cannot be rebound.
-func (g Guard) checkOrigin(r *http.Request, alwaysCheckHost bool) error {
-	needsTrust := fromBrowser(r) || alwaysCheckHost && !isSingleLabel(r.Host)
-	if host := hostOf(r.Host); needsTrust && !g.trusts(host) {
+func (g Guard) checkOrigin(c *config.Broker, r *http.Request, alwaysCheckHost bool) error {
+	needsTrust := web.FromBrowser(r) || alwaysCheckHost && !isSingleLabel(r.Host)
+	if host := web.HostOf(r.Host); needsTrust && !g.trusts(c, host) {
 		return fmt.Errorf("host %q is not trusted: use localhost or an IP address, or add it to sluice.admin.trusted.hosts", host)
 	}
-	if err := new(http.CrossOriginProtection).Check(r); err != nil && !g.trustsOrigin(r) {
+	if err := new(http.CrossOriginProtection).Check(r); err != nil && !trustsOrigin(c, r) {
 		return fmt.Errorf("a web page of another origin may not change a broker (behind a proxy, add its host to sluice.admin.trusted.hosts): %w", err)
 	}
 	return nil
@@ -47,31 +48,24 @@ func isSingleLabel(host string) bool { return host != "" && !strings.Contains(ho
 // trustsOrigin accepts a page behind a proxy that rewrites Host. Over plain HTTP a browser sends no
 // Sec-Fetch-Site, so only the operator's list can tell that page from another site's. If the header
 // is present, it decides. An entry with a port admits only that port.
-func (g Guard) trustsOrigin(r *http.Request) bool {
+func trustsOrigin(c *config.Broker, r *http.Request) bool {
 	origin, err := url.Parse(r.Header.Get("Origin"))
 	if err != nil || origin.Host == "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		return false
 	}
 	originPort := cmp.Or(origin.Port(), map[string]string{"http": "80", "https": "443"}[origin.Scheme])
-	return slices.ContainsFunc(g.Config().AdminTrustedHosts, func(entry string) bool {
+	return slices.ContainsFunc(c.AdminTrustedHosts, func(entry string) bool {
 		_, port, _ := net.SplitHostPort(entry) // empty if the entry has none
-		return hostOf(entry) == hostOf(origin.Host) && (port == "" || port == originPort)
+		return web.HostOf(entry) == web.HostOf(origin.Host) && (port == "" || port == originPort)
 	})
 }
 
-// fromBrowser is reliable for methods other than GET and HEAD, which always carry an Origin. Every
-// browser's User-Agent contains "Gecko"; "Mozilla" would also match PowerShell and uptime monitors.
-func fromBrowser(r *http.Request) bool {
-	return r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" || strings.Contains(r.UserAgent(), "Gecko")
-}
-
 // trusts reports whether the host cannot be rebound, or was named by the operator.
-func (g Guard) trusts(host string) bool {
+func (g Guard) trusts(c *config.Broker, host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil || host == "localhost" || strings.HasSuffix(host, ".localhost") {
 		return true
 	}
-	c := g.Config()
-	is := func(name string) bool { return host != "" && hostOf(name) == host }
-	return is(g.Address) || slices.ContainsFunc(c.AdminTrustedHosts, is) ||
+	is := func(name string) bool { return host != "" && web.HostOf(name) == host }
+	return is(g.options.Address) || slices.ContainsFunc(c.AdminTrustedHosts, is) ||
 		slices.ContainsFunc(c.AdvertisedListeners, func(l config.Listener) bool { return is(l.Host) })
 }

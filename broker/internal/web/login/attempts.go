@@ -1,30 +1,38 @@
-package control
+package login
 
 import (
 	"context"
 	"crypto/sha256"
-	"net/http"
 	"net/netip"
 	"sync"
 	"time"
+
+	"sluice/broker/internal/authn"
 )
 
+// FailureWindow is the longest time for which failed logins block further ones.
+const FailureWindow = time.Minute
+
 const (
-	failureWindow      = time.Minute
-	maxAccountFailures = 10  // in a window, from one source
-	maxSourceFailures  = 100 // in a window, for all accounts
-	maxTracked         = 1 << 16
+	maxAccountFailures = 10      // in a window, from one source
+	maxSourceFailures  = 100     // in a window, for all accounts
+	maxTracked         = 1 << 16 // sources, and accounts
 
 	// maxConcurrentHashes bounds the CPU that password checks take, and by how much concurrent
 	// guesses can exceed the limits on failures.
 	maxConcurrentHashes = 4
 )
 
-var errTooManyFailures = &refusal{http.StatusTooManyRequests, "too many failed logins from your address: retry in a minute"}
+// The mechanisms of a claim, as the audit log names them.
+const (
+	byPassword    = "Basic"
+	byToken       = "Bearer"
+	byCertificate = "TLS"
+)
 
 // A claim is who a caller says it is, before that is checked.
 type claim struct {
-	mechanism string // "Basic", "Bearer" or "TLS"
+	mechanism string
 	name      string // the user, the whole token, or the certificate's subject
 }
 
@@ -56,26 +64,26 @@ func newAttempts() *attempts { return &attempts{hashing: make(chan struct{}, max
 
 // try runs check, unless the caller has failed too often. A refused attempt is not counted, so one
 // account cannot use up its source's limit.
-func (a *attempts) try(ctx context.Context, from netip.Addr, claimed claim, check func() error) error {
+func (a *attempts) try(ctx context.Context, from netip.Addr, claimed claim, check func() (authn.Login, error)) (authn.Login, error) {
 	// Only passwords take a slot: a token may wait seconds for the identity provider's keys. The slot
 	// comes before the limit, so that a queued guess sees the failures of those ahead of it.
-	if claimed.mechanism == "Basic" {
+	if claimed.mechanism == byPassword {
 		select {
 		case a.hashing <- struct{}{}:
 			defer func() { <-a.hashing }()
 		case <-ctx.Done():
-			return ctx.Err()
+			return authn.Login{}, ctx.Err()
 		}
 	}
 	who := accountOf(from, claimed)
 	if a.isBlocked(who) {
-		return errTooManyFailures
+		return authn.Login{}, ErrTooManyFailures
 	}
-	err := check()
+	found, err := check()
 	if err != nil {
 		a.countFailure(who)
 	}
-	return err
+	return found, err
 }
 
 func (a *attempts) isBlocked(who account) bool {
@@ -104,7 +112,7 @@ func (a *attempts) advanceWindowLocked() {
 	if now.Before(a.windowEnd) {
 		return
 	}
-	a.windowEnd = now.Add(failureWindow)
+	a.windowEnd = now.Add(FailureWindow)
 	a.bySource = map[netip.Prefix]int{}
 	a.byAccount = map[account]int{}
 }

@@ -1,4 +1,4 @@
-package httpapi
+package route
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/broker/internal/control"
+	"sluice/broker/internal/web/guard"
 )
 
 const (
@@ -22,11 +22,12 @@ const (
 // Stream returns a route that responds with server-sent events, each one JSON value. The handler
 // must return when its context ends. An error before the stream opens is an ordinary error
 // response; a later one is sent as a final event named "problem".
-func Stream[Req, Event any](pattern string, access control.Access, summary string,
+func Stream[Req, Event any](pattern string, access guard.Access, summary string,
 	handle func(context.Context, Req, *Events[Event]) error,
 ) Route {
-	route := Raw(pattern, access, summary, streamType, func(ctx context.Context, request Req, w http.ResponseWriter) error {
+	route := newRoute(pattern, access, summary, func(ctx context.Context, d Dialect, request Req, w http.ResponseWriter) error {
 		events := &Events[Event]{w: w}
+		w.Header().Set("Content-Type", streamType)
 		w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until its buffer is full
 		stop := events.keepAlive()
 		defer stop()
@@ -35,10 +36,11 @@ func Stream[Req, Event any](pattern string, access control.Access, summary strin
 			return err
 		}
 		if err != nil && ctx.Err() == nil {
-			_ = events.send("event: problem\n", Problem{err.Error()}) // the stream ends either way
+			_ = events.send("event: problem\n", d.ErrorBody(statusOf(err), err.Error())) // the stream ends either way
 		}
 		return nil
 	})
+	route.contentType = streamType
 	route.response = reflect.TypeFor[Event]()
 	return route
 }

@@ -1,4 +1,4 @@
-package httpapi
+package route
 
 import (
 	"cmp"
@@ -9,33 +9,37 @@ import (
 	"reflect"
 	"strings"
 
-	"sluice/broker/internal/control"
+	"sluice/broker/internal/web/guard"
 )
 
 type object = map[string]any
 
-var accessNames = map[control.Access]string{control.Read: "read", control.Write: "write", control.Destroy: "destroy"}
+var accessNames = map[guard.Access]string{guard.Read: "read", guard.Write: "write", guard.Destroy: "destroy"}
 
 // OpenAPI returns the OpenAPI 3.1 description of the routes. A schema is named PACKAGE.TYPE.
-func OpenAPI(routes []Route) map[string]any {
+func (d Dialect) OpenAPI(routes []Route) map[string]any {
 	components, paths := schemas{}, map[string]object{}
 	for _, route := range routes {
-		template := strings.ReplaceAll(route.path, "...}", "}")
+		template := strings.ReplaceAll(d.Prefix+route.path, "...}", "}")
 		if paths[template] == nil {
 			paths[template] = object{}
 		}
-		paths[template][strings.ToLower(route.method)] = components.operation(route)
+		paths[template][strings.ToLower(route.method)] = components.operation(d, route)
 	}
 	return object{
-		"openapi": "3.1.0", "info": object{"title": "Sluice admin API", "version": "1"},
+		"openapi": "3.1.0", "info": object{"title": d.Title, "version": "1"},
 		"paths": paths, "components": object{"schemas": components},
 	}
 }
 
+// publishedPackages holds the prefixes of schema names that are not the package's name. Generated
+// clients use these names, so they must stay when a type moves.
+var publishedPackages = map[string]string{"route": "httpapi"}
+
 // schemas collects the named struct types.
 type schemas map[string]object
 
-func (s schemas) operation(route Route) object {
+func (s schemas) operation(d Dialect, route Route) object {
 	content := func(contentType string, t reflect.Type) object { return object{contentType: object{"schema": s.of(t)}} }
 	params := []object{}
 	for _, p := range parametersOf(route.request) {
@@ -46,12 +50,12 @@ func (s schemas) operation(route Route) object {
 	operation := object{
 		"summary": route.summary, "x-access": accessNames[route.access], "parameters": params,
 		"responses": object{
-			"200":     object{"description": "Success", "content": content(route.contentType, route.response)},
-			"default": object{"description": "Error", "content": content(jsonType, reflect.TypeFor[Problem]())},
+			"200":     object{"description": "Success", "content": content(cmp.Or(route.contentType, d.ContentType), route.response)},
+			"default": object{"description": "Error", "content": content(d.ContentType, reflect.TypeOf(d.ErrorBody(http.StatusBadRequest, "")))},
 		},
 	}
 	if route.method != http.MethodGet && len(jsonFields(route.request)) > 0 {
-		operation["requestBody"] = object{"content": content(jsonType, route.request)}
+		operation["requestBody"] = object{"content": content(d.ContentType, route.request)}
 	}
 	return operation
 }
@@ -90,7 +94,8 @@ func (s schemas) reference(t reflect.Type) object {
 	if t.Name() == "" || strings.Contains(t.Name(), "[") {
 		return s.ofStruct(t)
 	}
-	name := path.Base(t.PkgPath()) + "." + t.Name()
+	pkg := path.Base(t.PkgPath())
+	name := cmp.Or(publishedPackages[pkg], pkg) + "." + t.Name()
 	if _, known := s[name]; !known {
 		s[name] = nil // ends the recursion of a type that contains itself
 		s[name] = s.ofStruct(t)

@@ -1,16 +1,22 @@
-package httpapi
+package route
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"go.uber.org/zap"
+
 	"sluice/broker/config"
-	"sluice/broker/internal/control"
+	"sluice/broker/internal/audit"
+	"sluice/broker/internal/web"
+	"sluice/broker/internal/web/guard"
+	"sluice/internal/clock"
 )
 
 type thing struct {
@@ -21,10 +27,20 @@ type thing struct {
 	Next  *thing `json:"next,omitempty"`
 }
 
+var testDialect = Dialect{Prefix: "/api/v1", ContentType: "application/json", ErrorBody: NewProblem}
+
+// openGuard admits everyone but foreign web pages.
+func openGuard() guard.Guard {
+	c, _, _ := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: map[string]string{"sluice.admin.unrestricted": "true"}})
+	node := guard.Security{Audit: audit.New(zap.NewNop(), clock.System())}
+	g, _ := guard.New(c, guard.Options{Config: func() *config.Broker { return c }, Security: func() guard.Security { return node }})
+	return g
+}
+
 func testAPI() *API {
 	sum := func(_ context.Context, t thing) (thing, error) {
 		if t.Fail != nil {
-			return t, Errorf(http.StatusConflict, "busy")
+			return t, web.Errorf(http.StatusConflict, "busy")
 		}
 		t.Total += int64(t.ID)
 		for _, n := range t.Add {
@@ -32,13 +48,13 @@ func testAPI() *API {
 		}
 		return t, nil
 	}
-	return New(control.Guard{Config: func() *config.Broker { return &config.Broker{AdminUnrestricted: true} }}, []Route{
-		JSON("POST /things/{id}", control.Write, "Sum", sum).WithBodyLimit(20),
-		JSON("POST /off/{id}", control.Write, "Off", sum).When(func() error { return errors.New("disabled") }),
-		Stream("GET /failing", control.Read, "Fail", func(_ context.Context, _ Empty, e *Events[string]) error {
+	return New(testDialect, openGuard(), []Route{
+		JSON("POST /things/{id}", guard.Write, "Sum", sum).WithBodyLimit(20),
+		JSON("POST /off/{id}", guard.Write, "Off", sum).When(func() error { return errors.New("disabled") }),
+		Stream("GET /failing", guard.Read, "Fail", func(_ context.Context, _ Empty, e *Events[string]) error {
 			return errors.Join(e.Send("a\nb"), errors.New("gone"))
 		}),
-		Stream("GET /idle", control.Read, "Wait", func(ctx context.Context, _ Empty, e *Events[string]) error {
+		Stream("GET /idle", guard.Read, "Wait", func(ctx context.Context, _ Empty, e *Events[string]) error {
 			e.Open()
 			<-ctx.Done()
 			return ctx.Err()
@@ -70,7 +86,7 @@ func TestResponses(t *testing.T) {
 			`"total":{"description":"The sum.","type":"string"}},"required":["total"]`},
 	} {
 		method, path, _ := strings.Cut(c.request, " ")
-		r, w := httptest.NewRequest(method, "http://localhost"+Prefix+path, strings.NewReader(c.body)), httptest.NewRecorder()
+		r, w := httptest.NewRequest(method, "http://localhost"+testDialect.Prefix+path, strings.NewReader(c.body)), httptest.NewRecorder()
 		r.Header.Set("Origin", c.origin)
 		if c.host != "" {
 			r.Host = c.host
@@ -82,13 +98,35 @@ func TestResponses(t *testing.T) {
 	}
 }
 
+func TestDialect_AppliesToEveryResponse(t *testing.T) {
+	type coded struct {
+		Code int `json:"error_code"`
+	}
+	d := Dialect{ContentType: "application/vnd.test+json", ErrorBody: func(status int, _ string) any { return coded{status} }}
+	api := New(d, openGuard(), []Route{JSON("GET /things/{id}", guard.Read, "Id", func(_ context.Context, t thing) (int32, error) { return t.ID, nil })})
+	for request, want := range map[string]string{
+		"GET http://localhost/things/7":  "200 7",
+		"GET http://localhost/things/x":  `400 {"error_code":400}`,
+		"GET http://other.test/things/7": `403 {"error_code":403}`,
+		"GET http://localhost/missing":   `404 {"error_code":404}`,
+		"PUT http://localhost/things/7":  `405 {"error_code":405}`,
+	} {
+		method, url, _ := strings.Cut(request, " ")
+		w := httptest.NewRecorder()
+		api.ServeHTTP(w, httptest.NewRequest(method, url, nil))
+		if got := fmt.Sprint(w.Code, " ", w.Body); got != want+"\n" || w.Header().Get("Content-Type") != d.ContentType {
+			t.Errorf("%s: got %s as %s, want %s", request, got, w.Header().Get("Content-Type"), want)
+		}
+	}
+}
+
 func TestStreamsAreLimitedAndEndOnClose(t *testing.T) {
 	api := testAPI()
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var bodies []io.Reader
 	for i := range maxStreams + 1 {
-		r, err := server.Client().Get(server.URL + Prefix + "/idle")
+		r, err := server.Client().Get(server.URL + testDialect.Prefix + "/idle")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,38 +1,27 @@
-package httpapi
+package route
 
 import (
 	"bytes"
 	"encoding"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"reflect"
 	"strconv"
 
+	"sluice/broker/internal/web"
 	"sluice/internal/strictjson"
 )
-
-// bodyLimits apply to every route, beside its own limit on bytes. The largest request that the
-// console makes is a search, with eight values for each partition of the topic.
-var bodyLimits = strictjson.Limits{Depth: 32, Length: 100_000, Values: 500_000}
 
 // decodeBody treats an empty body as an empty object. It ignores Content-Type, so `curl -d` works;
 // the guard's Origin check is what stops forms on other sites.
 func decodeBody(r *http.Request, request any) error {
-	body, err := io.ReadAll(bodyLimits.Reader(r.Body))
-	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return Errorf(http.StatusRequestEntityTooLarge, "the request body exceeds %d bytes", tooLarge.Limit)
+	body, err := web.ReadJSON(r)
+	if err != nil || len(bytes.TrimSpace(body)) == 0 {
+		return err
 	}
-	if tooLarge, ok := errors.AsType[*strictjson.LimitError](err); ok {
-		return Errorf(http.StatusRequestEntityTooLarge, "request body: %w", tooLarge)
-	}
-	if err == nil && len(bytes.TrimSpace(body)) > 0 {
-		err = strictjson.Unmarshal(body, request)
-	}
-	if err != nil {
-		return Errorf(http.StatusBadRequest, "request body: %w", err)
+	if err := strictjson.Unmarshal(body, request); err != nil {
+		return web.Errorf(http.StatusBadRequest, "request body: %w", err)
 	}
 	return nil
 }
@@ -59,7 +48,7 @@ func parametersOf(request reflect.Type) (params parameters) {
 func (params parameters) decode(r *http.Request, request any) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return Errorf(http.StatusBadRequest, "query: %w", err)
+		return web.Errorf(http.StatusBadRequest, "query: %w", err)
 	}
 	for _, p := range params {
 		values := []string{r.PathValue(p.name)}
@@ -68,16 +57,16 @@ func (params parameters) decode(r *http.Request, request any) error {
 			delete(query, p.name)
 		}
 		if len(values) > 1 && p.field.Type.Kind() != reflect.Slice {
-			return Errorf(http.StatusBadRequest, "parameter %s is repeated", p.name)
+			return web.Errorf(http.StatusBadRequest, "parameter %s is repeated", p.name)
 		}
 		for _, text := range values {
 			if err := parse(reflect.ValueOf(request).Elem().FieldByIndex(p.field.Index), text); err != nil {
-				return Errorf(http.StatusBadRequest, "parameter %s: %w", p.name, err)
+				return web.Errorf(http.StatusBadRequest, "parameter %s: %w", p.name, err)
 			}
 		}
 	}
 	for name := range query {
-		return Errorf(http.StatusBadRequest, "unknown parameter %q", name)
+		return web.Errorf(http.StatusBadRequest, "unknown parameter %q", name)
 	}
 	return nil
 }

@@ -1,13 +1,12 @@
-package control
+package guard
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"sluice/broker/config"
 )
 
 func pairs(text string) map[string]string {
@@ -19,13 +18,14 @@ func pairs(text string) map[string]string {
 	return m
 }
 
-func guard(t *testing.T, settings string) Guard {
-	t.Helper()
-	c, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: pairs(settings)})
-	if err != nil {
-		t.Fatalf("%s: %v", settings, err)
+// check returns why the guard refuses a request, or nil.
+func (p *port) check(r *http.Request, access Access) error {
+	w := httptest.NewRecorder()
+	p.guard.Require(access, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+	if w.Code != http.StatusOK {
+		return errors.New(w.Body.String())
 	}
-	return Guard{Config: func() *config.Broker { return c }, Address: ":9644"}
+	return nil
 }
 
 func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
@@ -59,8 +59,9 @@ func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
 	} {
 		r := httptest.NewRequest(http.MethodPost, "http://kafka:9644/", nil)
 		r.RemoteAddr = cmp.Or(test.from, "127.0.0.1:5000")
+		p := newPort(t, "sasl.enabled.mechanisms=SCRAM-SHA-256 sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256 "+test.settings)
 		for access := Read; access <= Destroy; access++ {
-			if err := guard(t, test.settings).Check(r, access); (err == nil) != (access <= test.most) {
+			if err := p.check(r, access); (err == nil) != (access <= test.most) {
 				t.Errorf("%q from %s, access %d: %v", test.settings, r.RemoteAddr, access, err)
 			}
 		}
@@ -68,7 +69,7 @@ func TestGuard_AllowsNoMoreThanAnAnonymousClient(t *testing.T) {
 }
 
 func TestGuard_Browsers(t *testing.T) {
-	g := guard(t, "sluice.admin.unrestricted=true sluice.admin.trusted.hosts=Console.example,proxy.example:8080 advertised.listeners=PLAINTEXT://kafka:9092")
+	p := newPort(t, "sluice.admin.unrestricted=true sluice.admin.trusted.hosts=Console.example,proxy.example:8080 advertised.listeners=PLAINTEXT://kafka:9092")
 	for _, test := range []struct {
 		method, host, headers string
 		monitoring, guarded   bool
@@ -104,8 +105,8 @@ func TestGuard_Browsers(t *testing.T) {
 			r.Header.Set(name, value)
 		}
 		served := false
-		g.Browsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).ServeHTTP(httptest.NewRecorder(), r)
-		if err := g.Check(r, Read); served != test.monitoring || (err == nil) != test.guarded {
+		p.guard.Browsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served = true })).ServeHTTP(httptest.NewRecorder(), r)
+		if err := p.check(r, Read); served != test.monitoring || (err == nil) != test.guarded {
 			t.Errorf("%+v: monitoring route served: %v; guarded route: %v", test, served, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package control
+package guard
 
 import (
 	"crypto/tls"
@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/config"
 	"sluice/broker/internal/audit"
 	"sluice/broker/internal/authn"
 	"sluice/broker/internal/authz"
@@ -31,9 +32,13 @@ const (
 	withACLs = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin;User:ANONYMOUS "
 )
 
+// The limits that docs/SECURITY.md states.
+const maxAccountFailures, maxSessionsPerUser = 10, 16
+
 // port is an admin port on which every user has the same password.
 type port struct {
 	*http.ServeMux
+	guard    Guard
 	password *logrecord.UserScramCredentialRecord
 	node     Security
 	logs     *observer.ObservedLogs
@@ -44,29 +49,31 @@ func (p *port) DelegationToken(string) *logrecord.DelegationTokenRecord         
 
 func newPort(t *testing.T, settings string) *port {
 	t.Helper()
-	g := guard(t, settings)
+	c, _, err := config.Load(config.Sources{Profile: config.DevProfile(), Overrides: pairs(settings)})
+	if err != nil {
+		t.Fatalf("%s: %v", settings, err)
+	}
 	core, logs := observer.New(zap.InfoLevel)
 	p := &port{ServeMux: http.NewServeMux(), logs: logs, node: Security{Started: true, Audit: audit.New(zap.New(core), clock.System())}}
-	var err error
 	if p.password, err = authn.ParseCredential("SCRAM-SHA-256=[name=any,password=hunter2]"); err != nil {
 		t.Fatal(err)
 	}
 	p.node.Authenticator, err = authn.New(t.Context(), authn.Options{
-		Config: g.Config(), Credentials: func() authn.Credentials { return p }, Clock: clock.System(), Log: zap.NewNop(), Audit: p.node.Audit,
+		Config: c, Credentials: func() authn.Credentials { return p }, Clock: clock.System(), Log: zap.NewNop(), Audit: p.node.Audit,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if g.Config().AuthorizerClassName != "" {
-		p.node.Authorizer = authz.New(g.Config().ACLPolicy(), p.node.Audit)
+	if c.AuthorizerClassName != "" {
+		p.node.Authorizer = authz.New(c.ACLPolicy(), p.node.Audit)
 		p.node.Authorizer.Load(func() *acl.Index { return new(acl.Index) })
 	}
-	if g.Logins, err = NewLogins(g.Config(), func() Security { return p.node }); err != nil {
+	g, err := New(c, Options{Address: ":9644", Config: func() *config.Broker { return c }, Security: func() Security { return p.node }})
+	if err != nil {
 		t.Fatal(err)
 	}
-	for pattern, handler := range Routes(g, Node{}) {
-		p.Handle(pattern, handler)
-	}
+	p.guard = g
+	g.MountSessions(p.Handle)
 	who := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = fmt.Fprint(w, CallerOf(r.Context()).User) })
 	p.Handle("/cluster", g.Require(Destroy, who))
 	p.Handle("/own", g.AsCaller(Read, who))
@@ -171,7 +178,7 @@ func TestLogins_AreLimitedAndAudited(t *testing.T) {
 		p.expect(t, "GET /own", "429", admin, from("[2001:db8::99]:1"))
 		p.expect(t, "POST /cluster", "200", admin)
 		p.expect(t, "POST /cluster", "403", basic("alice", "hunter2"))
-		<-time.After(failureWindow)
+		<-time.After(time.Minute)
 		p.expect(t, "GET /own", "200", admin, from("[2001:db8::99]:1"))
 		for message, want := range map[string]int{"login failed": maxAccountFailures + 1, "administrative change": 1, "access denied": 1} {
 			if got := p.logs.FilterMessage(message).Len(); got != want {
