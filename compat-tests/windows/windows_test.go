@@ -1,6 +1,6 @@
 // Package windows runs the Windows build of the broker under Wine, which refuses as Windows does to delete or rename what is open without
 // leave to share it: the rules that storage has to live with there. Paths, locks and sockets are those of Windows, too. Without wine64 and
-// x86_64-w64-mingw32-gcc the test is skipped.
+// x86_64-w64-mingw32-gcc the test is skipped, or fails under make test-full.
 package windows
 
 import (
@@ -134,11 +134,11 @@ func prepareWine(t *testing.T) []string {
 		wine, err = exec.LookPath("/usr/lib/wine/wine64") // where Debian has it
 	}
 	if err != nil {
-		t.Skip("SKIPPED: wine64 is not installed, so the Windows build has been compiled only")
+		sluicetest.SkipMissing(t, "wine64 is not installed")
 	}
 	compiler, err := exec.LookPath("x86_64-w64-mingw32-gcc")
 	if err != nil {
-		t.Skip("SKIPPED: gcc-mingw-w64-x86-64 is not installed, so the Windows build has been compiled only")
+		sluicetest.SkipMissing(t, "x86_64-w64-mingw32-gcc is not installed")
 	}
 	prefix := filepath.Join(t.TempDir(), "prefix")
 	t.Setenv("WINEPREFIX", prefix)

@@ -197,7 +197,7 @@ var modules = map[string][]string{
 	"broker/internal/audit":            {"go.uber.org/zap"},
 	"broker/internal/datadir":          {"go.uber.org/zap"},
 	"broker/internal/inspect":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/console":          {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/console":          {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/console/relay":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/console/scan":     {"github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/demo":             {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
