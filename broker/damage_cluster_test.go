@@ -176,11 +176,13 @@ func (c *diskCluster) logged() string {
 
 // damageFixture is a stopped cluster.
 type damageFixture struct {
-	disks      []*vfs.Mem
-	older      [][]*vfs.Mem // the disks at earlier times
-	stoppedAt  time.Time
-	controller int      // index of the active controller; the last node leads the partitions
-	facts      []string // what clients saw before the stop
+	disks       []*vfs.Mem
+	older       [][]*vfs.Mem // the disks at earlier times
+	stoppedAt   time.Time
+	controller  int      // index of the active controller; the last node leads the partitions
+	facts       []string // what clients saw before the stop
+	lostSegment string   // the log file that an earlier fault took, or ""
+	holder      int      // with lostSegment: the node that has accepted that gap or fetched it again
 }
 
 func recordFact(r *kgo.Record) string {
@@ -237,7 +239,54 @@ func buildDamageFixtures(t *testing.T, nodes int) map[string]*damageFixture {
 		abrupt.facts = f.facts
 		fixtures["clean"], fixtures["unclean"], fixtures["abrupt"] = &f, &killed, &abrupt
 	})
+	fixtures["accepted"] = fixtures["clean"].afterLoss(t, 0)
+	if nodes > 1 {
+		fixtures["restored"] = fixtures["clean"].afterLoss(t, nodes-1)
+	}
 	return fixtures
+}
+
+const eventsLedger = damageDataDir + "/events-0/sluice-recovery"
+
+// afterLoss returns the cluster after the nodes from index first on have lost a segment of "events",
+// have got over it, and were stopped again. If all lose it, one of them accepts the gap.
+func (f *damageFixture) afterLoss(t *testing.T, first int) *damageFixture {
+	next, last := *f, len(f.disks)-1
+	next.disks = cloneDisks(f.disks)
+	segments := filesByType(readDisk(t, f.disks[last], damageDataDir))["events-0:earlier.log"]
+	next.lostSegment = segments[len(segments)/2]
+	next.holder = last
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(f.stoppedAt) + time.Second)
+		c := newDiskCluster(t, next.disks)
+		for _, disk := range c.disks[first:] {
+			c.must(disk.Remove(next.lostSegment))
+		}
+		c.must(c.start())
+		time.Sleep(10 * time.Second)
+		if last == 0 {
+			_, err := kadm.NewClient(c.client()).ElectLeaders(t.Context(), kadm.ElectLiveReplica, kadm.TopicsSet{"events": {0: {}}})
+			c.must(err)
+		}
+		time.Sleep(30 * time.Second)
+		if last > 0 {
+			c.must(c.lead(last))
+		}
+		next.facts = c.facts()
+		missing, _ := f.compare(next.facts)
+		if (missing != nil) != (first == 0) || !slices.ContainsFunc(next.facts, func(fact string) bool { return strings.HasPrefix(fact, "record events") }) {
+			t.Fatalf("without %s from node %d on, clients miss %q\n%s", next.lostSegment, first+1, missing, c.logged())
+		}
+		next.controller = slices.IndexFunc(c.nodes, func(b *Broker) bool { return b.controller.Active() })
+		c.must(c.stop())
+		next.stoppedAt = time.Now()
+	})
+	for i, disk := range next.disks {
+		if _, err := disk.Stat(eventsLedger); err == nil {
+			next.holder = i
+		}
+	}
+	return &next
 }
 
 func (c *diskCluster) createTopic(name, policy string) {

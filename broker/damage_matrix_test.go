@@ -27,10 +27,13 @@ var (
 )
 
 // damageSample is the inverse of the share of cells that run by default.
-const damageSample = 12
+const damageSample = 30
 
 // A damageCell is one damaged file on one node of a stopped cluster.
 type damageCell struct{ role, stop, fileType, damage string }
+
+// damageSystems are the file systems that the seed distributes over the cells.
+var damageSystems = []vfs.Rules{{}, {FoldCase: true}, {FoldCase: true, WindowsSharing: true}}
 
 func (c damageCell) String() string { return path.Join(c.role, c.stop, c.fileType, c.damage) }
 
@@ -38,16 +41,22 @@ func (c damageCell) String() string { return path.Join(c.role, c.stop, c.fileTyp
 // they saw before. Three nodes must serve the same data, and so must the damaged node once it
 // leads. A single node must serve the same data or name the file. The only exceptions are those
 // that docs/DURABILITY.md lists as undetectable.
+//
+// The stops "accepted" and "restored" make the damage the second fault of its node. In a third of
+// the cells, the damaged node also runs on a full disk first.
 func TestDamageMatrix(t *testing.T) {
 	exceptions := undetectableCells(t)
 	single, three := buildDamageFixtures(t, 1), buildDamageFixtures(t, 3)
 	for _, role := range []string{"single", "leader", "follower"} {
-		for _, stop := range []string{"clean", "unclean", "abrupt"} {
+		for _, stop := range []string{"clean", "unclean", "abrupt", "accepted", "restored"} {
 			f := three[stop]
 			if role == "single" {
 				f = single[stop]
 			}
-			for _, fileType := range slices.Sorted(maps.Keys(filesByType(readDisk(t, f.disks[0], damageDataDir)))) {
+			if f == nil {
+				continue // a single node has no peer to restore it
+			}
+			for _, fileType := range slices.Sorted(maps.Keys(filesByType(readDisk(t, f.disks[f.holder], damageDataDir)))) {
 				if stop == "abrupt" && !strings.HasSuffix(fileType, "newest.log") {
 					continue // the other files are as after an unclean stop
 				}
@@ -71,6 +80,9 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 		return
 	}
 	node := len(f.disks) - 1
+	if f.lostSegment != "" {
+		node = f.holder
+	}
 	if strings.HasPrefix(cell.fileType, "__cluster_metadata") {
 		node = f.controller
 	}
@@ -82,10 +94,20 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 	if file == "" {
 		return // such files are empty, or never change
 	}
+	rules, freeBytes := damageSystems[r.IntN(len(damageSystems))], int64(-1)
+	if r.IntN(3) == 0 {
+		freeBytes = r.Int64N(8) * 4096
+	}
+	for _, disk := range disks {
+		disk.SetRules(rules)
+	}
 	t.Run(cell.String(), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(f.stoppedAt) + time.Second)
 			c := newDiskCluster(t, disks)
+			if freeBytes >= 0 {
+				c.runWhileFull(node, freeBytes)
+			}
 			problem := f.check(c, node, file)
 			switch {
 			case listed >= 0 && (strings.HasSuffix(file, ".log") || !strings.Contains(problem, `missing ["record`)):
@@ -93,10 +115,20 @@ func (f *damageFixture) run(t *testing.T, cell damageCell, exceptions []*undetec
 				exceptions[listed].ran = *damageFull
 				exceptions[listed].needed = exceptions[listed].needed || problem != ""
 			case problem != "":
-				t.Errorf("node %d, %s %s: %s\n%s", node+1, file, how, problem, c.logged())
+				t.Errorf("node %d, %s %s, %+v, %d bytes free at first: %s\n%s", node+1, file, how, rules, freeBytes, problem, c.logged())
 			}
 		})
 	})
+}
+
+// runWhileFull runs the cluster for a moment with little space on one node. That node may fail to
+// start or to stop, but must not lose the evidence of its damage.
+func (c *diskCluster) runWhileFull(node int, freeBytes int64) {
+	c.disks[node].SetFreeBytes(freeBytes)
+	_ = c.start()
+	time.Sleep(10 * time.Second)
+	_ = c.stop()
+	c.disks[node].SetFreeBytes(-1)
 }
 
 // check starts the cluster and returns the violation of the rule, or "".
@@ -109,7 +141,7 @@ func (f *damageFixture) check(c *diskCluster, node int, file string) string {
 		case strings.Contains(file, "__cluster_metadata") && !maps.EqualFunc(before, readDisk(c.t, c.disks[node], damageDataDir), bytes.Equal):
 			return "the failed start changed files: " + err.Error()
 		}
-		if step := regexp.MustCompile(`create the empty file (\S+)`).FindStringSubmatch(err.Error()); step != nil {
+		if step := consentStep.FindStringSubmatch(err.Error()); step != nil {
 			c.must(checkpoint.WriteFile(c.disks[node], step[1], nil))
 		} else { // restore the named file from a backup
 			c.must(checkpoint.WriteFile(c.disks[node], file, readDisk(c.t, f.disks[node], damageDataDir)[file]))
@@ -122,6 +154,9 @@ func (f *damageFixture) check(c *diskCluster, node int, file string) string {
 	time.Sleep(40 * time.Second) // for elections, the first scrub and repairs
 	missing, extra := f.compare(c.facts())
 	wrongRecord := slices.ContainsFunc(extra, func(fact string) bool { return strings.HasPrefix(fact, "record") })
+	if file == eventsLedger {
+		file = f.lostSegment // the node reports that gap again
+	}
 	if single && !wrongRecord && namesFile(c.logged(), file) {
 		return ""
 	}
@@ -147,7 +182,8 @@ func namesFile(text, file string) bool {
 func (f *damageFixture) compare(facts []string) (missing, extra []string) {
 	counts := map[string]int{}
 	for _, fact := range facts {
-		if counts[fact]++; counts[fact] > 1 || !slices.Contains(f.facts, fact) {
+		counts[fact]++
+		if counts[fact] > 1 || !slices.Contains(f.facts, fact) {
 			extra = append(extra, fact)
 		}
 	}
@@ -218,7 +254,10 @@ func readDisk(t *testing.T, disk vfs.FS, dir string) map[string][]byte {
 		name := path.Join(dir, e.Name())
 		if e.IsDir() {
 			maps.Copy(files, readDisk(t, disk, name))
-		} else if files[name], err = checkpoint.ReadFile(disk, name, 1<<20); err != nil {
+			continue
+		}
+		files[name], err = checkpoint.ReadFile(disk, name, checkpoint.MaxBytes)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -233,7 +272,7 @@ func filesByType(contents map[string][]byte) map[string][]string {
 	types := map[string][]string{}
 	for _, file := range slices.Backward(slices.Sorted(maps.Keys(contents))) {
 		name := strings.ReplaceAll(strings.TrimPrefix(file, damageDataDir+"/"), "/", ":")
-		if strings.HasSuffix(name, ".deleted") || strings.HasPrefix(name, "last-0") {
+		if strings.HasSuffix(name, ".deleted") || strings.HasPrefix(name, "last-0") || strings.Contains(name, "-stray:") {
 			continue
 		}
 		fileType := offsetInName.ReplaceAllString(name, "newest")

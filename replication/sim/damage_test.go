@@ -20,12 +20,12 @@ var damageSeedsFlag = flag.Int("damage-seeds", 30, "how many seeds TestDamage pl
 // TestDamage stops brokers, damages one replica's files, and checks the same rules as TestCluster.
 func TestDamage(t *testing.T) {
 	if *seedFlag != 0 {
-		explain(t, *seedFlag, harm{files: true})
+		explain(t, *seedFlag, harm{files: true, systems: true})
 		return
 	}
 	done := map[string]int{}
 	for seed := *firstFlag; seed < *firstFlag+uint64(*damageSeedsFlag); seed++ {
-		w, broken := play(seed, harm{files: true}, false)
+		w, broken := play(seed, harm{files: true, systems: true}, false)
 		if broken != nil {
 			t.Errorf("seed %d, %v\nto see the run: go test ./replication/sim -run TestDamage -seed %d -v", seed, broken, seed)
 		}
@@ -34,8 +34,8 @@ func TestDamage(t *testing.T) {
 		}
 	}
 	t.Log(done)
-	if len(done) < len(damageKinds) {
-		t.Errorf("only %d of %d kinds of damage were done", len(done), len(damageKinds))
+	if kinds := len(damageKinds) + 1; len(done) < kinds {
+		t.Errorf("only %d of %d kinds of damage were done", len(done), kinds)
 	}
 }
 
@@ -51,12 +51,19 @@ func TestDamage_OlderCopyWithDivergedRecords(t *testing.T) {
 
 var damageKinds = []string{"deleted", "emptied", "truncated", "flipped", "older copy", "segment deleted", "directory deleted"}
 
+// lostEverywhere is the one kind of damage that affects all replicas.
+const lostEverywhere = "segment deleted everywhere"
+
 // allowDamage restricts the scenario so that the damaged replica is the only one to lose records.
 func (w *world) allowDamage() {
 	w.replicas, w.minInSync, w.flushed = 3, 1+w.random.IntN(2), true
 	harmless := []string{
 		"a link is cut in one direction", "a node is alone", "the network loses much", "a node is slow",
 		"a clock is set", "a leader is elected", "another topic comes or goes", "records are deleted",
+	}
+	if w.system.acceptsGap {
+		w.transactional = 0 // a gap may take a transaction's marker with it
+		harmless = slices.DeleteFunc(harmless, func(name string) bool { return name == "records are deleted" })
 	}
 	for i, kind := range faults {
 		if !slices.Contains(harmless, kind.name) {
@@ -76,17 +83,31 @@ func (w *world) acknowledgedEnd(p int) int64 {
 	return int64(len(w.committed[p]))
 }
 
-// damageRounds damages a replica, waits until it has recovered, and repeats that.
+// damageRounds damages a replica, waits until it has recovered, and repeats that. After an accepted
+// gap, the next victim is the replica that accepted it.
 func (w *world) damageRounds() {
+	accepted := false
+	if w.system.acceptsGap {
+		w.pass(2000, 3000)
+		accepted = w.awaitFullISR(0) && w.loseEverywhere(0)
+	}
 	for range 2 {
 		w.pass(200, 1000)
 		p := w.random.IntN(w.partitions)
-		if !w.run(w.nowMs+10_000, func() bool { return w.fullISR(p) }) {
+		if accepted {
+			p = 0
+		}
+		if !w.awaitFullISR(p) {
 			return
 		}
-		w.damageRound(p)
+		w.damageRound(p, accepted)
+		accepted = false
 	}
 	w.pass(0, 2000)
+}
+
+func (w *world) awaitFullISR(p int) bool {
+	return w.run(w.nowMs+10_000, func() bool { return w.fullISR(p) })
 }
 
 func (w *world) pass(minMs, maxMs int64) { w.run(w.nowMs+w.between(minMs, maxMs), nil) }
@@ -102,12 +123,16 @@ func (w *world) fullISR(p int) bool {
 }
 
 // damageRound stops some or all replicas of p. The last to stop, which the controller trusts most,
-// is the victim.
-func (w *world) damageRound(p int) {
+// is the victim: with ofFirst the first replica, otherwise any.
+func (w *world) damageRound(p int, ofFirst bool) {
 	t, _ := w.metadata().Topic(topicName)
 	var nodes []*node
 	var logs []*replica.Replica
-	for _, i := range w.random.Perm(w.replicas) {
+	order := w.random.Perm(w.replicas)
+	if ofFirst {
+		slices.Sort(order)
+	}
+	for _, i := range order {
 		n := w.nodes[t.Partitions[p].Replicas[i]-1]
 		nodes, logs = append(nodes, n), append(logs, n.broker.local(p))
 	}
@@ -213,9 +238,7 @@ func (n *node) damageFile(p int, older map[string][]byte, clean bool) {
 		n.mustDamage(n.disk.RemoveAll(path.Dir(name)))
 		return
 	case "segment deleted":
-		for _, suffix := range []string{".log", ".index", ".timeindex", ".txnindex", ".snapshot"} {
-			n.mustDamage(n.disk.RemoveAll(strings.TrimSuffix(name, ".log") + suffix))
-		}
+		n.deleteSegment(name)
 		return
 	case "emptied":
 		content = nil
@@ -230,6 +253,12 @@ func (n *node) damageFile(p int, older map[string][]byte, clean bool) {
 		content[at] ^= 0xff
 	}
 	n.mustDamage(checkpoint.WriteFile(n.disk.Mem, name, content))
+}
+
+func (n *node) deleteSegment(logFile string) {
+	for _, suffix := range []string{".log", ".index", ".timeindex", ".txnindex", ".snapshot"} {
+		n.mustDamage(n.disk.RemoveAll(strings.TrimSuffix(logFile, ".log") + suffix))
+	}
 }
 
 // endOfBatch returns the end of the batch that contains position.

@@ -26,13 +26,16 @@ type disk struct {
 type diskFault int8
 
 const (
-	sound    diskFault = iota
-	gone               // the device does not respond
-	readOnly           // remounted read-only, as after an error
-	full
+	sound     diskFault = iota
+	gone                // the device does not respond
+	readOnly            // remounted read-only, as after an error
+	full                // every write fails
+	exhausted           // the whole volume has run out of pages; only on the first directory
 )
 
-func (t diskFault) String() string { return [...]string{"sound", "gone", "read-only", "full"}[t] }
+func (t diskFault) String() string {
+	return [...]string{"sound", "gone", "read-only", "full", "exhausted"}[t]
+}
 
 // inject is the errorfs.Inject of a node's disk.
 func (n *node) inject(op errorfs.Op, path string, _ int) error {

@@ -19,6 +19,7 @@ type harm struct {
 	replica func(api.Replica) api.Replica // as the handlers see it
 	copy    func(pull.Log) pull.Log       // as the fetchers see it
 	files   bool                          // files of stopped brokers are damaged, which the cluster must survive
+	systems bool                          // the seed also selects a system
 }
 
 // faults lists everything that the simulation injects. Each is undone after a while.
@@ -97,7 +98,12 @@ var faults = []struct {
 			return
 		}
 		i := w.random.IntN(len(n.paths()))
-		n.disk.fault[i], n.disk.ailed = diskFault(w.between(int64(gone), int64(full))), true
+		fault := diskFault(w.between(int64(gone), int64(full)))
+		if fault == full && w.system.fills {
+			w.fill(n)
+			return
+		}
+		n.disk.fault[i], n.disk.ailed = fault, true
 		w.note("directory %s of node %d is %s", n.paths()[i], n.id, n.disk.fault[i])
 		w.after(w.between(50, 3000), func() { w.repair(n, i) })
 	}},
@@ -159,6 +165,9 @@ func (w *world) fault() {
 // repair fixes a directory. A broker that has taken it offline needs a restart.
 func (w *world) repair(n *node, i int) {
 	n.disk.fault[i] = sound
+	if i == 0 {
+		n.disk.SetFreeBytes(-1)
+	}
 	if !n.up || !slices.ContainsFunc(n.dirs, failed) {
 		return
 	}
@@ -264,7 +273,7 @@ func (w *world) reassign() {
 
 // changeTopics creates or deletes an unused topic.
 func (w *world) changeTopics() {
-	const name = "passing"
+	name := w.system.passingTopic()
 	if t, found := w.metadata().Topic(name); found {
 		q := kmsg.NewPtrDeleteTopicsRequest()
 		one := kmsg.NewDeleteTopicsRequestTopic()

@@ -21,6 +21,7 @@ type history struct {
 	// committed holds each partition's records seen below any high watermark, by offset.
 	committed [][]seen
 	acked     []map[string]int64 // by partition: value → acknowledged offset
+	givenUp   map[int]gap        // by partition: the records that all replicas have lost
 	leaders   map[leadership]int // the leader of each partition and of the quorum, by epoch
 	epochs    map[int]record.LeaderEpoch
 	images    map[int64]uint64         // of the cluster, by offset
@@ -48,7 +49,7 @@ type at struct {
 }
 
 func newHistory(w *world) *history {
-	h := &history{world: w, leaders: map[leadership]int{}, epochs: map[int]record.LeaderEpoch{}, images: map[int64]uint64{}, at: map[*replica.Replica]*at{}}
+	h := &history{world: w, givenUp: map[int]gap{}, leaders: map[leadership]int{}, epochs: map[int]record.LeaderEpoch{}, images: map[int64]uint64{}, at: map[*replica.Replica]*at{}}
 	for range w.partitions {
 		h.committed = append(h.committed, nil)
 		h.acked = append(h.acked, map[string]int64{})
@@ -184,6 +185,7 @@ func (h *history) read(n *node, p int, r *replica.Replica, from, to int64) int64
 			if err != nil {
 				h.fail(ruleCommittedStay, "node %d, partition %d: %v", n.id, p, err)
 			}
+			h.skipped(n, p, from, min(b.BaseOffset(), to))
 			for rec, err := range b.Records(1 << 20) {
 				if err != nil {
 					h.fail(ruleCommittedStay, "node %d, partition %d: %v", n.id, p, err)
@@ -265,6 +267,7 @@ func (w *world) finish() {
 	w.note("all is healed")
 	for _, n := range w.nodes {
 		n.disk.fault, n.disk.crashIn = [2]diskFault{}, 0
+		n.disk.SetFreeBytes(-1)
 		n.slowMs, n.frozenMs = 0, 0
 		switch {
 		case !n.up:
@@ -274,6 +277,7 @@ func (w *world) finish() {
 			n.start()
 		}
 	}
+	w.removeNamesake()
 	var why string
 	if !w.run(w.nowMs+60_000, func() bool { why = w.unsettled(); return why == "" }) {
 		w.fail(ruleSettles, "%s", why)

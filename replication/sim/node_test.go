@@ -170,6 +170,7 @@ func (n *node) paths() []string {
 // format formats the node's log directories, once.
 func (n *node) format() {
 	n.disk.Mem = vfs.NewMem()
+	n.disk.SetRules(n.system.rules)
 	n.isBroker, n.controls, _ = n.roles(n.id)
 	n.steadyAheadMs, n.wallAheadMs = n.between(-1_000_000, 1_000_000), n.between(-2000, 2000)
 	o := controller.FormatOptions{

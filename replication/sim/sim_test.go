@@ -19,11 +19,11 @@ var (
 // TestCluster runs clusters under random faults. history_test.go has the invariants.
 func TestCluster(t *testing.T) {
 	if *seedFlag != 0 {
-		explain(t, *seedFlag, harm{})
+		explain(t, *seedFlag, harm{systems: true})
 		return
 	}
 	for seed := *firstFlag; seed < *firstFlag+uint64(*seedsFlag); seed++ {
-		if _, broken := play(seed, harm{}, false); broken != nil {
+		if _, broken := play(seed, harm{systems: true}, false); broken != nil {
 			t.Errorf("seed %d, %v\nto see the run: go test ./replication/sim -run TestCluster -seed %d -v\nto keep it: put the number and what it shows into replication/sim/testdata/seeds", seed, broken, seed)
 		}
 	}
@@ -46,8 +46,8 @@ func explain(t *testing.T, seed uint64, h harm) {
 // TestCluster_SeedIsARun: the same seed gives the same run.
 func TestCluster_SeedIsARun(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
-		one, _ := play(seed, harm{}, true)
-		other, _ := play(seed, harm{}, true)
+		one, _ := play(seed, harm{systems: true}, true)
+		other, _ := play(seed, harm{systems: true}, true)
 		if len(one.trace) < 100 {
 			t.Fatalf("seed %d: only %d lines", seed, len(one.trace))
 		}
@@ -78,8 +78,10 @@ func TestSeeds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, broken := play(seed, harm{}, false); broken != nil {
-				t.Errorf("seed %d, %v", seed, broken)
+			for _, systems := range []bool{false, true} {
+				if _, broken := play(seed, harm{systems: systems}, false); broken != nil {
+					t.Errorf("seed %d, with its system: %v, %v", seed, systems, broken)
+				}
 			}
 		})
 	}

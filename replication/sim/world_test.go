@@ -14,6 +14,7 @@ import (
 // randomness.
 type world struct {
 	scenario
+	system system
 	seed   uint64
 	random *rand.Rand
 	nowMs  int64
@@ -145,10 +146,13 @@ const rulePanic = "no panic"
 func newWorld(seed uint64, h harm, tracing bool) *world {
 	w := &world{seed: seed, random: rand.New(rand.NewPCG(seed, 7)), nowMs: startMs, links: links{cut: map[link]bool{}}, harm: h, tracing: tracing}
 	w.scenario = drawScenario(w.random)
+	if h.systems {
+		w.system = drawSystem(seed)
+	}
 	if h.files {
 		w.allowDamage()
 	}
-	w.note("%+v", w.scenario)
+	w.note("%+v %+v", w.scenario, w.system)
 	w.history, w.coordinator = newHistory(w), newCoordinator(w)
 	return w
 }
