@@ -88,7 +88,10 @@ func (w *world) acknowledgedEnd(p int) int64 {
 func (w *world) damageRounds() {
 	accepted := false
 	if w.system.acceptsGap {
-		w.pass(2000, 3000)
+		const severalSegments = 80 // records
+		for waits := 0; waits < 20 && w.consumedEnd(0) < severalSegments; waits++ {
+			w.pass(300, 700)
+		}
 		accepted = w.awaitFullISR(0) && w.loseEverywhere(0)
 	}
 	for range 2 {

@@ -24,10 +24,7 @@ func (w *world) loseEverywhere(p int) bool {
 		logs = append(logs, w.nodes[id-1].broker.local(p))
 	}
 	// Clients must be past the segment, or they would be right to miss its records.
-	allowed := gap{to: w.acknowledgedEnd(p)}
-	for _, r := range w.readers {
-		allowed.to = min(allowed.to, r.next[p])
-	}
+	allowed := gap{to: w.consumedEnd(p)}
 	for _, n := range slices.Backward(nodes) {
 		n.halt(true)
 	}
@@ -37,6 +34,7 @@ func (w *world) loseEverywhere(p int) bool {
 		complete = complete && hasSurvivor(other, logs[:1])
 	}
 	lost, found := nodes[0].lastSegmentIn(p, allowed)
+	w.note("partition %d may lose a segment within %v: found %v, first replica complete %v", p, allowed, found, complete)
 	if found && complete {
 		w.note("damage on all replicas of partition %d: offsets %d to %d", p, lost.from, lost.to-1)
 		w.givenUp[p] = lost
@@ -50,6 +48,15 @@ func (w *world) loseEverywhere(p int) bool {
 		n.start()
 	}
 	return found && complete
+}
+
+// consumedEnd returns the offset below which all records of p are acknowledged and read.
+func (w *world) consumedEnd(p int) int64 {
+	end := w.acknowledgedEnd(p)
+	for _, r := range w.readers {
+		end = min(end, r.next[p])
+	}
+	return end
 }
 
 // lastSegmentIn returns the offsets of the last closed segment of p that lies within allowed.
