@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -70,8 +71,8 @@ func TestRestoredMajority_EitherStepWorks(t *testing.T) {
 				var consent string
 				for range 2 {
 					err := c.startNodes(2)
-					step := consentStep.FindStringSubmatch(c.logged())
-					if err == nil || step == nil || !strings.Contains(c.logged(), "To keep "+keep) {
+					step := consentStep.FindStringSubmatch(fmt.Sprint(err))
+					if step == nil || !strings.Contains(err.Error(), "To keep "+keep) {
 						t.Fatalf("the start ends with %v\n%s", err, c.logged())
 					}
 					consent = step[1]
