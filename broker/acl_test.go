@@ -2,11 +2,8 @@ package broker_test
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"net"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -20,10 +17,10 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/broker/internal/apitest"
 	"sluice/broker/internal/codec"
 	"sluice/broker/memnet"
 	"sluice/internal/acl"
-	"sluice/protocol/frame"
 )
 
 // guarded is a queue on a broker that allows whatever has no ACL, so that an anonymous client can
@@ -73,19 +70,8 @@ func (g *guarded) dial(address string) net.Conn {
 // exchange returns the response to a request, and its first error.
 func (g *guarded) exchange(conn net.Conn, request kmsg.Request) (response kmsg.Response, first *kerr.Error) {
 	g.t.Helper()
-	_, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1))
+	response, err := apitest.Exchange(conn, request)
 	g.must(err)
-	var size int32
-	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
-		g.t.Fatalf("%T v%d: %v", request, request.GetVersion(), err)
-	}
-	body := make([]byte, size)
-	_, err = io.ReadFull(conn, body)
-	g.must(err)
-	_, body, err = frame.ParseResponseHeader(body, request.Key(), request.GetVersion())
-	g.must(err)
-	response = request.ResponseKind()
-	g.must(response.ReadFrom(body))
 	codec.EachCode(response, func(code int16) {
 		if first == nil {
 			first = kerr.TypedErrorForCode(code)
@@ -101,39 +87,6 @@ func (g *guarded) expect(conn net.Conn, request kmsg.Request, want *kerr.Error) 
 		g.t.Fatalf("%T: got %v, want %v", request, got, want)
 	}
 	return response
-}
-
-// sample returns a request in which every list has one entry and every name is "t".
-func (g *guarded) sample(key kmsg.Key, version int16) kmsg.Request {
-	request := key.Request()
-	var fill func(name string, v reflect.Value)
-	fill = func(name string, v reflect.Value) {
-		switch kind := v.Kind(); {
-		case name == "TopicID" && key != kmsg.Metadata && key != kmsg.DeleteTopics:
-			v.Set(reflect.ValueOf(g.topic))
-		case name == "ResourceType":
-			v.SetInt(int64(acl.Topic))
-		case name == "Acks":
-			v.SetInt(1)
-		case kind == reflect.String:
-			v.SetString("t")
-		case v.Type() == reflect.TypeFor[*string]():
-			v.Set(reflect.ValueOf(new("t")))
-		case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
-			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-			fill("", v.Index(0))
-		case kind == reflect.Struct && name != "UnknownTags":
-			if d, ok := v.Addr().Interface().(interface{ Default() }); ok {
-				d.Default()
-			}
-			for field, value := range v.Fields() {
-				fill(field.Name, value)
-			}
-		}
-	}
-	fill("", reflect.ValueOf(request).Elem())
-	request.SetVersion(version)
-	return request
 }
 
 func TestACL_EveryAPIVersionDeniesAClientWithoutRights(t *testing.T) {
@@ -152,7 +105,7 @@ func TestACL_EveryAPIVersionDeniesAClientWithoutRights(t *testing.T) {
 		for _, api := range g.expect(conn, &kmsg.ApiVersionsRequest{}, nil).(*kmsg.ApiVersionsResponse).ApiKeys {
 			key := kmsg.Key(api.ApiKey)
 			for version := api.MinVersion; version <= api.MaxVersion && !slices.Contains(open, key); version++ {
-				response, err := g.exchange(conn, g.sample(key, version))
+				response, err := g.exchange(conn, apitest.Sample(key, version, g.topic))
 				if dirs, ok := response.(*kmsg.DescribeLogDirsResponse); ok && version < 3 && len(dirs.Dirs) == 0 {
 					continue // no field for the error
 				}
@@ -174,7 +127,7 @@ func TestACL_EveryAPIVersionDeniesAClientWithoutRights(t *testing.T) {
 func TestACL_RevocationReachesOpenSessions(t *testing.T) {
 	g := startGuarded(t)
 	conn := g.dial("node:9092")
-	fetch := g.sample(kmsg.Fetch, 13).(*kmsg.FetchRequest)
+	fetch := apitest.Sample(kmsg.Fetch, 13, g.topic).(*kmsg.FetchRequest)
 	fetch.ReplicaID, fetch.SessionEpoch, fetch.ForgottenTopics = -1, 0, nil
 	shareFetch := &kmsg.ShareFetchRequest{
 		Version: 1, GroupID: new("g"), MemberID: new("m"), MaxRecords: 1, MaxBytes: 1,

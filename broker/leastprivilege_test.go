@@ -232,8 +232,20 @@ func TestLeastPrivilege_TransactionsAndMonitoring(t *testing.T) {
 			c.Errorf("the metrics have the lag of %d of 3 partitions", lags)
 		}
 
-		if exported := c.get(1, "/api/v1/console/records/export?topic=t"); strings.Count(exported, "a job") != 3 {
-			c.Errorf("the console exports %s", exported)
+		c.check(c.adm.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{
+			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("sluice-console")}},
+			Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 20}},
+		}}))
+		time.Sleep(time.Second)
+		for range 2 { // the second export is throttled, and complete nevertheless
+			if exported := c.get(1, "/api/v1/console/records/export?topic=t"); strings.Count(exported, "a job") != 3 {
+				c.Errorf("the console exports %s", exported)
+			}
+		}
+		for id := 1; id <= 3; id++ {
+			if !strings.Contains(c.get(id, "/metrics"), `sluice_quota_throttle_seconds_total{client_id="sluice-console"`) {
+				c.Errorf("broker %d does not meter the console", id)
+			}
 		}
 		if cluster := c.get(1, "/api/v1/console/clients"); !strings.Contains(cluster, `"unreachable":[]`) {
 			c.Errorf("the console shows %s", cluster)

@@ -1,0 +1,75 @@
+// Package apitest lets tests send any request in any version, which a Kafka client would not.
+package apitest
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/frame"
+)
+
+// Sample returns a request in which every list has one entry, every name is "t" and every topic ID
+// is topicID.
+func Sample(key kmsg.Key, version int16, topicID [16]byte) kmsg.Request {
+	request := key.Request()
+	var fill func(name string, v reflect.Value)
+	fill = func(name string, v reflect.Value) {
+		switch kind := v.Kind(); {
+		case name == "TopicID" && key != kmsg.Metadata && key != kmsg.DeleteTopics: // these take a name or an ID
+			v.Set(reflect.ValueOf(topicID))
+		case name == "ResourceType":
+			v.SetInt(int64(kmsg.ACLResourceTypeTopic)) // the same number for configs
+		case name == "Acks":
+			v.SetInt(1)
+		case kind == reflect.String:
+			v.SetString("t")
+		case v.Type() == reflect.TypeFor[*string]():
+			v.Set(reflect.ValueOf(new("t")))
+		case kind == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			fill("", v.Index(0))
+		case kind == reflect.Struct && name != "UnknownTags":
+			if d, ok := v.Addr().Interface().(interface{ Default() }); ok {
+				d.Default()
+			}
+			for field, value := range v.Fields() {
+				fill(field.Name, value)
+			}
+		}
+	}
+	fill("", reflect.ValueOf(request).Elem())
+	request.SetVersion(version)
+	return request
+}
+
+// Exchange writes a request to a connection and reads its response.
+func Exchange(conn io.ReadWriter, request kmsg.Request) (kmsg.Response, error) {
+	response := request.ResponseKind()
+	if err := exchange(conn, request, response); err != nil {
+		return nil, fmt.Errorf("%T v%d: %w", request, request.GetVersion(), err)
+	}
+	return response, nil
+}
+
+func exchange(conn io.ReadWriter, request kmsg.Request, response kmsg.Response) error {
+	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); err != nil {
+		return err
+	}
+	var size uint32
+	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
+		return err
+	}
+	body := make([]byte, size)
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return err
+	}
+	_, body, err := frame.ParseResponseHeader(body, request.Key(), request.GetVersion())
+	if err != nil {
+		return err
+	}
+	return response.ReadFrom(body)
+}
