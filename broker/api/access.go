@@ -84,8 +84,8 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.DescribeClientQuotas:         onCluster(acl.DescribeConfigs).refusedBy(codeOnly),
 	kmsg.AlterClientQuotas:            onCluster(acl.AlterConfigs),
 	kmsg.CreateDelegationToken:        inHandler("CREATE_TOKENS on the owner, if that is another user"),
-	kmsg.RenewDelegationToken:         inHandler("none; the principal must be the token's owner or a renewer"),
-	kmsg.ExpireDelegationToken:        inHandler("as RenewDelegationToken"),
+	kmsg.RenewDelegationToken:         byOwnership("none; the principal must be the token's owner or a renewer"),
+	kmsg.ExpireDelegationToken:        byOwnership("as RenewDelegationToken"),
 	kmsg.DescribeDelegationToken:      inHandler("none for a token's owner, requester and renewers; else DESCRIBE on the token, or DESCRIBE_TOKENS on its owner"),
 
 	// Cluster administration.

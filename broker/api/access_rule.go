@@ -12,10 +12,13 @@ import (
 )
 
 // An accessRule states the rights that an API requires. The pipeline enforces check and screen.
-// Where Kafka interleaves authorization with other errors, the handler calls Context.require.
+// Where Kafka interleaves authorization with other errors, the handler calls Context.require,
+// and TestHandlers_ConsultTheAuthorizer enforces that it does.
 type accessRule struct {
 	doc    string
 	public bool // served even before the ACLs are loaded
+	// byHandler is set if the handler checks some of the rights.
+	byHandler bool
 
 	// check returns the error that denies the whole request, or nil.
 	check func(*Context, kmsg.Request) error
@@ -27,7 +30,11 @@ type accessRule struct {
 
 var public = accessRule{doc: "none", public: true}
 
-func inHandler(doc string) accessRule { return accessRule{doc: doc} }
+// inHandler leaves every check to the handler.
+func inHandler(doc string) accessRule { return accessRule{doc: doc, byHandler: true} }
+
+// byOwnership is the rule of an API to which no ACL applies, because it acts on the caller's own things.
+func byOwnership(doc string) accessRule { return accessRule{doc: doc} }
 
 func onCluster(op acl.Operation) accessRule {
 	return accessRule{doc: op.String() + " on the cluster", check: func(c *Context, _ kmsg.Request) error {
@@ -58,6 +65,7 @@ func screened[Q kmsg.Request, R kmsg.Response](screen func(*Context, Q) func(R),
 // and documents further rights, which the handler checks.
 func (r accessRule) and(doc string) accessRule {
 	r.doc += "; " + doc
+	r.byHandler = true
 	return r
 }
 
