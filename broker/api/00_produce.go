@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"errors"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -499,6 +498,3 @@ func (p *produceCall) Finish(delayed.Outcome) {
 	}
 	p.complete()
 }
-
-// milliseconds converts a request timeout, treating negative values as zero.
-func milliseconds(ms int32) time.Duration { return time.Duration(max(ms, 0)) * time.Millisecond }

@@ -107,11 +107,6 @@ func (h *Handlers) listOffset(topic string, index int32, query partition.OffsetQ
 	return found, nil
 }
 
-type topicPartition struct {
-	topic string
-	index int32
-}
-
 // duplicatePartitions finds the partitions that the request names more than once.
 func duplicatePartitions(request *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 	seen, twice := map[topicPartition]bool{}, map[topicPartition]bool(nil)

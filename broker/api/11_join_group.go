@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/rand"
 	"fmt"
-	"net"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,18 +93,6 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 		complete(response)
 	})
 	return reply
-}
-
-// clientHost formats a client's address as Kafka does.
-func clientHost(a net.Addr) string {
-	if a == nil {
-		return "/"
-	}
-	host, _, err := net.SplitHostPort(a.String())
-	if err != nil {
-		host = a.String()
-	}
-	return "/" + host
 }
 
 // uuidBytes is the length of a UUID as text.

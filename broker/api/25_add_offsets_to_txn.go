@@ -1,15 +1,12 @@
 package api
 
 import (
-	"cmp"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
-	"sluice/internal/acl"
 )
 
 // AddOffsetsToTxn, versions 0 to 4.
@@ -43,9 +40,4 @@ func (h *Handlers) addOffsetsToTxn(c *Context, request *kmsg.AddOffsetsToTxnRequ
 		complete(response)
 	})
 	return reply
-}
-
-// requireTxnGroup checks the right to commit a group's offsets in a transaction.
-func (c *Context) requireTxnGroup(transactionalID, groupID string) error {
-	return cmp.Or(c.require(acl.Write, acl.TransactionalID, transactionalID), c.require(acl.Read, acl.Group, groupID))
 }

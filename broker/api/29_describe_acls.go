@@ -21,13 +21,3 @@ func (h *Handlers) describeACLs(c *Context, request *kmsg.DescribeACLsRequest) R
 	}
 	return Respond(&kmsg.DescribeACLsResponse{ErrorMessage: new(""), Resources: acl.Described(h.Controller.Image().ACLs(filter))})
 }
-
-// hasUnknown reports whether a field has the value UNKNOWN, for which Kafka rejects the request as
-// malformed. It treats other undefined values as invalid entries.
-func hasUnknown(t acl.ResourceType, pattern acl.PatternType, op acl.Operation, permission acl.Permission) bool {
-	return t == 0 || pattern == 0 || op == 0 || permission == 0
-}
-
-func unknownACLElement(c *Context) Reply {
-	return unreadable("malformed %s request: it contains UNKNOWN elements", c.row.name)
-}

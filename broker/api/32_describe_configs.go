@@ -98,10 +98,6 @@ func describeConfigsError(request *kmsg.DescribeConfigsRequest, message string) 
 	return response
 }
 
-func invalidRequest(format string, args ...any) *metadata.Error {
-	return &metadata.Error{Code: kerr.InvalidRequest.Code, Message: fmt.Sprintf(format, args...)}
-}
-
 // describeResource finds the configs of one resource.
 func (h *Handlers) describeResource(c *Context, in *kmsg.DescribeConfigsRequestResource) ([]config.Entry, *metadata.Error) {
 	snapshot, image, name, wanted := h.Config(), h.Controller.Image(), in.ResourceName, config.Wanted(in.ConfigNames)

@@ -10,9 +10,6 @@ package api
 // UNSUPPORTED_VERSION, and one that may not be forwarded gets INVALID_REQUEST.
 
 import (
-	"bytes"
-	"net"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,45 +24,6 @@ func (h *Handlers) envelope(c *Context, request *kmsg.EnvelopeRequest) Reply {
 		return Respond(failed(request, code.Code, nil))
 	}
 	return c.invokeNested(inner, body, inner.seal)
-}
-
-// open fills in c from an envelope and returns the inner request's body.
-func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
-	var err error
-	if c.Principal, err = parsePrincipal(request.RequestPrincipal); err != nil {
-		return nil, kerr.PrincipalDeserializationFailure
-	}
-	if n := len(request.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {
-		return nil, kerr.InvalidRequest
-	}
-	c.RemoteAddr = &net.TCPAddr{IP: bytes.Clone(request.ClientHostAddress)} // outlives the frame buffer
-	header, body, err := frame.ParseRequestHeader(request.RequestData, nil)
-	if err != nil {
-		return nil, kerr.UnsupportedVersion
-	}
-	c.Key, c.Version, c.CorrelationID = header.Key, header.Version, header.CorrelationID
-	if header.ClientID != nil {
-		c.ClientID = *header.ClientID
-	}
-	c.row = c.envelopedRow()
-	switch {
-	case c.Key < 0 || c.Key > kmsg.MaxKey:
-		return nil, kerr.UnsupportedVersion
-	case c.row == nil:
-		return nil, kerr.InvalidRequest
-	}
-	return body, nil
-}
-
-// envelopedRow returns the row for the request in an Envelope, or nil if it may not arrive that way.
-func (c *Context) envelopedRow() *row {
-	if c.origin == originDelegated {
-		return c.handlers.delegatedRow(c.Key)
-	}
-	if row := c.handlers.controllerTable.find(c.Key); row != nil && row.fromEnvelope {
-		return row
-	}
-	return nil
 }
 
 // seal wraps the inner request's reply in an Envelope response.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"crypto/rand"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -11,7 +10,6 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/authz"
 	"sluice/internal/acl"
-	"sluice/protocol/uuid"
 )
 
 // ConsumerGroupHeartbeat, versions 0 to 1: joins, stays in or leaves a consumer group (KIP-848).
@@ -58,16 +56,6 @@ func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGrou
 		complete(response)
 	})
 	return reply
-}
-
-func (h *Handlers) consumerGroupsEnabled() bool {
-	return h.Controller.Image().FeatureLevel(group.Feature) >= 1 && h.Config().GroupProtocolEnabled("consumer")
-}
-
-// newMemberID returns a random member ID in the form that consumer groups use.
-func newMemberID() string {
-	id, _ := uuid.New(rand.Reader) // crypto/rand never fails
-	return id.String()
 }
 
 // topicViewer is a group.TopicViewer. It outlives the request, so it does not hold the Context.

@@ -67,10 +67,6 @@ func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupH
 	return reply
 }
 
-func (h *Handlers) streamsGroupsEnabled() bool {
-	return h.Controller.Image().FeatureLevel(group.StreamsFeature) >= 1 && h.Config().GroupProtocolEnabled("streams")
-}
-
 // topologyTopicsProblem names the topics that no topology may use.
 func topologyTopicsProblem(heartbeat *group.StreamsHeartbeatRequest) string {
 	var internal, invalid []string

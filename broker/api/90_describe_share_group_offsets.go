@@ -11,7 +11,6 @@ import (
 	"sluice/broker/internal/share/sharestate"
 	"sluice/internal/acl"
 	"sluice/protocol/logrecord"
-	"sluice/protocol/uuid"
 )
 
 // DescribeShareGroupOffsets, versions 0 to 1: the start offsets of share groups.
@@ -64,14 +63,6 @@ func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGro
 		topics = append(topics, logrecord.ShareTopic{ID: id, Name: t.Topic, Partitions: t.Partitions})
 	}
 	return topics, nil
-}
-
-// topicLayout returns a topic's ID and partition count, or zeros if it does not exist.
-func (h *Handlers) topicLayout(name string) (uuid.UUID, int32) {
-	if t, ok := h.Controller.Image().Topic(name); ok {
-		return t.ID, int32(len(t.Partitions))
-	}
-	return uuid.Zero, 0
 }
 
 func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.ShareTopic) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {

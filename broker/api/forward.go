@@ -1,9 +1,11 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -131,4 +133,43 @@ func parsePrincipal(b []byte) (Principal, error) {
 		return Principal{}, err
 	}
 	return Principal{p.Type, p.Name, p.TokenAuthenticated}, nil
+}
+
+// open fills in c from an envelope and returns the inner request's body.
+func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
+	var err error
+	if c.Principal, err = parsePrincipal(request.RequestPrincipal); err != nil {
+		return nil, kerr.PrincipalDeserializationFailure
+	}
+	if n := len(request.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {
+		return nil, kerr.InvalidRequest
+	}
+	c.RemoteAddr = &net.TCPAddr{IP: bytes.Clone(request.ClientHostAddress)} // outlives the frame buffer
+	header, body, err := frame.ParseRequestHeader(request.RequestData, nil)
+	if err != nil {
+		return nil, kerr.UnsupportedVersion
+	}
+	c.Key, c.Version, c.CorrelationID = header.Key, header.Version, header.CorrelationID
+	if header.ClientID != nil {
+		c.ClientID = *header.ClientID
+	}
+	c.row = c.envelopedRow()
+	switch {
+	case c.Key < 0 || c.Key > kmsg.MaxKey:
+		return nil, kerr.UnsupportedVersion
+	case c.row == nil:
+		return nil, kerr.InvalidRequest
+	}
+	return body, nil
+}
+
+// envelopedRow returns the row for the request in an Envelope, or nil if it may not arrive that way.
+func (c *Context) envelopedRow() *row {
+	if c.origin == originDelegated {
+		return c.handlers.delegatedRow(c.Key)
+	}
+	if row := c.handlers.controllerTable.find(c.Key); row != nil && row.fromEnvelope {
+		return row
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"crypto/rand"
 	"sync/atomic"
 
 	"sluice/broker/coordinator/group"
@@ -54,4 +55,18 @@ func (h *Handlers) topicName(id [16]byte) string {
 		return t.Name
 	}
 	return ""
+}
+
+func (h *Handlers) consumerGroupsEnabled() bool {
+	return h.Controller.Image().FeatureLevel(group.Feature) >= 1 && h.Config().GroupProtocolEnabled("consumer")
+}
+
+func (h *Handlers) streamsGroupsEnabled() bool {
+	return h.Controller.Image().FeatureLevel(group.StreamsFeature) >= 1 && h.Config().GroupProtocolEnabled("streams")
+}
+
+// newMemberID returns a random member ID in the form that consumer groups use.
+func newMemberID() string {
+	id, _ := uuid.New(rand.Reader) // crypto/rand never fails
+	return id.String()
 }

@@ -1,11 +1,13 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/internal/acl"
 	"sluice/protocol/record"
 )
 
@@ -40,4 +42,9 @@ func joinError(err error, knowsAbortable bool) error {
 		return kerr.InvalidTxnState
 	}
 	return err
+}
+
+// requireTxnGroup checks the right to commit a group's offsets in a transaction.
+func (c *Context) requireTxnGroup(transactionalID, groupID string) error {
+	return cmp.Or(c.require(acl.Write, acl.TransactionalID, transactionalID), c.require(acl.Read, acl.Group, groupID))
 }
