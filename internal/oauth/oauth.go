@@ -5,6 +5,8 @@ package oauth
 import (
 	"context"
 	"crypto/tls"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -105,6 +107,9 @@ func (g Grant) Source() Source {
 		switch token, err := endpoint.Token(context.WithValue(ctx, oauth2.HTTPClient, g.HTTP)); {
 		case err == nil:
 			cached = *token
+			if cached.Expiry.IsZero() { // expires_in is optional
+				cached.Expiry = expiryOf(cached.AccessToken)
+			}
 		case !time.Now().Before(cached.Expiry):
 			return "", describe(err)
 		}
@@ -113,6 +118,18 @@ func (g Grant) Source() Source {
 		}
 		return cached.AccessToken, nil
 	}
+}
+
+// expiryOf returns a JWT's exp claim, unverified, or the zero time.
+func expiryOf(token string) time.Time {
+	_, rest, _ := strings.Cut(token, ".")
+	encoded, _, _ := strings.Cut(rest, ".")
+	payload, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))
+	var claims struct{ Exp *float64 }
+	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Exp == nil {
+		return time.Time{}
+	}
+	return time.Unix(int64(*claims.Exp), 0)
 }
 
 // describe omits the response body, which may echo the secret. It does not wrap, so that callers do

@@ -1,6 +1,7 @@
 package oauth
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -37,5 +38,19 @@ func TestGrant(t *testing.T) {
 	first, second := get(eager), get(eager)
 	if p.Down.Store(true); first == second || get(eager) != second {
 		t.Error("want a new token when one is due, and the last one during an outage")
+	}
+}
+
+func TestGrant_WithoutExpiresIn_UsesTheTokensExpiry(t *testing.T) {
+	p := oauthtest.Start(t, time.Hour)
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token":%q,"token_type":"Bearer"}`, p.Token("a", nil))
+	}))
+	defer endpoint.Close()
+	source := Grant{URL: endpoint.URL, RefreshFactor: DefaultRefreshFactor, HTTP: NewHTTPClient(nil)}.Source()
+	first, err := source(t.Context())
+	if second, _ := source(t.Context()); err != nil || first != second {
+		t.Errorf("the token was not cached: %v", err)
 	}
 }

@@ -74,7 +74,7 @@ func (v *Validator) checkClaims(c jwt.Claims, now time.Time) error {
 		return errors.New("the token has no iat claim")
 	case !c.Expiry.Time().After(now.Add(-v.Skew)):
 		return fmt.Errorf("the token expired at %s", c.Expiry.Time().UTC().Format(time.RFC3339))
-	case c.NotBefore.Time().After(latest), c.IssuedAt.Time().After(latest):
+	case c.NotBefore.Time().After(latest): // like Kafka, accept an iat from a clock that is ahead
 		return errors.New("the token is not valid yet")
 	case v.Issuer != "" && c.Issuer != v.Issuer:
 		return fmt.Errorf("the token's issuer is %.200q, want %q", c.Issuer, v.Issuer)

@@ -1,6 +1,7 @@
 package bearer
 
 import (
+	"crypto/rsa"
 	"encoding/base64"
 	"os"
 	"path/filepath"
@@ -44,12 +45,12 @@ func TestValidate_Claims(t *testing.T) {
 	p, now := oauthtest.Start(t, time.Hour), time.Now().Unix()
 	v := newValidator(t, p.JWKSURL, clock.System())
 	for want, all := range map[string][]claims{
-		"":              {nil, {"aud": []string{"a", "x"}}, {"exp": now - 60}, {"nbf": now + 60}, {"exp": float64(now) + 100.5}},
+		"":              {nil, {"aud": []string{"a", "x"}}, {"exp": now - 60}, {"nbf": now + 60}, {"iat": now + 7200}, {"exp": float64(now) + 100.5}},
 		"expired":       {{"exp": now - 7200}, {"exp": 0}},
 		"no exp":        {{"exp": nil}, {"exp": nil, "EXP": now + 60}},
 		"no iat":        {{"iat": nil}},
 		"no sub":        {{"sub": nil}, {"sub": " "}},
-		"not valid yet": {{"nbf": now + 7200}, {"iat": now + 7200}},
+		"not valid yet": {{"nbf": now + 7200}},
 		"issuer":        {{"iss": nil}, {"iss": oauthtest.Issuer + "/"}},
 		"audience":      {{"aud": nil}, {"aud": []string{}}, {"aud": "Kafka"}},
 		"malformed":     {{"exp": "never"}, {"sub": 1}},
@@ -129,6 +130,40 @@ func TestParseKeySet_SkipsUnusableKeys(t *testing.T) {
 		if !strings.Contains(strings.Join(skipped, "\n"), want) {
 			t.Errorf("skipped %q, want %q", skipped, want)
 		}
+	}
+}
+
+// Kafka accepts these keys, which some providers publish.
+func TestParseKeySet_IsLenient(t *testing.T) {
+	modulus := []byte(strings.Repeat("\xfb\xff", 128))
+	n := base64.RawURLEncoding.EncodeToString(modulus)
+	for _, members := range []string{
+		`"n":"` + base64.URLEncoding.EncodeToString(modulus) + `"`,
+		`"n":"` + base64.StdEncoding.EncodeToString(modulus) + `"`,
+		`"n":"` + n + `","x5t":"` + base64.URLEncoding.EncodeToString(make([]byte, 20)) + `"`,
+		`"n":"` + n + `","x5t":"not a digest","x5t#S256":"zz","x5u":"::","x5c":["AAAA"]`,
+	} {
+		keys, skipped, err := parseKeySet([]byte(`{"keys":[{"kty":"RSA","e":"AQAB",` + members + `}]}`))
+		if err != nil || len(keys) != 1 || string(keys[0].Key.(*rsa.PublicKey).N.Bytes()) != string(modulus) {
+			t.Errorf("%.40s...: skipped %q, %v", members, skipped, err)
+		}
+	}
+}
+
+func TestKeySet_LogsSkippedKeysOnce(t *testing.T) {
+	core, logs := observer.New(zap.WarnLevel)
+	path := filepath.Join(t.TempDir(), "keys.json")
+	document := strings.Replace(string(oauthtest.Start(t, time.Hour).KeySet()), "[", `[{"kty":"RSA","kid":"broken"},{"kty":"RSA","use":"enc"},`, 1)
+	if err := os.WriteFile(path, []byte(document), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	keys, err := OpenKeySet(t.Context(), KeySetOptions{URL: "file:" + filepath.ToSlash(path), Clock: clock.System(), Log: zap.New(core)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys.reload(t.Context())
+	if all := logs.All(); len(all) != 1 || !strings.Contains(all[0].ContextMap()["reasons"].(string), "key 1 is malformed") {
+		t.Errorf("logged %v, want one warning", all)
 	}
 }
 

@@ -2,8 +2,6 @@ package bearer
 
 import (
 	"context"
-	"crypto/rsa"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,7 +20,6 @@ import (
 
 const (
 	maxKeySetBytes = 1 << 20
-	minRSABits     = 2048 // RFC 7518, section 3.3
 
 	noUsableKey     = "the key set has no RSA (2048 bits or more), EC or Ed25519 signing key"
 	maxReportedKeys = 5
@@ -50,6 +47,7 @@ type KeySet struct {
 	loading      chan struct{} // a lock that a waiter can abandon
 	nextOnDemand time.Duration // guarded by loading
 	whyEmpty     error         // guarded by loading; nil if there are keys
+	skipped      string        // guarded by loading; the last load's reasons for skipping keys, logged once
 }
 
 // OpenKeySet loads the keys. It retries an HTTP endpoint for up to MaxBackoff.
@@ -139,9 +137,17 @@ func (s *KeySet) load(ctx context.Context) error {
 		return err
 	}
 	s.keys.Store(&keys)
-	if s.whyEmpty = nil; len(keys) == 0 {
-		s.whyEmpty = errors.New(strings.Join(append([]string{noUsableKey}, skipped[:min(len(skipped), maxReportedKeys)]...), "; "))
+	reasons := strings.Join(skipped[:min(len(skipped), maxReportedKeys)], "; ")
+	s.whyEmpty = nil
+	switch {
+	case len(keys) == 0 && reasons == "":
+		s.whyEmpty = errors.New(noUsableKey)
+	case len(keys) == 0:
+		s.whyEmpty = errors.New(noUsableKey + "; " + reasons)
+	case reasons != s.skipped && slices.ContainsFunc(skipped, isUnexpected):
+		s.options.Log.Warn("skipping keys of the JWKS; tokens signed with them are refused", zap.String("reasons", reasons))
 	}
+	s.skipped = reasons
 	return nil
 }
 
@@ -158,46 +164,11 @@ func (s *KeySet) read(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }() // only read
+	if response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
+		return nil, fmt.Errorf("the endpoint responded with status %d; no credentials are sent to it, so save its keys and use a file: URL", response.StatusCode)
+	}
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the endpoint responded with status %d", response.StatusCode)
 	}
 	return textfile.ReadAll(response.Body, maxKeySetBytes)
-}
-
-// parseKeySet returns the public signing keys. It skips all others, as RFC 7517 asks, and says why.
-func parseKeySet(document []byte) (keys []jose.JSONWebKey, skipped []string, err error) {
-	var set struct{ Keys []json.RawMessage }
-	err = json.Unmarshal(document, &set)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return nil, nil, fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, err)
-	}
-	if err != nil || set.Keys == nil {
-		return nil, nil, errors.New(`not a JWKS: want a JSON object with a "keys" array`)
-	}
-	for i, raw := range set.Keys {
-		if key, err := parseKey(raw); err != nil {
-			skipped = append(skipped, fmt.Sprintf("key %d %v", i+1, err))
-		} else {
-			keys = append(keys, key)
-		}
-	}
-	return keys, skipped, nil
-}
-
-// parseKey returns the public part of a signing key.
-func parseKey(raw json.RawMessage) (jose.JSONWebKey, error) {
-	var key jose.JSONWebKey
-	if err := key.UnmarshalJSON(raw); err != nil {
-		return key, fmt.Errorf("is malformed (%.100q)", strings.TrimPrefix(err.Error(), "go-jose/go-jose: "))
-	}
-	public := key.Public()
-	switch modulus, isRSA := public.Key.(*rsa.PublicKey); {
-	case key.Use != "" && key.Use != "sig":
-		return public, fmt.Errorf(`has the use %.16q, not "sig"`, key.Use)
-	case !public.Valid():
-		return public, errors.New("is not an RSA, EC or Ed25519 key")
-	case isRSA && modulus.N.BitLen() < minRSABits:
-		return public, fmt.Errorf("has %d bits", modulus.N.BitLen())
-	}
-	return public, nil
 }
