@@ -150,7 +150,7 @@ func (s *slot) start(ctx context.Context, c Config, static *config.Broker) (_ *B
 	b.settings = liveconfig.New(b.static, c.Log)
 	b.warnAboutProfile()
 	b.openAuthorizer()
-	if b.tls, err = listener.OpenTLS(b.settings.Broker, clock.System().NowMs, b.log); err != nil {
+	if b.tls, err = listener.OpenTLS(b.settings.Broker, c.Environment, clock.System().NowMs, b.log); err != nil {
 		return nil, err
 	}
 	b.sasl, err = b.newAuthenticator(ctx)

@@ -76,6 +76,7 @@ func (b *Broker) open(ctx context.Context) error {
 	b.dirs, b.clusterID = dirs, dirs[0].ClusterID()
 	b.closers = append(b.closers, dirs.Close) // skips directories that the replicas closed
 	b.goRun(background, "the disk reserve", b.disk.Run)
+	b.running.Go(func() { b.tls.Watch(background) })
 	b.localClients = b.newLocalClients()
 	b.closers = append(b.closers, b.localClients.Close, b.stopActivity)
 	b.metrics = metrics.New(b.config.Version)

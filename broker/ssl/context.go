@@ -21,6 +21,7 @@ type Context struct {
 	trusted      *x509.CertPool    // nil: the system's authorities
 	server       *tls.Config
 	base         *tls.Config // the template for outgoing connections
+	warnings     []error     // what Load left out
 }
 
 // Load reads the stores and validates the settings. Errors name the setting and contain no secret.
@@ -30,14 +31,18 @@ func Load(settings config.SSLSettings) (*Context, error) {
 	if c.certificates, err = keyStore(settings.Keystore); err != nil {
 		return nil, err
 	}
-	if c.trusted, err = trustStore(settings.Truststore); err != nil {
+	if c.trusted, c.warnings, err = trustStore(settings.Truststore); err != nil {
 		return nil, err
 	}
 	common := tls.Config{Certificates: c.certificates}
 	if common.MinVersion, common.MaxVersion, err = versions(settings.EnabledProtocols); err != nil {
 		return nil, err
 	}
-	if err := limitCiphers(&common, settings.CipherSuites); err != nil {
+	suites, err := c.supportedSuites(settings.CipherSuites)
+	if err != nil {
+		return nil, err
+	}
+	if err := limitCiphers(&common, suites); err != nil {
 		return nil, err
 	}
 	if a := settings.EndpointIdentificationAlgorithm; a != "" && !strings.EqualFold(a, "https") {
@@ -74,16 +79,35 @@ func versions(enabled []string) (oldest, newest uint16, err error) {
 	return oldest, newest, nil
 }
 
+func allSuites() []*tls.CipherSuite { return append(tls.CipherSuites(), tls.InsecureCipherSuites()...) }
+
+// supportedSuites leaves out, with a warning, the suites that Java has and Go lacks, such as those
+// with DHE. At least one must remain, because an empty list means all.
+func (c *Context) supportedSuites(names []string) (supported []string, err error) {
+	for _, name := range names {
+		switch {
+		case slices.ContainsFunc(allSuites(), func(s *tls.CipherSuite) bool { return s.Name == name }):
+			supported = append(supported, name)
+		case strings.HasPrefix(name, "TLS_") || strings.HasPrefix(name, "SSL_"):
+			c.warnings = append(c.warnings, fmt.Errorf("ssl.cipher.suites: skipping the unsupported suite %q", name))
+		default:
+			return nil, fmt.Errorf("ssl.cipher.suites: unknown suite %q", name)
+		}
+	}
+	if len(names) > 0 && supported == nil {
+		return nil, errors.New("ssl.cipher.suites: none of the suites is supported; add one with ECDHE, or those of TLS 1.3")
+	}
+	return supported, nil
+}
+
 // limitCiphers enables only the named suites. crypto/tls cannot disable single TLS 1.3 suites.
 func limitCiphers(c *tls.Config, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	unknown := slices.Clone(names)
 	var named, left []string // of TLS 1.3
-	for _, s := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
+	for _, s := range allSuites() {
 		isNamed := slices.Contains(names, s.Name)
-		unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == s.Name })
 		switch isOfTLS13 := slices.Contains(s.SupportedVersions, tls.VersionTLS13); {
 		case isNamed && isOfTLS13:
 			named = append(named, s.Name)
@@ -94,8 +118,6 @@ func limitCiphers(c *tls.Config, names []string) error {
 		}
 	}
 	switch {
-	case len(unknown) > 0:
-		return fmt.Errorf("ssl.cipher.suites: unknown suite %q", unknown[0])
 	case named == nil:
 		c.MaxVersion = min(c.MaxVersion, tls.VersionTLS12)
 	case left != nil && c.MaxVersion >= tls.VersionTLS13:

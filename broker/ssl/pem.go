@@ -4,6 +4,8 @@ import (
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -32,13 +34,18 @@ func pemBlocks(text, kind string) (blocks [][]byte, kinds []string, err error) {
 	return blocks, kinds, nil
 }
 
-func certificatesOf(text string) ([]*x509.Certificate, error) {
+func certificateBlocks(text string) ([][]byte, error) {
 	blocks, _, err := pemBlocks(text, "CERTIFICATE")
+	if err == nil && blocks == nil {
+		return nil, errors.New("found no BEGIN CERTIFICATE")
+	}
+	return blocks, err
+}
+
+func certificatesOf(text string) ([]*x509.Certificate, error) {
+	blocks, err := certificateBlocks(text)
 	if err != nil {
 		return nil, err
-	}
-	if blocks == nil {
-		return nil, errors.New("found no BEGIN CERTIFICATE")
 	}
 	var found []*x509.Certificate
 	for _, block := range blocks {
@@ -60,6 +67,9 @@ func keyPair(key, chain, password string) (tls.Certificate, error) {
 	if len(blocks) != 1 {
 		return tls.Certificate{}, fmt.Errorf("found %d private keys, want one", len(blocks))
 	}
+	if strings.Contains(key, "Proc-Type: 4,ENCRYPTED") {
+		return tls.Certificate{}, errOldEncryption
+	}
 	private, err := privateKey(blocks[0], kinds[0], password)
 	if err != nil {
 		return tls.Certificate{}, err
@@ -71,6 +81,21 @@ func keyPair(key, chain, password string) (tls.Certificate, error) {
 	return pair(private, certificates)
 }
 
+var errOldEncryption = errors.New("the private key is not encrypted with PBES2, but with an older scheme such as PBE-SHA1-3DES; " +
+	"convert it with `openssl pkcs8 -topk8 -v2 aes-256-cbc -in OLD.pem -out NEW.pem`")
+
+var oidPBES2 = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 13}
+
+// usesPBES2 reports false only for a well-formed EncryptedPrivateKeyInfo (RFC 5958) of another scheme.
+func usesPBES2(block []byte) bool {
+	var info struct {
+		Algorithm pkix.AlgorithmIdentifier
+		Data      []byte
+	}
+	_, err := asn1.Unmarshal(block, &info)
+	return err != nil || info.Algorithm.Algorithm.Equal(oidPBES2)
+}
+
 func privateKey(block []byte, kind, password string) (any, error) {
 	switch kind {
 	case "RSA PRIVATE KEY":
@@ -80,6 +105,9 @@ func privateKey(block []byte, kind, password string) (any, error) {
 	case "ENCRYPTED PRIVATE KEY":
 		if password == "" {
 			return nil, errors.New("the private key is encrypted, and ssl.key.password is not set")
+		}
+		if !usesPBES2(block) {
+			return nil, errOldEncryption
 		}
 		key, err := pkcs8.ParsePKCS8PrivateKey(block, []byte(password))
 		if err != nil {
@@ -99,7 +127,7 @@ func pair(key any, chain []*x509.Certificate) (tls.Certificate, error) {
 	if len(chain) == 0 {
 		return tls.Certificate{}, errors.New("the private key has no certificate")
 	}
-	if public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !public.Equal(chain[0].PublicKey) {
+	if !certifies(chain[0], key) {
 		return tls.Certificate{}, errors.New("the first certificate does not match the private key")
 	}
 	one := tls.Certificate{PrivateKey: signer, Leaf: chain[0]}
@@ -107,4 +135,14 @@ func pair(key any, chain []*x509.Certificate) (tls.Certificate, error) {
 		one.Certificate = append(one.Certificate, c.Raw)
 	}
 	return one, nil
+}
+
+// certifies reports whether c is a certificate of the private key.
+func certifies(c *x509.Certificate, key any) bool {
+	signer, ok := key.(crypto.Signer)
+	if !ok {
+		return false
+	}
+	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return ok && public.Equal(c.PublicKey)
 }

@@ -68,8 +68,31 @@ func NewSource(use Use, settings func() config.SSLSettings, nowMs func() int64, 
 	if err != nil {
 		return nil, fmt.Errorf("listener %s: %w", use.Listener, err)
 	}
-	s.current.Store(first)
+	s.install(first)
 	return s, nil
+}
+
+func (s *Source) install(c *Context) {
+	for _, warning := range c.warnings {
+		s.log.Warn("ignoring part of the TLS settings", zap.String("listener", s.use.Listener), zap.Error(warning))
+	}
+	s.current.Store(c)
+}
+
+// Watch checks the files until ctx ends. Connections do so too, but a quiet listener should report
+// a bad renewal while the old certificate is still valid.
+func (s *Source) Watch(ctx context.Context) {
+	ticker := time.NewTicker(pollIntervalMs * time.Millisecond)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			s.recheck.Store(true)
+			s.context()
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 func originOf(settings config.SSLSettings) origin {
@@ -85,16 +108,17 @@ func originOf(settings config.SSLSettings) origin {
 // context returns the current Context, after a reload if one is due.
 func (s *Source) context() *Context {
 	if s.reloading.TryLock() {
-		s.reload()
+		s.reloadLocked()
 		s.reloading.Unlock()
 	}
 	return s.current.Load()
 }
 
-// reload loads changed settings or files. The caller holds reloading.
-func (s *Source) reload() {
+// reloadLocked loads changed settings or files.
+func (s *Source) reloadLocked() {
 	settings, now := s.settings(), s.nowMs()
-	if !s.recheck.Swap(false) && now-s.polledMs < pollIntervalMs && reflect.DeepEqual(settings, s.seen) {
+	requested := s.recheck.Swap(false)
+	if !requested && now-s.polledMs < pollIntervalMs && reflect.DeepEqual(settings, s.seen) {
 		return
 	}
 	s.seen, s.polledMs = settings, now
@@ -115,14 +139,21 @@ func (s *Source) reload() {
 	}
 	s.log.Info("reloaded TLS stores", zap.String("listener", s.use.Listener))
 	s.loaded, s.lastError = at, ""
-	s.current.Store(next)
+	s.install(next)
 }
 
 // checkReplaces returns why next may not replace the current Context, or nil.
 func (s *Source) checkReplaces(next *Context) error {
 	current := s.current.Load()
-	if s.use.Brokers { // not all brokers change at once
-		if err := errors.Join(next.checkTrusts(next), next.checkTrusts(current), current.checkTrusts(next)); err != nil {
+	if s.use.Brokers {
+		err := next.checkTrusts(next)
+		// Not all brokers change at once, so old and new stores must accept each other. That is moot
+		// once the old certificate has expired: no broker accepts it, and refusing the new one would
+		// keep it for good.
+		if err == nil && current.checkTrusts(current) == nil {
+			err = errors.Join(next.checkTrusts(current), current.checkTrusts(next))
+		}
+		if err != nil {
 			return err
 		}
 	}

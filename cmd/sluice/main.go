@@ -1,4 +1,8 @@
 // Command sluice is a broker that speaks Apache Kafka's protocol, and the tools that go with it.
+//
+// Java accepts certificates with a negative serial number, and old trust stores hold some.
+//
+//go:debug x509negativeserial=1
 package main
 
 import (

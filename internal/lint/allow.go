@@ -85,8 +85,9 @@ var edges = map[string][]string{
 
 	// L5: the composition root and the node services that it wires
 	"broker":                           {"..."},
+	"broker/internal/jvm":              {"broker/config"},
 	"broker/internal/advertise":        {"broker/internal/backend", "broker/config"},
-	"broker/internal/authn":            {"broker/config", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord", "broker/internal/audit", "broker/internal/authn/bearer", "broker/internal/authn/certname", "internal/acl", "internal/oauth", "internal/javaclass"},
+	"broker/internal/authn":            {"broker/config", "broker/internal/jvm", "broker/internal/kraft", "broker/ssl", "internal/clock", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord", "broker/internal/audit", "broker/internal/authn/bearer", "broker/internal/authn/certname", "internal/acl", "internal/oauth", "internal/javaclass"},
 	"internal/oauth/oauthtest":         {},
 	"internal/oauth":                   {"internal/textfile"},
 	"broker/internal/authn/certname":   {},
@@ -112,7 +113,7 @@ var edges = map[string][]string{
 	"broker/internal/snapshot":         {"storage/checkpoint", "storage/logdir", "storage/vfs"},
 	"broker/internal/kraft":            {"broker/config", "broker/internal/advertise", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/controller", "replication/metadata", "replication/quorum", "replication/transport"},
 	"broker/internal/lifecycle":        {"broker/internal/backend", "broker/internal/codec", "broker/config", "broker/internal/feature", "protocol/record", "protocol/uuid", "replication/metadata", "replication/transport", "storage/checkpoint", "storage/logdir"},
-	"broker/internal/listener":         {"broker/config", "broker/internal/kraft", "broker/server", "broker/ssl", "storage/vfs"},
+	"broker/internal/listener":         {"broker/config", "broker/internal/jvm", "broker/internal/kraft", "broker/server", "broker/ssl", "storage/vfs"},
 	"broker/internal/liveconfig":       {"broker/internal/backend", "broker/config", "broker/internal/datadir", "replication/fetcher", "replication/metadata", "replication/pull", "replication/replica", "storage/compact", "storage/partlog"},
 	"broker/internal/autocreate":       {"broker/config", "broker/coordinator/group", "broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "replication/metadata", "replication/partition"},
 	"broker/internal/backend":          {"broker/internal/share/sharestate", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn", "broker/fetchsession", "protocol/record", "protocol/uuid", "replication/metadata", "replication/partition", "storage/partlog", "storage/producer"},
@@ -273,6 +274,7 @@ var wallClock = []string{
 	"broker/internal/trace",
 	"broker/coordinator",
 	"broker/memnet",
+	"broker/ssl",
 	"broker/server",
 	"cmd/sluice",
 	"cmd/sluice/cli/admin",

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/broker/internal/jvm"
 	"sluice/internal/javaclass"
 	"sluice/internal/scram"
 	"sluice/internal/textfile"
@@ -74,23 +75,11 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 	return modules, nil
 }
 
-// jvmOption matches one word of KAFKA_OPTS. A quoted value may contain spaces.
-var jvmOption = regexp.MustCompile(`(?:="[^"]*"|='[^']*'|\S)+`)
-
-// jaasPath returns the JAAS file that KAFKA_OPTS names, or "".
-func jaasPath(environ []string) (path string) {
-	for _, variable := range environ {
-		options, ok := strings.CutPrefix(variable, "KAFKA_OPTS=")
-		if !ok {
-			continue
-		}
-		for _, option := range jvmOption.FindAllString(options, -1) {
-			if value, ok := strings.CutPrefix(strings.Trim(option, `"'`), "-Djava.security.auth.login.config="); ok {
-				path = strings.TrimPrefix(strings.TrimLeft(value, `="'`), "file:")
-			}
-		}
-	}
-	return path
+// jaasPath returns the JAAS file that KAFKA_OPTS names, or "". A second equals sign tells Java to
+// read no other file.
+func jaasPath(environ []string) string {
+	path := jvm.Property(environ, "java.security.auth.login.config")
+	return strings.TrimPrefix(strings.TrimLeft(path, `="'`), "file:")
 }
 
 // readJAASFile returns the section LISTENER.KafkaServer, or else KafkaServer.

@@ -3,6 +3,7 @@ package authn
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/authn/bearer"
+	"sluice/broker/internal/jvm"
 	"sluice/broker/internal/kraft"
 	"sluice/broker/ssl"
 	"sluice/internal/oauth"
@@ -47,6 +49,9 @@ func (o Options) newValidator(ctx context.Context, listener string, modules []lo
 		return nil, errors.New("OAUTHBEARER needs sasl.oauthbearer.expected.issuer, or sasl.oauthbearer.allow.unverified.issuer=true")
 	}
 	keys, err := o.openKeySet(ctx, listener, options)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		err = fmt.Errorf("%w; name the provider's CA in the ssl.truststore.location option of the listener's OAuthBearerLoginModule", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", jwksKey, err)
 	}
@@ -58,7 +63,7 @@ func (o Options) newValidator(ctx context.Context, listener string, modules []lo
 
 func (o Options) openKeySet(ctx context.Context, listener string, options map[string]string) (*bearer.KeySet, error) {
 	s := o.Config.OAuth(listener)
-	client, err := providerClient(s.JWKSURL, options)
+	client, err := o.providerClient(s.JWKSURL, options)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +90,7 @@ func newUnsecuredValidator(options map[string]string) (*bearer.Validator, error)
 // newBearerLogin returns this node's OAUTHBEARER login to other nodes.
 func (o Options) newBearerLogin(listener string, modules []loginModule) (sasl.Mechanism, error) {
 	options := bearerOptions(modules)
-	source, err := tokenSource(o.Config.OAuth(listener), options)
+	source, err := o.tokenSource(o.Config.OAuth(listener), options)
 	if err != nil {
 		if kraft.HasPeers(o.Config) {
 			return nil, err
@@ -95,7 +100,7 @@ func (o Options) newBearerLogin(listener string, modules []loginModule) (sasl.Me
 	return source.Mechanism(oauth.Extensions(options)), nil
 }
 
-func tokenSource(s config.OAuthSettings, options map[string]string) (source oauth.Source, err error) {
+func (o Options) tokenSource(s config.OAuthSettings, options map[string]string) (source oauth.Source, err error) {
 	if err := checkClass("sasl.oauthbearer.jwt.retriever.class", s.RetrieverClass); err != nil {
 		return nil, err
 	}
@@ -104,7 +109,7 @@ func tokenSource(s config.OAuthSettings, options map[string]string) (source oaut
 	}
 	grant := oauth.Grant{URL: s.TokenURL, ClientID: s.ClientID, ClientSecret: s.ClientSecret, Scope: s.Scope, RefreshFactor: s.RefreshFactor}
 	if s.TokenURL != "" {
-		if grant.HTTP, err = providerClient(s.TokenURL, options); err != nil {
+		if grant.HTTP, err = o.providerClient(s.TokenURL, options); err != nil {
 			return nil, fmt.Errorf("sasl.oauthbearer.token.endpoint.url: %w", err)
 		}
 		grant.HTTP.Timeout = cmp.Or(millis(s.TokenTimeoutMs), grant.HTTP.Timeout)
@@ -114,17 +119,18 @@ func tokenSource(s config.OAuthSettings, options map[string]string) (source oaut
 
 // providerClient returns the HTTP client for an endpoint. As in Kafka, its TLS settings are the
 // ssl.* options of the login module.
-func providerClient(endpoint string, options map[string]string) (*http.Client, error) {
+func (o Options) providerClient(endpoint string, options map[string]string) (*http.Client, error) {
 	u, _, err := oauth.ParseEndpoint(endpoint)
 	if err != nil {
 		return nil, err
 	}
-	stores, err := ssl.Load(ssl.ClientSettings(func(key, fallback string) string {
+	settings := ssl.ClientSettings(func(key, fallback string) string {
 		if value, set := options[key]; set {
 			return value
 		}
 		return fallback
-	}))
+	})
+	stores, err := ssl.Load(jvm.WithDefaultTrust(settings, o.Environ))
 	if err != nil {
 		return nil, fmt.Errorf("JAAS option %w", err)
 	}

@@ -1,50 +1,69 @@
 package listener
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
+	"sync"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/jvm"
 	"sluice/broker/internal/kraft"
 	"sluice/broker/server"
 	"sluice/broker/ssl"
 )
 
-// TLS holds, by listener name, the certificates of the listeners that this node serves or dials.
-type TLS map[string]*ssl.Source
+// TLS holds the certificates of the listeners that this node serves or dials.
+type TLS struct {
+	sources map[string]*ssl.Source
+	environ []string
+}
 
 // OpenTLS loads the certificates. current returns the effective configuration, so that dynamic
-// configs can replace them.
-func OpenTLS(current func() *config.Broker, nowMs func() int64, log *zap.Logger) (TLS, error) {
-	c, s := current(), TLS{}
+// configs can replace them. environ may name a default trust store.
+func OpenTLS(current func() *config.Broker, environ []string, nowMs func() int64, log *zap.Logger) (TLS, error) {
+	c, s := current(), TLS{sources: map[string]*ssl.Source{}, environ: environ}
 	open := func(name string, served bool) error {
 		use := ssl.Use{Listener: name, Served: served, Brokers: c.IsBroker && name == c.InterBrokerListenerName}
-		source, err := ssl.NewSource(use, func() config.SSLSettings { return current().SSL(name) }, nowMs, log)
-		s[name] = source
+		source, err := ssl.NewSource(use, func() config.SSLSettings { return s.settings(current(), name) }, nowMs, log)
+		s.sources[name] = source
 		return err
 	}
 	for _, l := range c.Listeners {
 		if l.SecurityProtocol.UsesTLS() {
 			if err := open(l.Name, true); err != nil {
-				return nil, err
+				return TLS{}, err
 			}
 		}
 	}
 	controllers := strings.ToUpper(kraft.Listener(c))
-	if s[controllers] == nil && c.ControllerSecurityProtocol.UsesTLS() {
+	if s.sources[controllers] == nil && c.ControllerSecurityProtocol.UsesTLS() {
 		return s, open(controllers, false)
 	}
 	return s, nil
 }
 
+func (s TLS) settings(c *config.Broker, listener string) config.SSLSettings {
+	return jvm.WithDefaultTrust(c.SSL(listener), s.environ)
+}
+
+// Watch reloads changed stores until ctx ends.
+func (s TLS) Watch(ctx context.Context) {
+	var wait sync.WaitGroup
+	for _, source := range s.sources {
+		wait.Go(func() { source.Watch(ctx) })
+	}
+	wait.Wait()
+}
+
 // Secure sets the TLS configuration of each listener that has one.
 func (s TLS) Secure(listeners []server.ListenerConfig) {
 	for i := range listeners {
-		if source := s[listeners[i].Name]; source != nil {
+		if source := s.sources[listeners[i].Name]; source != nil {
 			listeners[i].TLS = source.Server()
 		}
 	}
@@ -52,7 +71,7 @@ func (s TLS) Secure(listeners []server.ListenerConfig) {
 
 // Dialer wraps dial in the TLS of the named listener, if any. A nil dialer means plain TCP.
 func (s TLS) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
-	source := s[strings.ToUpper(listener)]
+	source := s.sources[strings.ToUpper(listener)]
 	if source == nil {
 		return dial
 	}
@@ -64,8 +83,8 @@ func (s TLS) Dialer(listener string, dial ssl.Dialer) ssl.Dialer {
 
 // Check validates the certificates of a proposed dynamic configuration.
 func (s TLS) Check(next *config.Broker) error {
-	for name, source := range s {
-		if err := source.Check(next.SSL(name)); err != nil {
+	for name, source := range s.sources {
+		if err := source.Check(s.settings(next, name)); err != nil {
 			return fmt.Errorf("Validation of dynamic config update of SSLFactory failed: listener %s: %w", name, err)
 		}
 	}
@@ -76,10 +95,10 @@ func (s TLS) Check(next *config.Broker) error {
 // listener that has any. It is nil if there is none. A client certificate is always optional,
 // because monitoring needs none.
 func (s TLS) Admin(c *config.Broker, listener string) *tls.Config {
-	source := s[listener]
+	source := s.sources[listener]
 	for _, l := range c.Listeners {
 		if source == nil && !l.Controller {
-			source = s[l.Name]
+			source = s.sources[l.Name]
 		}
 	}
 	if source == nil {

@@ -34,3 +34,4 @@ cat encrypted-key.pem chain.pem > encrypted.pem
 cat key.pem chain.pem > broker.pem
 openssl ec -in key.pem -out openssl-key.pem
 rm authority.p12
+./variants.sh
