@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -9,6 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -74,4 +78,28 @@ func TestFullFollower_AllReplicasFull(t *testing.T) {
 		}
 		c.produce(c.client(), "events", "a")
 	})
+}
+
+// Only node 1 ignores case, so only it cannot store the second topic. The others serve that topic.
+func TestUnusableName_ReplicaGivesWay(t *testing.T) {
+	for _, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
+			c.disks[0].SetRules(vfs.Rules{FoldCase: true})
+			c.must(c.startNodes(1, 2))
+			c.must(c.start())
+			c.createTopic("events", "delete")
+			request := kmsg.NewPtrCreateTopicsRequest()
+			request.Topics = []kmsg.CreateTopicsRequestTopic{{
+				Topic: "Events", NumPartitions: -1, ReplicationFactor: -1,
+				ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+			}}
+			response, err := request.RequestWith(t.Context(), c.client())
+			c.must(err)
+			c.must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			defer cancel()
+			c.must(c.client().ProduceSync(ctx, &kgo.Record{Topic: "Events"}).FirstErr())
+		})
+	}
 }

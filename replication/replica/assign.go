@@ -23,8 +23,8 @@ type assigner struct {
 	set  *Set
 	wake chan struct{} // capacity 1; signals pending work
 	mu   sync.Mutex    // guards move.asked and unopened
-	// unopened has an entry for each replica that waits for free space to create or open its log.
-	// checkPlan adds it, renews it in each leader epoch, and drops it when the wait is over.
+	// unopened has an entry for each replica whose log could not be created or opened.
+	// checkPlan adds it, renews it in each leader epoch, and drops it when the log is open.
 	unopened map[isrKey]epochSeen
 }
 

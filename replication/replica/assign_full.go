@@ -9,10 +9,11 @@ import (
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
+	"sluice/storage/logdir"
 	"sluice/storage/partlog"
 )
 
-// This file decides when a replica on a full disk gives way, so that producers do not wait
+// This file decides when a replica that cannot write gives way, so that producers do not wait
 // replica.lag.time.max.ms for it.
 
 // epochSeen is a leader epoch, and when this broker first saw it.
@@ -41,9 +42,17 @@ func (a *assigner) yieldsFullDisk(r *Replica) bool {
 	return othersInSync(p, self) && (!slices.Contains(p.ELR, self) || assignedTo(p, self) == metadata.DirectoryLost)
 }
 
-// awaitsSpace reports whether a partition's log could not be opened because the disk is full.
-func (t *topic) awaitsSpace(index int32) bool {
-	return t.replicas[index] == nil && errors.As(t.missing[index], new(*partition.StorageFull))
+// cannotOpen reports whether a partition's log could not be opened in a directory that is online: the
+// disk is full, the name is taken or the files are unreadable. Heartbeats report offline directories.
+func (a *assigner) cannotOpen(t *topic, index int32) bool {
+	if t.replicas[index] != nil {
+		return false
+	}
+	if offline := (*partition.StorageOffline)(nil); errors.As(t.missing[index], &offline) {
+		tp := logdir.TopicPartition{Topic: t.name, Partition: index}
+		return slices.ContainsFunc(a.set.dirs, func(d *directory) bool { return d.dir.PartitionPath(tp) == offline.Dir })
+	}
+	return errors.As(t.missing[index], new(*partition.StorageFull))
 }
 
 func (a *assigner) noteUnopened(p *plan) {
@@ -61,7 +70,7 @@ func (a *assigner) noteUnopened(p *plan) {
 		for _, i := range c.partitions {
 			key, epoch := isrKey{c.topic.id, i}, c.registered.Partitions[i].LeaderEpoch
 			switch seen, known := a.unopened[key]; {
-			case !c.topic.awaitsSpace(i):
+			case !a.cannotOpen(c.topic, i):
 				delete(a.unopened, key)
 			case !known || seen.epoch != epoch:
 				a.unopened[key] = epochSeen{epoch, nowMs}
@@ -85,7 +94,7 @@ func (a *assigner) unopenedDue() <-chan time.Time {
 // yielded together, none could lead once there is space. So a leader yields at once, and a follower
 // only to a leader that has stayed, and therefore has a log.
 func (a *assigner) yieldsUnopened(t *topic, index int32) bool {
-	if !t.awaitsSpace(index) || a.registeredAt(t.id, index, metadata.DirectoryLost) {
+	if !a.cannotOpen(t, index) || a.registeredAt(t.id, index, metadata.DirectoryLost) {
 		return false
 	}
 	now, ok := a.set.image.Load().TopicByID(t.id)
