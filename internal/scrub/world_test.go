@@ -47,7 +47,7 @@ func (n *node) Index() int32           { return 0 }
 func (n *node) Log() *partlog.Log      { return n.log }
 func (n *node) Gone() error            { return nil }
 func (n *node) Compacted(int64) bool   { return n.config.Compact }
-func (n *node) GapAccepted(int64) bool { return false }
+func (n *node) GapsAcceptedTo() int64  { return 0 }
 func (n *node) ResetCleaner() error    { return nil }
 func (n *node) Resign(error)           { n.resigned = true }
 func (n *node) Reinstate()             { n.resigned = false }

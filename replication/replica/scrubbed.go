@@ -80,6 +80,17 @@ func (r scrubbed) Compacted(offset int64) bool {
 	return r.config.Load().Log.Compact || offset < r.cleanedTo.Load()
 }
 
+func (r scrubbed) GapsAcceptedTo() int64 {
+	l, err := readLedger(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
+	if err != nil {
+		return r.LogEndOffset() // unknown: leave gaps to the next pass
+	}
+	if len(l.Accepted) == 0 {
+		return l.AcceptedTo
+	}
+	return l.Accepted[len(l.Accepted)-1].To
+}
+
 // GapAccepted reads the ledger from its file, because the scrubber does not take the write lock.
 func (r scrubbed) GapAccepted(offset int64) bool {
 	l, err := readLedger(r.set.options.FS, r.directory().dir.PartitionPath(r.partition()))
