@@ -331,3 +331,23 @@ func TestLostReplica_GroupOffsets(t *testing.T) {
 		})
 	})
 }
+
+// The last leader loses its partition directory, and cannot create it again at first. It must not
+// lead with an empty log once it can, even after another restart.
+func TestLostReplica_DirectoryOnAFullDisk(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		runLossCluster(t, "1", []int32{1, 2, 3}, func(c *lossCluster) {
+			c.shutDown(2, 1, 0)
+			replicaLosses["directory"](c)
+			c.disks[0].SetFreeBytes(512 << 10)
+			c.startApart(0, 1, 2)
+			if restarts {
+				c.shutDown(0)
+				c.startApart(0)
+			}
+			c.disks[0].SetFreeBytes(-1)
+			time.Sleep(2 * time.Minute)
+			c.expectRecords(30)
+		})
+	}
+}

@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 
+	"sluice/protocol/uuid"
 	"sluice/replication/internal/recovery"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
@@ -57,18 +60,42 @@ func (f findings) withoutNewLoss(logEndOffset int64) ledger {
 	return l
 }
 
-// beginAudit collects the evidence that opening the log destroys.
-func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, exists bool, config *TopicConfig) audit {
-	a := audit{fs: fsys, dir: d.dir.PartitionPath(tp), exists: exists, compacted: config.Log.Compact, checkpoints: d.found(tp)}
-	if exists && !a.compacted {
+// beginAudit collects the evidence that opening the log destroys. held says whether the log is among
+// the directory's unopened ones.
+func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool, config *TopicConfig) audit {
+	a := audit{fs: fsys, dir: d.dir.PartitionPath(tp), compacted: config.Log.Compact, checkpoints: d.found(tp)}
+	if held { // but perhaps only by postponeAudit
+		_, err := fsys.Stat(a.dir)
+		a.exists = !errors.Is(err, fs.ErrNotExist)
+	}
+	if a.exists && !a.compacted {
 		a.head = partlog.MissingHead(fsys, a.dir, a.checkpoints.logStartOffset)
 	}
-	checkpointed := a.checkpoints.recoveryPoint > 0 || a.checkpoints.highWatermark > 0
-	if !exists && checkpointed && (d.strays[tp] || d.dir.AwaitsRemoval(tp)) {
-		a.checkpoints = unknown // they describe an earlier topic of this name
+	if !held && d.checkpointedEarlierTopic(tp) {
+		a.checkpoints = unknown
 	}
 	return a
 }
+
+// postponeAudit is for a log that could not be opened at start-up. If its directory is missing too,
+// it would later be created like a new partition's, and could lead without its records. Counting it
+// as unopened keeps its checkpoints, also across a restart, and has it audited when it opens.
+func (d *directory) postponeAudit(tp logdir.TopicPartition, id uuid.UUID) {
+	if d.holds(tp, id) || d.checkpointedEarlierTopic(tp) {
+		return
+	}
+	if found := d.found(tp); found.hadRecords() || !found.clean {
+		d.add(tp, id)
+	}
+}
+
+// checkpointedEarlierTopic reports whether the checkpoints of a missing log describe an earlier topic
+// of the same name.
+func (d *directory) checkpointedEarlierTopic(tp logdir.TopicPartition) bool {
+	return d.found(tp).hadRecords() && (d.strays[tp] || d.dir.AwaitsRemoval(tp))
+}
+
+func (c checkpoints) hadRecords() bool { return c.recoveryPoint > 0 || c.highWatermark > 0 }
 
 // afterOpen returns what the log lacks, including what an earlier start found. electable says
 // whether the metadata counts on this replica to hold all committed records.

@@ -66,6 +66,9 @@ func (op *opener) open(p *plan) {
 	for _, j := range p.jobs {
 		if j.topic.replicas[j.index] == nil {
 			j.dir.planned--
+			if !op.set.started {
+				j.dir.postponeAudit(logdir.TopicPartition{Topic: j.topic.name, Partition: j.index}, j.topic.id)
+			}
 		}
 	}
 }
