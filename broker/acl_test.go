@@ -17,8 +17,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
-	"sluice/broker/internal/apitest"
-	"sluice/broker/internal/codec"
+	"sluice/broker/internal/wire/apitest"
+	"sluice/broker/internal/wire/codec"
 	"sluice/broker/memnet"
 	"sluice/internal/acl"
 )

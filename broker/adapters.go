@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/lifecycle"
+	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/ssl"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"

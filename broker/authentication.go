@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/web/guard"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"

@@ -1,9 +1,9 @@
 package broker
 
 import (
-	"sluice/broker/internal/audit"
-	"sluice/broker/internal/authz"
-	"sluice/broker/internal/lifecycle"
+	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authz"
 	"sluice/internal/acl"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"

@@ -23,17 +23,17 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/internal/activity"
-	"sluice/broker/internal/audit"
-	"sluice/broker/internal/authn"
-	"sluice/broker/internal/authz"
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/coordhost"
-	"sluice/broker/internal/datadir"
-	"sluice/broker/internal/lifecycle"
-	"sluice/broker/internal/listener"
-	"sluice/broker/internal/liveconfig"
-	"sluice/broker/internal/localclient"
-	"sluice/broker/internal/quota"
+	"sluice/broker/internal/node/coordhost"
+	"sluice/broker/internal/node/datadir"
+	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/node/listener"
+	"sluice/broker/internal/node/liveconfig"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/security/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
@@ -41,7 +41,6 @@ import (
 	"sluice/broker/server"
 	"sluice/internal/clock"
 	"sluice/internal/memory"
-	"sluice/internal/scrub"
 	"sluice/replication/controller"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -98,7 +97,7 @@ type role struct {
 	registration *lifecycle.Broker
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
-	scrubber     *scrub.Scrubber
+	scrubber     *replica.Scrubber
 	groups       *coordhost.Groups
 	transactions *coordhost.Transactions
 	shareStates  *coordhost.ShareStates

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/demo"
-	"sluice/broker/internal/listener"
+	"sluice/broker/internal/console/demo"
+	"sluice/broker/internal/node/listener"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"

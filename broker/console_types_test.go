@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/broker/internal/demo"
+	"sluice/broker/internal/console/demo"
 )
 
 // TestConsoleTypes checks that the front end's types match the routes. To regenerate them, run

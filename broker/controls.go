@@ -12,10 +12,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/fault"
-	"sluice/broker/internal/kraft"
-	"sluice/broker/internal/links"
-	"sluice/broker/internal/trace"
+	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/internal/testctl/links"
+	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/internal/web"
 	"sluice/internal/clock"
 )

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/fault"
+	"sluice/broker/internal/testctl/fault"
 )
 
 // handoverTimeout limits a controlled shutdown by the test controls.

@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/fault"
-	"sluice/broker/internal/trace"
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/internal/testctl/trace"
 )
 
 type (

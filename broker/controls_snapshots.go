@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/datadir"
-	"sluice/broker/internal/snapshot"
+	"sluice/broker/internal/node/datadir"
+	"sluice/broker/internal/testctl/snapshot"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"maps"
 
-	"sluice/broker/internal/demo"
+	"sluice/broker/internal/console/demo"
 )
 
 // Demo is the cluster of `sluice demo`: three in-memory nodes with sample traffic, whose console

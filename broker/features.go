@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/feature"
+	"sluice/broker/internal/node/feature"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"

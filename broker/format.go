@@ -3,7 +3,7 @@ package broker
 import (
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/datadir"
+	"sluice/broker/internal/node/datadir"
 	"sluice/storage/vfs"
 )
 

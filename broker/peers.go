@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/localclient"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
 )

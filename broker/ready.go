@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/kraft"
+	"sluice/broker/internal/node/kraft"
 )
 
 // Ready returns nil if a produce request would succeed. Otherwise it returns the reason: the node

@@ -1,17 +1,16 @@
 package broker
 
 import (
-	"sluice/internal/scrub"
 	"sluice/replication/replica"
 )
 
 // newScrubber uses the system clock: its rate limit protects a real disk.
-func (b *Broker) newScrubber() *scrub.Scrubber {
-	return replica.AttachScrubber(b.replicas, scrub.Options{
+func (b *Broker) newScrubber() *replica.Scrubber {
+	return replica.AttachScrubber(b.replicas, replica.ScrubOptions{
 		Request: b.newPeers("repair").Request,
-		Config: func() scrub.Config {
+		Config: func() replica.ScrubConfig {
 			c := b.settings.Broker()
-			return scrub.Config{IntervalMs: c.ScrubIntervalMs, BytesPerSecond: c.ScrubBytesPerSecond}
+			return replica.ScrubConfig{IntervalMs: c.ScrubIntervalMs, BytesPerSecond: c.ScrubBytesPerSecond}
 		},
 		FS: b.fs, Dir: b.dirs[0].Path(), Log: b.log.Named("scrubber"),
 	})

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/coordhost"
+	"sluice/broker/internal/node/coordhost"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/shareadmin"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/protocol/frame"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/acl"
 )
 

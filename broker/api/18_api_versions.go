@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
 	"sluice/replication/metadata"
 )

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/codec"
+	"sluice/broker/internal/wire/codec"
 	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )

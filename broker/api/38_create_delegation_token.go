@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/internal/acl"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"

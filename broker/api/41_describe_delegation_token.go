@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/internal/acl"
 	"sluice/protocol/logrecord"
 )

@@ -8,7 +8,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/authz"
+	"sluice/broker/internal/security/authz"
 	"sluice/internal/acl"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/internal/acl"
+	"sluice/internal/kafkaerr"
 )
 
 // ShareGroupHeartbeat, version 1: joins, stays in or leaves a share group (KIP-932).

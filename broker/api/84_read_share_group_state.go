@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 )
 
 // ReadShareGroupState, version 0: a partition leader loads share partitions and fences earlier

@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 )
 
 // WriteShareGroupState, versions 0 to 1: a partition leader saves delivery state.

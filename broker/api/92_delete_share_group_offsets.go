@@ -6,8 +6,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/internal/acl"
+	"sluice/internal/kafkaerr"
 )
 
 // DeleteShareGroupOffsets, version 0: deletes the state that a share group without members has for

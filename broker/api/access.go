@@ -3,7 +3,7 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/internal/acl"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/kafkaerr"
 	"sluice/internal/acl"
+	"sluice/internal/kafkaerr"
 	"sluice/replication/metadata"
 )
 

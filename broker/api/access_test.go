@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/authz"
+	"sluice/broker/internal/security/authz"
 	"sluice/internal/acl"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/server"
 )
 

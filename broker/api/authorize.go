@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/internal/audit"
+	"sluice/broker/internal/security/audit"
 	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )

@@ -2,7 +2,7 @@ package api
 
 import (
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/trace"
+	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/server"
 )
 

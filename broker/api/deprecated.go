@@ -5,8 +5,8 @@ import (
 
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/codec"
 	"sluice/broker/internal/txnflow"
+	"sluice/broker/internal/wire/codec"
 	"sluice/protocol/record"
 )
 

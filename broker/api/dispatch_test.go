@@ -20,7 +20,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/broker/internal/codec"
+	"sluice/broker/internal/wire/codec"
 	"sluice/broker/metrics"
 	"sluice/broker/server"
 	"sluice/protocol/frame"

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/api"
-	"sluice/broker/internal/quota"
+	"sluice/broker/internal/security/quota"
 	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"

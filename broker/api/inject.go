@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/fault"
 	"sluice/broker/internal/share"
-	"sluice/broker/internal/target"
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/internal/testctl/target"
 	"sluice/replication/metadata"
 )
 

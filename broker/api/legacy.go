@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/messageset"
+	"sluice/broker/internal/wire/messageset"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

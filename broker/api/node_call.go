@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/codec"
-	"sluice/broker/internal/kafkaerr"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/share/shareadmin"
+	"sluice/broker/internal/wire/codec"
+	"sluice/internal/kafkaerr"
 	"sluice/protocol/frame"
 )
 

@@ -1,14 +1,14 @@
 package api
 
 // COMPATIBILITY. Release 38aacca sends its node calls inside two Kafka requests, whose formats are in
-// broker/internal/noderpc/compat.go. Both need CLUSTER_ACTION, as a NodeCall does.
+// broker/internal/peer/noderpc/compat.go. Both need CLUSTER_ACTION, as a NodeCall does.
 
 import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/internal/acl"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/noderpc"
-	"sluice/broker/internal/quota"
+	"sluice/broker/internal/peer/noderpc"
+	"sluice/broker/internal/security/quota"
 	"sluice/broker/server"
 	"sluice/internal/acl"
 	"sluice/replication/metadata"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/codec"
+	"sluice/broker/internal/wire/codec"
 	"sluice/broker/server"
 )
 

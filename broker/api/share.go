@@ -11,11 +11,11 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/persister"
 	"sluice/internal/acl"
+	"sluice/internal/kafkaerr"
 	"sluice/protocol/uuid"
 	"sluice/replication/partition"
 )

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/server"
+	"sluice/internal/kafkaerr"
 )
 
 // shareFetchBody encodes a ShareFetch response by hand, because kmsg would copy the records.

@@ -11,7 +11,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/queue/queuewire"
 	"sluice/protocol/uuid"
 )

@@ -8,10 +8,10 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/acl"
+	"sluice/internal/kafkaerr"
 	"sluice/protocol/uuid"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/codec"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
+	"sluice/broker/internal/wire/codec"
 )
 
 // logRequest writes the request log, at debug level.

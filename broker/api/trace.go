@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/trace"
+	"sluice/broker/internal/testctl/trace"
 )
 
 // peerClientID matches the client IDs of brokers' connections to each other.

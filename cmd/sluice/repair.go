@@ -12,7 +12,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
 	"sluice/cmd/sluice/cli/exit"
-	"sluice/internal/salvage"
+	"sluice/cmd/sluice/internal/salvage"
 	"sluice/storage/vfs"
 )
 

@@ -4,15 +4,24 @@ import (
 	"errors"
 	"slices"
 
-	"sluice/internal/scrub"
+	"sluice/replication/internal/scrub"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )
 
+type (
+	// Scrubber verifies logs in the background and repairs them from other replicas.
+	Scrubber = scrub.Scrubber
+	// ScrubOptions are a Scrubber's dependencies.
+	ScrubOptions = scrub.Options
+	// ScrubConfig is a Scrubber's schedule.
+	ScrubConfig = scrub.Config
+)
+
 // AttachScrubber creates the scrubber for the set's replicas; it sets o.Replicas. Call it before
 // the first Apply. The caller runs the scrubber, and stops it before closing the set.
-func AttachScrubber(s *Set, o scrub.Options) *scrub.Scrubber {
+func AttachScrubber(s *Set, o ScrubOptions) *Scrubber {
 	o.Replicas = func() (all []scrub.Replica) {
 		for _, r := range s.table.usable() {
 			all = append(all, scrubbed{r})

@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/clock"
-	"sluice/internal/scrub"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/cleaner"
+	"sluice/replication/internal/scrub"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
 )

@@ -28,7 +28,7 @@ import (
 )
 
 // broker is a node's broker role: replicas, fetchers and request handlers. Its registration and
-// shutdown mirror broker/internal/lifecycle without blocking.
+// shutdown mirror broker/internal/node/lifecycle without blocking.
 type broker struct {
 	*node
 	set         *replica.Set

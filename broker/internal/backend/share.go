@@ -2,7 +2,7 @@ package backend
 
 import (
 	"sluice/broker/coordinator/machine"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 )
 
 // ShareStates runs operations on the share coordinator, which has one state machine for each

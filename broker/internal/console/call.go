@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/localclient"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/web/guard"
 )
 

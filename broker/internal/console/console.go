@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/broker/internal/localclient"
+	"sluice/broker/internal/peer/localclient"
 	"sluice/broker/internal/web/route"
 	"sluice/replication/metadata"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"sluice/broker/internal/activity"
-	"sluice/broker/internal/noderpc"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

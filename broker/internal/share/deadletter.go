@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/delivery"
 	"sluice/internal/clock"
+	"sluice/internal/kafkaerr"
 	"sluice/internal/queue/queuewire"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"

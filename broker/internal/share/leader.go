@@ -29,7 +29,7 @@ import (
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/excerpt"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

@@ -13,10 +13,10 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/delivery"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
+	"sluice/internal/kafkaerr"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )

@@ -11,8 +11,8 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/delayed"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/delivery"
+	"sluice/internal/kafkaerr"
 	"sluice/internal/queue/queuewire"
 	"sluice/replication/metadata"
 )

@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/persister"
+	"sluice/internal/kafkaerr"
 )
 
 // The session epochs that open and close a session.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/internal/kafkaerr"
+	"sluice/internal/kafkaerr"
 )
 
 // The acknowledgement types of the protocol.

@@ -12,7 +12,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/delivery"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 )
 
 const logEnd = 120

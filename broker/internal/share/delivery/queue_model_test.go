@@ -10,7 +10,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/share/delivery"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/protocol/record"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"

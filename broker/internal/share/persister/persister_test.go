@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/internal/kafkaerr"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
+	"sluice/internal/kafkaerr"
 )
 
 // encode returns the RPC for one share partition.

@@ -22,10 +22,10 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/kafkaerr"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
+	"sluice/internal/kafkaerr"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )

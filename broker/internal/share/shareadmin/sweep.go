@@ -14,7 +14,7 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
-	"sluice/broker/internal/share/sharestate"
+	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )

@@ -13,9 +13,9 @@ import (
 	"net/http"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/audit"
-	"sluice/broker/internal/authn"
-	"sluice/broker/internal/authz"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/security/authz"
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
 	"sluice/internal/acl"

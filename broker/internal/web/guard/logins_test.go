@@ -17,9 +17,9 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/audit"
-	"sluice/broker/internal/authn"
-	"sluice/broker/internal/authz"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/security/authz"
 	"sluice/internal/acl"
 	"sluice/internal/clock"
 	"sluice/internal/oauth/oauthtest"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 )
 
 // FailureWindow is the longest time for which failed logins block further ones.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"weak"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 )
 
 const maxCachedUsers = 4096

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/audit"
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/web"
 	"sluice/internal/acl"
 )

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/internal/clock"
 	"sluice/protocol/logrecord"
 )

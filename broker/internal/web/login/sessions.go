@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/broker/internal/authn"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/web"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/audit"
+	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/guard"
 	"sluice/internal/clock"

@@ -1,0 +1,28 @@
+// Package coordhost runs the group and transaction coordinators on a broker. It gives each one
+// its configuration and logs, and loads and unloads partitions as leadership moves.
+//
+// Invariants: a coordinator reads and writes a partition only at the leader epoch for which it
+// was loaded, and appends with acks=all. Constructors receive every dependency, and none of them
+// is a request handler.
+//
+// Concurrency: the metadata subscriber calls Apply from one goroutine, after the replica set has
+// applied the same delta. The methods of the embedded runtimes are safe for concurrent use.
+package coordhost
+
+import (
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/node/liveconfig"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+// Node holds what every coordinator needs from its broker.
+type Node struct {
+	Settings *liveconfig.Settings
+	Replicas *replica.Set
+	Image    func() *metadata.Image
+	Clock    clock.Clock
+	Log      *zap.Logger
+}
