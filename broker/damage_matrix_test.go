@@ -154,10 +154,9 @@ func (f *damageFixture) check(c *diskCluster, node int, file string) string {
 	time.Sleep(40 * time.Second) // for elections, the first scrub and repairs
 	missing, extra := f.compare(c.facts())
 	wrongRecord := slices.ContainsFunc(extra, func(fact string) bool { return strings.HasPrefix(fact, "record") })
-	if file == eventsLedger {
-		file = f.lostSegment // the node reports that gap again
-	}
-	if single && !wrongRecord && namesFile(c.logged(), file) {
+	// Without its ledger, the node reports the accepted gap again.
+	named := namesFile(c.logged(), file) || file == eventsLedger && namesFile(c.logged(), f.lostSegment)
+	if single && !wrongRecord && named {
 		return ""
 	}
 	if !single && missing == nil && extra == nil {
@@ -226,6 +225,7 @@ func (f *damageFixture) damage(t *testing.T, r *rand.Rand, cell damageCell, disk
 			}
 			content[at] ^= 1 << r.IntN(8)
 			how = fmt.Sprintf("byte %d from %#x to %#x, ", at, contents[file][at], content[at])
+		case file == f.lostSegment: // an older copy would only bring back records that were given up
 		default:
 			for _, age := range r.Perm(len(f.older)) {
 				if old, err := checkpoint.ReadFile(f.older[age][node], file, 1<<20); err == nil && !bytes.Equal(old, contents[file]) {

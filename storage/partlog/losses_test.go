@@ -154,7 +154,8 @@ func TestOpen_ShortOrMissingSegmentOfACompactedLog_IsALoss(t *testing.T) {
 	for size, from := range map[int]int64{-1: 2, 0: 2, batch: 3, batch + 70: 3} {
 		mem, c, _ := threeSegments(t)
 		file := segmentPath(2, segment.LogSuffix)
-		if c.Compact = true; size < 0 {
+		c.Compact = true
+		if size < 0 {
 			removeFile(t, mem, file)
 		} else {
 			writeFile(t, mem, file, readFile(t, mem, file)[:size])
