@@ -3,15 +3,19 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/cli/admin"
-	"sluice/cmd/sluice/cli/connect"
-	"sluice/cmd/sluice/cli/doctor"
-	"sluice/cmd/sluice/cli/record"
-	"sluice/cmd/sluice/cli/wait"
-	"sluice/cmd/sluice/internal/aclcmd"
-	"sluice/cmd/sluice/internal/migrate"
-	"sluice/cmd/sluice/internal/queuecmd"
-	"sluice/cmd/sluice/internal/quotacmd"
+	"sluice/cmd/sluice/internal/cli/acl"
+	"sluice/cmd/sluice/internal/cli/cluster"
+	"sluice/cmd/sluice/internal/cli/config"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/doctor"
+	"sluice/cmd/sluice/internal/cli/group"
+	"sluice/cmd/sluice/internal/cli/migrate"
+	"sluice/cmd/sluice/internal/cli/queue"
+	"sluice/cmd/sluice/internal/cli/quota"
+	"sluice/cmd/sluice/internal/cli/record"
+	"sluice/cmd/sluice/internal/cli/topic"
+	"sluice/cmd/sluice/internal/cli/user"
+	"sluice/cmd/sluice/internal/cli/wait"
 )
 
 // The groups of commands in `sluice --help`.
@@ -23,16 +27,16 @@ const (
 // newClientCommands are the commands that talk to a broker, Sluice's or Apache Kafka's.
 func newClientCommands() []*cobra.Command {
 	commands := []*cobra.Command{
-		admin.NewTopicCommand(),
+		topic.NewCommand(),
 		record.NewProduceCommand(),
 		record.NewConsumeCommand(),
-		admin.NewGroupCommand(),
-		queuecmd.NewCommand(),
-		admin.NewConfigCommand(),
-		quotacmd.NewCommand(),
-		admin.NewUserCommand(),
-		aclcmd.NewCommand(),
-		admin.NewClusterCommand(),
+		group.NewCommand(),
+		queue.NewCommand(),
+		config.NewCommand(),
+		quota.NewCommand(),
+		user.NewCommand(),
+		acl.NewCommand(),
+		cluster.NewCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(),

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 type writeFunc func([]byte) (int, error)

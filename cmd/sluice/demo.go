@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 func newDemoCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"sluice/broker/api"
 	"sluice/broker/config"
 	"sluice/broker/metrics"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 // references are the pages of docs/ that are computed from the program's tables.

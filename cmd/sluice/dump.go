@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/cli/exit"
 	"sluice/cmd/sluice/dump"
+	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/storage/vfs"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/cli/connect"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/properties"
 	"sluice/protocol/uuid"
 )

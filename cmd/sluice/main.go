@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/cli/exit"
-	"sluice/cmd/sluice/cli/reset"
-	"sluice/cmd/sluice/internal/controlcmd"
-	"sluice/cmd/sluice/internal/kafkatool"
+	"sluice/cmd/sluice/internal/cli/control"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/cmd/sluice/internal/cli/reset"
 )
 
 // version is set when a release is built.
@@ -76,7 +76,7 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
 	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "Broker commands:"}, &cobra.Group{ID: clusterGroup, Title: "Client commands:"}, &cobra.Group{Title: "Other commands:"})
 	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), reset.NewCommand()}
-	for _, cmd := range append(own, controlcmd.NewCommands()...) {
+	for _, cmd := range append(own, control.NewCommands()...) {
 		cmd.GroupID = brokerGroup
 		root.AddCommand(cmd)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 // tuning is how serve adjusts the Go runtime. docs/LIMITS.md describes each part.

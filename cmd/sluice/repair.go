@@ -11,7 +11,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/salvage"
 	"sluice/storage/vfs"
 )

@@ -21,7 +21,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/memory"
 	"sluice/internal/properties"
 )

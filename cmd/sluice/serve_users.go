@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/cli/exit"
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 // parseUsers parses the values of --user. Its errors do not repeat a value, which has a password.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sluice/cmd/sluice/cli/connect"
+	"sluice/cmd/sluice/internal/cli/connect"
 )
 
 // usage prints a command's usage. Unlike cobra's default, it keeps commands in definition order and

@@ -1,0 +1,14 @@
+// Package wait keeps the released names of `sluice wait`.
+//
+// Deprecated: the command line is internal to the sluice binary. These names keep working.
+package wait
+
+import (
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/wait"
+)
+
+func NewCommand() *cobra.Command {
+	return wait.NewCommand()
+}

@@ -1,0 +1,251 @@
+package cluster
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/voters"
+)
+
+func newQuorumAddCommand() *cobra.Command {
+	var f quorumFlags
+	cmd := &cobra.Command{
+		Use:   "add ID@HOST:PORT[:DIRECTORY-ID]",
+		Short: "Promote an observer to voter",
+		Long: `Promote an observer to voter. The controller must be formatted with "sluice format
+--no-initial-controllers", running, and listed as an observer by "describe". HOST:PORT is its
+controller listener. DIRECTORY-ID defaults to the observer's.
+
+This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
+		Example: `  sluice cluster quorum add 4@controller-4.example.com:9093`,
+		Args:    exit.Args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			v, err := parseVoter(args[0])
+			if err != nil {
+				return err
+			}
+			c, ctx, done, err := f.open(cmd)
+			if err != nil {
+				return err
+			}
+			defer done()
+			q, err := c.Describe(ctx)
+			if err != nil {
+				return err
+			}
+			is := func(r voters.Replica) bool { return r.ReplicaID == v.id }
+			if v.directory == ([16]byte{}) {
+				if slices.ContainsFunc(q.CurrentVoters, is) && !slices.ContainsFunc(q.Observers, is) {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is already a voter\n", v.id)
+					return err
+				}
+				if v.directory, err = findDirectory(currentObservers(q), v.id, "observer"); err != nil {
+					return err
+				}
+			}
+			req := kmsg.NewPtrAddRaftVoterRequest()
+			req.VoterID, req.VoterDirectoryID, req.TimeoutMillis = v.id, v.directory, int32(c.Timeout().Milliseconds())
+			l := kmsg.NewAddRaftVoterRequestListener()
+			l.Name, l.Host, l.Port = voterListenerName(q), v.host, v.port
+			req.Listeners = append(req.Listeners, l)
+			resp, err := req.RequestWith(ctx, c.Route)
+			if err != nil {
+				return c.Explain(err)
+			}
+			if err := c.Refused(fmt.Sprintf("add controller %d", v.id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+				return v.advise(err)
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is now a voter\n", v.id)
+			return err
+		},
+	}
+	f.Add(cmd)
+	return cmd
+}
+
+// advise adds the next step to the leader's refusal to add this voter.
+func (v voter) advise(err error) error {
+	switch {
+	case errors.Is(err, kerr.DuplicateVoter):
+		return fmt.Errorf("%w: if the node has a new metadata directory, run `sluice cluster quorum remove %d` first", err, v.id)
+	case errors.Is(err, kerr.RequestTimedOut):
+		return fmt.Errorf("%w: the node must have the controller role, be caught up, and listen on %s", err, net.JoinHostPort(v.host, strconv.Itoa(int(v.port))))
+	}
+	return err
+}
+
+// currentObservers returns the observer that fetched last for each node id. The leader keeps
+// listing a replaced node's old directory for some minutes.
+func currentObservers(q voters.Quorum) (current []voters.Replica) {
+	latest := map[int32]int64{}
+	for _, o := range q.Observers {
+		if at, seen := latest[o.ReplicaID]; !seen || o.LastFetchTimestamp > at {
+			latest[o.ReplicaID] = o.LastFetchTimestamp
+		}
+	}
+	for _, o := range q.Observers {
+		if o.LastFetchTimestamp == latest[o.ReplicaID] {
+			current = append(current, o)
+		}
+	}
+	return current
+}
+
+// voterListenerName returns the listener name that the voters use, which a new voter must also have.
+func voterListenerName(q voters.Quorum) string {
+	for _, n := range q.Nodes {
+		if n.NodeID == q.LeaderID && len(n.Listeners) > 0 {
+			return n.Listeners[0].Name
+		}
+	}
+	return "CONTROLLER"
+}
+
+func newQuorumRemoveCommand() *cobra.Command {
+	var f quorumFlags
+	cmd := &cobra.Command{
+		Use:   "remove ID[:DIRECTORY-ID]",
+		Short: "Remove a voter from the quorum",
+		Long: `Remove a voter from the quorum, whether or not it is running. DIRECTORY-ID is needed only if two
+voters have the same ID, for example after a disk replacement.
+
+The command refuses unless a majority of the remaining voters is caught up. Without that majority,
+the quorum could neither commit nor undo the change.`,
+		Example: `  sluice cluster quorum remove 4`,
+		Args:    exit.Args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			number, directoryID, given := strings.Cut(args[0], ":")
+			id, err := strconv.ParseInt(number, 10, 32)
+			if err != nil || id < 0 {
+				return exit.Usagef("%s: want a controller's id, or ID:DIRECTORY-ID", args[0])
+			}
+			var directory [16]byte
+			if given {
+				if directory, err = parseDirectoryID(directoryID); err != nil {
+					return err
+				}
+			}
+			c, ctx, done, err := f.open(cmd)
+			if err != nil {
+				return err
+			}
+			defer done()
+			if !given {
+				q, err := c.Describe(ctx)
+				if err != nil {
+					return err
+				}
+				if directory, err = findDirectory(q.CurrentVoters, int32(id), "voter"); err != nil {
+					return err
+				}
+			}
+			if err := requireMajorityWithout(ctx, c, int32(id), directory); err != nil {
+				return err
+			}
+			req := kmsg.NewPtrRemoveRaftVoterRequest()
+			req.VoterID, req.VoterDirectoryID = int32(id), directory
+			resp, err := req.RequestWith(ctx, c.Route)
+			if err != nil {
+				return c.Explain(err)
+			}
+			if err := c.Refused(fmt.Sprintf("remove controller %d", id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is no longer a voter\n", id)
+			return err
+		},
+	}
+	f.Add(cmd)
+	return cmd
+}
+
+// requireMajorityWithout fails unless a majority of the other voters is caught up. The leader uses
+// a new voter set as soon as it appends it, so it would lose the quorum.
+func requireMajorityWithout(ctx context.Context, c voters.Client, id int32, directory [16]byte) error {
+	others := func(replicas []voters.Replica) voters.Lagging {
+		return slices.DeleteFunc(slices.Clone(replicas), func(r voters.Replica) bool { return r.ReplicaID == id && r.ReplicaDirectoryID == directory })
+	}
+	safe := func(q voters.Quorum, lagging voters.Lagging) bool {
+		down := len(others(lagging))
+		return down == 0 || 2*down < len(others(q.CurrentVoters))
+	}
+	q, lagging, err := c.Watch(ctx, safe)
+	if err != nil || safe(q, lagging) {
+		return err
+	}
+	return fmt.Errorf("cannot remove controller %d: the remaining voters would have no majority: %v; start or remove such voters first", id, others(lagging))
+}
+
+// voter is a controller named on the command line.
+type voter struct {
+	id        int32
+	host      string
+	port      uint16
+	directory [16]byte // zero: not given
+}
+
+func parseVoter(text string) (v voter, err error) {
+	wrong := exit.Usagef("%s: want ID@HOST:PORT or ID@HOST:PORT:DIRECTORY-ID", text)
+	number, address, found := strings.Cut(text, "@")
+	id, err := strconv.ParseInt(number, 10, 32)
+	if !found || err != nil || id < 0 {
+		return v, wrong
+	}
+	host, port, err := net.SplitHostPort(address)
+	if end := strings.LastIndexByte(address, ':'); err != nil && end >= 0 {
+		if v.directory, err = parseDirectoryID(address[end+1:]); err != nil {
+			return v, err
+		}
+		host, port, err = net.SplitHostPort(address[:end])
+	}
+	if err != nil || host == "" {
+		return v, wrong
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || n == 0 {
+		return v, wrong
+	}
+	v.id, v.host, v.port = int32(id), host, uint16(n)
+	return v, nil
+}
+
+// parseDirectoryID parses an id in Kafka's form: unpadded base64url.
+func parseDirectoryID(text string) (id [16]byte, err error) {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || len(b) != len(id) {
+		return id, exit.Usagef("%q is not a directory id: see `sluice cluster quorum describe` or the directory's meta.properties", text)
+	}
+	return [16]byte(b), nil
+}
+
+// findDirectory returns the directory id of the replica with this node id, which must be unique.
+func findDirectory(replicas []voters.Replica, id int32, role string) (directory [16]byte, err error) {
+	found := 0
+	for _, r := range replicas {
+		if r.ReplicaID == id {
+			directory = r.ReplicaDirectoryID
+			found++
+		}
+	}
+	switch {
+	case found == 0:
+		return directory, exit.With(exit.NotFound, fmt.Errorf("the metadata quorum has no %s %d; `sluice cluster quorum describe` shows its nodes", role, id))
+	case directory == [16]byte{}:
+		return directory, errors.New("the voters of this quorum are fixed by controller.quorum.voters; `sluice cluster features upgrade " +
+			"kraft.version=1` makes the quorum dynamic")
+	case found > 1:
+		return directory, exit.Usagef("there are %d %ss with id %d: add the directory id from `sluice cluster quorum describe`", found, role, id)
+	}
+	return directory, nil
+}

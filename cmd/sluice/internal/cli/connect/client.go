@@ -1,0 +1,171 @@
+package connect
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// dialTimeout limits one connection attempt.
+const dialTimeout = 5 * time.Second
+
+// Client is a connection to a cluster.
+type Client struct {
+	*kgo.Client
+	Admin  *kadm.Client
+	Target Target
+
+	timeout   time.Duration
+	dialled   *dialer
+	responded bool // a broker responded to Open
+}
+
+// Open connects to the selected cluster. It returns once a broker responds, or with an explained
+// error if none does within the timeout.
+func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
+	target, err := f.Target()
+	if err != nil {
+		return nil, err
+	}
+	c, err := target.Client(f.Timeout, options...)
+	if err != nil {
+		return nil, err
+	}
+	bounded, cancel := c.Bound(ctx)
+	defer cancel()
+	if err := c.Ping(bounded); err != nil {
+		c.Close()
+		return nil, c.Explain(err)
+	}
+	c.responded = true
+	return c, nil
+}
+
+// ForCommand opens a client for a command whose requests share one timeout. The caller must call
+// done unless there is an error.
+func ForCommand(cmd *cobra.Command, f *Flags) (c *Client, ctx context.Context, done func(), err error) {
+	c, err = f.Open(cmd.Context())
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	ctx, cancel := c.Bound(cmd.Context())
+	done = func() {
+		cancel()
+		c.Close()
+	}
+	return c, ctx, done, nil
+}
+
+// Client creates a client without connecting.
+func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, error) {
+	c := &Client{Target: t, timeout: timeout}
+	own, err := c.options()
+	if err != nil {
+		return nil, err
+	}
+	if c.Client, err = kgo.NewClient(append(own, options...)...); err != nil {
+		return nil, err
+	}
+	c.Admin = kadm.NewClient(c.Client)
+	return c, nil
+}
+
+// options returns the options common to all commands. Retries are few because use is interactive.
+func (c *Client) options() ([]kgo.Opt, error) {
+	config, err := c.Target.Security.TLSConfig()
+	if err != nil {
+		return nil, err
+	}
+	mechanism, err := c.Target.Security.mechanism()
+	if err != nil {
+		return nil, err
+	}
+	c.dialled = &dialer{config: config, failures: map[string]error{}}
+	options := []kgo.Opt{
+		kgo.SeedBrokers(c.Target.Seeds...),
+		kgo.ClientID("sluice"),
+		kgo.Dialer(c.dialled.dial),
+		kgo.RetryTimeout(c.timeout),
+		kgo.RequestRetries(5),
+		kgo.DisableClientMetrics(),
+		kgo.MetadataMinAge(250 * time.Millisecond),
+	}
+	if mechanism != nil {
+		options = append(options, kgo.SASL(mechanism))
+	}
+	return options, nil
+}
+
+// Bound returns a context with the timeout for one request.
+func (c *Client) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, c.timeout, errTimeout)
+}
+
+// Timeout returns the request timeout.
+func (c *Client) Timeout() time.Duration { return c.timeout }
+
+// dialer records the last dial error per address, because kgo reports only a timeout.
+type dialer struct {
+	config *tls.Config // nil for plaintext
+
+	mu       sync.Mutex
+	failures map[string]error // by HOST:PORT
+}
+
+func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var conn net.Conn
+	var err error
+	if d.config == nil {
+		conn, err = (&net.Dialer{}).DialContext(ctx, network, address)
+	} else {
+		conn, err = (&tls.Dialer{Config: d.config}).DialContext(ctx, network, address)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		err = &dialError{address: address, err: err}
+		d.failures[address] = err
+		return nil, err
+	}
+	delete(d.failures, address)
+	return conn, nil
+}
+
+// failure returns a current dial error, or nil if every dialled address was reachable.
+func (d *dialer) failure() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, address := range slices.Sorted(maps.Keys(d.failures)) {
+		return d.failures[address]
+	}
+	return nil
+}
+
+// Unreachable describes a broker that is currently unreachable, or returns "". Commands that wait
+// for records print it as a warning.
+func (c *Client) Unreachable() string {
+	if err := c.dialled.failure(); err != nil {
+		return c.Explain(err).Error()
+	}
+	return ""
+}
+
+// dialError is a failed connection attempt.
+type dialError struct {
+	address string
+	err     error
+}
+
+func (e *dialError) Error() string { return fmt.Sprintf("cannot connect to %s: %v", e.address, e.err) }
+func (e *dialError) Unwrap() error { return e.err }

@@ -1,0 +1,123 @@
+// Package doctor diagnoses why a client cannot use a cluster. It repeats a client's connection
+// steps for the bootstrap addresses and for every advertised address, and changes nothing.
+//
+// Probes run concurrently and each fills in its own endpoint. diagnose then derives the findings
+// from the finished report, without I/O.
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// stepTimeout limits each step of a probe.
+const stepTimeout = 5 * time.Second
+
+// maxConcurrentProbes limits the concurrent probes.
+const maxConcurrentProbes = 16
+
+// NewCommand is `sluice doctor`.
+func NewCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "doctor [HOST:PORT]",
+		Short: "Diagnose connection and configuration problems",
+		Long: `Diagnose why clients cannot use a cluster, and suggest fixes. Run it on the client's machine.
+
+Like a client, it resolves the name, connects, and sends ApiVersions and Metadata, then repeats this
+for each advertised address. It also checks replication configs against the broker count, looks for
+unwritable partitions, and compares the controller's clock (the only one that the protocol exposes)
+with this machine's. It changes nothing.
+
+The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no broker was reached.`,
+		Example: `  sluice doctor
+  sluice doctor kafka.example.com:9093 --tls-ca ca.pem
+  sluice doctor localhost:9092 -o json`,
+		Args: exit.Args(cobra.MaximumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				f.Bootstrap = args
+			}
+			target, err := f.Target()
+			if err != nil {
+				return err
+			}
+			r, err := examine(cmd.Context(), target, min(f.Timeout, stepTimeout))
+			if err != nil {
+				return err
+			}
+			if err := format.Print(cmd.OutOrStdout(), r, r.write); err != nil {
+				return err
+			}
+			if code := r.code(); code != 0 {
+				return exit.Silently(code)
+			}
+			return nil
+		},
+	}
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+// examine probes the bootstrap and advertised addresses. It fails only for local problems, such as
+// an unreadable file; the report holds all others.
+func examine(ctx context.Context, target connect.Target, step time.Duration) (*report, error) {
+	p, err := newProber(target, step)
+	if err != nil {
+		return nil, err
+	}
+	seeds := make([]*endpoint, len(target.Seeds))
+	runConcurrently(len(seeds), func(i int) { seeds[i] = p.probe(ctx, withPort(target.Seeds[i]), bootstrapBroker) })
+	first := max(slices.IndexFunc(seeds, func(e *endpoint) bool { return e.answer != nil }), 0)
+	r := &report{Asked: seeds[first], Others: slices.Delete(slices.Clone(seeds), first, first+1), Controller: -1, Brokers: []*endpoint{}}
+	if a := r.Asked.answer; a != nil {
+		r.ClusterID, r.Controller = a.clusterID, a.controller
+		if a.clockKnown {
+			r.ClockAheadMs = new(a.clockAhead.Milliseconds())
+		}
+		r.Brokers = make([]*endpoint, len(a.brokers))
+		runConcurrently(len(a.brokers), func(i int) {
+			b := a.brokers[i]
+			r.Brokers[i] = p.probe(ctx, net.JoinHostPort(b.host, fmt.Sprint(b.port)), b.id)
+		})
+	}
+	r.Findings = diagnose(r)
+	return r, nil
+}
+
+// runConcurrently calls do for each i below n, with bounded concurrency, and waits for all calls.
+func runConcurrently(n int, do func(i int)) {
+	var running sync.WaitGroup
+	slots := make(chan struct{}, maxConcurrentProbes)
+	for i := range n {
+		running.Go(func() {
+			slots <- struct{}{}
+			defer func() { <-slots }()
+			do(i)
+		})
+	}
+	running.Wait()
+}
+
+// withPort adds Kafka's default port if the address has none.
+func withPort(address string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	if len(address) > 1 && address[0] == '[' && address[len(address)-1] == ']' {
+		address = address[1 : len(address)-1]
+	}
+	return net.JoinHostPort(address, "9092")
+}

@@ -1,0 +1,121 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/cmd/sluice/internal/cli/complete"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// deletedGroup is the output of `sluice group delete` for one group.
+type deletedGroup struct {
+	Group   string   `json:"group"`
+	Topics  []string `json:"topics,omitempty"` // whose offsets were to be deleted, instead of the group
+	Deleted bool     `json:"deleted"`
+	Error   string   `json:"error,omitempty"`
+}
+
+func newDeleteCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	var topics []string
+	cmd := &cobra.Command{
+		Use:   "delete GROUP...",
+		Short: "Delete groups that have no members, and their committed offsets",
+		Example: `  sluice group delete readers
+  sluice group delete readers --topic orders`,
+		Args:              exit.Args(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: complete.Groups(&f),
+		RunE: func(cmd *cobra.Command, groups []string) error {
+			if slices.Contains(topics, "") {
+				return exit.Usagef("the name of the topic is empty")
+			}
+			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			if err != nil {
+				return err
+			}
+			defer done()
+			results := []deletedGroup{}
+			var errs []error
+			report := func(group string, err error) {
+				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil}
+				if err != nil {
+					result.Error, errs = err.Error(), append(errs, err)
+				}
+				results = append(results, result)
+			}
+			if len(topics) > 0 {
+				for _, group := range groups {
+					report(group, deleteOffsets(ctx, c, group, topics))
+				}
+			} else {
+				deleted, err := c.Admin.DeleteGroups(ctx, groups...)
+				if err != nil && len(deleted) == 0 {
+					return c.Explain(err)
+				}
+				for _, g := range deleted.Sorted() {
+					report(g.Group, refusedGroup(c, "delete", g.Group, g.Err, g.ErrMessage))
+				}
+			}
+			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+				for _, r := range results {
+					if r.Deleted && len(topics) > 0 {
+						fmt.Fprintf(w, "deleted the offsets of %s from %s\n", strings.Join(topics, ", "), r.Group)
+					} else if r.Deleted {
+						fmt.Fprintf(w, "deleted %s\n", r.Group)
+					}
+				}
+				return nil
+			}), errors.Join(errs...))
+		},
+	}
+	cmd.Flags().StringArrayVarP(&topics, "topic", "t", nil, "keep the group, and delete only its offsets in `TOPIC`; may be given several times")
+	_ = cmd.RegisterFlagCompletionFunc("topic", complete.Topics(&f)) // the flag exists
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+// deleteOffsets deletes a group's offsets in the topics. It deletes none if a topic has none.
+func deleteOffsets(ctx context.Context, c *connect.Client, group string, topics []string) error {
+	target, err := findResetTarget(ctx, c, group)
+	if err != nil {
+		return err
+	}
+	if !target.exists {
+		return refusedGroup(c, "describe", group, kerr.GroupIDNotFound, "")
+	}
+	committed, err := target.fetch(ctx, group)
+	if err != nil {
+		return c.Refused("read the offsets of the group "+group, err, "")
+	}
+	doomed := kadm.TopicsSet{}
+	for _, topic := range topics {
+		if len(committed[topic]) == 0 {
+			return exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", group, topic))
+		}
+		for partition := range committed[topic] {
+			doomed.Add(topic, partition)
+		}
+	}
+	if target.share {
+		results, failure := c.Admin.DeleteShareGroupOffsets(ctx, group, doomed.Topics()...)
+		err = cmp.Or(failure, results.Error())
+	} else {
+		results, failure := c.Admin.DeleteOffsets(ctx, group, doomed)
+		err = cmp.Or(failure, results.Error())
+	}
+	return refusedGroup(c, "delete offsets of", group, err, "")
+}

@@ -1,0 +1,115 @@
+package kafkatool
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+)
+
+func cluster(ctx context.Context, in *invocation) error {
+	conn := in.connectionFlags("b", "c")
+	in.alias("command-config", "config")
+	if _, err := in.subcommand("cluster-id"); err != nil {
+		return err
+	}
+	if err := in.parse(); err != nil {
+		return err
+	}
+	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
+		metadata, err := c.Admin.BrokerMetadata(ctx)
+		if err == nil {
+			in.printf("Cluster ID: %s\n", metadata.Cluster)
+		}
+		return err
+	})
+}
+
+// cub is the kafka-ready command of Confluent's utility belt.
+func cub(ctx context.Context, in *invocation) error {
+	conn := in.connectionFlags("b", "c")
+	in.alias("command-config", "config")
+	in.alias("bootstrap-server", "bootstrap_broker_list")
+	if _, err := in.subcommand("kafka-ready"); err != nil {
+		return err
+	}
+	if err := in.parse("EXPECTED_BROKERS", "TIMEOUT_SECONDS"); err != nil {
+		return err
+	}
+	expected, expectedErr := strconv.Atoi(in.flags.Arg(0))
+	seconds, secondsErr := strconv.Atoi(in.flags.Arg(1))
+	if err := cmp.Or(expectedErr, secondsErr); err != nil {
+		return fmt.Errorf("the broker count and the timeout must be integers: %w", err)
+	}
+	conn.timeout = time.Duration(seconds) * time.Second
+	ctx, cancel := context.WithTimeout(ctx, conn.timeout)
+	defer cancel()
+	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
+		return retry(ctx, func(ctx context.Context) error {
+			metadata, err := c.Admin.BrokerMetadata(ctx)
+			if err == nil && len(metadata.Brokers) < expected {
+				err = fmt.Errorf("expected %d brokers but found only %d", expected, len(metadata.Brokers))
+			}
+			return err
+		})
+	})
+}
+
+func brokerAPIVersions(ctx context.Context, in *invocation) error {
+	conn := in.connectionFlags("", "")
+	if err := in.parse(); err != nil {
+		return err
+	}
+	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
+		metadata, err := c.Admin.BrokerMetadata(ctx)
+		if err != nil {
+			return err
+		}
+		versions, err := c.Admin.ApiVersions(ctx)
+		if err != nil {
+			return err
+		}
+		for _, b := range metadata.Brokers {
+			in.printf("%s (id: %d rack: %s isFenced: false) -> %s\n", address(b), b.NodeID, orNull(b.Rack), formatVersions(versions[b.NodeID]))
+		}
+		return nil
+	})
+}
+
+// kafkaAPINames converts franz-go's names of APIs to Kafka's.
+var kafkaAPINames = strings.NewReplacer("ID", "Id", "ACL", "Acl", "SASL", "Sasl", "SCRAM", "Scram", "PartitionAssignments", "PartitionReassignments")
+
+func formatVersions(versions kadm.BrokerApiVersions) string {
+	if versions.Err != nil {
+		return "ERROR: " + versions.Err.Error()
+	}
+	var lines []string
+	versions.EachKeySorted(func(key, oldest, newest int16) {
+		line := fmt.Sprintf("\t%s(%d): %d", kafkaAPINames.Replace(kmsg.NameForKey(key)), key, oldest)
+		if newest > oldest {
+			line += fmt.Sprintf(" to %d", newest)
+		}
+		if request := kmsg.RequestForKey(key); request != nil {
+			line += fmt.Sprintf(" [usable: %d]", min(newest, request.MaxVersion()))
+		}
+		lines = append(lines, line)
+	})
+	return "(\n" + strings.Join(lines, ",\n") + "\n)"
+}
+
+func address(b kadm.BrokerDetail) string { return net.JoinHostPort(b.Host, fmt.Sprint(b.Port)) }
+
+func orNull(text *string) string {
+	if text == nil {
+		return "null"
+	}
+	return *text
+}

@@ -1,0 +1,201 @@
+package kafkatool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/quota"
+)
+
+// entityType is a kind of resource with dynamic configs.
+type entityType struct {
+	noun     string
+	resource kmsg.ConfigResourceType
+	source   kmsg.ConfigSource // of the resource's own values
+}
+
+var entityTypes = map[string]entityType{
+	"topics":  {"topic", kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig},
+	"brokers": {"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig},
+	"groups":  {"group", kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig},
+}
+
+type configsTool struct {
+	*invocation
+	entitySelection
+	add    string
+	remove []string
+	all    bool
+}
+
+func configs(ctx context.Context, in *invocation) error {
+	t, f := &configsTool{invocation: in}, in.flags
+	t.addFlags(in)
+	f.StringVar(&t.add, "add-config", "", "configs to set, as a=1,b=[x,y]")
+	f.StringSliceVar(&t.remove, "delete-config", nil, "configs to remove, as a,b")
+	f.BoolVar(&t.all, "all", false, "include static and default values")
+	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
+		"describe": {t.describe, []string{"all"}},
+		"alter":    {t.alter, []string{"add-config", "delete-config"}},
+	})
+}
+
+func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
+	if err := t.check(t.invocation); err != nil {
+		return err
+	}
+	kind, isResource := entityTypes[t.types[0]]
+	if !isResource {
+		return cmp.Or(t.describeQuotas(ctx, c), t.describeScram(ctx, c))
+	}
+	names := t.names
+	if len(names) == 0 {
+		var err error
+		if names, err = kind.list(ctx, c); err != nil {
+			return err
+		}
+	}
+	for _, name := range names {
+		switch configs, err := describeConfigs(ctx, c, kind.resource, name); {
+		case errors.Is(err, kerr.UnknownTopicOrPartition) && !t.all:
+			t.printf("The topic '%s' doesn't exist and doesn't have dynamic config.\n", name)
+		case err != nil:
+			return err
+		default:
+			t.print(kind, name, configs)
+		}
+	}
+	return nil
+}
+
+// list returns the names of all entities of this type.
+func (kind entityType) list(ctx context.Context, c *connect.Client) ([]string, error) {
+	if kind.resource == kmsg.ConfigResourceTypeGroupConfig {
+		return listConfigurableGroups(ctx, c)
+	}
+	metadata, err := c.Admin.Metadata(ctx)
+	if kind.resource == kmsg.ConfigResourceTypeBroker {
+		return append(strings.Split(joinIDs(metadata.Brokers.NodeIDs()), ","), ""), err
+	}
+	return metadata.Topics.Names(), err
+}
+
+// listConfigurableGroups includes the groups that have configs but do not exist yet.
+func listConfigurableGroups(ctx context.Context, c *connect.Client) ([]string, error) {
+	groups, groupsErr := c.Admin.ListGroups(ctx)
+	request := kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}}
+	response, err := request.RequestWith(ctx, c)
+	if err := cmp.Or(groupsErr, err); err != nil {
+		return nil, err
+	}
+	names := groups.Groups()
+	for _, resource := range response.ConfigResources {
+		if response.Version > 0 { // version 0 lists only client metrics
+			names = append(names, resource.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), kerr.ErrorForCode(response.ErrorCode)
+}
+
+func (t *configsTool) print(kind entityType, name string, configs []configEntry) {
+	switch {
+	case name == "":
+		t.printf("Default configs for brokers in the cluster are:\n")
+		kind.source = kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	case t.all:
+		t.printf("All configs for %s %s are:\n", kind.noun, name)
+	default:
+		t.printf("Dynamic configs for %s %s are:\n", kind.noun, name)
+	}
+	for _, config := range configs {
+		if !t.all && config.Source != kind.source {
+			continue
+		}
+		var synonyms []string
+		for _, s := range config.ConfigSynonyms {
+			source := s.Source.String()
+			if s.Source == kmsg.ConfigSourceGroupConfig {
+				source = "DYNAMIC_GROUP_CONFIG"
+			}
+			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", source, s.Name, orNull(s.Value)))
+		}
+		t.printf("  %s=%s sensitive=%t synonyms={%s}\n", config.Name, orNull(config.Value), config.IsSensitive, strings.Join(synonyms, ", "))
+	}
+}
+
+type configEntry = kmsg.DescribeConfigsResponseResourceConfig
+
+// describeConfigs returns a resource's configs, sorted by name.
+func describeConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, name string) ([]configEntry, error) {
+	request := kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	var configs []configEntry
+	for _, resource := range response.Resources {
+		configs, err = resource.Configs, kerr.ErrorForCode(resource.ErrorCode)
+	}
+	slices.SortFunc(configs, func(a, b configEntry) int { return cmp.Compare(a.Name, b.Name) })
+	return configs, err
+}
+
+// addedConfig matches one item of --add-config: text up to a comma outside square brackets.
+var addedConfig = regexp.MustCompile(`(?:\[[^\]]*\]|[^,])+`)
+
+func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
+	added, err := parsePairs(addedConfig.FindAllString(t.add, -1))
+	if err := cmp.Or(t.check(t.invocation), err); err != nil {
+		return err
+	}
+	if len(t.names) < len(t.types) || len(added)+len(t.remove) == 0 {
+		return errors.New("--alter needs --entity-name or --entity-default, and --add-config or --delete-config")
+	}
+	if kind, isResource := entityTypes[t.types[0]]; isResource {
+		err = t.alterResource(ctx, c, kind, added)
+	} else if t.countScram(added) > 0 {
+		err = t.alterScram(ctx, c, added)
+	} else {
+		err = quota.Alter(ctx, c, t.quotaFilter().Entity, added, t.remove)
+	}
+	switch {
+	case err != nil:
+	case t.names[0] == "":
+		t.printf("Completed updating default config for %s in the cluster.\n", t.types[0])
+	default:
+		t.printf("Completed updating config for %s %s.\n", strings.TrimSuffix(t.types[0], "s"), t.names[0])
+	}
+	return err
+}
+
+func (t *configsTool) alterResource(ctx context.Context, c *connect.Client, kind entityType, added map[string]string) error {
+	type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: t.names[0]}
+	for name, value := range added {
+		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(strings.Trim(value, "[] "))})
+	}
+	for _, name := range t.remove {
+		resource.Configs = append(resource.Configs, change{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})
+	}
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, result := range response.Resources {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+			return withMessage(err, *cmp.Or(result.ErrorMessage, new("")))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,72 @@
+package kafkatool
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/quota"
+)
+
+// quotaTypes maps the tool's entity types to the protocol's.
+var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
+
+// quotaFilter pairs the entity types with the names, in order.
+func (t *configsTool) quotaFilter() quota.Filter {
+	filter := quota.Filter{Entity: quota.Entity{}, Strict: true}
+	for i, typeName := range t.types {
+		switch entityType := quotaTypes[typeName]; {
+		case i >= len(t.names):
+			filter.AnyName = append(filter.AnyName, entityType)
+		case t.names[i] == "":
+			filter.Entity[entityType] = nil
+		default:
+			filter.Entity[entityType] = &t.names[i]
+		}
+	}
+	return filter
+}
+
+func (t *configsTool) describeQuotas(ctx context.Context, c *connect.Client) error {
+	entries, err := quota.Describe(ctx, c, t.quotaFilter())
+	for _, entry := range entries {
+		var parts, values []string
+		for _, entityType := range quota.Types {
+			noun := strings.Replace(entityType, "user", "user-principal", 1)
+			if name, has := entry.Entity[entityType]; name != nil {
+				parts = append(parts, fmt.Sprintf("%s '%s'", noun, *name))
+			} else if has {
+				parts = append(parts, "the default "+noun)
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {
+			values = append(values, key+"="+javaDouble(entry.Quotas[key]))
+		}
+		t.printf("Quota configs for %s are %s\n", strings.Join(parts, ", "), strings.Join(values, ", "))
+	}
+	return err
+}
+
+// javaDouble formats a positive number like Java's Double.toString.
+func javaDouble(v float64) string {
+	digits, suffix := strconv.FormatFloat(v, 'f', -1, 64), ""
+	switch {
+	case math.IsInf(v, 1):
+		return "Infinity"
+	case math.IsNaN(v):
+		return digits
+	case v < 1e-3 || v >= 1e7:
+		digits, suffix, _ = strings.Cut(strconv.FormatFloat(v, 'E', -1, 64), "E")
+		exponent, _ := strconv.Atoi(suffix) // formatted above
+		suffix = fmt.Sprint("E", exponent)
+	}
+	if !strings.Contains(digits, ".") {
+		digits += ".0"
+	}
+	return digits + suffix
+}

@@ -1,0 +1,187 @@
+package kafkatool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+)
+
+type topicsTool struct {
+	*invocation
+	topic, assignment string
+	partitions        int32
+	replicas          int16
+	configs           []string
+
+	ifExists, ifNotExists, excludeInternal bool
+	summaryOnly                            bool
+}
+
+func topics(ctx context.Context, in *invocation) error {
+	t, f := &topicsTool{invocation: in}, in.flags
+	f.StringVar(&t.topic, "topic", "", "the topic; a regular expression except with --create")
+	f.Int32Var(&t.partitions, "partitions", -1, "the number of partitions")
+	f.Int16Var(&t.replicas, "replication-factor", -1, "the number of replicas")
+	f.StringVar(&t.assignment, "replica-assignment", "", "the brokers of each partition, as 1:2,2:3")
+	f.StringArrayVar(&t.configs, "config", nil, "a topic config, `KEY=VALUE`")
+	f.BoolVar(&t.ifExists, "if-exists", false, "succeed if the topic is missing")
+	f.BoolVar(&t.ifNotExists, "if-not-exists", false, "succeed if the topic exists")
+	f.BoolVar(&t.excludeInternal, "exclude-internal", false, "omit internal topics")
+	f.BoolVar(&t.summaryOnly, "topics-with-overrides", false, "show only the first line of each topic that has configs")
+	describeFlags := []string{"if-exists", "topics-with-overrides"}
+	for _, filter := range partitionFilters {
+		f.Bool(filter.flag, false, "show only partitions "+filter.help)
+		describeFlags = append(describeFlags, filter.flag)
+	}
+	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
+		"list":     {run: t.list},
+		"create":   {t.create, []string{"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists"}},
+		"describe": {t.describe, describeFlags},
+		"alter":    {t.alter, []string{"if-exists", "partitions"}},
+		"delete":   {t.delete, []string{"if-exists"}},
+	})
+}
+
+var errNoTopic = errors.New("--topic is required")
+
+// fail also reports a refusal on standard output, where scripts look for it.
+func (t *topicsTool) fail(err error) error {
+	t.printf("Error while executing topic command : %v\n", err)
+	return err
+}
+
+// topicPattern follows Kafka: the pattern matches whole names, and a comma separates alternatives.
+func topicPattern(text string) string {
+	return "^(?:" + strings.NewReplacer(",", "|", " ", "").Replace(strings.Trim(text, `"' `)) + ")$"
+}
+
+// matching returns the sorted names that --topic selects.
+func (t *topicsTool) matching(ctx context.Context, c *connect.Client, mustExist bool) ([]string, error) {
+	pattern, err := regexp.Compile(topicPattern(cmp.Or(t.topic, ".*")))
+	if err != nil {
+		return nil, fmt.Errorf("--topic: %w", err)
+	}
+	all, err := c.Admin.ListTopicsWithInternal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names := slices.DeleteFunc(all.Names(), func(name string) bool {
+		return !pattern.MatchString(name) || t.excludeInternal && all[name].IsInternal
+	})
+	if len(names) == 0 && mustExist && t.topic != "" {
+		return nil, t.fail(fmt.Errorf("Topic '%s' does not exist as expected", t.topic))
+	}
+	return names, nil
+}
+
+func (t *topicsTool) list(ctx context.Context, c *connect.Client) error {
+	names, err := t.matching(ctx, c, false)
+	if err == nil {
+		t.printf("%s\n", strings.Join(names, "\n"))
+	}
+	return err
+}
+
+func (t *topicsTool) create(ctx context.Context, c *connect.Client) error {
+	topic, err := t.newTopic()
+	if err != nil {
+		return err
+	}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = append(request.Topics, topic)
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return c.Explain(err)
+	}
+	for _, result := range response.Topics {
+		switch err := kerr.ErrorForCode(result.ErrorCode); {
+		case err == nil:
+			t.printf("Created topic %s.\n", result.Topic)
+		case t.ifNotExists && errors.Is(err, kerr.TopicAlreadyExists):
+		case result.ErrorMessage != nil:
+			return t.fail(withMessage(err, *result.ErrorMessage))
+		default:
+			return t.fail(err)
+		}
+	}
+	return nil
+}
+
+func (t *topicsTool) newTopic() (kmsg.CreateTopicsRequestTopic, error) {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: t.topic, NumPartitions: t.partitions, ReplicationFactor: t.replicas}
+	if t.topic == "" {
+		return topic, errNoTopic
+	}
+	configs, err := parsePairs(t.configs)
+	for name, value := range configs {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	if err != nil || t.assignment == "" {
+		return topic, err
+	}
+	for partition, brokers := range strings.Split(t.assignment, ",") {
+		replicas, err := parseIDs(brokers, ":")
+		if err != nil {
+			return topic, fmt.Errorf("--replica-assignment: %w", err)
+		}
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(partition), Replicas: replicas})
+	}
+	return topic, nil
+}
+
+func (t *topicsTool) alter(ctx context.Context, c *connect.Client) error {
+	if t.topic == "" || t.partitions < 0 {
+		return errors.New("--alter needs --topic and --partitions")
+	}
+	names, err := t.matching(ctx, c, !t.ifExists)
+	if len(names) == 0 {
+		return err
+	}
+	results, err := c.Admin.UpdatePartitions(ctx, int(t.partitions), names...)
+	for _, result := range results.Sorted() {
+		if result.Err != nil {
+			return t.fail(withMessage(result.Err, result.ErrMessage))
+		}
+	}
+	return err
+}
+
+func (t *topicsTool) delete(ctx context.Context, c *connect.Client) error {
+	if t.topic == "" {
+		return errNoTopic
+	}
+	names, err := t.matching(ctx, c, !t.ifExists)
+	if len(names) == 0 {
+		return err
+	}
+	results, err := c.Admin.DeleteTopics(ctx, names...)
+	for _, result := range results.Sorted() {
+		if result.Err != nil {
+			return t.fail(withMessage(result.Err, result.ErrMessage))
+		}
+	}
+	return err
+}
+
+// parseIDs parses a list of broker or partition ids.
+func parseIDs(list, separator string) ([]int32, error) {
+	var ids []int32
+	for text := range strings.SplitSeq(list, separator) {
+		id, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+		if err != nil {
+			return nil, fmt.Errorf("%q is not an id", text)
+		}
+		ids = append(ids, int32(id))
+	}
+	return ids, nil
+}

@@ -1,0 +1,73 @@
+// Package migrate implements `sluice migrate check`. It reads a cluster into an inventory with
+// read-only requests, then judges the inventory with the broker's own config loader and feature
+// table. Anything that it cannot read is reported, never assumed to be fine.
+package migrate
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// NewCommand returns `sluice migrate`.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "Prepare to replace the nodes of an Apache Kafka cluster",
+		Args:  exit.Args(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newCheckCommand())
+	return cmd
+}
+
+func newCheckCommand() *cobra.Command {
+	var flags connect.Flags
+	var format output.Format
+	var files []string
+	cmd := &cobra.Command{
+		Use:   "check",
+		Short: "List what would not carry over from a running Kafka cluster",
+		Long: `List what would not carry over from a running Kafka cluster: feature levels, tiered topics, Java
+plugins, Kerberos, and rejected or ignored configs. The command changes nothing, and exits with 1
+if it finds a blocker.
+
+Run it as a super user: Kafka hides the topics that a principal may not describe. Brokers do not
+report the configs of dedicated controllers; pass those files with --config.`,
+		Example: `  sluice migrate check -b kafka1:9092
+  sluice migrate check -b kafka1:9092 --config controller.properties -o json`,
+		Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var inv inventory
+			for _, path := range files {
+				if err := inv.readFile(path); err != nil {
+					return fmt.Errorf("--config %s: %w", path, err)
+				}
+			}
+			c, err := flags.Open(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			if err := inv.readCluster(cmd.Context(), c); err != nil {
+				return err
+			}
+			r, err := check(inv)
+			if err != nil {
+				return err
+			}
+			if err := format.Print(cmd.OutOrStdout(), r, r.write); err != nil || r.Blockers == 0 {
+				return err
+			}
+			return exit.Silently(exit.Failed)
+		},
+	}
+	cmd.Flags().StringArrayVar(&files, "config", nil, "also check a node's properties `FILE`; repeatable")
+	format.AddFlag(cmd)
+	flags.Add(cmd)
+	return cmd
+}

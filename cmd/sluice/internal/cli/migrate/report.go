@@ -1,0 +1,75 @@
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+type severity string
+
+const (
+	blocker severity = "blocker" // Sluice would not start, or would lose data or a safeguard
+	warning severity = "warning" // behavior or availability changes
+	ignored severity = "ignored" // a config has no effect
+)
+
+var mostSevereFirst = []severity{blocker, warning, ignored}
+
+// resourcesShown limits the resources per finding in text output. JSON lists all of them.
+const resourcesShown = 5
+
+type report struct {
+	Blockers int       `json:"blockers"`
+	Findings []finding `json:"findings"`
+
+	seen map[[2]string]bool // by resource and subject
+}
+
+type finding struct {
+	Severity  severity `json:"severity"`
+	Subject   string   `json:"subject"` // a config key, a feature or an aspect of the cluster
+	Message   string   `json:"message"`
+	Resources []string `json:"resources"`
+}
+
+// add records the first finding about a resource's subject, so specific checks must run before
+// general ones. Equal findings of several resources are merged.
+func (r *report) add(level severity, resource, subject, message string) {
+	key := [2]string{resource, subject}
+	if r.seen[key] {
+		return
+	}
+	r.seen[key] = true
+	f := finding{level, subject, message, []string{resource}}
+	i, found := slices.BinarySearchFunc(r.Findings, f, compareFindings)
+	if found {
+		r.Findings[i].Resources = append(r.Findings[i].Resources, resource)
+		return
+	}
+	r.Findings = slices.Insert(r.Findings, i, f)
+	if level == blocker {
+		r.Blockers++
+	}
+}
+
+func compareFindings(a, b finding) int {
+	return cmp.Or(slices.Index(mostSevereFirst, a.Severity)-slices.Index(mostSevereFirst, b.Severity),
+		strings.Compare(a.Subject, b.Subject), strings.Compare(a.Message, b.Message))
+}
+
+func (r *report) write(w io.Writer) error {
+	for _, f := range r.Findings {
+		resources := strings.Join(f.Resources[:min(len(f.Resources), resourcesShown)], ", ")
+		if more := len(f.Resources) - resourcesShown; more > 0 {
+			resources += fmt.Sprintf(" and %d more", more)
+		}
+		fmt.Fprintf(w, "%s  %s (%s)\n         %s\n", f.Severity, output.Clean(f.Subject), output.Clean(resources), output.Clean(f.Message))
+	}
+	_, err := fmt.Fprintf(w, "blockers: %d, other findings: %d\n", r.Blockers, len(r.Findings)-r.Blockers)
+	return err
+}

@@ -1,0 +1,44 @@
+package output
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+)
+
+// Count formats n with the singular or plural of noun.
+func Count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// OrNone returns a table cell: the number, or an empty cell, which prints as "-", for -1.
+func OrNone(n int64) any {
+	if n < 0 {
+		return ""
+	}
+	return n
+}
+
+// JoinIDs formats broker or partition ids as a comma-separated list.
+func JoinIDs(ids []int32) string {
+	return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ","), "[]")
+}
+
+// UUID prints an id as Kafka does; empty when the broker has none.
+func UUID(id [16]byte) string {
+	if id == ([16]byte{}) {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+// OrEmpty makes a nil list print as [] in JSON.
+func OrEmpty(ids []int32) []int32 {
+	if ids == nil {
+		return []int32{}
+	}
+	return ids
+}

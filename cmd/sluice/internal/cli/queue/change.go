@@ -1,0 +1,210 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/timespan"
+	"sluice/internal/clock"
+	"sluice/internal/queue"
+)
+
+type created struct {
+	queue.Created
+	Changed bool `json:"changed"`
+}
+
+func newCreate() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "create QUEUE",
+		Short: "Create a queue: its topic, its share group and its dead-letter topic",
+		Long: `Create a queue: its topic, its share group and its dead-letter topic. Topics that exist are used as they are.
+The header ` + queue.DelayHeader + ` delays a single record. To change a queue later, use sluice config set group.`,
+		Example: `  sluice queue create jobs --backoff 1s --max-deliveries 3
+  sluice queue create payments --fifo
+  sluice queue create eu-orders --topic events --bind 'order.*.eu'`,
+	}
+	spec := queue.Spec{Configs: map[string]string{}}
+	addSpecFlags(cmd, &spec)
+	ifNotExists := cmd.Flags().Bool("if-not-exists", false, "succeed if the queue exists, and leave it as it is")
+	return operation[created]{
+		run: func(ctx context.Context, c *queue.Client, name string) (created, error) {
+			spec.Name = name
+			q, err := c.Create(ctx, spec)
+			if !errors.Is(err, queue.ErrExists) {
+				return created{q, true}, err
+			}
+			switch d, notQueue := c.Describe(ctx, name); {
+			case notQueue != nil:
+				return created{}, err
+			case *ifNotExists:
+				return created{Created: queue.Created{Name: name, Topic: strings.Join(d.Topics, ","), DeadLetterTopic: d.DeadLetterTopic}}, nil
+			}
+			return created{}, fmt.Errorf("queue %s already exists; `sluice config set group %s` changes it", name, name)
+		},
+		text: func(w io.Writer, q created) error {
+			switch {
+			case !q.Changed:
+				fmt.Fprintf(w, "queue %s already exists\n", q.Name)
+			case q.DeadLetterTopic == "":
+				fmt.Fprintf(w, "created queue %s on topic %s\n", q.Name, q.Topic)
+			default:
+				fmt.Fprintf(w, "created queue %s on topic %s, with dead letters in %s\n", q.Name, q.Topic, q.DeadLetterTopic)
+			}
+			return nil
+		},
+	}.bind(cmd)
+}
+
+func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
+	f := cmd.Flags()
+	f.StringVar(&s.Topic, "topic", "", "read this shared `TOPIC` from its end, instead of a topic named after the queue")
+	f.BoolVar(&s.FromBeginning, "from-beginning", false, "with --topic, include the records that it already holds")
+	f.Int32VarP(&s.Partitions, "partitions", "p", -1, "give a new topic `N` partitions; -1 is the broker's default")
+	f.Int16VarP(&s.Replicas, "replicas", "r", -1, "give new topics `N` replicas; -1 is the broker's default")
+	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "keep records until every group has finished them, instead of for the retention time")
+	f.BoolVar(&s.FIFO, "fifo", false, "deliver each key's records one at a time, in order, and deduplicate by the header "+queue.DedupHeader)
+	f.Func("delay", "delay each record's first delivery by `DURATION`", setDuration(&s.Delay))
+	f.Func("backoff", "wait `DURATION` after a failed delivery, and twice as long after each further one", setDuration(&s.Backoff))
+	f.Func("max-backoff", "cap the back-off at `DURATION` instead of 15m", setDuration(&s.MaxBackoff))
+	f.Func("ttl", "expire records older than `DURATION`, such as 90s or 4d", setDuration(&s.TTL))
+	f.Func("lock", "give a worker `DURATION` to acknowledge a record, instead of the broker's default", setDuration(&s.Lock))
+	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "allow `N` delivery attempts per record, instead of the broker's default")
+	f.StringArrayVar(&s.Bind, "bind", nil, "take only keys that match a `PATTERN`, where * is one word and # any number; repeatable")
+	f.StringArrayVar(&s.BindHeaders, "bind-header", nil, "take only records with the header `NAME[=VALUE]`; repeatable")
+	f.BoolVar(&s.AnyHeader, "match-any", false, "require one of the --bind-header conditions instead of all")
+	f.StringVar(&s.DeadLetterTopic, "dead-letter-topic", "", "write dead letters to `TOPIC` instead of dlq.QUEUE")
+	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop failed and expired records instead of dead-lettering them")
+	f.FuncP("set", "s", "set a group config, `KEY=VALUE`; repeatable", func(pair string) error {
+		key, value, ok := strings.Cut(pair, "=")
+		if s.Configs[key] = value; !ok {
+			return errors.New("want KEY=VALUE")
+		}
+		return nil
+	})
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if s.NoDeadLetters && s.DeadLetterTopic != "" {
+			return exit.Usagef("--dead-letter-topic and --no-dead-letters exclude each other")
+		}
+		if s.Partitions == 0 || s.Replicas == 0 || f.Changed("max-deliveries") && s.MaxDeliveries == 0 {
+			return exit.Usagef("--partitions, --replicas and --max-deliveries must not be 0")
+		}
+		if f.Changed("lock") && s.Lock == 0 || f.Changed("max-backoff") && s.MaxBackoff == 0 {
+			return exit.Usagef("--lock and --max-backoff must not be 0")
+		}
+		if s.AnyHeader && len(s.BindHeaders) == 0 {
+			return exit.Usagef("--match-any needs --bind-header")
+		}
+		if s.MaxBackoff != 0 && s.Backoff == 0 {
+			return exit.Usagef("--max-backoff needs --backoff")
+		}
+		return nil
+	}
+}
+
+func setDuration(d *time.Duration) func(string) error {
+	return func(text string) error {
+		ms, err := timespan.ParseMs(text)
+		if err != nil || ms > math.MaxInt64/int64(time.Millisecond) {
+			return errors.New("want a duration such as 500ms, 30s or 4d")
+		}
+		if ms == 0 && strings.ContainsAny(text, "123456789") { // 0 would turn the feature off
+			return errors.New("want 0 or at least 1ms")
+		}
+		*d = time.Duration(ms) * time.Millisecond
+		return nil
+	}
+}
+
+type purged struct {
+	Name    string `json:"queue"`
+	Records int64  `json:"purged"`
+}
+
+func newPurge() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "purge QUEUE",
+		Short: "Discard all records of a queue",
+		Long:  "Discard all records of a queue, including those in flight. Workers may keep running. Other groups of the topic are not affected.",
+	}
+	dead := cmd.Flags().Bool("dead", false, "discard the dead letters instead")
+	return operation[purged]{
+		run: func(ctx context.Context, c *queue.Client, name string) (purged, error) {
+			purge := c.Purge
+			if *dead {
+				purge = c.PurgeDead
+			}
+			n, err := purge(ctx, name)
+			return purged{name, n}, err
+		},
+		text: func(w io.Writer, p purged) error {
+			source := p.Name
+			if *dead {
+				source = "the dead letters of " + p.Name
+			}
+			_, err := fmt.Fprintf(w, "purged %d from %s\n", p.Records, source)
+			return err
+		},
+	}.bind(cmd)
+}
+
+func newRedrive() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "redrive QUEUE",
+		Short:   "Return dead letters to their queue",
+		Long:    "Return the current dead letters to their queue. If it is interrupted, run it again: it resumes without duplicates.",
+		Example: "  sluice queue redrive jobs --rate 100",
+	}
+	var options queue.RedriveOptions
+	cmd.Flags().IntVar(&options.PerSecond, "rate", 0, "move at most `N` records per second")
+	cmd.Flags().Int64VarP(&options.Max, "max", "n", 0, "stop after `N` records")
+	text := func(w io.Writer, p queue.Progress) error {
+		_, err := fmt.Fprintf(w, "moved %d, skipped %d, remaining %d\n", p.Moved, p.Skipped, p.Remaining)
+		return err
+	}
+	return operation[queue.Progress]{text: text, run: func(_ context.Context, c *queue.Client, name string) (queue.Progress, error) {
+		sinceShown := clock.System()
+		options.Progress = func(p queue.Progress) {
+			if sinceShown.Elapsed() >= time.Second {
+				sinceShown, _ = clock.System(), text(cmd.ErrOrStderr(), p)
+			}
+		}
+		p, err := c.Redrive(cmd.Context(), name, options) // --timeout limits each request, not the run
+		if err != nil && p.Moved > 0 {
+			_ = text(cmd.ErrOrStderr(), p)
+		}
+		return p, err
+	}}.bind(cmd)
+}
+
+func newDelete() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "delete QUEUE",
+		Short: "Delete a queue with its records and dead letters",
+		Long: `Delete a queue that has no workers, with the topics that were created for it. A topic is kept if it existed before,
+was named by --topic, or has another group.`,
+	}
+	return operation[queue.Deleted]{
+		run: func(ctx context.Context, c *queue.Client, name string) (queue.Deleted, error) {
+			return c.Delete(ctx, name)
+		},
+		text: func(w io.Writer, d queue.Deleted) error {
+			fmt.Fprintf(w, "deleted queue %s\n", d.Name)
+			for _, topic := range d.Deleted {
+				fmt.Fprintf(w, "deleted topic %s\n", topic)
+			}
+			for _, topic := range d.Kept {
+				fmt.Fprintf(w, "kept topic %s\n", topic)
+			}
+			return nil
+		},
+	}.bind(cmd)
+}

@@ -1,0 +1,160 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/queue"
+	"sluice/internal/recordjson"
+)
+
+var countColumns = []string{"READY", "IN-FLIGHT", "DELAYED", "BLOCKED", "DYING", "UNSCANNED", "OLDEST"}
+
+func countCells(c queue.Counts) []any {
+	oldest := ""
+	if c.Total() > 0 {
+		oldest = (time.Duration(c.OldestAgeMs) * time.Millisecond).Round(time.Second).String()
+	}
+	return []any{c.Ready, c.InFlight, c.Delayed, c.Blocked, c.Dying, c.Unscanned, oldest}
+}
+
+func writeSummaries(w io.Writer, queues []queue.Description) error {
+	table := output.NewTable(slices.Concat([]string{"QUEUE", "TOPIC", "CONSUMERS"}, countColumns, []string{"DEAD"})...)
+	for _, d := range queues {
+		var dead any = d.Dead
+		if d.Dead < 0 {
+			dead = "?"
+		}
+		table.Row(slices.Concat([]any{d.Name, strings.Join(d.Topics, ","), d.Consumers}, countCells(d.Counts), []any{dead})...)
+	}
+	return table.Write(w)
+}
+
+func incomplete(d queue.Description) error {
+	if d.Error == "" {
+		return nil
+	}
+	return errors.New(output.Clean("the counts of " + d.Name + " are incomplete: " + d.Error))
+}
+
+func newList() *cobra.Command {
+	return operation[[]queue.Description]{
+		run:  func(ctx context.Context, c *queue.Client, _ string) ([]queue.Description, error) { return c.List(ctx) },
+		text: writeSummaries,
+		incomplete: func(queues []queue.Description) (err error) {
+			for _, d := range queues {
+				err = errors.Join(err, incomplete(d))
+			}
+			return err
+		},
+	}.bind(&cobra.Command{Use: "list", Short: "List the queues with their counts", Args: exit.Args(cobra.NoArgs)})
+}
+
+func newDescribe() *cobra.Command {
+	return operation[queue.Description]{
+		run: func(ctx context.Context, c *queue.Client, name string) (queue.Description, error) {
+			return c.Describe(ctx, name)
+		},
+		text: writeDescription, incomplete: incomplete,
+	}.bind(&cobra.Command{
+		Use:   "describe QUEUE",
+		Short: "Show a queue's counts, partitions and configs",
+		Long: `Show a queue's counts, partitions and configs.
+
+  READY      can be delivered now
+  IN-FLIGHT  held by a worker
+  DELAYED    waiting for a delay or a back-off
+  BLOCKED    waiting for an earlier record with the same key
+  DYING      given up, but the dead letter is not written yet
+  UNSCANNED  offsets beyond the look-ahead
+  OLDEST     age of the first unfinished record
+  DEAD       dead letters that have not been redriven or purged`,
+	})
+}
+
+func writeDescription(w io.Writer, d queue.Description) error {
+	partitions := output.NewTable(slices.Concat([]string{"TOPIC", "PARTITION"}, countColumns, []string{"PROBLEM"})...)
+	for _, p := range d.Partitions {
+		partitions.Row(slices.Concat([]any{p.Topic, p.Partition}, countCells(p.Counts), []any{p.Problem})...)
+	}
+	configs := output.NewTable("CONFIG", "VALUE")
+	for _, key := range slices.Sorted(maps.Keys(d.Configs)) {
+		configs.Row(key, d.Configs[key])
+	}
+	err := writeSummaries(w, []queue.Description{d})
+	for _, table := range []*output.Table{partitions, configs} {
+		fmt.Fprintln(w)
+		err = cmp.Or(err, table.Write(w))
+	}
+	return err
+}
+
+type peeked struct {
+	State      string          `json:"state"`
+	Deliveries int             `json:"deliveries"`
+	Due        time.Time       `json:"due,omitzero"`
+	Cause      string          `json:"cause,omitempty"`
+	Record     json.RawMessage `json:"record"` // as from sluice consume -o json
+
+	message queue.Message
+}
+
+func newPeek() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "peek QUEUE",
+		Short: "Show a queue's first records without delivering them",
+		Long:  "Show a queue's first records without delivering them. The table shortens keys and values; -o json has them whole, with the headers.",
+	}
+	dead := cmd.Flags().Bool("dead", false, "show the dead letters instead")
+	limit := cmd.Flags().IntP("max", "n", 10, fmt.Sprintf("show up to `N` records, at most %d", queue.MaxPeek))
+	text := func(w io.Writer, rows []peeked) error { return writePeeked(w, rows, *dead) }
+	return operation[[]peeked]{text: text, run: func(ctx context.Context, c *queue.Client, name string) ([]peeked, error) {
+		peek := c.Peek
+		if *dead {
+			peek = c.PeekDead
+		}
+		messages, err := peek(ctx, name, *limit)
+		rows := []peeked{}
+		for _, m := range messages {
+			line, failure := recordjson.Append(nil, m.Record)
+			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.Cause, line, m}), cmp.Or(err, failure)
+		}
+		return rows, err
+	}}.bind(cmd)
+}
+
+func writePeeked(w io.Writer, rows []peeked, dead bool) error {
+	detailColumn := "DUE"
+	if dead {
+		detailColumn = "CAUSE"
+	}
+	table := output.NewTable("PARTITION", "OFFSET", "STATE", "DELIVERIES", detailColumn, "KEY", "VALUE")
+	for _, row := range rows {
+		m, detail := row.message, row.Cause
+		if !row.Due.IsZero() {
+			detail = row.Due.Format(time.RFC3339)
+		}
+		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, detail, shorten(m.Key), shorten(m.Value))
+	}
+	return table.Write(w)
+}
+
+func shorten(data []byte) string {
+	text := fmt.Sprintf("%.60s", data)
+	if len(text) < len(data) {
+		text += "..."
+	}
+	return strings.ToValidUTF8(text, "?")
+}

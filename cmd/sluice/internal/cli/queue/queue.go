@@ -1,0 +1,73 @@
+// Package queue is `sluice queue`, the command line of sluice/internal/queue.
+package queue
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/queue"
+)
+
+// NewCommand is `sluice queue`.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "queue",
+		Short: "Create, inspect, purge, redrive and delete job queues",
+		Long: `A queue is a share group with retries, delays, ordering, routing and dead letters. Producers write to its topic,
+and workers are ordinary share consumers whose group ID is the queue's name.`,
+		Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newCreate(), newList(), newDescribe(), newPeek(), newPurge(), newRedrive(), newDelete())
+	return cmd
+}
+
+// operation is the body of a subcommand.
+type operation[R any] struct {
+	run  func(ctx context.Context, c *queue.Client, name string) (R, error)
+	text func(io.Writer, R) error
+	// incomplete, if set, returns an error for a result that is printed nevertheless.
+	incomplete func(R) error
+}
+
+// bind completes a command. Unless it sets Args, its argument is the name of a queue.
+func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
+	var flags connect.Flags
+	var format output.Format
+	if cmd.Args == nil {
+		cmd.Args = exit.Args(cobra.ExactArgs(1))
+	}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := flags.Open(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		ctx, cancel := c.Bound(cmd.Context())
+		defer cancel()
+		result, err := o.run(ctx, queue.NewClient(c.Client), cmd.Flags().Arg(0))
+		switch {
+		case errors.Is(err, queue.ErrNotFound):
+			return exit.With(exit.NotFound, err)
+		case errors.As(err, new(*kerr.Error)):
+			return connect.Coded(err)
+		case err != nil:
+			return c.Explain(err)
+		}
+		err = format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error { return o.text(w, result) })
+		if err == nil && o.incomplete != nil {
+			return o.incomplete(result)
+		}
+		return err
+	}
+	format.AddFlag(cmd)
+	flags.Add(cmd)
+	return cmd
+}

@@ -1,0 +1,138 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+)
+
+const (
+	probeInterval = time.Second // without progress, before the leaders are probed
+	probeBytes    = 1 << 20
+)
+
+// endWatch decides what silence means for --until-end. Either the offsets before the end hold no
+// records (compacted, deleted or aborted), or the broker has stalled. The consumer API shows no
+// difference, so endWatch sends its own Fetch: only a leader's response completes a partition.
+type endWatch struct {
+	client    *connect.Client
+	remaining *remaining
+	topics    []string
+	group     string
+	committed bool
+
+	progressAt, probedAt time.Time
+}
+
+// progressed restarts the timeout.
+func (w *endWatch) progressed() { w.progressAt, w.probedAt = time.Now(), time.Now() }
+
+// idle is called after a poll without progress. It returns an error once --timeout has passed.
+func (w *endWatch) idle(ctx context.Context) error {
+	if time.Since(w.probedAt) < probeInterval {
+		return nil
+	}
+	err := w.probe(ctx)
+	w.probedAt = time.Now()
+	if w.remaining.done() || ctx.Err() != nil || time.Since(w.progressAt) < w.client.Timeout() {
+		return nil //nolint:nilerr // a failed probe is retried, and the caller reports cancellation
+	}
+	reason := fmt.Errorf("no progress for %v (--timeout)", w.client.Timeout())
+	if err != nil {
+		reason = fmt.Errorf("%w: %w", reason, adviseOnDamage(w.client.Explain(err)))
+	}
+	return exit.With(exit.Unreachable, w.remaining.incomplete(reason))
+}
+
+// probe skips empty offset ranges, and stops at the first partition that still has records.
+func (w *endWatch) probe(ctx context.Context) error {
+	ctx, cancel := w.client.Bound(ctx)
+	defer cancel()
+	topics, err := w.client.Admin.ListTopics(ctx, w.topics...)
+	if err != nil {
+		return err
+	}
+	if w.remaining.joining() {
+		if err := w.client.Admin.FindGroupCoordinators(ctx, w.group).Error(); err != nil {
+			return err
+		}
+		w.progressed() // the group has a coordinator, whose rebalance may wait for dead members
+		return nil
+	}
+	for _, u := range w.remaining.unread() {
+		for u.next < u.end {
+			next, err := w.nextRecord(ctx, topics[u.topic], u)
+			if err != nil || next <= u.next {
+				return err
+			}
+			u.next = min(next, u.end)
+			w.remaining.skip(u.place, u.next)
+			w.progressed()
+		}
+	}
+	return nil
+}
+
+// nextRecord returns an offset such that the partition has no record from u.next up to it.
+func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unreadRange) (int64, error) {
+	p, err := w.fetch(ctx, topic, u)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
+		ranges, err := w.client.Ranges(ctx, w.committed, u.topic)
+		return ranges[u.topic][u.partition].Start, err
+	}
+	if err != nil {
+		return 0, err
+	}
+	o := kgo.ProcessFetchPartitionOpts{Topic: u.topic, Partition: u.partition, Offset: u.next, KeepControlRecords: true}
+	readable := p.HighWatermark
+	if w.committed {
+		o.IsolationLevel, readable = kgo.ReadCommitted(), p.LastStableOffset
+	}
+	if len(p.RecordBatches) == 0 { // a leader returns the first batch, however large, if there is one
+		return readable, nil
+	}
+	fetched, next := kgo.ProcessFetchPartition(o, p, kgo.DefaultDecompressor(), nil)
+	if len(fetched.Records) > 0 {
+		return fetched.Records[0].Offset, nil
+	}
+	return next, fetched.Err
+}
+
+func (w *endWatch) fetch(ctx context.Context, topic kadm.TopicDetail, u unreadRange) (*kmsg.FetchResponseTopicPartition, error) {
+	detail, ok := topic.Partitions[u.partition]
+	if !ok || detail.Leader < 0 {
+		return nil, kerr.LeaderNotAvailable
+	}
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.Partition, partition.CurrentLeaderEpoch = u.partition, detail.LeaderEpoch
+	partition.FetchOffset, partition.PartitionMaxBytes = u.next, probeBytes
+	request := kmsg.NewPtrFetchRequest()
+	request.Topics = []kmsg.FetchRequestTopic{{Topic: u.topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+	if w.committed {
+		request.IsolationLevel = 1
+	}
+	response, err := request.RequestWith(ctx, w.client.Broker(int(detail.Leader)))
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Topics) == 0 || len(response.Topics[0].Partitions) == 0 {
+		return nil, kerr.ThrottlingQuotaExceeded // a throttled response has no partitions
+	}
+	p := &response.Topics[0].Partitions[0]
+	if p.ErrorCode == 0 && p.PreferredReadReplica >= 0 {
+		return nil, kerr.NotLeaderForPartition // a redirect has no records either
+	}
+	return p, kerr.ErrorForCode(p.ErrorCode)
+}

@@ -1,0 +1,177 @@
+package record
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/strictjson"
+	"sluice/internal/textfile"
+)
+
+// lineBytesMax bounds one record of the input, in bytes.
+const lineBytesMax = 64 << 20
+
+// source returns the next record, or io.EOF.
+type source func() (*kgo.Record, error)
+
+// interruptible is a reader whose blocked Read can be cancelled.
+type interruptible struct {
+	from   io.Reader
+	until  context.Context // set before the first read
+	buffer []byte          // private, because an abandoned read may still write to it
+}
+
+func (i *interruptible) Read(p []byte) (int, error) {
+	if err := i.until.Err(); err != nil {
+		return 0, err
+	}
+	if len(i.buffer) < len(p) {
+		i.buffer = make([]byte, len(p))
+	}
+	type outcome struct {
+		n   int
+		err error
+	}
+	read := make(chan outcome, 1)
+	go func() {
+		n, err := i.from.Read(i.buffer[:len(p)])
+		read <- outcome{n, err}
+	}()
+	select {
+	case o := <-read:
+		return copy(p, i.buffer[:o.n]), o.err
+	case <-i.until.Done():
+		return 0, i.until.Err()
+	}
+}
+
+// inputOptions control how produce parses its input.
+type inputOptions struct {
+	json          bool
+	keepPartition bool
+	layout        string // of kgo.NewRecordReader; empty for lines
+	separator     string // between key and value of a line; empty: lines are values
+	tombstones    bool   // an empty value is null
+	raw           bool   // do not decode the input as text
+}
+
+func (o inputOptions) check() error {
+	if o.json && (o.layout != "" || o.separator != "") {
+		return exit.Usagef("--input json cannot be combined with --format or --key-separator")
+	}
+	if o.layout != "" && o.separator != "" {
+		return exit.Usagef("--format cannot be combined with --key-separator")
+	}
+	if o.keepPartition && !o.json {
+		return exit.Usagef("--keep-partition needs --input json")
+	}
+	return nil
+}
+
+// isText reports whether the input is lines of text. A layout with sizes, or one that spells out a
+// carriage return or other bytes, describes the input exactly.
+func (o inputOptions) isText() bool {
+	exact := strings.Contains(o.layout, `\r`) || strings.Contains(o.layout, `\x`) || strings.Contains(o.layout, "\r")
+	return !o.raw && (o.layout == "" || isLine(o.layout) && !exact)
+}
+
+// open returns a source that parses r.
+func (o inputOptions) open(r io.Reader) (source, error) {
+	if o.isText() {
+		r = textfile.NewReader(r)
+	}
+	if o.layout != "" {
+		return o.openLayout(r)
+	}
+	lines := bufio.NewScanner(r)
+	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
+	lines.Split(splitLine)
+	number := 0
+	return func() (*kgo.Record, error) {
+		for lines.Scan() && lines.Err() == nil { // after a read error, Scan yields the partial line
+			number++
+			line := lines.Bytes()
+			if o.skips(line) {
+				continue
+			}
+			record, err := o.parse(line)
+			if err != nil {
+				return nil, fmt.Errorf("line %d: %w", number, err)
+			}
+			return o.finish(record), nil
+		}
+		if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+			return nil, fmt.Errorf("line %d is longer than %d bytes", number+1, lineBytesMax)
+		} else if err != nil {
+			return nil, fmt.Errorf("cannot read the input: %w", err)
+		}
+		return nil, io.EOF
+	}, nil
+}
+
+// skips reports whether line is blank and cannot be a record of this input form.
+func (o inputOptions) skips(line []byte) bool {
+	return len(bytes.TrimSpace(line)) == 0 && (o.json || !bytes.Contains(line, []byte(o.separator)))
+}
+
+// splitLine is bufio.ScanLines, but a carriage return before the newline belongs to the record.
+func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	if end := bytes.IndexByte(data, '\n'); end >= 0 {
+		return end + 1, data[:end], nil
+	}
+	if atEOF && len(data) > 0 {
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}
+
+func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
+	if o.json {
+		if !utf8.Valid(line) { // encoding/json would put U+FFFD there
+			return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
+		}
+		var j jsonInput
+		switch err := strictjson.Unmarshal(line, &j); {
+		case err == nil:
+		case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
+			return nil, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
+		case errors.Is(err, strictjson.ErrIncomplete):
+			return nil, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
+		default:
+			return nil, fmt.Errorf("not a record in JSON: %w", err)
+		}
+		return j.record(o.keepPartition)
+	}
+	record := &kgo.Record{Partition: -1}
+	value := line
+	if o.separator != "" {
+		key, rest, found := bytes.Cut(line, []byte(o.separator))
+		if !found {
+			return nil, fmt.Errorf("no key: there is no %q in it", o.separator)
+		}
+		record.Key, value = bytes.Clone(key), rest
+		if record.Key == nil {
+			record.Key = []byte{}
+		}
+	}
+	if record.Value = bytes.Clone(value); record.Value == nil {
+		record.Value = []byte{}
+	}
+	return record, nil
+}
+
+func (o inputOptions) finish(r *kgo.Record) *kgo.Record {
+	if o.tombstones && len(r.Value) == 0 {
+		r.Value = nil
+	}
+	return r
+}

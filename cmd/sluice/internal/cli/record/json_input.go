@@ -1,0 +1,131 @@
+package record
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/recordjson"
+	"sluice/internal/strictjson"
+)
+
+// jsonInput is a line of `produce --input json`: a recordjson.Line that also accepts the forms that
+// people write by hand.
+type jsonInput struct {
+	recordjson.Line
+	Key       jsonText     `json:"key"`
+	Value     jsonText     `json:"value"`
+	Timestamp jsonText     `json:"timestamp"`
+	Headers   inputHeaders `json:"headers"`
+}
+
+// jsonText is the content of a JSON string, nil for null, or the source text of any other value.
+type jsonText []byte
+
+func (t *jsonText) UnmarshalJSON(source []byte) error {
+	text := string(source)
+	if text == "null" {
+		*t = nil
+		return nil
+	}
+	if source[0] == '"' {
+		if err := json.Unmarshal(source, &text); err != nil {
+			return err
+		}
+	}
+	*t = jsonText(text)
+	return nil
+}
+
+type inputHeader struct {
+	Key         string   `json:"key"`
+	Value       jsonText `json:"value"`
+	ValueBase64 []byte   `json:"valueBase64"`
+}
+
+// inputHeaders is an array of headers, or an object that maps header keys to values.
+type inputHeaders []inputHeader
+
+// headerLimits applies to the only field of a line that decodes to one Go value per element.
+var headerLimits = strictjson.Limits{Length: connect.MaxHeaders}
+
+func (h *inputHeaders) UnmarshalJSON(source []byte) error {
+	if err := headerLimits.Check(source); err != nil {
+		return fmt.Errorf("headers: %w", err)
+	}
+	var byKey map[string]jsonText
+	if json.Unmarshal(source, &byKey) == nil {
+		for _, key := range slices.Sorted(maps.Keys(byKey)) {
+			*h = append(*h, inputHeader{Key: key, Value: byKey[key]})
+		}
+	} else if err := strictjson.Unmarshal(source, (*[]inputHeader)(h)); err != nil {
+		return fmt.Errorf("headers: %w", err)
+	}
+	if len(*h) > connect.MaxHeaders { // the objects of a repeated field add up
+		return connect.ErrTooManyHeaders
+	}
+	return nil
+}
+
+// record converts the line. It ignores topic and offset, which describe the record's origin.
+func (j *jsonInput) record(keepPartition bool) (*kgo.Record, error) {
+	r := &kgo.Record{Partition: -1}
+	var err error
+	if r.Key, err = bytesOf("key", j.Key, j.KeyBase64); err != nil {
+		return nil, err
+	}
+	if r.Value, err = bytesOf("value", j.Value, j.ValueBase64); err != nil {
+		return nil, err
+	}
+	for _, h := range j.Headers {
+		value, err := bytesOf("value", h.Value, h.ValueBase64)
+		if err != nil {
+			return nil, fmt.Errorf("header %s: %w", h.Key, err)
+		}
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+	}
+	if len(j.Timestamp) > 0 {
+		if r.Timestamp, err = parseTimestamp(string(j.Timestamp)); err != nil {
+			return nil, err
+		}
+	}
+	if keepPartition && j.Partition != nil {
+		if *j.Partition < 0 {
+			return nil, fmt.Errorf("partition %d: want 0 or more", *j.Partition)
+		}
+		r.Partition = *j.Partition
+	}
+	return r, nil
+}
+
+func bytesOf(field string, text jsonText, decoded []byte) ([]byte, error) {
+	switch {
+	case text != nil && decoded != nil:
+		return nil, fmt.Errorf("both %s and %sBase64 are given", field, field)
+	case text != nil:
+		return text, nil
+	}
+	return decoded, nil
+}
+
+// A numeric timestamp must fall between 1973 and 2255. Other numbers are probably seconds or
+// microseconds, and retention would promptly delete a record whose seconds were read as 1970.
+const minTimestampMs, maxTimestampMs = 1e11, 9e12
+
+func parseTimestamp(text string) (time.Time, error) {
+	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= minTimestampMs && ms <= maxTimestampMs {
+		return time.UnixMilli(ms), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05Z0700"} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("timestamp %q: want RFC 3339, as 2026-01-31T15:04:05Z, or milliseconds since 1970, as 1767225600000", text)
+}

@@ -1,0 +1,321 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/complete"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// producing are the flags that produce and perf produce share.
+type producing struct {
+	compression string
+	acks        string
+}
+
+func (p *producing) add(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVarP(&p.compression, "compression", "z", "none", "compression `CODEC`: none, gzip, snappy, lz4 or zstd")
+	flags.StringVar(&p.acks, "acks", "all", "wait until `N` replicas have a record: all, 1 or 0")
+	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+}
+
+// retryInterval is the minimum interval between retries, each of which refreshes metadata first.
+const retryInterval = 250 * time.Millisecond
+
+// options returns the producer options. Retries end after two thirds of timeout, so that the user
+// sees the broker's error rather than a timeout. By default that still outlasts a leader failover.
+func (p *producing) options(timeout time.Duration) ([]kgo.Opt, error) {
+	codecs := map[string]kgo.CompressionCodec{
+		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	}
+	codec, ok := codecs[p.compression]
+	if !ok {
+		return nil, exit.Usagef("--compression %s: want none, gzip, snappy, lz4 or zstd", p.compression)
+	}
+	options := []kgo.Opt{kgo.ProducerBatchCompression(codec), kgo.RecordRetries(int(timeout * 2 / 3 / retryInterval))}
+	switch p.acks {
+	case "all", "-1":
+	case "1":
+		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	case "0":
+		options = append(options, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	default:
+		return nil, exit.Usagef("--acks %s: want all, 1 or 0", p.acks)
+	}
+	return options, nil
+}
+
+// NewProduceCommand is `sluice produce`.
+func NewProduceCommand() *cobra.Command {
+	var f connect.Flags
+	var p producing
+	var in inputOptions
+	var format output.Format
+	var form, key string
+	var headers []string
+	var partition int32
+	cmd := &cobra.Command{
+		Use:   "produce TOPIC [VALUE...]",
+		Short: "Write records to a topic",
+		Long: `Write records to a topic: each VALUE, or each line of the standard input. The command succeeds when
+the broker has acknowledged all of them. A topic that does not exist is created if the broker allows
+it (auto.create.topics.enable).
+
+Lines end with LF or CRLF. A byte order mark is dropped, and UTF-16 is converted to UTF-8; --raw
+turns this off.
+
+With --input json each line is an object as "consume -o json" prints it: key, value (or keyBase64,
+valueBase64), headers and timestamp are used; topic and offset are ignored; partition only with
+--keep-partition. A key or value that is not a string is written as JSON text. A timestamp is RFC
+3339 or milliseconds since 1970.
+
+--format parses the input with a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d
+timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is matched literally.`,
+		Example: `  sluice produce greetings hello
+  sluice produce orders --key 42 --header source=shop '{"total":12}'
+  sluice produce orders --key-separator : < orders.txt
+  sluice produce orders --format '%k\t%v\n' < orders.tsv
+  sluice consume orders --until-end -o json | sluice produce copies --input json --compression zstd`,
+		Args:              exit.Args(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: firstTopic(&f),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if partition < -1 {
+				return exit.Usagef("--partition %d: want 0 or more, or -1", partition)
+			}
+			options, err := p.options(f.Timeout)
+			if err != nil {
+				return err
+			}
+			switch form {
+			case "lines", "json":
+				in.json = form == "json"
+			default:
+				return exit.Usagef("--input %s: want lines or json", form)
+			}
+			if err := in.check(); err != nil {
+				return err
+			}
+			every, err := parseHeaders(headers)
+			if err != nil {
+				return err
+			}
+			var r io.Reader = cmd.InOrStdin()
+			values := args[1:]
+			if len(values) > 0 {
+				if in.json || in.layout != "" || in.separator != "" {
+					return exit.Usagef("--input, --format and --key-separator apply to standard input, not to VALUE arguments")
+				}
+			} else if output.IsTerminal(r) && output.IsTerminal(cmd.ErrOrStderr()) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "each line is a record; Ctrl-D ends the input") //nolint:errcheck // a hint
+			}
+			input := &interruptible{from: r}
+			next, err := in.open(input)
+			if err != nil {
+				return err
+			}
+			if len(values) > 0 {
+				next = in.values(values)
+			}
+			keyed := cmd.Flags().Changed("key")
+			prepare := func(record *kgo.Record) {
+				record.Topic = args[0]
+				if keyed && record.Key == nil {
+					record.Key = []byte(key)
+				}
+				if record.Partition < 0 {
+					record.Partition = partition
+				}
+				record.Headers = append(record.Headers, every...)
+			}
+			partitioner := newChosenPartitioner()
+			var largest atomic.Int32
+			largest.Store(batchBytesDefault)
+			options = append(options, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(3), kgo.RecordPartitioner(partitioner),
+				kgo.ProducerBatchMaxBytesFn(func(string) int32 { return largest.Load() }), kgo.MaxBufferedBytes(4*batchBytesMost))
+			c, err := f.Open(cmd.Context(), options...)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			largest.Store(largestBatch(cmd.Context(), c, args[0]))
+			if err = send(cmd, c, input, next, prepare, &format, args[0]); err != nil {
+				if missing := partitioner.missing.Load(); missing != nil {
+					return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d, only 0 to %d: records before that one may have been written", args[0], missing.partition, missing.of-1))
+				}
+			}
+			return err
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&key, "key", "k", "", "the `KEY` of records that have none")
+	flags.StringArrayVarP(&headers, "header", "H", nil, "give each record a header, `KEY=VALUE`; may be given several times")
+	flags.Int32VarP(&partition, "partition", "p", -1, "write to partition `N`; -1 hashes the key, as the Java client does")
+	flags.StringVarP(&form, "input", "i", "lines", "input `FORM`: lines or json")
+	flags.StringVarP(&in.separator, "key-separator", "K", "", "the key of each line ends at the first `TEXT`")
+	flags.StringVarP(&in.layout, "format", "f", "", "parse the input with `LAYOUT`")
+	flags.BoolVarP(&in.tombstones, "tombstones", "Z", false, "an empty value is null, which deletes its key from a compacted topic")
+	flags.BoolVar(&in.raw, "raw", false, "keep the input byte-exact: only LF ends a line, and nothing is decoded")
+	flags.BoolVar(&in.keepPartition, "keep-partition", false, "write each record to the partition that its JSON names")
+	p.add(cmd)
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+func (o inputOptions) values(values []string) source {
+	return func() (*kgo.Record, error) {
+		if len(values) == 0 {
+			return nil, io.EOF
+		}
+		value := values[0]
+		values = values[1:]
+		return o.finish(&kgo.Record{Partition: -1, Value: []byte(value)}), nil
+	}
+}
+
+// writtenRecord is the JSON output for one produced record.
+type writtenRecord struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+// writtenTopic is what produce prints with -o json.
+type writtenTopic struct {
+	Topic   string          `json:"topic"`
+	Records []writtenRecord `json:"records"`
+}
+
+// errStopped means that a signal interrupted the input.
+var errStopped = errors.New("stopped by a signal before the input had ended")
+
+// send produces all records and waits for their acknowledgements. It stops at the first failure or
+// signal, and reports how many records were acknowledged.
+func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(*kgo.Record), format *output.Format, topic string) error {
+	ctx, cancel := context.WithCancelCause(cmd.Context())
+	defer cancel(nil)
+	stalled := newStall(c.Timeout(), func() {
+		cancel(context.DeadlineExceeded)
+		c.Close() // fails the records in flight
+	})
+	reading, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(reading, stop) // a second signal exits immediately
+	input.until = reading
+	shown := newProgress(cmd.ErrOrStderr(), nil)
+	var mu sync.Mutex
+	written := writtenTopic{Topic: topic, Records: []writtenRecord{}}
+	acknowledged := 0
+	producer := c.Producer()
+	var inputErr error
+	for {
+		record, err := next()
+		if reading.Err() != nil { // the record may be truncated
+			if ctx.Err() == nil {
+				inputErr = errStopped
+			}
+			break
+		}
+		if err != nil {
+			if !errors.Is(err, io.EOF) {
+				inputErr = err
+			}
+			break
+		}
+		prepare(record)
+		stalled.sent()
+		producer.Produce(ctx, record, func(r *kgo.Record, err error) {
+			stalled.answered()
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				cancel(err) // the first cause counts
+				return
+			}
+			acknowledged++
+			shown.add(1, recordBytes(r.Key, r.Value))
+			if *format == output.JSON {
+				written.Records = append(written.Records, writtenRecord{r.Partition, r.Offset})
+			}
+		})
+	}
+	flushErr := c.Flush(cmd.Context())
+	mu.Lock()
+	defer mu.Unlock()
+	shown.clear()
+	var failed error
+	if cause := context.Cause(ctx); cause != nil {
+		failed = explainProduce(c, topic, cause)
+	} else if flushErr != nil {
+		failed = flushErr
+	}
+	if err := errors.Join(inputErr, failed); err != nil {
+		return fmt.Errorf("%w\nacknowledged before that: %s", err, recordCount(acknowledged))
+	}
+	return format.Print(cmd.OutOrStdout(), written, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s to %s\n", recordCount(acknowledged), topic)
+		return err
+	})
+}
+
+func recordCount(n int) string {
+	if n == 1 {
+		return "1 record"
+	}
+	return fmt.Sprintf("%d records", n)
+}
+
+func explainProduce(c *connect.Client, topic string, err error) error {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return exit.With(exit.NotFound, fmt.Errorf("the topic %s does not exist, and auto-creation is disabled: sluice topic create %s", topic, topic))
+	}
+	const disk = "the broker cannot write to its disk, which may be full (in memory, the limit is " +
+		"sluice.ephemeral.max.bytes); run `sluice doctor`"
+	const large = "a record is larger than the topic's max.message.bytes, which `sluice config set topic` can raise"
+	switch {
+	case errors.Is(err, kerr.MessageTooLarge):
+		return c.Refused("write to the topic "+topic, err, large)
+	case errors.Is(err, kerr.KafkaStorageError):
+		return c.Refused("write to the topic "+topic, err, disk)
+	case errors.Is(err, kgo.ErrRecordRetries): // only connection errors; the broker returned none
+		err = context.DeadlineExceeded
+	}
+	return c.Refused("write to the topic "+topic, err, "")
+}
+
+func parseHeaders(pairs []string) ([]kgo.RecordHeader, error) {
+	var headers []kgo.RecordHeader
+	for _, pair := range pairs {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return nil, exit.Usagef("--header %s: want KEY=VALUE", pair)
+		}
+		headers = append(headers, kgo.RecordHeader{Key: key, Value: []byte(value)})
+	}
+	return headers, nil
+}
+
+func firstTopic(f *connect.Flags) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return complete.Topics(f)(cmd, args, toComplete)
+	}
+}

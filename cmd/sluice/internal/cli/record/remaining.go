@@ -1,0 +1,153 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+)
+
+// remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so
+// concurrent writes cannot keep the consumer running.
+type remaining struct {
+	mu       sync.Mutex
+	untilEnd bool
+	group    bool
+	settled  bool // the assignment and its start offsets are known
+	ends     map[place]int64
+	next     map[place]int64 // the offset to be read next
+	mine     map[place]bool  // assigned by the group
+}
+
+type place struct {
+	topic     string
+	partition int32
+}
+
+// start sets each partition's start offset and exclusive end offset.
+func (r *remaining) start(ranges map[string]map[int32]connect.Range, offsets map[string]map[int32]int64, untilEnd, group bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.untilEnd, r.group = untilEnd, group
+	r.ends, r.next, r.mine = map[place]int64{}, map[place]int64{}, map[place]bool{}
+	for topic, partitions := range ranges {
+		for partition, ends := range partitions {
+			r.ends[place{topic, partition}] = ends.End
+			r.next[place{topic, partition}] = offsets[topic][partition]
+		}
+	}
+}
+
+// read counts a record, and reports whether it is one from before the end.
+func (r *remaining) read(record *kgo.Record) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	at := place{record.Topic, record.Partition}
+	r.next[at] = record.Offset + 1
+	end, known := r.ends[at]
+	return !r.untilEnd || known && record.Offset < end
+}
+
+// done reports whether all end offsets have been reached.
+func (r *remaining) done() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.untilEnd || r.group && !r.settled {
+		return false
+	}
+	for at, end := range r.ends {
+		if r.next[at] < end && (!r.group || r.mine[at]) {
+			return false
+		}
+	}
+	return true
+}
+
+// unreadRange is the offsets of a partition that are still to be read; end is exclusive.
+type unreadRange struct {
+	place
+	next, end int64
+}
+
+// unread lists the unfinished partitions in order.
+func (r *remaining) unread() []unreadRange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var ranges []unreadRange
+	for at, end := range r.ends {
+		if r.next[at] < end && (!r.group || r.mine[at]) {
+			ranges = append(ranges, unreadRange{at, r.next[at], end})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b unreadRange) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
+	})
+	return ranges
+}
+
+// skip advances a partition over offsets that hold no records.
+func (r *remaining) skip(at place, next int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.next[at] = max(r.next[at], next)
+}
+
+// incomplete is the error for stopping before the end.
+func (r *remaining) incomplete(reason error) error {
+	unread := r.unread()
+	if len(unread) == 0 {
+		return fmt.Errorf("the output is incomplete: the group has not assigned partitions: %w", reason)
+	}
+	u := unread[0]
+	return fmt.Errorf("the output is incomplete: %d of %d partitions were not read to the end (%s-%d stopped at offset %d of %d): %w",
+		len(unread), len(r.ends), u.topic, u.partition, u.next, u.end, reason)
+}
+
+// joining reports whether the member is still waiting for its assignment.
+func (r *remaining) joining() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.group && !r.settled
+}
+
+func (r *remaining) assigned(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for topic, list := range partitions {
+		for _, partition := range list {
+			r.mine[place{topic, partition}] = true
+		}
+	}
+	r.settled = len(partitions) == 0
+}
+
+// starting records the start offsets of newly assigned partitions: the committed offset, or else
+// the one passed to start.
+func (r *remaining) starting(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for topic, partitions := range offsets {
+		for partition, offset := range partitions {
+			if at := offset.EpochOffset().Offset; at >= 0 {
+				r.next[place{topic, partition}] = at
+			}
+		}
+	}
+	r.settled = true
+	return offsets, nil
+}
+
+func (r *remaining) revoked(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for topic, list := range partitions {
+		for _, partition := range list {
+			delete(r.mine, place{topic, partition})
+		}
+	}
+}

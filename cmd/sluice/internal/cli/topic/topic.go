@@ -1,0 +1,229 @@
+// Package topic implements `sluice topic`.
+// It works with any Kafka cluster. A command opens its own client and shares no state.
+package topic
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/cmd/sluice/internal/cli/complete"
+	"sluice/cmd/sluice/internal/cli/config"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// NewCommand is `sluice topic`.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "topic",
+		Short: "Create, list, describe, alter and delete topics",
+		Args:  exit.Args(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newCreateCommand(), newListCommand(), newDescribeCommand(), newAlterCommand(), newDeleteCommand())
+	return cmd
+}
+
+// changedTopic is the result of creating or deleting one topic.
+type changedTopic struct {
+	Topic      string `json:"topic"`
+	ID         string `json:"id,omitempty"`
+	Partitions int32  `json:"partitions,omitempty"`
+	Replicas   int16  `json:"replicas,omitempty"`
+	Changed    bool   `json:"changed"`
+	Error      string `json:"error,omitempty"`
+	exists     bool   // it already existed
+}
+
+func newCreateCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	var partitions int32
+	var replicas int16
+	var set []string
+	var ifNotExists, dryRun bool
+	cmd := &cobra.Command{
+		Use:   "create TOPIC...",
+		Short: "Create topics",
+		Long: `Create topics. The partition count and replication factor default to the broker's num.partitions and
+default.replication.factor. On success, clients can produce immediately.`,
+		Example: `  sluice topic create orders --partitions 3
+  sluice topic create audit --set retention.ms=604800000 --set cleanup.policy=delete
+  sluice topic create orders --if-not-exists`,
+		Args: exit.Args(cobra.MinimumNArgs(1)),
+		RunE: func(cmd *cobra.Command, topics []string) error {
+			configs, err := config.ParsePairs("--set", set)
+			if err != nil {
+				return err
+			}
+			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			if err != nil {
+				return err
+			}
+			defer done()
+			create := c.Admin.CreateTopics
+			if dryRun {
+				create = c.Admin.ValidateCreateTopics
+			}
+			created, err := create(ctx, partitions, replicas, configs, topics...)
+			if err != nil {
+				return c.Explain(err)
+			}
+			var results []changedTopic
+			var errs []error
+			for _, t := range created.Sorted() {
+				result := changedTopic{Topic: t.Topic}
+				switch {
+				case t.Err == nil:
+					result.Changed, result.Partitions, result.Replicas = !dryRun, t.NumPartitions, t.ReplicationFactor
+					if !dryRun {
+						result.ID = output.UUID(t.ID)
+					}
+				case ifNotExists && errors.Is(t.Err, kerr.TopicAlreadyExists):
+					result.exists = true
+					if existing, err := c.Admin.ListTopicsWithInternal(ctx, t.Topic); err == nil { // the user may lack DESCRIBE
+						is := existing[t.Topic]
+						result.ID, result.Partitions, result.Replicas = output.UUID(is.ID), int32(len(is.Partitions)), int16(is.Partitions.NumReplicas())
+					}
+				default:
+					err := c.Refused("create the topic "+t.Topic, t.Err, t.ErrMessage)
+					result.Error = err.Error()
+					errs = append(errs, err)
+				}
+				results = append(results, result)
+			}
+			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+				for _, r := range results {
+					switch {
+					case r.Error != "":
+					case dryRun && !r.exists:
+						fmt.Fprintf(w, "%s could be created\n", r.Topic)
+					case r.Changed:
+						fmt.Fprintf(w, "created %s, %s\n", r.Topic, output.Count(int(r.Partitions), "partition"))
+					default:
+						fmt.Fprintf(w, "%s already exists\n", r.Topic)
+					}
+				}
+				return nil
+			}), errors.Join(errs...))
+		},
+	}
+	flags := cmd.Flags()
+	flags.Int32VarP(&partitions, "partitions", "p", -1, "split each topic into `N` partitions; -1 is the broker's default")
+	flags.Int16VarP(&replicas, "replicas", "r", -1, "set the replication factor to `N`; -1 is the broker's default")
+	flags.StringArrayVarP(&set, "set", "s", nil, "set a config of the topics, `KEY=VALUE`; may be given several times")
+	flags.BoolVar(&ifNotExists, "if-not-exists", false, "succeed without changes if a topic already exists")
+	flags.BoolVar(&dryRun, "dry-run", false, "validate the request without creating topics")
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+// listedTopic is a row of `sluice topic list`.
+type listedTopic struct {
+	Topic      string `json:"topic"`
+	ID         string `json:"id"`
+	Partitions int    `json:"partitions"`
+	Replicas   int    `json:"replicas"`
+	Internal   bool   `json:"internal"`
+}
+
+func newListCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	var internal bool
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the topics",
+		Example: `  sluice topic list
+  sluice topic list --internal -o json`,
+		Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			if err != nil {
+				return err
+			}
+			defer done()
+			list := c.Admin.ListTopics
+			if internal {
+				list = c.Admin.ListTopicsWithInternal
+			}
+			topics, err := list(ctx)
+			if err != nil {
+				return c.Explain(err)
+			}
+			listed := []listedTopic{}
+			for _, t := range topics.Sorted() {
+				listed = append(listed, listedTopic{t.Topic, output.UUID(t.ID), len(t.Partitions), t.Partitions.NumReplicas(), t.IsInternal})
+			}
+			return format.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
+				table := output.NewTable("TOPIC", "PARTITIONS", "REPLICAS")
+				for _, t := range listed {
+					table.Row(t.Topic, t.Partitions, t.Replicas)
+				}
+				return table.Write(w)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+func newDeleteCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	var ifExists bool
+	cmd := &cobra.Command{
+		Use:   "delete TOPIC...",
+		Short: "Delete topics and all of their records",
+		Long:  "Delete topics and all of their records. This cannot be undone and does not ask for confirmation.",
+		Example: `  sluice topic delete orders
+  sluice topic delete orders audit --if-exists`,
+		Args:              exit.Args(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: complete.Topics(&f),
+		RunE: func(cmd *cobra.Command, topics []string) error {
+			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			if err != nil {
+				return err
+			}
+			defer done()
+			deleted, err := c.Admin.DeleteTopics(ctx, topics...)
+			if err != nil {
+				return c.Explain(err)
+			}
+			var results []changedTopic
+			var errs []error
+			for _, t := range deleted.Sorted() {
+				result := changedTopic{Topic: t.Topic, Changed: t.Err == nil}
+				if t.Err != nil && (!ifExists || !errors.Is(t.Err, kerr.UnknownTopicOrPartition)) {
+					err := connect.RefusedTopic(c, "delete", t.Topic, t.Err, t.ErrMessage)
+					result.Error = err.Error()
+					errs = append(errs, err)
+				}
+				results = append(results, result)
+			}
+			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+				for _, r := range results {
+					switch {
+					case r.Changed:
+						fmt.Fprintf(w, "deleted %s\n", r.Topic)
+					case r.Error == "":
+						fmt.Fprintf(w, "%s does not exist\n", r.Topic)
+					}
+				}
+				return nil
+			}), errors.Join(errs...))
+		},
+	}
+	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed when a topic does not exist")
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
