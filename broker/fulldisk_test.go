@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/storage/vfs"
 )
 

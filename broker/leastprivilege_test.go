@@ -24,7 +24,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/memnet"
 	"sluice/internal/acl"
-	queues "sluice/internal/queue"
+	queues "sluice/internal/client/queue"
 )
 
 // leastPrivilege is controller 0 and brokers 1 to 3. The brokers log in as User:node, who has only

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 )
 
 // Run the benchmarks with -benchtime 1x. docs/QUEUES.md has the method.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/internal/queue/jobtext"
 )
 

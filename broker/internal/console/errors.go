@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/web"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 )
 
 // statusOfError lists the Kafka errors that withStatus does not classify by rule.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 )
 
 type queueName struct {

@@ -17,8 +17,8 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/memnet"
+	"sluice/internal/client/queue"
 	"sluice/internal/clock"
-	"sluice/internal/queue"
 	"sluice/internal/queue/jobtext"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 )
 
 // A stream is the sample traffic of one topic of an imaginary shop.

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/timespan"
+	"sluice/internal/client/queue"
 	"sluice/internal/clock"
-	"sluice/internal/queue"
 )
 
 type created struct {

@@ -16,7 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/internal/recordjson"
 )
 

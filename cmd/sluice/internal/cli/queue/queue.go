@@ -1,4 +1,4 @@
-// Package queue is `sluice queue`, the command line of sluice/internal/queue.
+// Package queue is `sluice queue`, the command line of sluice/internal/client/queue.
 package queue
 
 import (
@@ -12,7 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 )
 
 // NewCommand is `sluice queue`.

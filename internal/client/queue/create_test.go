@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
 )
 

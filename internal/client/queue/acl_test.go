@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
-	"sluice/internal/queue"
+	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
