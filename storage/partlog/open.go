@@ -299,6 +299,9 @@ func (l *Log) recoverFrom(i int) error {
 			return l.keepTail(&r, s, f, position, size, segments[i+1:])
 		})
 		if err != nil {
+			if r.KeptIn != "" { // the segment may be cut already, and the next Open would not know
+				l.report(r)
+			}
 			return err
 		}
 		l.producers.SetEndOffset(s.NextOffset())
