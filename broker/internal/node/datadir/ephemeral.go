@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"math"
 	"path"
 
 	"sluice/storage/segment"
@@ -11,7 +12,7 @@ import (
 // the capacity. The metadata log and checkpoints stay writable, so that topics can still be deleted.
 // The reserve of a Disk comes on top of the capacity.
 func NewEphemeralFS(capacityBytes int64) vfs.FS {
-	reserveBytes := min(maxReserveBytes, capacityBytes/(reserveShare-1))
+	reserveBytes := min(maxReserveBytes, capacityBytes/(reserveShare-1), math.MaxInt64-capacityBytes)
 	return vfs.NewBounded(capacityBytes+reserveBytes, func(name string) bool {
 		return path.Ext(name) != segment.LogSuffix || path.Dir(name) == metadataLogPath(memoryDir)
 	})
