@@ -53,7 +53,7 @@ func TestClock_DrivesDataTimers(t *testing.T) {
 		} {
 			adjustable.Advance(step.advance)
 			synctest.Wait()
-			r, err := b.replicas.Get("t", 0)
+			r, err := b.slot.Node().Replicas().Get("t", 0)
 			check(err)
 			committed, err := admin.FetchOffsets(ctx, "g")
 			check(err)

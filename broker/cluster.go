@@ -28,7 +28,6 @@ const MaxClusterNodes = 9
 // Cluster is several nodes in this process, each a broker and a controller, that make up one Kafka cluster.
 type Cluster struct {
 	nodes    []*Broker
-	controls *Controls
 	failed   chan struct{} // closed when a node fails
 	once     sync.Once
 	stopping chan struct{} // closed by Stop
@@ -54,37 +53,12 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	statics := make([]*config.Broker, n)
-	for i := 0; i < n && err == nil; i++ {
-		statics[i], err = configs[i].load()
-	}
-	if err == nil {
-		err = c.recoverRestore(statics...)
-	}
+	nodes, err := startAll(ctx, c.Log, configs...)
 	if err != nil {
 		closeBound(configs)
 		return nil, err
 	}
-	cluster := &Cluster{controls: newControls(c, n), nodes: make([]*Broker, n), failed: make(chan struct{}), stopping: make(chan struct{})}
-	failures := make([]error, n)
-	starting, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var all sync.WaitGroup
-	for i := range configs {
-		all.Go(func() { // concurrently: no node is ready before a majority runs
-			if cluster.nodes[i], failures[i] = cluster.controls.slots[i].start(starting, configs[i], statics[i]); failures[i] != nil {
-				cancel()
-			}
-		})
-	}
-	all.Wait()
-	if err := errors.Join(failures...); err != nil {
-		closeBound(configs)
-		stopped, cancelStop := context.WithCancel(context.Background())
-		cancelStop()
-		_ = cluster.Stop(stopped) // the start error is the one to report
-		return nil, cmp.Or(firstCause(failures), err)
-	}
+	cluster := &Cluster{nodes: nodes, failed: make(chan struct{}), stopping: make(chan struct{})}
 	for _, b := range cluster.nodes {
 		go func() {
 			select {
@@ -106,16 +80,6 @@ func closeBound(configs []Config) {
 	}
 }
 
-// firstCause returns the error that cancelled the other nodes.
-func firstCause(failures []error) error {
-	for _, err := range failures {
-		if err != nil && !errors.Is(err, context.Canceled) {
-			return err
-		}
-	}
-	return nil
-}
-
 // ofCluster derives the configurations of n nodes. It binds the controller listeners, because each
 // node needs all of their addresses.
 func (c Config) ofCluster(n int) ([]Config, error) {
@@ -130,7 +94,8 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 	if err != nil || first > 0 && first+uint64(n)-1 > 65535 {
 		return nil, fmt.Errorf("listen address %s: want a port from 0 to %d", c.Listen, 65536-n)
 	}
-	if c.ClusterID, err = c.clusterIDOf(n); err != nil {
+	c.ClusterID, err = c.clusterIDOf(n)
+	if err != nil {
 		return nil, err
 	}
 	replicas := strconv.Itoa(min(n, 3))
@@ -148,7 +113,8 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 		voters = append(voters, fmt.Sprintf("%d@%s", i+1, address))
 		node.bound = map[string]net.Listener{address: listener}
 		node.Listen = net.JoinHostPort(host, strconv.FormatUint(first+min(first, 1)*uint64(i), 10))
-		if node.DataDir, node.DefaultDataDir = nodeDir(c.DataDir, i), nodeDir(c.DefaultDataDir, i); c.Ephemeral {
+		node.DataDir, node.DefaultDataDir = nodeDir(c.DataDir, i), nodeDir(c.DefaultDataDir, i)
+		if c.Ephemeral {
 			node.DataDir, node.DefaultDataDir = "", ""
 		}
 		node.Admin = nextAddress(c.Admin, i)
@@ -243,6 +209,9 @@ func (c *Cluster) Addresses() []string {
 	return addresses
 }
 
+// Controls returns the test controls.
+func (c *Cluster) Controls() *Controls { return c.nodes[0].controls }
+
 // Failed is closed when any node has a fatal error.
 func (c *Cluster) Failed() <-chan struct{} { return c.failed }
 
@@ -250,7 +219,7 @@ func (c *Cluster) Failed() <-chan struct{} { return c.failed }
 func (c *Cluster) Err() error {
 	var err error
 	for i, b := range c.nodes {
-		if b != nil && b.Err() != nil {
+		if b.Err() != nil {
 			err = errors.Join(err, fmt.Errorf("node %d: %w", i+1, b.Err()))
 		}
 	}
@@ -260,13 +229,14 @@ func (c *Cluster) Err() error {
 // Stop shuts down the brokers one at a time while the quorum still runs, then closes all nodes.
 func (c *Cluster) Stop(ctx context.Context) error {
 	c.stopped.Do(func() { close(c.stopping) })
-	return c.controls.retire(ctx, c.controls.slots...)
+	h := c.nodes[0].host
+	return h.Retire(ctx, h.Slots()...)
 }
 
 // ActiveController returns the active controller, or nil if there is none.
 func (c *Cluster) ActiveController() *Broker {
 	for _, b := range c.nodes {
-		if b.live().controller.Active() {
+		if b.slot.Node().Controller().Active() {
 			return b
 		}
 	}

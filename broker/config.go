@@ -13,7 +13,10 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/console/demo"
+	"sluice/broker/internal/host"
+	"sluice/broker/internal/node"
 	"sluice/broker/internal/node/listener"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/memnet"
 	"sluice/internal/clock"
 	"sluice/storage/vfs"
@@ -84,11 +87,25 @@ type Config struct {
 	clock   clock.Clock             // replaces the system clock
 }
 
+// User is an account of a development broker.
+type User struct{ Name, Password string }
+
+// spec describes the node to its host. static is the result of load.
+func (c Config) spec(static *config.Broker) host.Spec {
+	var users []authn.StaticUser
+	for _, u := range c.Users {
+		users = append(users, authn.StaticUser(u))
+	}
+	return host.Spec{Prebound: c.bound, Options: node.Options{
+		Static: static, Dev: c.Dev, AutoFormat: c.AutoFormat, Ephemeral: c.Ephemeral, ClusterSize: c.nodes,
+		ClusterID: c.ClusterID, Version: c.Version, Environ: c.Environment, Users: users,
+		PublishedPort: c.PublishedPort, ForwardedPort: int(c.ForwardedPort), Log: c.Log, LogLevel: c.LogLevel,
+		Clock: c.clock, FS: c.disk, Listen: c.listen, Dial: c.dial(), MemoryNetwork: c.Network != nil,
+	}}
+}
+
 // listen binds an address of the network that the broker is on.
 func (c Config) listen(address string) (net.Listener, error) {
-	if l, taken := c.bound[address]; taken {
-		return l, nil
-	}
 	if c.Network != nil {
 		return c.Network.Listen(address)
 	}
@@ -154,6 +171,17 @@ func (c Config) load() (*config.Broker, error) {
 		c.Log.Warn("configuration", zap.String("key", w.Key), zap.String("source", w.Source), zap.String("problem", w.Message))
 	}
 	return loaded, err
+}
+
+// requireLogin applies Config.Users to the listeners.
+func (c Config) requireLogin(sources config.Sources) error {
+	switch {
+	case len(c.Users) == 0:
+		return nil
+	case !c.Dev:
+		return errors.New("--user is for the dev profile: configure SASL listeners, and create users with `sluice format --add-scram`")
+	}
+	return authn.RequireLogin(sources)
 }
 
 // setting returns the value of key from the source with the highest precedence, or "".

@@ -12,17 +12,18 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/broker/internal/console/demo"
+	"sluice/broker/internal/web/adminport"
 )
 
 // TestConsoleTypes checks that the front end's types match the routes. To regenerate them, run
 // `make console-types`.
 func TestConsoleTypes(t *testing.T) {
-	b, err := Start(t.Context(), Config{Dev: true, Ephemeral: true, Listen: "localhost:0", demo: demo.New()})
+	b, err := Start(t.Context(), Config{Dev: true, Ephemeral: true, Listen: "localhost:0"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer b.Stop(t.Context())
-	encoded, _ := json.Marshal(apiDialect.OpenAPI(b.apiRoutes()))
+	encoded, _ := json.Marshal(adminport.Dialect.OpenAPI(adminport.New(b.slot, b.controls.impl, adminport.Options{Demo: demo.New()}).Routes()))
 	var api struct {
 		Paths map[string]map[string]struct {
 			Responses map[string]struct {
@@ -39,7 +40,7 @@ func TestConsoleTypes(t *testing.T) {
 	for path, methods := range api.Paths {
 		for method, operation := range methods {
 			for _, content := range operation.Responses["200"].Content {
-				routes = append(routes, fmt.Sprintf("  '%s %s': %s\n", strings.ToUpper(method), strings.TrimPrefix(path, apiDialect.Prefix), ts.of(content.Schema)))
+				routes = append(routes, fmt.Sprintf("  '%s %s': %s\n", strings.ToUpper(method), strings.TrimPrefix(path, adminport.Dialect.Prefix), ts.of(content.Schema)))
 			}
 		}
 	}

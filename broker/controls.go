@@ -2,144 +2,152 @@ package broker
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
-	"fmt"
-	"net/http"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-
-	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/testctl"
 	"sluice/broker/internal/testctl/fault"
-	"sluice/broker/internal/testctl/links"
+	"sluice/broker/internal/testctl/snapshot"
 	"sluice/broker/internal/testctl/trace"
-	"sluice/broker/internal/web"
-	"sluice/internal/clock"
 )
-
-// ErrControlsDisabled is returned by the methods of Controls unless they are enabled.
-var ErrControlsDisabled = errors.New("test controls are off: use the dev profile, or set sluice.controls.enable=true")
 
 // Controls lets a test inject faults, stop and isolate nodes, advance the clock, save and restore
 // snapshots, and trace requests (docs/TESTING.md). It covers all of a cluster's nodes in this
 // process, and is safe for concurrent use. The admin port's access rule does not apply: the caller
 // owns the broker.
-type Controls struct {
-	slots  []*slot // in order of node ID
-	log    *zap.Logger
-	faults fault.Set
-	trace  trace.Hub
-	links  *links.Network
-	clock  atomic.Pointer[clock.Adjustable] // replaced by a restore
-	aging  sync.RWMutex                     // held while the logs and the clock advance
+type Controls struct{ impl *testctl.Controls }
 
-	// nextProducerID survives a restore, so that a new producer never shares the ID of an old one.
-	nextProducerID atomic.Int64
+// ErrControlsDisabled is returned by the methods of Controls unless they are enabled.
+var ErrControlsDisabled = testctl.ErrDisabled
 
-	// turn is held while nodes start or stop, and by operations that need them not to. It is a
-	// channel so that waiters can cancel.
-	turn chan struct{}
+type (
+	// Fault selects requests by API, Topic, Partition, Group, ClientID and Node, and gives them an
+	// Error, DelayMs, ThrottleMs or Drop. Count, Probability and Seed limit the hits.
+	Fault = fault.Fault
+	// FaultStatus is a Fault with its ID and its number of Hits.
+	FaultStatus = fault.Status
+	// TraceFilter selects the requests that Trace reports.
+	TraceFilter = trace.Filter
+	// TraceEvent is one request and its response.
+	TraceEvent = trace.Event
+	// NodeStatus is what the controls have done to a node: its ID, Address and Admin, and whether it
+	// is Running, Starting, Isolated or has a FollowerDelayMs.
+	NodeStatus = testctl.NodeStatus
+	// ClockStatus is the time by which data expires: NowMs, and OffsetMs, the sum of all advances.
+	ClockStatus = testctl.ClockStatus
+)
+
+// The values of Fault.Drop.
+const (
+	DropBefore = fault.DropBefore // close the connection; the request has no effect
+	DropAfter  = fault.DropAfter  // the request takes effect, but its response is lost
+)
+
+// Snapshot describes a saved state: its Name, CreatedMs, Bytes and ClockOffsetMs.
+type Snapshot = snapshot.Snapshot
+
+// ErrSnapshotNotFound is wrapped by the error for an unknown snapshot name.
+var ErrSnapshotNotFound = snapshot.ErrNotFound
+
+// AddFault injects a fault into the requests that arrive from now on.
+func (c *Controls) AddFault(f Fault) (FaultStatus, error) {
+	return c.impl.AddFault(f)
 }
 
-func newControls(config Config, nodes int) *Controls {
-	c := &Controls{log: config.Log, links: links.New(), turn: make(chan struct{}, 1)}
-	c.clock.Store(clock.NewAdjustableFrom(config.clock))
-	for range nodes {
-		s := &slot{controls: c, instanceID: rand.Text(), chosenPorts: map[string][]string{}}
-		s.failure.happened = make(chan struct{})
-		c.slots = append(c.slots, s)
-	}
-	return c
+// Faults returns the faults, oldest first, including those that have reached their count.
+func (c *Controls) Faults() []FaultStatus {
+	return c.impl.Faults()
 }
 
-// Controls returns the test controls. The nodes of a Cluster share them.
-func (b *Broker) Controls() *Controls { return b.controls }
-
-// Controls returns the test controls.
-func (c *Cluster) Controls() *Controls { return c.controls }
-
-func (b *Broker) controlsEnabled() error {
-	if !b.static.ControlsEnabled(b.config.Dev) {
-		return ErrControlsDisabled
-	}
-	return nil
+// RemoveFault removes a fault and releases the requests that it is delaying.
+func (c *Controls) RemoveFault(id int64) error {
+	return c.impl.RemoveFault(id)
 }
 
-// usable returns nil if the controls are enabled and every node has started once.
-func (c *Controls) usable() error {
-	for _, s := range c.slots {
-		if s.current.Load() == nil {
-			return errors.New("the broker is starting")
-		}
-	}
-	return c.slots[0].handle.controlsEnabled()
+// ClearFaults removes all faults.
+func (c *Controls) ClearFaults() {
+	c.impl.ClearFaults()
 }
 
-// exclusively runs f while it holds the turn.
-func (c *Controls) exclusively(ctx context.Context, f func() error) error {
-	if err := c.usable(); err != nil {
-		return err
-	}
-	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
-		return f()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+// Trace reports the requests that arrive from now on, as they complete. The channel is closed when
+// ctx ends. A slow reader loses events instead of slowing the broker; see TraceEvent.Dropped.
+func (c *Controls) Trace(ctx context.Context, f TraceFilter) (<-chan TraceEvent, error) {
+	return c.impl.Trace(ctx, f)
 }
 
-// onWholeCluster is exclusively for an operation that must reach every node of the cluster.
-func (c *Controls) onWholeCluster(ctx context.Context, f func() error) error {
-	return c.exclusively(ctx, func() error {
-		b := c.slots[0].current.Load()
-		brokers := 0
-		for range b.controller.Image().Brokers() {
-			brokers++
-		}
-		if b.role == nil || brokers > len(c.slots) || b.config.nodes == 0 && kraft.HasPeers(b.static) {
-			return conflictf("this control needs all nodes in one process: run a single node, or use --nodes")
-		}
-		return f()
-	})
+// Nodes returns the nodes in this process, in order of ID.
+func (c *Controls) Nodes() []NodeStatus {
+	return c.impl.Nodes()
 }
 
-// reachable returns the nodes that are running and not isolated.
-func (c *Controls) reachable() (nodes []*Broker) {
-	for _, s := range c.slots {
-		if b := s.current.Load(); b != nil && b.ready.Load() && !c.links.Isolated(b.NodeID()) {
-			nodes = append(nodes, b)
-		}
-	}
-	return nodes
+// StopNode shuts a node down cleanly. The node keeps its data, even in memory, and its admin port.
+func (c *Controls) StopNode(ctx context.Context, id int32) error {
+	return c.impl.StopNode(ctx, id)
 }
 
-// pollUntil retries check until it returns nil or ctx ends.
-func pollUntil(ctx context.Context, check func() error) error {
-	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
-		err := check()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", err, ctx.Err())
-		case <-time.After(pause):
-		}
-	}
+// StartNode restarts a stopped node on its previous ports and waits until it serves clients. If the
+// node cannot reach a quorum yet, StartNode returns and the start continues in the background.
+func (c *Controls) StartNode(ctx context.Context, id int32) error {
+	return c.impl.StartNode(ctx, id)
 }
 
-func invalidf(format string, args ...any) error {
-	return web.Errorf(http.StatusBadRequest, format, args...)
+// IsolateNode cuts a node off from the other nodes. Clients can still reach it.
+func (c *Controls) IsolateNode(ctx context.Context, id int32) error {
+	return c.impl.IsolateNode(ctx, id)
 }
 
-func notFoundf(format string, args ...any) error {
-	return web.Errorf(http.StatusNotFound, format, args...)
+// SlowFollower delays each of a node's fetches from partition leaders. A delay of 0 ends that.
+func (c *Controls) SlowFollower(ctx context.Context, id int32, delay time.Duration) error {
+	return c.impl.SlowFollower(ctx, id, delay)
 }
 
-func conflictf(format string, args ...any) error {
-	return web.Errorf(http.StatusConflict, format, args...)
+// HealNode undoes IsolateNode and SlowFollower. It does not wait for the node to catch up.
+func (c *Controls) HealNode(ctx context.Context, id int32) error {
+	return c.impl.HealNode(ctx, id)
+}
+
+// MoveLeader makes a member of a partition's ISR its leader and its preferred replica. It returns
+// when the running nodes have applied the change.
+func (c *Controls) MoveLeader(ctx context.Context, topic string, partition, node int32) error {
+	return c.impl.MoveLeader(ctx, topic, partition, node)
+}
+
+// Rebalance starts a rebalance of a group that has members. They learn of it from their next
+// heartbeat.
+func (c *Controls) Rebalance(ctx context.Context, group string) error {
+	return c.impl.Rebalance(ctx, group)
+}
+
+// Clock reads the clock that AdvanceClock moves.
+func (c *Controls) Clock() ClockStatus {
+	return c.impl.Clock()
+}
+
+// AdvanceClock makes the existing records, offsets, transactions and share locks older by d, and
+// returns when retention, compaction and the timeouts have taken effect. Record timestamps, group
+// sessions and failure detection stay on real time. Stopped nodes do not age their records.
+func (c *Controls) AdvanceClock(ctx context.Context, d time.Duration) error {
+	return c.impl.AdvanceClock(ctx, d)
+}
+
+// SaveSnapshot saves the whole cluster's state, and replaces any snapshot of that name. Like
+// RestoreSnapshot, it heals and restarts all nodes within this process, so clients reconnect.
+func (c *Controls) SaveSnapshot(ctx context.Context, name string) (Snapshot, error) {
+	return c.impl.SaveSnapshot(ctx, name)
+}
+
+// RestoreSnapshot returns the cluster and its clock to a saved state. A crash leaves either the old
+// state or the saved one. Create new clients afterwards: existing ones remember offsets, epochs
+// and sequence numbers that no longer exist.
+func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
+	return c.impl.RestoreSnapshot(ctx, name)
+}
+
+// Snapshots returns the snapshots, oldest first.
+func (c *Controls) Snapshots() ([]Snapshot, error) {
+	return c.impl.Snapshots()
+}
+
+// DeleteSnapshot deletes a snapshot.
+func (c *Controls) DeleteSnapshot(ctx context.Context, name string) error {
+	return c.impl.DeleteSnapshot(ctx, name)
 }

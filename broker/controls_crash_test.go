@@ -44,7 +44,7 @@ func TestControls_PowerFailureDuringRestore(t *testing.T) {
 			disk := vfs.NewMem()
 			watched := errorfs.Wrap(disk, func(errorfs.Op, string, int) error { return nil })
 			b, stop := start(watched)
-			client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.Dialer(b.config.Network.DialContext), kgo.AllowAutoTopicCreation())
+			client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.Dialer(b.slot.Options().Dial), kgo.AllowAutoTopicCreation())
 			check(err)
 			check(client.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
 			_, err = b.Controls().SaveSnapshot(ctx, "s")
@@ -70,10 +70,10 @@ func TestControls_PowerFailureDuringRestore(t *testing.T) {
 			for i := 0; i < len(crashed); i += 1 + len(crashed)/40 {
 				b, stop := start(crashed[i])
 				states := map[string]bool{}
-				for _, node := range b.localNodes() {
-					r, err := node.replicas.Get("t", 0)
+				for _, node := range b.host.Nodes() {
+					r, err := node.Replicas().Get("t", 0)
 					check(err)
-					state := fmt.Sprintf("%d topics, %d records", node.controller.Image().TopicCount(), r.LogEndOffset())
+					state := fmt.Sprintf("%d topics, %d records", node.Image().TopicCount(), r.LogEndOffset())
 					states[state], outcomes[state] = true, true
 				}
 				if len(states) != 1 {

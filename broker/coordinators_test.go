@@ -58,7 +58,7 @@ func TestFullDisk_CoordinatesLater(t *testing.T) {
 	admin.FindGroupCoordinators(t.Context(), "group")
 	admin.FindTxnCoordinators(t.Context(), "id")
 	for _, topic := range []string{"__consumer_offsets", "__transaction_state"} {
-		if _, err := b.replicas.Get(topic, 0); !errors.As(err, new(*partition.StorageFull)) {
+		if _, err := b.slot.Node().Replicas().Get(topic, 0); !errors.As(err, new(*partition.StorageFull)) {
 			t.Fatalf("%s: %v, want the disk full", topic, err)
 		}
 	}

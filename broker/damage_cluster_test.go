@@ -121,7 +121,7 @@ func (c *diskCluster) stop() error {
 	running := slices.DeleteFunc(slices.Clone(c.nodes), func(b *Broker) bool { return b == nil })
 	errs := make([]error, len(running))
 	for i, b := range running {
-		errs[i] = b.stopServing(ctx, true)
+		errs[i] = b.slot.Node().StopServing(ctx, true)
 	}
 	var all sync.WaitGroup
 	for i, b := range running {
@@ -146,7 +146,7 @@ func (c *diskCluster) client(options ...kgo.Opt) *kgo.Client {
 func (c *diskCluster) lead(node int) error {
 	admin := kadm.NewClient(c.client())
 	var assignments kadm.AlterPartitionAssignmentsReq
-	for topic := range c.nodes[node].controller.Image().Topics() {
+	for topic := range c.nodes[node].slot.Node().Image().Topics() {
 		assignments.Assign(topic.Name, 0, []int32{int32(node + 1), int32((node+1)%3 + 1), int32((node+2)%3 + 1)})
 	}
 	_, err := admin.AlterPartitionAssignments(c.t.Context(), assignments)
@@ -219,7 +219,7 @@ func buildDamageFixtures(t *testing.T, nodes int) map[string]*damageFixture {
 		c.createTopic("last", "delete")
 		acknowledged = append(acknowledged, c.produce(c.client(), "last", "only")...)
 		c.produce(c.transaction("open"), "events", "uncommitted")
-		f.controller = slices.IndexFunc(c.nodes, func(b *Broker) bool { return b.controller.Active() })
+		f.controller = slices.IndexFunc(c.nodes, func(b *Broker) bool { return b.slot.Node().Controller().Active() })
 		abrupt := f
 		abrupt.disks, abrupt.stoppedAt = cloneDisks(c.disks), time.Now()
 		time.Sleep(6 * time.Second) // until the high watermarks are checkpointed
@@ -277,7 +277,7 @@ func (f *damageFixture) afterLoss(t *testing.T, first int) *damageFixture {
 		if (missing != nil) != (first == 0) || !slices.ContainsFunc(next.facts, func(fact string) bool { return strings.HasPrefix(fact, "record events") }) {
 			t.Fatalf("without %s from node %d on, clients miss %q\n%s", next.lostSegment, first+1, missing, c.logged())
 		}
-		next.controller = slices.IndexFunc(c.nodes, func(b *Broker) bool { return b.controller.Active() })
+		next.controller = slices.IndexFunc(c.nodes, func(b *Broker) bool { return b.slot.Node().Controller().Active() })
 		c.must(c.stop())
 		next.stoppedAt = time.Now()
 	})

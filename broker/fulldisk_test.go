@@ -173,7 +173,7 @@ func TestCaseInsensitiveDisk_OfOneBroker(t *testing.T) {
 		wantEnd := func(topic string, want int64) {
 			t.Helper()
 			time.Sleep(5 * time.Second)
-			if r, err := c.nodes[2].replicas.Get(topic, 0); err != nil || r.LogEndOffset() != want {
+			if r, err := c.nodes[2].slot.Node().Replicas().Get(topic, 0); err != nil || r.LogEndOffset() != want {
 				t.Fatalf("the replica of %s: %v\n%s", topic, err, c.logged())
 			}
 		}

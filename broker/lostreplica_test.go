@@ -128,7 +128,7 @@ func (c *lossCluster) expectRecords(count int) {
 	}, kgo.ConsumeTopics("t"))
 	var sizes []int64
 	for i, b := range c.nodes {
-		r, err := b.replicas.Get("t", 0)
+		r, err := b.slot.Node().Replicas().Get("t", 0)
 		c.must(err)
 		c.must(r.Incomplete())
 		sizes = append(sizes, r.SizeBytes())
@@ -140,7 +140,7 @@ func (c *lossCluster) expectRecords(count int) {
 
 func (c *lossCluster) expectLeader(want int) {
 	c.t.Helper()
-	topic, _ := c.nodes[0].controller.Image().Topic("t")
+	topic, _ := c.nodes[0].slot.Node().Image().Topic("t")
 	if p := topic.Partitions[0]; int(p.Leader) != want {
 		c.t.Fatalf("want leader %d: %+v", want, p)
 	}
@@ -257,7 +257,7 @@ func TestLostReplica_WipedDataDirectory(t *testing.T) {
 			c.shutDown(2, 1, 0)
 			c.disks[0] = vfs.NewMem()
 			c.startApart(1, 2, 0)
-			if topic, _ := c.nodes[0].controller.Image().Topic("t"); minISR == "1" && topic.Partitions[0].Leader < 0 {
+			if topic, _ := c.nodes[0].slot.Node().Image().Topic("t"); minISR == "1" && topic.Partitions[0].Leader < 0 {
 				c.electUnclean() // the missing volume may hold records that no other replica has
 			}
 			c.expectRecords(30)
@@ -304,7 +304,7 @@ func TestLostReplica_OnlyReplica_RestoredFromBackup(t *testing.T) {
 		}
 		c.startApart(0)
 		c.expectLeader(1)
-		r, err := c.nodes[0].replicas.Get("t", 0)
+		r, err := c.nodes[0].slot.Node().Replicas().Get("t", 0)
 		c.must(err)
 		if at := r.Position(); at.LogStartOffset != 0 || at.HighWatermark != 30 {
 			c.t.Errorf("restored log is at %+v", at)

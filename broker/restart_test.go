@@ -17,9 +17,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest"
 
-	"sluice/broker/config"
 	"sluice/broker/memnet"
-	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
 
@@ -111,55 +109,6 @@ func (c *crashing) ask(i int) error {
 	return err
 }
 
-// Only a single node with no logs to recover queues connections while it starts.
-func TestStartsImmediately(t *testing.T) {
-	for _, test := range []struct {
-		name   string
-		voters []config.Voter
-		log    bool // the node has a log
-		clean  bool
-		want   bool
-	}{
-		{"the first start", nil, false, false, true},
-		{"after a clean shutdown", nil, true, true, true},
-		{"after a kill", nil, true, false, false},
-		{"the only voter", []config.Voter{{NodeID: 1}}, false, false, true},
-		{"one of three", []config.Voter{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}, true, true, false},
-		{"a broker only", []config.Voter{{NodeID: 2}}, true, true, false},
-	} {
-		open := func(disk vfs.FS) logdir.Dirs {
-			t.Helper()
-			dirs, err := logdir.OpenAll(disk, []string{"/data"}, logdir.Options{ClusterID: "c", NodeID: 1, Create: true})
-			if err != nil {
-				t.Fatal(err)
-			}
-			return dirs
-		}
-		disk := vfs.NewMem()
-		dirs := open(disk)
-		if test.log {
-			if _, err := dirs[0].CreatePartition(logdir.TopicPartition{Topic: "t"}, [16]byte{1}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if test.clean {
-			if err := dirs[0].MarkCleanShutdown(1); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := dirs.Close(); err != nil {
-			t.Fatal(err)
-		}
-		dirs = open(disk)
-		if got := startsImmediately(&config.Broker{NodeID: 1, ControllerQuorumVoters: test.voters}, dirs); got != test.want {
-			t.Errorf("%s: %t", test.name, got)
-		}
-		if err := dirs.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 // A node that completed a controlled shutdown can register again immediately.
 func TestRestart_AfterControlledShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -210,7 +159,7 @@ func TestRestart_AfterAKill(t *testing.T) {
 				killed := []int{0, 1, 2}
 				if !everyone {
 					killed = killed[:1]
-					if c.nodes[0].controller.Active() {
+					if c.nodes[0].slot.Node().Controller().Active() {
 						killed[0] = 1
 					}
 				}

@@ -19,7 +19,7 @@ import (
 
 // flipInBatch changes one byte of the batch at offset, in place.
 func (c *lossCluster) flipInBatch(node int, offset, at int64) {
-	r, err := c.nodes[node].replicas.Get("t", 0)
+	r, err := c.nodes[node].slot.Node().Replicas().Get("t", 0)
 	c.must(err)
 	_, slice, err := r.Read(anyReplicaAt(offset))
 	c.must(err)
@@ -43,14 +43,14 @@ func awaitFirstPass() {
 }
 
 func (c *lossCluster) scrubbedPartition() metadata.Partition {
-	topic, _ := c.nodes[0].controller.Image().Topic("t")
+	topic, _ := c.nodes[0].slot.Node().Image().Topic("t")
 	return topic.Partitions[0]
 }
 
 func (c *lossCluster) expectRepaired(nodes ...int) {
 	c.t.Helper()
 	for _, i := range nodes {
-		if stats := c.nodes[i].scrubber.Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
+		if stats := c.nodes[i].slot.Node().Scrubber().Stats(); stats.Repairs == 0 || len(stats.Damaged) > 0 {
 			c.t.Errorf("node %d: %+v", i+1, stats)
 		}
 	}
@@ -95,7 +95,7 @@ func TestScrubber_NoHealthyCopyLeavesThePartitionWritable(t *testing.T) {
 			c.t.Errorf("leadership keeps moving: %+v", p)
 		}
 		for _, b := range c.nodes {
-			if d := b.scrubber.Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
+			if d := b.slot.Node().Scrubber().Stats().Damaged; len(d) != 1 || d[0].FirstOffset != 13 || d[0].LastOffset != 13 {
 				c.t.Errorf("damaged: %+v", d)
 			}
 		}

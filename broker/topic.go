@@ -27,7 +27,7 @@ func (b *Broker) CreateTopic(ctx context.Context, t Topic) error {
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, topic)
-	response, err := request.RequestWith(ctx, b.live().channel)
+	response, err := request.RequestWith(ctx, b.slot.Node().Channel())
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", t.Name, err)
 	}

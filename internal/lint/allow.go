@@ -112,7 +112,15 @@ var edges = map[string][]string{
 	},
 
 	// L5: the composition root and the node services that it wires
-	"broker":                         {"..."},
+	"broker": {
+		"broker/config", "broker/internal/console/demo", "broker/internal/host", "broker/internal/node",
+		"broker/internal/node/datadir", "broker/internal/node/feature", "broker/internal/node/listener",
+		"broker/internal/security/authn", "broker/internal/testctl", "broker/internal/testctl/fault",
+		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web/adminport",
+		"broker/memnet", "internal/clock", "protocol/uuid", "replication/metadata", "storage/checkpoint",
+		"storage/vfs",
+	},
+	"broker/internal/node":           {"..."},
 	"broker/internal/security/jvm":   {"broker/config"},
 	"broker/internal/node/advertise": {"broker/config", "broker/internal/backend"},
 	"broker/internal/security/authn": {
@@ -159,6 +167,13 @@ var edges = map[string][]string{
 	},
 	"broker/internal/testctl/links":    {},
 	"broker/internal/testctl/snapshot": {"storage/checkpoint", "storage/logdir", "storage/vfs"},
+	"broker/internal/testctl": {
+		"broker/internal/backend", "broker/internal/host", "broker/internal/node", "broker/internal/node/datadir",
+		"broker/internal/node/kraft", "broker/internal/testctl/fault", "broker/internal/testctl/links",
+		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web",
+		"broker/internal/web/guard", "broker/internal/web/route", "broker/internal/wire/codec", "internal/clock",
+		"replication/fetcher", "replication/metadata", "replication/replica", "replication/transport",
+	},
 	"broker/internal/node/kraft": {
 		"broker/config", "broker/internal/node/advertise", "broker/internal/node/feature", "protocol/record",
 		"protocol/uuid", "replication/controller", "replication/metadata", "replication/quorum",
@@ -200,6 +215,11 @@ var edges = map[string][]string{
 		"broker/internal/web", "internal/acl",
 	},
 	"broker/internal/web/route": {"broker/internal/web", "broker/internal/web/guard", "internal/strictjson"},
+	"broker/internal/web/adminport": {
+		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
+		"broker/internal/host", "broker/internal/node", "broker/internal/testctl", "broker/internal/web/guard",
+		"broker/internal/web/route", "broker/server", "replication/metadata", "storage/vfs",
+	},
 	"broker/internal/node/coordhost": {
 		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 		"broker/internal/backend", "broker/internal/node/feature", "broker/internal/node/liveconfig",
@@ -238,54 +258,100 @@ var edges = map[string][]string{
 	"broker/internal/share/excerpt":    {"broker/internal/share/delivery", "protocol/compress", "protocol/record"},
 	"internal/client/queue":            {"internal/clock", "internal/queue/queuewire"},
 	"internal/queue/queuewire":         {},
-	"internal/queue/queuetest":         {"broker", "broker/memnet", "internal/clock", "internal/client/queue", "internal/queue/jobtext"},
+	"internal/queue/queuetest":         {"broker", "broker/memnet", "internal/client/queue", "internal/clock", "internal/queue/jobtext"},
 	"internal/queue/jobtext":           {},
 	"cmd/sluice/internal/cli/timespan": {},
+	"cmd/sluice/internal/cli/topic": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+	},
 	"cmd/sluice/internal/cli/queue": {
-		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/timespan",
-		"internal/clock", "internal/client/queue", "internal/recordjson",
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/clock", "internal/recordjson",
 	},
 	"examples/queue/go":                {},
 	"broker/internal/sharestate":       {"broker/coordinator/machine", "internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
 	"broker/internal/peer/localclient": {"broker/internal/peer/noderpc", "internal/clock", "protocol/frame", "replication/transport"},
 	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "replication/transport"},
+	"broker/internal/host":             {"broker/config", "broker/internal/node", "broker/internal/node/datadir", "internal/memory", "storage/vfs"},
 
 	// L6: the command line
 	"cmd/sluice":                   {"..."},
 	"cmd/sluice/dump":              {"protocol/...", "storage/..."},
 	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/scram", "internal/textfile"},
 	"cmd/sluice/internal/cli/kafkatool": {
-		"broker/ssl", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/acl",
-		"cmd/sluice/internal/imageenv", "cmd/sluice/internal/cli/quota", "internal/acl", "internal/oauth",
-		"internal/properties", "internal/scram", "internal/textfile", "protocol/uuid",
+		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota", "cmd/sluice/internal/imageenv",
+		"internal/acl", "internal/oauth", "internal/properties", "internal/scram", "internal/textfile",
+		"protocol/uuid",
 	},
-	"cmd/sluice/internal/cli/acl":    {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/acl"},
+	"cmd/sluice/internal/cli/acl": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/acl",
+	},
 	"cmd/sluice/internal/cli/quota":  {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output"},
 	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/migrate": {
-		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"cmd/sluice/internal/cli/voters", "internal/javaclass", "internal/scram", "replication/metadata",
+		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/javaclass",
+		"internal/scram", "replication/metadata",
 	},
 	// Client commands work with any cluster and do not import the broker.
-	"cmd/sluice/internal/cli/exit":    {},
-	"cmd/sluice/internal/cli/output":  {"cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/connect": {"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth", "internal/properties", "internal/textfile"},
-	"cmd/sluice/cli/admin": {
-		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters",
-		"internal/scram", "internal/strictjson", "internal/textfile",
+	"cmd/sluice/internal/cli/exit":   {},
+	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/connect": {
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth", "internal/properties",
+		"internal/textfile",
 	},
+	"cmd/sluice/cli/admin": {
+		"cmd/sluice/internal/cli/cluster", "cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config",
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/group", "cmd/sluice/internal/cli/topic",
+		"cmd/sluice/internal/cli/user",
+	},
+	"cmd/sluice/cli/adminport": {"cmd/sluice/internal/cli/adminport"},
+	"cmd/sluice/cli/connect":   {"cmd/sluice/internal/cli/connect"},
+	"cmd/sluice/cli/doctor":    {"cmd/sluice/internal/cli/doctor"},
+	"cmd/sluice/cli/exit":      {"cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/cli/output":    {"cmd/sluice/internal/cli/output"},
+	"cmd/sluice/cli/record":    {"cmd/sluice/internal/cli/record"},
+	"cmd/sluice/cli/reset":     {"cmd/sluice/internal/cli/reset"},
+	"cmd/sluice/cli/wait":      {"cmd/sluice/internal/cli/wait"},
 	"cmd/sluice/internal/cli/record": {
-		"cmd/sluice/cli/admin", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/recordjson", "internal/strictjson", "internal/textfile",
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
 	}, // admin: completes names of topics
-	"cmd/sluice/internal/cli/wait":  {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/voters"},
+	"cmd/sluice/internal/cli/wait": {
+		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/voters",
+	},
 	"cmd/sluice/internal/cli/reset": {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/control": {
-		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"cmd/sluice/internal/cli/timespan", "internal/strictjson",
+		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/timespan", "internal/strictjson",
+	},
+	"cmd/sluice/internal/cli/config": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output",
+	},
+	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
+	"cmd/sluice/internal/cli/cluster": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/strictjson",
+		"internal/textfile",
 	},
 	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/doctor":    {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth"},
+	"cmd/sluice/internal/cli/doctor": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/oauth",
+	},
+	"cmd/sluice/internal/cli/group": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output",
+	},
+	"cmd/sluice/internal/cli/user": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/scram",
+	},
 }
 
 // modules lists the third-party modules that each package's non-test files may import.
@@ -352,6 +418,7 @@ var modules = map[string][]string{
 	"internal/recordjson":              {"github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/testctl/target":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/testctl/trace":    {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/testctl":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/node/lifecycle":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/node/listener":    {"go.uber.org/zap"},
 	"broker/internal/node/liveconfig":  {"go.uber.org/zap"},
@@ -361,7 +428,9 @@ var modules = map[string][]string{
 	"broker/internal/wire/messageset":  {"github.com/twmb/franz-go/pkg/kbin"},
 	"broker/internal/wire/apitest":     {"github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/web":              {"go.uber.org/zap"},
+	"broker/internal/web/adminport":    {"go.uber.org/zap"},
 	"broker/internal/node/coordhost":   {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"broker/internal/node":             {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/txnflow":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/share":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/share/persister":  {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
@@ -395,13 +464,25 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go",
 		"github.com/twmb/franz-go/pkg/kadm",
 	},
-	"cmd/sluice/cli/admin": {
-		"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kadm",
+	"cmd/sluice/cli/admin":            {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/connect":          {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/cli/doctor":           {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/exit":             {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/record":           {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/reset":            {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/wait":             {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/record":  {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/cli/reset":   {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/control": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/config": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/record":    {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
-	"cmd/sluice/internal/cli/reset":     {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/control":   {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/complete": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/cluster": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
 	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/wait":      {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/voters":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
@@ -419,6 +500,15 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"cmd/sluice/internal/cli/group": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"cmd/sluice/internal/cli/topic": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"cmd/sluice/internal/cli/user": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm"},
 }
 
 // pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.
@@ -434,7 +524,8 @@ var pure = []string{
 
 // wallClock lists the packages that may read the clock. All others take the time as an argument.
 var wallClock = []string{
-	"broker",
+	"broker/internal/node",
+	"broker/internal/testctl",
 	"broker/internal/web/login", // test controls must not advance the login limits
 	"internal/oauth",            // an identity provider uses real time
 	"internal/oauth/oauthtest",

@@ -34,7 +34,7 @@ func (d Dialect) OpenAPI(routes []Route) map[string]any {
 
 // publishedPackages holds the prefixes of schema names that are not the package's name. Generated
 // clients use these names, so they must stay when a type moves.
-var publishedPackages = map[string]string{"route": "httpapi"}
+var publishedPackages = map[string]string{"route": "httpapi", "testctl": "broker"}
 
 // schemas collects the named struct types.
 type schemas map[string]object

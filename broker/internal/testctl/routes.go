@@ -1,10 +1,13 @@
-package broker
+package testctl
 
 import (
 	"context"
 	"slices"
 	"time"
 
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/internal/testctl/snapshot"
+	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
 )
@@ -17,7 +20,7 @@ type (
 		ID int64 `path:"id" json:"-"`
 	}
 	faultList struct {
-		Faults []FaultStatus `json:"faults"`
+		Faults []fault.Status `json:"faults"`
 	}
 	nodeRequest struct {
 		ID int32 `path:"id" json:"-"`
@@ -44,19 +47,18 @@ type (
 		Name string `path:"name" json:"-"`
 	}
 	snapshotList struct {
-		Snapshots []Snapshot `json:"snapshots"`
+		Snapshots []snapshot.Snapshot `json:"snapshots"`
 	}
 )
 
 // likeReset is the access level of the controls that act: they are allowed only where reset is.
 const likeReset = guard.Destroy
 
-// controlRoutes returns the routes of the test controls.
-func (b *Broker) controlRoutes() []route.Route {
-	c := b.controls
+// Routes returns the HTTP routes of the controls.
+func (c *Controls) Routes() []route.Route {
 	routes := slices.Concat(c.requestRoutes(), c.nodeRoutes(), c.stateRoutes())
 	for i, r := range routes {
-		routes[i] = r.When(b.controlsEnabled)
+		routes[i] = r.When(c.Enabled)
 	}
 	return routes
 }
@@ -66,7 +68,7 @@ func (c *Controls) requestRoutes() []route.Route {
 		route.JSON("GET /faults", guard.Read, "List the faults and their hits",
 			func(context.Context, noContent) (faultList, error) { return faultList{c.Faults()}, nil }),
 		route.JSON("POST /faults", likeReset, "Add a fault",
-			func(_ context.Context, f Fault) (FaultStatus, error) { return c.AddFault(f) }),
+			func(_ context.Context, f fault.Fault) (fault.Status, error) { return c.AddFault(f) }),
 		actionRoute("DELETE /faults/{id}", "Remove a fault",
 			func(_ context.Context, r faultID) error { return c.RemoveFault(r.ID) }),
 		actionRoute("DELETE /faults", "Remove all faults", func(context.Context, noContent) error {
@@ -118,7 +120,9 @@ func (c *Controls) stateRoutes() []route.Route {
 				return snapshotList{snapshots}, err
 			}),
 		route.JSON("PUT /snapshots/{name}", likeReset, "Save a snapshot",
-			func(ctx context.Context, r snapshotName) (Snapshot, error) { return c.SaveSnapshot(ctx, r.Name) }),
+			func(ctx context.Context, r snapshotName) (snapshot.Snapshot, error) {
+				return c.SaveSnapshot(ctx, r.Name)
+			}),
 		actionRoute("POST /snapshots/{name}/restore", "Restore a snapshot",
 			func(ctx context.Context, r snapshotName) error { return c.RestoreSnapshot(ctx, r.Name) }),
 		actionRoute("DELETE /snapshots/{name}", "Delete a snapshot",
@@ -132,7 +136,7 @@ func actionRoute[Req any](pattern, summary string, f func(context.Context, Req) 
 		func(ctx context.Context, r Req) (noContent, error) { return noContent{}, f(ctx, r) })
 }
 
-func (c *Controls) streamTrace(ctx context.Context, f TraceFilter, stream *route.Events[TraceEvent]) error {
+func (c *Controls) streamTrace(ctx context.Context, f trace.Filter, stream *route.Events[trace.Event]) error {
 	events, err := c.Trace(ctx, f)
 	if err != nil {
 		return err

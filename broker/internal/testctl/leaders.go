@@ -1,4 +1,4 @@
-package broker
+package testctl
 
 import (
 	"context"
@@ -9,33 +9,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/node"
 	"sluice/broker/internal/wire/codec"
 	"sluice/replication/metadata"
 )
 
-// MoveLeader makes a member of a partition's ISR its leader and its preferred replica. It returns
-// when the running nodes have applied the change.
-func (c *Controls) MoveLeader(ctx context.Context, topic string, partition, node int32) error {
+// MoveLeader implements broker.Controls.
+func (c *Controls) MoveLeader(ctx context.Context, topic string, partition, id int32) error {
 	return c.exclusively(ctx, func() error {
-		b, err := c.newest()
+		n, err := c.newestLocked()
 		if err != nil {
 			return err
 		}
-		t, ok := b.controller.Image().Topic(topic)
+		t, ok := n.Image().Topic(topic)
 		if !ok || partition < 0 || int(partition) >= len(t.Partitions) {
 			return notFoundf("partition %d of topic %q does not exist", partition, topic)
 		}
-		p, leader := t.Partitions[partition], metadata.BrokerID(node)
+		p, leader := t.Partitions[partition], metadata.BrokerID(id)
 		switch {
 		case !slices.Contains(p.ISR, leader):
-			return conflictf("node %d is not in the ISR %v", node, p.ISR)
+			return conflictf("node %d is not in the ISR %v", id, p.ISR)
 		case len(p.Adding)+len(p.Removing) > 0:
 			return conflictf("the partition is being reassigned")
 		}
-		replicas := []int32{node}
-		for _, id := range p.Replicas {
-			if id != leader {
-				replicas = append(replicas, int32(id))
+		replicas := []int32{id}
+		for _, other := range p.Replicas {
+			if other != leader {
+				replicas = append(replicas, int32(other))
 			}
 		}
 		reorder := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -44,27 +44,27 @@ func (c *Controls) MoveLeader(ctx context.Context, topic string, partition, node
 		}}
 		elect := kmsg.NewPtrElectLeadersRequest()
 		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{partition}}}
-		return c.alter(ctx, b, reorder, elect)
+		return c.alterLocked(ctx, n, reorder, elect)
 	})
 }
 
-// newest returns the reachable node with the latest metadata.
-func (c *Controls) newest() (newest *Broker, err error) {
-	for _, b := range c.reachable() {
-		if newest == nil || b.controller.Image().Offset() > newest.controller.Image().Offset() {
-			newest = b
+// newestLocked returns the reachable node with the latest metadata.
+func (c *Controls) newestLocked() (newest *node.Node, err error) {
+	for _, n := range c.reachable() {
+		if newest == nil || n.Image().Offset() > newest.Image().Offset() {
+			newest = n
 		}
 	}
-	if newest == nil || !c.hasQuorum(newest.slot) {
+	if newest == nil || !c.host.HasQuorumLocked(c.slotOf(newest.ID())) {
 		return nil, conflictf("the cluster has no quorum: start or heal its nodes")
 	}
 	return newest, nil
 }
 
-// alter sends requests to the active controller and waits until the nodes have applied the result.
-func (c *Controls) alter(ctx context.Context, via *Broker, requests ...kmsg.Request) error {
+// alterLocked sends requests to the active controller and waits until the nodes have applied the result.
+func (c *Controls) alterLocked(ctx context.Context, via *node.Node, requests ...kmsg.Request) error {
 	for _, request := range requests {
-		response, err := via.channel.Request(ctx, request)
+		response, err := via.Channel().Request(ctx, request)
 		if err == nil {
 			codec.EachCode(response, func(code int16) {
 				if code != 0 && code != kerr.ElectionNotNeeded.Code {
@@ -76,46 +76,45 @@ func (c *Controls) alter(ctx context.Context, via *Broker, requests ...kmsg.Requ
 			return fmt.Errorf("%s: %w", kmsg.NameForKey(request.Key()), err)
 		}
 	}
-	newest, err := c.newest()
+	newest, err := c.newestLocked()
 	if err != nil {
 		return err
 	}
-	for _, b := range c.reachable() {
-		if err := b.awaitMetadata(ctx, newest.controller.Image().Offset()); err != nil {
+	for _, n := range c.reachable() {
+		if err := n.AwaitMetadata(ctx, newest.Image().Offset()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// spreadLeaders waits for full ISRs and elects the preferred leaders. After a restart of all nodes,
+// spreadLeadersLocked waits for full ISRs and elects the preferred leaders. After a restart of all nodes,
 // the one that stopped last would otherwise lead every partition.
-func (c *Controls) spreadLeaders(ctx context.Context) error {
+func (c *Controls) spreadLeadersLocked(ctx context.Context) error {
 	return pollUntil(ctx, func() error {
-		b, err := c.newest()
+		n, err := c.newestLocked()
 		if err != nil {
 			return err
 		}
-		for t := range b.controller.Image().Topics() {
+		for t := range n.Image().Topics() {
 			for i, p := range t.Partitions {
 				if len(p.ISR) < len(p.Replicas)-len(p.Adding) {
 					return fmt.Errorf("%s-%d is under-replicated", t.Name, i)
 				}
 			}
 		}
-		return c.alter(ctx, b, kmsg.NewPtrElectLeadersRequest())
+		return c.alterLocked(ctx, n, kmsg.NewPtrElectLeadersRequest())
 	})
 }
 
-// Rebalance starts a rebalance of a group that has members. They learn of it from their next
-// heartbeat.
+// Rebalance implements broker.Controls.
 func (c *Controls) Rebalance(ctx context.Context, group string) error {
 	return c.exclusively(ctx, func() error {
-		for _, b := range c.reachable() {
-			if b.role == nil {
+		for _, n := range c.reachable() {
+			if !n.IsBroker() {
 				continue
 			}
-			switch err := b.groups.ForceRebalance(ctx, group); {
+			switch err := n.Groups().ForceRebalance(ctx, group); {
 			case errors.Is(err, kerr.GroupIDNotFound):
 				return notFoundf("group %q has no members", group)
 			case !errors.Is(err, kerr.NotCoordinator):

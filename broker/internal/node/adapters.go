@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/ssl"
 	"sluice/protocol/uuid"
@@ -45,57 +46,72 @@ func (c isrController) assignDirectories(ctx context.Context, request *kmsg.Assi
 	return response.(*kmsg.AssignReplicasToDirsResponse), nil
 }
 
-func (b *Broker) newFetchers() *fetcher.Set {
+func (n *Node) newFetchers() *fetcher.Set {
 	return fetcher.New(fetcher.Options{
-		NodeID:      metadata.BrokerID(b.static.NodeID),
-		Replicas:    followers{b},
-		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(b.registration.Epoch()) },
-		Address:     b.brokerAddress,
+		NodeID:      metadata.BrokerID(n.static.NodeID),
+		Replicas:    followers{n},
+		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(n.registration.Epoch()) },
+		Address:     n.brokerAddress,
 		Dial: func(clientID string) fetcher.Client {
-			return slowClient{versionedClient{transport.New(b.fetchOptions(clientID)), b.controller.Image}, b.slot}
+			client := versionedClient{transport.New(n.fetchOptions(clientID)), n.controller.Image}
+			if wrap := n.options.Test.WrapFetcher; wrap != nil {
+				return wrap(client)
+			}
+			return client
 		},
-		Settings: b.settings.Fetcher,
-		Throttle: &b.replicas.FollowerThrottle,
-		NowMs:    b.clock.NowMs,
-		Log:      b.log.Named("fetcher"),
+		Settings: n.settings.Fetcher,
+		Throttle: &n.replicas.FollowerThrottle,
+		NowMs:    n.clock.NowMs,
+		Log:      n.log.Named("fetcher"),
 	})
 }
 
+// versionedClient keeps a follower's requests within the finalized metadata.version.
+type versionedClient struct {
+	fetcher.Client
+	image func() *metadata.Image
+}
+
+func (c versionedClient) Request(ctx context.Context, to transport.Node, request kmsg.Request) (kmsg.Response, error) {
+	feature.LimitVersion(request, c.image().FeatureLevel(metadata.FeatureMetadataVersion))
+	return c.Client.Request(ctx, to, request)
+}
+
 // transportOptions returns the options for connecting to the named listener of other nodes.
-func (b *Broker) transportOptions(clientID, listener string) transport.Options {
+func (n *Node) transportOptions(clientID, listener string) transport.Options {
 	return transport.Options{
-		ClientID: clientID, Dial: b.dialer(listener), Log: b.log,
-		ConnectTimeout:    time.Duration(b.static.SocketConnectionSetupTimeoutMs) * time.Millisecond,
-		ConnectTimeoutMax: time.Duration(b.static.SocketConnectionSetupTimeoutMaxMs) * time.Millisecond,
+		ClientID: clientID, Dial: n.dialer(listener), Log: n.log,
+		ConnectTimeout:    time.Duration(n.static.SocketConnectionSetupTimeoutMs) * time.Millisecond,
+		ConnectTimeoutMax: time.Duration(n.static.SocketConnectionSetupTimeoutMaxMs) * time.Millisecond,
 	}
 }
 
 // dialer returns the dialer for other nodes' listeners of the given name; nil means plain TCP.
-func (b *Broker) dialer(listener string) ssl.Dialer {
-	return b.sasl.Dialer(listener, b.tls.Dialer(listener, b.dialPeer()))
+func (n *Node) dialer(listener string) ssl.Dialer {
+	return n.sasl.Dialer(listener, n.tls.Dialer(listener, n.options.Dial))
 }
 
 // fetchOptions returns the transport options of replica fetchers. Only the protocol limits the
 // response size, because a batch is never split and its limit is a topic config.
-func (b *Broker) fetchOptions(clientID string) transport.Options {
-	o := b.transportOptions(clientID, b.static.InterBrokerListenerName)
+func (n *Node) fetchOptions(clientID string) transport.Options {
+	o := n.transportOptions(clientID, n.static.InterBrokerListenerName)
 	o.MaxResponseBytes = math.MaxInt32
 	o.ReuseResponses = true // a fetcher appends the records before its next request
 	return o
 }
 
 // brokerAddress returns a broker's registered inter-broker endpoint.
-func (b *Broker) brokerAddress(id metadata.BrokerID) (transport.Node, bool) {
-	broker, ok := b.controller.Image().Broker(id)
+func (n *Node) brokerAddress(id metadata.BrokerID) (transport.Node, bool) {
+	broker, ok := n.controller.Image().Broker(id)
 	if !ok {
 		return transport.Node{}, false
 	}
-	at, ok := broker.Endpoints[b.static.InterBrokerListenerName]
+	at, ok := broker.Endpoints[n.static.InterBrokerListenerName]
 	return transport.Node{ID: int32(id), Host: at.Host, Port: int(at.Port)}, ok
 }
 
 // followers adapts the replica set to fetcher.Replicas.
-type followers struct{ *Broker }
+type followers struct{ *Node }
 
 var _ fetcher.Replicas = followers{}
 

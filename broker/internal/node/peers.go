@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 
 // peerClientID returns the client ID of this node's connections for one use. Other nodes recognize
 // a node by this form.
-func (b *Broker) peerClientID(use string) string {
-	return fmt.Sprintf("broker-%d-%s", b.static.NodeID, use)
+func (n *Node) peerClientID(use string) string {
+	return fmt.Sprintf("broker-%d-%s", n.static.NodeID, use)
 }
 
 // peers sends this node's own requests to other brokers. Each component has its own connections,
@@ -28,10 +28,10 @@ type peers struct {
 
 var _ backend.Peers = peers{}
 
-func (b *Broker) newPeers(use string) peers {
-	client := transport.New(b.transportOptions(b.peerClientID(use), b.static.InterBrokerListenerName))
-	b.closers = append(b.closers, client.Close)
-	return peers{client: client, address: b.brokerAddress}
+func (n *Node) newPeers(use string) peers {
+	client := transport.New(n.transportOptions(n.peerClientID(use), n.static.InterBrokerListenerName))
+	n.closers = append(n.closers, client.Close)
+	return peers{client: client, address: n.brokerAddress}
 }
 
 // Request implements backend.Peers.
@@ -51,8 +51,8 @@ type anyBroker struct {
 	remote backend.Peers
 }
 
-func (b *Broker) newBrokers(use string) anyBroker {
-	return anyBroker{self: b.nodeID(), local: b.clients.handlers, remote: b.newPeers(use)}
+func (n *Node) newBrokers(use string) anyBroker {
+	return anyBroker{self: n.nodeID(), local: n.clients.handlers, remote: n.newPeers(use)}
 }
 
 // Request implements backend.Peers.
@@ -83,16 +83,16 @@ func (d *dispatcher) send(ctx context.Context, request kmsg.Request) (kmsg.Respo
 }
 
 // newLocalClients returns the way to the brokers for the services that act for a user.
-func (b *Broker) newLocalClients() *localclient.Brokers {
+func (n *Node) newLocalClients() *localclient.Brokers {
 	return localclient.New(localclient.Options{
-		InProcess: b.brokerInProcess, Locate: b.locateBroker,
-		Transport: b.transportOptions(b.peerClientID("local-client"), b.static.ConsoleListenerName()),
+		InProcess: n.brokerInProcess, Locate: n.locateBroker,
+		Transport: n.transportOptions(n.peerClientID("local-client"), n.static.ConsoleListenerName()),
 	})
 }
 
-func (b *Broker) brokerInProcess(id int32) noderpc.Sender {
-	for _, node := range b.localNodes() {
-		if node.NodeID() == id && node.serving() == nil && node.role != nil {
+func (n *Node) brokerInProcess(id int32) noderpc.Sender {
+	for _, node := range n.options.Neighbours() {
+		if node.ID() == id && node.Serving() == nil && node.role != nil {
 			return node.clients.handlers.send
 		}
 	}
@@ -100,17 +100,17 @@ func (b *Broker) brokerInProcess(id int32) noderpc.Sender {
 }
 
 // locateBroker is brokerAddress for any node: a controller has no inter-broker listener itself.
-func (b *Broker) locateBroker(id int32) (transport.Node, error) {
-	registered, ok := b.controller.Image().Broker(metadata.BrokerID(id))
+func (n *Node) locateBroker(id int32) (transport.Node, error) {
+	registered, ok := n.controller.Image().Broker(metadata.BrokerID(id))
 	if !ok {
 		return transport.Node{}, fmt.Errorf("broker %d is not registered", id)
 	}
-	listener := b.static.ConsoleListenerName()
+	listener := n.static.ConsoleListenerName()
 	at, ok := registered.Endpoints[listener]
 	switch {
 	case !ok:
 		return transport.Node{}, fmt.Errorf("broker %d has no listener %s: check this node's inter.broker.listener.name", id, listener)
-	case b.role == nil && at.SecurityProtocol != 0:
+	case n.role == nil && at.SecurityProtocol != 0:
 		return transport.Node{}, fmt.Errorf("a controller has no credentials for listener %s: open the console of a broker", listener)
 	}
 	return transport.Node{ID: id, Host: at.Host, Port: int(at.Port)}, nil

@@ -1,0 +1,218 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	cryptorand "crypto/rand"
+	"math/rand/v2"
+	"time"
+
+	"sluice/broker/api"
+	"sluice/broker/delayed"
+	"sluice/broker/fetchsession"
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/console"
+	"sluice/broker/internal/node/advertise"
+	"sluice/broker/internal/node/coordhost"
+	"sluice/broker/internal/node/feature"
+	"sluice/broker/internal/node/inspect"
+	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/share"
+	"sluice/broker/internal/share/persister"
+	"sluice/broker/internal/share/shareadmin"
+	"sluice/broker/internal/txnflow"
+	"sluice/internal/clock"
+	"sluice/protocol/uuid"
+	"sluice/replication/fetcher"
+	"sluice/replication/replica"
+)
+
+// role is the part of a node that serves clients and holds partitions.
+type role struct {
+	clients      listenerGroup
+	registration *lifecycle.Broker
+	replicas     *replica.Set
+	fetchers     *fetcher.Set
+	scrubber     *replica.Scrubber
+	groups       *coordhost.Groups
+	transactions *coordhost.Transactions
+	shareStates  *coordhost.ShareStates
+	shares       *share.Leader
+	shareOffsets *shareadmin.Offsets
+	producerIDs  *txnflow.ProducerIDs
+	deleted      autocreate.DeletedTopics
+	replication  autocreate.ReplicationCheck
+	waiting      *delayed.Purgatory
+}
+
+// openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
+// background the goroutines that it leaves running.
+func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
+	n.waiting = delayed.NewWithClock(n.clock)
+	n.openPartitions()
+	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
+	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
+		return err
+	}
+	n.authorizer.Load(n.currentACLs)
+	// Open the logs only now that the metadata includes this broker's registration. With older
+	// metadata, newer partitions on disk would be marked as strays.
+	n.controller.Subscribe(n.apply)
+	if err := n.registration.Unfence(ctx); err != nil {
+		return err
+	}
+	n.goRun(background, "broker heartbeats", n.registration.Run)
+	n.goRun(background, "log maintenance", n.replicas.Run)
+	n.goRun(background, "the scrubber", n.scrubber.Run)
+	n.running.Go(func() { n.quotas.ResolveHosts(background, n.log) })
+	if n.options.Dev {
+		upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: n.controller.Image, Controller: n.channel, Log: n.log}
+		if !upgrade.Try(ctx) { // before the first client reads the features
+			n.goRun(background, "feature upgrade", upgrade.Run)
+		}
+	}
+	return n.serveClients(quorum)
+}
+
+// openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
+// the logs.
+func (n *Node) openPartitions() {
+	n.registration = lifecycle.NewBroker(n.static, n.channel, n.controller.Image, n.controller.AppliedOffset, func() []uuid.UUID { return n.replicas.CordonedDirectories() }, n.dirs, n.log)
+	n.replicas = replica.NewSet(replica.Options{
+		NodeID: n.nodeID(), FS: n.disk, Dirs: n.dirs, Log: n.log, NowMs: n.clock.NowMs,
+		Clock: n.clock, MonotonicMs: monotonicMs(),
+		BrokerEpoch:       n.registration.Epoch,
+		Controller:        isrController{n.channel},
+		AssignDirectories: isrController{n.channel}.assignDirectories,
+		Broker:            n.settings.ReplicaBroker,
+		Topic:             n.settings.ReplicaTopic,
+		Changed:           func(serial uint64) { n.waiting.Changed(delayed.Key(serial)) },
+		Progress:          n.recoveryProgress(),
+		Opened:            n.followOpened,
+		Failed:            n.directoryFailed,
+		Internal:          backend.IsInternalTopic,
+	})
+	n.closers = append(n.closers, n.replicas.Close)
+	n.scrubber = n.newScrubber()
+	n.fetchers = n.newFetchers()
+	n.closers = append(n.closers, func() error {
+		n.fetchers.Close()
+		return nil
+	})
+	n.openCoordinators()
+}
+
+// newScrubber uses the system clock: its rate limit protects a real disk.
+func (n *Node) newScrubber() *replica.Scrubber {
+	return replica.AttachScrubber(n.replicas, replica.ScrubOptions{
+		Request: n.newPeers("repair").Request,
+		Config: func() replica.ScrubConfig {
+			c := n.settings.Broker()
+			return replica.ScrubConfig{IntervalMs: c.ScrubIntervalMs, BytesPerSecond: c.ScrubBytesPerSecond}
+		},
+		FS: n.fs, Dir: n.dirs[0].Path(), Log: n.log.Named("scrubber"),
+	})
+}
+
+// openCoordinators creates the coordinators in dependency order: the marker writer needs the
+// group coordinator, and the transaction coordinator needs the marker writer and producer IDs.
+func (n *Node) openCoordinators() {
+	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log}
+	forGroups := node
+	forGroups.Clock = sessionClock{n.clock, node.Clock}
+	n.groups = coordhost.NewGroups(forGroups)
+	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}
+	markers := &txnflow.MarkerWriter{
+		NodeID: n.nodeID(), Peers: n.newPeers("transaction-markers"), Replicas: replicaTable{n.replicas},
+		Groups: n.groups, Waiting: n.waiting, Image: node.Image, NowMs: n.clock.NowMs, Log: n.log,
+	}
+	n.transactions = coordhost.NewTransactions(node, markers, n.producerIDs)
+	n.openShares(node)
+	n.closers = append(n.closers, n.closeCoordinators)
+}
+
+// sessionClock is the group coordinator's clock. TestHooks.ExpiryClock moves only its wall-clock
+// time, so offsets age while the members, whose heartbeats follow real time, keep their sessions.
+type sessionClock struct {
+	clock.Clock
+	wall clock.Clock
+}
+
+func (c sessionClock) NowMs() int64 { return c.wall.NowMs() }
+
+// openShares creates the share coordinator and the components that serve share groups.
+func (n *Node) openShares(node coordhost.Node) {
+	n.shareStates = coordhost.NewShareStates(node)
+	creator := autocreate.Creator{
+		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
+		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
+	}
+	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: creator.CreateInternal, Clock: n.clock}
+	n.shares = share.NewLeader(share.Options{
+		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
+		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,
+		Clock: node.Clock, LogTime: n.options.Test.LogTime, Log: n.log,
+	})
+	queues := &shareadmin.Queues{Leader: n.shares, Groups: n.groups, Brokers: n.newBrokers("queues")}
+	n.shareOffsets = &shareadmin.Offsets{Lifetime: n.shares.Lifetime(), Groups: n.groups, State: state, Queues: queues, Log: n.log}
+}
+
+func (r *role) closeCoordinators() error {
+	r.shares.Close()
+	r.shareStates.Close()
+	r.transactions.Close()
+	r.groups.Close()
+	return nil
+}
+
+// serveClients creates the client handlers and starts accepting connections.
+func (n *Node) serveClients(quorum inspect.Quorum) error {
+	deps := n.sharedDeps()
+	deps.Channel = n.channel
+	deps.Faults = n.options.Test.Faults
+	deps.TopicPeers = n.newPeers("topic-propagation")
+	deps.Peers = n.newPeers("transaction-partitions")
+	deps.Replicas = replicaTable{n.replicas}
+	deps.Waiting = n.waiting
+	deps.Sessions = fetchsession.New(n.static.MaxIncrementalFetchSessionCacheSlots, rand.Int32)
+	deps.Listeners = advertise.NewResolver(n.liveAdvertised(), n.options.PublishedPort, n.options.ForwardedPort)
+	deps.Deleted = &n.deleted
+	deps.Groups, deps.Transactions, deps.ProducerIDs = n.groups, n.transactions, n.producerIDs
+	deps.Shares, deps.ShareStates, deps.ShareOffsets = n.shares, n.shareStates, n.shareOffsets
+	started := n.clock.Elapsed()
+	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
+	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.CheckSSL = n.tls.Check
+	n.clients.handlers.Handlers = api.New(deps)
+	n.closers = append(n.closers, func() error {
+		n.waiting.Close()
+		return nil
+	})
+	node := &inspect.Node{
+		ID: n.nodeID(), Ready: n.Ready, Config: n.settings.Broker, Image: n.controller.Image,
+		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber,
+		Quorum: quorum, Peers: n.newPeers("metrics"),
+		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
+		Clock: n.clock, Log: n.log,
+	}
+	state := node.Metrics()
+	state.Share = n.shares.Metrics
+	n.metrics.SetState(state)
+	if err := n.clients.listen(); err != nil {
+		return err
+	}
+	n.clients.server.Serve()
+	n.shares.Go(n.shareOffsets.Queues.Sweep)
+	return nil
+}
+
+// consoleReport returns nil if the console is off, so that the broker serves no other node's either.
+func (n *Node) consoleReport() func(query []byte) ([]byte, error) {
+	if n.options.ConsoleLevel() == console.Off {
+		return nil
+	}
+	return console.Reporter{
+		Image: n.controller.Image, Replicas: n.replicas, Activity: &n.activity, Connections: n.clients.server.Snapshot,
+	}.Report
+}

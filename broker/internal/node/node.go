@@ -1,0 +1,134 @@
+// Package node is the composition root of one running node: a broker, a controller, or both. It opens
+// storage, the metadata quorum, replicas, coordinators and listeners in that order, and closes them
+// in reverse. A Node runs once; package host starts another to restart it.
+//
+// Start assigns the components on one goroutine and never replaces them. Other goroutines may use
+// those that exist when Options.Bound is called, and the rest once Started is true.
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/activity"
+	"sluice/broker/internal/node/datadir"
+	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/node/listener"
+	"sluice/broker/internal/node/liveconfig"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/security/audit"
+	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/security/quota"
+	"sluice/broker/metrics"
+	"sluice/internal/clock"
+	"sluice/replication/controller"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+	"sluice/storage/logdir"
+	"sluice/storage/vfs"
+)
+
+// Node is one run of a node. Its methods are safe for concurrent use.
+type Node struct {
+	options  Options
+	fs       vfs.FS
+	static   *config.Broker
+	settings *liveconfig.Settings
+	log      *zap.Logger
+	tls      listener.TLS
+	sasl     *authn.Authenticator
+	quotas   *quota.Enforcer
+	clock    clock.Clock
+
+	authorizer *authz.Authorizer // nil without authorizer.class.name
+	audit      *audit.Log        // nil if disabled
+
+	disk         *datadir.Disk // fs with the reserves of dirs
+	dirs         logdir.Dirs
+	clusterID    string
+	controller   *controller.Controller // an observer on nodes without the controller role
+	channel      *lifecycle.Channel
+	metrics      *metrics.Broker
+	activity     activity.Monitor // records only while a console shows its live view
+	localClients *localclient.Brokers
+	peers        listenerGroup // controller listeners; server is nil if there are none
+	*role                      // nil on a controller-only node
+
+	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
+	hasStarted atomic.Bool                     // set with ready, and never cleared
+	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
+
+	cancel         context.CancelFunc // stops the goroutines in running
+	running        sync.WaitGroup
+	closers        []func() error // appended to by Start, and run in reverse order
+	servingStopped sync.Once
+	closed         sync.Once
+
+	applied struct { // the last applied metadata
+		sync.Mutex
+		image *metadata.Image
+	}
+}
+
+// Start runs a node. It returns when clients can produce or, on a controller-only node, when the
+// node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
+func Start(ctx context.Context, o Options) (*Node, error) {
+	began := time.Now()
+	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
+	n.settings = liveconfig.New(n.static, o.Log)
+	n.warnAboutProfile()
+	n.openAuthorizer()
+	var err error
+	n.tls, err = listener.OpenTLS(n.settings.Broker, o.Environ, clock.System().NowMs, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.sasl, err = n.newAuthenticator(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n.quotas, err = quota.New(n.static.Quotas(), clock.System())
+	if err != nil {
+		return nil, err
+	}
+	if err := n.openUnlessFailed(ctx); err != nil {
+		return nil, errors.Join(err, n.close())
+	}
+	n.hasStarted.Store(true)
+	n.ready.Store(true)
+	n.announce(time.Since(began))
+	return n, nil
+}
+
+// goRun runs a component in the background. An error from it fails the broker.
+func (n *Node) goRun(ctx context.Context, name string, run func(context.Context) error) {
+	n.running.Go(func() {
+		if err := run(ctx); err != nil && ctx.Err() == nil {
+			n.fail(fmt.Errorf("%s: %w", name, err))
+		}
+	})
+}
+
+func (n *Node) fail(err error) {
+	n.options.Failure.record(err, func() {
+		n.log.Error("fatal broker error", zap.Error(err))
+		n.ready.Store(false)
+	})
+}
+
+func (n *Node) directoryFailed(dir string, err error, online int) {
+	n.log.Error("log directory is offline", zap.String("dir", dir), zap.Error(err), zap.Int("online", online))
+	n.registration.HeartbeatNow()
+	datadir.ReleaseFailed(n.static, n.dirs, dir)
+	if online == 0 {
+		n.fail(fmt.Errorf("no log directory is left: %w", err))
+	}
+}

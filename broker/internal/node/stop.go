@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"sluice/replication/metadata"
+)
+
+// A node stops in two steps, so that the nodes of one process can all hand over their partitions
+// while their quorum still runs.
+
+// StopServing hands over leadership if the node has a quorum, and completes in-flight requests. If
+// ctx ends first it aborts them. Later calls do nothing.
+func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
+	n.servingStopped.Do(func() {
+		n.ready.Store(false)
+		if n.role != nil {
+			err = n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image())
+		}
+	})
+	return err
+}
+
+// Close follows StopServing, whose error it takes for the log. It flushes and closes the logs and
+// marks the shutdown as clean. Later calls do nothing.
+func (n *Node) Close(handover error) (err error) {
+	n.closed.Do(func() {
+		err = n.close()
+		n.log.Info("stopped", zap.Bool("cleanly", err == nil && handover == nil))
+	})
+	return err
+}
+
+// close ends the background goroutines, which use the components, and then closes those in reverse
+// order of opening.
+func (n *Node) close() (err error) {
+	n.cancel()
+	n.running.Wait()
+	for _, closer := range slices.Backward(n.closers) {
+		err = errors.Join(err, closer())
+	}
+	n.closers = nil
+	return err
+}
+
+// stop stops serving clients. If other brokers are live it hands over leadership first, so that
+// producers continue there. Otherwise it completes in-flight requests first.
+func (r *role) stop(ctx context.Context, self metadata.BrokerID, healthy bool, image *metadata.Image) error {
+	var err error
+	leave := func() {
+		if healthy {
+			err = errors.Join(err, r.registration.Leave(ctx))
+		}
+	}
+	others := false
+	for broker := range image.Brokers() {
+		others = others || broker.ID != self && !broker.Fenced
+	}
+	if others {
+		leave()
+	}
+	r.clients.server.Drain()
+	if r.clients.handlers.Handlers != nil {
+		r.clients.handlers.Stop()
+	}
+	// Closing the coordinators sends NOT_COORDINATOR to members waiting in a rebalance.
+	err = errors.Join(err, r.closeCoordinators(), r.clients.server.Shutdown(ctx))
+	if !others {
+		leave()
+	}
+	return err
+}

@@ -1,0 +1,133 @@
+// Package testctl implements the test controls: faults, node restarts and isolation, the clock,
+// snapshots, the request trace and reset (docs/TESTING.md).
+//
+// It is safe for concurrent use. An operation that needs the nodes to stay as they are holds the
+// host's turn, which its functions with the suffix Locked require.
+package testctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/host"
+	"sluice/broker/internal/node"
+	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/internal/testctl/links"
+	"sluice/broker/internal/testctl/trace"
+	"sluice/broker/internal/web"
+	"sluice/internal/clock"
+)
+
+// ErrDisabled is returned by the methods of Controls unless they are enabled.
+var ErrDisabled = errors.New("test controls are off: use the dev profile, or set sluice.controls.enable=true")
+
+// Controls acts on the nodes of one host. Its exported methods are documented on broker.Controls.
+type Controls struct {
+	host   *host.Host
+	slots  []*host.Slot // the host's
+	log    *zap.Logger
+	faults fault.Set
+	trace  trace.Hub
+	links  *links.Network
+	delays map[*host.Slot]*followerDelay    // one for each slot; the map is immutable
+	clock  atomic.Pointer[clock.Adjustable] // replaced by a restore, while all nodes are stopped
+	aging  sync.RWMutex                     // held while the logs and the clock advance
+
+	// nextProducerID survives a restore, so that a new producer never shares the ID of an old one.
+	nextProducerID atomic.Int64
+}
+
+// Attach instruments a host that has not started. It completes a snapshot restore that a crash has
+// interrupted, because no node may open a half restored directory.
+func Attach(h *host.Host, log *zap.Logger) (*Controls, error) {
+	c := &Controls{host: h, slots: h.Slots(), log: log, links: links.New(), delays: map[*host.Slot]*followerDelay{}}
+	for _, s := range c.slots {
+		c.delays[s] = &followerDelay{}
+	}
+	c.clock.Store(clock.NewAdjustableFrom(c.options().Clock))
+	h.Instruments = instruments{c}
+	return c, c.store().Recover()
+}
+
+// options returns the first node's options, for the settings that all nodes share.
+func (c *Controls) options() *node.Options { return c.slots[0].Options() }
+
+// Enabled returns nil, or ErrDisabled if the configuration has the controls off.
+func (c *Controls) Enabled() error {
+	if o := c.options(); !o.Static.ControlsEnabled(o.Dev) {
+		return ErrDisabled
+	}
+	return nil
+}
+
+// usable returns nil if the controls are enabled and every node has started once.
+func (c *Controls) usable() error {
+	if !c.host.Started() {
+		return errors.New("the broker is starting")
+	}
+	return c.Enabled()
+}
+
+// exclusively runs f while it holds the host's turn, if the controls are usable.
+func (c *Controls) exclusively(ctx context.Context, f func() error) error {
+	if err := c.usable(); err != nil {
+		return err
+	}
+	return c.host.Exclusively(ctx, f)
+}
+
+// onWholeCluster is exclusively for an operation that must reach every node of the cluster.
+func (c *Controls) onWholeCluster(ctx context.Context, f func() error) error {
+	return c.exclusively(ctx, func() error {
+		n, o := c.slots[0].Node(), c.options()
+		brokers := 0
+		for range n.Image().Brokers() {
+			brokers++
+		}
+		if !n.IsBroker() || brokers > len(c.slots) || o.ClusterSize == 0 && kraft.HasPeers(o.Static) {
+			return conflictf("this control needs all nodes in one process: run a single node, or use --nodes")
+		}
+		return f()
+	})
+}
+
+// reachable returns the nodes that are running and not isolated.
+func (c *Controls) reachable() []*node.Node {
+	return slices.DeleteFunc(c.host.Nodes(), func(n *node.Node) bool { return !n.Running() || c.links.Isolated(n.ID()) })
+}
+
+// pollUntil retries check until it returns nil or ctx ends.
+func pollUntil(ctx context.Context, check func() error) error {
+	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
+		err := check()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", err, ctx.Err())
+		case <-time.After(pause):
+		}
+	}
+}
+
+func invalidf(format string, args ...any) error {
+	return web.Errorf(http.StatusBadRequest, format, args...)
+}
+
+func notFoundf(format string, args ...any) error {
+	return web.Errorf(http.StatusNotFound, format, args...)
+}
+
+func conflictf(format string, args ...any) error {
+	return web.Errorf(http.StatusConflict, format, args...)
+}

@@ -1,0 +1,27 @@
+package adminport
+
+import (
+	"sluice/broker/internal/console"
+)
+
+func (p *Port) newConsole() console.Console {
+	o := p.slot.Options()
+	return console.Console{
+		Level: o.ConsoleLevel(), Version: o.Version,
+		Node: p.consoleNode, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
+	}
+}
+
+// consoleNode picks the node of this process with the newest metadata, since others may be isolated.
+func (p *Port) consoleNode() (console.Node, error) {
+	best, err := p.slot.ServingNode()
+	if err != nil {
+		return console.Node{}, err
+	}
+	for _, n := range p.slot.Options().Neighbours() {
+		if n.Serving() == nil && n.Image().Offset() > best.Image().Offset() {
+			best = n
+		}
+	}
+	return console.Node{ID: best.ID(), Image: best.Image(), Brokers: best.LocalClients(), ClockOffsetMs: p.controls.Clock().OffsetMs}, nil
+}
