@@ -4,114 +4,10 @@
 package lint
 
 // edges lists the packages of this module that each package's non-test files may import. Anything
-// unlisted is forbidden, so every new dependency shows up in review. docs/ARCHITECTURE.md draws the
-// layers.
+// unlisted is forbidden, so every new dependency shows up in review. The groups are those of
+// docs/ARCHITECTURE.md. Client commands work with any cluster and must not import the broker.
 var edges = map[string][]string{
-	// L0
-	"internal/assert":     {},
-	"internal/textfile":   {},
-	"internal/strictjson": {},
-	"internal/properties": {"internal/textfile"},
-	"internal/clock":      {},
-	"internal/scram":      {},
-	"internal/javaclass":  {},
-	"internal/rate":       {},
-	"internal/memory":     {},
-	"internal/acl":        {},
-	"internal/lint":       {},
-
-	// L1: bytes and schemas, no I/O
-	"protocol/uuid":      {},
-	"protocol/frame":     {"internal/assert"},
-	"protocol/compress":  {"internal/assert"},
-	"protocol/record":    {"internal/assert", "protocol/compress", "protocol/uuid"},
-	"protocol/logrecord": {"internal/assert", "protocol/uuid"},
-	"internal/batchscan": {"protocol/record"},
-
-	// L2: three groups that do not import each other
-	"storage/vfs":         {"internal/assert"},
-	"storage/vfs/errorfs": {"storage/vfs"},
-	"storage/checkpoint":  {"internal/assert", "internal/properties", "protocol/uuid", "storage/vfs"},
-	"storage/epoch":       {"internal/assert", "protocol/record", "storage/checkpoint", "storage/vfs"},
-	"storage/segment":     {"internal/assert", "internal/batchscan", "protocol/record", "storage/vfs"},
-	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: log file names
-	"storage/partlog": {
-		"internal/assert", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/producer",
-		"storage/segment", "storage/vfs",
-	},
-	"storage/compact": {"protocol/record", "storage/partlog", "storage/producer", "storage/segment", "storage/vfs"},
-	"storage/logdir":  {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
-
-	"replication/quorum":            {"internal/assert", "protocol/record", "protocol/uuid"},
-	"replication/metadata":          {"internal/acl", "internal/assert", "internal/scram", "protocol/logrecord", "protocol/record", "protocol/uuid"},
-	"replication/partition":         {"internal/assert", "protocol/record"},
-	"replication/pull":              {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: fetch result and log position types
-	"replication/internal/recovery": {"protocol/record", "replication/partition"},
-
-	"broker/coordinator/machine": {"protocol/record"}, // record: transaction types
-	"broker/coordinator/group": {
-		"broker/coordinator/internal/...", "broker/coordinator/machine", "internal/assert", "internal/kafkaerr",
-		"protocol/logrecord", "protocol/record", "protocol/uuid",
-	},
-	"broker/coordinator/txn": {
-		"broker/coordinator/internal/timerheap", "broker/coordinator/machine", "internal/assert",
-		"protocol/logrecord", "protocol/record",
-	},
-
-	"broker/coordinator/internal/assignor":  {"protocol/uuid"},
-	"broker/coordinator/internal/streams":   {"protocol/logrecord"},
-	"broker/coordinator/internal/timerheap": {},
-
-	// L3: drivers
-	"replication/transport": {"protocol/frame"},
-	"replication/controller": {
-		"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport",
-		"storage/...",
-	},
-	"replication/fetcher": {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
-	"cmd/sluice/internal/salvage": {
-		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
-		"storage/partlog", "storage/segment", "storage/vfs",
-	},
-	"replication/internal/scrub": {
-		"internal/batchscan", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata",
-		"storage/checkpoint", "storage/compact", "storage/partlog", "storage/segment", "storage/vfs",
-	},
-	"replication/sim": {},
-	"replication/replica": {
-		"internal/assert", "internal/clock", "internal/rate", "protocol/...", "replication/internal/...",
-		"replication/internal/scrub", "replication/metadata", "replication/partition", "storage/...",
-	},
-	"replication/internal/cleaner": {"internal/clock", "storage/compact", "storage/partlog", "storage/segment"},
-
-	// L4: the broker's components. They use only L2's data types: the metadata image, and partition
-	// results and errors.
-	"broker/server": {"internal/assert", "protocol/frame"},
-	"broker/config": {
-		"internal/acl", "internal/assert", "internal/properties", "internal/queue/queuewire",
-		"internal/queue/route", "internal/textfile", "replication/metadata",
-	}, // metadata: the ConfigValidator interface and its plain structs
-	"broker/delayed":      {"internal/assert", "internal/clock"},
-	"broker/fetchsession": {"broker/delayed", "internal/assert", "protocol/uuid"},
-	"broker/metrics":      {"broker/server", "internal/queue/queuewire"}, // it implements server.Observer
-	"broker/admin":        {"broker/internal/web"},
-	"broker/memnet":       {},
-	"broker/ssl":          {"broker/config", "internal/textfile"},
-	"broker/coordinator":  {"broker/coordinator/machine", "internal/assert", "internal/clock", "protocol/record"},
-	"broker/api": {
-		"broker/config", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
-		"broker/delayed", "broker/fetchsession", "broker/internal/activity", "broker/internal/autocreate",
-		"broker/internal/backend", "broker/internal/peer/noderpc", "broker/internal/security/audit",
-		"broker/internal/security/authn", "broker/internal/security/authz", "broker/internal/security/quota",
-		"broker/internal/share", "broker/internal/share/...", "broker/internal/sharestate",
-		"broker/internal/testctl/fault", "broker/internal/testctl/target", "broker/internal/testctl/trace",
-		"broker/internal/txnflow", "broker/internal/wire/codec", "broker/internal/wire/messageset",
-		"broker/metrics", "broker/server", "internal/acl", "internal/assert", "internal/clock",
-		"internal/kafkaerr", "internal/queue/queuewire", "internal/scram", "protocol/...", "protocol/logrecord",
-		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
-	},
-
-	// L5: the composition root and the node services that it wires
+	// Embedding and wiring
 	"broker": {
 		"broker/config", "broker/internal/console/demo", "broker/internal/host", "broker/internal/node",
 		"broker/internal/node/datadir", "broker/internal/node/feature", "broker/internal/node/listener",
@@ -120,24 +16,15 @@ var edges = map[string][]string{
 		"broker/memnet", "internal/clock", "protocol/uuid", "replication/metadata", "storage/checkpoint",
 		"storage/vfs",
 	},
+	"broker/internal/host":           {"broker/config", "broker/internal/node", "broker/internal/node/datadir", "internal/memory", "storage/vfs"},
 	"broker/internal/node":           {"..."},
-	"broker/internal/security/jvm":   {"broker/config"},
 	"broker/internal/node/advertise": {"broker/config", "broker/internal/backend"},
-	"broker/internal/security/authn": {
-		"broker/config", "broker/internal/node/kraft", "broker/internal/security/audit",
-		"broker/internal/security/authn/bearer", "broker/internal/security/authn/certname",
-		"broker/internal/security/jvm", "broker/ssl", "internal/acl", "internal/clock", "internal/javaclass",
-		"internal/oauth", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord",
-	},
-	"internal/oauth/oauthtest":                {},
-	"internal/oauth":                          {"internal/textfile"},
-	"broker/internal/security/authn/certname": {},
-	"broker/internal/security/authn/bearer":   {"internal/clock", "internal/oauth", "internal/textfile"},
-	"broker/internal/security/quota":          {"broker/config", "broker/metrics", "internal/clock", "replication/metadata"},
-	"broker/internal/security/authz":          {"broker/internal/security/audit", "internal/acl"},
-	"broker/internal/security/audit": {
-		"broker/config", "internal/acl", "internal/clock", "internal/scram", "protocol/logrecord",
-		"protocol/uuid", "replication/metadata",
+	"broker/internal/node/coordhost": {
+		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
+		"broker/internal/backend", "broker/internal/node/feature", "broker/internal/node/liveconfig",
+		"broker/internal/sharestate", "broker/internal/txnflow", "internal/assert", "internal/clock",
+		"protocol/record", "protocol/uuid", "replication/metadata", "replication/partition",
+		"replication/replica",
 	},
 	"broker/internal/node/datadir": {
 		"broker/config", "broker/internal/node/feature", "broker/internal/node/kraft",
@@ -149,30 +36,6 @@ var edges = map[string][]string{
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn",
 		"broker/internal/backend", "broker/metrics", "internal/clock", "replication/controller",
 		"replication/fetcher", "replication/metadata", "replication/replica", "storage/producer", "storage/vfs",
-	},
-	"broker/internal/console": {
-		"broker/internal/activity", "broker/internal/console/scan", "broker/internal/peer/localclient",
-		"broker/internal/peer/noderpc", "broker/internal/web", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "internal/client/queue", "internal/recordjson",
-		"protocol/compress", "replication/metadata", "replication/replica",
-	},
-	"broker/internal/console/scan":   {},
-	"broker/internal/console/demo":   {"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue"},
-	"internal/recordjson":            {},
-	"broker/internal/testctl/target": {},
-	"broker/internal/testctl/fault":  {"broker/internal/testctl/target"},
-	"broker/internal/testctl/trace": {
-		"broker/internal/peer/noderpc", "broker/internal/testctl/target", "broker/internal/wire/codec",
-		"protocol/uuid",
-	},
-	"broker/internal/testctl/links":    {},
-	"broker/internal/testctl/snapshot": {"storage/checkpoint", "storage/logdir", "storage/vfs"},
-	"broker/internal/testctl": {
-		"broker/internal/backend", "broker/internal/host", "broker/internal/node", "broker/internal/node/datadir",
-		"broker/internal/node/kraft", "broker/internal/testctl/fault", "broker/internal/testctl/links",
-		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web",
-		"broker/internal/web/guard", "broker/internal/web/route", "broker/internal/wire/codec", "internal/clock",
-		"replication/fetcher", "replication/metadata", "replication/replica", "replication/transport",
 	},
 	"broker/internal/node/kraft": {
 		"broker/config", "broker/internal/node/advertise", "broker/internal/node/feature", "protocol/record",
@@ -192,45 +55,63 @@ var edges = map[string][]string{
 		"broker/config", "broker/internal/backend", "broker/internal/node/datadir", "replication/fetcher",
 		"replication/metadata", "replication/pull", "replication/replica", "storage/compact", "storage/partlog",
 	},
+	"broker/memnet": {},
+
+	// Requests
+	"broker/api": {
+		"broker/config", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
+		"broker/delayed", "broker/fetchsession", "broker/internal/activity", "broker/internal/autocreate",
+		"broker/internal/backend", "broker/internal/peer/noderpc", "broker/internal/security/audit",
+		"broker/internal/security/authn", "broker/internal/security/authz", "broker/internal/security/quota",
+		"broker/internal/share", "broker/internal/share/...", "broker/internal/sharestate",
+		"broker/internal/testctl/fault", "broker/internal/testctl/target", "broker/internal/testctl/trace",
+		"broker/internal/txnflow", "broker/internal/wire/codec", "broker/internal/wire/messageset",
+		"broker/metrics", "broker/server", "internal/acl", "internal/assert", "internal/clock",
+		"internal/kafkaerr", "internal/queue/queuewire", "internal/scram", "protocol/...", "protocol/logrecord",
+		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
+	},
+	"broker/config": {
+		"internal/acl", "internal/assert", "internal/properties", "internal/queue/queuewire",
+		"internal/queue/route", "internal/textfile", "replication/metadata",
+	}, // metadata: the ConfigValidator interface and its plain structs
+	"broker/delayed":           {"internal/assert", "internal/clock"},
+	"broker/fetchsession":      {"broker/delayed", "internal/assert", "protocol/uuid"},
+	"broker/internal/activity": {},
 	"broker/internal/autocreate": {
 		"broker/config", "broker/coordinator/group", "broker/coordinator/txn", "broker/delayed",
 		"broker/internal/backend", "replication/metadata", "replication/partition",
 	},
-	"broker/internal/activity": {},
 	"broker/internal/backend": {
 		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 		"broker/fetchsession", "broker/internal/sharestate", "protocol/record", "protocol/uuid",
 		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
 	},
-	"broker/internal/wire/codec":      {},
-	"broker/internal/wire/messageset": {"protocol/compress", "protocol/record"},
-	"broker/internal/wire/apitest":    {"protocol/frame"},
-	"broker/internal/web":             {"internal/strictjson"},
-	"broker/internal/web/guard": {
-		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
-		"broker/internal/security/authz", "broker/internal/web", "broker/internal/web/login", "internal/acl",
-	},
-	"broker/internal/web/login": {
-		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
-		"broker/internal/web", "internal/acl",
-	},
-	"broker/internal/web/route": {"broker/internal/web", "broker/internal/web/guard", "internal/strictjson"},
-	"broker/internal/web/adminport": {
-		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
-		"broker/internal/host", "broker/internal/node", "broker/internal/testctl", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "replication/metadata", "storage/vfs",
-	},
-	"broker/internal/node/coordhost": {
-		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
-		"broker/internal/backend", "broker/internal/node/feature", "broker/internal/node/liveconfig",
-		"broker/internal/sharestate", "broker/internal/txnflow", "internal/assert", "internal/clock",
-		"protocol/record", "protocol/uuid", "replication/metadata", "replication/partition",
-		"replication/replica",
-	},
+	"broker/internal/peer/localclient": {"broker/internal/peer/noderpc", "internal/clock", "protocol/frame", "replication/transport"},
+	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "replication/transport"},
 	"broker/internal/txnflow": {
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine",
 		"broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "internal/clock",
 		"protocol/record", "replication/metadata", "replication/partition",
+	},
+	"broker/internal/wire/apitest":    {"protocol/frame"},
+	"broker/internal/wire/codec":      {},
+	"broker/internal/wire/messageset": {"protocol/compress", "protocol/record"},
+	"broker/metrics":                  {"broker/server", "internal/queue/queuewire"}, // it implements server.Observer
+	"broker/server":                   {"internal/assert", "protocol/frame"},
+
+	// Coordinators, share groups and queues
+	"broker/coordinator": {"broker/coordinator/machine", "internal/assert", "internal/clock", "protocol/record"},
+	"broker/coordinator/group": {
+		"broker/coordinator/internal/...", "broker/coordinator/machine", "internal/assert", "internal/kafkaerr",
+		"protocol/logrecord", "protocol/record", "protocol/uuid",
+	},
+	"broker/coordinator/internal/assignor":  {"protocol/uuid"},
+	"broker/coordinator/internal/streams":   {"protocol/logrecord"},
+	"broker/coordinator/internal/timerheap": {},
+	"broker/coordinator/machine":            {"protocol/record"}, // record: transaction types
+	"broker/coordinator/txn": {
+		"broker/coordinator/internal/timerheap", "broker/coordinator/machine", "internal/assert",
+		"protocol/logrecord", "protocol/record",
 	},
 	"broker/internal/share": {
 		"broker/config", "broker/coordinator/group", "broker/delayed", "broker/internal/backend",
@@ -239,6 +120,11 @@ var edges = map[string][]string{
 		"internal/queue/queuewire", "protocol/compress", "protocol/record", "protocol/uuid",
 		"replication/metadata", "replication/partition", "storage/partlog",
 	},
+	"broker/internal/share/delivery": {
+		"broker/config", "internal/kafkaerr", "internal/queue/queuewire", "internal/queue/route",
+		"protocol/logrecord", "protocol/record",
+	},
+	"broker/internal/share/excerpt": {"broker/internal/share/delivery", "protocol/compress", "protocol/record"},
 	"broker/internal/share/persister": {
 		"broker/coordinator/machine", "broker/internal/backend", "broker/internal/sharestate", "internal/clock",
 		"internal/kafkaerr", "protocol/uuid", "replication/metadata",
@@ -249,60 +135,113 @@ var edges = map[string][]string{
 		"broker/internal/sharestate", "internal/clock", "internal/kafkaerr", "internal/queue/queuewire",
 		"protocol/logrecord", "protocol/uuid", "replication/metadata",
 	},
-	"internal/kafkaerr": {},
-	"broker/internal/share/delivery": {
-		"broker/config", "internal/kafkaerr", "internal/queue/queuewire", "internal/queue/route",
-		"protocol/logrecord", "protocol/record",
-	},
-	"internal/queue/route":             {"protocol/record"},
-	"broker/internal/share/excerpt":    {"broker/internal/share/delivery", "protocol/compress", "protocol/record"},
-	"internal/client/queue":            {"internal/clock", "internal/queue/queuewire"},
-	"internal/queue/queuewire":         {},
-	"internal/queue/queuetest":         {"broker", "broker/memnet", "internal/client/queue", "internal/clock", "internal/queue/jobtext"},
-	"internal/queue/jobtext":           {},
-	"cmd/sluice/internal/cli/timespan": {},
-	"cmd/sluice/internal/cli/topic": {
-		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
-		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-	},
-	"cmd/sluice/internal/cli/queue": {
-		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/clock", "internal/recordjson",
-	},
-	"examples/queue/go":                {},
-	"broker/internal/sharestate":       {"broker/coordinator/machine", "internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
-	"broker/internal/peer/localclient": {"broker/internal/peer/noderpc", "internal/clock", "protocol/frame", "replication/transport"},
-	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "replication/transport"},
-	"broker/internal/host":             {"broker/config", "broker/internal/node", "broker/internal/node/datadir", "internal/memory", "storage/vfs"},
+	"broker/internal/sharestate": {"broker/coordinator/machine", "internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
 
-	// L6: the command line
-	"cmd/sluice":                   {"..."},
-	"cmd/sluice/dump":              {"protocol/...", "storage/..."},
-	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/scram", "internal/textfile"},
-	"cmd/sluice/internal/cli/kafkatool": {
-		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota", "cmd/sluice/internal/imageenv",
-		"internal/acl", "internal/oauth", "internal/properties", "internal/scram", "internal/textfile",
+	// Security
+	"broker/internal/security/audit": {
+		"broker/config", "internal/acl", "internal/clock", "internal/scram", "protocol/logrecord",
+		"protocol/uuid", "replication/metadata",
+	},
+	"broker/internal/security/authn": {
+		"broker/config", "broker/internal/node/kraft", "broker/internal/security/audit",
+		"broker/internal/security/authn/bearer", "broker/internal/security/authn/certname",
+		"broker/internal/security/jvm", "broker/ssl", "internal/acl", "internal/clock", "internal/javaclass",
+		"internal/oauth", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord",
+	},
+	"broker/internal/security/authn/bearer":   {"internal/clock", "internal/oauth", "internal/textfile"},
+	"broker/internal/security/authn/certname": {},
+	"broker/internal/security/authz":          {"broker/internal/security/audit", "internal/acl"},
+	"broker/internal/security/jvm":            {"broker/config"},
+	"broker/internal/security/quota":          {"broker/config", "broker/metrics", "internal/clock", "replication/metadata"},
+	"broker/ssl":                              {"broker/config", "internal/textfile"},
+
+	// HTTP, console and test controls
+	"broker/admin": {"broker/internal/web"},
+	"broker/internal/console": {
+		"broker/internal/activity", "broker/internal/console/scan", "broker/internal/peer/localclient",
+		"broker/internal/peer/noderpc", "broker/internal/web", "broker/internal/web/guard",
+		"broker/internal/web/route", "broker/server", "internal/client/queue", "internal/recordjson",
+		"protocol/compress", "replication/metadata", "replication/replica",
+	},
+	"broker/internal/console/demo": {"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue"},
+	"broker/internal/console/scan": {},
+	"broker/internal/testctl": {
+		"broker/internal/backend", "broker/internal/host", "broker/internal/node", "broker/internal/node/datadir",
+		"broker/internal/node/kraft", "broker/internal/testctl/fault", "broker/internal/testctl/links",
+		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web",
+		"broker/internal/web/guard", "broker/internal/web/route", "broker/internal/wire/codec", "internal/clock",
+		"replication/fetcher", "replication/metadata", "replication/replica", "replication/transport",
+	},
+	"broker/internal/testctl/fault":    {"broker/internal/testctl/target"},
+	"broker/internal/testctl/links":    {},
+	"broker/internal/testctl/snapshot": {"storage/checkpoint", "storage/logdir", "storage/vfs"},
+	"broker/internal/testctl/target":   {},
+	"broker/internal/testctl/trace": {
+		"broker/internal/peer/noderpc", "broker/internal/testctl/target", "broker/internal/wire/codec",
 		"protocol/uuid",
 	},
-	"cmd/sluice/internal/cli/acl": {
-		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/acl",
+	"broker/internal/web": {"internal/strictjson"},
+	"broker/internal/web/adminport": {
+		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
+		"broker/internal/host", "broker/internal/node", "broker/internal/testctl", "broker/internal/web/guard",
+		"broker/internal/web/route", "broker/server", "replication/metadata", "storage/vfs",
 	},
-	"cmd/sluice/internal/cli/quota":  {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output"},
-	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/migrate": {
-		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/javaclass",
-		"internal/scram", "replication/metadata",
+	"broker/internal/web/guard": {
+		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
+		"broker/internal/security/authz", "broker/internal/web", "broker/internal/web/login", "internal/acl",
 	},
-	// Client commands work with any cluster and do not import the broker.
-	"cmd/sluice/internal/cli/exit":   {},
-	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/connect": {
-		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth", "internal/properties",
-		"internal/textfile",
+	"broker/internal/web/login": {
+		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
+		"broker/internal/web", "internal/acl",
 	},
+	"broker/internal/web/route": {"broker/internal/web", "broker/internal/web/guard", "internal/strictjson"},
+
+	// Replication
+	"replication/controller": {
+		"internal/assert", "protocol/...", "replication/metadata", "replication/quorum", "replication/transport",
+		"storage/...",
+	},
+	"replication/fetcher":           {"protocol/uuid", "replication/metadata", "replication/partition", "replication/pull", "replication/transport"},
+	"replication/internal/cleaner":  {"internal/clock", "storage/compact", "storage/partlog", "storage/segment"},
+	"replication/internal/recovery": {"protocol/record", "replication/partition"},
+	"replication/internal/scrub": {
+		"internal/batchscan", "internal/clock", "protocol/record", "protocol/uuid", "replication/metadata",
+		"storage/checkpoint", "storage/compact", "storage/partlog", "storage/segment", "storage/vfs",
+	},
+	"replication/metadata":  {"internal/acl", "internal/assert", "internal/scram", "protocol/logrecord", "protocol/record", "protocol/uuid"},
+	"replication/partition": {"internal/assert", "protocol/record"},
+	"replication/pull":      {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: fetch result and log position types
+	"replication/quorum":    {"internal/assert", "protocol/record", "protocol/uuid"},
+	"replication/replica": {
+		"internal/assert", "internal/clock", "internal/rate", "protocol/...", "replication/internal/...",
+		"replication/internal/scrub", "replication/metadata", "replication/partition", "storage/...",
+	},
+	"replication/sim":       {},
+	"replication/transport": {"protocol/frame"},
+
+	// Storage
+	"storage/checkpoint": {"internal/assert", "internal/properties", "protocol/uuid", "storage/vfs"},
+	"storage/compact":    {"protocol/record", "storage/partlog", "storage/producer", "storage/segment", "storage/vfs"},
+	"storage/epoch":      {"internal/assert", "protocol/record", "storage/checkpoint", "storage/vfs"},
+	"storage/logdir":     {"internal/assert", "protocol/uuid", "storage/checkpoint", "storage/vfs"},
+	"storage/partlog": {
+		"internal/assert", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/producer",
+		"storage/segment", "storage/vfs",
+	},
+	"storage/producer":    {"internal/assert", "protocol/record", "storage/segment", "storage/vfs"}, // segment: log file names
+	"storage/segment":     {"internal/assert", "internal/batchscan", "protocol/record", "storage/vfs"},
+	"storage/vfs":         {"internal/assert"},
+	"storage/vfs/errorfs": {"storage/vfs"},
+
+	// Protocol
+	"protocol/compress":  {"internal/assert"},
+	"protocol/frame":     {"internal/assert"},
+	"protocol/logrecord": {"internal/assert", "protocol/uuid"},
+	"protocol/record":    {"internal/assert", "protocol/compress", "protocol/uuid"},
+	"protocol/uuid":      {},
+
+	// Command line and client library
+	"cmd/sluice": {"..."},
 	"cmd/sluice/cli/admin": {
 		"cmd/sluice/internal/cli/cluster", "cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config",
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/group", "cmd/sluice/internal/cli/topic",
@@ -316,199 +255,279 @@ var edges = map[string][]string{
 	"cmd/sluice/cli/record":    {"cmd/sluice/internal/cli/record"},
 	"cmd/sluice/cli/reset":     {"cmd/sluice/internal/cli/reset"},
 	"cmd/sluice/cli/wait":      {"cmd/sluice/internal/cli/wait"},
-	"cmd/sluice/internal/cli/record": {
-		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
-	}, // admin: completes names of topics
-	"cmd/sluice/internal/cli/wait": {
-		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/voters",
+	"cmd/sluice/dump":          {"protocol/...", "storage/..."},
+	"cmd/sluice/internal/cli/acl": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/acl",
 	},
-	"cmd/sluice/internal/cli/reset": {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/control": {
-		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/timespan", "internal/strictjson",
-	},
-	"cmd/sluice/internal/cli/config": {
-		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output",
-	},
-	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
+	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/cluster": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/strictjson",
 		"internal/textfile",
 	},
-	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
+	"cmd/sluice/internal/cli/config": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output",
+	},
+	"cmd/sluice/internal/cli/connect": {
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth", "internal/properties",
+		"internal/textfile",
+	},
+	"cmd/sluice/internal/cli/control": {
+		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/timespan", "internal/strictjson",
+	},
 	"cmd/sluice/internal/cli/doctor": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 		"internal/oauth",
 	},
+	"cmd/sluice/internal/cli/exit": {},
 	"cmd/sluice/internal/cli/group": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/output",
+	},
+	"cmd/sluice/internal/cli/kafkatool": {
+		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota", "cmd/sluice/internal/imageenv",
+		"internal/acl", "internal/oauth", "internal/properties", "internal/scram", "internal/textfile",
+		"protocol/uuid",
+	},
+	"cmd/sluice/internal/cli/migrate": {
+		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/javaclass",
+		"internal/scram", "replication/metadata",
+	},
+	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/queue": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/clock", "internal/recordjson",
+	},
+	"cmd/sluice/internal/cli/quota": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output"},
+	"cmd/sluice/internal/cli/record": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
+	}, // admin: completes names of topics
+	"cmd/sluice/internal/cli/reset":    {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/timespan": {},
+	"cmd/sluice/internal/cli/topic": {
+		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 	},
 	"cmd/sluice/internal/cli/user": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 		"internal/scram",
 	},
+	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/wait": {
+		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/voters",
+	},
+	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/scram", "internal/textfile"},
+	"cmd/sluice/internal/salvage": {
+		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
+		"storage/partlog", "storage/segment", "storage/vfs",
+	},
+	"examples/queue/go":     {},
+	"internal/client/queue": {"internal/clock", "internal/queue/queuewire"},
+
+	// Basics
+	"internal/acl":             {},
+	"internal/assert":          {},
+	"internal/batchscan":       {"protocol/record"},
+	"internal/clock":           {},
+	"internal/javaclass":       {},
+	"internal/kafkaerr":        {},
+	"internal/lint":            {},
+	"internal/memory":          {},
+	"internal/oauth":           {"internal/textfile"},
+	"internal/oauth/oauthtest": {},
+	"internal/properties":      {"internal/textfile"},
+	"internal/queue/jobtext":   {},
+	"internal/queue/queuetest": {"broker", "broker/memnet", "internal/client/queue", "internal/clock", "internal/queue/jobtext"},
+	"internal/queue/queuewire": {},
+	"internal/queue/route":     {"protocol/record"},
+	"internal/rate":            {},
+	"internal/recordjson":      {},
+	"internal/scram":           {},
+	"internal/strictjson":      {},
+	"internal/textfile":        {},
 }
 
 // modules lists the third-party modules that each package's non-test files may import.
 var modules = map[string][]string{
-	"broker/coordinator/internal/streams": {"github.com/twmb/franz-go/pkg/kmsg"},
+	// Embedding and wiring
+	"broker":                          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/node":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/node/coordhost":  {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"broker/internal/node/datadir":    {"go.uber.org/zap"},
+	"broker/internal/node/feature":    {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/node/inspect":    {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/node/lifecycle":  {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/node/listener":   {"go.uber.org/zap"},
+	"broker/internal/node/liveconfig": {"go.uber.org/zap"},
 
-	"internal/memory":              {"github.com/KimMachineGun/automemlimit"},
-	"internal/acl":                 {"github.com/twmb/franz-go/pkg/kmsg"},
-	"protocol/compress":            {"github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
-	"protocol/frame":               {"github.com/twmb/franz-go/pkg/kmsg"},
-	"protocol/record":              {"github.com/twmb/franz-go/pkg/kbin"},
-	"protocol/logrecord":           {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kmsg"},
-	"storage/vfs":                  {"golang.org/x/sys"},
-	"replication/metadata":         {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/coordinator/machine":   {"github.com/twmb/franz-go/pkg/kerr"},
-	"broker/coordinator/group":     {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/coordinator/txn":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"replication/transport":        {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/controller":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/pull":             {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"replication/fetcher":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/internal/scrub":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/replica":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/internal/cleaner": {"go.uber.org/zap"},
-	"broker/server":                {"go.uber.org/zap", "golang.org/x/sys"},
-	"broker/config":                {"github.com/twmb/franz-go/pkg/kerr"},
-	"broker/coordinator":           {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
-	"broker/metrics": {
-		"github.com/prometheus/client_golang", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
-	"broker/admin": {"go.uber.org/zap"},
-	"broker/ssl": {
-		"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "go.uber.org/zap",
-		"software.sslmate.com/src/go-pkcs12",
-	},
+	// Requests
 	"broker/api": {
 		"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
 	},
-	"broker": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/config":                    {"github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/autocreate":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/backend":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/peer/localclient": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/peer/noderpc":     {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/txnflow":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/wire/apitest":     {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/wire/codec":       {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/wire/messageset":  {"github.com/twmb/franz-go/pkg/kbin"},
+	"broker/metrics": {
+		"github.com/prometheus/client_golang", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"broker/server": {"go.uber.org/zap", "golang.org/x/sys"},
+
+	// Coordinators, share groups and queues
+	"broker/coordinator":                  {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
+	"broker/coordinator/group":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/coordinator/internal/streams": {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/coordinator/machine":          {"github.com/twmb/franz-go/pkg/kerr"},
+	"broker/coordinator/txn":              {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/share":               {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/share/delivery":      {"github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/share/excerpt":       {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/share/persister":     {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/share/shareadmin":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/sharestate":          {"github.com/twmb/franz-go/pkg/kerr"},
+
+	// Security
+	"broker/internal/security/audit": {"go.uber.org/zap"},
 	"broker/internal/security/authn": {
 		"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg",
 		"github.com/twmb/franz-go/pkg/sasl", "go.uber.org/zap",
 	},
-	"broker/internal/node/feature":          {"github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/oauth/oauthtest":              {"github.com/go-jose/go-jose/v4"},
-	"internal/oauth":                        {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/sasl", "golang.org/x/oauth2"},
 	"broker/internal/security/authn/bearer": {"github.com/go-jose/go-jose/v4", "go.uber.org/zap"},
 	"broker/internal/security/quota":        {"go.uber.org/zap"},
-	"broker/internal/security/audit":        {"go.uber.org/zap"},
-	"broker/internal/node/datadir":          {"go.uber.org/zap"},
-	"broker/internal/node/inspect":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/ssl": {
+		"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "go.uber.org/zap",
+		"software.sslmate.com/src/go-pkcs12",
+	},
+
+	// HTTP, console and test controls
+	"broker/admin": {"go.uber.org/zap"},
 	"broker/internal/console": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kbin",
 		"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"broker/internal/console/scan": {"github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/console/demo": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"internal/recordjson":              {"github.com/twmb/franz-go/pkg/kgo"},
-	"broker/internal/testctl/target":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/testctl/trace":    {"github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/testctl":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/node/lifecycle":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/node/listener":    {"go.uber.org/zap"},
-	"broker/internal/node/liveconfig":  {"go.uber.org/zap"},
-	"broker/internal/autocreate":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/backend":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/wire/codec":       {"github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/wire/messageset":  {"github.com/twmb/franz-go/pkg/kbin"},
-	"broker/internal/wire/apitest":     {"github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/web":              {"go.uber.org/zap"},
-	"broker/internal/web/adminport":    {"go.uber.org/zap"},
-	"broker/internal/node/coordhost":   {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
-	"broker/internal/node":             {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/txnflow":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/share":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/share/persister":  {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/share/shareadmin": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"internal/kafkaerr":                {"github.com/twmb/franz-go/pkg/kerr"},
-	"broker/internal/share/delivery":   {"github.com/twmb/franz-go/pkg/kerr"},
-	"broker/internal/share/excerpt":    {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr"},
-	"internal/client/queue": {
-		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
-	},
-	"internal/queue/queuewire": {"github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/queue/queuetest": {
-		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
-	},
-	"internal/queue/jobtext":           {"github.com/twmb/franz-go/pkg/kgo"},
-	"cmd/sluice/internal/cli/queue":    {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
-	"examples/queue/go":                {"github.com/twmb/franz-go/pkg/kgo"},
-	"broker/internal/sharestate":       {"github.com/twmb/franz-go/pkg/kerr"},
-	"broker/internal/peer/localclient": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/peer/noderpc":     {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/dump":                  {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/console/scan":   {"github.com/twmb/franz-go/pkg/kgo"},
+	"broker/internal/testctl":        {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/testctl/target": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/testctl/trace":  {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/web":            {"go.uber.org/zap"},
+	"broker/internal/web/adminport":  {"go.uber.org/zap"},
+
+	// Replication
+	"replication/controller":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"replication/fetcher":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"replication/internal/cleaner": {"go.uber.org/zap"},
+	"replication/internal/scrub":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"replication/metadata":         {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"replication/pull":             {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"replication/replica":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"replication/transport":        {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+
+	// Storage
+	"storage/vfs": {"golang.org/x/sys"},
+
+	// Protocol
+	"protocol/compress":  {"github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+	"protocol/frame":     {"github.com/twmb/franz-go/pkg/kmsg"},
+	"protocol/logrecord": {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kmsg"},
+	"protocol/record":    {"github.com/twmb/franz-go/pkg/kbin"},
+
+	// Command line and client library
 	"cmd/sluice": {
 		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go", "go.uber.org/zap",
 		"golang.org/x/sys",
 	},
-	"cmd/sluice/internal/cli/exit":   {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/output": {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/connect": {
-		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go",
-		"github.com/twmb/franz-go/pkg/kadm",
-	},
-	"cmd/sluice/cli/admin":            {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/connect":          {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/cli/doctor":           {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/exit":             {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/record":           {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/reset":            {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/wait":             {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/record":  {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
-	"cmd/sluice/internal/cli/reset":   {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/control": {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/config": {
-		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
-	"cmd/sluice/internal/cli/complete": {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/cluster": {
-		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
-	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/wait":      {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/voters":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/doctor":    {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/kafkatool": {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
+	"cmd/sluice/cli/admin":   {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/connect": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/cli/doctor":  {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/exit":    {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/record":  {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/reset":   {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/wait":    {"github.com/spf13/cobra"},
+	"cmd/sluice/dump":        {"github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/acl": {
 		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/quota": {
+	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/cluster": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/migrate": {
+	"cmd/sluice/internal/cli/complete": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/config": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"cmd/sluice/internal/cli/connect": {
+		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go",
+		"github.com/twmb/franz-go/pkg/kadm",
+	},
+	"cmd/sluice/internal/cli/control": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/doctor":  {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/exit":    {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/group": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"cmd/sluice/internal/cli/kafkatool": {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/cli/migrate": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"cmd/sluice/internal/cli/output": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/queue":  {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
+	"cmd/sluice/internal/cli/quota": {
+		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"cmd/sluice/internal/cli/record": {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/cli/reset":  {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/topic": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/user": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm"},
+	"cmd/sluice/internal/cli/user":   {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm"},
+	"cmd/sluice/internal/cli/voters": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/wait":   {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
+	"examples/queue/go":              {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/client/queue": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+
+	// Basics
+	"internal/acl":             {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/kafkaerr":        {"github.com/twmb/franz-go/pkg/kerr"},
+	"internal/memory":          {"github.com/KimMachineGun/automemlimit"},
+	"internal/oauth":           {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/sasl", "golang.org/x/oauth2"},
+	"internal/oauth/oauthtest": {"github.com/go-jose/go-jose/v4"},
+	"internal/queue/jobtext":   {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/queue/queuetest": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"internal/queue/queuewire": {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/recordjson":      {"github.com/twmb/franz-go/pkg/kgo"},
 }
 
 // pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.

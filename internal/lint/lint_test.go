@@ -286,18 +286,19 @@ func TestArchitecturePaths(t *testing.T) {
 	}
 }
 
-// TestArchitectureRooms checks that the architecture page has a row for each package; the commands
-// under cmd/sluice/cli share one.
+// TestArchitectureRooms checks that the architecture page has a row for each package; those in a
+// directory of commands share one.
 func TestArchitectureRooms(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs/ARCHITECTURE.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	const commands = "cmd/sluice/cli"
 	for _, p := range listPackages(t) {
 		name := p.name()
-		if strings.HasPrefix(name, commands+"/") {
-			name = commands
+		for _, commands := range []string{"cmd/sluice/cli", "cmd/sluice/internal/cli"} {
+			if strings.HasPrefix(name, commands+"/") {
+				name = commands
+			}
 		}
 		if !strings.Contains(string(page), "\n| `"+name+"` | ") {
 			t.Errorf("docs/ARCHITECTURE.md has no row for %s", name)
