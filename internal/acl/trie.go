@@ -74,7 +74,8 @@ func (t *trie[V]) with(key string, value V) *trie[V] {
 	if !found {
 		children = slices.Insert(children, i, nil)
 	}
-	if children[i] = children[i].with(rest, value); children[i] == nil {
+	children[i] = children[i].with(rest, value)
+	if children[i] == nil {
 		children = slices.Delete(children, i, i+1)
 	}
 	return newTrie(label, own, children)

@@ -109,7 +109,9 @@ func (r *reader) resync(start, minOffset int64) int64 {
 			continue
 		}
 		if position >= start+record.HeaderBytes {
-			if sum, summed = r.checksum(sum, summed, position), position; sum == crc {
+			sum = r.checksum(sum, summed, position)
+			summed = position
+			if sum == crc {
 				return position
 			}
 		}

@@ -109,7 +109,8 @@ func (l *lineReader) next() (line string, number int, ok bool) {
 		joined := strings.Builder{}
 		for continued(first) {
 			joined.WriteString(first[:len(first)-1])
-			if first, more = l.natural(); !more {
+			first, more = l.natural()
+			if !more {
 				break
 			}
 			first = strings.TrimLeft(first, blanks)

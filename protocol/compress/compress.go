@@ -91,7 +91,8 @@ func drain(dst []byte, c Codec, src []byte, maxBytes int) ([]byte, error) {
 		if cap(dst)-len(dst) < minReadBytes {
 			dst = slices.Grow(dst, max(minReadBytes, len(dst)-start))
 		}
-		if dst, err = from.fill(dst); err == io.EOF {
+		dst, err = from.fill(dst)
+		if err == io.EOF {
 			err = nil
 			if len(dst)-start > maxBytes {
 				err = ErrTooLarge

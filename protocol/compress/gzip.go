@@ -59,7 +59,8 @@ func gzipCompress(dst []byte, level int, src []byte) ([]byte, error) {
 	w, _ := pool.Get().(*gzip.Writer)
 	if w == nil {
 		var err error
-		if w, err = gzip.NewWriterLevel(&out, level); err != nil {
+		w, err = gzip.NewWriterLevel(&out, level)
+		if err != nil {
 			return dst, err
 		}
 	} else {

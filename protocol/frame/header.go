@@ -123,7 +123,8 @@ func ParseRequestHeader(b []byte, before *string) (h RequestHeader, body []byte,
 		b = b[length:]
 	}
 	if version == 2 {
-		if b, err = skipTags(b); err != nil {
+		b, err = skipTags(b)
+		if err != nil {
 			return h, nil, err
 		}
 	}
@@ -152,11 +153,13 @@ func skipTags(b []byte) ([]byte, error) {
 		return nil, &Malformed{fmt.Sprintf("%d tagged fields", count)}
 	}
 	for range count {
-		if _, b, err = uvarint(b); err != nil {
+		_, b, err = uvarint(b)
+		if err != nil {
 			return nil, err
 		}
 		var size uint32
-		if size, b, err = uvarint(b); err != nil {
+		size, b, err = uvarint(b)
+		if err != nil {
 			return nil, err
 		}
 		if uint64(size) > uint64(len(b)) {

@@ -132,7 +132,8 @@ func (f *Filter) open(b Batch) ([]byte, error) {
 		return payload, nil
 	}
 	var err error
-	if f.plain, err = compress.Decompress(f.plain[:0], b.Codec(), payload, maxWholeBytes); err != nil {
+	f.plain, err = compress.Decompress(f.plain[:0], b.Codec(), payload, maxWholeBytes)
+	if err != nil {
 		return nil, fmt.Errorf("records of the batch at offset %d: %w", b.BaseOffset(), err)
 	}
 	return f.plain, nil
@@ -189,7 +190,8 @@ func (f *Filter) rewrite(dst []byte, b Batch, payload []byte, baseTimestamp int6
 		dst = records
 	} else {
 		var err error
-		if dst, err = compress.Compress(dst, codec, 0, records); err != nil {
+		dst, err = compress.Compress(dst, codec, 0, records)
+		if err != nil {
 			return dst[:start], fmt.Errorf("compress the batch at offset %d: %w", b.BaseOffset(), err)
 		}
 	}

@@ -81,7 +81,8 @@ func (b Batch) compressedRecords(maxBytes int, yield func(Record, error) bool) {
 		}
 		// scan reports an invalid length.
 		if length, n := varint(head, 0); n > 0 && length > 0 {
-			if head, err = stream.Peek(n + int(length)); err != nil {
+			head, err = stream.Peek(n + int(length))
+			if err != nil {
 				fail(err)
 				return
 			}

@@ -130,17 +130,21 @@ func scan(b []byte, at int) (s scanned, fault string) {
 	if at > end {
 		return s, faultFields
 	}
-	if s.timestampDelta, at = varlong(b, at); at < 0 {
+	s.timestampDelta, at = varlong(b, at)
+	if at < 0 {
 		return s, faultFields
 	}
-	if s.offsetDelta, at = varint(b, at); at < 0 {
+	s.offsetDelta, at = varint(b, at)
+	if at < 0 {
 		return s, faultFields
 	}
-	if s.keyLen, s.key, at = span(b, at); at < 0 {
+	s.keyLen, s.key, at = span(b, at)
+	if at < 0 {
 		return s, faultFields
 	}
 	s.hasKey = s.keyLen >= 0
-	if s.valueLen, s.value, at = span(b, at); at < 0 {
+	s.valueLen, s.value, at = span(b, at)
+	if at < 0 {
 		return s, faultFields
 	}
 	count, at := varint(b, at)
@@ -153,7 +157,8 @@ func scan(b []byte, at int) (s scanned, fault string) {
 	s.headers, s.headerCount = at, int(count)
 	for range count {
 		var keyLen int
-		if keyLen, _, at = span(b, at); at < 0 {
+		keyLen, _, at = span(b, at)
+		if at < 0 {
 			return s, faultFields
 		}
 		if keyLen < 0 {
@@ -201,7 +206,8 @@ func (s *scanned) decode(b []byte) Record {
 		var n, start int
 		n, start, at = span(b, at)
 		r.Headers[i].Key = string(b[start : start+n])
-		if n, start, at = span(b, at); n >= 0 {
+		n, start, at = span(b, at)
+		if n >= 0 {
 			r.Headers[i].Value = b[start : start+n : start+n]
 		}
 	}

@@ -91,10 +91,12 @@ func scanHead(b []byte, at int) (h head, fault string) {
 		return h, faultNegative
 	}
 	h.next = at + int(length)
-	if h.timestampDelta, at = varlong(b, at+1); at < 0 { // after the attributes
+	h.timestampDelta, at = varlong(b, at+1)
+	if at < 0 { // after the attributes
 		return h, faultFields
 	}
-	if h.offsetDelta, at = varint(b, at); at < 0 || at > h.next {
+	h.offsetDelta, at = varint(b, at)
+	if at < 0 || at > h.next {
 		return h, faultFields
 	}
 	return h, ""

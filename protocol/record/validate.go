@@ -125,7 +125,8 @@ func Validate(b []byte, r Rules) (Validated, error) {
 	}
 	switch {
 	case codec != target:
-		if batch, refused = w.recompress(target); refused != nil {
+		batch, refused = w.recompress(target)
+		if refused != nil {
 			return Validated{}, refused
 		}
 	case codec == compress.None:

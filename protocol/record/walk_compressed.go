@@ -81,7 +81,8 @@ func (w *walk) recordLength(stream *compress.Stream) (length, n int, refused *In
 	head := stream.Buffered()
 	if len(head) < maxVarintBytes {
 		var err error
-		if head, err = stream.Peek(maxVarintBytes); err != nil {
+		head, err = stream.Peek(maxVarintBytes)
+		if err != nil {
 			return 0, 0, w.undecodable(err)
 		}
 	}

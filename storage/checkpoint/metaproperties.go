@@ -68,7 +68,8 @@ func ParseMetaProperties(name string, content []byte) (MetaProperties, error) {
 		return corrupt("cluster.id is missing")
 	}
 	if text, ok := properties["directory.id"]; ok {
-		if m.DirectoryID, err = uuid.Parse(text); err != nil {
+		m.DirectoryID, err = uuid.Parse(text)
+		if err != nil {
 			return corrupt("directory.id: %v", err)
 		}
 		if m.DirectoryID.IsReserved() {

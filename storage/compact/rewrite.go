@@ -168,7 +168,8 @@ func (w *rewriter) flush() error {
 	if err := w.cleaned.Append(out, w.task.IndexIntervalBytes); err != nil {
 		return w.run.Fault(err)
 	}
-	if w.unsynced += len(out); w.unsynced >= syncBytes {
+	w.unsynced += len(out)
+	if w.unsynced >= syncBytes {
 		w.unsynced = 0
 		if err := w.cleaned.SyncLog(); err != nil {
 			return w.run.Fault(err)

@@ -245,7 +245,8 @@ func (d *Dir) loadMeta() error {
 		changed.NodeID = d.o.NodeID
 	}
 	if changed.DirectoryID.IsZero() {
-		if changed.DirectoryID, err = uuid.New(d.o.Random); err != nil {
+		changed.DirectoryID, err = uuid.New(d.o.Random)
+		if err != nil {
 			return fmt.Errorf("log directory %s: generate a directory id: %w", d.path, err)
 		}
 	}
@@ -301,18 +302,19 @@ func (d *Dir) PreviousBrokerEpoch() int64 {
 }
 
 // RecoveryPoints returns the checkpointed recovery points as read by Open. The caller must not
-// modify this map or those of the next two methods.
+// modify the map.
 func (d *Dir) RecoveryPoints() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.RecoveryPointFile]
 }
 
 // LogStartOffsets returns the checkpointed log start offsets as read by Open. A log that starts at
-// its first segment's base offset may have no entry.
+// its first segment's base offset may have no entry. The caller must not modify the map.
 func (d *Dir) LogStartOffsets() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.LogStartOffsetFile]
 }
 
-// HighWatermarks are the high watermarks, exclusive, when the directory was opened.
+// HighWatermarks are the high watermarks, exclusive, when the directory was opened. The caller must
+// not modify the map.
 func (d *Dir) HighWatermarks() map[TopicPartition]int64 {
 	return d.checkpoints[checkpoint.HighWatermarkFile]
 }

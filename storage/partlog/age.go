@@ -13,7 +13,7 @@ type aging struct{ end, ms int64 }
 // real timestamps. It rolls the active segment, so that later records age separately.
 func (l *Log) Age(ms, nowMs int64) error {
 	l.mu.Lock()
-	rolled, err := l.rollOld(math.MaxInt64, nowMs)
+	rolled, err := l.rollOldLocked(math.MaxInt64, nowMs)
 	if err == nil {
 		agings, end := slices.Clone(l.agingList()), l.end.Load()
 		if last := len(agings) - 1; last >= 0 && agings[last].end == end {
@@ -48,8 +48,8 @@ func (l *Log) agingList() []aging {
 	return nil
 }
 
-// truncateAgings keeps the records that replace truncated ones from inheriting their age.
-func (l *Log) truncateAgings(end int64) {
+// truncateAgingsLocked keeps the records that replace truncated ones from inheriting their age.
+func (l *Log) truncateAgingsLocked(end int64) {
 	agings := slices.Clone(l.agingList())
 	for i := range agings {
 		agings[i].end = min(agings[i].end, end)

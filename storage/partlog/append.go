@@ -52,8 +52,8 @@ type appendOptions struct {
 
 func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
-	info, err := l.appendBatch(b, epoch, t, nowMs)
-	prepare := err == nil && l.wantsPreparing()
+	info, err := l.appendBatchLocked(b, epoch, t, nowMs)
+	prepare := err == nil && l.wantsPreparingLocked()
 	l.mu.Unlock()
 	if err != nil {
 		return info, err
@@ -61,12 +61,12 @@ func (l *Log) appendAsLeader(b record.Batch, epoch record.LeaderEpoch, t appendO
 	return info, l.afterAppend(info.Rolled, prepare)
 }
 
-// appendBatch is AppendAsLeader under the lock, and without flushing.
-func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
+// appendBatchLocked is AppendAsLeader without flushing.
+func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appendOptions, nowMs int64) (AppendInfo, error) {
 	if err := l.writable(); err != nil {
 		return AppendInfo{}, err
 	}
-	l.at(nowMs)
+	l.atLocked(nowMs)
 	c := l.config.Load()
 	if len(b) > c.MaxMessageBytes {
 		return AppendInfo{}, &TooLarge{Bytes: len(b), Max: c.MaxMessageBytes}
@@ -98,7 +98,8 @@ func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t appendOpti
 		info.LogAppendTimeMs, info.MaxTimestampMs = duplicate.TimestampMs, duplicate.TimestampMs
 		return info, nil
 	}
-	if info.Rolled, err = l.maybeRoll(c, run{bytes: len(b), first: base, last: info.LastOffset, maxTimestampMs: info.MaxTimestampMs}); err != nil {
+	info.Rolled, err = l.maybeRollLocked(c, run{bytes: len(b), first: base, last: info.LastOffset, maxTimestampMs: info.MaxTimestampMs})
+	if err != nil {
 		return AppendInfo{}, l.failed("roll", err)
 	}
 	if epoch >= 0 {
@@ -115,17 +116,17 @@ func (l *Log) appendBatch(b record.Batch, epoch record.LeaderEpoch, t appendOpti
 			return info, l.failed("append to the transaction index", err)
 		}
 	}
-	l.appended(info.LastOffset + 1)
+	l.appendedLocked(info.LastOffset + 1)
 	return info, nil
 }
 
-// appended publishes the active segment's batches below end.
-func (l *Log) appended(end int64) {
+// appendedLocked publishes the active segment's batches below end.
+func (l *Log) appendedLocked(end int64) {
 	l.producers.SetEndOffset(end)
 	l.busy = true
 	l.end.Store(end)
 	if len(l.removals) > 0 && l.removals[0].atMs <= l.nowMs {
-		if err := l.removePending(l.nowMs); err != nil {
+		if err := l.removePendingLocked(l.nowMs); err != nil {
 			_ = l.failed("remove deleted segments", err) // fails the next append; this one succeeded
 		}
 	}
@@ -166,8 +167,8 @@ func (l *Log) AppendAsFollower(batches []byte, nowMs int64) (AppendInfo, error) 
 // later epoch, which the follower fetches again once it knows that epoch.
 func (l *Log) AppendReplicated(batches []byte, leaderEpoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
-	info, err := l.appendBatches(batches, leaderEpoch, nowMs)
-	prepare := err == nil && l.wantsPreparing()
+	info, err := l.appendBatchesLocked(batches, leaderEpoch, nowMs)
+	prepare := err == nil && l.wantsPreparingLocked()
 	l.mu.Unlock()
 	if err != nil {
 		return info, err
@@ -175,13 +176,13 @@ func (l *Log) AppendReplicated(batches []byte, leaderEpoch record.LeaderEpoch, n
 	return info, l.afterAppend(info.Rolled, prepare)
 }
 
-func (l *Log) appendBatches(batches []byte, leaderEpoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
+func (l *Log) appendBatchesLocked(batches []byte, leaderEpoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	if err := l.writable(); err != nil {
 		return AppendInfo{}, err
 	}
-	l.at(nowMs)
+	l.atLocked(nowMs)
 	c := l.config.Load()
-	batches, err := l.checkBatches(batches, leaderEpoch, c.SegmentBytes)
+	batches, err := l.checkBatchesLocked(batches, leaderEpoch, c.SegmentBytes)
 	if err != nil {
 		return AppendInfo{}, err
 	}
@@ -189,14 +190,14 @@ func (l *Log) appendBatches(batches []byte, leaderEpoch record.LeaderEpoch, nowM
 	info := AppendInfo{BaseOffset: end, LastOffset: end - 1, LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.start.Load(), MaxTimestampMs: record.NoTimestamp}
 	for first := true; len(batches) > 0; first = false {
 		r := nextRun(batches, c.SegmentBytes)
-		rolled, err := l.maybeRoll(c, r)
+		rolled, err := l.maybeRollLocked(c, r)
 		if err != nil {
 			return AppendInfo{}, l.failed("roll", err)
 		}
-		if err := l.appendRun(batches[:r.bytes], c); err != nil {
+		if err := l.appendRunLocked(batches[:r.bytes], c); err != nil {
 			return AppendInfo{}, l.failed("append", err)
 		}
-		l.appended(r.last + 1)
+		l.appendedLocked(r.last + 1)
 		if first {
 			info.BaseOffset = r.first
 		}
@@ -206,9 +207,9 @@ func (l *Log) appendBatches(batches []byte, leaderEpoch record.LeaderEpoch, nowM
 	return info, nil
 }
 
-// checkBatches returns b's prefix of complete batches with epochs up to leaderEpoch. They must be
-// valid and continue the log.
-func (l *Log) checkBatches(b []byte, leaderEpoch record.LeaderEpoch, segmentBytes int) ([]byte, error) {
+// checkBatchesLocked returns b's prefix of complete batches with epochs up to leaderEpoch. They
+// must be valid and continue the log.
+func (l *Log) checkBatchesLocked(b []byte, leaderEpoch record.LeaderEpoch, segmentBytes int) ([]byte, error) {
 	next := l.end.Load()
 	whole := 0
 	for rest := b; len(rest) > 0; {
@@ -251,7 +252,7 @@ func nextRun(b []byte, segmentBytes int) run {
 	for len(b) > 0 {
 		batch, rest, err := record.Split(b)
 		if err != nil {
-			break // unreachable after checkBatches
+			break // unreachable after checkBatchesLocked
 		}
 		if r.bytes == 0 {
 			r = run{first: batch.BaseOffset(), maxTimestampMs: batch.MaxTimestamp()}
@@ -266,7 +267,7 @@ func nextRun(b []byte, segmentBytes int) run {
 	return r
 }
 
-func (l *Log) appendRun(b []byte, c *Config) error {
+func (l *Log) appendRunLocked(b []byte, c *Config) error {
 	active := l.last()
 	if err := active.Append(b, c.IndexIntervalBytes); err != nil {
 		return err
@@ -276,7 +277,7 @@ func (l *Log) appendRun(b []byte, c *Config) error {
 		if err != nil {
 			return err
 		}
-		if err := l.replayBatch(batch, active); err != nil {
+		if err := l.replayBatchLocked(batch, active); err != nil {
 			return err
 		}
 		b = rest
@@ -284,9 +285,9 @@ func (l *Log) appendRun(b []byte, c *Config) error {
 	return nil
 }
 
-// replayBatch updates the epoch cache and producer state from a replicated or recovered batch. The header
-// suffices, except for a control batch.
-func (l *Log) replayBatch(b record.Batch, s *segment.Segment) error {
+// replayBatchLocked updates the epoch cache and producer state from a replicated or recovered
+// batch. The header suffices, except for a control batch.
+func (l *Log) replayBatchLocked(b record.Batch, s *segment.Segment) error {
 	if e := b.LeaderEpoch(); e >= 0 && e > l.epochs.LatestEpoch() {
 		l.epochs.Assign(e, b.BaseOffset())
 	}

@@ -31,9 +31,9 @@ func (l *Log) Truncated() (offset int64, ok bool) {
 	return offset, ok
 }
 
-// noteTruncation records a truncation for Truncated.
-func (l *Log) noteTruncation(offset int64) {
-	l.truncateAgings(offset)
+// noteTruncationLocked records a truncation for Truncated.
+func (l *Log) noteTruncationLocked(offset int64) {
+	l.truncateAgingsLocked(offset)
 	if !l.truncatedSince || offset < l.truncatedTo {
 		l.truncatedTo, l.truncatedSince = offset, true
 	}
@@ -95,7 +95,7 @@ func (c *Cleaning) Create(base int64) (*segment.Segment, error) {
 		return nil, c.Fault(err)
 	}
 	l.mu.Lock()
-	o := l.segmentOptions(base)
+	o := l.segmentOptionsLocked(base)
 	l.mu.Unlock()
 	s := segment.NewCleaned(o)
 	if err := s.Create(); err != nil {
@@ -138,7 +138,7 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	if err := l.writable(); err != nil {
 		return err
 	}
-	l.at(nowMs)
+	l.atLocked(nowMs)
 	segments := l.list()
 	at := slices.Index(segments, old[0])
 	if c.Changed() || at < 0 || at+len(old) >= len(segments) || !slices.Equal(segments[at:at+len(old)], old) {
@@ -155,11 +155,11 @@ func (c *Cleaning) Replace(cleaned *segment.Segment, old []*segment.Segment, now
 	}
 	cleaned.NamesSynced(cleaned.Names())
 	replaced := append(slices.Clone(segments[:at]), cleaned)
-	l.publish(append(replaced, segments[at+len(old):]...))
-	if err := l.scheduleRemoval(old); err != nil {
+	l.publishLocked(append(replaced, segments[at+len(old):]...))
+	if err := l.scheduleRemovalLocked(old); err != nil {
 		return l.failed("delete compacted segments", err)
 	}
-	l.saveManifest()
+	l.saveManifestLocked()
 	return nil
 }
 
@@ -180,9 +180,9 @@ func (c *Cleaning) complete(cleaned *segment.Segment) error {
 	return c.log.fs.SyncDir(c.log.dir)
 }
 
-// scheduleRemoval schedules replaced segments for removal. The first one's producer snapshot passes to the
-// replacement.
-func (l *Log) scheduleRemoval(old []*segment.Segment) error {
+// scheduleRemovalLocked schedules replaced segments for removal. The first one's producer snapshot
+// passes to the replacement.
+func (l *Log) scheduleRemovalLocked(old []*segment.Segment) error {
 	atMs := l.nowMs + l.config.Load().FileDeleteDelayMs
 	for i, s := range old {
 		if j := slices.Index(l.rolled, s); j >= 0 {
@@ -192,7 +192,7 @@ func (l *Log) scheduleRemoval(old []*segment.Segment) error {
 		if i == 0 {
 			continue
 		}
-		if err := l.discardSnapshot(s.BaseOffset()); err != nil {
+		if err := l.discardSnapshotLocked(s.BaseOffset()); err != nil {
 			return err
 		}
 	}

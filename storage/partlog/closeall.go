@@ -19,7 +19,7 @@ func CloseAll(logs []*Log, volume vfs.Volume) []error {
 	inParallel(len(logs), func(i int) {
 		if l := logs[i]; volume.Holds(l.dir) {
 			errs[i] = l.closeWith(func() (err error) {
-				commits[i], err = l.stage()
+				commits[i], err = l.stageLocked()
 				return err
 			})
 		} else {
@@ -47,19 +47,19 @@ func CloseAll(logs []*Log, volume vfs.Volume) []error {
 		if err := commits[i](); err != nil {
 			return err
 		}
-		l.saveManifest()
+		l.saveManifestLocked()
 		return nil
 	})
 	afterSync(func(_ int, l *Log) error {
-		l.flushed(l.end.Load())
+		l.flushedLocked(l.end.Load())
 		return nil
 	})
 	return errs
 }
 
-// stage writes all state without syncing it. The caller holds both locks.
-func (l *Log) stage() (commit func() error, err error) {
-	if err := l.writeFinal(); err != nil {
+// stageLocked writes all state without syncing it. The caller holds both locks.
+func (l *Log) stageLocked() (commit func() error, err error) {
+	if err := l.writeFinalLocked(); err != nil {
 		return nil, err
 	}
 	return l.epochs.Stage(l.end.Load())

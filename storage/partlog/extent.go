@@ -60,7 +60,7 @@ func (e Extent) locked(f func() error) error {
 func (e Extent) Quarantine(damage []segment.Damage) error {
 	return e.locked(func() error {
 		e.Segment.Quarantine(damage)
-		return e.log.saveQuarantine()
+		return e.log.saveQuarantineLocked()
 	})
 }
 
@@ -77,26 +77,26 @@ func (e Extent) Reindex() error {
 	defer l.flushing.Unlock()
 	return e.locked(func() error {
 		if e.Segment.Created() {
-			if err := l.reindex(e.Segment); err != nil {
+			if err := l.reindexLocked(e.Segment); err != nil {
 				return l.failed("rebuild indexes", err)
 			}
 		}
-		return l.saveQuarantine()
+		return l.saveQuarantineLocked()
 	})
 }
 
-func (l *Log) reindex(s *segment.Segment) error {
+func (l *Log) reindexLocked(s *segment.Segment) error {
 	// Readers of the old segment whose index files change under them retry.
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
 	if err := s.SyncLog(); err != nil {
 		return err
 	}
-	if err := l.replaceRebuilt(s); err != nil {
+	if err := l.replaceRebuiltLocked(s); err != nil {
 		return err
 	}
-	l.saveManifest()
-	return l.syncDir()
+	l.saveManifestLocked()
+	return l.syncDirLocked()
 }
 
 // Rewrite replaces a closed segment with the batches that fill passes to write, using compaction's
@@ -131,7 +131,7 @@ func (e Extent) Rewrite(nowMs int64, fill func(write func(batches []byte) error)
 		replacement.Close()
 		return err
 	}
-	return l.Extent(replacement.BaseOffset()).locked(l.saveQuarantine)
+	return l.Extent(replacement.BaseOffset()).locked(l.saveQuarantineLocked)
 }
 
 // indexAborted builds the transaction index of s, which is not yet part of the log.

@@ -46,7 +46,7 @@ func (l *Log) flushTo(offset int64) error {
 		if err = l.epochs.Save(end); err != nil {
 			err = l.failed("flush", err)
 		}
-		f = l.collect(offset)
+		f = l.collectLocked(offset)
 		l.flushesTo = offset
 	}
 	nowMs := l.nowMs
@@ -54,25 +54,25 @@ func (l *Log) flushTo(offset int64) error {
 	if err != nil {
 		return err
 	}
-	if err := l.sync(f); err != nil {
+	if err := l.syncLocked(f); err != nil {
 		return l.failed("flush", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.synced(f)
-	l.flushed(offset)
+	l.syncedLocked(f)
+	l.flushedLocked(offset)
 	if len(f.rolled) > 0 {
-		l.saveManifest()
+		l.saveManifestLocked()
 	}
 	l.flushesTo = 0
 	l.lastFlushMs.Store(nowMs)
 	return nil
 }
 
-// flushed raises the recovery point, at most to the end of the last batch. After a truncation
+// flushedLocked raises the recovery point, at most to the end of the last batch. After a truncation
 // inside a batch, reopening moves the log end offset back there, and later appends must not count
 // as flushed.
-func (l *Log) flushed(offset int64) {
+func (l *Log) flushedLocked(offset int64) {
 	l.recoveryPoint.Store(max(l.recoveryPoint.Load(), min(offset, l.last().NextOffset())))
 }
 
@@ -91,8 +91,8 @@ type namedSegment struct {
 	names   int
 }
 
-// collect returns the files to sync for all records below offset. The caller holds mu.
-func (l *Log) collect(offset int64) flush {
+// collectLocked returns the files to sync for all records below offset.
+func (l *Log) collectLocked(offset int64) flush {
 	f := flush{rolled: l.rolled, snapshots: l.snapshots.Unsynced()}
 	l.rolled = nil
 	// Skip the active segment's indexes: recovery rebuilds them.
@@ -107,9 +107,9 @@ func (l *Log) collect(offset int64) flush {
 	return f
 }
 
-// sync syncs the collected files. The caller holds flushing. A failure stops the log, so nothing is
-// requeued.
-func (l *Log) sync(f flush) error {
+// syncLocked syncs the collected files. It needs flushing, but not mu. A failure stops the log, so
+// nothing is requeued.
+func (l *Log) syncLocked(f flush) error {
 	for _, s := range f.rolled {
 		if err := gone(s.SyncLog(), s); err != nil {
 			return err
@@ -132,8 +132,8 @@ func (l *Log) sync(f flush) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-// synced records a successful sync. The caller holds mu.
-func (l *Log) synced(f flush) {
+// syncedLocked records a successful sync.
+func (l *Log) syncedLocked(f flush) {
 	for _, s := range f.names {
 		s.segment.NamesSynced(s.names)
 	}

@@ -92,7 +92,8 @@ func endBefore(s *segment.Segment, next int64) (int64, error) {
 	return end, err
 }
 
-// gapBetween returns nil for an empty range, and for one so wide that maybeRoll leaves it on purpose.
+// gapBetween returns nil for an empty range, and for one so wide that maybeRollLocked leaves it on
+// purpose.
 func gapBetween(dir string, from, to int64) *Gap {
 	if from >= to || to-from > math.MaxInt32 {
 		return nil

@@ -39,7 +39,8 @@ func (l *Log) verifyIndexes(f dirListing, n int) error {
 		}
 		report := Recovery{SegmentBase: s.BaseOffset(), SegmentsLeft: len(segments) - i}
 		if problem != "" {
-			if segments[i], err = s.Rebuilt(l.config.Load().IndexIntervalBytes, a.aborted); err != nil {
+			segments[i], err = s.Rebuilt(l.config.Load().IndexIntervalBytes, a.aborted)
+			if err != nil {
 				segments[i] = s
 				return err
 			}
@@ -48,31 +49,31 @@ func (l *Log) verifyIndexes(f dirListing, n int) error {
 		}
 		l.report(report)
 		if a.UnreadBytes > 0 {
-			l.markUnverified(segments[i], a.NextOffset)
+			l.markUnverifiedLocked(segments[i], a.NextOffset)
 		}
 	}
 	return nil
 }
 
-// markUnverified keeps a damaged segment out of the manifest, so that the next Open audits it
+// markUnverifiedLocked keeps a damaged segment out of the manifest, so that the next Open audits it
 // again: by then its log file may have been restored. A truncation to unreadableFrom or below
 // removes the damage, and the mark with it.
-func (l *Log) markUnverified(s *segment.Segment, unreadableFrom int64) {
+func (l *Log) markUnverifiedLocked(s *segment.Segment, unreadableFrom int64) {
 	if l.unverified == nil {
 		l.unverified = map[*segment.Segment]int64{}
 	}
 	l.unverified[s] = unreadableFrom
 }
 
-// rebuilt rebuilds the indexes of a segment. The result replaces s, which the caller closes.
-func (l *Log) rebuilt(s *segment.Segment) (*segment.Segment, error) {
+// rebuiltLocked rebuilds the indexes of a segment. The result replaces s, which the caller closes.
+func (l *Log) rebuiltLocked(s *segment.Segment) (*segment.Segment, error) {
 	a, err := (&auditor{log: l}).audit(s)
 	if err != nil {
 		return nil, err
 	}
 	rebuilt, err := s.Rebuilt(l.config.Load().IndexIntervalBytes, a.aborted)
 	if err == nil && a.UnreadBytes > 0 {
-		l.markUnverified(rebuilt, a.NextOffset)
+		l.markUnverifiedLocked(rebuilt, a.NextOffset)
 	}
 	return rebuilt, err
 }
@@ -107,10 +108,12 @@ func (r *auditor) audit(s *segment.Segment) (a audit, err error) {
 	if err := r.seek(s.BaseOffset()); err != nil {
 		return a, err
 	}
-	if a.Audit, a.aborted, err = r.replay(s); err != nil {
+	a.Audit, a.aborted, err = r.replay(s)
+	if err != nil {
 		return a, err
 	}
-	if a.indexedLargest, err = s.MaxTimestamp(); err != nil {
+	a.indexedLargest, err = s.MaxTimestamp()
+	if err != nil {
 		return a, err
 	}
 	err = s.Aborted(func(t segment.AbortedTxn) bool {

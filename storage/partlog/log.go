@@ -107,7 +107,9 @@ type Log struct {
 	// flushing is held to sync files or remove files that may be syncing. It is taken before mu.
 	flushing sync.Mutex
 
-	mu        sync.Mutex // guards the fields below, and writes to those above
+	// mu guards the fields below, and writes to those above. A method named Locked needs it, unless
+	// its comment names another lock. Open takes no lock: no other goroutine can reach the log yet.
+	mu        sync.Mutex
 	producers producer.Table
 	snapshots *producer.Snapshots
 	rolled    []*segment.Segment // rolled segments not yet fully synced
@@ -127,14 +129,14 @@ type Log struct {
 	agings atomic.Pointer[[]aging] // see Age; replaced under mu, never modified
 
 	manifestSum uint32                     // checksum of the manifest on disk
-	unverified  map[*segment.Segment]int64 // first unreadable offsets; see markUnverified
+	unverified  map[*segment.Segment]int64 // first unreadable offsets; see markUnverifiedLocked
 }
 
 // list returns the current segments.
 func (l *Log) list() []*segment.Segment { return *l.segments.Load() }
 
-// publish replaces the list of segments.
-func (l *Log) publish(segments []*segment.Segment) { l.segments.Store(&segments) }
+// publishLocked replaces the list of segments.
+func (l *Log) publishLocked(segments []*segment.Segment) { l.segments.Store(&segments) }
 
 // last is the active segment.
 func (l *Log) last() *segment.Segment {
@@ -258,11 +260,11 @@ func (l *Log) AdvanceLogStartOffset(offset int64) error {
 	if offset > l.end.Load() {
 		return l.outOfRange(offset)
 	}
-	l.advanceStart(offset)
+	l.advanceStartLocked(offset)
 	return nil
 }
 
-func (l *Log) advanceStart(offset int64) {
+func (l *Log) advanceStartLocked(offset int64) {
 	if offset <= l.start.Load() {
 		return
 	}
@@ -301,8 +303,8 @@ func (l *Log) Stopped() error {
 	return nil
 }
 
-// at advances the log's clock.
-func (l *Log) at(nowMs int64) { l.nowMs = max(l.nowMs, nowMs) }
+// atLocked advances the log's clock.
+func (l *Log) atLocked(nowMs int64) { l.nowMs = max(l.nowMs, nowMs) }
 
 // failed wraps a write error in a *Fault and stops further writes.
 func (l *Log) failed(op string, err error) error {
@@ -337,7 +339,7 @@ func (l *Log) CloseIdleFiles() {
 
 // Close flushes, writes the producer snapshot and closes all files. The recovery point then is the
 // end of the last batch. Closing again does nothing.
-func (l *Log) Close() error { return l.closeWith(l.finish) }
+func (l *Log) Close() error { return l.closeWith(l.finishLocked) }
 
 // closeWith calls finish under both locks if the log is writable, and closes the files.
 func (l *Log) closeWith(finish func() error) error {
@@ -354,13 +356,14 @@ func (l *Log) closeWith(finish func() error) error {
 			err = l.failed("close", err)
 		}
 	}
-	l.closeFiles()
+	l.closeFilesLocked()
 	return err
 }
 
-// writeFinal completes the indexes and takes the producer snapshot. The caller holds both locks.
-func (l *Log) writeFinal() error {
-	if err := l.removePending(math.MaxInt64); err != nil {
+// writeFinalLocked completes the indexes and takes the producer snapshot. The caller holds both
+// locks.
+func (l *Log) writeFinalLocked() error {
+	if err := l.removePendingLocked(math.MaxInt64); err != nil {
 		return err
 	}
 	active := l.last()
@@ -380,22 +383,23 @@ func (l *Log) writeFinal() error {
 	return nil
 }
 
-// finish persists all state. The caller holds both locks.
-func (l *Log) finish() error {
-	if err := l.writeFinal(); err != nil {
+// finishLocked persists all state. The caller holds both locks.
+func (l *Log) finishLocked() error {
+	if err := l.writeFinalLocked(); err != nil {
 		return err
 	}
 	end := l.end.Load()
-	f := l.collect(end)
+	f := l.collectLocked(end)
 	var err error
-	if f.epochs, err = l.epochs.SaveUnsynced(end); err != nil {
+	f.epochs, err = l.epochs.SaveUnsynced(end)
+	if err != nil {
 		return err
 	}
-	if err := l.sync(f); err != nil {
+	if err := l.syncLocked(f); err != nil {
 		return err
 	}
-	l.flushed(end)
-	l.saveManifest()
+	l.flushedLocked(end)
+	l.saveManifestLocked()
 	return nil
 }
 
@@ -406,11 +410,11 @@ func (l *Log) Discard() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.closed.Load() {
-		l.closeFiles()
+		l.closeFilesLocked()
 	}
 }
 
-func (l *Log) closeFiles() {
+func (l *Log) closeFilesLocked() {
 	l.closed.Store(true)
 	for _, s := range l.list() {
 		s.Close()

@@ -14,8 +14,8 @@ import (
 	"sluice/storage/vfs"
 )
 
-// The note functions below run inside Open, before another goroutine can reach the log, and so take
-// no lock. Each runs before the repair that would erase its evidence.
+// Open records losses before another goroutine can reach the log, and so takes no lock for it. It
+// notes each loss before the repair that would erase its evidence.
 
 // Losses returns the records that Open found missing for a reason that neither a crash nor
 // compaction explains. Open repairs the evidence, so a later Open does not report them again.
@@ -178,11 +178,11 @@ func (l *Log) dropSegments(r *Recovery, segments []*segment.Segment) error {
 		return err
 	}
 	if r.KeptIn != "" { // before the discard, which deletes whatever files are left
-		if err := l.moveOut(segments, r.KeptIn); err != nil {
+		if err := l.moveOutLocked(segments, r.KeptIn); err != nil {
 			return err
 		}
 	}
-	return l.discardFromEnd(segments)
+	return l.discardFromEndLocked(segments)
 }
 
 // makeKeepDir sets r.KeptIn and creates it durably, so that a crash cannot lose the files moved

@@ -64,9 +64,9 @@ func (l *Log) readManifest() manifest {
 	return parseManifest(b)
 }
 
-// saveManifest rewrites the manifest if it has changed. The caller holds mu. A failed write is
-// not an error of the log: the next Open verifies more.
-func (l *Log) saveManifest() {
+// saveManifestLocked rewrites the manifest if it has changed. A failed write is not an error of the
+// log: the next Open verifies more.
+func (l *Log) saveManifestLocked() {
 	b := binary.BigEndian.AppendUint16(make([]byte, 4), manifestVersion)
 	b = binary.BigEndian.AppendUint32(b, l.epochsFingerprint())
 	for _, s := range l.list() {

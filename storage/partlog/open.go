@@ -50,11 +50,11 @@ func Open(o Options) (*Log, error) {
 	}
 	if err := l.open(o); err != nil {
 		if l.segments.Load() != nil {
-			l.closeFiles()
+			l.closeFilesLocked()
 		}
 		return nil, &Fault{Op: "open", Path: o.Dir, Err: err}
 	}
-	l.saveManifest()
+	l.saveManifestLocked()
 	return l, nil
 }
 
@@ -81,7 +81,8 @@ func (l *Log) scanDir() (dirListing, error) {
 	if swapped, err := l.finishSwaps(names); err != nil {
 		return f, err
 	} else if swapped {
-		if names, err = l.fs.ReadDir(l.dir); err != nil {
+		names, err = l.fs.ReadDir(l.dir)
+		if err != nil {
 			return f, err
 		}
 	}
@@ -154,7 +155,7 @@ func (l *Log) scanDir() (dirListing, error) {
 func (l *Log) removeLeftovers(orphans, leftovers []string) error {
 	for i, name := range slices.Concat(orphans, leftovers) {
 		if i > 0 && i == len(orphans) {
-			if err := l.syncDir(); err != nil {
+			if err := l.syncDirLocked(); err != nil {
 				return err
 			}
 		}
@@ -191,9 +192,9 @@ func (l *Log) open(o Options) error {
 	}
 	segments := make([]*segment.Segment, len(bases))
 	for i, base := range bases {
-		segments[i] = segment.Load(l.segmentOptions(base), f.segments[base])
+		segments[i] = segment.Load(l.segmentOptionsLocked(base), f.segments[base])
 	}
-	l.publish(segments)
+	l.publishLocked(segments)
 	recovered, err := l.openSegments(f, o.CleanShutdown)
 	if err != nil {
 		return err
@@ -201,7 +202,7 @@ func (l *Log) open(o Options) error {
 	end := l.last().NextOffset()
 	if end < l.start.Load() {
 		// Files were lost: all remaining records are below the log start offset.
-		return l.startOver(l.start.Load())
+		return l.startOverLocked(l.start.Load())
 	}
 	l.end.Store(end)
 	start := max(l.start.Load(), l.list()[0].BaseOffset())
@@ -222,7 +223,7 @@ func (l *Log) open(o Options) error {
 // openEmpty begins a log at its start offset. Nothing is written.
 func (l *Log) openEmpty() error {
 	start := l.start.Load()
-	l.publish([]*segment.Segment{l.newSegment(start)})
+	l.publishLocked([]*segment.Segment{l.newSegmentLocked(start)})
 	l.end.Store(start)
 	l.recoveryPoint.Store(start)
 	l.producers.Reset(start)
@@ -285,7 +286,7 @@ func (l *Log) recoverFrom(i int) error {
 			}
 		}
 	}
-	if err := l.loadProducers(base); err != nil {
+	if err := l.loadProducersLocked(base); err != nil {
 		return err
 	}
 	for ; i < len(segments); i++ {
@@ -294,7 +295,7 @@ func (l *Log) recoverFrom(i int) error {
 		r := Recovery{SegmentBase: s.BaseOffset()}
 		cut, err := s.RecoverWith(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
 			l.producers.SetEndOffset(header.NextOffset())
-			return l.replayBatch(header, s)
+			return l.replayBatchLocked(header, s)
 		}, func(f vfs.File, position, size int64) error {
 			return l.keepTail(&r, s, f, position, size, segments[i+1:])
 		})
@@ -313,7 +314,7 @@ func (l *Log) recoverFrom(i int) error {
 			break
 		}
 		if gap := segments[i+1].BaseOffset() - s.NextOffset(); cut > 0 || gap < 0 || gap > 0 && gap <= math.MaxInt32 && segments[i+1].BaseOffset() > l.holesTo {
-			l.publish(slices.Clone(segments[:i+1]))
+			l.publishLocked(slices.Clone(segments[:i+1]))
 			if err := l.dropSegments(&r, segments[i+1:]); err != nil {
 				return err
 			}
@@ -328,7 +329,7 @@ func (l *Log) recoverFrom(i int) error {
 		l.rolled = append(l.rolled, s)
 	}
 	// Make the removals durable against another crash.
-	return l.syncDir()
+	return l.syncDirLocked()
 }
 
 // openProducers loads the producer state, unless recovery has rebuilt it.
@@ -341,7 +342,7 @@ func (l *Log) openProducers(recovered bool) error {
 	if err := l.removeStraySnapshots(); err != nil {
 		return err
 	}
-	return l.rebuildProducers(end)
+	return l.rebuildProducersLocked(end)
 }
 
 // removeStraySnapshots removes the producer snapshots that match no segment, except the one taken

@@ -25,17 +25,17 @@ func (l *Log) TruncateInto(offset int64, dir string) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
-	l.noteTruncation(offset)
+	l.noteTruncationLocked(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
 	// The copy comes first, so that a full disk leaves the log unchanged.
-	later, err := l.preserveTail(offset, dir)
+	later, err := l.preserveTailLocked(offset, dir)
 	if err != nil {
 		return l.failed("truncate", err)
 	}
-	err = l.moveOut(later, dir)
+	err = l.moveOutLocked(later, dir)
 	if err == nil {
-		err = l.truncateTo(offset)
+		err = l.truncateToLocked(offset)
 	}
 	if err != nil {
 		return l.failedRenamingLocked("truncate", err)
@@ -43,9 +43,9 @@ func (l *Log) TruncateInto(offset int64, dir string) error {
 	return nil
 }
 
-// preserveTail creates dir and copies to it the batches from offset to the end of their segment. It
-// returns the segments after that one.
-func (l *Log) preserveTail(offset int64, dir string) (later []*segment.Segment, err error) {
+// preserveTailLocked creates dir and copies to it the batches from offset to the end of their
+// segment. It returns the segments after that one.
+func (l *Log) preserveTailLocked(offset int64, dir string) (later []*segment.Segment, err error) {
 	if offset >= l.end.Load() {
 		return nil, nil
 	}
@@ -66,8 +66,8 @@ func (l *Log) preserveTail(offset int64, dir string) (later []*segment.Segment, 
 	return segments[cut+1:], nil
 }
 
-// moveOut moves the log files of the last segments to dir.
-func (l *Log) moveOut(segments []*segment.Segment, dir string) error {
+// moveOutLocked moves the log files of the last segments to dir.
+func (l *Log) moveOutLocked(segments []*segment.Segment, dir string) error {
 	for _, s := range slices.Backward(segments) { // newest first: a crash leaves no gap
 		if !s.Created() {
 			continue
@@ -75,7 +75,7 @@ func (l *Log) moveOut(segments []*segment.Segment, dir string) error {
 		if err := s.MoveOut(dir); err != nil {
 			return err
 		}
-		if err := errors.Join(l.fs.SyncDir(dir), l.syncDir()); err != nil {
+		if err := errors.Join(l.fs.SyncDir(dir), l.syncDirLocked()); err != nil {
 			return err
 		}
 	}

@@ -43,8 +43,7 @@ func (l *Log) loadQuarantine() {
 	}
 }
 
-// saveQuarantine is called with mu held.
-func (l *Log) saveQuarantine() error {
+func (l *Log) saveQuarantineLocked() error {
 	name := path.Join(l.dir, QuarantineFile)
 	bySegment := map[int64][]segment.Damage{}
 	for _, s := range l.Quarantined() {
@@ -63,10 +62,10 @@ func (l *Log) saveQuarantine() error {
 	return checkpoint.WriteFile(l.fs, name, content)
 }
 
-// truncationPoint lowers offset to the start of a quarantined range that contains it. It returns a
-// *record.Corrupt if damage would remain in the new active segment, from which the producer state
-// must be replayed: the follower retries once that damage is repaired.
-func (l *Log) truncationPoint(offset int64) (int64, error) {
+// truncationPointLocked lowers offset to the start of a quarantined range that contains it. It
+// returns a *record.Corrupt if damage would remain in the new active segment, from which the
+// producer state must be replayed: the follower retries once that damage is repaired.
+func (l *Log) truncationPointLocked(offset int64) (int64, error) {
 	segments := l.list()
 	i := floor(segments, offset)
 	if i < 0 || offset >= l.end.Load() {

@@ -111,15 +111,18 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 		size := from.Size()
 		if upTo < s.bound || i+1 == len(segments) {
 			// The size of the active segment may have grown past the log end offset.
-			if size, err = from.FindEnd(upTo, at.Position+most); err != nil {
+			size, err = from.FindEnd(upTo, at.Position+most)
+			if err != nil {
 				return Slice{}, err
 			}
 		}
-		if s.Bytes = min(most, from.IntactUntil(at.Position, size)-at.Position); s.Bytes <= 0 {
+		s.Bytes = min(most, from.IntactUntil(at.Position, size)-at.Position)
+		if s.Bytes <= 0 {
 			s.Bytes = 0
 			return s, nil
 		}
-		if s.File, err = from.AcquireLog(); err != nil {
+		s.File, err = from.AcquireLog()
+		if err != nil {
 			return Slice{}, err
 		}
 		s.Position, s.segment = at.Position, from

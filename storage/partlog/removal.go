@@ -23,22 +23,22 @@ type pendingRemoval struct {
 	path    string           // of the single file
 }
 
-// discard renames a segment's files and its producer snapshot for later removal. It does not change
-// the segment list.
-func (l *Log) discard(s *segment.Segment) error {
-	if err := l.discardSegment(s); err != nil || !s.Created() {
+// discardLocked renames a segment's files and its producer snapshot for later removal. It does not
+// change the segment list.
+func (l *Log) discardLocked(s *segment.Segment) error {
+	if err := l.discardSegmentLocked(s); err != nil || !s.Created() {
 		return err
 	}
-	return l.discardSnapshot(s.BaseOffset())
+	return l.discardSnapshotLocked(s.BaseOffset())
 }
 
-func (l *Log) discardSegment(s *segment.Segment) error {
+func (l *Log) discardSegmentLocked(s *segment.Segment) error {
 	if s.Created() {
 		if err := s.MarkDeleted(); err != nil {
 			return err
 		}
 		l.renamed = true
-		l.removals = append(l.removals, pendingRemoval{atMs: l.removalTimeMs(), segment: s})
+		l.removals = append(l.removals, pendingRemoval{atMs: l.removalTimeMsLocked(), segment: s})
 	}
 	// Only now: a segment whose deletion was postponed still needs its flush.
 	if i := slices.Index(l.rolled, s); i >= 0 {
@@ -47,15 +47,15 @@ func (l *Log) discardSegment(s *segment.Segment) error {
 	return nil
 }
 
-func (l *Log) discardSnapshot(offset int64) error {
+func (l *Log) discardSnapshotLocked(offset int64) error {
 	name, err := l.snapshots.MarkDeleted(offset)
 	if name != "" && err == nil {
-		l.removals = append(l.removals, pendingRemoval{atMs: l.removalTimeMs(), path: name})
+		l.removals = append(l.removals, pendingRemoval{atMs: l.removalTimeMsLocked(), path: name})
 	}
 	return err
 }
 
-func (l *Log) removalTimeMs() int64 { return l.nowMs + l.config.Load().FileDeleteDelayMs }
+func (l *Log) removalTimeMsLocked() int64 { return l.nowMs + l.config.Load().FileDeleteDelayMs }
 
 // Purge removes all deleted files without waiting for FileDeleteDelayMs.
 func (l *Log) Purge() error {
@@ -64,21 +64,21 @@ func (l *Log) Purge() error {
 	if err := l.shrinkableLocked(); err != nil {
 		return err
 	}
-	if err := l.removePending(math.MaxInt64); err != nil {
+	if err := l.removePendingLocked(math.MaxInt64); err != nil {
 		return l.failed("remove deleted segments", err)
 	}
 	return nil
 }
 
-// removePending removes the deleted files that are due by dueMs. One that is in use goes to the end
-// of the queue; if the log is closed first, the next Open removes it.
-func (l *Log) removePending(dueMs int64) error {
+// removePendingLocked removes the deleted files that are due by dueMs. One that is in use goes to
+// the end of the queue; if the log is closed first, the next Open removes it.
+func (l *Log) removePendingLocked(dueMs int64) error {
 	var inUse []pendingRemoval
 	defer func() { l.removals = append(l.removals, inUse...) }()
 	for len(l.removals) > 0 && l.removals[0].atMs <= dueMs {
 		if l.renamed {
 			// Otherwise a crash could leave indexes without their log file, which Open takes for a loss.
-			if err := l.syncDir(); err != nil {
+			if err := l.syncDirLocked(); err != nil {
 				return err
 			}
 		}

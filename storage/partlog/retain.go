@@ -40,17 +40,18 @@ func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, 
 	if err := l.shrinkableLocked(); err != nil {
 		return 0, err
 	}
-	l.at(nowMs)
-	if deleted, err = l.deleteExpiredLocked(highWatermark, full); err != nil {
+	l.atLocked(nowMs)
+	deleted, err = l.deleteExpiredLocked(highWatermark, full)
+	if err != nil {
 		return deleted, l.failed("delete old segments", err)
 	}
-	if err := l.removePending(l.nowMs); err != nil {
+	if err := l.removePendingLocked(l.nowMs); err != nil {
 		return deleted, l.failed("remove deleted segments", err)
 	}
 	if full || l.Stopped() != nil { // indexes need space
 		return deleted, nil
 	}
-	if err := l.maintainIndexes(); err != nil {
+	if err := l.maintainIndexesLocked(); err != nil {
 		return deleted, l.failed("write indexes", err)
 	}
 	return deleted, nil
@@ -60,12 +61,12 @@ func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, 
 // of the one before.
 func (l *Log) deleteExpiredLocked(highWatermark int64, full bool) (deleted int, err error) {
 	c := l.config.Load()
-	conditions := []func(*Config) deletable{func(*Config) deletable { return l.belowStart(full) }}
+	conditions := []func(*Config) deletable{func(*Config) deletable { return l.belowStartLocked(full) }}
 	if c.Delete {
-		conditions = append(conditions, l.beyondSize, l.beyondTime)
+		conditions = append(conditions, l.beyondSizeLocked, l.beyondTimeLocked)
 	}
 	for _, condition := range conditions {
-		expired, err := l.countOldest(highWatermark, condition(c))
+		expired, err := l.countOldestLocked(highWatermark, condition(c))
 		if err != nil {
 			return deleted, err
 		}
@@ -86,17 +87,17 @@ type deletable func(s *segment.Segment, next int64) (bool, error)
 
 func none(*segment.Segment, int64) (bool, error) { return false, nil }
 
-// belowStart selects segments entirely below the log start offset. As in Kafka, it normally spares
-// the active one.
-func (l *Log) belowStart(activeToo bool) deletable {
+// belowStartLocked selects segments entirely below the log start offset. As in Kafka, it normally
+// spares the active one.
+func (l *Log) belowStartLocked(activeToo bool) deletable {
 	start, active := l.start.Load(), l.last()
 	return func(s *segment.Segment, next int64) (bool, error) {
 		return (activeToo || s != active) && next <= start, nil
 	}
 }
 
-// beyondSize selects segments while at least RetentionBytes would remain.
-func (l *Log) beyondSize(c *Config) deletable {
+// beyondSizeLocked selects segments while at least RetentionBytes would remain.
+func (l *Log) beyondSizeLocked(c *Config) deletable {
 	surplus := l.SizeBytes() - c.RetentionBytes
 	if c.RetentionBytes < 0 || surplus < 0 {
 		return none
@@ -110,8 +111,8 @@ func (l *Log) beyondSize(c *Config) deletable {
 	}
 }
 
-// beyondTime selects segments whose newest record is older than RetentionMs.
-func (l *Log) beyondTime(c *Config) deletable {
+// beyondTimeLocked selects segments whose newest record is older than RetentionMs.
+func (l *Log) beyondTimeLocked(c *Config) deletable {
 	if c.RetentionMs < 0 {
 		return none
 	}
@@ -124,9 +125,9 @@ func (l *Log) beyondTime(c *Config) deletable {
 	}
 }
 
-// countOldest counts the oldest segments that are below the high watermark and meet the condition.
-// An empty active segment does not count.
-func (l *Log) countOldest(highWatermark int64, condition deletable) (int, error) {
+// countOldestLocked counts the oldest segments that are below the high watermark and meet the
+// condition. An empty active segment does not count.
+func (l *Log) countOldestLocked(highWatermark int64, condition deletable) (int, error) {
 	segments := l.list()
 	for i, s := range segments {
 		next := l.end.Load()
@@ -159,7 +160,7 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 	segments := l.list()
 	if n == len(segments)-1 {
 		// Only the active segment will record the log end offset, so it must be durable.
-		if err := l.persistEnd(); err != nil {
+		if err := l.persistEndLocked(); err != nil {
 			return 0, err
 		}
 	}
@@ -172,8 +173,8 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 		deleted++
 	}
 	if deleted > 0 {
-		l.advanceStart(segments[deleted].BaseOffset())
-		l.publish(slices.Clone(segments[deleted:]))
+		l.advanceStartLocked(segments[deleted].BaseOffset())
+		l.publishLocked(slices.Clone(segments[deleted:]))
 	}
 	return deleted, err
 }
@@ -181,18 +182,18 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 func (l *Log) discardOldestLocked(s *segment.Segment) error {
 	if l.renamed {
 		// Make each deletion durable before the next, so that a crash leaves no gap.
-		if err := l.syncDir(); err != nil {
+		if err := l.syncDirLocked(); err != nil {
 			return err
 		}
 	}
-	if err := l.discardSegment(s); err != nil {
+	if err := l.discardSegmentLocked(s); err != nil {
 		if !errors.Is(err, segment.ErrPostponed) {
 			l.outdated = true
 		}
 		return err
 	}
 	// Open removes a snapshot that is left below the log start offset.
-	if err := l.discardSnapshot(s.BaseOffset()); err != nil && !vfs.Passing(err) {
+	if err := l.discardSnapshotLocked(s.BaseOffset()); err != nil && !vfs.Passing(err) {
 		l.outdated = true
 		return err
 	}
@@ -207,7 +208,7 @@ func (l *Log) discardOldestLocked(s *segment.Segment) error {
 func (l *Log) replaceActiveLocked() error {
 	end := l.end.Load()
 	if l.Stopped() == nil {
-		_, err := l.roll(end)
+		_, err := l.rollLocked(end)
 		if !vfs.Passing(err) || vfs.SyncFailed(err) {
 			return err
 		}
@@ -217,15 +218,16 @@ func (l *Log) replaceActiveLocked() error {
 	if err := l.last().Seal(end); err != nil {
 		return err
 	}
-	if err := l.syncDir(); err != nil {
+	if err := l.syncDirLocked(); err != nil {
 		return err
 	}
-	l.publish(append(slices.Clone(l.list()), l.newSegment(end)))
+	l.publishLocked(append(slices.Clone(l.list()), l.newSegmentLocked(end)))
 	return nil
 }
 
-// persistEnd durably creates the active segment, even if empty: its name records the log end offset.
-func (l *Log) persistEnd() error {
+// persistEndLocked durably creates the active segment, even if empty: its name records the log end
+// offset.
+func (l *Log) persistEndLocked() error {
 	active := l.last()
 	if active.Created() && !active.LogNameUnsynced() {
 		return nil
@@ -233,20 +235,20 @@ func (l *Log) persistEnd() error {
 	if err := active.Create(); err != nil {
 		return err
 	}
-	if err := l.syncDir(); err != nil {
+	if err := l.syncDirLocked(); err != nil {
 		return err
 	}
 	active.NamesSynced(active.Names())
 	return nil
 }
 
-// maintainIndexes rebuilds damaged indexes and spills those of an idle log.
-func (l *Log) maintainIndexes() error {
+// maintainIndexesLocked rebuilds damaged indexes and spills those of an idle log.
+func (l *Log) maintainIndexesLocked() error {
 	for _, s := range l.list() {
 		if !s.Suspect() {
 			continue
 		}
-		if err := l.replaceRebuilt(s); err != nil {
+		if err := l.replaceRebuiltLocked(s); err != nil {
 			return err
 		}
 	}
@@ -262,15 +264,15 @@ func (l *Log) maintainIndexes() error {
 	return nil
 }
 
-// replaceRebuilt rebuilds the indexes of s and publishes the result in its place.
-func (l *Log) replaceRebuilt(s *segment.Segment) error {
-	rebuilt, err := l.rebuilt(s)
+// replaceRebuiltLocked rebuilds the indexes of s and publishes the result in its place.
+func (l *Log) replaceRebuiltLocked(s *segment.Segment) error {
+	rebuilt, err := l.rebuiltLocked(s)
 	if err != nil {
 		return err
 	}
 	segments := slices.Clone(l.list())
 	segments[slices.Index(segments, s)] = rebuilt
-	l.publish(segments)
+	l.publishLocked(segments)
 	if at := slices.Index(l.rolled, s); at >= 0 {
 		l.rolled = slices.Clone(l.rolled)
 		l.rolled[at] = rebuilt

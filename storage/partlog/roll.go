@@ -7,8 +7,8 @@ import (
 	"sluice/storage/segment"
 )
 
-// maybeRoll rolls the active segment if it cannot take r.
-func (l *Log) maybeRoll(c *Config, r run) (rolled bool, err error) {
+// maybeRollLocked rolls the active segment if it cannot take r.
+func (l *Log) maybeRollLocked(c *Config, r run) (rolled bool, err error) {
 	active := l.last()
 	should, err := active.ShouldRoll(segment.RollQuery{
 		SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, IndexBytes: c.SegmentIndexBytes,
@@ -23,21 +23,21 @@ func (l *Log) maybeRoll(c *Config, r run) (rolled bool, err error) {
 	if r.last-base > math.MaxInt32 {
 		base = r.first
 	}
-	return l.roll(base)
+	return l.rollLocked(base)
 }
 
-// roll closes the active segment and starts one at base. An empty active segment is replaced.
-func (l *Log) roll(base int64) (bool, error) {
+// rollLocked closes the active segment and starts one at base. An empty active segment is replaced.
+func (l *Log) rollLocked(base int64) (bool, error) {
 	segments := l.list()
 	active := l.last()
 	if active.Size() == 0 {
 		if active.BaseOffset() == base {
 			return false, nil
 		}
-		if err := l.discard(active); err != nil {
+		if err := l.discardLocked(active); err != nil {
 			return false, err
 		}
-		l.publish(append(slices.Clone(segments[:len(segments)-1]), l.newSegment(base)))
+		l.publishLocked(append(slices.Clone(segments[:len(segments)-1]), l.newSegmentLocked(base)))
 		return true, nil
 	}
 	if err := active.Finish(); err != nil {
@@ -45,7 +45,7 @@ func (l *Log) roll(base int64) (bool, error) {
 	}
 	if active.LogNameUnsynced() {
 		// A segment must never be durable before its predecessor.
-		if err := l.syncDir(); err != nil {
+		if err := l.syncDirLocked(); err != nil {
 			return false, err
 		}
 		active.NamesSynced(active.Names())
@@ -62,13 +62,13 @@ func (l *Log) roll(base int64) (bool, error) {
 		return false, err
 	}
 	l.rolled = append(l.rolled, active)
-	l.publish(append(slices.Clone(segments), l.newSegment(base)))
+	l.publishLocked(append(slices.Clone(segments), l.newSegmentLocked(base)))
 	return true, nil
 }
 
-// wantsPreparing reports that prepareRoll is due, once the active segment is half full. That keeps
-// a directory sync off the append path.
-func (l *Log) wantsPreparing() bool {
+// wantsPreparingLocked reports that prepareRoll is due, once the active segment is half full. That
+// keeps a directory sync off the append path.
+func (l *Log) wantsPreparingLocked() bool {
 	active := l.last()
 	if l.background == nil || l.preparing || !active.LogNameUnsynced() || active.Size() < int64(l.config.Load().SegmentBytes)/2 {
 		return false
@@ -96,9 +96,11 @@ func (l *Log) prepareRoll() {
 	}
 }
 
-func (l *Log) newSegment(base int64) *segment.Segment { return segment.New(l.segmentOptions(base)) }
+func (l *Log) newSegmentLocked(base int64) *segment.Segment {
+	return segment.New(l.segmentOptionsLocked(base))
+}
 
-func (l *Log) segmentOptions(base int64) segment.Options {
+func (l *Log) segmentOptionsLocked(base int64) segment.Options {
 	return segment.Options{FS: l.fs, Dir: l.dir, BaseOffset: base, Handles: l.handles, CreatedMs: l.nowMs, JitterMs: l.jitter(base), SpareBytes: l.spareBytes}
 }
 
@@ -119,7 +121,7 @@ func (l *Log) jitter(base int64) int64 {
 // milliseconds.
 func (l *Log) Roll(beforeMs, nowMs int64) error {
 	l.mu.Lock()
-	rolled, err := l.rollOld(beforeMs, nowMs)
+	rolled, err := l.rollOldLocked(beforeMs, nowMs)
 	l.mu.Unlock()
 	if err != nil || !rolled {
 		return err
@@ -127,11 +129,11 @@ func (l *Log) Roll(beforeMs, nowMs int64) error {
 	return l.flushRolled()
 }
 
-func (l *Log) rollOld(beforeMs, nowMs int64) (bool, error) {
+func (l *Log) rollOldLocked(beforeMs, nowMs int64) (bool, error) {
 	if err := l.writable(); err != nil {
 		return false, err
 	}
-	l.at(nowMs)
+	l.atLocked(nowMs)
 	active := l.last()
 	if active.Size() == 0 {
 		return false, nil
@@ -142,7 +144,7 @@ func (l *Log) rollOld(beforeMs, nowMs int64) (bool, error) {
 	}
 	rolled := false
 	if err == nil {
-		rolled, err = l.roll(active.NextOffset())
+		rolled, err = l.rollLocked(active.NextOffset())
 	}
 	if err != nil {
 		return false, l.failed("roll", err)

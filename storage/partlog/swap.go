@@ -106,7 +106,7 @@ func (l *Log) swapEnd(f swapFile) (end int64, whole bool, err error) {
 	if err != nil {
 		return 0, false, err
 	}
-	return segment.SwapEnd(l.segmentOptions(f.offset), stat.Size())
+	return segment.SwapEnd(l.segmentOptionsLocked(f.offset), stat.Size())
 }
 
 // removeReplaced removes the files of the segments that a compacted log replaces.

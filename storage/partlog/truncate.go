@@ -21,33 +21,33 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
-	offset, err := l.truncationPoint(offset)
+	offset, err := l.truncationPointLocked(offset)
 	if err != nil {
 		return err
 	}
-	l.noteTruncation(offset)
+	l.noteTruncationLocked(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
-	if err := l.truncateTo(offset); err != nil {
+	if err := l.truncateToLocked(offset); err != nil {
 		return l.failedRenamingLocked("truncate", err)
 	}
 	return nil
 }
 
-func (l *Log) truncateTo(offset int64) error {
+func (l *Log) truncateToLocked(offset int64) error {
 	if offset >= l.end.Load() {
 		return l.epochs.TruncateFromEnd(l.end.Load())
 	}
 	segments := l.list()
 	i := floor(segments, offset)
 	if i < 0 {
-		return l.startOver(offset)
+		return l.startOverLocked(offset)
 	}
 	l.end.Store(offset)
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), offset))
 	l.start.Store(min(l.start.Load(), offset))
-	l.publish(slices.Clone(segments[:i+1]))
-	if err := l.discardFromEnd(segments[i+1:]); err != nil {
+	l.publishLocked(slices.Clone(segments[:i+1]))
+	if err := l.discardFromEndLocked(segments[i+1:]); err != nil {
 		return err
 	}
 	active := segments[i]
@@ -60,20 +60,20 @@ func (l *Log) truncateTo(offset int64) error {
 	}
 	if len(active.Quarantined()) > 0 {
 		active.Quarantine(nil)
-		_ = l.saveQuarantine() // the scrubber drops stale entries
+		_ = l.saveQuarantineLocked() // the scrubber drops stale entries
 	}
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), active.NextOffset()))
 	if err := l.epochs.TruncateFromEnd(offset); err != nil {
 		return err
 	}
-	if err := l.rebuildProducers(offset); err != nil {
+	if err := l.rebuildProducersLocked(offset); err != nil {
 		return err
 	}
-	return l.syncDir()
+	return l.syncDirLocked()
 }
 
-// syncDir syncs the partition directory. The caller holds mu.
-func (l *Log) syncDir() error {
+// syncDirLocked syncs the partition directory.
+func (l *Log) syncDirLocked() error {
 	err := l.fs.SyncDir(l.dir)
 	if err == nil {
 		l.renamed = false
@@ -81,16 +81,16 @@ func (l *Log) syncDir() error {
 	return err
 }
 
-// discardFromEnd deletes segments that have left the end of the list, newest first, so that a crash
-// leaves no gap.
-func (l *Log) discardFromEnd(segments []*segment.Segment) error {
+// discardFromEndLocked deletes segments that have left the end of the list, newest first, so that a
+// crash leaves no gap.
+func (l *Log) discardFromEndLocked(segments []*segment.Segment) error {
 	for i, s := range slices.Backward(segments) {
 		if !s.Created() {
 			continue
 		}
-		err := l.discard(s)
+		err := l.discardLocked(s)
 		if err == nil {
-			err = l.syncDir()
+			err = l.syncDirLocked()
 		}
 		if err != nil {
 			for _, left := range segments[:i+1] { // Discard reaches only the list
@@ -114,22 +114,22 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
-	l.noteTruncation(offset)
+	l.noteTruncationLocked(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
-	if err := l.startOver(offset); err != nil {
+	if err := l.startOverLocked(offset); err != nil {
 		return l.failedRenamingLocked("truncate", err)
 	}
 	return nil
 }
 
-func (l *Log) startOver(offset int64) error {
+func (l *Log) startOverLocked(offset int64) error {
 	old := l.list()
 	l.end.Store(offset)
 	l.start.Store(offset)
 	l.recoveryPoint.Store(offset)
-	l.publish([]*segment.Segment{l.newSegment(offset)})
-	if err := l.discardFromEnd(old); err != nil {
+	l.publishLocked([]*segment.Segment{l.newSegmentLocked(offset)})
+	if err := l.discardFromEndLocked(old); err != nil {
 		return err
 	}
 	if err := l.epochs.Clear(); err != nil {
@@ -141,12 +141,12 @@ func (l *Log) startOver(offset int64) error {
 		}
 	}
 	l.producers.Reset(offset)
-	return l.persistEnd()
+	return l.persistEndLocked()
 }
 
-// rebuildProducers rebuilds the producer state at offset from the latest usable snapshot and later
-// batches.
-func (l *Log) rebuildProducers(offset int64) error {
+// rebuildProducersLocked rebuilds the producer state at offset from the latest usable snapshot and
+// later batches.
+func (l *Log) rebuildProducersLocked(offset int64) error {
 	start := l.start.Load()
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
 		if at > offset || at <= start {
@@ -158,12 +158,12 @@ func (l *Log) rebuildProducers(offset int64) error {
 	if l.producers.EndOffset() == offset {
 		return nil
 	}
-	return l.loadProducers(offset)
+	return l.loadProducersLocked(offset)
 }
 
-// loadProducers loads the latest snapshot at or before offset and replays up to offset. Readers see
-// the old state until then, since a partial one would miss open transactions.
-func (l *Log) loadProducers(offset int64) error {
+// loadProducersLocked loads the latest snapshot at or before offset and replays up to offset.
+// Readers see the old state until then, since a partial one would miss open transactions.
+func (l *Log) loadProducersLocked(offset int64) error {
 	var rebuilt producer.Table
 	ok, err := l.snapshots.LoadLatest(&rebuilt, offset, l.nowMs, l.expirationMs.Load())
 	if err != nil {

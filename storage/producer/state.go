@@ -132,7 +132,8 @@ func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion
 		if b.Count() == 0 {
 			return Update{}, Duplicate{}, false, nil // compaction removed the marker and its transaction
 		}
-		if u, err = readMarker(u, b); err != nil {
+		u, err = readMarker(u, b)
+		if err != nil {
 			return Update{}, Duplicate{}, false, err
 		}
 		if origin != record.Replication && e != nil {

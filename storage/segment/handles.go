@@ -200,7 +200,7 @@ func (h *handle) close() {
 
 // closeLocked closes the file if it has no user, and reports whether it is closed.
 func (h *handle) closeLocked() bool {
-	if !h.closeIdle() {
+	if !h.closeIdleLocked() {
 		return false
 	}
 	h.owner.handles.closed(h)
@@ -213,12 +213,12 @@ func (h *handle) tryClose() bool {
 		return false
 	}
 	defer h.mu.Unlock()
-	return h.closeIdle()
+	return h.closeIdleLocked()
 }
 
-// closeIdle closes the file if it has no user. The caller holds mu. Close errors are ignored
-// because durability comes from earlier syncs.
-func (h *handle) closeIdle() bool {
+// closeIdleLocked closes the file if it has no user. Close errors are ignored because durability
+// comes from earlier syncs.
+func (h *handle) closeIdleLocked() bool {
 	if !h.state.CompareAndSwap(1, 0) {
 		return h.state.Load() == 0
 	}

@@ -47,7 +47,8 @@ func (s *Segment) Check(files Files, next int64) (problem string, err error) {
 		return "transaction index truncated", nil
 	}
 	for _, check := range []func() (string, error){s.checkOffsets, s.checkTimes, func() (string, error) { return s.txns.check(s.baseOffset, next) }} {
-		if problem, err = check(); problem != "" || err != nil {
+		problem, err = check()
+		if problem != "" || err != nil {
 			return problem, err
 		}
 	}
@@ -148,7 +149,8 @@ func (s *Segment) LoadEnd(indexIntervalBytes int) (rest int64, err error) {
 	s.setMax(last.timestampMs, s.baseOffset+last.relative)
 	var start offsetEntry
 	if n := s.offsets.entries(); n > 0 {
-		if start, err = s.offsets.entry(n - 1); err != nil {
+		start, err = s.offsets.entry(n - 1)
+		if err != nil {
 			return 0, err
 		}
 	}

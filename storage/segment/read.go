@@ -185,7 +185,8 @@ func (s *Segment) firstSince(timestampMs, startOffset, batchOffset int64) (found
 			return false, err
 		}
 		var r record.Record
-		if r, ok, err = b.FirstSince(timestampMs, startOffset); ok {
+		r, ok, err = b.FirstSince(timestampMs, startOffset)
+		if ok {
 			found = Found{r.TimestampMs, r.Offset, header.LeaderEpoch()}
 		}
 		return !ok, err

@@ -48,12 +48,14 @@ func (s *Segment) entriesMatch(
 	// The writer publishes the size before an entry, so the entries are counted first.
 	before, last := -1, x.entries()-1
 	if b := run[len(run)-1]; b.EndPosition < s.size.Load() {
-		if last, err = x.search(relativeOffset, b.NextOffset-1-s.baseOffset, false, entry); err != nil {
+		last, err = x.search(relativeOffset, b.NextOffset-1-s.baseOffset, false, entry)
+		if err != nil {
 			return false, err
 		}
 	}
 	if b := run[0]; b.Position > 0 {
-		if before, err = x.search(relativeOffset, b.BaseOffset-1-s.baseOffset, false, entry); err != nil {
+		before, err = x.search(relativeOffset, b.BaseOffset-1-s.baseOffset, false, entry)
+		if err != nil {
 			return false, err
 		}
 	}

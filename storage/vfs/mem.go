@@ -91,8 +91,8 @@ func split(name string) []string {
 
 func pathError(op, name string, err error) error { return &fs.PathError{Op: op, Path: name, Err: err} }
 
-// find returns the node at the elements.
-func (m *Mem) find(elements []string) (*node, error) {
+// findLocked returns the node at the elements.
+func (m *Mem) findLocked(elements []string) (*node, error) {
 	n := m.root
 	for _, e := range elements {
 		if !n.isDir {
@@ -107,14 +107,15 @@ func (m *Mem) find(elements []string) (*node, error) {
 	return n, nil
 }
 
-// findSlot returns the directory and last element of a name, and the node there, nil if there is none.
-func (m *Mem) findSlot(name string) (slot, *node, error) {
+// findSlotLocked returns the directory and last element of a name, and the node there, nil if there
+// is none.
+func (m *Mem) findSlotLocked(name string) (slot, *node, error) {
 	elements := split(name)
 	if len(elements) == 0 {
 		return slot{}, nil, fs.ErrInvalid
 	}
 	last := len(elements) - 1
-	dir, err := m.find(elements[:last])
+	dir, err := m.findLocked(elements[:last])
 	if err != nil {
 		return slot{}, nil, err
 	}
@@ -125,8 +126,8 @@ func (m *Mem) findSlot(name string) (slot, *node, error) {
 	return s, dir.entries[s.name], nil
 }
 
-// set changes one slot.
-func (m *Mem) set(s slot, n *node) {
+// setLocked changes one slot.
+func (m *Mem) setLocked(s slot, n *node) {
 	m.change(nameChange{slots: [2]slot{s}, nodes: [2]*node{n}, count: 1})
 }
 
@@ -172,7 +173,7 @@ func (m *Mem) openFile(name string, flag int, perm fs.FileMode) (*memFile, error
 	}
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	s, n, err := m.findSlot(name)
+	s, n, err := m.findSlotLocked(name)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +182,7 @@ func (m *Mem) openFile(name string, flag int, perm fs.FileMode) (*memFile, error
 		return nil, fs.ErrNotExist
 	case n == nil:
 		n = &node{perm: perm.Perm(), content: newContent(!m.ephemeral), modMs: m.nowMs()}
-		m.set(s, n)
+		m.setLocked(s, n)
 	case flag&os.O_CREATE != 0 && flag&os.O_EXCL != 0:
 		return nil, fs.ErrExist
 	case n.isDir:
@@ -208,7 +209,7 @@ func (m *Mem) MkdirAll(dir string, perm fs.FileMode) error {
 		if !ok {
 			next = newDirNode(perm.Perm())
 			next.modMs = m.nowMs()
-			m.set(slot{n, e}, next)
+			m.setLocked(slot{n, e}, next)
 		}
 		if !next.isDir {
 			return pathError("mkdir", dir, syscall.ENOTDIR)
@@ -222,7 +223,7 @@ func (m *Mem) MkdirAll(dir string, perm fs.FileMode) error {
 func (m *Mem) Remove(name string) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	s, n, err := m.findSlot(name)
+	s, n, err := m.findSlotLocked(name)
 	switch {
 	case err != nil:
 	case n == nil:
@@ -232,7 +233,7 @@ func (m *Mem) Remove(name string) error {
 	case m.rules.inUse(n):
 		err = ErrInUse
 	default:
-		m.set(s, nil)
+		m.setLocked(s, nil)
 		return nil
 	}
 	return pathError("remove", name, err)
@@ -242,12 +243,12 @@ func (m *Mem) Remove(name string) error {
 func (m *Mem) RemoveAll(name string) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	s, n, err := m.findSlot(name)
+	s, n, err := m.findSlotLocked(name)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && n == nil {
 		return nil
 	}
 	if err == nil {
-		err = m.removeAll(s, n)
+		err = m.removeAllLocked(s, n)
 	}
 	if err != nil {
 		return pathError("remove", name, err)
@@ -255,17 +256,17 @@ func (m *Mem) RemoveAll(name string) error {
 	return nil
 }
 
-// removeAll removes the leaves first, one file per step, as the operating system would.
-func (m *Mem) removeAll(s slot, n *node) error {
+// removeAllLocked removes the leaves first, one file per step, as the operating system would.
+func (m *Mem) removeAllLocked(s slot, n *node) error {
 	for _, name := range sortedNames(n.entries) {
-		if err := m.removeAll(slot{n, name}, n.entries[name]); err != nil {
+		if err := m.removeAllLocked(slot{n, name}, n.entries[name]); err != nil {
 			return err
 		}
 	}
 	if m.rules.inUse(n) {
 		return ErrInUse
 	}
-	m.set(s, nil)
+	m.setLocked(s, nil)
 	return nil
 }
 
@@ -282,21 +283,21 @@ func sortedNames(entries map[string]*node) []string {
 func (m *Mem) Rename(oldName, newName string) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	if err := m.rename(oldName, newName); err != nil {
+	if err := m.renameLocked(oldName, newName); err != nil {
 		return &os.LinkError{Op: "rename", Old: oldName, New: newName, Err: err}
 	}
 	return nil
 }
 
-func (m *Mem) rename(oldName, newName string) error {
-	from, n, err := m.findSlot(oldName)
+func (m *Mem) renameLocked(oldName, newName string) error {
+	from, n, err := m.findSlotLocked(oldName)
 	if err != nil {
 		return err
 	}
 	if n == nil {
 		return fs.ErrNotExist
 	}
-	to, replaced, err := m.findSlot(newName)
+	to, replaced, err := m.findSlotLocked(newName)
 	if err != nil {
 		return err
 	}
@@ -323,7 +324,7 @@ func (m *Mem) rename(oldName, newName string) error {
 func (m *Mem) Stat(name string) (fs.FileInfo, error) {
 	m.gate.RLock()
 	defer m.gate.RUnlock()
-	n, err := m.find(split(name))
+	n, err := m.findLocked(split(name))
 	if err != nil {
 		return nil, pathError("stat", name, err)
 	}
@@ -334,7 +335,7 @@ func (m *Mem) Stat(name string) (fs.FileInfo, error) {
 func (m *Mem) ReadDir(dir string) ([]fs.DirEntry, error) {
 	m.gate.RLock()
 	defer m.gate.RUnlock()
-	n, err := m.find(split(dir))
+	n, err := m.findLocked(split(dir))
 	if err == nil && !n.isDir {
 		err = syscall.ENOTDIR
 	}
@@ -352,20 +353,20 @@ func (m *Mem) ReadDir(dir string) ([]fs.DirEntry, error) {
 func (m *Mem) SyncDir(dir string) error {
 	m.gate.Lock()
 	defer m.gate.Unlock()
-	n, err := m.find(split(dir))
+	n, err := m.findLocked(split(dir))
 	if err == nil && !n.isDir {
 		err = syscall.ENOTDIR
 	}
 	if err != nil {
 		return pathError("sync", dir, err)
 	}
-	m.makeDurable(n)
+	m.makeDurableLocked(n)
 	return nil
 }
 
-// makeDurable applies the pending changes that touch dir, and the earlier ones of the same names,
-// which a rename from another directory builds on.
-func (m *Mem) makeDurable(dir *node) {
+// makeDurableLocked applies the pending changes that touch dir, and the earlier ones of the same
+// names, which a rename from another directory builds on.
+func (m *Mem) makeDurableLocked(dir *node) {
 	needed := map[slot]bool{}
 	chosen := make([]bool, len(m.pending))
 	for i, c := range slices.Backward(m.pending) {
