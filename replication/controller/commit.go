@@ -26,7 +26,8 @@ func (c *Controller) commit(group []*task) error {
 			return nil
 		}
 		var err error
-		if group, err = c.commitSome(group); err != nil {
+		group, err = c.commitSome(group)
+		if err != nil {
 			return err
 		}
 	}
@@ -63,7 +64,8 @@ func (c *Controller) commitSome(group []*task) (rest []*task, err error) {
 			continue
 		case result.Splittable:
 			last = true
-			if batch, err = c.appendSplit(batch, values); err != nil {
+			batch, err = c.appendSplit(batch, values)
+			if err != nil {
 				return nil, err
 			}
 		default:

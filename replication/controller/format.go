@@ -99,7 +99,8 @@ func (o *FormatOptions) format(dir string) error {
 	id := o.DirectoryID
 	if dir != o.MetadataDir || id.IsZero() {
 		var err error
-		if id, err = uuid.New(o.Random); err != nil {
+		id, err = uuid.New(o.Random)
+		if err != nil {
 			return err
 		}
 	}

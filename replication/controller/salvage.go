@@ -84,7 +84,8 @@ func (s *survey) salvage() (originals string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if originals, err = s.copyOriginals(entries); err != nil {
+	originals, err = s.copyOriginals(entries)
+	if err != nil {
 		return "", err
 	}
 	kept := s.segmentPath(s.snapshot.EndOffset)

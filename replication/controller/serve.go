@@ -110,7 +110,8 @@ func (c *Controller) answer(a quorum.Reply) (err error) {
 		}
 	case quorum.FetchSnapshotResponse:
 		if r.Error == quorum.NoError {
-			if m, err = c.readSnapshotPiece(r); err != nil {
+			m, err = c.readSnapshotPiece(r)
+			if err != nil {
 				return err
 			}
 		}

@@ -104,7 +104,8 @@ func (m *Machine) createPartitions(in *kmsg.CreatePartitionsRequestTopic, quota 
 		}
 	} else {
 		var rejected *Error
-		if replicas, rejected = m.place(int(additional), factor); rejected != nil {
+		replicas, rejected = m.place(int(additional), factor)
+		if rejected != nil {
 			return nil, rejected
 		}
 	}

@@ -333,7 +333,8 @@ func (p *Plan) release(nowMs int64) {
 		if at.LastEpoch == record.NoLeaderEpoch && at.LogEndOffset > at.HighWatermark {
 			// Without an epoch, divergence is undetectable: truncate to the high watermark.
 			var err error
-			if at, err = one.Log.Truncate(one.LeaderEpoch, at.HighWatermark); err != nil {
+			at, err = one.Log.Truncate(one.LeaderEpoch, at.HighWatermark)
+			if err != nil {
 				failed = append(failed, failure{one, err})
 				return true
 			}

@@ -248,7 +248,7 @@ func (s *Set) deleteReplica(r *Replica) {
 	if offline != nil {
 		return
 	}
-	s.mover.abandon(r)
+	s.mover.abandonLocked(r)
 	r.directory().planned--
 	s.cleaner.Wait(cleanerLog{r})
 	s.checkpointer.stale = s.checkpointer.stale || s.checkpointer.remembered(r)

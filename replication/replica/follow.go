@@ -32,8 +32,8 @@ func (r *Replica) LocalEpochEnd(epoch record.LeaderEpoch) partition.EpochEnd {
 	return partition.EpochEnd{LeaderEpoch: found, EndOffset: endOffset}
 }
 
-// following fails unless this broker follows in that leader epoch.
-func (r *Replica) following(leaderEpoch record.LeaderEpoch) error {
+// followingLocked fails unless this broker follows in that leader epoch.
+func (r *Replica) followingLocked(leaderEpoch record.LeaderEpoch) error {
 	now := r.role.Load()
 	switch {
 	case now.gone != nil:
@@ -67,7 +67,7 @@ func (r *Replica) AppendFetched(f partition.Fetched, nowMs int64) (partition.Pos
 func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs int64) (moved bool, err error) {
 	r.writer.Lock()
 	defer r.writer.Unlock()
-	if err := r.following(f.LeaderEpoch); err != nil {
+	if err := r.followingLocked(f.LeaderEpoch); err != nil {
 		return false, err
 	}
 	if offset, ok := r.gapOffset(); ok {

@@ -78,7 +78,7 @@ func (r *Replica) FollowLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffs
 func (r *Replica) followLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error {
 	r.writer.Lock()
 	defer r.writer.Unlock()
-	if err := r.following(leaderEpoch); err != nil {
+	if err := r.followingLocked(leaderEpoch); err != nil {
 		return err
 	}
 	log := r.log()
@@ -128,10 +128,10 @@ func (r *Replica) reopenedLocked(err error, nowMs int64) bool {
 	}
 	r.logger().Info("reopened log after a transient storage error",
 		zap.Int64("log_end_offset", after.LogEndOffset()))
-	r.restoreEpoch(after)
+	r.restoreEpochLocked(after)
 	r.current.Store(&stored{log: after, dir: d})
 	if m := r.move.Load(); m != nil {
-		m.truncate(after.LogEndOffset())
+		m.truncateLocked(after.LogEndOffset())
 	}
 	before.Discard()
 	r.set.assigner.check(r)

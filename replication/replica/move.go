@@ -100,16 +100,16 @@ func (mv *mover) request(topic string, index int32, path string) error {
 		if m.dir == d {
 			return nil
 		}
-		mv.abandon(r)
+		mv.abandonLocked(r)
 	}
 	if r.directory() == d {
 		return nil
 	}
-	return mv.start(r, d)
+	return mv.startLocked(r, d)
 }
 
-// start begins a move. The caller holds Set.applying.
-func (mv *mover) start(r *Replica, d *directory) error {
+// startLocked begins a move. The caller holds Set.applying.
+func (mv *mover) startLocked(r *Replica, d *directory) error {
 	for _, other := range mv.set.dirs {
 		// An offline directory may already hold a future log.
 		if err := other.offlineError(); err != nil {
@@ -202,7 +202,8 @@ func commonPrefixEnd(current, copied *partlog.Log) int64 {
 			break
 		}
 		var copiedEnds int64
-		if epoch, copiedEnds = copied.EndOffsetForEpoch(has); epoch != record.NoLeaderEpoch {
+		epoch, copiedEnds = copied.EndOffsetForEpoch(has)
+		if epoch != record.NoLeaderEpoch {
 			end = min(end, copiedEnds)
 		}
 		if epoch == has {
@@ -212,8 +213,8 @@ func commonPrefixEnd(current, copied *partlog.Log) int64 {
 	return end
 }
 
-// abandon cancels r's move, if any, and deletes the future log. The caller holds Set.applying.
-func (mv *mover) abandon(r *Replica) {
+// abandonLocked cancels r's move, if any, and deletes the future log. The caller holds Set.applying.
+func (mv *mover) abandonLocked(r *Replica) {
 	m := r.move.Load()
 	if m == nil {
 		return
@@ -239,8 +240,8 @@ func (m *move) close(r *Replica, closeLog func(*partlog.Log)) {
 	r.move.Store(nil)
 }
 
-// truncate truncates the copy along with the log. The caller holds the replica's write lock.
-func (m *move) truncate(end int64) {
+// truncateLocked truncates the copy along with the log. The caller holds the replica's write lock.
+func (m *move) truncateLocked(end int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.truncations++

@@ -204,7 +204,7 @@ func (mv *mover) failed(m *move, err error) (pauseMs int64, ended bool) {
 	mv.set.applying.Lock()
 	defer mv.set.applying.Unlock()
 	if r.move.Load() == m {
-		mv.abandon(r)
+		mv.abandonLocked(r)
 	}
 	return 0, true
 }

@@ -68,12 +68,12 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	if err := m.log.Close(); err != nil {
 		return false, err
 	}
-	next, err := mv.promote(m)
+	next, err := mv.promoteLocked(m)
 	if err != nil {
 		return false, err
 	}
 	old := r.current.Load()
-	r.restoreEpoch(next)
+	r.restoreEpochLocked(next)
 	r.current.Store(&stored{log: next, dir: m.dir})
 	r.writer.ledger = ledger{} // the copy's segments are contiguous, so it has no gaps to accept
 	next.SetConfig(&r.config.Load().Log)
@@ -89,16 +89,17 @@ func (mv *mover) replaceLog(m *move, buffer *[]byte) (done bool, err error) {
 	return true, nil
 }
 
-// restoreEpoch gives a replacement log the start of the current leader epoch, which is not on disk
-// until the first append.
-func (r *Replica) restoreEpoch(next *partlog.Log) {
+// restoreEpochLocked gives a replacement log the start of the current leader epoch, which is not on
+// disk until the first append.
+func (r *Replica) restoreEpochLocked(next *partlog.Log) {
 	if role := r.role.Load(); role.leader == r.set.nodeID() && next.LatestEpoch() < role.leaderEpoch {
 		next.AssignEpochStart(role.leaderEpoch, role.epochStartOffset)
 	}
 }
 
-// promote checkpoints the closed future log, renames it to the partition's name, and reopens it.
-func (mv *mover) promote(m *move) (*partlog.Log, error) {
+// promoteLocked checkpoints the closed future log, renames it to the partition's name, and reopens
+// it.
+func (mv *mover) promoteLocked(m *move) (*partlog.Log, error) {
 	r := m.replica
 	for _, name := range []string{recoveryPoints, logStartOffsets, highWatermarks, cleanedOffsets} {
 		if err := mv.set.checkpointer.write(name, m.dir); err != nil {

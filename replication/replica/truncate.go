@@ -64,7 +64,7 @@ func (r *Replica) startAtLocked(offset int64) error {
 
 func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (partition.Position, error) {
 	r.writer.Lock()
-	err := r.following(leaderEpoch)
+	err := r.followingLocked(leaderEpoch)
 	if err == nil {
 		err = do()
 	}
@@ -82,7 +82,7 @@ func (r *Replica) truncate(leaderEpoch record.LeaderEpoch, do func() error) (par
 func (r *Replica) truncatedLocked(err error) error {
 	log := r.log()
 	if m := r.move.Load(); m != nil {
-		m.truncate(log.LogEndOffset())
+		m.truncateLocked(log.LogEndOffset())
 	}
 	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(r.writer.state.HighWatermark())

@@ -64,7 +64,8 @@ func (s *Scrubber) stepPass(ctx context.Context) {
 		*p = pass{number: p.number + 1, startedMs: s.nowMs(), savedMs: s.nowMs(), remaining: s.planPass()}
 	} else {
 		next := &p.remaining[0]
-		if next.offset = s.verify(ctx, next.replica, next.offset); next.offset >= next.end {
+		next.offset = s.verify(ctx, next.replica, next.offset)
+		if next.offset >= next.end {
 			p.remaining = p.remaining[1:]
 		}
 	}
