@@ -76,7 +76,7 @@ type shard[M Machine] struct {
 		sync.Mutex
 		queue   []event[M]
 		woken   bool // check timers and the high watermark even if the queue is empty
-		running bool
+		running bool // one goroutine is in run; set by the one that starts it, cleared when it finds no work
 		closed  bool // closeEvent has been queued
 	}
 	highWatermark atomic.Int64

@@ -88,7 +88,8 @@ func (w *waiting) pop() (waiter, bool) {
 	}
 	x := w.list[w.head]
 	w.list[w.head] = waiter{}
-	if w.head++; w.head == len(w.list) {
+	w.head++
+	if w.head == len(w.list) {
 		w.list, w.head = w.list[:0], 0
 	}
 	return x, true
@@ -245,7 +246,8 @@ func (s *shard[M]) flush(nowMs int64) {
 	s.batch.reset()
 	if err == nil {
 		var last int64
-		if last, err = s.log.Append(b, record.Verification{}, nowMs); err == nil && last != s.next-1 {
+		last, err = s.log.Append(b, record.Verification{}, nowMs)
+		if err == nil && last != s.next-1 {
 			err = fmt.Errorf("%w: last offset %d, expected %d", errOutOfStep, last, s.next-1)
 		}
 	}

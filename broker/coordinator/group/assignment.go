@@ -98,7 +98,8 @@ func (t *Topics) hash(names iter.Seq[string]) (hash int64) {
 type counter[K comparable] map[K]int
 
 func (c counter[K]) add(key K, n int) {
-	if c[key] += n; c[key] == 0 {
+	c[key] += n
+	if c[key] == 0 {
 		delete(c, key)
 	}
 }

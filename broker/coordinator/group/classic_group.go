@@ -63,7 +63,7 @@ func newClassicGroup(id string, nowMs int64) *classicGroup {
 		pendingJoin:  map[string]*timer{},
 		offered:      map[string]int{},
 	}
-	g.sync.Value = func(o *op) { o.expirePendingSync(g) }
+	g.sync.Value = func(o *op) { g.expirePendingSync(o) }
 	return g
 }
 
@@ -83,7 +83,7 @@ func (g *classicGroup) resume(o *op) {
 		o.restartHeartbeat(member, member.sessionTimeoutMs)
 	}
 	if len(g.members) > o.cfg.MaxSize {
-		o.prepareRebalance(g, cause{event: groupTooLarge})
+		g.prepareRebalance(o, cause{event: groupTooLarge})
 	}
 }
 
@@ -99,7 +99,7 @@ func (g *classicGroup) allTimers() []*timer {
 }
 
 func (g *classicGroup) heartbeatTimer(m *member) timer {
-	return timer{Value: func(o *op) { o.expireHeartbeat(g, m) }}
+	return timer{Value: func(o *op) { g.expireHeartbeat(o, m) }}
 }
 
 func (g *classicGroup) tombstones() []machine.Record {
@@ -159,7 +159,8 @@ func (g *classicGroup) add(m *member, protocolType string) {
 // count adds n to the support count of each protocol that m offers.
 func (g *classicGroup) count(m *member, n int) {
 	for _, p := range m.protocols {
-		if g.offered[p.name] += n; g.offered[p.name] == 0 {
+		g.offered[p.name] += n
+		if g.offered[p.name] == 0 {
 			delete(g.offered, p.name)
 		}
 	}
@@ -244,7 +245,8 @@ func (g *classicGroup) selectProtocol() string {
 		i := slices.IndexFunc(m.protocols, func(p protocol) bool { return g.offered[p.name] == len(g.members) })
 		assert.That(i >= 0, "member %q of group %q offers no protocol that all have", m.id, g.id)
 		name := m.protocols[i].name
-		if votes[name]++; votes[name] == 1 {
+		votes[name]++
+		if votes[name] == 1 {
 			names = append(names, name)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func (m *Machine) Heartbeat(nowMs int64, req *kmsg.HeartbeatRequest) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil {
-		err := o.heartbeatAsClassic(g, req)
+		err := g.heartbeatAsClassic(o, req)
 		return o.effects, err
 	}
 	g := m.classic(req.Group)
@@ -39,17 +39,17 @@ func (o *op) restartHeartbeat(member *member, timeoutMs int32) {
 }
 
 // expireHeartbeat removes a member whose session has timed out, unless it is waiting at a barrier.
-func (o *op) expireHeartbeat(g *classicGroup, member *member) {
+func (g *classicGroup) expireHeartbeat(o *op, member *member) {
 	if member.hasSatisfiedHeartbeat() {
 		return
 	}
-	o.removeMember(g, member, kerr.UnknownMemberID)
+	g.removeMember(o, member, kerr.UnknownMemberID)
 	switch g.state {
 	case stateStable, stateCompletingRebalance:
-		o.rebalanceOrCompleteJoin(g, cause{event: sessionTimedOut, memberID: member.id})
+		g.rebalanceOrCompleteJoin(o, cause{event: sessionTimedOut, memberID: member.id})
 	case statePreparingRebalance:
 		if g.hasAllMembersJoined() {
-			o.completeJoin(g)
+			g.completeJoin(o)
 		}
 	}
 }

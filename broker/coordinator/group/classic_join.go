@@ -27,7 +27,7 @@ const firstSkipAssignment = 9
 func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil && len(g.members) > 0 {
-		o.answer(t, o.joinAsClassic(g, req))
+		o.answer(t, g.joinAsClassic(o, req))
 		return o.effects, nil
 	}
 	g := m.classic(req.Group)
@@ -51,23 +51,23 @@ func (m *Machine) JoinGroup(nowMs int64, req *JoinRequest, t machine.Token) (mac
 	}
 	var err error
 	switch {
-	case !o.acceptsJoin(g, req.MemberID):
+	case !g.acceptsJoin(o, req.MemberID):
 		if member := g.byID[req.MemberID]; member != nil {
-			o.removeMember(g, member, kerr.GroupMaxSizeReached)
+			g.removeMember(o, member, kerr.GroupMaxSizeReached)
 		} else {
-			o.removePending(g, req.MemberID)
+			g.removePending(o, req.MemberID)
 		}
 		o.answer(t, joinError("", kerr.GroupMaxSizeReached))
 	case req.MemberID == "":
-		o.joinNew(g, req, t)
+		g.joinNew(o, req, t)
 	default:
-		err = o.joinExisting(g, req, t)
+		err = g.joinExisting(o, req, t)
 	}
 	return o.effects, err
 }
 
 // acceptsJoin applies group.max.size. During a rebalance, the first members to rejoin are accepted.
-func (o *op) acceptsJoin(g *classicGroup, memberID string) bool {
+func (g *classicGroup) acceptsJoin(o *op, memberID string) bool {
 	member := g.byID[memberID]
 	switch g.state {
 	case stateEmpty:
@@ -80,7 +80,7 @@ func (o *op) acceptsJoin(g *classicGroup, memberID string) bool {
 }
 
 // joinNew is JoinGroup without a member id.
-func (o *op) joinNew(g *classicGroup, req *JoinRequest, t machine.Token) {
+func (g *classicGroup) joinNew(o *op, req *JoinRequest, t machine.Token) {
 	if !g.supports(req.ProtocolType, req.Protocols) {
 		o.answer(t, joinError("", kerr.InconsistentGroupProtocol))
 		return
@@ -88,29 +88,29 @@ func (o *op) joinNew(g *classicGroup, req *JoinRequest, t machine.Token) {
 	if req.InstanceID != nil {
 		id := *req.InstanceID + "-" + req.RandomUUID
 		if owner, ok := g.static[*req.InstanceID]; ok {
-			o.replaceStatic(g, g.byID[owner], req, id, t)
+			g.replaceStatic(o, g.byID[owner], req, id, t)
 		} else {
-			o.addMember(g, req, id, t)
+			g.addMember(o, req, id, t)
 		}
 		return
 	}
 	id := req.ClientID + "-" + req.RandomUUID
 	if req.Version < firstJoinNeedsID {
-		o.addMember(g, req, id, t)
+		g.addMember(o, req, id, t)
 		return
 	}
 	for len(g.pendingJoin) >= maxPendingMembers {
-		o.removePending(g, g.pendingOrder[0])
+		g.removePending(o, g.pendingOrder[0])
 		g.pendingOrder = g.pendingOrder[1:]
 	}
-	pending := &timer{Value: func(o *op) { o.expirePendingMember(g, id) }}
+	pending := &timer{Value: func(o *op) { g.expirePendingMember(o, id) }}
 	g.addPending(id, pending)
 	o.timers.Schedule(pending, o.nowMs+int64(req.SessionTimeoutMillis))
 	o.answer(t, joinError(id, kerr.MemberIDRequired))
 }
 
 // joinExisting is JoinGroup with a member ID, from a pending or an existing member.
-func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) error {
+func (g *classicGroup) joinExisting(o *op, req *JoinRequest, t machine.Token) error {
 	if !g.supports(req.ProtocolType, req.Protocols) {
 		o.answer(t, joinError(req.MemberID, kerr.InconsistentGroupProtocol))
 		return nil
@@ -119,7 +119,7 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 		if req.InstanceID != nil {
 			return kerr.UnknownServerError // only dynamic members can be pending
 		}
-		o.addMember(g, req, req.MemberID, t)
+		g.addMember(o, req, req.MemberID, t)
 		return nil
 	}
 	if err := g.validateMember(req.MemberID, req.InstanceID); err != nil {
@@ -129,16 +129,16 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 	member := g.byID[req.MemberID]
 	switch g.state {
 	case statePreparingRebalance:
-		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
+		g.updateMember(o, member, req, t)
+		g.rebalanceOrCompleteJoin(o, cause{memberRejoined, member.id, req.Reason})
 	case stateCompletingRebalance:
 		if member.offers(req.Protocols) {
 			// The previous JoinGroup response was lost.
 			o.answer(t, g.joinResponse(member))
 			return nil
 		}
-		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
+		g.updateMember(o, member, req, t)
+		g.rebalanceOrCompleteJoin(o, cause{memberRejoined, member.id, req.Reason})
 	case stateStable:
 		if !g.isLeader(member) && member.offers(req.Protocols) {
 			o.answer(t, g.joinResponse(member))
@@ -146,8 +146,8 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 		}
 		// The leader rejoins after a metadata change, and other members after a subscription
 		// change.
-		o.updateMember(g, member, req, t)
-		o.rebalanceOrCompleteJoin(g, cause{memberRejoined, member.id, req.Reason})
+		g.updateMember(o, member, req, t)
+		g.rebalanceOrCompleteJoin(o, cause{memberRejoined, member.id, req.Reason})
 	default:
 		o.answer(t, joinError(req.MemberID, kerr.UnknownMemberID))
 	}
@@ -155,8 +155,8 @@ func (o *op) joinExisting(g *classicGroup, req *JoinRequest, t machine.Token) er
 }
 
 // addMember adds a new member and parks its request at the join barrier.
-func (o *op) addMember(g *classicGroup, req *JoinRequest, id string, t machine.Token) {
-	o.removePending(g, id)
+func (g *classicGroup) addMember(o *op, req *JoinRequest, id string, t machine.Token) {
+	g.removePending(o, id)
 	if g.state == statePreparingRebalance && g.previousState == stateEmpty {
 		g.newMemberAdded = true
 	}
@@ -174,11 +174,11 @@ func (o *op) addMember(g *classicGroup, req *JoinRequest, id string, t machine.T
 	}
 	g.add(member, req.ProtocolType)
 	o.restartHeartbeat(member, NewMemberJoinTimeoutMs)
-	o.rebalanceOrCompleteJoin(g, cause{memberJoined, member.id, req.Reason})
+	g.rebalanceOrCompleteJoin(o, cause{memberJoined, member.id, req.Reason})
 }
 
 // updateMember updates a rejoining member and parks its request at the join barrier.
-func (o *op) updateMember(g *classicGroup, member *member, req *JoinRequest, t machine.Token) {
+func (g *classicGroup) updateMember(o *op, member *member, req *JoinRequest, t machine.Token) {
 	g.count(member, -1)
 	member.protocols = keepProtocols(req.Protocols)
 	g.count(member, 1)
@@ -194,9 +194,9 @@ func (o *op) updateMember(g *classicGroup, member *member, req *JoinRequest, t m
 
 // replaceStatic gives a static member's place to its new incarnation, under a new member id. As
 // long as that does not change the chosen protocol, the generation and all assignments stay.
-func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id string, t machine.Token) {
+func (g *classicGroup) replaceStatic(o *op, old *member, req *JoinRequest, id string, t machine.Token) {
 	previousLeader := g.leader
-	o.answerJoin(g, old, joinError(old.id, kerr.FencedInstanceID))
+	g.answerJoin(o, old, joinError(old.id, kerr.FencedInstanceID))
 	o.answerSync(old, syncError(kerr.FencedInstanceID))
 	o.timers.Cancel(&old.heartbeat)
 
@@ -219,33 +219,33 @@ func (o *op) replaceStatic(g *classicGroup, old *member, req *JoinRequest, id st
 	g.clearPendingSync(member)
 	// Like Kafka, keep the predecessor's session timeout until the first heartbeat.
 	o.restartHeartbeat(member, member.sessionTimeoutMs)
-	o.updateMember(g, member, req, t)
+	g.updateMember(o, member, req, t)
 
 	switch g.state {
 	case stateStable:
 		if *g.protocol != g.selectProtocol() {
-			o.rebalanceOrCompleteJoin(g, cause{memberReplaced, member.id, req.Reason})
+			g.rebalanceOrCompleteJoin(o, cause{memberReplaced, member.id, req.Reason})
 			return
 		}
 		record := groupRecord(g, nil)
 		if !o.fits(record) {
-			o.rebalanceOrCompleteJoin(g, cause{memberReplaced, member.id, req.Reason})
+			g.rebalanceOrCompleteJoin(o, cause{memberReplaced, member.id, req.Reason})
 			return
 		}
 		g.computeSubscribed() // matches what replay computes; Kafka waits for the next load
 		o.writeLive(record)
-		o.effects.Settled = o.settleStatic(g, member, req.Version, previousLeader)
+		o.effects.Settled = g.settleStatic(o, member, req.Version, previousLeader)
 	case stateCompletingRebalance:
-		o.prepareRebalance(g, cause{memberReplaced, member.id, req.Reason})
+		g.prepareRebalance(o, cause{memberReplaced, member.id, req.Reason})
 	default:
-		o.completeJoinIfAllJoined(g)
+		g.completeJoinIfAllJoined(o)
 	}
 }
 
 // settleStatic completes a replaced static member's JoinGroup once its new member ID is committed.
 // After a timeout the member gets an error and retries; the ID stays, because the record may still
 // commit.
-func (o *op) settleStatic(g *classicGroup, member *member, version int16, previousLeader string) func(int64, error) machine.Effects {
+func (g *classicGroup) settleStatic(o *op, member *member, version int16, previousLeader string) func(int64, error) machine.Effects {
 	m, t, generation := o.Machine, member.join, g.generation
 	return func(nowMs int64, err error) machine.Effects {
 		o := m.begin(nowMs)
@@ -255,7 +255,7 @@ func (o *op) settleStatic(g *classicGroup, member *member, version int16, previo
 		if err != nil {
 			response := joinError("", machine.OperationError(err))
 			response.Generation, response.Protocol, response.ProtocolType, response.LeaderID = g.generation, g.protocol, g.typeOrNil(), previousLeader
-			o.answerJoin(g, member, response)
+			g.answerJoin(o, member, response)
 			o.restartHeartbeat(member, member.sessionTimeoutMs)
 			return o.effects
 		}
@@ -270,7 +270,7 @@ func (o *op) settleStatic(g *classicGroup, member *member, version int16, previo
 			// reassign.
 			response.LeaderID, response.Members = previousLeader, nil
 		}
-		o.answerJoin(g, member, response)
+		g.answerJoin(o, member, response)
 		o.restartHeartbeat(member, member.sessionTimeoutMs)
 		return o.effects
 	}
@@ -298,7 +298,7 @@ func joinError(memberID string, err error) *kmsg.JoinGroupResponse {
 }
 
 // answerJoin completes a member's parked JoinGroup, if any.
-func (o *op) answerJoin(g *classicGroup, member *member, response *kmsg.JoinGroupResponse) {
+func (g *classicGroup) answerJoin(o *op, member *member, response *kmsg.JoinGroupResponse) {
 	if member.join != 0 {
 		o.answer(member.join, response)
 		member.join = 0
@@ -307,7 +307,7 @@ func (o *op) answerJoin(g *classicGroup, member *member, response *kmsg.JoinGrou
 }
 
 // removePending discards a pending member ID.
-func (o *op) removePending(g *classicGroup, memberID string) {
+func (g *classicGroup) removePending(o *op, memberID string) {
 	if t := g.pendingJoin[memberID]; t != nil {
 		o.timers.Cancel(t)
 		delete(g.pendingJoin, memberID)
@@ -315,16 +315,16 @@ func (o *op) removePending(g *classicGroup, memberID string) {
 }
 
 // removeMember removes a member and fails its parked requests with err.
-func (o *op) removeMember(g *classicGroup, member *member, err error) {
+func (g *classicGroup) removeMember(o *op, member *member, err error) {
 	o.timers.Cancel(&member.heartbeat)
-	o.answerJoin(g, member, joinError("", err))
+	g.answerJoin(o, member, joinError("", err))
 	o.answerSync(member, syncError(err))
 	g.drop(member)
 }
 
-func (o *op) expirePendingMember(g *classicGroup, memberID string) {
+func (g *classicGroup) expirePendingMember(o *op, memberID string) {
 	delete(g.pendingJoin, memberID)
 	if g.state == statePreparingRebalance && g.hasAllMembersJoined() {
-		o.completeJoin(g)
+		g.completeJoin(o)
 	}
 }

@@ -11,7 +11,7 @@ import (
 func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGroupRequestMember) ([]kmsg.LeaveGroupResponseMember, machine.Effects) {
 	o := m.begin(nowMs)
 	if g := m.consumer(groupID); g != nil {
-		results := o.leaveAsClassic(g, leaving)
+		results := g.leaveAsClassic(o, leaving)
 		return results, o.effects
 	}
 	g := m.classic(groupID)
@@ -21,7 +21,7 @@ func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGr
 		results[i] = kmsg.LeaveGroupResponseMember{MemberID: l.MemberID, InstanceID: l.InstanceID}
 		err := error(kerr.UnknownMemberID)
 		if g != nil {
-			err = o.leave(g, l)
+			err = g.leave(o, l)
 		}
 		results[i].ErrorCode = codeOf(err)
 		if err == nil {
@@ -31,15 +31,15 @@ func (m *Machine) LeaveGroup(nowMs int64, groupID string, leaving []kmsg.LeaveGr
 	if left != nil {
 		switch g.state {
 		case stateStable, stateCompletingRebalance:
-			o.rebalanceOrCompleteJoin(g, *left)
+			g.rebalanceOrCompleteJoin(o, *left)
 		case statePreparingRebalance:
-			o.completeJoinIfAllJoined(g)
+			g.completeJoinIfAllJoined(o)
 		}
 	}
 	return results, o.effects
 }
 
-func (o *op) leave(g *classicGroup, l kmsg.LeaveGroupRequestMember) error {
+func (g *classicGroup) leave(o *op, l kmsg.LeaveGroupRequestMember) error {
 	memberID := l.MemberID
 	if memberID == "" {
 		if l.InstanceID == nil {
@@ -51,12 +51,12 @@ func (o *op) leave(g *classicGroup, l kmsg.LeaveGroupRequestMember) error {
 		}
 		memberID = owner
 	} else if g.pendingJoin[memberID] != nil {
-		o.removePending(g, memberID)
+		g.removePending(o, memberID)
 		return nil
 	}
 	if err := g.validateMember(memberID, l.InstanceID); err != nil {
 		return err
 	}
-	o.removeMember(g, g.byID[memberID], kerr.UnknownMemberID)
+	g.removeMember(o, g.byID[memberID], kerr.UnknownMemberID)
 	return nil
 }

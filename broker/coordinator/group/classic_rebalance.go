@@ -10,20 +10,20 @@ const minLeaderlessWaitMs = 100
 
 // rebalanceOrCompleteJoin starts a rebalance, or tries to complete the join phase of the current
 // one.
-func (o *op) rebalanceOrCompleteJoin(g *classicGroup, why cause) {
+func (g *classicGroup) rebalanceOrCompleteJoin(o *op, why cause) {
 	if g.canRebalance() {
-		o.prepareRebalance(g, why)
+		g.prepareRebalance(o, why)
 		return
 	}
-	o.completeJoinIfAllJoined(g)
+	g.completeJoinIfAllJoined(o)
 }
 
 // prepareRebalance opens the join barrier. An empty group's first rebalance waits for
 // group.initial.rebalance.delay.ms, because members tend to start together.
-func (o *op) prepareRebalance(g *classicGroup, why cause) {
+func (g *classicGroup) prepareRebalance(o *op, why cause) {
 	o.reportRebalance(g.id, g.generation+1, why)
 	if g.state == stateCompletingRebalance {
-		o.abandonAssignment(g, kerr.RebalanceInProgress)
+		g.abandonAssignment(o, kerr.RebalanceInProgress)
 	}
 	g.clearAllPendingSync()
 	o.timers.Cancel(&g.sync)
@@ -32,62 +32,62 @@ func (o *op) prepareRebalance(g *classicGroup, why cause) {
 	g.transitionTo(statePreparingRebalance, o.nowMs)
 	if initial {
 		delay := int64(o.cfg.InitialRebalanceDelayMs)
-		o.extendInitialJoin(g, delay, max(int64(g.rebalanceTimeoutMs())-delay, 0))
+		g.extendInitialJoin(o, delay, max(int64(g.rebalanceTimeoutMs())-delay, 0))
 		return
 	}
 	if g.hasAllMembersJoined() {
-		o.completeJoin(g)
+		g.completeJoin(o)
 		return
 	}
-	o.startJoinTimer(g, 0)
+	g.startJoinTimer(o, 0)
 }
 
-func (o *op) startJoinTimer(g *classicGroup, minMs int64) {
+func (g *classicGroup) startJoinTimer(o *op, minMs int64) {
 	o.timers.Cancel(&g.join)
-	g.join.Value = func(o *op) { o.completeJoin(g) }
+	g.join.Value = func(o *op) { g.completeJoin(o) }
 	o.timers.Schedule(&g.join, o.nowMs+max(int64(g.rebalanceTimeoutMs()), minMs))
 }
 
 // extendInitialJoin keeps the first barrier open for delayMs; remainingMs is how much longer it may
 // stay open after that.
-func (o *op) extendInitialJoin(g *classicGroup, delayMs, remainingMs int64) {
+func (g *classicGroup) extendInitialJoin(o *op, delayMs, remainingMs int64) {
 	o.timers.Cancel(&g.join)
-	g.join.Value = func(o *op) { o.extendOrCompleteInitialJoin(g, delayMs, remainingMs) }
+	g.join.Value = func(o *op) { g.extendOrCompleteInitialJoin(o, delayMs, remainingMs) }
 	o.timers.Schedule(&g.join, o.nowMs+delayMs)
 }
 
 // extendOrCompleteInitialJoin closes the first barrier unless a member joined during the last
 // delay.
-func (o *op) extendOrCompleteInitialJoin(g *classicGroup, delayMs, remainingMs int64) {
+func (g *classicGroup) extendOrCompleteInitialJoin(o *op, delayMs, remainingMs int64) {
 	if !g.newMemberAdded || remainingMs == 0 {
-		o.completeJoin(g)
+		g.completeJoin(o)
 		return
 	}
 	g.newMemberAdded = false
-	o.extendInitialJoin(g, min(int64(o.cfg.InitialRebalanceDelayMs), remainingMs), max(remainingMs-delayMs, 0))
+	g.extendInitialJoin(o, min(int64(o.cfg.InitialRebalanceDelayMs), remainingMs), max(remainingMs-delayMs, 0))
 }
 
 // completeJoinIfAllJoined closes the barrier once all members have rejoined, except in the initial
 // rebalance.
-func (o *op) completeJoinIfAllJoined(g *classicGroup) {
+func (g *classicGroup) completeJoinIfAllJoined(o *op) {
 	if g.state == statePreparingRebalance && g.previousState != stateEmpty && g.hasAllMembersJoined() {
-		o.completeJoin(g)
+		g.completeJoin(o)
 	}
 }
 
 // completeJoin closes the join barrier. It removes dynamic members that have not rejoined and
 // starts the next generation.
-func (o *op) completeJoin(g *classicGroup) {
+func (g *classicGroup) completeJoin(o *op) {
 	o.timers.Cancel(&g.join)
 	for i := 0; i < len(g.members); {
 		if member := g.members[i]; member.join == 0 && member.instanceID == nil {
-			o.removeMember(g, member, kerr.UnknownMemberID)
+			g.removeMember(o, member, kerr.UnknownMemberID)
 			continue
 		}
 		i++
 	}
 	if !g.electJoinedLeader() && len(g.members) > 0 {
-		o.startJoinTimer(g, minLeaderlessWaitMs) // only absent static members remain; wait for one to lead
+		g.startJoinTimer(o, minLeaderlessWaitMs) // only absent static members remain; wait for one to lead
 		return
 	}
 	g.nextGeneration(o.nowMs)
@@ -96,7 +96,7 @@ func (o *op) completeJoin(g *classicGroup) {
 		return
 	}
 	for _, member := range g.members {
-		o.answerJoin(g, member, g.joinResponse(member))
+		g.answerJoin(o, member, g.joinResponse(member))
 		o.restartHeartbeat(member, member.sessionTimeoutMs)
 		member.isNew = false
 		g.setPendingSync(member)

@@ -12,7 +12,7 @@ import (
 func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.Token) (machine.Effects, error) {
 	o := m.begin(nowMs)
 	if g := m.consumer(req.Group); g != nil {
-		o.answer(t, o.syncAsClassic(g, req))
+		o.answer(t, g.syncAsClassic(o, req))
 		return o.effects, nil
 	}
 	g := m.classic(req.Group)
@@ -32,12 +32,12 @@ func (m *Machine) SyncGroup(nowMs int64, req *kmsg.SyncGroupRequest, t machine.T
 		// Complete an earlier request from another connection. Kafka never responds to it.
 		o.answerSync(member, syncError(kerr.RebalanceInProgress))
 		member.sync = t
-		o.arrivedAtSync(g, member)
+		g.arrivedAtSync(o, member)
 		if g.isLeader(member) && g.stored != g.generation {
-			o.storeAssignment(g, req.GroupAssignment)
+			g.storeAssignment(o, req.GroupAssignment)
 		}
 	case stateStable:
-		o.arrivedAtSync(g, member)
+		g.arrivedAtSync(o, member)
 		o.answer(t, g.syncResponse(member))
 	}
 	return o.effects, nil
@@ -58,7 +58,7 @@ func (g *classicGroup) validateSync(req *kmsg.SyncGroupRequest) error {
 }
 
 // arrivedAtSync notes that a member of this generation has sent SyncGroup.
-func (o *op) arrivedAtSync(g *classicGroup, member *member) {
+func (g *classicGroup) arrivedAtSync(o *op, member *member) {
 	g.clearPendingSync(member)
 	if g.pendingSync == 0 {
 		o.timers.Cancel(&g.sync)
@@ -67,7 +67,7 @@ func (o *op) arrivedAtSync(g *classicGroup, member *member) {
 
 // storeAssignment logs the leader's assignment. Members receive it after the commit, unless the
 // group has started another rebalance.
-func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGroupAssignment) {
+func (g *classicGroup) storeAssignment(o *op, decided []kmsg.SyncGroupRequestGroupAssignment) {
 	assignment := make(map[string][]byte, len(decided))
 	for _, a := range decided {
 		if g.byID[a.MemberID] != nil {
@@ -76,8 +76,8 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 	}
 	record := groupRecord(g, assignment)
 	if !o.fits(record) {
-		o.abandonAssignment(g, kerr.UnknownServerError)
-		o.rebalanceOrCompleteJoin(g, cause{event: assignmentNotStored})
+		g.abandonAssignment(o, kerr.UnknownServerError)
+		g.rebalanceOrCompleteJoin(o, cause{event: assignmentNotStored})
 		return
 	}
 	o.writeLive(record)
@@ -89,8 +89,8 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 			return o.effects
 		}
 		if err != nil {
-			o.abandonAssignment(g, machine.OperationError(err))
-			o.rebalanceOrCompleteJoin(g, cause{event: assignmentNotStored})
+			g.abandonAssignment(o, machine.OperationError(err))
+			g.rebalanceOrCompleteJoin(o, cause{event: assignmentNotStored})
 			return o.effects
 		}
 		for _, member := range g.members {
@@ -98,7 +98,7 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 			if member.assignment == nil {
 				member.assignment = []byte{}
 			}
-			o.releaseSync(g, member, g.syncResponse(member))
+			g.releaseSync(o, member, g.syncResponse(member))
 		}
 		g.transitionTo(stateStable, nowMs)
 		return o.effects
@@ -106,15 +106,15 @@ func (o *op) storeAssignment(g *classicGroup, decided []kmsg.SyncGroupRequestGro
 }
 
 // abandonAssignment clears the assignment and fails the parked SyncGroup requests.
-func (o *op) abandonAssignment(g *classicGroup, err error) {
+func (g *classicGroup) abandonAssignment(o *op, err error) {
 	for _, member := range g.members {
 		member.assignment = []byte{}
-		o.releaseSync(g, member, syncError(err))
+		g.releaseSync(o, member, syncError(err))
 	}
 }
 
 // releaseSync completes a member's parked SyncGroup and renews its session.
-func (o *op) releaseSync(g *classicGroup, member *member, response *kmsg.SyncGroupResponse) {
+func (g *classicGroup) releaseSync(o *op, member *member, response *kmsg.SyncGroupResponse) {
 	if member.sync != 0 {
 		o.answerSync(member, response)
 		o.restartHeartbeat(member, member.sessionTimeoutMs)
@@ -144,16 +144,16 @@ func syncError(err error) *kmsg.SyncGroupResponse {
 }
 
 // expirePendingSync removes the members of this generation that have not sent SyncGroup in time.
-func (o *op) expirePendingSync(g *classicGroup) {
+func (g *classicGroup) expirePendingSync(o *op) {
 	if g.state != stateCompletingRebalance && g.state != stateStable || g.pendingSync == 0 {
 		return
 	}
 	for i := 0; i < len(g.members); {
 		if member := g.members[i]; member.pendingSync {
-			o.removeMember(g, member, kerr.UnknownMemberID)
+			g.removeMember(o, member, kerr.UnknownMemberID)
 			continue
 		}
 		i++
 	}
-	o.prepareRebalance(g, cause{event: syncTimedOut})
+	g.prepareRebalance(o, cause{event: syncTimedOut})
 }

@@ -14,7 +14,7 @@ import (
 // barriers and no leader: JoinGroup reports ownership and reconciles, SyncGroup returns the
 // assignment, and Heartbeat requests another JoinGroup. The generation is the member epoch.
 
-func (o *op) joinAsClassic(g *consumerGroup, req *JoinRequest) *kmsg.JoinGroupResponse {
+func (g *consumerGroup) joinAsClassic(o *op, req *JoinRequest) *kmsg.JoinGroupResponse {
 	cfg := new(o.env.Consumer(g.id))
 	id := cmp.Or(req.MemberID, req.NewMemberID, req.RandomUUID)
 	if err := g.checkClassicJoin(cfg, id, req); err != nil {
@@ -30,7 +30,7 @@ func (o *op) joinAsClassic(g *consumerGroup, req *JoinRequest) *kmsg.JoinGroupRe
 	holder := g.staticMember(req.InstanceID)
 	changesProtocol := holder != nil && holder.Classic == nil
 	if holder != nil && req.MemberID == "" {
-		o.succeedStatic(g, holder, id)
+		g.succeedStatic(o, holder, id)
 	}
 
 	next := g.memberRecord(id)
@@ -38,20 +38,20 @@ func (o *op) joinAsClassic(g *consumerGroup, req *JoinRequest) *kmsg.JoinGroupRe
 	next.ClientID, next.ClientHost, next.RebalanceTimeoutMs = req.ClientID, req.ClientHost, req.RebalanceTimeoutMillis
 	next.Topics, next.Regex = subscription.Topics, new("")
 	next.Classic = encodeProtocols(req.SessionTimeoutMillis, keepProtocols(req.Protocols))
-	resubscribed := o.putMember(g, cfg, id, next)
+	resubscribed := g.putMember(o, cfg, id, next)
 	m := g.members[id]
 	// A group that is about to become classic leaves the next assignment to its leader.
-	downgrades := changesProtocol && o.mayDowngrade(g)
+	downgrades := changesProtocol && g.mayDowngrade(o)
 	if !downgrades {
-		o.updateTarget(g, cfg)
+		g.updateTarget(o, cfg)
 	}
-	o.reconcile(g, m, o.topics.ownership(subscription), resubscribed)
+	g.reconcile(o, m, o.topics.ownership(subscription), resubscribed)
 	o.renewSession(g, id, req.SessionTimeoutMillis)
 	o.stopTimer(&o.timeoutsOf(g, id).join)
 	o.startTimer(&o.timeoutsOf(g, id).sync, req.RebalanceTimeoutMillis)
 	if downgrades {
-		if classic := o.downgrade(g); classic != nil && g.state() != stateStable {
-			o.prepareRebalance(classic, cause{memberReplaced, id, req.Reason})
+		if classic := g.downgrade(o); classic != nil && g.state() != stateStable {
+			classic.prepareRebalance(o, cause{memberReplaced, id, req.Reason})
 		}
 	}
 	return &kmsg.JoinGroupResponse{MemberID: id, Generation: m.epoch, ProtocolType: new(consumerProtocolType), Protocol: &req.Protocols[0].Name}
@@ -89,7 +89,7 @@ func (g *consumerGroup) findClassicMember(id string, instanceID *string, generat
 	return m, nil
 }
 
-func (o *op) syncAsClassic(g *consumerGroup, req *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
+func (g *consumerGroup) syncAsClassic(o *op, req *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	m, err := g.findClassicMember(req.MemberID, req.InstanceID, req.Generation)
 	if err != nil {
 		return syncError(err)
@@ -100,7 +100,7 @@ func (o *op) syncAsClassic(g *consumerGroup, req *kmsg.SyncGroupRequest) *kmsg.S
 	}
 	// A member with partitions to revoke is behind too, but needs its assignment to catch up.
 	if m.epoch < g.target.Epoch && m.state != memberUnrevoked {
-		return syncError(o.requestRejoin(g, m))
+		return syncError(g.requestRejoin(o, m))
 	}
 	o.stopTimer(&o.timeoutsOf(g, m.id).sync)
 	o.renewSession(g, m.id, m.Classic.SessionTimeoutMs)
@@ -110,7 +110,7 @@ func (o *op) syncAsClassic(g *consumerGroup, req *kmsg.SyncGroupRequest) *kmsg.S
 	}
 }
 
-func (o *op) heartbeatAsClassic(g *consumerGroup, req *kmsg.HeartbeatRequest) error {
+func (g *consumerGroup) heartbeatAsClassic(o *op, req *kmsg.HeartbeatRequest) error {
 	m, err := g.findClassicMember(req.MemberID, req.InstanceID, req.Generation)
 	if err != nil {
 		return err
@@ -118,19 +118,19 @@ func (o *op) heartbeatAsClassic(g *consumerGroup, req *kmsg.HeartbeatRequest) er
 	o.renewSession(g, m.id, m.Classic.SessionTimeoutMs)
 	if g.classicMembers == len(g.members) {
 		// No ConsumerGroupHeartbeat will arrive to keep the target up to date.
-		o.advanceEpoch(g, cause{})
-		o.updateTarget(g, new(o.env.Consumer(g.id)))
+		g.advanceEpoch(o, cause{})
+		g.updateTarget(o, new(o.env.Consumer(g.id)))
 	}
 	blocked := func(p assignor.Partition) bool { return g.isHeldByAnother(m, p) }
 	if m.epoch < g.target.Epoch || m.state == memberUnrevoked ||
 		m.state == memberUnreleased && !slices.ContainsFunc(g.targets[m.id], blocked) {
-		return o.requestRejoin(g, m)
+		return g.requestRejoin(o, m)
 	}
 	return nil
 }
 
 // requestRejoin returns the error that makes a classic member rejoin, and starts its deadline.
-func (o *op) requestRejoin(g *consumerGroup, m *consumerMember) error {
+func (g *consumerGroup) requestRejoin(o *op, m *consumerMember) error {
 	if join := &o.timeoutsOf(g, m.id).join; !join.Scheduled() {
 		o.startTimer(join, m.RebalanceTimeoutMs)
 	}
@@ -138,7 +138,7 @@ func (o *op) requestRejoin(g *consumerGroup, m *consumerMember) error {
 }
 
 // leaveAsClassic serves LeaveGroup, with which admin clients remove members of either protocol.
-func (o *op) leaveAsClassic(g *consumerGroup, leaving []kmsg.LeaveGroupRequestMember) []kmsg.LeaveGroupResponseMember {
+func (g *consumerGroup) leaveAsClassic(o *op, leaving []kmsg.LeaveGroupRequestMember) []kmsg.LeaveGroupResponseMember {
 	results := make([]kmsg.LeaveGroupResponseMember, len(leaving))
 	var ids []string
 	var why cause
@@ -154,7 +154,7 @@ func (o *op) leaveAsClassic(g *consumerGroup, leaving []kmsg.LeaveGroupRequestMe
 		}
 	}
 	if len(ids) > 0 {
-		o.fenceMembers(g, why, sortedSet(ids)...)
+		g.fenceMembers(o, why, sortedSet(ids)...)
 	}
 	return results
 }

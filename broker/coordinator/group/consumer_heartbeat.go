@@ -32,18 +32,18 @@ func (o *op) consumerHeartbeat(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGro
 		return nil, err
 	}
 	id := cmp.Or(req.MemberID, req.NewMemberID)
-	if err := o.admit(g, cfg, id, req); err != nil {
+	if err := g.admit(o, cfg, id, req); err != nil {
 		return nil, err
 	}
 	g.regexRefresh.viewer = req.Viewer
 	regexes := len(g.regexes)
-	resubscribed := o.putMember(g, cfg, id, req.applyTo(g.memberRecord(id)))
+	resubscribed := g.putMember(o, cfg, id, req.applyTo(g.memberRecord(id)))
 	if len(g.regexes) > max(regexes, maxGroupRegexes) {
 		return nil, errorf(kerr.InvalidRegularExpression, "The group already subscribes to %d regular expressions.", regexes)
 	}
 	m := g.members[id]
-	o.updateTarget(g, cfg)
-	reassigned := o.reconcile(g, m, req.Topics, resubscribed)
+	g.updateTarget(o, cfg)
+	reassigned := g.reconcile(o, m, req.Topics, resubscribed)
 	o.renewSession(g, id, cfg.SessionTimeoutMs)
 
 	resp := &kmsg.ConsumerGroupHeartbeatResponse{MemberID: &id, MemberEpoch: m.epoch, HeartbeatIntervalMillis: cfg.HeartbeatIntervalMs}
@@ -71,7 +71,7 @@ func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatReques
 			return nil, o.errNoGroup(req.Group, typeConsumer)
 		}
 		if !isEmpty(existing) {
-			return o.upgrade(existing, cfg)
+			return existing.upgrade(o, cfg)
 		}
 	case nil:
 		if !joins {
@@ -87,7 +87,7 @@ func (o *op) groupForHeartbeat(cfg *ConsumerConfig, req *ConsumerHeartbeatReques
 
 // admit checks that the sender may join, or is a member at a valid epoch. A known member may
 // always join again: it has been fenced, or the response to its join was lost.
-func (o *op) admit(g *consumerGroup, cfg *ConsumerConfig, id string, req *ConsumerHeartbeatRequest) error {
+func (g *consumerGroup) admit(o *op, cfg *ConsumerConfig, id string, req *ConsumerHeartbeatRequest) error {
 	if err := g.checkCapacity(cfg.MaxSize, id, req.InstanceID); err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (o *op) admit(g *consumerGroup, cfg *ConsumerConfig, id string, req *Consum
 	}
 	old, err := g.predecessor(id, req.InstanceID)
 	if old != nil {
-		o.succeedStatic(g, old, id)
+		g.succeedStatic(o, old, id)
 	}
 	return err
 }
@@ -113,9 +113,9 @@ func (o *op) consumerLeave(req *ConsumerHeartbeatRequest) (*kmsg.ConsumerGroupHe
 		return nil, err
 	}
 	if req.MemberEpoch == staticLeaveEpoch {
-		o.suspendStatic(g, m)
+		g.suspendStatic(o, m)
 	} else {
-		o.fenceMembers(g, cause{event: memberLeft, memberID: m.id}, m.id)
+		g.fenceMembers(o, cause{event: memberLeft, memberID: m.id}, m.id)
 	}
 	return &kmsg.ConsumerGroupHeartbeatResponse{MemberID: &req.MemberID, MemberEpoch: req.MemberEpoch}, nil
 }

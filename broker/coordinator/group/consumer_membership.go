@@ -17,14 +17,14 @@ func (g *consumerGroup) memberRecord(id string) logrecord.ConsumerMember {
 
 // putMember adds or updates a member and bumps the group epoch if that affects the assignment. It
 // reports whether the member's subscription changed.
-func (o *op) putMember(g *consumerGroup, cfg *ConsumerConfig, id string, next logrecord.ConsumerMember) (resubscribed bool) {
+func (g *consumerGroup) putMember(o *op, cfg *ConsumerConfig, id string, next logrecord.ConsumerMember) (resubscribed bool) {
 	before := consumerMember{ConsumerMember: g.memberRecord(id)}
 	isNew := g.members[id] == nil
 	why := cause{memberID: id}
 	if isNew || !reflect.DeepEqual(before.ConsumerMember, next) {
 		assignorBefore := g.assignorName(cfg)
 		o.write(g, logrecord.KeyConsumerMember, id, &next)
-		o.releaseRegex(g, before.regex())
+		g.releaseRegex(o, before.regex())
 
 		regex := g.members[id].regex()
 		newTopics, newRegex := !slices.Equal(before.Topics, next.Topics), regex != before.regex()
@@ -39,22 +39,22 @@ func (o *op) putMember(g *consumerGroup, cfg *ConsumerConfig, id string, next lo
 			why.event = assignorChanged
 		}
 	}
-	o.advanceEpoch(g, why)
+	g.advanceEpoch(o, why)
 	if next.Classic == nil { // a classic join has no TopicViewer
-		o.refreshRegexes(g)
+		g.refreshRegexes(o)
 	}
 	return resubscribed
 }
 
 // succeedStatic gives a static member's partitions to its new incarnation, without a rebalance.
-func (o *op) succeedStatic(g *consumerGroup, old *consumerMember, id string) {
+func (g *consumerGroup) succeedStatic(o *op, old *consumerMember, id string) {
 	member, target, inherited := old.ConsumerMember, g.targets[old.id], old.progress
 	inherited.epoch, inherited.previousEpoch = joinEpoch, joinEpoch
 	o.replaceMember(g, old.id, id, &member, targetRecord(target), inherited.record())
 }
 
 // suspendStatic reserves a departing static member's partitions until its session times out.
-func (o *op) suspendStatic(g *consumerGroup, m *consumerMember) {
+func (g *consumerGroup) suspendStatic(o *op, m *consumerMember) {
 	away := m.progress
 	away.epoch, away.assigned, away.revoking = staticLeaveEpoch, atEpoch(m.assigned.sorted(), joinEpoch), nil
 	o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, away.record())
@@ -62,20 +62,20 @@ func (o *op) suspendStatic(g *consumerGroup, m *consumerMember) {
 }
 
 // fenceMembers removes distinct members and rebalances the others.
-func (o *op) fenceMembers(g *consumerGroup, why cause, ids ...string) {
+func (g *consumerGroup) fenceMembers(o *op, why cause, ids ...string) {
 	for _, id := range ids {
 		regex := g.members[id].regex()
 		o.deleteMember(g, id)
-		o.releaseRegex(g, regex)
+		g.releaseRegex(o, regex)
 	}
-	if classic := o.downgrade(g); classic != nil {
-		o.prepareRebalance(classic, why)
+	if classic := g.downgrade(o); classic != nil {
+		classic.prepareRebalance(o, why)
 		return
 	}
-	o.advanceEpoch(g, why)
+	g.advanceEpoch(o, why)
 	if len(g.members) == 0 {
 		o.settleEmpty(g, g.current.Epoch)
 	}
 }
 
-func (g *consumerGroup) fence(o *op, why cause) { o.fenceMembers(g, why, why.memberID) }
+func (g *consumerGroup) fence(o *op, why cause) { g.fenceMembers(o, why, why.memberID) }

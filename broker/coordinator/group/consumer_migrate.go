@@ -18,45 +18,45 @@ func errUpgrade(id, because string) error {
 
 // upgrade converts a classic group into a consumer group in which every member keeps its
 // partitions. After an error the caller must roll the operation back.
-func (o *op) upgrade(classic *classicGroup, cfg *ConsumerConfig) (*consumerGroup, error) {
+func (g *classicGroup) upgrade(o *op, cfg *ConsumerConfig) (*consumerGroup, error) {
 	switch {
 	case !cfg.Upgrade:
-		return nil, errUpgrade(classic.id, "online upgrade is disabled")
-	case !classic.usesConsumerProtocol():
-		return nil, errUpgrade(classic.id, "the group does not use the consumer embedded protocol")
-	case len(classic.members) > cfg.MaxSize:
-		return nil, errUpgrade(classic.id, "the group size exceeds the consumer group maximum size")
+		return nil, errUpgrade(g.id, "online upgrade is disabled")
+	case !g.usesConsumerProtocol():
+		return nil, errUpgrade(g.id, "the group does not use the consumer embedded protocol")
+	case len(g.members) > cfg.MaxSize:
+		return nil, errUpgrade(g.id, "the group size exceeds the consumer group maximum size")
 	}
-	epoch := max(classic.generation, initialGroupEpoch)
-	members, err := o.upgradedMembers(classic, epoch)
+	epoch := max(g.generation, initialGroupEpoch)
+	members, err := g.upgradedMembers(o, epoch)
 	if err != nil {
 		return nil, err
 	}
 	// Members at a barrier join again. Their sessions restart in case the upgrade is rolled back.
-	for _, m := range classic.members {
+	for _, m := range g.members {
 		if m.join != 0 {
-			o.answerJoin(classic, m, joinError(m.id, kerr.RebalanceInProgress))
+			g.answerJoin(o, m, joinError(m.id, kerr.RebalanceInProgress))
 			o.restartHeartbeat(m, m.sessionTimeoutMs)
 		}
-		o.releaseSync(classic, m, syncError(kerr.RebalanceInProgress))
+		g.releaseSync(o, m, syncError(kerr.RebalanceInProgress))
 	}
 
-	g := newConsumerGroup(classic.id)
-	o.replaceGroup(g.id, g)
+	upgraded := newConsumerGroup(g.id)
+	o.replaceGroup(upgraded.id, upgraded)
 	for _, m := range members {
-		o.write(g, logrecord.KeyConsumerMember, m.id, &m.ConsumerMember)
-		o.write(g, logrecord.KeyConsumerTargetAssignment, m.id, targetRecord(m.assigned.sorted()))
-		o.write(g, logrecord.KeyConsumerCurrentAssignment, m.id, m.record())
+		o.write(upgraded, logrecord.KeyConsumerMember, m.id, &m.ConsumerMember)
+		o.write(upgraded, logrecord.KeyConsumerTargetAssignment, m.id, targetRecord(m.assigned.sorted()))
+		o.write(upgraded, logrecord.KeyConsumerCurrentAssignment, m.id, m.record())
 	}
 	// Without a metadata hash the group rebalances, as it must if its assignment is unfinished.
 	current := &logrecord.ConsumerGroupEpoch{Epoch: epoch}
-	if classic.state == stateStable && g.isFullyAssigned(o.topics) {
-		current.MetadataHash = o.topics.hash(maps.Keys(g.topics))
+	if g.state == stateStable && upgraded.isFullyAssigned(o.topics) {
+		current.MetadataHash = o.topics.hash(maps.Keys(upgraded.topics))
 	}
-	o.write(g, logrecord.KeyConsumerGroupEpoch, "", current)
-	o.write(g, logrecord.KeyConsumerTargetEpoch, "", &logrecord.TargetEpoch{Epoch: epoch})
-	g.resume(o)
-	return g, nil
+	o.write(upgraded, logrecord.KeyConsumerGroupEpoch, "", current)
+	o.write(upgraded, logrecord.KeyConsumerTargetEpoch, "", &logrecord.TargetEpoch{Epoch: epoch})
+	upgraded.resume(o)
+	return upgraded, nil
 }
 
 // isFullyAssigned reports whether members hold all subscribed partitions, and only their own topics.
@@ -72,21 +72,21 @@ func (g *consumerGroup) isFullyAssigned(topics *Topics) bool {
 	return !g.hasUnsubscribedTarget("", topics)
 }
 
-func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMember, error) {
+func (g *classicGroup) upgradedMembers(o *op, epoch int32) ([]*consumerMember, error) {
 	var members []*consumerMember
 	var reports []ownership
 	taken := partitionEpochs{}
-	for _, m := range classic.members {
+	for _, m := range g.members {
 		// A member that joined in the current rebalance may not offer the group's last protocol.
-		chosen := slices.IndexFunc(m.protocols, func(p protocol) bool { return classic.protocol != nil && p.name == *classic.protocol })
+		chosen := slices.IndexFunc(m.protocols, func(p protocol) bool { return g.protocol != nil && p.name == *g.protocol })
 		subscription, ok := parseSubscription(m.protocols[max(chosen, 0)].metadata)
 		var assignment kmsg.ConsumerMemberAssignment
 		if !ok || len(m.assignment) > 0 && assignment.ReadFrom(m.assignment) != nil {
-			return nil, errUpgrade(classic.id, "the embedded consumer protocol is malformed")
+			return nil, errUpgrade(g.id, "the embedded consumer protocol is malformed")
 		}
 		assigned := o.topics.decodeAssignment(&assignment, epoch)
 		if len(assignment.UserData) > 0 || slices.ContainsFunc(assigned.sorted(), taken.has) {
-			return nil, errUpgrade(classic.id, "an unsupported custom assignor is in use. "+
+			return nil, errUpgrade(g.id, "an unsupported custom assignor is in use. "+
 				"Please refer to the documentation or switch to a default assignor before re-attempting the upgrade")
 		}
 		maps.Copy(taken, assigned)
@@ -114,7 +114,7 @@ func (o *op) upgradedMembers(classic *classicGroup, epoch int32) ([]*consumerMem
 }
 
 // mayDowngrade reports whether all members are classic and may form a classic group.
-func (o *op) mayDowngrade(g *consumerGroup) bool {
+func (g *consumerGroup) mayDowngrade(o *op) bool {
 	size := len(g.members)
 	return g.classicMembers == size && size <= o.cfg.MaxSize && o.env.Consumer(g.id).Downgrade &&
 		slices.Contains(slices.Collect(maps.Values(g.protocols)), size)
@@ -122,8 +122,8 @@ func (o *op) mayDowngrade(g *consumerGroup) bool {
 
 // downgrade converts g into a stable classic group in which every member keeps its partitions. It
 // returns nil if g remains a consumer group.
-func (o *op) downgrade(g *consumerGroup) *classicGroup {
-	if !o.mayDowngrade(g) {
+func (g *consumerGroup) downgrade(o *op) *classicGroup {
+	if !g.mayDowngrade(o) {
 		return nil
 	}
 	classic := newClassicGroup(g.id, o.nowMs)

@@ -71,7 +71,7 @@ func (g *consumerGroup) isReconciled(m *consumerMember) bool {
 }
 
 // reconcile moves m one step towards its target and reports whether its assignment changed.
-func (o *op) reconcile(g *consumerGroup, m *consumerMember, owned ownership, resubscribed bool) bool {
+func (g *consumerGroup) reconcile(o *op, m *consumerMember, owned ownership, resubscribed bool) bool {
 	if !resubscribed && (g.isReconciled(m) || owned.mayOverlap(m.revoking)) {
 		return false
 	}

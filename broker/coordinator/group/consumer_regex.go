@@ -103,7 +103,7 @@ func (g *consumerGroup) isUnresolved(regex string) bool {
 }
 
 // refreshRegexes starts a job for the new regexes, or for all if the topics have changed.
-func (o *op) refreshRegexes(g *consumerGroup) {
+func (g *consumerGroup) refreshRegexes(o *op) {
 	refresh := &g.regexRefresh
 	if len(g.regexes) == 0 || refresh.running || refresh.backoff.Scheduled() {
 		return
@@ -146,8 +146,8 @@ func (m *Machine) RegexesResolved(nowMs int64, job *RegexJob) machine.Effects {
 			why.event = regexMatchesChanged
 		}
 	}
-	o.advanceEpoch(g, why)
-	o.refreshRegexes(g)
+	g.advanceEpoch(o, why)
+	g.refreshRegexes(o)
 	return o.effects
 }
 
@@ -164,7 +164,7 @@ func (g *consumerGroup) hasUnsubscribedTarget(regex string, topics *Topics) bool
 }
 
 // releaseRegex deletes the resolution of a regex that no member uses any more.
-func (o *op) releaseRegex(g *consumerGroup, regex string) {
+func (g *consumerGroup) releaseRegex(o *op, regex string) {
 	if g.regexes[regex] == 0 && g.resolved[regex] != nil {
 		o.write(g, logrecord.KeyConsumerRegex, regex, nil)
 	}

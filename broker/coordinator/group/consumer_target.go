@@ -11,7 +11,7 @@ import (
 )
 
 // advanceEpoch bumps the group epoch if why names an event or the subscribed topics have changed.
-func (o *op) advanceEpoch(g *consumerGroup, why cause) {
+func (g *consumerGroup) advanceEpoch(o *op, why cause) {
 	if why.event == "" && g.hashedVersion == o.topics.Version {
 		return
 	}
@@ -32,7 +32,7 @@ func (o *op) advanceEpoch(g *consumerGroup, why cause) {
 }
 
 // updateTarget runs the assignor if the target is stale and the assignment interval has passed.
-func (o *op) updateTarget(g *consumerGroup, cfg *ConsumerConfig) {
+func (g *consumerGroup) updateTarget(o *op, cfg *ConsumerConfig) {
 	if g.target.Epoch >= g.current.Epoch || o.tooSoonToAssign(g.target, cfg.AssignmentIntervalMs, len(g.members)) {
 		return
 	}

@@ -15,11 +15,11 @@ func (m *Machine) ForceRebalance(nowMs int64, id string) (machine.Effects, error
 	o, why := m.begin(nowMs), cause{event: "forced by a test control"}
 	switch g := m.groups[id].(type) {
 	case *classicGroup:
-		o.rebalanceOrCompleteJoin(g, why)
+		g.rebalanceOrCompleteJoin(o, why)
 	case *consumerGroup:
-		o.advanceEpoch(g, why)
+		g.advanceEpoch(o, why)
 	case *shareGroup:
-		o.advanceShareEpoch(g, why)
+		g.advanceEpoch(o, why)
 	case *streamsGroup:
 		g.bumpEpoch(o, g.current, why)
 	}

@@ -7,7 +7,8 @@ import (
 )
 
 // group is what the machine needs from every group type to load, list, delete and expire it, and
-// to guard its offsets. A type's own requests are methods of Machine in that type's files.
+// to guard its offsets. A type's own requests are methods of Machine in that type's files. A step
+// that changes one group is a method of that group, and takes the operation as its first argument.
 type group interface {
 	status() status
 	// resume starts the group's timers once the log has been replayed.

@@ -113,7 +113,8 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	case k.IsOffsetCommit():
 		r := &offsetRecord{group: k.Group, topic: k.Topic, partition: k.Partition}
 		if value != nil {
-			if r.offset, err = parseOffset(value); err != nil {
+			r.offset, err = parseOffset(value)
+			if err != nil {
 				return nil, fmt.Errorf("group %q, offset for %s-%d: %w", k.Group, k.Topic, k.Partition, err)
 			}
 		}
@@ -123,7 +124,8 @@ func (m *Machine) Parse(key, value []byte) (machine.Record, error) {
 	case k.Known():
 		r := &groupMetadataRecord{group: k.Group}
 		if value != nil {
-			if r.value, err = parseGroup(value); err != nil {
+			r.value, err = parseGroup(value)
+			if err != nil {
 				return nil, fmt.Errorf("group %q: %w", k.Group, err)
 			}
 		}

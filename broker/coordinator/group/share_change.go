@@ -35,7 +35,7 @@ func wholeTopic(t TopicLayout) logrecord.ShareTopic {
 	return whole
 }
 
-func (o *op) beginShareChange(g *shareGroup, c *ShareChange) *ShareChange {
+func (g *shareGroup) beginChange(o *op, c *ShareChange) *ShareChange {
 	c.Group, c.StateEpoch = g.id, g.current.Epoch
 	next := g.partitions.clone()
 	for _, t := range c.Topics {
@@ -55,7 +55,7 @@ func (o *op) beginShareChange(g *shareGroup, c *ShareChange) *ShareChange {
 }
 
 // initializeSubscribed begins a change for the subscribed partitions without state, if any.
-func (o *op) initializeSubscribed(g *shareGroup) *ShareChange {
+func (g *shareGroup) initializeSubscribed(o *op) *ShareChange {
 	if g.busy.Scheduled() {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (o *op) initializeSubscribed(g *shareGroup) *ShareChange {
 	if len(topics) == 0 {
 		return nil
 	}
-	return o.beginShareChange(g, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
+	return g.beginChange(o, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
 }
 
 // checkIdle reports why an administrator may not change the group's offsets now.
@@ -112,7 +112,7 @@ func (m *Machine) AlterShareOffsets(nowMs int64, id string, offsets map[logrecor
 		t, _ := o.topics.ByID(topic)
 		topics.add(logrecord.ShareTopic{ID: topic, Name: t.Name, Partitions: partitions})
 	}
-	change := o.beginShareChange(g, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
+	change := g.beginChange(o, &ShareChange{Topics: topics.list(), StartOffsets: offsets})
 	return change, o.effects, nil
 }
 
@@ -133,7 +133,7 @@ func (m *Machine) DeleteShareOffsets(nowMs int64, id string, selected func(topic
 			change.Topics = append(change.Topics, wholeTopic(t))
 		}
 	}
-	o.beginShareChange(g, change)
+	g.beginChange(o, change)
 	return change, o.effects, nil
 }
 

@@ -56,14 +56,14 @@ func (m *Machine) ShareHeartbeat(nowMs int64, req *ShareHeartbeatRequest) (*kmsg
 		return &kmsg.ShareGroupHeartbeatResponse{MemberID: &id, MemberEpoch: leaveEpoch}, nil, o.effects
 	}
 
-	event := o.advanceShareEpoch(g, cause{event: o.putShareMember(g, req), memberID: id})
+	event := g.advanceEpoch(o, cause{event: g.putMember(o, req), memberID: id})
 	if cfg.Eager && event == topicsChanged {
 		cfg.AssignmentIntervalMs = 0
 	}
-	o.updateShareTarget(g, cfg)
-	reassigned := o.reconcileShare(g, id, event != "")
+	g.updateTarget(o, cfg)
+	reassigned := g.reconcile(o, id, event != "")
 	o.renewSession(g, id, cfg.SessionTimeoutMs)
-	change := o.initializeSubscribed(g)
+	change := g.initializeSubscribed(o)
 	if change != nil {
 		change.Awaited = cfg.Eager && req.MemberEpoch == joinEpoch
 	}
@@ -114,8 +114,8 @@ func (o *op) admitToShare(cfg *ShareConfig, req *ShareHeartbeatRequest) (*shareG
 	return g, nil
 }
 
-// putShareMember adds or updates the sender and returns the event that needs a rebalance, if any.
-func (o *op) putShareMember(g *shareGroup, req *ShareHeartbeatRequest) (event string) {
+// putMember adds or updates the sender and returns the event that needs a rebalance, if any.
+func (g *shareGroup) putMember(o *op, req *ShareHeartbeatRequest) (event string) {
 	before := g.members[req.MemberID]
 	next := *cmp.Or(before, &logrecord.ShareMember{})
 	next.RackID, next.ClientID, next.ClientHost = cmp.Or(req.RackID, next.RackID), req.ClientID, req.ClientHost
@@ -136,7 +136,7 @@ func (o *op) putShareMember(g *shareGroup, req *ShareHeartbeatRequest) (event st
 
 func (g *shareGroup) fence(o *op, why cause) {
 	o.deleteMember(g, why.memberID)
-	o.advanceShareEpoch(g, why)
+	g.advanceEpoch(o, why)
 	if len(g.members) == 0 {
 		o.settleEmpty(g, g.current.Epoch)
 	}

@@ -18,9 +18,9 @@ func (g *shareGroup) assignable(topics *Topics) *Topics {
 	}}
 }
 
-// advanceShareEpoch bumps the group epoch if why names an event, or if subscribed partitions have
+// advanceEpoch bumps the group epoch if why names an event, or if subscribed partitions have
 // been created, initialized or deleted. It returns the event, if there is one.
-func (o *op) advanceShareEpoch(g *shareGroup, why cause) (event string) {
+func (g *shareGroup) advanceEpoch(o *op, why cause) (event string) {
 	if why.event == "" && g.hashedVersion == o.topics.Version {
 		return ""
 	}
@@ -44,8 +44,8 @@ func (o *op) advanceShareEpoch(g *shareGroup, why cause) (event string) {
 	return why.event
 }
 
-// updateShareTarget runs the assignor if the target is stale and the assignment interval has passed.
-func (o *op) updateShareTarget(g *shareGroup, cfg *ShareConfig) {
+// updateTarget runs the assignor if the target is stale and the assignment interval has passed.
+func (g *shareGroup) updateTarget(o *op, cfg *ShareConfig) {
 	if g.target.Epoch >= g.current.Epoch || o.tooSoonToAssign(g.target, cfg.AssignmentIntervalMs, len(g.members)) {
 		return
 	}
@@ -79,9 +79,9 @@ func (g *shareGroup) assignorInput(ids []string, topics *Topics) (input assignor
 	return input
 }
 
-// reconcileShare moves a member to its target, less the topics that it no longer subscribes to. It
+// reconcile moves a member to its target, less the topics that it no longer subscribes to. It
 // reports whether the member's partitions changed.
-func (o *op) reconcileShare(g *shareGroup, id string, rebalanced bool) bool {
+func (g *shareGroup) reconcile(o *op, id string, rebalanced bool) bool {
 	next := *g.assignment(id)
 	behind := next.MemberEpoch != g.target.Epoch
 	if !behind && !rebalanced {

@@ -119,7 +119,8 @@ func (g *streamsGroup) heartbeat(o *op, req *StreamsHeartbeatRequest) (*kmsg.Str
 	if moved && !isNewGroup {
 		g.endpointEpoch++
 	}
-	if resp.EndpointInformationEpoch = g.endpointEpoch; moved || req.EndpointInformationEpoch != g.endpointEpoch {
+	resp.EndpointInformationEpoch = g.endpointEpoch
+	if moved || req.EndpointInformationEpoch != g.endpointEpoch {
 		resp.PartitionsByUserEndpoint = g.endpoints(o.topics)
 	}
 	if cfg.KeepDescriptions && req.Version >= firstTopologyDescription && m.TopologyEpoch == g.topology.epoch {

@@ -52,7 +52,8 @@ func (t *topology) fit(topics *Topics) error {
 	}
 	hash := topics.hash(slices.Values(sortedSet(slices.Collect(streams.Topics(t.ordered)))))
 	if hash != t.hash || t.version == noVersion {
-		if t.layout, t.invalid = streams.Configure(t.ordered, topics.partitionCount); t.invalid != nil {
+		t.layout, t.invalid = streams.Configure(t.ordered, topics.partitionCount)
+		if t.invalid != nil {
 			t.invalid = errorf(kerr.StreamsInvalidTopology, "%v", t.invalid)
 		}
 	}

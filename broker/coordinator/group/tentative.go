@@ -82,7 +82,8 @@ func (o *op) journalTimer(t *timer) {
 }
 
 func (o *op) onRollback(undo func()) {
-	if o.journal = append(o.journal, undo); o.effects.Rollback == nil {
+	o.journal = append(o.journal, undo)
+	if o.effects.Rollback == nil {
 		o.effects.Rollback = o.rollback
 	}
 }

@@ -95,7 +95,8 @@ func newPlan(g Group) *plan {
 	slices.SortFunc(p.topics, func(a, b *plannedTopic) int { return a.ID.Compare(b.ID) })
 	pools := map[string]*pool{}
 	for _, t := range p.topics {
-		if t.pool = pools[string(signatures[t])]; t.pool == nil {
+		t.pool = pools[string(signatures[t])]
+		if t.pool == nil {
 			t.pool = &pool{}
 			for s := range slices.Chunk(signatures[t], 4) {
 				t.pool.members = append(t.pool.members, subscribers[binary.BigEndian.Uint32(s)]...)
