@@ -264,7 +264,8 @@ func (p *produceCall) topic(i int) {
 		}
 		switch {
 		case exists && inTransaction(asked.Partitions[j].Records):
-			if w.err = err; err != nil {
+			w.err = err
+			if err != nil {
 				w.batch = asked.Partitions[j].Records // for its header
 			}
 			p.held = append(p.held, w)

@@ -197,7 +197,8 @@ func (f *fetchCall) read() {
 	for i, p := range partitions {
 		part := &f.parts.all[i]
 		part.preferred = partition.NoBroker
-		if part.partition = p; f.find(part) {
+		part.partition = p
+		if f.find(part) {
 			f.readPart(part, min(left, int64(p.MaxBytes)))
 		}
 		left = max(0, left-part.slice.Bytes)
@@ -295,7 +296,8 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 			Broker: f.follower, BrokerEpoch: f.brokerEpoch, FetchOffset: p.FetchOffset, LogStartOffset: p.LogStartOffset, NowMs: f.context.NowMs,
 		}
 	}
-	if part.preferred = f.preferredReplica(part); part.preferred != partition.NoBroker {
+	part.preferred = f.preferredReplica(part)
+	if part.preferred != partition.NoBroker {
 		q.MaxBytes, q.AtLeastOne, f.failed = 0, false, true // redirect without records
 	}
 	f.watch(part, &q)

@@ -79,7 +79,8 @@ func (h *Handlers) fetchOffsets(c *Context, asked kmsg.OffsetFetchRequestGroup, 
 		known := make([]kmsg.OffsetFetchRequestGroupTopic, 0, len(asked.Topics))
 		for _, t := range asked.Topics {
 			if c.Version >= firstFetchByTopicID {
-				if t.Topic = h.topicName(t.TopicID); t.Topic == "" {
+				t.Topic = h.topicName(t.TopicID)
+				if t.Topic == "" {
 					refused = append(refused, failedTopic(t, kerr.UnknownTopicID.Code))
 					continue
 				}

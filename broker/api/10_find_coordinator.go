@@ -118,7 +118,8 @@ func (h *Handlers) coordinator(c *Context, view *clusterView, topicName, key str
 		}
 	}
 	if err := c.requireCoordinatorKey(topicName, key); err != nil {
-		if found.ErrorCode = c.code(err); c.Version < firstFindManyCoordinator {
+		found.ErrorCode = c.code(err)
+		if c.Version < firstFindManyCoordinator {
 			_, found.ErrorMessage = c.errorFor(err)
 		}
 		return found

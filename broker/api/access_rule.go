@@ -86,8 +86,8 @@ func defaultMessage(request kmsg.Request, code int16, _ *string) kmsg.Response {
 // access returns the row's rule on a kind of listener.
 func (r *row) access(kind ListenerKind) (rule accessRule, declared bool) {
 	if kind == ControllerListener {
-		if rule, declared = controllerAccessRules[kmsg.Key(r.key)]; declared {
-			return rule, true
+		if own, ok := controllerAccessRules[kmsg.Key(r.key)]; ok {
+			return own, true
 		}
 	}
 	rule, declared = accessRules[kmsg.Key(r.key)]

@@ -23,7 +23,8 @@ func authenticate(c *Context, in inbound) (Reply, bool) {
 	}
 	p := c.peer()
 	if p.session == nil {
-		if c.Principal = p.certified; p.err != nil {
+		c.Principal = p.certified
+		if p.err != nil {
 			c.handlers.SASL.LogFailure(c.actor(), "TLS", p.err)
 			c.Request.Conn.CloseAfterReply()
 			return NoReply(), true

@@ -138,7 +138,8 @@ func parsePrincipal(b []byte) (Principal, error) {
 // open fills in c from an envelope and returns the inner request's body.
 func (c *Context) open(request *kmsg.EnvelopeRequest) ([]byte, *kerr.Error) {
 	var err error
-	if c.Principal, err = parsePrincipal(request.RequestPrincipal); err != nil {
+	c.Principal, err = parsePrincipal(request.RequestPrincipal)
+	if err != nil {
 		return nil, kerr.PrincipalDeserializationFailure
 	}
 	if n := len(request.ClientHostAddress); n != net.IPv4len && n != net.IPv6len {

@@ -124,7 +124,8 @@ func (c *Context) removeFailing(request kmsg.Request) (serve bool) {
 	case *kmsg.ProduceRequest:
 		serve = r.Acks == 0 // see finishFault
 	case *kmsg.FetchRequest:
-		if r.MaxWaitMillis = 0; !isSessionError(i.Code) {
+		r.MaxWaitMillis = 0
+		if !isSessionError(i.Code) {
 			match = func(t target.Target) bool { return t.Partition != target.NoPartition && i.Matches(t) }
 		}
 	case *kmsg.ShareFetchRequest, *kmsg.ShareAcknowledgeRequest:
@@ -200,7 +201,8 @@ func (i *injection) failMetadata(response *kmsg.MetadataResponse) {
 		}
 		for n := range t.Partitions {
 			if p := &t.Partitions[n]; i.Matches(target.Target{Topic: *t.Topic, Partition: p.Partition}) {
-				if p.ErrorCode = i.Code; i.Code == kerr.LeaderNotAvailable.Code {
+				p.ErrorCode = i.Code
+				if i.Code == kerr.LeaderNotAvailable.Code {
 					p.Leader = -1
 				}
 			}

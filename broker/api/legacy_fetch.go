@@ -110,7 +110,8 @@ func (f *fetchCall) downconvert() (sets [][]byte, ok bool) {
 			e.MaxBytes, e.AtLeastOne = min(e.MaxBytes, left/(len(behind)-n)), true
 		}
 		err := f.convertPart(part, &e)
-		if sets[i] = e.Bytes(); err != nil && len(sets[i]) == 0 { // otherwise the next fetch reports it
+		sets[i] = e.Bytes()
+		if err != nil && len(sets[i]) == 0 { // otherwise the next fetch reports it
 			f.fail(part, err)
 		}
 		f.bytes += int64(len(sets[i]))

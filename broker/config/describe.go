@@ -144,7 +144,8 @@ func (b *Broker) DescribeClusterDefault(wanted Wanted) []Entry {
 		text := b.layers.cluster[key]
 		e := b.brokerEntry(key, &text)
 		e.Synonyms = slices.DeleteFunc(e.Synonyms, func(s SynonymEntry) bool { return s.Source != SourceDynamicDefault })
-		if e.Source = SourceDefault; len(e.Synonyms) > 0 {
+		e.Source = SourceDefault
+		if len(e.Synonyms) > 0 {
 			e.Source = e.Synonyms[0].Source
 		}
 		entries = append(entries, e)

@@ -93,7 +93,8 @@ func (b *Broker) checkListeners(problem problemFunc) {
 			b.ControllerSecurityProtocol = protocol
 		}
 	}
-	if b.Listeners, err = parseListeners(v.list("listeners"), protocols, b.ControllerListenerNames); err == nil {
+	b.Listeners, err = parseListeners(v.list("listeners"), protocols, b.ControllerListenerNames)
+	if err == nil {
 		err = checkPorts(b.Listeners)
 	}
 	if err != nil {
@@ -272,7 +273,8 @@ func (b *Broker) checkRules(problem problemFunc) {
 			problem("cordoned.log.dirs", "%s is not among log.dirs", dir)
 		}
 	}
-	if b.CordonedLogDirs = cordoned; slices.Contains(cordoned, "*") {
+	b.CordonedLogDirs = cordoned
+	if slices.Contains(cordoned, "*") {
 		b.CordonedLogDirs = b.LogDirs
 	}
 	for _, key := range []string{"offsets.topic.compression.codec", "share.coordinator.state.topic.compression.codec"} {

@@ -70,7 +70,8 @@ func (b *Broker) whyIneffectiveOnListener(key string) string {
 // protocolOf also knows the listeners that only other nodes serve.
 func (b *Broker) protocolOf(listener string) (protocol SecurityProtocol, known bool) {
 	protocols, _ := parseProtocolMap(b.values.text("listener.security.protocol.map")) // validated by Load
-	if protocol, known = protocols[listener]; !known && namesListener(b.ControllerListenerNames, listener) {
+	protocol, known = protocols[listener]
+	if !known && namesListener(b.ControllerListenerNames, listener) {
 		return Plaintext, true
 	}
 	return protocol, known

@@ -130,7 +130,8 @@ func (s *armedShard) arm(w *Watch) {
 	if s.mu.first == nil {
 		s.mu.first = map[Key]*Watch{}
 	}
-	if w.next = s.mu.first[w.key]; w.next != nil {
+	w.next = s.mu.first[w.key]
+	if w.next != nil {
 		w.next.prev = w
 	}
 	s.mu.first[w.key], w.armed = w, true

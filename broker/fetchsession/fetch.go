@@ -86,7 +86,7 @@ func (c *Cache) Begin(q Request, nowMs int64) (*Fetch, error) {
 		return c.full(q, false), nil
 	}
 	if len(s.state.index) < s.state.peak/4 { // release the excess capacity
-		c.track(s, nil)
+		c.trackLocked(s, nil)
 		s.keep(s.ordered())
 	}
 	f := &Fetch{cache: c, session: s, epoch: nextEpoch(q.Epoch)}

@@ -54,7 +54,7 @@ func (f *Fetch) Pending(changes *delayed.Purgatory, view any, nowMs int64) []*Pa
 		return f.partitions
 	}
 	if s.tracker == nil || s.tracker.view != view || !f.Changed(func(*Partition) {}) {
-		f.cache.track(s, &tracker{view: view, watcher: changes.NewWatcher()})
+		f.cache.trackLocked(s, &tracker{view: view, watcher: changes.NewWatcher()})
 	}
 	s.tracker.roundMs.Store(nowMs)
 	slices.SortFunc(s.state.pending, byRank)
@@ -92,9 +92,9 @@ func (f *Fetch) Changed(visit func(*Partition)) bool {
 	return open
 }
 
-// track replaces the session's tracker, possibly with nil, and makes every partition pending. The
-// caller holds s.state.
-func (c *Cache) track(s *session, next *tracker) {
+// trackLocked replaces the session's tracker, possibly with nil, and makes every partition pending.
+// The caller holds s.state.
+func (c *Cache) trackLocked(s *session, next *tracker) {
 	for _, p := range s.state.index {
 		s.wake(p)
 		p.presence = nil
@@ -102,7 +102,8 @@ func (c *Cache) track(s *session, next *tracker) {
 	s.tracker.close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.tracker = next; c.mu.sessions[s.id] != s { // already evicted
+	s.tracker = next
+	if c.mu.sessions[s.id] != s { // already evicted
 		next.close()
 	}
 }
@@ -142,7 +143,8 @@ func (s *session) endRound() {
 		if p.served {
 			s.moveToEnd(p)
 		}
-		if p.idle = p.settled && p.presence != nil; p.idle {
+		p.idle = p.settled && p.presence != nil
+		if p.idle {
 			p.presence.untilMs.Store(math.MaxInt64)
 		}
 		p.served, p.settled = false, false

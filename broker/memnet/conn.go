@@ -42,7 +42,8 @@ func (s *stream) read(b []byte, d *deadline) (int, error) {
 			s.mu.Unlock()
 			return 0, os.ErrDeadlineExceeded
 		case n > 0 || len(b) == 0:
-			if s.held = s.held[n:]; len(s.held) == 0 {
+			s.held = s.held[n:]
+			if len(s.held) == 0 {
 				s.held = nil
 			}
 			s.changedLocked()

@@ -87,7 +87,8 @@ func (a *admission) release(l *ListenerConfig, ip string) {
 	defer a.mu.Unlock()
 	a.total--
 	a.perListener[l.Name]--
-	if a.perIP[ip]--; a.perIP[ip] == 0 {
+	a.perIP[ip]--
+	if a.perIP[ip] == 0 {
 		delete(a.perIP, ip)
 	}
 	a.changed.Broadcast()
@@ -106,15 +107,15 @@ const creationBurst = time.Second
 func (a *admission) creationDelay(l *ListenerConfig, now time.Time, limits *Limits) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delay := a.reserveCreation(l.Name, now, limits.Listeners[l.Name].ConnectionCreationPerSecond)
+	delay := a.reserveCreationLocked(l.Name, now, limits.Listeners[l.Name].ConnectionCreationPerSecond)
 	if !l.InterBroker {
-		delay = max(delay, a.reserveCreation("", now, limits.ConnectionCreationPerSecond))
+		delay = max(delay, a.reserveCreationLocked("", now, limits.ConnectionCreationPerSecond))
 	}
 	return delay
 }
 
-// reserveCreation is creationDelay for one rate.
-func (a *admission) reserveCreation(rate string, now time.Time, perSecond int) time.Duration {
+// reserveCreationLocked is creationDelay for one rate.
+func (a *admission) reserveCreationLocked(rate string, now time.Time, perSecond int) time.Duration {
 	if perSecond <= 0 {
 		return 0
 	}

@@ -185,13 +185,13 @@ func (c *Conn) readEnded(err error) (reason error) {
 	}
 	// Queue the close behind the outstanding responses.
 	q.Lock()
-	q.push(&Request{Conn: c, kind: replyHangup, reason: err, state: stateReady})
+	q.pushLocked(&Request{Conn: c, kind: replyHangup, reason: err, state: stateReady})
 	q.Unlock()
 	c.flush()
 	q.Lock()
 	defer q.Unlock()
 	for !q.closed {
-		c.awaitWrite()
+		c.awaitWriteLocked()
 	}
 	return nil
 }
@@ -204,23 +204,23 @@ func (c *Conn) awaitCapacity() bool {
 	q.Lock()
 	defer q.Unlock()
 	for (q.count >= limits.InFlight || q.unsentBytes >= limits.ResponseBytesPerConnection) && !q.closed {
-		if q.writable() {
+		if q.writableLocked() {
 			q.writing = true
 			q.Unlock()
 			c.writeReady()
 			q.Lock()
 			continue
 		}
-		c.awaitWrite()
+		c.awaitWriteLocked()
 	}
 	return !q.closed
 }
 
 var errPausedTooLong = errors.New("no response completed while reading was paused (connections.max.idle.ms)")
 
-// awaitWrite blocks until a response is written or the connection closes. A disconnect goes
-// unnoticed meanwhile, so the idle timeout bounds the wait. The caller holds the queue lock.
-func (c *Conn) awaitWrite() {
+// awaitWriteLocked blocks until a response is written or the connection closes. A disconnect goes
+// unnoticed meanwhile, so the idle timeout bounds the wait.
+func (c *Conn) awaitWriteLocked() {
 	alarm := time.AfterFunc(c.server.limits.Load().IdleTimeout, func() {
 		c.queue.Lock()
 		writing := c.queue.writing
@@ -258,14 +258,14 @@ func (c *Conn) handle(r *Request) {
 		r.response = reply.response
 	}
 	if q.closed {
-		r.drop()
+		r.dropLocked()
 		q.Unlock()
 		r.finishDropped()
 		return
 	}
 	if r.state == stateWaiting {
 		q.pending.Add(1)
-		q.push(r)
+		q.pushLocked(r)
 		q.Unlock()
 		return
 	}
@@ -276,8 +276,8 @@ func (c *Conn) handle(r *Request) {
 		r.observe(now)
 		return
 	}
-	c.ready(r)
-	q.push(r)
+	c.readyLocked(r)
+	q.pushLocked(r)
 	q.Unlock()
 }
 
@@ -294,8 +294,8 @@ func (c *Conn) dispatch(r *Request) (reply Reply) {
 	return c.server.dispatcher.Dispatch(r)
 }
 
-// ready marks r as writable and charges its response. The caller holds the queue lock.
-func (c *Conn) ready(r *Request) {
+// readyLocked marks r as writable and charges its response.
+func (c *Conn) readyLocked(r *Request) {
 	r.state = stateReady
 	r.unsentBytes = r.response.inMemory()
 	c.queue.unsentBytes += r.unsentBytes
@@ -319,11 +319,11 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 	case stateWaiting:
 		r.kind, r.response, r.reason, r.completed = kind, response, reason, time.Now()
 		r.recycle()
-		c.ready(r)
+		c.readyLocked(r)
 		if q.pending.Add(-1) == 0 {
 			q.changed.Broadcast()
 		}
-		start := q.writable()
+		start := q.writableLocked()
 		inline := start && c.canWriteInline(q.first)
 		if start {
 			q.writing = true
@@ -341,12 +341,12 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 	}
 }
 
-// writable reports whether the next response is ready and no writer is active.
-func (q *queue) writable() bool {
+// writableLocked reports whether the next response is ready and no writer is active.
+func (q *queue) writableLocked() bool {
 	return !q.writing && !q.closed && q.first != nil && q.first.state == stateReady
 }
 
-func (q *queue) push(r *Request) {
+func (q *queue) pushLocked(r *Request) {
 	if q.last == nil {
 		q.first = r
 	} else {
@@ -356,18 +356,19 @@ func (q *queue) push(r *Request) {
 	q.count++
 }
 
-func (q *queue) pop() *Request {
+func (q *queue) popLocked() *Request {
 	r := q.first
-	if q.first = r.next; q.first == nil {
+	q.first = r.next
+	if q.first == nil {
 		q.last = nil
 	}
 	r.next = nil
 	return r
 }
 
-// drop discards a request of a closed connection. The caller holds the queue lock, and calls
-// finishDropped after unlocking. The frame is not pooled, since a Pending may still read it.
-func (r *Request) drop() {
+// dropLocked discards a request of a closed connection. The caller calls finishDropped after
+// unlocking. The frame is not pooled, since a Pending may still read it.
+func (r *Request) dropLocked() {
 	r.releaseMemory()
 	r.frame = nil
 	if r.unsentBytes > 0 {
@@ -413,8 +414,8 @@ func (c *Conn) close(reason error) {
 	q.closed = true
 	var dropped []*Request
 	for q.first != nil {
-		r := q.pop()
-		r.drop()
+		r := q.popLocked()
+		r.dropLocked()
 		dropped = append(dropped, r)
 		q.count--
 	}

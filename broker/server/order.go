@@ -37,7 +37,7 @@ func (c *Conn) awaitTurn(length int) error {
 	q.Lock()
 	defer q.Unlock()
 	for q.pending.Load() > 0 && !q.closed {
-		c.awaitWrite()
+		c.awaitWriteLocked()
 	}
 	if q.closed {
 		return errDisconnected

@@ -122,9 +122,12 @@ func (c *Conn) nextRequest() (*Request, error) {
 	if c.login.token {
 		c.login.token = false
 		r.Token, r.Header.Key, r.Body = true, c.login.tokenKey, r.frame.B
-	} else if r.Header, r.Body, err = frame.ParseRequestHeader(r.frame.B, c.reader.clientID); err != nil {
-		r.recycle()
-		return nil, err
+	} else {
+		r.Header, r.Body, err = frame.ParseRequestHeader(r.frame.B, c.reader.clientID)
+		if err != nil {
+			r.recycle()
+			return nil, err
+		}
 	}
 	c.reader.clientID = r.Header.ClientID
 	r.ReceivedAt = time.Now()

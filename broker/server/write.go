@@ -50,7 +50,7 @@ func (c *Conn) flushDue() bool {
 func (c *Conn) flush() {
 	q := &c.queue
 	q.Lock()
-	if !q.writable() {
+	if !q.writableLocked() {
 		q.Unlock()
 		return
 	}
@@ -81,7 +81,7 @@ func (q *queue) take(into []*Request) (batch []*Request, bytes int) {
 	q.Lock()
 	defer q.Unlock()
 	for len(into) < cap(into) && bytes < batchBytes && q.first != nil && q.first.state == stateReady {
-		r := q.pop()
+		r := q.popLocked()
 		r.state = stateGone
 		into = append(into, r)
 		bytes += r.unsentBytes

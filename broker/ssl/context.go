@@ -28,14 +28,17 @@ type Context struct {
 func Load(settings config.SSLSettings) (*Context, error) {
 	c := &Context{settings: settings}
 	var err error
-	if c.certificates, err = keyStore(settings.Keystore); err != nil {
+	c.certificates, err = keyStore(settings.Keystore)
+	if err != nil {
 		return nil, err
 	}
-	if c.trusted, c.warnings, err = trustStore(settings.Truststore); err != nil {
+	c.trusted, c.warnings, err = trustStore(settings.Truststore)
+	if err != nil {
 		return nil, err
 	}
 	common := tls.Config{Certificates: c.certificates}
-	if common.MinVersion, common.MaxVersion, err = versions(settings.EnabledProtocols); err != nil {
+	common.MinVersion, common.MaxVersion, err = versions(settings.EnabledProtocols)
+	if err != nil {
 		return nil, err
 	}
 	suites, err := c.supportedSuites(settings.CipherSuites)

@@ -85,7 +85,8 @@ func trustStore(s config.TrustStore) (pool *x509.CertPool, warnings []error, err
 	default:
 		at = "ssl.truststore.location=" + s.Location
 		var content []byte
-		if content, err = readStore(s.Location, s.Type); err != nil {
+		content, err = readStore(s.Location, s.Type)
+		if err != nil {
 			return nil, nil, fmt.Errorf("ssl.truststore.location: %w", err)
 		}
 		switch {

@@ -62,8 +62,10 @@ func (s *StreamsTopics) Create(c Creator, nowMs int64, groupID string, topics []
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.attempts[groupID] = (streamsAttempt{startedMs: nowMs, failure: failure}); failure == "" {
+		if failure == "" {
 			delete(s.attempts, groupID)
+		} else {
+			s.attempts[groupID] = streamsAttempt{startedMs: nowMs, failure: failure}
 		}
 	}()
 	return last.failure

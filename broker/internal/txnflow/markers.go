@@ -233,7 +233,7 @@ type markerCommit struct {
 	replica  backend.Replica
 	appended partition.AppendResult
 	done     func(error)
-	err      error
+	err      error // the outcome of the latest check for the commit, or the timeout
 }
 
 // Ready implements delayed.Operation.

@@ -31,10 +31,11 @@ type ProducerIDs struct {
 
 	mu struct {
 		sync.Mutex
-		current    block
+		current    block // IDs are issued from it; next replaces it when it is empty
 		next       block // empty until prefetched
-		allocating bool
-		waiting    []func(id record.ProducerID, err error)
+		allocating bool  // one request is in flight; prefetchLocked sets it and deliver clears it
+		// waiting holds the callers of Await in arrival order. It is empty unless allocating is set.
+		waiting []func(id record.ProducerID, err error)
 	}
 }
 

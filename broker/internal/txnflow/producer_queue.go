@@ -18,7 +18,7 @@ type ProducerQueues struct {
 type queue struct {
 	producerID record.ProducerID
 	slots      []*Slot // unfinished writes, in arrival order
-	draining   bool    // a goroutine is running the first write
+	draining   bool    // a goroutine is running the writes; Run sets it, and head clears it
 }
 
 // Slot is the position of one write in its producer's queue.
@@ -69,7 +69,9 @@ func (qs *ProducerQueues) Run(slot *Slot, write func()) {
 	qs.mu.Lock()
 	slot.write = write
 	start := !q.draining && q.slots[0] == slot
-	q.draining = q.draining || start
+	if start {
+		q.draining = true
+	}
 	qs.mu.Unlock()
 	if start {
 		qs.drain(q, false)

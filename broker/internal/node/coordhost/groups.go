@@ -21,7 +21,7 @@ type Groups struct {
 
 	regexJobs  sync.WaitGroup
 	regexTurns chan struct{} // holds a token for each job that is matching
-	closed     atomic.Bool
+	closed     atomic.Bool   // set at shutdown, never cleared; makes the regex jobs give up
 
 	mu         sync.Mutex       // guards rebalances
 	rebalances map[string]int64 // by group type

@@ -62,10 +62,12 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 		IgnoreFormatted: f.IgnoreFormatted, Random: rand.Reader, NowMs: time.Now().UnixMilli(),
 	}
 	var err error
-	if o.Features, err = feature.Bootstrap(f.Levels, f.Features); err != nil {
+	o.Features, err = feature.Bootstrap(f.Levels, f.Features)
+	if err != nil {
 		return o, err
 	}
-	if o.Records, err = scramRecords(f.SCRAM, o.Features); err != nil {
+	o.Records, err = scramRecords(f.SCRAM, o.Features)
+	if err != nil {
 		return o, fmt.Errorf("--add-scram: %w", err)
 	}
 	static := kraft.Static(c)

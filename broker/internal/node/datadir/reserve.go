@@ -88,14 +88,14 @@ func (r *reserve) refill() error {
 	if err != nil {
 		return err
 	}
-	err = r.allocate(f, r.size.Load(), growth)
+	err = r.allocateLocked(f, r.size.Load(), growth)
 	if size, sizeErr := f.Size(); sizeErr == nil { // a failed write may have added a part
 		r.size.Store(min(size, r.target))
 	}
 	return errors.Join(err, f.Close())
 }
 
-func (r *reserve) allocate(f vfs.File, offset, length int64) error {
+func (r *reserve) allocateLocked(f vfs.File, offset, length int64) error {
 	end := offset + length
 	if r.sparse || f.Reserve(offset, length) {
 		return f.Truncate(end)

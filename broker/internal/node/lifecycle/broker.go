@@ -44,12 +44,12 @@ type Broker struct {
 	controlledShutdown  bool
 	kick                chan struct{} // requests an immediate heartbeat
 
-	epoch    atomic.Int64 // metadata.BrokerEpoch
-	unfenced atomic.Bool
+	epoch    atomic.Int64 // metadata.NoBrokerEpoch until a registration succeeds, then the latest one's
+	unfenced atomic.Bool  // as the latest heartbeat response said; cleared if the registration is gone
 
 	beating struct {
 		turn    chan struct{} // held during a heartbeat; a channel so that waiters can cancel
-		leaving bool          // shutdown was requested
+		leaving bool          // a heartbeat has asked for shutdown; never cleared, so none retracts that
 		// failed maps each failed log directory to the time of the first attempt to report it, or
 		// to the zero time once the controller has acknowledged the failure.
 		failed map[*logdir.Dir]time.Time
@@ -179,7 +179,8 @@ func (b *Broker) tryRegister(ctx context.Context, req *kmsg.BrokerRegistrationRe
 			return nil
 		}
 		var final bool
-		if refused, final = b.refusal(kerr.ErrorForCode(resp.ErrorCode), req); final {
+		refused, final = b.refusal(kerr.ErrorForCode(resp.ErrorCode), req)
+		if final {
 			return fmt.Errorf("this broker cannot join the cluster: %w", refused)
 		}
 		if pause == longest && !logged {

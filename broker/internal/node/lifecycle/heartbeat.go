@@ -22,7 +22,9 @@ func (b *Broker) beat(ctx context.Context, wantShutdown bool) (*kmsg.BrokerHeart
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if b.beating.leaving = b.beating.leaving || wantShutdown; b.beating.leaving && !wantShutdown {
+	if wantShutdown {
+		b.beating.leaving = true
+	} else if b.beating.leaving {
 		return nil, errLeaving
 	}
 	req := kmsg.NewPtrBrokerHeartbeatRequest()

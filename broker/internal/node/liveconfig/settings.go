@@ -22,10 +22,8 @@ import (
 type Settings struct {
 	static *config.Broker
 	log    *zap.Logger
-	image  atomic.Pointer[metadata.Image]
-	broker atomic.Pointer[config.Broker]
-
-	// defaults applies to topics without overrides. topics caches the others until a config
+	image  atomic.Pointer[metadata.Image] // of the latest delta; stored before topics is invalidated
+	broker atomic.Pointer[config.Broker]  // static with the dynamic configs applied; replaced, never modified
 	// changes.
 	defaults atomic.Pointer[topicSettings]
 	topics   sync.Map // topic name → *topicSettings

@@ -21,10 +21,11 @@ type limiter struct {
 	clock  clock.Clock
 	report func(suppressed int)
 
-	mu                   sync.Mutex
-	timer                clock.Timer // nil between windows
-	logged               map[acl.Subject][]acl.Action
-	admitted, suppressed int
+	mu         sync.Mutex                   // guards the state of the current window, which endWindow resets
+	timer      clock.Timer                  // started by the first line of a window; nil between windows
+	logged     map[acl.Subject][]acl.Action // the admitted lines; at most linesPerSource for each source
+	admitted   int                          // the entries in logged; at most linesPerWindow
+	suppressed int                          // lines refused and not yet reported
 }
 
 func (l *limiter) init(c clock.Clock, report func(int)) {

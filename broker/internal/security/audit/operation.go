@@ -15,9 +15,9 @@ type Operation struct {
 	image func() *metadata.Image
 
 	mu       sync.Mutex
-	before   *metadata.Image
-	records  []logrecord.ClusterRecord
-	finished bool
+	before   *metadata.Image           // the committed metadata when the operation ran; nil until then
+	records  []logrecord.ClusterRecord // what the operation wrote; set together with before
+	finished bool                      // Finish has run, so an operation that runs now must log its own records
 }
 
 // Operation starts auditing an operation. image returns the committed metadata.
@@ -33,7 +33,7 @@ func (o *Operation) Observe(op metadata.Op) metadata.Op {
 		defer o.mu.Unlock()
 		o.before, o.records = o.image(), result.Records
 		if o.finished { // the request has timed out, which must not hide its effect
-			o.write(false)
+			o.writeLocked(false)
 		}
 		return result, err
 	}
@@ -45,10 +45,10 @@ func (o *Operation) Finish(committed bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.finished = true
-	o.write(committed)
+	o.writeLocked(committed)
 }
 
-func (o *Operation) write(committed bool) {
+func (o *Operation) writeLocked(committed bool) {
 	for _, c := range describeRecords(o.before, o.records) {
 		if !committed {
 			c.detail = "unconfirmed: " + c.detail

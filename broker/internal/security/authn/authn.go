@@ -102,12 +102,14 @@ type exchange interface {
 // New validates the settings of every listener that the node serves or dials, and loads the JWKS.
 func New(ctx context.Context, o Options) (*Authenticator, error) {
 	a := &Authenticator{listeners: map[string]*listener{}, logins: map[string]sasl.Mechanism{}, mappings: map[string]certname.Rules{}, clock: o.Clock}
-	if a.audit = o.Audit; a.audit == nil { // failed logins are always logged
+	a.audit = o.Audit
+	if a.audit == nil { // failed logins are always logged
 		a.audit = audit.New(o.Log, o.Clock)
 	}
 	c := o.Config
 	var err error
-	if o.Credentials, err = o.withStaticUsers(); err != nil {
+	o.Credentials, err = o.withStaticUsers()
+	if err != nil {
 		return nil, err
 	}
 	a.credentials = o.Credentials
@@ -120,7 +122,8 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 		}
 	}
 	if name := c.InterBrokerListenerName; c.IsBroker && a.listeners[name] != nil {
-		if a.logins[name], err = o.newLogin(name, c.SASL(name).InterBrokerMechanism); err != nil {
+		a.logins[name], err = o.newLogin(name, c.SASL(name).InterBrokerMechanism)
+		if err != nil {
 			return nil, fmt.Errorf("listener %s: sasl.mechanism.inter.broker.protocol: %w", name, err)
 		}
 	}
@@ -130,7 +133,8 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 			return nil, errors.New("sasl.mechanism.controller.protocol: controllers cannot use SCRAM with each other, " +
 				"because they must elect a leader before they can read the credentials: use PLAIN, OAUTHBEARER or client certificates")
 		}
-		if a.logins[name], err = o.newLogin(name, mechanism); err != nil {
+		a.logins[name], err = o.newLogin(name, mechanism)
+		if err != nil {
 			return nil, fmt.Errorf("listener %s: sasl.mechanism.controller.protocol: %w", name, err)
 		}
 	}

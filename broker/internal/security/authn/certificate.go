@@ -23,7 +23,8 @@ func (a *Authenticator) addMappingRules(c *config.Broker, l config.Listener) (er
 		}
 	}
 	if l.SecurityProtocol == config.SSL {
-		if a.mappings[l.Name], err = certname.Parse(settings.MappingRules); err != nil {
+		a.mappings[l.Name], err = certname.Parse(settings.MappingRules)
+		if err != nil {
 			return fmt.Errorf("ssl.principal.mapping.rules: %w", err)
 		}
 	}

@@ -131,7 +131,8 @@ func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Me
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 			return 0, err
 		}
-		if done, token, err = session.Challenge(response.SASLAuthBytes); err != nil {
+		done, token, err = session.Challenge(response.SASLAuthBytes)
+		if err != nil {
 			return 0, err
 		}
 		lifetime = millis(response.SessionLifetimeMillis)

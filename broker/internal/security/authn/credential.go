@@ -51,7 +51,8 @@ func ParseCredential(spec string) (*logrecord.UserScramCredentialRecord, error) 
 		salt = []byte(rand.Text())
 	}
 	if len(salted) == 0 {
-		if salted, err = mechanism.SaltPassword(fields["password"], salt, iterations); err != nil {
+		salted, err = mechanism.SaltPassword(fields["password"], salt, iterations)
+		if err != nil {
 			return nil, err
 		}
 	}

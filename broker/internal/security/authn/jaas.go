@@ -23,8 +23,8 @@ var (
 // jaasParser keeps the first error. Errors give a position but no input, which may be a password.
 type jaasParser struct {
 	text   string
-	offset int
-	err    error
+	offset int   // of the first byte of text that is not yet parsed
+	err    error // the first error; later ones do not replace it
 }
 
 // parseInlineJAAS parses a value of sasl.jaas.config, which must have exactly one module.

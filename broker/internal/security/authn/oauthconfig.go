@@ -109,7 +109,8 @@ func (o Options) tokenSource(s config.OAuthSettings, options map[string]string) 
 	}
 	grant := oauth.Grant{URL: s.TokenURL, ClientID: s.ClientID, ClientSecret: s.ClientSecret, Scope: s.Scope, RefreshFactor: s.RefreshFactor}
 	if s.TokenURL != "" {
-		if grant.HTTP, err = o.providerClient(s.TokenURL, options); err != nil {
+		grant.HTTP, err = o.providerClient(s.TokenURL, options)
+		if err != nil {
 			return nil, fmt.Errorf("sasl.oauthbearer.token.endpoint.url: %w", err)
 		}
 		grant.HTTP.Timeout = cmp.Or(millis(s.TokenTimeoutMs), grant.HTTP.Timeout)

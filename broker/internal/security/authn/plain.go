@@ -34,7 +34,7 @@ func plainUsers(modules []loginModule) passwords {
 // plainExchange implements PLAIN (RFC 4616).
 type plainExchange struct {
 	users passwords
-	user  string
+	user  string // as the client claims it; set before the password is checked
 }
 
 func (e *plainExchange) claimed() Identity { return Identity{User: e.user} }

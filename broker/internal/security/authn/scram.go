@@ -36,10 +36,10 @@ type scramExchange struct {
 	accounts    accounts
 	serverNonce string
 
-	identity                     Identity
-	isToken                      bool // user is the id of a delegation token
-	user, gs2Header, clientNonce string
-	transcript                   string // the first two parts of AuthMessage; empty before the first step
+	identity                     Identity // only the claimed user until the proof is verified, then the account's
+	isToken                      bool     // user is the id of a delegation token
+	user, gs2Header, clientNonce string   // from the client's first message
+	transcript                   string   // the first two parts of AuthMessage; empty before the first step
 }
 
 func newScramExchange(m scram.Mechanism, accounts accounts) *scramExchange {

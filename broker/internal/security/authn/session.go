@@ -39,8 +39,8 @@ type Session struct {
 	remote   netip.Addr
 
 	state     state
-	mechanism *mechanism // of the latest handshake
-	exchange  exchange
+	mechanism *mechanism  // of the latest handshake
+	exchange  exchange    // set by a handshake; nil again once the login has succeeded or failed
 	refusal   publicError // sent as a challenge; the next step fails with it
 
 	// From the last successful login:

@@ -17,8 +17,8 @@ import (
 type Authorizer struct {
 	policy acl.Policy
 	audit  *audit.Log
-	acls   atomic.Pointer[func() *acl.Index]
-	loaded chan struct{}
+	acls   atomic.Pointer[func() *acl.Index] // nil until the first Load, and then constant
+	loaded chan struct{}                     // closed once acls is set
 }
 
 // New returns an Authorizer that has not loaded its ACLs.

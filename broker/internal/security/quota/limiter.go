@@ -26,8 +26,8 @@ type sensor struct {
 	match     // of the latest use
 	rate      sampledRate
 	spent     float64 // tokens missing from the bucket at usedAt
-	usedAt    float64
-	throttled float64 // total of the throttle times
+	usedAt    float64 // the latest use, in seconds of clock.Elapsed
+	throttled float64 // total of the throttle times, in seconds
 }
 
 // setLimit scales the bucket to a lowered limit, so that usage within the old one is not debt.
@@ -44,11 +44,11 @@ type limiter struct {
 	window      window
 	maxThrottle float64
 	byteRate    bool
-	rules       atomic.Pointer[rules]
+	rules       atomic.Pointer[rules] // replaced by setRules, never modified
 
 	mu      sync.Mutex
-	sensors map[group]*list.Element
-	recent  list.List // of *sensor, most recently used first
+	sensors map[group]*list.Element // has exactly the elements of recent; at most maxSensors
+	recent  list.List               // of *sensor, most recently used first
 }
 
 // setRules installs rules and drops the sensors whose rule is gone.
@@ -58,7 +58,8 @@ func (l *limiter) setRules(r rules) {
 	defer l.mu.Unlock()
 	for _, e := range l.sensors {
 		s := e.Value.(*sensor)
-		if s.setLimit(r[s.rule]); s.limit == 0 {
+		s.setLimit(r[s.rule])
+		if s.limit == 0 {
 			l.removeLocked(e)
 		}
 	}

@@ -83,7 +83,8 @@ func (r rules) forClient(user, clientID string) (match, bool) {
 	for _, u := range [...]selector{{name: user}, byDefault, absent} {
 		for _, c := range [...]selector{{name: clientID}, byDefault, absent} {
 			m := match{rule: entity{user: u, clientID: c}}
-			if m.limit = r[m.rule]; m.limit == 0 || c.isDefault && clientID == "" {
+			m.limit = r[m.rule]
+			if m.limit == 0 || c.isDefault && clientID == "" {
 				continue
 			}
 			if u != absent {

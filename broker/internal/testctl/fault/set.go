@@ -19,20 +19,20 @@ type Rule struct {
 	Code    int16         // of Error, or 0
 	Removed chan struct{} // closed on removal, which ends the delays in progress
 
-	key    int16 // of API
-	hits   int64
-	random *rand.Rand
+	key    int16      // of API
+	hits   int64      // guarded by Set.mu; at most Count, unless that is 0
+	random *rand.Rand // guarded by Set.mu; seeded with Seed, so that the draws repeat
 }
 
 func (r *Rule) armed() bool { return r.Count == 0 || r.hits < r.Count }
 
 // Set is the faults of all nodes in a process. The zero value is empty.
 type Set struct {
-	armed atomic.Bool // some rule can still hit
+	armed atomic.Bool // some rule can still hit; written under mu
 
 	mu     sync.Mutex
-	rules  []*Rule // oldest first
-	lastID int64
+	rules  []*Rule // oldest first; at most maxFaults
+	lastID int64   // only grows, so an ID is never reused
 }
 
 // Armed reports whether any fault can still hit. It takes no lock, and s may be nil.

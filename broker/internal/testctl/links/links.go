@@ -19,9 +19,9 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 // Network is safe for concurrent use.
 type Network struct {
 	mu       sync.Mutex
-	owners   map[string]int32 // by port, because one host has several names
-	isolated map[int32]bool
-	open     map[*link]struct{}
+	owners   map[string]int32   // by port, because one host has several names
+	isolated map[int32]bool     // by node; changed only by SetIsolated
+	open     map[*link]struct{} // from the dial until link.Close, even if isolation has cut the link
 }
 
 // New returns a network in which no node is isolated.
@@ -42,7 +42,7 @@ func (n *Network) SetIsolated(node int32, isolated bool) {
 	defer n.mu.Unlock()
 	n.isolated[node] = isolated
 	for l := range n.open {
-		if n.blocks(l) {
+		if n.blocksLocked(l) {
 			l.Conn.Close()
 		}
 	}
@@ -65,7 +65,7 @@ func (n *Network) Dialer(from int32, dial Dialer) Dialer {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		l := &link{Conn: conn, network: n, from: from, port: port(address)}
-		if n.blocks(l) {
+		if n.blocksLocked(l) {
 			conn.Close()
 			return nil, errIsolated
 		}
@@ -74,7 +74,7 @@ func (n *Network) Dialer(from int32, dial Dialer) Dialer {
 	}
 }
 
-func (n *Network) blocks(l *link) bool {
+func (n *Network) blocksLocked(l *link) bool {
 	to := n.owners[l.port]
 	return l.from != to && (n.isolated[l.from] || n.isolated[to])
 }

@@ -74,16 +74,16 @@ func (f *Filter) matchesResult(e *Event) bool {
 type subscriber struct {
 	Filter
 	events  chan Event
-	dropped atomic.Int64
-	closed  bool // guarded by Hub.mu
+	dropped atomic.Int64 // events lost to a full channel and not yet reported in Event.Dropped
+	closed  bool         // guarded by Hub.mu; once set, nothing is sent to events
 }
 
 // Hub connects the nodes of a process to the subscribers. The zero value has none.
 type Hub struct {
-	active atomic.Bool
+	active atomic.Bool // subscribers is not empty; written under mu
 
 	mu          sync.RWMutex
-	subscribers []*subscriber
+	subscribers []*subscriber // none is closed
 }
 
 // Active reports whether there is a subscriber. It takes no lock, and h may be nil.

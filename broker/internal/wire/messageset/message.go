@@ -69,7 +69,8 @@ func decode(b []byte, format Format) (m message, rest []byte, err error) {
 		return m, nil, invalid(record.KindCorrupt, "message size %d is below the minimum", size-crcAt)
 	}
 	r := kbin.Reader{Src: b[magicAt:size]}
-	if m.format = Format(r.Int8()); m.format != format {
+	m.format = Format(r.Int8())
+	if m.format != format {
 		return m, nil, invalid(record.KindInvalidRecord, "message set mixes formats v%d and v%d", format, m.format)
 	}
 	if binary.BigEndian.Uint32(b[crcAt:]) != crc32.ChecksumIEEE(b[magicAt:size]) {

@@ -30,7 +30,8 @@ func ToBatch(set []byte, maxMessageBytes int) (record.Batch, error) {
 		if hasEntry(rest) {
 			return nil, errWrapperNotAlone
 		}
-		if set, err = first.unwrap(); err != nil {
+		set, err = first.unwrap()
+		if err != nil {
 			return nil, err
 		}
 		limit = MaxDecompressedBytes + record.HeaderBytes
@@ -41,7 +42,8 @@ func ToBatch(set []byte, maxMessageBytes int) (record.Batch, error) {
 	builder := record.NewBuilder(options)
 	for hasEntry(set) {
 		var m message
-		if m, set, err = decode(set, first.format); err != nil {
+		m, set, err = decode(set, first.format)
+		if err != nil {
 			return nil, err
 		}
 		if m.codec != compress.None {

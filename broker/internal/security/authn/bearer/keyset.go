@@ -41,11 +41,11 @@ type KeySetOptions struct {
 // KeySet caches a provider's public keys (RFC 7517). A failed reload keeps the previous keys.
 type KeySet struct {
 	options KeySetOptions
-	path    string // for a file URL
-	keys    atomic.Pointer[[]jose.JSONWebKey]
+	path    string                            // for a file URL
+	keys    atomic.Pointer[[]jose.JSONWebKey] // replaced by a successful load, never modified; not nil once open
 
 	loading      chan struct{} // a lock that a waiter can abandon
-	nextOnDemand time.Duration // guarded by loading
+	nextOnDemand time.Duration // guarded by loading; until then, an unknown key id causes no reload
 	whyEmpty     error         // guarded by loading; nil if there are keys
 	skipped      string        // guarded by loading; the last load's reasons for skipping keys, logged once
 }
