@@ -157,7 +157,8 @@ func (m *Machine) FinishShareChange(nowMs int64, c *ShareChange, failed map[uuid
 			next.forget(t.ID)
 		case ok: // otherwise the topic has been deleted
 			next.initialized.add(t)
-			if next.initializing[t.ID] = next.initialized.missing(pending); len(next.initializing[t.ID].Partitions) == 0 {
+			next.initializing[t.ID] = next.initialized.missing(pending)
+			if len(next.initializing[t.ID].Partitions) == 0 {
 				delete(next.initializing, t.ID)
 			}
 		}
