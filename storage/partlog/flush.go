@@ -54,7 +54,7 @@ func (l *Log) flushTo(offset int64) error {
 	if err != nil {
 		return err
 	}
-	if err := l.syncLocked(f); err != nil {
+	if err := l.syncFlushingLocked(f); err != nil {
 		return l.failed("flush", err)
 	}
 	l.mu.Lock()
@@ -107,9 +107,9 @@ func (l *Log) collectLocked(offset int64) flush {
 	return f
 }
 
-// syncLocked syncs the collected files. It needs flushing, but not mu. A failure stops the log, so
-// nothing is requeued.
-func (l *Log) syncLocked(f flush) error {
+// syncFlushingLocked syncs the collected files. It needs flushing, but not mu. A failure stops the
+// log, so nothing is requeued.
+func (l *Log) syncFlushingLocked(f flush) error {
 	for _, s := range f.rolled {
 		if err := gone(s.SyncLog(), s); err != nil {
 			return err

@@ -395,7 +395,7 @@ func (l *Log) finishLocked() error {
 	if err != nil {
 		return err
 	}
-	if err := l.syncLocked(f); err != nil {
+	if err := l.syncFlushingLocked(f); err != nil {
 		return err
 	}
 	l.flushedLocked(end)
