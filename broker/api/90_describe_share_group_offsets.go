@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +26,8 @@ func (h *Handlers) describeShareGroupOffsets(c *Context, request *kmsg.DescribeS
 		for _, asked := range request.Groups {
 			g := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: asked.GroupID}
 			topics, err := h.shareTopicsToDescribe(c, asked)
-			if g.ErrorCode, g.ErrorMessage = c.errorFor(err); g.ErrorCode == kerr.GroupAuthorizationFailed.Code {
+			g.ErrorCode, g.ErrorMessage = c.errorFor(err)
+			if g.ErrorCode == kerr.GroupAuthorizationFailed.Code {
 				g.ErrorMessage = nil // as in Kafka
 			}
 			for _, t := range topics {
@@ -51,7 +51,8 @@ func (h *Handlers) shareTopicsToDescribe(c *Context, asked kmsg.DescribeShareGro
 		return nil, err
 	}
 	if asked.Topics == nil {
-		if topics, err = h.ShareOffsets.Partitions(asked.GroupID); err != nil {
+		topics, err = h.ShareOffsets.Partitions(asked.GroupID)
+		if err != nil {
 			return nil, err
 		}
 		return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool {
@@ -75,11 +76,17 @@ func (h *Handlers) describeShareTopic(c *Context, groupID string, t logrecord.Sh
 		}
 		return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Name, Partitions: results}
 	}
-	persister.Each(c, len(results), func(ctx context.Context, i int) {
-		state, lag, err := h.ShareOffsets.Describe(ctx, sharestate.Key{Group: groupID, Topic: t.ID, Partition: t.Partitions[i]})
-		p := &results[i]
-		p.Partition, p.StartOffset, p.LeaderEpoch, p.Lag = t.Partitions[i], state.StartOffset, state.LeaderEpoch, lag
-		p.ErrorCode, p.ErrorMessage = c.errorFor(err)
-	})
+	calls, ctx, cancel := persister.FanOut(c)
+	defer cancel()
+	for i, index := range t.Partitions {
+		calls.Go(func() error {
+			state, lag, err := h.ShareOffsets.Describe(ctx, sharestate.Key{Group: groupID, Topic: t.ID, Partition: index})
+			p := kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: index, StartOffset: state.StartOffset, LeaderEpoch: state.LeaderEpoch, Lag: lag}
+			p.ErrorCode, p.ErrorMessage = c.errorFor(err)
+			results[i] = p
+			return err
+		})
+	}
+	_ = calls.Wait() // each partition carries its own error
 	return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Name, TopicID: t.ID, Partitions: results}
 }

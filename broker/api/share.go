@@ -66,8 +66,8 @@ func (c *Context) detailedError(err error) (int16, *string) {
 // sharePart is one partition of a ShareFetch or ShareAcknowledge request and its response.
 type sharePart struct {
 	share.Fetched
-	acks   []delivery.Ack
-	saved  <-chan error
+	acks   []delivery.Ack // they alias the request, so acknowledge clears them
+	saved  <-chan error   // set if acknowledge applied them
 	ackErr error
 }
 
@@ -80,13 +80,15 @@ type shareParts struct {
 
 func (s *shareParts) get(id share.ID) *sharePart {
 	if s.byID == nil {
-		s.byID, s.byTopic = map[share.ID]*sharePart{}, map[uuid.UUID]int{}
+		s.byID = map[share.ID]*sharePart{}
+		s.byTopic = map[uuid.UUID]int{}
 	}
 	if s.byID[id] == nil {
 		i, known := s.byTopic[id.Topic]
 		if !known {
 			i = len(s.topics)
-			s.byTopic[id.Topic], s.topics = i, append(s.topics, nil)
+			s.byTopic[id.Topic] = i
+			s.topics = append(s.topics, nil)
 		}
 		s.byID[id] = &sharePart{Fetched: share.Fetched{ID: id}}
 		s.topics[i] = append(s.topics[i], s.byID[id])
@@ -101,7 +103,8 @@ func (p *sharePart) addAck(first, last int64, types []int8) {
 // acknowledge applies the acknowledgements. It runs on the connection's reader, to keep their order.
 func (s *shareParts) acknowledge(c *Context, session *share.Session, settings config.ShareDelivery, mayRenew bool) {
 	for id, p := range s.byID {
-		if p.ackErr = c.requireSharePartition(id); p.ackErr == nil {
+		p.ackErr = c.requireSharePartition(id)
+		if p.ackErr == nil {
 			_, _, p.ackErr = persister.Locate(c.handlers.Controller.Image(), id.Topic, id.Index)
 		}
 		if !errors.Is(p.ackErr, kerr.UnknownTopicID) && !delivery.WellFormed(p.acks, mayRenew) {

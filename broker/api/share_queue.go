@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"slices"
 
@@ -39,14 +38,20 @@ func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffs
 			}
 		}
 	}
-	keys := slices.Collect(maps.Keys(results))
-	persister.Each(c, len(keys), func(ctx context.Context, i int) {
-		status, err := h.ShareOffsets.Queues.Inspect(ctx, keys[i], min(inspect.Peek, maxPeekedRecords/len(keys)))
-		p := results[keys[i]]
-		if p.ErrorCode, p.ErrorMessage = c.detailedError(err); err == nil {
-			queuewire.Put(&p.UnknownTags, status)
-		}
-	})
+	peek := min(inspect.Peek, maxPeekedRecords/max(1, len(results)))
+	calls, ctx, cancel := persister.FanOut(c)
+	defer cancel()
+	for key, p := range results {
+		calls.Go(func() error {
+			status, err := h.ShareOffsets.Queues.Inspect(ctx, key, peek)
+			p.ErrorCode, p.ErrorMessage = c.detailedError(err)
+			if err == nil {
+				queuewire.Put(&p.UnknownTags, status)
+			}
+			return err
+		})
+	}
+	_ = calls.Wait() // each partition carries its own error
 }
 
 // moveShareOffsets resets or purges partitions, and returns the outcome for each topic.
@@ -56,10 +61,18 @@ func (h *Handlers) moveShareOffsets(c *Context, request *kmsg.AlterShareGroupOff
 			return m.AlterShareOffsets(nowMs, request.GroupID, offsets)
 		})
 	}
-	keys, errs, outcomes := slices.Collect(maps.Keys(offsets)), make([]error, len(offsets)), map[uuid.UUID]error{}
-	persister.Each(c, len(keys), func(ctx context.Context, i int) {
-		errs[i] = h.ShareOffsets.Queues.Purge(ctx, keys[i], offsets[keys[i]])
-	})
+	keys := slices.Collect(maps.Keys(offsets))
+	errs := make([]error, len(keys))
+	calls, ctx, cancel := persister.FanOut(c)
+	defer cancel()
+	for i, key := range keys {
+		calls.Go(func() error {
+			errs[i] = h.ShareOffsets.Queues.Purge(ctx, key, offsets[key])
+			return errs[i]
+		})
+	}
+	_ = calls.Wait() // each topic carries its own error
+	outcomes := map[uuid.UUID]error{}
 	for i, key := range keys {
 		outcomes[key.Topic] = cmp.Or(outcomes[key.Topic], errs[i])
 	}

@@ -40,72 +40,105 @@ var causes = [...]string{
 	delivery.Expired:   "Offset expired.",
 }
 
-// bury writes dead letters (KIP-1191) and archives their records. As in Kafka, the records are
-// archived even if the dead letters cannot be written, unless the group's are lossless.
-func (p *sharePartition) bury(from *delivery.Window, due []delivery.Dead) {
+func (p *sharePartition) scheduleDeadLettersLocked(w *delivery.Window) {
+	if p.deadLettering {
+		return
+	}
+	due := w.DeadLetters(maxDeadLetters)
+	if due == nil {
+		p.deadLetterErr = nil
+		return
+	}
+	p.spawnLocked(&p.deadLettering, func() { p.writeDeadLetters(w, due) })
+}
+
+// writeDeadLetters writes dead letters (KIP-1191) and archives their records. As in Kafka, the
+// records are archived even if the dead letters cannot be written, unless the group's are lossless.
+func (p *sharePartition) writeDeadLetters(from *delivery.Window, due []delivery.Dead) {
 	l := p.leader
 	settings, features := l.Settings(p.key.Group), l.QueueSettings(p.key.Group)
 	out := &letterWriter{source: p, topic: settings.DeadLetterTopic}
 	out.lossless = features != nil && features.Lossless && out.topic != ""
-	if out.err = out.retry(out.prepare); out.err == nil {
+	out.err = out.retry(out.prepare)
+	if out.err == nil {
 		out.write(due, settings.DeadLetterCopy || out.lossless)
 	}
 	if p.ctx.Err() != nil {
 		return // the next leader starts again
 	}
-	var held error
+
 	log := p.logger().WithLazy(zap.Error(out.err), zap.String("dead_letter_topic", out.topic), zap.Int64("first_offset", max(due[0].First, out.written)))
-	if written, lost := below(due, out.written); out.err != nil && out.lossless {
-		due, held = written, fmt.Errorf("cannot write dead letters to %s: %w", out.topic, out.err)
-	} else if out.err != nil {
-		l.lostDeadLetters.Add(lost)
-		log.Error("failed to write dead letters; archiving the records without them", zap.Int64("records", lost))
+	written, unwritten := below(due, out.written)
+	finished := due
+	var held error // why the other records stay archiving
+	switch {
+	case out.err == nil:
+	case out.lossless:
+		finished = written
+		held = fmt.Errorf("cannot write dead letters to %s: %w", out.topic, out.err)
+	default:
+		l.lostDeadLetters.Add(unwritten)
+		log.Error("failed to write dead letters; archiving the records without them", zap.Int64("records", unwritten))
 	}
-	first := false
+
+	var previouslyHeld error
 	p.update(func(w *delivery.Window) {
-		if first, p.buryErr = p.buryErr == nil, held; w == from {
-			w.Archive(due)
+		previouslyHeld = p.deadLetterErr
+		p.deadLetterErr = held
+		if w == from {
+			w.Archive(finished)
 		}
 	})
-	if held != nil {
-		if first {
-			log.Error("failed to write dead letters; keeping the records and retrying")
-		}
-		_ = clock.Sleep(p.ctx, l.Clock, deadLetterBackoff) // schedule checks ctx
+	if held == nil {
+		return
 	}
+	if previouslyHeld == nil {
+		log.Error("failed to write dead letters; keeping the records and retrying")
+	}
+	_ = clock.Sleep(p.ctx, l.Clock, deadLetterBackoff) // scheduleLocked checks ctx
 }
 
 // below returns the records below an offset, and the number of the others.
 func below(due []delivery.Dead, offset int64) (part []delivery.Dead, others int64) {
 	for _, d := range due {
 		others += d.Len()
-		if d.Last = min(d.Last, offset-1); d.Len() > 0 {
-			part, others = append(part, d), others-d.Len()
+		d.Last = min(d.Last, offset-1)
+		if d.Len() > 0 {
+			part = append(part, d)
+			others -= d.Len()
 		}
 	}
 	return part, others
 }
 
-// letterWriter produces dead letters in batches. After an error it discards the rest.
+// letterWriter produces dead letters in batches, in the order of their source offsets.
 type letterWriter struct {
 	source   *sharePartition
 	topic    string
-	maxBytes int
-	batch    *record.Builder
 	lossless bool
-	// The source offsets after the last record in batch, and after the last one written.
+
+	maxBytes int             // of a batch in the target; prepare sets it
+	batch    *record.Builder // nil while empty; add fills it and flush takes it
+	// The source offsets after the last record that was added, and after the last that was written.
 	added, written int64
-	err            error
+	// err is the first failure. Nothing is written after it, so that written divides the records
+	// that have a dead letter from those that may not.
+	err error
 }
 
-// retry repeats a step as Kafka does. Lossless dead letters are retried by bury, without a limit.
+// retry repeats a step as Kafka does. Lossless dead letters get one attempt here, because
+// scheduleLocked retries them without a limit.
 func (w *letterWriter) retry(step func(context.Context) error) error {
 	p := w.source
 	for attempt := 0; ; attempt++ {
 		ctx, cancel := context.WithTimeout(p.ctx, 2*deadLetterTimeout)
 		err := step(ctx)
 		cancel()
-		if !kerr.IsRetriable(err) || w.lossless || attempt+1 == deadLetterAttempts || clock.Sleep(p.ctx, p.leader.Clock, deadLetterBackoff<<attempt) != nil {
+		if !kerr.IsRetriable(err) || w.lossless || attempt+1 == deadLetterAttempts {
+			return err
+		}
+		closed := clock.Sleep(p.ctx, p.leader.Clock, deadLetterBackoff<<attempt)
+		if closed != nil {
 			return err
 		}
 	}
@@ -205,7 +238,7 @@ func (w *letterWriter) add(d delivery.Dead, r record.Record) {
 	if tooLarge := record.HeaderBytes+size > w.maxBytes; tooLarge && w.lossless {
 		options.Codec = compress.Zstd
 	} else if tooLarge {
-		r.Key, r.Value = nil, nil
+		r = record.Record{Offset: r.Offset}
 	}
 	if w.batch != nil && w.batch.SizeBytes()+size > w.maxBytes {
 		w.flush()
@@ -225,18 +258,21 @@ func (w *letterWriter) add(d delivery.Dead, r record.Record) {
 
 func (w *letterWriter) flush() {
 	builder := w.batch
-	if w.batch = nil; builder == nil || w.err != nil {
+	w.batch = nil
+	if builder == nil || w.err != nil {
 		return
 	}
-	var b record.Batch
-	if b, w.err = builder.Build(); w.err != nil {
+	b, err := builder.Build()
+	if err == nil {
+		err = w.retry(func(ctx context.Context) error { return w.produce(ctx, b) })
+	}
+	if err != nil {
+		w.err = err
 		return
 	}
-	if w.err = w.retry(func(ctx context.Context) error { return w.produce(ctx, b) }); w.err == nil {
-		w.written = w.added
-		w.source.deadLetters.Add(int64(b.Count()))
-		w.source.leader.deadLetters.Add(int64(b.Count()))
-	}
+	w.written = w.added
+	w.source.deadLetters.Add(int64(b.Count()))
+	w.source.leader.deadLetters.Add(int64(b.Count()))
 }
 
 func (w *letterWriter) produce(ctx context.Context, b record.Batch) error {

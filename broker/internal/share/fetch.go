@@ -35,9 +35,9 @@ type Fetched struct {
 	Records  partlog.Slice // whole batches that cover Grants
 	Excerpts []byte        // or else batches cut down to Grants
 
-	source *sharePartition
-	unread bool // Grants come from a queue, and readQueued adds their records
-	buffer *[]byte
+	source *sharePartition // nil only if Err is set
+	unread bool            // Grants come from a queue, and readQueued adds their records
+	buffer *[]byte         // holds Excerpts, until Close returns it to the pool
 }
 
 // Bytes returns the size of the batches.
@@ -47,16 +47,18 @@ func (f *Fetched) Bytes() int64 { return f.Records.Bytes + int64(len(f.Excerpts)
 func (f *Fetched) Close() {
 	f.Records.Close()
 	recycle(f.buffer)
-	f.Excerpts, f.buffer = nil, nil
+	f.Excerpts = nil
+	f.buffer = nil
 }
 
-// fetch is a delayed.Operation that acquires records.
+// fetch is a delayed.Operation that acquires records. The purgatory serializes the calls of Ready,
+// and the request's goroutine touches the fields only before Park and after Finish.
 type fetch struct {
-	FetchRequest
-	session  *Session
-	results  []Fetched
-	acquired bool
-	done     chan delayed.Outcome
+	FetchRequest // MaxRecords and MaxBytes fall by what has been acquired
+	session      *Session
+	results      []Fetched
+	acquired     bool // some result has grants, so the fetch waits no longer
+	done         chan delayed.Outcome
 }
 
 // Fetch acquires records from the session's partitions, waiting up to MaxWait for some. Each request
@@ -71,26 +73,36 @@ func (s *Session) Fetch(r FetchRequest) []Fetched {
 	for i := range ids {
 		result := &f.results[i]
 		result.ID = ids[(turn%len(ids)+i)%len(ids)]
-		if r.Check != nil {
-			if result.Err = r.Check(result.ID); result.Err != nil {
-				continue
-			}
-		}
-		if r.MaxBytes < 0 {
-			result.Err = kerr.UnknownServerError // as in Kafka
-		} else if result.source, result.Err = l.open(s.ctx, s.group, result.ID); result.Err == nil {
+		result.source, result.Err = f.open(result.ID)
+		if result.Err == nil {
 			keys = append(keys, result.source.wakeKey, delayed.Key(result.source.replica.Serial()))
 		}
 	}
-	if !f.Ready(delayed.AnyKey) {
+	ready := f.Ready(delayed.AnyKey)
+	if !ready {
 		l.Waiting.Park(s.ctx, f, keys, r.MaxWait)
-		if <-f.done == delayed.Expired {
+		outcome := <-f.done
+		if outcome == delayed.Expired { // take what there is
 			f.MinBytes = 0
 			f.Ready(delayed.AnyKey)
 		}
 	}
 	f.readQueued()
 	return f.results
+}
+
+// open checks access first, so that a denied client cannot make the broker load a partition.
+func (f *fetch) open(id ID) (*sharePartition, error) {
+	if f.Check != nil {
+		if err := f.Check(id); err != nil {
+			return nil, err
+		}
+	}
+	if f.MaxBytes < 0 {
+		return nil, kerr.UnknownServerError // as in Kafka
+	}
+	s := f.session
+	return s.leader.open(s.ctx, s.group, id)
 }
 
 // Finish implements delayed.Operation.
@@ -100,14 +112,16 @@ func (f *fetch) Finish(o delayed.Outcome) { f.done <- o }
 func (f *fetch) Ready(key delayed.Key) bool {
 	enough := true
 	if f.MinBytes > 1 {
-		enough, key = f.availableBytes() >= f.MinBytes, delayed.AnyKey
+		enough = f.availableBytes() >= f.MinBytes
+		key = delayed.AnyKey // the bytes that one partition has gained can release the others
 	}
 	healthy, moved := false, false
 	for i := range f.results {
 		r := &f.results[i]
 		if r.Err == nil && (key == delayed.AnyKey || key == r.source.wakeKey || key == delayed.Key(r.source.replica.Serial())) {
 			var isQueue bool // a queue does not know its records' sizes, and ignores MinBytes
-			if isQueue, r.Err = f.acquireQueued(r); r.Err == nil && !isQueue && enough {
+			isQueue, r.Err = f.acquireQueued(r)
+			if r.Err == nil && !isQueue && enough {
 				r.Err = f.acquire(r)
 			}
 		}
@@ -133,7 +147,8 @@ func (f *fetch) availableBytes() (total int64) {
 func (f *fetch) read(p *sharePartition) (wanted delivery.Range, slice partlog.Slice, err error) {
 	q := p.query(0, int(f.MaxBytes), f.Settings.ReadCommitted)
 	end, err := p.replica.Readable(q)
-	if err = cmp.Or(p.failure(), replicaError(err)); err != nil {
+	err = cmp.Or(p.failure(), replicaError(err))
+	if err != nil {
 		return wanted, slice, err
 	}
 	found, logStart := false, p.replica.LogStartOffset()
@@ -146,14 +161,18 @@ func (f *fetch) read(p *sharePartition) (wanted delivery.Range, slice partlog.Sl
 	if !found {
 		return wanted, slice, nil
 	}
-	q.Offset, q.AtLeastOne = wanted.First, !f.acquired
+	q.Offset = wanted.First
+	q.AtLeastOne = !f.acquired
 	_, slice, err = p.replica.Read(q)
-	if err = replicaError(err); errors.Is(err, kerr.OffsetOutOfRange) {
+	err = replicaError(err)
+	if errors.Is(err, kerr.OffsetOutOfRange) {
 		err = nil // retention has just passed it; the next read truncates the window
 	}
 	return wanted, slice, err
 }
 
+// acquire serves a plain share group. It reads before it locks, because the batch boundaries and
+// the aborted transactions decide what is locked, and no lock is held during I/O.
 func (f *fetch) acquire(r *Fetched) error {
 	p := r.source
 	for range maxReads {
@@ -177,7 +196,9 @@ func (f *fetch) acquire(r *Fetched) error {
 		}
 		batches.narrow(&slice, r.Grants[0].First, r.Grants[len(r.Grants)-1].Last)
 		slice.Keep()
-		r.Records, f.acquired, f.MaxBytes = slice, true, f.MaxBytes-slice.Bytes
+		r.Records = slice
+		f.acquired = true
+		f.MaxBytes -= slice.Bytes
 		f.MaxRecords -= countOf(r.Grants)
 		break
 	}

@@ -63,25 +63,29 @@ type Leader struct {
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 
+	// Counts of records since the start, for the metrics.
 	acknowledged                               [len(delivery.Tally{})]atomic.Int64
 	lockTimeouts, deadLetters, lostDeadLetters atomic.Int64
 	duplicates, expired, forgottenIDs          atomic.Int64
-	indexBytes                                 atomic.Int64 // of all queues
+	// indexBytes is the sum of queueState.indexBytes over all share partitions.
+	indexBytes atomic.Int64
 
 	excerpts         excerpt.Cache
-	queuesConfigured chan struct{}
+	queuesConfigured chan struct{} // holds one signal, so that Apply never blocks
 
-	mu                          sync.Mutex
-	groups                      map[string]*shareGroup
-	sessions, sessionPartitions int
-	lastKey                     delayed.Key
+	mu                sync.Mutex
+	groups            map[string]*shareGroup // those with a session or a share partition
+	sessions          int                    // over all groups
+	sessionPartitions int                    // over all sessions
+	lastKey           delayed.Key            // the wakeKey of the newest share partition; never reused
 }
 
 // shareGroup keeps its partitions loaded while it has a session on this broker, or is a queue.
+// Leader.mu guards it.
 type shareGroup struct {
-	sessions   map[string]*Session // by member ID
-	partitions map[ID]*sharePartition
-	users      map[ID]int // sessions that fetch each partition
+	sessions   map[string]*Session    // by member ID; none of them is closed
+	partitions map[ID]*sharePartition // open adds one; a closed one stays until evict or open
+	users      map[ID]int             // the sessions that fetch each partition; never 0
 }
 
 // firstKey keeps the purgatory keys of share partitions apart from replica serials.
@@ -123,8 +127,8 @@ func rulesOf(s config.ShareDelivery) delivery.Rules {
 // nowMs is monotonic, so that setting the system time expires no lock.
 func (l *Leader) nowMs() int64 { return l.Clock.Elapsed().Milliseconds() }
 
-// group returns a group's entry, which it creates if needed. The caller holds l.mu.
-func (l *Leader) group(id string) *shareGroup {
+// groupLocked returns a group's entry, which it creates if needed.
+func (l *Leader) groupLocked(id string) *shareGroup {
 	if l.groups[id] == nil {
 		l.groups[id] = &shareGroup{sessions: map[string]*Session{}, partitions: map[ID]*sharePartition{}, users: map[ID]int{}}
 	}
@@ -143,10 +147,12 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// The contexts are checked under the lock, so that a session that has just closed cannot load a
+	// partition that nobody would evict.
 	if at.Leader != l.NodeID || replica.TopicID() != id.Topic || l.ctx.Err() != nil || ctx.Err() != nil {
 		return nil, kerr.NotLeaderForPartition
 	}
-	g := l.group(groupID)
+	g := l.groupLocked(groupID)
 	if p := g.partitions[id]; p != nil {
 		if p.ctx.Err() == nil && p.leaderEpoch >= at.LeaderEpoch {
 			return p, nil
@@ -179,12 +185,20 @@ func (l *Leader) evict(p *sharePartition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g, id := l.groups[p.key.Group], ID{p.key.Topic, p.key.Partition}
-	if g == nil || g.partitions[id] != p || p.ctx.Err() == nil && (len(g.sessions) > 0 || !p.idle()) {
+	if g == nil || g.partitions[id] != p {
+		return // already evicted or replaced
+	}
+	if p.ctx.Err() == nil && (len(g.sessions) > 0 || !p.idle()) {
 		return
 	}
 	p.close(kerr.NotLeaderForPartition)
-	if delete(g.partitions, id); len(g.partitions)+len(g.sessions) == 0 {
-		delete(l.groups, p.key.Group)
+	delete(g.partitions, id)
+	l.dropIfUnusedLocked(p.key.Group)
+}
+
+func (l *Leader) dropIfUnusedLocked(groupID string) {
+	if g := l.groups[groupID]; len(g.partitions)+len(g.sessions) == 0 {
+		delete(l.groups, groupID)
 	}
 }
 
@@ -215,14 +229,14 @@ func (l *Leader) Apply(d *metadata.Delta) {
 func (l *Leader) reconfigure(d *metadata.Delta) {
 	groups, all := map[string]bool{}, len(d.FeaturesChanged) > 0
 	for _, r := range d.ConfigsChanged {
-		if all = all || r.Type == metadata.BrokerResource; r.Type == metadata.GroupResource {
+		switch {
+		case r.Type == metadata.BrokerResource:
+			all = true
+		case r.Type == metadata.GroupResource:
 			groups[r.Name] = true
-		} else if !l.Config().DeletesOnAck(d.Next.Configs(r)) {
-			continue
-		}
-		select {
-		case l.queuesConfigured <- struct{}{}:
-		default:
+			l.signalQueuesConfigured()
+		case l.Config().DeletesOnAck(d.Next.Configs(r)):
+			l.signalQueuesConfigured()
 		}
 	}
 	if !all && len(groups) == 0 {
@@ -230,16 +244,23 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 	}
 	for _, p := range l.loaded() {
 		if all || groups[p.key.Group] {
-			p.update(p.configure)
+			p.update(p.configureLocked)
 			p.wake()
-			l.evict(p)
+			l.evict(p) // it may have stayed loaded only because it was a queue
 		}
+	}
+}
+
+func (l *Leader) signalQueuesConfigured() {
+	select {
+	case l.queuesConfigured <- struct{}{}:
+	default:
 	}
 }
 
 // Close fails the waiting requests and stops all background work.
 func (l *Leader) Close() {
-	l.cancel()
+	l.cancel() // first, so that open adds no partition after the list is taken
 	for _, p := range l.loaded() {
 		p.close(kerr.NotLeaderForPartition)
 	}

@@ -30,7 +30,7 @@ func (l *Leader) pressure() delivery.Pressure {
 	return delivery.Relaxed
 }
 
-// lookAhead performs one step of a queue's scan. After a failure, schedule starts it again.
+// lookAhead performs one step of a queue's scan. After a failure, scheduleLocked starts it again.
 func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, committed bool) {
 	l := p.leader
 	buffer := itemBuffers.Get().(*[delivery.MaxScan]delivery.Item)
@@ -44,12 +44,14 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	case offset == scan.From:
 		items, offset, err = p.classify(q.Policy, offset, committed, buffer[:0])
 	}
-	first := false
+	var previousErr error
 	p.update(func(*delivery.Window) {
-		switch first, p.scanErr = p.scanErr == nil, err; {
-		case p.queue != q:
+		previousErr = p.scanErr
+		p.scanErr = err
+		switch {
+		case p.queue != q: // the items were classified by another policy
 		case !scan.Recall:
-			q.Index(l.Clock.NowMs(), items, offset, l.pressure())
+			q.Index(l.Clock.NowMs(), items, offset, l.pressure()) // also those before an error
 		case err == nil:
 			q.Rewind(offset)
 		}
@@ -57,10 +59,10 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	if err == nil {
 		return
 	}
-	if first && !transient(err) {
+	if previousErr == nil && !transient(err) {
 		p.logger().Error("failed to scan the log for a queue; retrying", zap.Int64("offset", offset), zap.Error(err))
 	}
-	_ = clock.Sleep(p.ctx, l.Clock, retryBackoff) // schedule checks ctx
+	_ = clock.Sleep(p.ctx, l.Clock, retryBackoff) // scheduleLocked checks ctx
 }
 
 // transient reports whether a read failed only because retention or leadership moved under it.
@@ -78,7 +80,8 @@ func (p *sharePartition) classify(policy *delivery.Policy, next int64, committed
 		if err != nil {
 			return items, next, err
 		}
-		if log.aborted.includes(b) || b.IsControl() {
+		aborted := log.aborted.observe(b) // of control batches too, which end a transaction
+		if aborted || b.IsControl() {
 			next = b.NextOffset()
 			continue
 		}
@@ -89,7 +92,8 @@ func (p *sharePartition) classify(policy *delivery.Policy, next int64, committed
 			if r.Offset < next {
 				continue
 			}
-			r.TimestampMs, next = p.clockTime(r.Offset, r.TimestampMs), r.Offset+1
+			next = r.Offset + 1
+			r.TimestampMs = p.clockTime(r.Offset, r.TimestampMs)
 			if item, routed := policy.Classify(nowMs, &r); routed {
 				items = append(items, item)
 			}

@@ -16,15 +16,37 @@ import (
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
-	"sluice/internal/kafkaerr"
 	"sluice/protocol/record"
-	"sluice/replication/partition"
 )
 
-// retryBackoff is the pause after a failed load or save.
-const retryBackoff = 200 * time.Millisecond
-
-// sharePartition drives one delivery window. It has goroutines only while it has work.
+// sharePartition drives one delivery window for one leader epoch.
+//
+// The problem: fetches, acknowledgements and timers change the window in microseconds, and often
+// run on a goroutine that must not block, such as a producer's. What follows from a change is slow:
+// a write to the share coordinator, a write to the dead-letter topic, a read of the log. And a broker
+// may lead many thousands of share partitions, most of them idle, so none can own a goroutine.
+//
+// Every change therefore goes through update, which ends with scheduleLocked. That function compares
+// the state with what is running, and starts up to one goroutine of each kind:
+//
+//	sync         loads the saved state, or saves all changes so far     sync.go
+//	dead letter  writes dead letters and then archives their records    deadletter.go
+//	scan         reads ahead in the log and indexes a queue's records   lookahead.go
+//
+// Each does one step without the lock, applies the result, and calls scheduleLocked as it ends.
+// No work is queued: changes that arrive during a save go out together in the next one, and a failed
+// step is retried because its cause is still there.
+//
+// Ordering rules:
+//
+//  1. Loads and saves never overlap, and a save goes first. A load compares the coordinator's state
+//     with the last save, so it must know how that save ended.
+//  2. An acknowledgement succeeds only once its revision is saved.
+//  3. A dead letter is written only once its record is saved as archiving, and the record is
+//     archived only after that. A crash can thus repeat a dead letter, but not lose one.
+//  4. A load can replace the window, and a config change the queue, while another goroutine works.
+//     That goroutine remembers which one it started from, and discards its result if that has gone.
+//  5. Fetches are woken after mu is released, because a woken fetch takes it.
 type sharePartition struct {
 	leader      *Leader
 	key         sharestate.Key
@@ -35,19 +57,34 @@ type sharePartition struct {
 	ctx         context.Context // ends with close
 	cancel      context.CancelCauseFunc
 
-	// The coordinator's values. Only the sync goroutine uses them.
+	// What the coordinator held after the last load or save. Only the sync goroutine uses them.
 	stateEpoch int32
 	savedStart int64
 
-	mu               sync.Mutex
-	window           *delivery.Window // nil until loaded, and after close
-	stale            bool             // nothing is acquired until the state has been read
-	syncing, burying bool             // the sync or dead-letter goroutine is running
-	waiters          []waiter         // by ascending revision
-	timer            clock.Timer      // nil unless armed
-	timerAtMs        int64
-	reloads          int // a load that began before the last reload does not end stale
-	deadLetters      atomic.Int64
+	deadLetters atomic.Int64 // written since it was opened
+
+	mu sync.Mutex
+	// window is nil before the first load and after close. A later load replaces it only if the
+	// saved state is no longer its own.
+	window *delivery.Window
+	// stale means that the window may not match the saved state, so nothing is acquired from it.
+	// An administrator can reset an empty group's offsets without telling the leader. reload and
+	// Leader.recheck set it, and load clears it.
+	stale bool
+	// reloads counts the calls of reload. A load leaves stale set if the count has changed since it
+	// began, because it may have read the state before the reset. recheck does not count, so that
+	// frequent inspections cannot keep the partition stale; a reset that it misses is found by the
+	// next one, or fences the next save.
+	reloads int
+	// Whether the sync and dead-letter goroutines are running. spawnLocked sets and clears them.
+	syncing, deadLettering bool
+	// waiters holds the acknowledgements of unsaved changes, by ascending revision. settleLocked
+	// answers each once: after its save, after a failure, or when the window goes.
+	waiters []waiter
+	// timer fires at timerAtMs, no later than the next lock timeout or the queue's next wake time.
+	// It may be early, since a released lock does not move it. It is nil while nothing is armed.
+	timer     clock.Timer
+	timerAtMs int64
 	queueState
 }
 
@@ -72,32 +109,34 @@ func (p *sharePartition) update(f func(*delivery.Window)) bool {
 		return false
 	}
 	f(p.window)
-	p.schedule()
+	p.scheduleLocked()
 	return true
 }
 
+// reload stops acquisitions until the saved state has been read again.
 func (p *sharePartition) reload() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stale = true
 	p.reloads++
-	p.schedule()
+	p.scheduleLocked()
 }
 
 func (p *sharePartition) idle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.syncing && !p.burying && p.queue == nil
+	return !p.syncing && !p.deadLettering && p.queue == nil
 }
 
 func (p *sharePartition) close(cause error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cancel(cause)
-	p.window, p.queue = nil, nil
-	p.advance(false)
-	p.settle(math.MaxUint64, cause)
-	p.disarm()
+	p.window = nil
+	p.queue = nil
+	p.accountLocked()
+	p.settleLocked(math.MaxUint64, cause)
+	p.disarmLocked()
 }
 
 // failure returns why the share partition was closed, or nil.
@@ -108,46 +147,34 @@ func (p *sharePartition) failure() error {
 	return kerr.NotLeaderForPartition
 }
 
-// schedule starts whatever the window needs. The caller holds p.mu, as for the next four methods.
-func (p *sharePartition) schedule() {
+// scheduleLocked starts whatever the window needs.
+func (p *sharePartition) scheduleLocked() {
 	if p.ctx.Err() != nil {
 		return
 	}
-	unsaved := false
 	if w := p.window; w != nil {
-		p.scheduleQueue()
-		_, unsaved = w.Unsaved()
+		p.scheduleQueueLocked() // first, because expiry and skips add changes to save
 		if atMs, locked := w.Deadline(); locked {
-			p.arm(atMs)
+			p.armLocked(atMs)
 		}
-		if !p.burying {
-			if due := w.DeadLetters(maxDeadLetters); due != nil {
-				p.spawn(&p.burying, func() { p.bury(w, due) })
-			} else {
-				p.buryErr = nil
-			}
-		}
+		p.scheduleDeadLettersLocked(w)
 	}
-	switch {
-	case p.syncing:
-	case unsaved:
-		p.spawn(&p.syncing, func() { p.sync(p.save) })
-	case p.stale:
-		reloads := p.reloads
-		p.spawn(&p.syncing, func() { p.sync(func() error { return p.load(reloads) }) })
-	}
+	p.scheduleSyncLocked()
 }
 
-// arm makes the timer fire no later than atMs.
-func (p *sharePartition) arm(atMs int64) {
-	if l := p.leader; p.timer == nil || atMs < p.timerAtMs {
-		p.disarm()
-		p.timer, p.timerAtMs = l.Clock.AfterFunc(time.Duration(atMs-l.nowMs())*time.Millisecond, p.expire), atMs
+// armLocked makes the timer fire no later than atMs.
+func (p *sharePartition) armLocked(atMs int64) {
+	if p.timer != nil && p.timerAtMs <= atMs {
+		return
 	}
+	p.disarmLocked()
+	l := p.leader
+	p.timer = l.Clock.AfterFunc(time.Duration(atMs-l.nowMs())*time.Millisecond, p.expire)
+	p.timerAtMs = atMs
 }
 
-// notifySaved sends the outcome of saving all changes so far.
-func (p *sharePartition) notifySaved(outcome chan<- error) {
+// notifySavedLocked sends the outcome of saving all changes so far.
+func (p *sharePartition) notifySavedLocked(outcome chan<- error) {
 	if revision, unsaved := p.window.Unsaved(); unsaved {
 		p.waiters = append(p.waiters, waiter{revision, outcome})
 	} else {
@@ -155,30 +182,31 @@ func (p *sharePartition) notifySaved(outcome chan<- error) {
 	}
 }
 
-func (p *sharePartition) disarm() {
+func (p *sharePartition) disarmLocked() {
 	if p.timer != nil {
 		p.timer.Stop()
 		p.timer = nil
 	}
 }
 
-func (p *sharePartition) settle(upTo delivery.Revision, err error) {
-	for ; len(p.waiters) > 0 && p.waiters[0].revision <= upTo; p.waiters = p.waiters[1:] {
+func (p *sharePartition) settleLocked(upTo delivery.Revision, err error) {
+	for len(p.waiters) > 0 && p.waiters[0].revision <= upTo {
 		p.waiters[0].outcome <- err
+		p.waiters = p.waiters[1:]
 	}
 }
 
-// spawn runs work in a goroutine and keeps the flag set meanwhile.
-func (p *sharePartition) spawn(running *bool, work func()) {
+// spawnLocked runs work in a goroutine and keeps the flag set meanwhile.
+func (p *sharePartition) spawnLocked(running *bool, work func()) {
 	*running = true
 	p.leader.workers.Go(func() {
 		work()
 		p.mu.Lock()
 		*running = false
-		p.schedule()
+		p.scheduleLocked()
 		p.mu.Unlock()
 		p.wake()
-		p.leader.evict(p)
+		p.leader.evict(p) // the last session may have closed while the work kept the partition loaded
 	})
 }
 
@@ -186,88 +214,9 @@ func (p *sharePartition) expire() {
 	l := p.leader
 	rules := rulesOf(l.Settings(p.key.Group))
 	p.update(func(w *delivery.Window) {
-		p.disarm()
-		l.lockTimeouts.Add(w.Expire(l.nowMs(), rules))
+		p.disarmLocked() // so that scheduleLocked arms the next deadline
+		timedOut := w.Expire(l.nowMs(), rules)
+		l.lockTimeouts.Add(timedOut)
 	})
 	p.wake()
-}
-
-// sync runs a load or a save. After a transient failure, schedule starts it again.
-func (p *sharePartition) sync(step func() error) {
-	switch err := step(); {
-	case err == nil, p.ctx.Err() != nil:
-	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		p.logger().Warn("share coordinator unavailable; retrying")
-		p.update(func(*delivery.Window) { p.settle(math.MaxUint64, err) })
-		fallthrough
-	case errors.Is(err, kerr.OffsetNotAvailable):
-		_ = clock.Sleep(p.ctx, p.leader.Clock, retryBackoff) // schedule checks ctx
-	case errors.Is(err, kerr.FencedLeaderEpoch), errors.Is(err, kerr.FencedStateEpoch):
-		p.close(kerr.NotLeaderForPartition)
-	case errors.Is(err, kerr.InvalidRequest): // the group has no state for the partition
-		p.close(kafkaerr.New(kerr.UnknownServerError, err.Error()))
-	default:
-		p.close(err)
-	}
-}
-
-// save writes all changes so far in one request.
-func (p *sharePartition) save() error {
-	write := sharestate.Request{Op: sharestate.Write, Key: p.key}
-	var revision delivery.Revision
-	if !p.update(func(w *delivery.Window) {
-		revision, _ = w.Unsaved()
-		write.State = w.Changes()
-	}) {
-		return nil
-	}
-	write.StateEpoch, write.LeaderEpoch = p.stateEpoch, int32(p.leaderEpoch)
-	if _, err := p.leader.State.Do(p.ctx, write); err != nil {
-		return err
-	}
-	p.savedStart = write.StartOffset
-	p.update(func(w *delivery.Window) {
-		w.Saved(revision)
-		p.advance(false) // a back-off starts before its release is confirmed
-		p.settle(revision, nil)
-	})
-	return nil
-}
-
-// load reads the saved state, which also fences earlier leaders. It keeps a window that matches.
-func (p *sharePartition) load(reloads int) error {
-	l := p.leader
-	saved, err := l.State.Do(p.ctx, sharestate.Request{Op: sharestate.Read, Key: p.key, State: sharestate.State{LeaderEpoch: int32(p.leaderEpoch)}})
-	if err != nil {
-		return err
-	}
-	settings := l.Settings(p.key.Group)
-	w := delivery.Restore(rulesOf(settings), saved)
-	if saved.StartOffset == sharestate.Unset {
-		start, err := p.offsetAt(settings.ResetTimestamp(l.logNowMs()))
-		if err != nil {
-			return err
-		}
-		w = delivery.New(start)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.ctx.Err() == nil && (p.window == nil || saved.StateEpoch != p.stateEpoch || saved.StartOffset != p.savedStart) {
-		p.settle(math.MaxUint64, kerr.InvalidRecordState)
-		p.window, p.stateEpoch, p.savedStart = w, saved.StateEpoch, saved.StartOffset
-		p.queue = nil
-		p.configure(w)
-	}
-	p.stale = p.reloads != reloads
-	return nil
-}
-
-// offsetAt resolves a ListOffsets timestamp. A time after the last record means the log's end.
-func (p *sharePartition) offsetAt(timestampMs int64) (int64, error) {
-	const latest = -1
-	found, err := p.replica.ListOffset(partition.OffsetQuery{TimestampMs: timestampMs, Isolation: partition.ReadUncommitted, LeaderEpoch: p.leaderEpoch})
-	if err == nil && found.Offset == record.NoOffset && timestampMs != latest {
-		return p.offsetAt(latest)
-	}
-	return found.Offset, replicaError(err)
 }

@@ -21,17 +21,21 @@ func (f *fetch) acquireQueued(r *Fetched) (isQueue bool, err error) {
 		if p.stale || f.session.ctx.Err() != nil || f.MaxBytes <= 0 {
 			return
 		}
-		p.advance(true)
+		p.advanceLocked(true)
 		r.Grants = q.Acquire(p.leader.nowMs(), rulesOf(f.Settings), f.Demand)
-		if r.unread = len(r.Grants) > 0; !r.unread && !transient(p.scanErr) {
+		if len(r.Grants) == 0 && !transient(p.scanErr) {
 			scanErr = p.scanErr
 		}
 	})
 	if err != nil {
-		r.Grants, r.unread = nil, false
+		r.Grants = nil // the partition has closed, and its locks are gone
 		return isQueue, err
 	}
-	f.acquired, f.MaxRecords = f.acquired || r.unread, f.MaxRecords-countOf(r.Grants)
+	if len(r.Grants) > 0 {
+		r.unread = true
+		f.acquired = true
+		f.MaxRecords -= countOf(r.Grants)
+	}
 	return isQueue, scanErr
 }
 
@@ -47,10 +51,12 @@ func (f *fetch) readQueued() {
 	empty := !slices.ContainsFunc(f.results, func(r Fetched) bool { return r.Bytes() > 0 })
 	for i := range f.results {
 		if r := &f.results[i]; r.unread {
-			if !f.attachFile(r) {
+			attached := f.attachFile(r)
+			if !attached {
 				f.attachExcerpts(r, empty)
 			}
-			f.MaxBytes, empty = f.MaxBytes-r.Bytes(), empty && r.Bytes() == 0
+			f.MaxBytes -= r.Bytes()
+			empty = empty && r.Bytes() == 0
 		}
 	}
 }
@@ -91,9 +97,14 @@ func (f *fetch) attachExcerpts(r *Fetched, atLeastOne bool) {
 		if len(w.Sent) == 0 && !transient(err) {
 			r.Err = err
 		}
-		more = err == nil && w.Add(source)
+		if err != nil {
+			break
+		}
+		more = w.Add(source)
 	}
-	r.Grants, r.Excerpts, *r.buffer = w.Sent, w.Batches, w.Batches
+	r.Grants = w.Sent
+	r.Excerpts = w.Batches
+	*r.buffer = w.Batches // it may have grown
 	if len(w.Pending)+len(w.Gone) == 0 {
 		return
 	}

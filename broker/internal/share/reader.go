@@ -29,8 +29,8 @@ func recycle(buffer *[]byte) {
 type logReader struct {
 	replica backend.Replica
 	query   partition.ReadQuery // MaxBytes is the read-ahead
-	buffer  *[]byte
-	ahead   []byte
+	buffer  *[]byte             // from the pool, until close
+	ahead   []byte              // the part of buffer that batch has not returned; may end mid-batch
 	end     int64               // of the log; no CRC covers the base offset of a batch
 	aborted abortedTransactions // of the last read, under read_committed
 }
@@ -57,7 +57,8 @@ func (r *logReader) batch(offset int64) (record.Batch, error) {
 			filled = true
 		}
 		b, rest, err := record.Split(r.ahead)
-		if r.ahead = rest; err == nil && b.LastOffset() < offset {
+		r.ahead = rest
+		if err == nil && b.LastOffset() < offset {
 			continue
 		}
 		if err != nil || !b.ValidCRC() || b.LastOffset() >= r.end {
@@ -74,8 +75,11 @@ func (r *logReader) fill(offset int64) error {
 		return cmp.Or[error](replicaError(err), kerr.OffsetNotAvailable)
 	}
 	defer slice.Close()
-	if r.aborted, r.end = nil, slice.LogEndOffset; r.query.Isolation == partition.ReadCommitted && r.replica.HasAborted(offset) {
-		if r.aborted, err = abortedIn(r.replica, &slice, offset); err != nil {
+	r.end = slice.LogEndOffset
+	r.aborted = nil
+	if r.query.Isolation == partition.ReadCommitted && r.replica.HasAborted(offset) {
+		r.aborted, err = abortedIn(r.replica, &slice, offset)
+		if err != nil {
 			return err
 		}
 	}
@@ -91,7 +95,8 @@ func (r *logReader) fill(offset int64) error {
 // until f returns false.
 func (r *logReader) records(ranges []delivery.Range, f func(int, record.Record) bool) error {
 	for i, next := 0, int64(0); i < len(ranges); {
-		if next = max(next, ranges[i].First); next > ranges[i].Last {
+		next = max(next, ranges[i].First)
+		if next > ranges[i].Last {
 			i++
 			continue
 		}
@@ -99,15 +104,23 @@ func (r *logReader) records(ranges []delivery.Range, f func(int, record.Record) 
 		if err != nil {
 			return err
 		}
-		if next = b.NextOffset(); b.IsControl() {
+		next = b.NextOffset()
+		if b.IsControl() {
 			continue
 		}
 		for rec, err := range b.Records(0) {
 			for i < len(ranges) && ranges[i].Last < rec.Offset {
 				i++
 			}
-			if err != nil || i == len(ranges) || rec.Offset >= ranges[i].First && !f(i, rec) {
+			if err != nil || i == len(ranges) {
 				return err
+			}
+			if rec.Offset < ranges[i].First {
+				continue
+			}
+			more := f(i, rec)
+			if !more {
+				return nil
 			}
 		}
 	}

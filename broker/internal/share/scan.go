@@ -55,14 +55,16 @@ func (x batchIndex) narrow(s *partlog.Slice, first, last int64) {
 		return sort.Search(len(x.extents), func(i int) bool { return x.extents[i].Last >= offset })
 	}
 	from, to := x.bounds[find(first)], x.bounds[find(last)+1]
-	s.Position, s.Bytes = s.Position+from, to-from
+	s.Position += from
+	s.Bytes = to - from
 }
 
 // scan reads batch headers up to the last wanted offset and marks the batches to skip.
 func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed bool) (x batchIndex, err error) {
 	var aborted abortedTransactions
 	if committed && p.replica.HasAborted(wanted.First) {
-		if aborted, err = abortedIn(p.replica, s, wanted.First); err != nil {
+		aborted, err = abortedIn(p.replica, s, wanted.First)
+		if err != nil {
 			return x, err
 		}
 	}
@@ -70,9 +72,12 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 	defer scanBuffers.Put(buffer)
 	var ahead []byte
 	x.bounds = []int64{0}
-	for at, next, size := int64(0), wanted.First, s.FirstBatchBytes; next <= wanted.Last && at+record.HeaderBytes <= s.Bytes; at += size {
+	at, next := int64(0), wanted.First // the position and the offset of the next batch
+	size := s.FirstBatchBytes          // of the last batch, as a guess at the next
+	for next <= wanted.Last && at+record.HeaderBytes <= s.Bytes {
 		if len(ahead) < record.HeaderBytes {
-			if ahead = buffer[:record.HeaderBytes]; size < smallBatchBytes {
+			ahead = buffer[:record.HeaderBytes]
+			if size < smallBatchBytes {
 				ahead = buffer[:min(readAheadBytes, s.Bytes-at)]
 			}
 			if n, err := s.File.ReadAt(ahead, s.Position+at); n < len(ahead) {
@@ -81,19 +86,24 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 			}
 		}
 		b := record.Batch(ahead)
-		if size = record.SizeOf(b); size < record.HeaderBytes || b.LastOffset() < max(next, b.BaseOffset()) || b.LastOffset() >= s.LogEndOffset {
+		size = record.SizeOf(b)
+		if size < record.HeaderBytes || b.LastOffset() < max(next, b.BaseOffset()) || b.LastOffset() >= s.LogEndOffset {
 			return x, kerr.CorruptMessage
 		}
 		if at+size > s.Bytes {
 			break
 		}
+		isAborted := aborted.observe(b)
 		x.extents = append(x.extents, delivery.Extent{
 			Range: delivery.Range{First: max(next, b.BaseOffset()), Last: b.LastOffset()},
-			Skip:  aborted.includes(b) || b.Count() == 0,
+			Skip:  isAborted || b.Count() == 0,
 		})
-		x.bounds, x.records = append(x.bounds, at+size), x.records+int64(b.Count())
+		at += size
+		x.bounds = append(x.bounds, at)
+		x.records += int64(b.Count())
 		x.gaps = x.gaps || b.BaseOffset() > next || b.Count() <= b.LastOffsetDelta()
-		next, ahead = b.NextOffset(), ahead[min(size, int64(len(ahead))):]
+		next = b.NextOffset()
+		ahead = ahead[min(size, int64(len(ahead))):]
 	}
 	return x, nil
 }
@@ -114,8 +124,9 @@ func abortedIn(replica backend.Replica, s *partlog.Slice, from int64) (abortedTr
 	return aborted, replicaError(err)
 }
 
-// includes reports whether a batch holds aborted records. It must see every batch, in order.
-func (a abortedTransactions) includes(b record.Batch) bool {
+// observe reports whether a batch holds aborted records. It must see every batch, in order, because
+// a marker removes its transaction.
+func (a abortedTransactions) observe(b record.Batch) (aborted bool) {
 	firsts := a[b.ProducerID()]
 	if len(firsts) == 0 || firsts[0] > b.LastOffset() {
 		return false

@@ -33,11 +33,13 @@ type Session struct {
 	ctx           context.Context // ends when the session is closed or replaced
 	cancel        context.CancelFunc
 
-	// Guarded by Leader.mu.
-	detach     func() bool // from the connection
-	epoch      int32       // of the next request
-	partitions []ID        // replaced or appended to, never modified
-	has        map[ID]bool
+	// Leader.mu guards the rest.
+	detach func() bool // stops the end of the connection from closing the session
+	epoch  int32       // of the next request; it wraps to 1
+	// partitions is replaced or appended to, but never modified, so that a fetch can use it
+	// without the lock.
+	partitions []ID
+	has        map[ID]bool // the same partitions; each counts in shareGroup.users
 }
 
 // SessionRequest is the session part of a ShareFetch or ShareAcknowledge request.
@@ -75,33 +77,36 @@ func (l *Leader) Begin(connection context.Context, r SessionRequest) (s *Session
 		return nil, nil, kerr.ShareSessionLimitReached
 	case r.Epoch == OpenEpoch:
 		if s != nil {
-			s.remove() // the member keeps its locks
+			s.removeLocked() // the member keeps its locks
 		}
-		s, r.Forget = l.newSession(connection, r), nil
+		s = l.newSessionLocked(connection, r)
+		r.Forget = nil // as in Kafka, the request that opens a session forgets nothing
 	}
 	s.epoch = s.epoch%math.MaxInt32 + 1
-	added = s.add(r.Add)
-	s.forget(r.Forget)
+	added = s.addLocked(r.Add)
+	s.forgetLocked(r.Forget)
 	return s, added, nil
 }
 
-func (l *Leader) newSession(connection context.Context, r SessionRequest) *Session {
+func (l *Leader) newSessionLocked(connection context.Context, r SessionRequest) *Session {
 	s := &Session{leader: l, group: r.Group, member: r.Member, has: map[ID]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.detach = context.AfterFunc(connection, s.Close)
-	l.group(r.Group).sessions[r.Member] = s
+	l.groupLocked(r.Group).sessions[r.Member] = s
 	l.sessions++
 	return s
 }
 
-func (s *Session) add(ids []ID) (added []ID) {
+func (s *Session) addLocked(ids []ID) (added []ID) {
 	g := s.leader.groups[s.group]
 	for _, id := range ids {
 		if s.has[id] {
 			continue
 		}
-		s.has[id], added = true, append(added, id)
-		if g.users[id]++; g.users[id] == 1 && g.partitions[id] != nil {
+		s.has[id] = true
+		added = append(added, id)
+		g.users[id]++
+		if g.users[id] == 1 && g.partitions[id] != nil {
 			g.partitions[id].reload() // the group may have been empty, and its offsets altered
 		}
 	}
@@ -110,7 +115,7 @@ func (s *Session) add(ids []ID) (added []ID) {
 	return added
 }
 
-func (s *Session) forget(ids []ID) {
+func (s *Session) forgetLocked(ids []ID) {
 	g := s.leader.groups[s.group]
 	for _, id := range ids {
 		if !s.has[id] {
@@ -118,7 +123,8 @@ func (s *Session) forget(ids []ID) {
 		}
 		delete(s.has, id)
 		s.leader.sessionPartitions--
-		if g.users[id]--; g.users[id] == 0 {
+		g.users[id]--
+		if g.users[id] == 0 {
 			delete(g.users, id)
 		}
 	}
@@ -127,16 +133,24 @@ func (s *Session) forget(ids []ID) {
 	}
 }
 
-func (s *Session) remove() {
+func (s *Session) removeLocked() {
 	s.cancel()
 	s.detach()
-	s.forget(s.partitions)
+	s.forgetLocked(s.partitions)
 	l := s.leader
 	l.sessions--
-	g := l.groups[s.group]
-	if delete(g.sessions, s.member); len(g.partitions)+len(g.sessions) == 0 {
-		delete(l.groups, s.group)
+	delete(l.groups[s.group].sessions, s.member)
+	l.dropIfUnusedLocked(s.group)
+}
+
+// SessionPartitions returns the partitions of a member's session, which the caller must not modify.
+func (l *Leader) SessionPartitions(group, member string) []ID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if g := l.groups[group]; g != nil && g.sessions[member] != nil {
+		return g.sessions[member].partitions
 	}
+	return nil
 }
 
 // Close ends the session and releases the member's records. It does nothing if the session has
@@ -148,7 +162,7 @@ func (s *Session) Close() {
 	l.mu.Lock()
 	if s.ctx.Err() == nil {
 		loaded = slices.Collect(maps.Values(l.groups[s.group].partitions))
-		s.remove()
+		s.removeLocked() // before the release, so that a waiting fetch cannot acquire after it
 	}
 	for _, p := range loaded { // under the lock, so that a successor's records are not released
 		p.update(func(w *delivery.Window) { w.ReleaseAll(rules, s.member) })
@@ -168,19 +182,21 @@ func (s *Session) Acknowledge(settings config.ShareDelivery, id ID, acks []deliv
 		p = g.partitions[id]
 	}
 	l.mu.Unlock()
-	applied := p != nil && p.update(func(w *delivery.Window) {
-		tally, err := w.Acknowledge(l.nowMs(), rulesOf(settings), s.member, acks)
-		for ackType, records := range tally {
-			l.acknowledged[ackType].Add(records)
+	if p != nil {
+		loaded := p.update(func(w *delivery.Window) {
+			tally, err := w.Acknowledge(l.nowMs(), rulesOf(settings), s.member, acks)
+			for ackType, records := range tally {
+				l.acknowledged[ackType].Add(records)
+			}
+			if err == nil {
+				p.notifySavedLocked(outcome)
+			} else {
+				outcome <- err
+			}
+		})
+		if loaded {
+			return outcome
 		}
-		if err == nil {
-			p.notifySaved(outcome)
-		} else {
-			outcome <- err
-		}
-	})
-	if applied {
-		return outcome
 	}
 	switch _, at, err := persister.Locate(l.Image(), id.Topic, id.Index); {
 	case err == nil && at.Leader != l.NodeID:

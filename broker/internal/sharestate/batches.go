@@ -66,11 +66,13 @@ func patch(base, update []Batch, start int64) []Batch {
 // front drops the batches below an offset and returns the next one, clipped to it. At the end of
 // the list it returns a batch that starts at math.MaxInt64.
 func front(list *[]Batch, at int64) Batch {
-	for ; len(*list) > 0; *list = (*list)[1:] {
+	for len(*list) > 0 {
 		b := (*list)[0]
-		if b.First = max(b.First, at); b.First <= b.Last {
+		b.First = max(b.First, at)
+		if b.First <= b.Last {
 			return b
 		}
+		*list = (*list)[1:]
 	}
 	return Batch{First: math.MaxInt64}
 }

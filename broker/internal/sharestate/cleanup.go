@@ -14,7 +14,8 @@ type Prune struct{ Offset int64 }
 
 // Loaded starts the periodic cleanups.
 func (m *Machine) Loaded(nowMs int64) machine.Effects {
-	m.snapshotAtMs, m.pruneAtMs = nowMs+m.config.ColdSnapshotIntervalMs, nowMs+m.config.PruneIntervalMs
+	m.snapshotAtMs = nowMs + m.config.ColdSnapshotIntervalMs
+	m.pruneAtMs = nowMs + m.config.PruneIntervalMs
 	return machine.Effects{}
 }
 
@@ -51,7 +52,8 @@ func (m *Machine) snapshotCold(nowMs int64) machine.Effects {
 			effects.Records = append(effects.Records, snapshot(key, nil))
 		case e.snapshotAt < m.changedAt:
 			s := e.State
-			s.SnapshotEpoch, s.WrittenMs = s.SnapshotEpoch+1, nowMs
+			s.SnapshotEpoch++
+			s.WrittenMs = nowMs // CreatedMs stays, which marks the snapshot as cold
 			effects.Records = append(effects.Records, snapshot(key, &s))
 		}
 	}

@@ -41,8 +41,11 @@ type Machine struct {
 	exists  func(Key) bool
 	entries map[Key]*entry
 
-	endOffset               int64 // after the last replayed record
-	changedAt               int64 // offset of the last record other than a cold snapshot
+	endOffset int64 // after the last replayed record
+	// changedAt is the offset of the last record other than a cold snapshot. A snapshot after it
+	// holds nothing back from pruning, so an idle log stops growing.
+	changedAt int64
+	// When the two cleanups are next due. Loaded sets them, and Expire moves each one on.
 	snapshotAtMs, pruneAtMs int64
 }
 
@@ -85,8 +88,10 @@ func (m *Machine) Replay(offset int64, _ machine.Producer, parsed machine.Record
 	}
 	e.fence = max(e.fence, r.Value.LeaderEpoch)
 	if r.Type == logrecord.KeyShareSnapshot {
-		e.State, e.snapshotAt, e.updates = *r.Value, offset, 0
+		e.State = *r.Value
 		e.Batches = normalize(e.Batches, e.StartOffset)
+		e.snapshotAt = offset
+		e.updates = 0
 	} else {
 		e.State = updated(e.State, r.Value)
 		e.updates++

@@ -106,7 +106,8 @@ func initial(nowMs int64, r Request, previous *entry) *State {
 func (e *entry) advancedBy(write State) State {
 	u := State{LeaderEpoch: e.LeaderEpoch, StartOffset: e.StartOffset, Completed: e.Completed}
 	if cmp.Or(cmp.Compare(write.StartOffset, e.StartOffset), cmp.Compare(write.Completed, e.Completed)) > 0 {
-		u.StartOffset, u.Completed = write.StartOffset, write.Completed
+		u.StartOffset = write.StartOffset
+		u.Completed = write.Completed
 	}
 	u.Batches = normalize(write.Batches, u.StartOffset)
 	return u
@@ -120,7 +121,9 @@ func (m *Machine) update(nowMs int64, key Key, u State) machine.Record {
 		return logrecord.ShareRecord{Type: logrecord.KeyShareUpdate, Key: key, Value: &u}
 	}
 	s := updated(e.State, &u)
-	s.SnapshotEpoch, s.CreatedMs, s.WrittenMs = s.SnapshotEpoch+1, nowMs, nowMs
+	s.SnapshotEpoch++
+	s.CreatedMs = nowMs
+	s.WrittenMs = nowMs
 	return snapshot(key, &s)
 }
 

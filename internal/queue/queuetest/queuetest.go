@@ -42,7 +42,8 @@ func Run(t *testing.T, nodes int, test func(*World), configs ...string) {
 		w.Must(err)
 		t.Cleanup(func() { w.Must(w.Cluster.Stop(context.Background())) })
 		w.Kafka = w.Client()
-		w.Admin, w.Queues = kadm.NewClient(w.Kafka), queue.NewClient(w.Kafka)
+		w.Admin = kadm.NewClient(w.Kafka)
+		w.Queues = queue.NewClient(w.Kafka)
 		test(w)
 	})
 }
@@ -131,7 +132,8 @@ func (w *World) Take(worker *kgo.Client, want string, status kgo.AckStatus) []*k
 	var values []string
 	records := w.Poll(worker)
 	for _, r := range records {
-		if values = append(values, string(r.Value)); status != 0 {
+		values = append(values, string(r.Value))
+		if status != 0 {
 			r.Ack(status)
 		}
 	}

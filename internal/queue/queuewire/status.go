@@ -18,7 +18,10 @@ func Put(tags *kmsg.Tags, value any) {
 // Get decodes the tagged field. It returns nil if the field is absent or malformed.
 func Get[T any](tags *kmsg.Tags) (value *T) {
 	tags.Each(func(key uint32, encoded []byte) {
-		if key == tag && json.Unmarshal(encoded, &value) != nil {
+		if key != tag {
+			return
+		}
+		if err := json.Unmarshal(encoded, &value); err != nil {
 			value = nil
 		}
 	})

@@ -42,7 +42,8 @@ func Compile(keys, headers []string, anyHeader bool) (Filter, error) {
 	}
 	for _, text := range headers {
 		var c condition
-		if c.name, c.value, c.hasValue = strings.Cut(text, "="); c.name == "" {
+		c.name, c.value, c.hasValue = strings.Cut(text, "=")
+		if c.name == "" {
 			return Filter{}, fmt.Errorf("condition %q must be NAME=VALUE or NAME", text)
 		}
 		f.conditions = append(f.conditions, c)

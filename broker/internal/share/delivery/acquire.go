@@ -41,10 +41,12 @@ func (w *Window) Next(rules Rules, maxRecords, endOffset int64) (wanted Range, o
 			continue
 		}
 		if !ok {
-			wanted.First, ok = s.First, true
+			wanted.First = s.First
+			ok = true
 		}
 		wanted.Last = s.First + n - 1
-		if maxRecords -= n; maxRecords == 0 {
+		maxRecords -= n
+		if maxRecords == 0 {
 			break
 		}
 	}
@@ -54,6 +56,7 @@ func (w *Window) Next(rules Rules, maxRecords, endOffset int64) (wanted Range, o
 // Acquire locks records for a member. extents are what the log holds from readOffset on, in order;
 // the offsets between them have been compacted away. Other calls may come between Next and Acquire.
 func (w *Window) Acquire(nowMs int64, rules Rules, d Demand, readOffset int64, extents []Extent) []Grant {
+	// Skipping first can advance the start offset, and with it the end of the window.
 	w.skip(readOffset, extents)
 	choice := selection{Demand: d, rules: rules, windowEnd: w.StartOffset() + rules.Window}
 	for _, e := range extents {
@@ -77,8 +80,11 @@ func (w *Window) lock(nowMs int64, choice *selection) []Grant {
 	for _, g := range choice.grants {
 		w.end = max(w.end, g.Last+1)
 		w.edit(g.Range, func(s *span) {
-			s.state, s.deliveries, s.cohort = acquired, g.Deliveries, cmp.Or(s.cohort, g.Len())
-			s.holder, s.expiresMs = choice.Member, nowMs+choice.rules.LockMs
+			s.state = acquired
+			s.deliveries = g.Deliveries
+			s.cohort = cmp.Or(s.cohort, g.Len())
+			s.holder = choice.Member
+			s.expiresMs = nowMs + choice.rules.LockMs
 		})
 	}
 	if w.provisional && len(choice.grants) > 0 {
@@ -109,12 +115,14 @@ func (w *Window) skip(next int64, extents []Extent) {
 
 // selection chooses the records of one acquisition.
 type selection struct {
-	Demand
+	Demand    // admit tightens it when it meets a suspect
 	rules     Rules
-	windowEnd int64 // exclusive
-	grants    []Grant
-	taken     int64
-	suspects  bool // the grants hold records that have failed repeatedly, and no others
+	windowEnd int64   // first deliveries start below it
+	grants    []Grant // ascending
+	taken     int64   // the records in grants
+	// suspects means that the grants hold records that have failed equally often, and no others.
+	// admit sets it, and only while nothing is taken.
+	suspects bool
 }
 
 // offer takes what it may from one extent and reports whether it wants more.
@@ -124,7 +132,8 @@ func (c *selection) offer(w *Window, extent Range) bool {
 		if !s.acquirable() {
 			continue
 		}
-		if s.Range = s.clip(extent); s.deliveries == 0 {
+		s.Range = s.clip(extent)
+		if s.deliveries == 0 {
 			if s.First >= c.windowEnd {
 				continue
 			}
@@ -133,7 +142,8 @@ func (c *selection) offer(w *Window, extent Range) bool {
 				s.Last = min(s.Last, c.windowEnd-1)
 			}
 		}
-		if !c.admit(&s.status) {
+		admitted := c.admit(&s.status)
+		if !admitted {
 			return false
 		}
 		if c.Exact {
@@ -159,7 +169,9 @@ func (c *selection) admit(s *status) bool {
 	case c.taken > 0:
 		return false
 	}
-	c.suspects, c.Exact, c.MaxRecords = true, true, min(c.MaxRecords, max(1, s.cohort>>halvings))
+	c.suspects = true
+	c.Exact = true
+	c.MaxRecords = min(c.MaxRecords, max(1, s.cohort>>halvings))
 	if s.deliveries >= c.rules.DeliveryLimit-1 {
 		c.MaxRecords = 1
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // The ring agrees with a map while it grows, shrinks and wraps its serials.
-func TestSightings(t *testing.T) {
+func TestDedupIndex(t *testing.T) {
 	rng, last := rand.New(rand.NewPCG(1, 1)), map[digest]int64{}
-	var s sightings
-	s.resize(minSightings)
+	var s dedupIndex
+	s.resize(minDedupSlots)
 	s.first, s.next = 1<<31-500, 1<<31-500
 	for i, nowMs := 0, int64(1); i < 200_000; i, nowMs = i+1, nowMs+int64(1+i/20_000%2*50) {
 		id := digest{rng.Uint64N(3000), rng.Uint64N(3)}
@@ -24,9 +24,9 @@ func TestSightings(t *testing.T) {
 	}
 }
 
-func TestSightings_AreBounded(t *testing.T) {
-	for mayGrow, size := range map[bool]uint64{true: DedupHorizon, false: minSightings} {
-		var s sightings
+func TestDedupIndex_AreBounded(t *testing.T) {
+	for mayGrow, size := range map[bool]uint64{true: DedupHorizon, false: minDedupSlots} {
+		var s dedupIndex
 		for i := range size + 10 {
 			if lost := s.makeRoom(-1, mayGrow); lost != (i >= size) {
 				t.Fatalf("ID %d of %d: lost %v", i, size, lost)
@@ -34,7 +34,7 @@ func TestSightings_AreBounded(t *testing.T) {
 			s.add(digest{i}, 0)
 		}
 	}
-	if unsafe.Sizeof(block{}) > blockBytes || unsafe.Sizeof(sighting{})+4 > sightingBytes {
+	if unsafe.Sizeof(block{}) > blockBytes || unsafe.Sizeof(dedupSlot{})+4 > dedupSlotBytes {
 		t.Error("the memory estimate is too low")
 	}
 }

@@ -29,9 +29,11 @@ const (
 
 type entry struct {
 	traits
-	earlier, later int32 // distances to the unfinished neighbours with the same key; 0 for none
-	phase          phase
-	delivered      bool
+	// earlier and later are the distances to the unfinished neighbours with the same key, or 0 for
+	// none. push links an entry and remove unlinks it.
+	earlier, later int32
+	phase          phase // only set changes it, because the masks and counts mirror it
+	delivered      bool  // a delivery has failed, so the record already has a saved range
 }
 
 // wakeMs returns when time next changes the entry's phase.
@@ -62,12 +64,14 @@ type slot struct {
 
 // entries is the index of a queue's unfinished records.
 type entries struct {
-	blocks  []*block         // ascending
-	newest  map[uint64]int64 // the offset of each key's last entry
-	counts  [phases]int64
-	floors  [phases]int64 // no entry of the phase has a lower offset
-	wakeMs  int64         // at most that of any block
-	emptied int           // blocks, since the last compact
+	blocks []*block         // ascending
+	newest map[uint64]int64 // the offset of each key's last entry; a key without entries is absent
+	counts [phases]int64    // the entries in each phase but absent
+	// No entry of a phase has an offset below its floor. set lowers it and first raises it.
+	floors [phases]int64
+	// wakeMs is at most that of any block. set lowers it, and wake makes it exact.
+	wakeMs  int64
+	emptied int // blocks that have lost their last entry since compact last freed some
 }
 
 // from returns the blocks that end after an offset.
@@ -136,7 +140,8 @@ func (x *entries) set(s slot, to phase) {
 	s.block.masks[to] |= bit
 	x.counts[s.phase]--
 	x.counts[to]++
-	s.phase, x.floors[to] = to, min(x.floors[to], s.offset)
+	s.phase = to
+	x.floors[to] = min(x.floors[to], s.offset)
 	s.block.wakeMs = min(s.block.wakeMs, s.wakeMs())
 	x.wakeMs = min(x.wakeMs, s.block.wakeMs)
 }
@@ -163,7 +168,8 @@ func (x *entries) push(item *Item) slot {
 		x.blocks = append(x.blocks, &block{first: item.offset &^ (blockOffsets - 1), wakeMs: never, masks: [phases]uint64{absent: allEntries}})
 	}
 	s := x.blocks[len(x.blocks)-1].slot(item.offset)
-	if s.traits = item.traits; s.key == 0 {
+	s.traits = item.traits
+	if s.key == 0 {
 		return s
 	}
 	if previous, ok := x.newest[s.key]; ok {
@@ -178,18 +184,23 @@ func (x *entries) push(item *Item) slot {
 
 // remove deletes an entry and unblocks the next one with its key.
 func (x *entries) remove(nowMs int64, s slot) {
-	if x.set(s, absent); s.block.masks[absent] == allEntries {
+	x.set(s, absent)
+	if s.block.masks[absent] == allEntries {
 		x.emptied++
 	}
-	earlier, later, distance := s.offset-int64(s.earlier), s.offset+int64(s.later), s.earlier+s.later
+	earlier, later := s.offset-int64(s.earlier), s.offset+int64(s.later)
 	switch {
 	case s.earlier != 0 && s.later != 0:
-		x.slot(earlier).later, x.slot(later).earlier = distance, distance
+		distance := s.earlier + s.later
+		x.slot(earlier).later = distance
+		x.slot(later).earlier = distance
 	case s.earlier != 0:
-		x.slot(earlier).later, x.newest[s.key] = 0, earlier
+		x.slot(earlier).later = 0
+		x.newest[s.key] = earlier
 	case s.later != 0:
 		next := x.slot(later)
-		if next.earlier = 0; next.phase == blocked {
+		next.earlier = 0
+		if next.phase == blocked {
 			x.place(nowMs, next)
 		}
 	case s.key != 0:
@@ -203,8 +214,10 @@ func (x *entries) compact() {
 		return
 	}
 	x.blocks = slices.DeleteFunc(x.blocks, func(b *block) bool { return b.masks[absent] == allEntries })
-	if x.emptied = 0; len(x.blocks) == 0 {
-		x.blocks, x.newest = nil, nil // a map never shrinks
+	x.emptied = 0
+	if len(x.blocks) == 0 {
+		x.blocks = nil
+		x.newest = nil // a map never shrinks
 	}
 }
 

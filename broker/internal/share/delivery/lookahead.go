@@ -44,13 +44,17 @@ func (q *Queue) NextScan(endOffset int64, pressure Pressure) (Scan, bool) {
 func (q *Queue) base() int64 { return min(q.window.StartOffset(), q.oldest()) }
 
 // Rewind moves the scan back to the offset one deduplication window before Scan.From.
-func (q *Queue) Rewind(offset int64) { q.next, q.recalled = min(q.next, offset), true }
+func (q *Queue) Rewind(offset int64) {
+	q.next = min(q.next, offset)
+	q.recalled = true
+}
 
 // Index takes the result of a Scan that ended before an offset. Offsets without an item are
 // filtered out, aborted, control records or gaps.
 func (q *Queue) Index(nowMs int64, items []Item, end int64, pressure Pressure) {
 	w := q.window
-	if q.scannedMs = nowMs; q.next < w.end {
+	q.scannedMs = nowMs
+	if q.next < w.end {
 		q.barrier = w.revision // these records may have changed before they had entries
 	}
 	limit := q.base() + LookAhead + MaxScan
@@ -61,18 +65,22 @@ func (q *Queue) Index(nowMs int64, items []Item, end int64, pressure Pressure) {
 			break
 		}
 		if item.offset >= q.next {
-			q.admit(nowMs, item, q.isDuplicate(nowMs, item, pressure))
+			// The ID is remembered first, because a finished record suppresses its duplicates too.
+			duplicate := q.remember(nowMs, item, pressure)
+			q.admit(nowMs, item, duplicate)
 		}
 	}
 	q.passOver(end)
 }
 
-func (q *Queue) isDuplicate(nowMs int64, item *Item, pressure Pressure) bool {
+// remember adds a record's ID to the index and reports whether the record is a duplicate.
+func (q *Queue) remember(nowMs int64, item *Item, pressure Pressure) (duplicate bool) {
 	if item.id == (digest{}) {
 		return false
 	}
 	window := q.Policy.DedupWindowMs
-	if q.ids.makeRoom(min(item.timestampMs, nowMs)-window, pressure != Full) {
+	lost := q.ids.makeRoom(min(item.timestampMs, nowMs)-window, pressure != Full)
+	if lost {
 		q.events.ForgottenIDs++
 	}
 	previousMs, seen := q.ids.add(item.id, item.timestampMs)
@@ -91,14 +99,14 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	q.passOver(item.offset)
 	q.next++
 	s := q.push(item)
-	if current.state != available {
+	switch {
+	case current.state != available:
 		q.set(s, busy)
-		return
+	case current.deliveries > 0:
+		q.backOff(nowMs, s, current.deliveries) // from now, as the time of the failure is not saved
+	default:
+		q.place(nowMs, s)
 	}
-	if current.deliveries > 0 { // the time of the failure is not saved
-		s.delivered, s.dueMs = true, q.Policy.retryAt(nowMs, current.deliveries)
-	}
-	q.place(nowMs, s)
 }
 
 // passOver marks the offsets from q.next up to end as unwanted.
@@ -112,14 +120,14 @@ func (q *Queue) passOver(end int64) {
 // ForgetIdle frees the IDs of a queue whose log has not grown for two deduplication windows.
 func (q *Queue) ForgetIdle(nowMs, highWatermark int64) {
 	if q.next >= highWatermark && nowMs-q.scannedMs > 2*q.Policy.DedupWindowMs {
-		q.ids = sightings{}
+		q.ids = dedupIndex{}
 	}
 }
 
 // Bytes estimates the memory of the queue and its window.
 func (q *Queue) Bytes() int64 {
 	const keyBytes, rangeBytes, spanBytes = 40, 16, 96
-	return int64(len(q.blocks)*blockBytes+len(q.newest)*keyBytes+cap(q.unwanted)*rangeBytes+len(q.ids.ring)*sightingBytes) +
+	return int64(len(q.blocks)*blockBytes+len(q.newest)*keyBytes+cap(q.unwanted)*rangeBytes+len(q.ids.ring)*dedupSlotBytes) +
 		q.window.total.spans*spanBytes
 }
 

@@ -21,14 +21,26 @@ type Queue struct {
 	Policy *Policy
 	window *Window
 	entries
-	next     int64    // the first offset that has not been scanned
-	unwanted []Range  // scanned offsets without an entry, yet to be skipped
-	barrier  Revision // nothing is decided until it is saved
 
-	ids       sightings
-	recalled  bool // next has been rewound to find the IDs before the start offset
-	scannedMs int64
-	events    Events
+	// next is the first offset that has not been scanned. Below it, every unfinished record has an
+	// entry or lies in unwanted. Only Rewind lowers it, and only before the first Index.
+	next int64
+	// unwanted holds the scanned offsets that got no entry, in ascending order. passOver appends to
+	// it, and skipUnwanted removes those that it has finished.
+	unwanted []Range
+	// barrier is a revision that must be saved before the queue delivers, expires or skips anything.
+	// The queue learns of changes from the journal, which misses those made before Watch and cannot
+	// apply those to records without an entry. Such a change may still be lost with the leader, so
+	// acting on it could break key order. Watch and Index set the barrier; it is never cleared, as
+	// the saved revision passes it.
+	barrier Revision
+
+	ids dedupIndex
+	// recalled means that next has been rewound to find the IDs before the start offset, or that
+	// the policy needs none. Rewind sets it.
+	recalled  bool
+	scannedMs int64  // the time of the last Index
+	events    Events // since the last Advance
 }
 
 // Events counts what a queue has done with records other than deliver them.
@@ -36,7 +48,10 @@ type Events struct{ Duplicates, Expired, ForgottenIDs int64 }
 
 // Watch returns a new, empty Queue that replaces any earlier one, or nil for a nil policy.
 func (w *Window) Watch(policy *Policy) *Queue {
-	if w.watched, w.journal, w.covered = policy != nil, nil, 0; policy == nil {
+	w.watched = policy != nil
+	w.journal = nil
+	w.covered = 0
+	if policy == nil {
 		return nil
 	}
 	return &Queue{Policy: policy, window: w, next: w.StartOffset(), barrier: w.revision, recalled: policy.DedupWindowMs == 0}
@@ -47,11 +62,16 @@ func (w *Window) Watch(policy *Policy) *Queue {
 func (q *Queue) Advance(nowMs int64, rules Rules) (events Events) {
 	w := q.window
 	before := w.revision
-	for ; len(w.journal) > 0 && w.journal[0].revision <= w.saved; w.journal = w.journal[1:] {
-		q.apply(nowMs, w.journal[0])
+	for len(w.journal) > 0 && w.journal[0].revision <= w.saved {
+		c := w.journal[0]
+		w.journal = w.journal[1:]
+		q.apply(nowMs, c)
 	}
 	q.compact()
-	if q.wake(nowMs); q.barrier <= w.saved {
+	// The journal comes first, so that a record that was released past its TTL expires in this call.
+	q.wake(nowMs)
+	if q.barrier <= w.saved {
+		// Expiry comes before skipping, because it can remove the fresh records that skips wait for.
 		room := q.room(maxSkipRanges)
 		q.expire(rules, &room)
 		q.skipUnwanted(&room)
@@ -59,7 +79,8 @@ func (q *Queue) Advance(nowMs int64, rules Rules) (events Events) {
 	if w.revision != before {
 		w.tidy()
 	}
-	events, q.events = q.events, Events{}
+	events = q.events
+	q.events = Events{}
 	return events
 }
 
@@ -77,12 +98,19 @@ func (q *Queue) apply(nowMs int64, c change) {
 		next := c.First
 		for s := range q.within(c.Range) {
 			q.drop(Range{next, s.offset - 1})
-			s.delivered, s.dueMs, next = true, q.Policy.retryAt(nowMs, c.deliveries), s.offset+1
-			q.place(nowMs, s)
+			next = s.offset + 1
+			q.backOff(nowMs, s, c.deliveries)
 		}
 		q.drop(Range{next, min(c.Last, q.next-1)})
 	case acquired, archiving: // the entries stay busy
 	}
+}
+
+// backOff places a record whose last delivery failed at nowMs.
+func (q *Queue) backOff(nowMs int64, s slot, deliveries int16) {
+	s.delivered = true
+	s.dueMs = q.Policy.retryAt(nowMs, deliveries)
+	q.place(nowMs, s)
 }
 
 // drop finishes available records. It saves them as accepted on their first delivery, so that they
@@ -130,13 +158,17 @@ func (q *Queue) setBusy(r Range) {
 
 func (q *Queue) expire(rules Rules, room *room) {
 	drop := q.Policy.DropExpired || !rules.DeadLetters
-	for at := q.first(expired, 0); at != never && (drop || !rules.HoldExpired); at = q.first(expired, 0) {
-		r := q.run(at, headOffsets)
-		if r = room.fit(r); r.Len() == 0 {
+	if !drop && rules.HoldExpired {
+		return
+	}
+	for q.counts[expired] > 0 {
+		r := room.fit(q.run(q.first(expired, 0), headOffsets))
+		if r.Len() == 0 {
 			return
 		}
 		q.setBusy(r)
-		if q.events.Expired += r.Len(); drop {
+		q.events.Expired += r.Len()
+		if drop {
 			q.drop(r)
 		} else {
 			q.window.edit(r, func(s *span) { q.window.fail(rules, s, Expired) })
@@ -147,17 +179,20 @@ func (q *Queue) expire(rules Rules, room *room) {
 // skipUnwanted drops unwanted records as deliveries reach them. Dropping them when they are scanned
 // would fragment the saved state across the whole look-ahead.
 func (q *Queue) skipUnwanted(room *room) {
-	for frontier := q.first(fresh, 0); len(q.unwanted) > 0 && q.unwanted[0].First < frontier; {
+	frontier := q.first(fresh, 0)
+	for len(q.unwanted) > 0 && q.unwanted[0].First < frontier {
 		r := &q.unwanted[0]
 		s := q.window.at(r.First)
 		part := Range{r.First, min(r.Last, s.Last)}
 		if s.state == available {
-			if room.fit(Range{r.First, r.First}).Len() == 0 {
+			fitted := room.fit(Range{r.First, r.First}) // a dropped run is one range, whatever its length
+			if fitted.Len() == 0 {
 				return
 			}
 			q.drop(part)
 		}
-		if r.First = part.Last + 1; r.Len() == 0 {
+		r.First = part.Last + 1
+		if r.Len() == 0 {
 			q.unwanted = q.unwanted[1:]
 		}
 	}
@@ -172,18 +207,28 @@ func (q *Queue) Deliverable() bool {
 // the number of locks. lockNowMs is on the Window's clock.
 func (q *Queue) Acquire(lockNowMs int64, rules Rules, d Demand) []Grant {
 	w := q.window
-	if d.Exact, d.MaxRecords = true, min(d.MaxRecords, rules.Window-w.total.locked); d.MaxRecords <= 0 || !q.Deliverable() {
+	d.Exact = true
+	d.MaxRecords = min(d.MaxRecords, rules.Window-w.total.locked)
+	if d.MaxRecords <= 0 || !q.Deliverable() {
 		return nil
 	}
-	choice, room := selection{Demand: d, rules: rules, windowEnd: q.next}, q.room(maxDeliveryRanges)
-	for nextFresh, nextRetry := q.first(fresh, 0), q.first(retry, 0); min(nextFresh, nextRetry) != never; {
+	choice := selection{Demand: d, rules: rules, windowEnd: q.next}
+	room := q.room(maxDeliveryRanges)
+	nextFresh, nextRetry := q.first(fresh, 0), q.first(retry, 0)
+	for min(nextFresh, nextRetry) != never {
 		r := q.run(min(nextFresh, nextRetry), choice.MaxRecords-choice.taken)
 		if nextRetry < nextFresh {
 			nextRetry = q.first(retry, r.Last+1)
-		} else if r, nextFresh = room.fit(r), never; r.Len() > 0 {
-			nextFresh = q.first(fresh, r.Last+1)
+		} else {
+			// Only first deliveries need room. Once it runs out, the loop goes on with the retries.
+			r = room.fit(r)
+			nextFresh = never
+			if r.Len() > 0 {
+				nextFresh = q.first(fresh, r.Last+1)
+			}
 		}
-		if !choice.offer(w, r) {
+		more := choice.offer(w, r)
+		if !more {
 			break
 		}
 	}
@@ -203,7 +248,9 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 			case gone:
 				q.window.move(s, acknowledged)
 			default:
-				if s.status = (status{deliveries: g.Deliveries - 1, cohort: s.cohort}); s.deliveries == 0 {
+				// The acquisition was never saved, so undoing it needs no revision.
+				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort}
+				if s.deliveries == 0 {
 					s.cohort = 0
 				}
 				for e := range q.within(s.Range) {

@@ -21,7 +21,8 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 		case archiving:
 			restored.cause = likelyCause(rules, b.Deliveries)
 		default:
-			if restored.state = available; restored.deliveries > 0 {
+			restored.state = available
+			if restored.deliveries > 0 {
 				restored.cohort = r.Len()
 			}
 		}
@@ -57,7 +58,9 @@ func (w *Window) Saved(r Revision) {
 	w.saved = max(w.saved, r)
 	for p, s := range w.where(hasUnsaved) {
 		if s.unsaved != 0 && s.unsaved <= r {
-			s.unsaved, p.dirty, w.covered = 0, true, max(w.covered, s.Last+1)
+			s.unsaved = 0
+			p.dirty = true
+			w.covered = max(w.covered, s.Last+1)
 		}
 	}
 	w.tidy()

@@ -40,9 +40,11 @@ func (s *span) summary() summary {
 	t := summary{spans: 1, unsaved: int64(min(s.unsaved, 1)), ranges: s.Len()}
 	switch {
 	case s.finished():
-		t.finished, t.ranges = s.Len(), 1
+		t.finished = s.Len()
+		t.ranges = 1
 	case s.state == acquired:
-		t.locked, t.expiresMs = s.Len(), s.expiresMs
+		t.locked = s.Len()
+		t.expiresMs = s.expiresMs
 	case s.state == archiving:
 		t.archiving = s.Len()
 	case s.deliveries == 0:
@@ -52,17 +54,17 @@ func (s *span) summary() summary {
 }
 
 type page struct {
-	list []span
-	summary
-	dirty bool // edited since the last tidy
+	list    []span // never empty; ascending and without gaps
+	summary        // of list, unless dirty
+	dirty   bool   // set by whoever edits a span, and cleared by tidy
 }
 
 // spanList holds the status of every offset from the start offset to math.MaxInt64. A queue's
 // look-ahead can have tens of thousands of spans, so they are kept in pages. After tidy, the first
 // span is not finished, and the summaries are current.
 type spanList struct {
-	pages []*page
-	total summary
+	pages []*page // never empty; the last span ends at math.MaxInt64 and is never edited
+	total summary // as of the last tidy
 }
 
 func newSpanList(start int64) spanList {
@@ -84,21 +86,30 @@ func (l *spanList) at(offset int64) *span {
 // split makes a span begin at offset.
 func (l *spanList) split(offset int64) {
 	index, i := l.find(offset)
-	if p := l.pages[index]; p.list[i].First < offset {
-		p.list, p.dirty = slices.Insert(p.list, i+1, p.list[i]), true
-		p.list[i].Last, p.list[i+1].First = offset-1, offset
+	p := l.pages[index]
+	if p.list[i].First >= offset {
+		return
 	}
+	p.list = slices.Insert(p.list, i+1, p.list[i])
+	p.list[i].Last = offset - 1
+	p.list[i+1].First = offset
+	p.dirty = true
 }
 
 // overlapping yields the spans that share an offset with r.
 func (l *spanList) overlapping(r Range) iter.Seq2[*page, *span] {
 	return func(yield func(*page, *span) bool) {
-		for index, i := l.find(r.First); index < len(l.pages) && r.First <= r.Last; index, i = index+1, 0 {
-			for p := l.pages[index]; i < len(p.list); i++ {
+		if r.First > r.Last {
+			return
+		}
+		index, from := l.find(r.First)
+		for _, p := range l.pages[index:] {
+			for i := from; i < len(p.list); i++ {
 				if p.list[i].First > r.Last || !yield(p, &p.list[i]) {
 					return
 				}
 			}
+			from = 0
 		}
 	}
 }
@@ -134,8 +145,11 @@ func (l *spanList) edit(r Range, f func(*span)) {
 
 // tidy advances the start offset, joins equal neighbours and rebalances the edited pages.
 func (l *spanList) tidy() {
-	for first := l.pages[0]; first.list[0].finished(); first = l.pages[0] {
-		if first.list, first.dirty = first.list[1:], true; len(first.list) == 0 {
+	for l.pages[0].list[0].finished() {
+		first := l.pages[0]
+		first.list = first.list[1:]
+		first.dirty = true
+		if len(first.list) == 0 {
 			l.pages = slices.Delete(l.pages, 0, 1)
 		}
 	}
@@ -152,7 +166,8 @@ func (l *spanList) tidy() {
 
 // rebalance rewrites page i with its small neighbours and returns the index of the last new page.
 func (l *spanList) rebalance(i int) int {
-	from, to, list := i, i+1, join(l.pages[i].list)
+	from, to := i, i+1 // the pages that list replaces
+	list := join(l.pages[i].list)
 	if from > 0 && len(l.pages[from-1].list)+len(list) <= pageSpans {
 		from--
 		list = join(append(l.pages[from].list, list...))

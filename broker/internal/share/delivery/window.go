@@ -45,30 +45,50 @@ func (r Range) clip(to Range) Range { return Range{max(r.First, to.First), min(r
 
 // status is what the window knows about a record. The zero value has never been delivered.
 type status struct {
-	state      state
+	state state
+	// deliveries includes the current one. Only Revoke lowers it, and only before it is saved: the
+	// coordinator lets the higher count win.
 	deliveries int16
-	cause      Cause    // why it is archiving
-	cohort     int64    // how many records it was first delivered with
-	holder     string   // while acquired
-	expiresMs  int64    // while acquired
-	unsaved    Revision // of its last change; 0 once that is saved
+	cause      Cause // why it is archiving; meaningless in other states
+	// cohort is how many records it was first delivered with, for the isolation of poison records.
+	// It is 0 before that delivery and once the record cannot be delivered again.
+	cohort int64
+	// holder and expiresMs are set while the record is acquired, and zero otherwise, so that equal
+	// neighbours join.
+	holder    string
+	expiresMs int64
+	unsaved   Revision // of its last change; move sets it and Saved clears it
 }
 
 func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
 
 func (s *status) acquirable() bool { return s.state == available && s.unsaved == 0 }
 
+func (s *status) unlock() {
+	s.holder = ""
+	s.expiresMs = 0
+}
+
 // Window is the delivery state of one share partition.
 type Window struct {
 	spanList
-	end int64 // no offset from here on has been offered to a member
+	// No offset from end on has been offered to a member. It only grows, but a restored window
+	// knows only the offers whose outcome was saved.
+	end int64
 
+	// revision counts the changes that must be saved, and saved is the last durable one.
 	revision, saved Revision
-	provisional     bool // the start offset comes from share.auto.offset.reset and was never saved
+	// provisional means that the start offset comes from share.auto.offset.reset and was never
+	// saved. New sets it, and the first acquisition clears it.
+	provisional bool
 
-	covered int64    // a queue's saved state has no gap below this offset
-	watched bool     // by a Queue
-	journal []change // that the Queue has yet to apply, by ascending revision
+	// Watch resets the next three fields.
+	watched bool // by a Queue
+	// The saved state of a watched window has no gap below covered. Saved advances it.
+	covered int64
+	// journal holds the changes that the Queue has yet to apply, by ascending revision. move
+	// appends to it, and Queue.Advance removes those that are saved.
+	journal []change
 }
 
 // change is a transition other than an acquisition.
@@ -101,7 +121,9 @@ func (w *Window) Counts() (locked, finished int64) { return w.total.locked, w.to
 // move changes a record's state and marks it as unsaved.
 func (w *Window) move(s *span, to state) {
 	w.revision++
-	s.state, s.holder, s.expiresMs, s.unsaved = to, "", 0, w.revision
+	s.state = to
+	s.unsaved = w.revision
+	s.unlock()
 	if to != available {
 		s.cohort = 0
 	}

@@ -46,11 +46,15 @@ func Open(b record.Batch) (s *Source, err error) {
 	s = &Source{Range: delivery.Range{First: b.BaseOffset(), Last: b.LastOffset()}, header: slices.Clone(b[:record.HeaderBytes])}
 	if payload := b[record.HeaderBytes:]; b.Codec() == compress.None || len(payload) == 0 {
 		s.plain = slices.Clone(payload)
-	} else if s.plain, err = compress.Decompress(nil, b.Codec(), payload, maxPlainBytes); errors.Is(err, compress.ErrTooLarge) {
+	} else {
+		s.plain, err = compress.Decompress(nil, b.Codec(), payload, maxPlainBytes)
+	}
+	if errors.Is(err, compress.ErrTooLarge) {
 		s.header = slices.Clone(b)
 		return s, nil
 	}
-	for rest := (kbin.Reader{Src: s.plain}); len(rest.Src) > 0; {
+	rest := kbin.Reader{Src: s.plain}
+	for len(rest.Src) > 0 {
 		from := len(s.plain) - len(rest.Src)
 		fields := kbin.Reader{Src: rest.VarintBytes()}
 		fields.Int8()    // attributes
@@ -80,7 +84,8 @@ func (w *Writer) pass(to *[]delivery.Grant, last int64) {
 	for len(w.Pending) > 0 && w.Pending[0].First <= last {
 		g := w.Pending[0]
 		g.Last = min(g.Last, last)
-		if w.Pending[0].First = g.Last + 1; w.Pending[0].Len() == 0 {
+		w.Pending[0].First = g.Last + 1
+		if w.Pending[0].Len() == 0 {
 			w.Pending = w.Pending[1:]
 		}
 		if n := len(*to) - 1; n >= 0 && (*to)[n].Last+1 == g.First && (*to)[n].Deliveries == g.Deliveries {
@@ -98,11 +103,13 @@ func (w *Writer) fits(bytes int) bool {
 // Add appends the pending records of s, which is the first batch that ends at or after the first
 // of them. It reports whether they all fit.
 func (w *Writer) Add(s *Source) (fits bool) {
-	if w.pass(&w.Gone, s.First-1); !w.fits(len(s.header)) {
+	w.pass(&w.Gone, s.First-1)
+	if !w.fits(len(s.header)) {
 		return false
 	}
 	start, count := len(w.Batches), uint32(0)
-	if w.Batches = append(w.Batches, s.header...); len(s.header) > record.HeaderBytes {
+	w.Batches = append(w.Batches, s.header...)
+	if len(s.header) > record.HeaderBytes { // the batch is too large to cut
 		w.pass(&w.Sent, s.Last)
 		return true
 	}
@@ -116,7 +123,9 @@ func (w *Writer) Add(s *Source) (fits bool) {
 		case !w.fits(int(r.to - r.from)):
 			return false
 		default:
-			w.Batches, rest, count = append(w.Batches, s.plain[r.from:r.to]...), rest[1:], count+1
+			w.Batches = append(w.Batches, s.plain[r.from:r.to]...)
+			count++
+			rest = rest[1:]
 			w.pass(&w.Sent, s.First+wanted)
 		}
 	}
@@ -148,7 +157,7 @@ const (
 type Cache struct {
 	mu      sync.Mutex
 	entries []cached // least recently used first
-	bytes   int
+	bytes   int      // of entries; at most maxCacheBytes between calls
 }
 
 type cached struct {
@@ -173,7 +182,8 @@ func (c *Cache) Get(log uint64, offset int64) *Source {
 func (c *Cache) Put(log uint64, s *Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries, c.bytes = append(c.entries, cached{log, s}), c.bytes+s.bytes()
+	c.entries = append(c.entries, cached{log, s})
+	c.bytes += s.bytes()
 	for len(c.entries) > maxCached || c.bytes > maxCacheBytes {
 		c.bytes -= c.entries[0].bytes()
 		c.entries = slices.Delete(c.entries, 0, 1)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
@@ -26,7 +27,7 @@ const (
 	minBackoff     = 5 * time.Millisecond
 	maxBackoff     = 500 * time.Millisecond
 	maxAttempts    = 20 // about 7 s of backoff
-	maxParallel    = 64 // requests of one Each
+	maxParallel    = 64 // requests of one FanOut
 )
 
 // Client sends the share state RPCs.
@@ -36,7 +37,7 @@ type Client struct {
 	CreateTopic func(ctx context.Context, name string) error
 	Clock       clock.Clock
 
-	creating sync.Mutex
+	creating sync.Mutex // held by the one request that creates the state topic
 }
 
 // Do runs one request. If retries do not help, the error is COORDINATOR_NOT_AVAILABLE, and the
@@ -88,19 +89,14 @@ func (c *Client) createTopic(ctx context.Context) error {
 	return c.CreateTopic(ctx, backend.ShareStateTopic)
 }
 
-// Each calls f for 0 to n-1 with bounded concurrency and a common timeout, and waits for all.
-func Each(ctx context.Context, n int, f func(ctx context.Context, i int)) {
+// FanOut returns a group for one operation's requests to many share partitions, and the context
+// that gives them a common timeout. A failed request does not cancel the others, because each
+// partition has its own result.
+func FanOut(ctx context.Context) (*errgroup.Group, context.Context, context.CancelFunc) {
+	requests := new(errgroup.Group)
+	requests.SetLimit(maxParallel)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	var workers sync.WaitGroup
-	for first := range min(n, maxParallel) {
-		workers.Go(func() {
-			for i := first; i < n; i += maxParallel {
-				f(ctx, i)
-			}
-		})
-	}
-	workers.Wait()
+	return requests, ctx, cancel
 }
 
 // StatePartition returns the partition of the state topic that holds a share partition.

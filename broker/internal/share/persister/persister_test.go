@@ -82,15 +82,22 @@ func TestDecode_RejectsAnEmptyResponse(t *testing.T) {
 	}
 }
 
-func TestEach_BoundsConcurrencyAndTime(t *testing.T) {
+func TestFanOut_BoundsConcurrencyAndTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sum, inTime atomic.Int64
-		Each(t.Context(), 200, func(ctx context.Context, i int) {
-			if sum.Add(int64(i)); ctx.Err() == nil {
-				inTime.Add(1)
-			}
-			<-ctx.Done()
-		})
+		requests, ctx, cancel := FanOut(t.Context())
+		defer cancel()
+		for i := range int64(200) {
+			requests.Go(func() error {
+				sum.Add(i)
+				if ctx.Err() == nil {
+					inTime.Add(1)
+				}
+				<-ctx.Done()
+				return nil
+			})
+		}
+		requests.Wait()
 		if sum.Load() != 199*200/2 || inTime.Load() != maxParallel {
 			t.Errorf("sum %d, %d calls before the timeout", sum.Load(), inTime.Load())
 		}

@@ -64,7 +64,7 @@ func decode(response kmsg.Response) (s sharestate.State, err error) {
 	case *kmsg.ReadShareGroupStateResponse:
 		for _, p := range only(r.Topics).Partitions {
 			err = kafkaerr.FromResponse(p.ErrorCode, p.ErrorMessage)
-			s.StateEpoch, s.StartOffset = p.StateEpoch, p.StartOffset
+			s = sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}
 			for _, b := range p.StateBatches {
 				s.Batches = append(s.Batches, sharestate.Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Deliveries: b.DeliveryCount})
 			}
@@ -72,7 +72,7 @@ func decode(response kmsg.Response) (s sharestate.State, err error) {
 	case *kmsg.ReadShareGroupStateSummaryResponse:
 		for _, p := range only(r.Topics).Partitions {
 			err = kafkaerr.FromResponse(p.ErrorCode, p.ErrorMessage)
-			s.StateEpoch, s.LeaderEpoch, s.StartOffset, s.Completed = p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount
+			s = sharestate.State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount}
 		}
 	}
 	return s, err

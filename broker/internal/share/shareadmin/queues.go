@@ -14,6 +14,7 @@ import (
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
+	"sluice/broker/internal/share/sweep"
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/kafkaerr"
 	"sluice/internal/queue/queuewire"
@@ -116,6 +117,9 @@ func (q *Queues) localReaders(c *Call) (all []group.Reader, err error) {
 	return all, nil
 }
 
+// Sweep runs the periodic work of queues on this broker until ctx ends.
+func (q *Queues) Sweep(ctx context.Context) { sweep.Run(ctx, q.Leader, q.readers) }
+
 // readers asks every group coordinator. After an error the list is incomplete.
 func (q *Queues) readers(ctx context.Context, topics []string) (all []group.Reader, err error) {
 	led := map[metadata.BrokerID][]int32{}
@@ -126,7 +130,8 @@ func (q *Queues) readers(ctx context.Context, topics []string) (all []group.Read
 	}
 	for broker, partitions := range led {
 		r, failure := q.call(ctx, broker, Call{Coordinators: partitions, Topics: topics})
-		all, err = append(all, r.Readers...), errors.Join(err, failure)
+		all = append(all, r.Readers...)
+		err = errors.Join(err, failure)
 	}
 	return all, err
 }

@@ -1,6 +1,6 @@
 // Package shareadmin carries out the operations that span the group coordinator and the share
 // coordinator: initializing, describing, altering and deleting a share group's offsets. It also
-// runs the queue operations that span brokers: inspection, purging and delete on ack.
+// runs the queue operations that span brokers: inspection, purging and listing a topic's readers.
 //
 // Invariant: the group coordinator commits its intent before the share coordinator is asked, so a
 // crash leaves no state that the group does not know of.
@@ -74,8 +74,11 @@ func (o *Offsets) Change(id string, begin Begin) (map[uuid.UUID]error, error) {
 		if change != nil {
 			return o.Complete(change, err)
 		}
-		if !errors.Is(err, kerr.CoordinatorLoadInProgress) || attempt == busyAttempts ||
-			clock.Sleep(o.Lifetime, o.State.Clock, busyBackoff) != nil {
+		if !errors.Is(err, kerr.CoordinatorLoadInProgress) || attempt == busyAttempts {
+			return nil, err
+		}
+		stopped := clock.Sleep(o.Lifetime, o.State.Clock, busyBackoff)
+		if stopped != nil {
 			return nil, err
 		}
 	}
@@ -85,8 +88,17 @@ func (o *Offsets) Change(id string, begin Begin) (map[uuid.UUID]error, error) {
 func (o *Offsets) Complete(c *group.ShareChange, commitErr error) (map[uuid.UUID]error, error) {
 	requests := requestsOf(c)
 	errs := slices.Repeat([]error{commitErr}, len(requests))
+	firstErr := commitErr
 	if commitErr == nil {
-		persister.Each(o.Lifetime, len(requests), func(ctx context.Context, i int) { _, errs[i] = o.State.Do(ctx, requests[i]) })
+		calls, ctx, cancel := persister.FanOut(o.Lifetime)
+		defer cancel()
+		for i, r := range requests {
+			calls.Go(func() error {
+				_, errs[i] = o.State.Do(ctx, r)
+				return errs[i]
+			})
+		}
+		firstErr = calls.Wait()
 	}
 	outcomes, failed := map[uuid.UUID]error{}, map[uuid.UUID]error{}
 	for i, r := range requests {
@@ -96,8 +108,9 @@ func (o *Offsets) Complete(c *group.ShareChange, commitErr error) (map[uuid.UUID
 		outcomes[r.Key.Topic] = failed[r.Key.Topic]
 	}
 	if len(failed) > 0 && o.Lifetime.Err() == nil {
-		o.Log.Warn("failed to change share group state", zap.String("group", c.Group), zap.Bool("delete", c.Delete), zap.Error(cmp.Or(errs...)))
+		o.Log.Warn("failed to change share group state", zap.String("group", c.Group), zap.Bool("delete", c.Delete), zap.Error(firstErr))
 	}
+	// The group hears of a failure too, because it allows no other change until then.
 	err := o.submit(c.Group, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
 		return m.FinishShareChange(nowMs, c, failed)
 	})

@@ -1,0 +1,119 @@
+// Package sweep does the periodic work of queues on the partitions that a broker leads. It loads
+// the queues that have no consumers, so that they have counts and their records expire, and it
+// deletes the records that every group has finished (delete on ack).
+//
+// Invariant: a record is deleted only if every group coordinator has answered, and no group that
+// they listed can still read it.
+//
+// Concurrency: Run uses one goroutine, and more only within a sweep.
+package sweep
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/coordinator/group"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/share"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+)
+
+const readersTimeout = 10 * time.Second
+
+// ListReaders returns the groups that read some topics, and every queue as a reader of its own.
+// After an error the list is incomplete.
+type ListReaders func(ctx context.Context, topics []string) ([]group.Reader, error)
+
+type sweeper struct {
+	leader      *share.Leader
+	listReaders ListReaders
+}
+
+// Run sweeps periodically until ctx ends. It has no timer while no group or topic uses the features.
+func Run(ctx context.Context, l *share.Leader, listReaders ListReaders) {
+	s := &sweeper{leader: l, listReaders: listReaders}
+	var previous error
+	for ctx.Err() == nil {
+		trimmed, queues := s.configured()
+		if len(trimmed) == 0 && !queues {
+			select {
+			case <-l.QueuesConfigured():
+			case <-ctx.Done():
+			}
+			continue
+		}
+		err := s.sweep(ctx, trimmed)
+		if err != nil && previous != nil && ctx.Err() == nil { // a single failure is usually a leader change
+			l.Log.Warn("queue sweep failed; idle queues and delete on ack are delayed", zap.Error(err))
+		}
+		previous = err
+		_ = clock.Sleep(ctx, l.Clock, time.Duration(l.Config().QueueSweepIntervalMs())*time.Millisecond) // the loop checks ctx
+	}
+}
+
+// configured returns the topics that delete on ack, and whether any group is a queue.
+func (s *sweeper) configured() (trimmed []string, queues bool) {
+	broker := s.leader.Config()
+	for r, configs := range s.leader.Image().ConfigResources() {
+		if r.Type == metadata.TopicResource && broker.DeletesOnAck(configs) && !backend.IsInternalTopic(r.Name) {
+			trimmed = append(trimmed, r.Name)
+		}
+		queues = queues || r.Type == metadata.GroupResource && broker.Queue(configs) != nil
+	}
+	return trimmed, queues
+}
+
+// led is a partition that this broker leads, with the groups that read its topic.
+type led struct {
+	share.ID
+	*metadata.Partition
+	name    string
+	readers []group.Reader
+}
+
+func (s *sweeper) sweep(ctx context.Context, trimmed []string) error {
+	l := s.leader
+	l.Refresh()
+	image := l.Image() // before the readers, so that they are never those of a deleted namesake
+	bounded, cancel := context.WithTimeout(ctx, readersTimeout)
+	readers, incomplete := s.listReaders(bounded, trimmed)
+	cancel()
+	var due []led
+	for _, p := range ledPartitions(image, l.NodeID, readers) {
+		for _, r := range p.readers {
+			if p.Index < r.QueuePartitions {
+				_ = l.Preload(string(r.Group), p.ID) // fails only if the partition has just moved
+			}
+		}
+		if incomplete == nil && slices.Contains(trimmed, p.name) {
+			due = append(due, p)
+		}
+	}
+	err := s.trimAll(ctx, due)
+	return cmp.Or(incomplete, err)
+}
+
+// ledPartitions returns the partitions that a broker leads and that have a reader.
+func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []group.Reader) (all []led) {
+	byTopic := map[string][]group.Reader{}
+	for _, r := range readers {
+		byTopic[r.Topic] = append(byTopic[r.Topic], r)
+	}
+	for name, readers := range byTopic {
+		t, ok := image.Topic(name)
+		if !ok {
+			continue
+		}
+		for index := range t.Partitions {
+			if p := &t.Partitions[index]; p.Leader == self {
+				all = append(all, led{share.ID{Topic: t.ID, Index: int32(index)}, p, name, readers})
+			}
+		}
+	}
+	return all
+}
