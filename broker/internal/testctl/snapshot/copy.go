@@ -6,15 +6,16 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
 )
 
-// workers is how many partitions are copied at once, so that their fsyncs overlap.
+// workers is how many partitions are copied or removed at once, so that their fsyncs overlap.
 const workers = 16
 
 var stateFiles = []string{
@@ -49,7 +50,12 @@ func (d Dir) copyState(from, to string) (int64, error) {
 		return 0, err
 	}
 	var bytes atomic.Int64
-	err = parallel(entries, func(e fs.DirEntry) error { return d.copyEntry(from, to, e, &bytes) })
+	var copies errgroup.Group
+	copies.SetLimit(workers)
+	for _, e := range entries {
+		copies.Go(func() error { return d.copyEntry(from, to, e, &bytes) })
+	}
+	err = copies.Wait()
 	for dir := to; err == nil; dir = path.Dir(dir) {
 		if err = d.FS.SyncDir(dir); dir == d.join() {
 			break
@@ -75,19 +81,4 @@ func (d Dir) copyEntry(from, to string, e fs.DirEntry, bytes *atomic.Int64) erro
 		}
 	}
 	return d.FS.SyncDir(to)
-}
-
-// parallel calls f for the entries and returns the first error.
-func parallel(entries []fs.DirEntry, f func(fs.DirEntry) error) error {
-	var all sync.WaitGroup
-	failures := make([]error, min(workers, len(entries)))
-	for w := range failures {
-		all.Go(func() {
-			for i := w; i < len(entries) && failures[w] == nil; i += workers {
-				failures[w] = f(entries[i])
-			}
-		})
-	}
-	all.Wait()
-	return cmp.Or(failures...)
 }

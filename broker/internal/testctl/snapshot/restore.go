@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Restore replaces the current state with a snapshot:
@@ -83,7 +85,12 @@ func (d Dir) removeOld() error {
 	if err := cmp.Or(staged, err); err != nil {
 		return err
 	}
-	if err := parallel(old, func(e fs.DirEntry) error { return d.FS.RemoveAll(d.join(e.Name())) }); err != nil {
+	var removals errgroup.Group
+	removals.SetLimit(workers)
+	for _, e := range old {
+		removals.Go(func() error { return d.FS.RemoveAll(d.join(e.Name())) })
+	}
+	if err := removals.Wait(); err != nil {
 		return err
 	}
 	if err := d.FS.SyncDir(d.Path); err != nil {
