@@ -49,7 +49,7 @@ func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, 
 		return deleted, l.failed("remove deleted segments", err)
 	}
 	if full || l.Stopped() != nil { // indexes need space
-		return deleted, nil
+		return deleted, nil //nolint:nilerr // the deletion succeeded; Stopped reports the earlier failure
 	}
 	if err := l.maintainIndexesLocked(); err != nil {
 		return deleted, l.failed("write indexes", err)
