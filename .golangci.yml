@@ -41,7 +41,7 @@ linters:
       comparison: false # of errors that the same package has just made, not wrapped
       asserts: false
     staticcheck:
-      checks: ["SA*", "S1*"] # faults and simplifications; form is docs/STYLE.md's
+      checks: ["SA*", "S1*"] # faults and simplifications; form is docs/develop/style.md's
   exclusions:
     rules:
       - path: _test\.go

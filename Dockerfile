@@ -1,4 +1,4 @@
-# The container image: one static binary, bash, nc and BusyBox. See docs/CONTAINER.md.
+# The container image: one static binary, bash, nc and BusyBox. See docs/start/container.md.
 #
 # This file must also build on Podman 4.3, which wants full image names, and on Docker without
 # buildx. Neither sets $BUILDPLATFORM, so every stage runs on the target's architecture.

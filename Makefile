@@ -1,5 +1,5 @@
 # Building and `make test` need only Go. The compatibility tests install their clients on first use.
-# docs/CONTRIBUTING.md describes the test tiers.
+# docs/develop/contributing.md describes the test tiers.
 export GOTOOLCHAIN := $(shell awk '/^toolchain/ { print $$2 }' go.mod)
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 LDFLAGS := -s -w -X main.version=$(VERSION)
@@ -70,11 +70,11 @@ cross: ## compile for every supported platform
 
 .PHONY: docs
 docs: ## regenerate the reference pages in docs/
-	go run ./cmd/sluice docs apis > docs/APIS.md
-	go run ./cmd/sluice docs config > docs/CONFIG.md
-	go run ./cmd/sluice docs profiles > docs/PROFILES.md
-	go run ./cmd/sluice docs metrics > docs/METRICS.md
-	go run ./cmd/sluice docs cli > docs/CLI.md
+	go run ./cmd/sluice docs apis > docs/reference/apis.md
+	go run ./cmd/sluice docs config > docs/reference/configs.md
+	go run ./cmd/sluice docs profiles > docs/reference/profiles.md
+	go run ./cmd/sluice docs metrics > docs/reference/metrics.md
+	go run ./cmd/sluice docs cli > docs/reference/commands.md
 
 # ---- checking
 
@@ -105,7 +105,7 @@ lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell,
 
 .PHONY: docs-check
 docs-check: docs ## check that the generated pages are current
-	git diff --exit-code -- docs/APIS.md docs/CLI.md docs/CONFIG.md docs/METRICS.md docs/PROFILES.md
+	git diff --exit-code -- docs/reference/apis.md docs/reference/commands.md docs/reference/configs.md docs/reference/metrics.md docs/reference/profiles.md
 	go -C compat-tests test ./suites/...
 
 $(addprefix $(RELEASE_PREFIX),$(RELEASES)): $(RELEASE_PREFIX)%:
@@ -187,7 +187,7 @@ compat-interchange: build ## exchange data directories with Kafka and read our f
 .PHONY: compat
 compat: full-wire full-usage compat-interchange ## run full-wire, full-usage and compat-interchange, then print the compatibility summary
 	$(COMPAT) go test -count=1 -timeout 30m ./suites/...
-	@$(MAKE) --no-print-directory compat-report && awk '/^\| / { on = 1 } on && /^$$/ { exit } on' docs/COMPATIBILITY.md
+	@$(MAKE) --no-print-directory compat-report && awk '/^\| / { on = 1 } on && /^$$/ { exit } on' docs/reference/compatibility.md
 
 RUN_SUITES := cd compat-tests && go build -o bin/suites ./suites && SLUICE=$(CURDIR)/bin/sluice bin/suites run
 SUITES := $(addprefix compat-,kgo kafka-go sarama kafka-python confluent-kafka aiokafka kcat rdkafka librdkafka kafkajs platformatic kafka-javascript \
@@ -202,7 +202,7 @@ compat-core: build ## compare the quick client suites with Kafka's baseline; com
 	$(RUN_SUITES) core
 
 .PHONY: compat-all
-compat-all: build ## run every suite, record the outcomes and regenerate docs/COMPATIBILITY.md (hours)
+compat-all: build ## run every suite, record the outcomes and regenerate docs/reference/compatibility.md (hours)
 	$(RUN_SUITES) -record all; status=$$?; bin/suites report; exit $$status
 
 AUDIT ?= all
@@ -211,7 +211,7 @@ compat-audit: ## run the suites in AUDIT (all) with no broker, to find tests tha
 	cd compat-tests && go build -o bin/suites ./suites && bin/suites audit $(AUDIT) && bin/suites report
 
 .PHONY: compat-report
-compat-report: ## regenerate docs/COMPATIBILITY.md from the recorded outcomes
+compat-report: ## regenerate docs/reference/compatibility.md from the recorded outcomes
 	cd compat-tests && go run ./suites report
 
 .PHONY: fixtures
@@ -266,11 +266,11 @@ proof-groups: build ## consume JOBS (1000000) jobs in a share group and a KIP-84
 	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestGroupsUnderFaults -v -args -rounds $(ROUNDS) -jobs $(JOBS)
 
 .PHONY: compat-operations
-compat-operations: build ## run the commands of docs/CLUSTER.md under load
+compat-operations: build ## run the commands of docs/operate/cluster.md under load
 	$(COMPAT) go test -count=1 -timeout 20m ./operations -run TestCluster -v
 
 .PHONY: proof-migration
-proof-migration: build ## follow docs/MIGRATION.md from Kafka 4.4 and 3.9 and back, under load
+proof-migration: build ## follow docs/operate/migration.md from Kafka 4.4 and 3.9 and back, under load
 	$(COMPAT) go test -count=1 -timeout 40m ./operations -skip TestCluster -v
 
 .PHONY: proof-rolling
@@ -317,7 +317,7 @@ perf: ## build the load generator, compat-tests/bin/perf
 	cd compat-tests && go build -o bin/perf ./perf
 
 .PHONY: charts
-charts: ## draw the charts of docs/PERFORMANCE.md from its tables; needs gnuplot
+charts: ## draw the charts of docs/reference/performance.md from its tables; needs gnuplot
 	tools/charts/draw
 
 # ---- the console
@@ -334,7 +334,7 @@ console-types: ## regenerate the front end's types from the routes of /api/v1
 	UPDATE_CONSOLE_TYPES=1 go test -count=1 ./broker -run TestConsoleTypes
 
 SCREENSHOTS := live-light tour-dark record-light queue-dark
-console-screenshots: build console-install ## retake the pictures in docs/CONSOLE.md
+console-screenshots: build console-install ## retake the pictures in docs/guides/console.md
 	$(COMPAT) node console/screenshots.mjs ../docs/images $(SCREENSHOTS)
 	pngquant --force --nofs --strip --ext .png $(SCREENSHOTS:%=docs/images/%.png)
 

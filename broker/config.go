@@ -28,7 +28,7 @@ import (
 // In order of precedence, settings come from Overrides (including Listen and DataDir), Environment,
 // Properties, the dev profile and Kafka's defaults.
 type Config struct {
-	// Dev selects the dev profile (docs/PROFILES.md), which also formats an empty data directory.
+	// Dev selects the dev profile (docs/reference/profiles.md), which also formats an empty data directory.
 	// Without it Kafka's defaults apply and the directories must be formatted.
 	Dev bool
 	// AutoFormat, without Dev, runs Kafka's defaults with no preparation: an empty data directory is

@@ -11,7 +11,7 @@ import (
 )
 
 // Controls lets a test inject faults, stop and isolate nodes, advance the clock, save and restore
-// snapshots, and trace requests (docs/TESTING.md). It covers all of a cluster's nodes in this
+// snapshots, and trace requests (docs/guides/test-controls.md). It covers all of a cluster's nodes in this
 // process, and is safe for concurrent use. The admin port's access rule does not apply: the caller
 // owns the broker.
 type Controls struct{ impl *testctl.Controls }

@@ -21,7 +21,7 @@ import (
 	"sluice/broker/memnet"
 )
 
-// startSASLCluster starts the three nodes that docs/SECURITY.md describes.
+// startSASLCluster starts the three nodes that docs/operate/authentication.md describes.
 func startSASLCluster(ctx context.Context, t *testing.T, log *zap.Logger) *memnet.Network {
 	t.Helper()
 	c := &threeNodes{t: t, network: new(memnet.Network)}

@@ -6,7 +6,7 @@ package api
 // Versions 0–2: 1 replaces allow_downgrade with upgrade_type and adds validate_only (KIP-778); 2
 // returns one result for all updates.
 //
-// Differences from Apache Kafka: unsupported feature levels (docs/APIS.md) cannot be finalized.
+// Differences from Apache Kafka: unsupported feature levels (docs/reference/apis.md) cannot be finalized.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -7,7 +7,7 @@ import (
 	"sluice/internal/acl"
 )
 
-// accessRules declares the rights that each API requires, as in Kafka. docs/APIS.md is generated
+// accessRules declares the rights that each API requires, as in Kafka. docs/reference/apis.md is generated
 // from it. With an authorizer, an API that is missing here is refused.
 var accessRules = map[kmsg.Key]accessRule{
 	kmsg.ApiVersions:      public,

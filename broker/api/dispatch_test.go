@@ -350,13 +350,13 @@ func TestV33_MillionTaggedFields(t *testing.T) {
 	}
 }
 
-// docs/APIS.md is what the table generates.
+// docs/reference/apis.md is what the table generates.
 func TestDoc_IsFresh(t *testing.T) {
 	var b strings.Builder
 	if err := WriteDoc(&b); err != nil {
 		t.Fatal(err)
 	}
-	const name = "../../docs/APIS.md"
+	const name = "../../docs/reference/apis.md"
 	if have, err := os.ReadFile(name); err != nil || string(have) != b.String() {
 		t.Errorf("%s is stale (%v): run make docs", name, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// WriteDoc writes docs/APIS.md: the supported APIs by key, then the unsupported ones.
+// WriteDoc writes docs/reference/apis.md: the supported APIs by key, then the unsupported ones.
 func WriteDoc(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# APIs\n\n")
@@ -18,7 +18,7 @@ func WriteDoc(w io.Writer) error {
 	b.WriteString("Each handler file starts with its version history and its differences from Apache Kafka.\n\n")
 	b.WriteString("Brokers serve clients and each other; controllers serve nodes and tools (`--bootstrap-controller`).\n")
 	b.WriteString("Any broker accepts a forwarded API and passes it to the active controller.\n\n")
-	b.WriteString("| key | API | versions | served by | [ACLs](ACLS.md) | handler |\n|---:|---|---|---|---|---|\n")
+	b.WriteString("| key | API | versions | served by | [ACLs](../operate/acls.md) | handler |\n|---:|---|---|---|---|---|\n")
 	ordered := slices.Clone(rows)
 	slices.SortStableFunc(ordered, func(a, b row) int { return cmp.Compare(a.key, b.key) })
 	for i := range ordered {

@@ -1,7 +1,7 @@
 package api
 
 // The versions that Kafka 4.0 removed (KIP-896) use the same handlers as the current ones. This
-// file and legacy_fetch.go hold what differs; docs/OLD-CLIENTS.md describes the behavior.
+// file and legacy_fetch.go hold what differs; docs/guides/old-clients.md describes the behavior.
 
 import (
 	"slices"

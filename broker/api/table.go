@@ -2,7 +2,7 @@ package api
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// rows is the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/APIS.md. Version
+// rows is the only list of APIs. It drives dispatch, ApiVersions, fuzzing and docs/reference/apis.md. Version
 // ranges are inclusive and fully supported. Rows default to broker listeners.
 var rows = []row{
 	//     key               min max  handler

@@ -394,11 +394,11 @@ func metrics(v Validator, name string) func(map[string]string) error {
 	return func(configs map[string]string) error { return v.ValidateClientMetricsConfigs(name, configs) }
 }
 
-var update = flag.Bool("update", false, "write docs/CONFIG.md anew")
+var update = flag.Bool("update", false, "write docs/reference/configs.md anew")
 
-// docs/CONFIG.md and docs/PROFILES.md are what the tables generate.
+// docs/reference/configs.md and docs/reference/profiles.md are what the tables generate.
 func TestWriteMarkdown_PagesAreFresh(t *testing.T) {
-	config := pageIsFresh(t, "../../docs/CONFIG.md", WriteMarkdown)
+	config := pageIsFresh(t, "../../docs/reference/configs.md", WriteMarkdown)
 	effective, ignored, _ := strings.Cut(config, "\n## Ignored configs\n")
 	for _, table := range []*table{brokerTable, topicTable, groupTable, clientMetricsTable} {
 		for _, row := range table.rows {
@@ -408,7 +408,7 @@ func TestWriteMarkdown_PagesAreFresh(t *testing.T) {
 			}
 		}
 	}
-	pageIsFresh(t, "../../docs/PROFILES.md", WriteProfiles)
+	pageIsFresh(t, "../../docs/reference/profiles.md", WriteProfiles)
 }
 
 func pageIsFresh(t *testing.T, name string, write func(io.Writer) error) string {

@@ -20,7 +20,7 @@ A value comes from the first of these sources that sets it:
 2. ` + "`--set key=value`" + ` or another flag.
 3. An environment variable: ` + "`KAFKA_LOG_RETENTION_MS` sets `log.retention.ms`" + `. Two underscores
    stand for one, and three for a dash.
-4. The properties file or, without one, the [profile](PROFILES.md).
+4. The properties file or, without one, the [profile](profiles.md).
 5. The default.
 
 The **change** column gives a broker config's update mode: read-only (restart), dynamic per broker
@@ -34,7 +34,7 @@ These configs are validated and returned by DescribeConfigs, but have no effect.
 warning at startup if one is set statically to a value other than its default.
 `
 
-// resourceSections are the sections of docs/CONFIG.md for resources other than brokers.
+// resourceSections are the sections of docs/reference/configs.md for resources other than brokers.
 var resourceSections = []struct {
 	title, intro string
 	table        *table
@@ -44,7 +44,7 @@ var resourceSections = []struct {
 	{"Client metrics subscriptions", "Set with AlterConfigs on a subscription.", clientMetricsTable},
 }
 
-// WriteMarkdown writes docs/CONFIG.md: the effective configs by subject, then the ignored ones.
+// WriteMarkdown writes docs/reference/configs.md: the effective configs by subject, then the ignored ones.
 func WriteMarkdown(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprint(out, configIntro)

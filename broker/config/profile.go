@@ -7,7 +7,7 @@ import (
 )
 
 // devProfile lists the dev profile's differences from Kafka's defaults, in the order of
-// docs/PROFILES.md.
+// docs/reference/profiles.md.
 var devProfile = []struct{ key, value, why string }{
 	{"node.id", "1", "a single node needs no explicit id"},
 	{"process.roles", "broker,controller", "the node is its own controller"},
@@ -57,7 +57,7 @@ func KafkaProfile() map[string]string {
 // FromProfile reports whether a static config has its value from the profile, not from the operator.
 func (b *Broker) FromProfile(key string) bool { return b.layers.origin[key] == sourceProfile }
 
-// WriteProfiles writes docs/PROFILES.md: how the dev profile differs from Kafka's defaults.
+// WriteProfiles writes docs/reference/profiles.md: how the dev profile differs from Kafka's defaults.
 func WriteProfiles(w io.Writer) error {
 	out := bufio.NewWriter(w)
 	fmt.Fprint(out, `# Profiles
@@ -66,8 +66,8 @@ A profile is a set of defaults. This page is generated from `+"`broker/config`"+
 
 | started with | defaults | empty data directory | reset |
 |---|---|---|---|
-| neither of the below | the dev profile, for a laptop or a test suite | formatted at start | allowed ([ADMIN.md](ADMIN.md)) |
-| `+"`--profile kafka`"+` or `+"`SLUICE_PROFILE=kafka`"+` | Kafka's ([CONFIG.md](CONFIG.md)) | formatted at start | refused |
+| neither of the below | the dev profile, for a laptop or a test suite | formatted at start | allowed ([Admin port](../operate/admin-port.md)) |
+| `+"`--profile kafka`"+` or `+"`SLUICE_PROFILE=kafka`"+` | Kafka's ([Configs](configs.md)) | formatted at start | refused |
 | `+"`--config server.properties`"+` | Kafka's | needs `+"`sluice format`"+` | refused |
 
 Flags and `+"`KAFKA_*`"+` variables override single settings and leave the others alone. Without a file, the data
@@ -103,7 +103,7 @@ than three replicas and could have more. The fix is `+"`sluice cluster reassign 
 
 ## Differences from Kafka in every profile
 
-- Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [ADDRESSES.md](ADDRESSES.md).
+- Without `+"`advertised.listeners`"+`, a listener on all interfaces advertises to each client an address that it can reach: [Addresses](../guides/addresses.md).
 - Topic creation, explicit or automatic, responds only once the partitions are writable.
 `)
 	return out.Flush()

@@ -107,7 +107,7 @@ const (
 	metadataDelete    = "old metadata files are deleted immediately"
 )
 
-// section is a part of the table, under one heading of docs/CONFIG.md.
+// section is a part of the table, under one heading of docs/reference/configs.md.
 type section struct {
 	title string
 	rows  []Row

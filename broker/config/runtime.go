@@ -37,7 +37,7 @@ const (
 )
 
 // fitMemory lowers the defaults that the available memory could not hold. It never changes a value
-// that the operator has set. docs/LIMITS.md lists the shares.
+// that the operator has set. docs/reference/limits.md lists the shares.
 func (b *Broker) fitMemory() {
 	memory := b.layers.runtime.MemoryBytes
 	if memory <= 0 {

@@ -48,5 +48,5 @@ var networkRows = []Row{
 		Ignored: boundedByBytes,
 		Doc:     "Maximum number of requests that may wait for execution before the broker stops reading from sockets."},
 	{Name: "queued.max.request.bytes", Type: Long, Default: "-1",
-		Doc: "Memory for requests and unsent responses over all connections; -1 selects a share of the available memory. LIMITS.md describes how it is divided."},
+		Doc: "Memory for requests and unsent responses over all connections; -1 selects a share of the available memory. docs/reference/limits.md describes how it is divided."},
 }

@@ -240,9 +240,9 @@ func TestBroker_Handler(t *testing.T) {
 	}
 }
 
-// docs/METRICS.md is what the table generates.
+// docs/reference/metrics.md is what the table generates.
 func TestDoc_IsFresh(t *testing.T) {
-	const name = "../../docs/METRICS.md"
+	const name = "../../docs/reference/metrics.md"
 	var b strings.Builder
 	if err := WriteDoc(&b); err != nil {
 		t.Fatal(err)

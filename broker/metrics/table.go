@@ -119,7 +119,7 @@ const (
 	rowCount
 )
 
-// table lists every metric. The exporter and docs/METRICS.md are derived from it.
+// table lists every metric. The exporter and docs/reference/metrics.md are derived from it.
 var table = [rowCount]Row{
 	topicBytesIn: {"sluice_topic_bytes_in_total", Counter, "bytes", []string{"topic"},
 		"Record batches appended for producers, as stored; replication not counted.", "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec"},
@@ -316,13 +316,13 @@ var table = [rowCount]Row{
 		"Always 1. The label holds the version.", "kafka.server:type=app-info"},
 }
 
-// WriteDoc writes docs/METRICS.md.
+// WriteDoc writes docs/reference/metrics.md.
 func WriteDoc(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("# Metrics\n\n")
 	b.WriteString("Generated from `broker/metrics/table.go`; do not edit. The admin port serves them at `/metrics` in Prometheus' text format.\n")
 	b.WriteString("It also serves the standard `go_*` and `process_*` metrics, which replace the JVM's.\n")
-	b.WriteString("[MONITORING.md](MONITORING.md) has alert rules and a dashboard.\n\n| metric | type, unit | labels | meaning |\n|---|---|---|---|\n")
+	b.WriteString("[Monitoring](../operate/monitoring.md) has alert rules and a dashboard.\n\n| metric | type, unit | labels | meaning |\n|---|---|---|---|\n")
 	var jmx []string
 	for _, row := range table {
 		fmt.Fprintf(&b, "| `%s` | %s, %s | %s | %s |\n", row.Name, row.Kind, row.Unit, strings.Join(row.Labels, ", "), row.Help)

@@ -36,12 +36,12 @@ func TestClusterCommands(t *testing.T) {
 	runScripts(t, "testdata/cluster", 3)
 }
 
-// TestUsagePage runs the client commands of docs/USAGE.md verbatim.
+// TestUsagePage runs the client commands of docs/start/usage.md verbatim.
 func TestUsagePage(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the page is written for sh")
 	}
-	page, err := os.ReadFile("../../docs/USAGE.md")
+	page, err := os.ReadFile("../../docs/start/usage.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestUsagePage(t *testing.T) {
 	_, block, fenced := strings.Cut(section, "```sh\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !found || !fenced || !closed {
-		t.Fatal("docs/USAGE.md has no section \"The command line\" with a block of sh")
+		t.Fatal("docs/start/usage.md has no section \"The command line\" with a block of sh")
 	}
 	dir := t.TempDir()
 	script := "exec sh -eux readme.sh\nstdout hello\n-- readme.sh --\n" + block

@@ -12,7 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 )
 
-// tuning is how serve adjusts the Go runtime. docs/LIMITS.md describes each part.
+// tuning is how serve adjusts the Go runtime. docs/reference/limits.md describes each part.
 type tuning struct {
 	timerSlack  bool
 	ballast     bool

@@ -10,7 +10,7 @@ import (
 )
 
 // Timer slack, in nanoseconds, is how much longer than requested Linux may let a thread sleep. A
-// larger one saves the CPU that the runtime's sysmon thread spends polling (docs/decisions/0011).
+// larger one saves the CPU that the runtime's sysmon thread spends polling (docs/develop/decisions/0011).
 const (
 	usualTimerSlack  = 50_000
 	coarseTimerSlack = 4_000_000 // shorter than any timeout that matters to a broker

@@ -15,11 +15,11 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
-// TestSecurityRecipe runs the cluster of docs/SECURITY.md verbatim and checks what it refuses.
+// TestSecurityRecipe runs the cluster of docs/operate/authentication.md verbatim and checks what it refuses.
 func TestSecurityRecipe(t *testing.T) {
 	sluicetest.Need(t, "openssl", "openssl")
 	sluicetest.Need(t, "curl", "curl")
-	page, err := os.ReadFile("../../docs/SECURITY.md")
+	page, err := os.ReadFile("../../docs/operate/authentication.md")
 	_, section, _ := strings.Cut(string(page), "## A locked-down cluster")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != 3 {

@@ -12,7 +12,7 @@ const (
 )
 
 func TestClusterGuide(t *testing.T) {
-	g, all := readGuide(t, "CLUSTER.md"), newMachines(t, 4)
+	g, all := readGuide(t, "operate/cluster.md"), newMachines(t, 4)
 	nodes, one, two, three, four := all[:3], all[0], all[1], all[2], all[3]
 	g.run(configure, all...)
 	g.run("Set up three nodes 2", one)
@@ -121,6 +121,6 @@ func TestClusterAtOldestMetadataVersion(t *testing.T) {
 	l.startProducer()
 	l.addGroup("app-classic")
 	l.awaitProgress()
-	readGuide(t, "CLUSTER.md").run("Upgrade 1", nodes...)
+	readGuide(t, "operate/cluster.md").run("Upgrade 1", nodes...)
 	l.finish()
 }

@@ -1,4 +1,4 @@
-// Package operations runs the commands of docs/CLUSTER.md and docs/MIGRATION.md under load.
+// Package operations runs the commands of docs/operate/cluster.md and docs/operate/migration.md under load.
 package operations
 
 import (

@@ -76,7 +76,7 @@ func (m *machine) formatWithKafka(flags ...string) {
 func TestMigrationGuide(t *testing.T) {
 	classpath := sluicetest.InstallJava(t, "../eos/java/pom.xml", "out", "Copy.java")
 	forEachRelease(t, func(t *testing.T, release string) {
-		g, nodes := readGuide(t, "MIGRATION.md"), startSecuredKafka(t)
+		g, nodes := readGuide(t, "operate/migration.md"), startSecuredKafka(t)
 		one := nodes[0]
 		l := newLoad(one, kgo.SASL(scram.Auth{User: "app", Pass: "secret"}.AsSha256Mechanism()))
 		l.addGroup("app-classic")

@@ -214,7 +214,7 @@ func TestReadme(t *testing.T) {
 			}
 		}
 	}
-	usage, err := os.ReadFile("../../docs/USAGE.md") // continues where the README ends
+	usage, err := os.ReadFile("../../docs/start/usage.md") // continues where the README ends
 	if err != nil {
 		t.Fatal(err)
 	}

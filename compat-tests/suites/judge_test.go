@@ -98,7 +98,7 @@ func TestModified(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"docs/COMPATIBILITY.md", "compat-tests/suites/results/kgo.txt", "compat-tests/suites/baselines/kgo.txt"} {
+	for _, name := range []string{"docs/reference/compatibility.md", "compat-tests/suites/results/kgo.txt", "compat-tests/suites/baselines/kgo.txt"} {
 		write(name)
 	}
 	if _, err := git(root, "init", "-q"); err != nil {
@@ -150,14 +150,14 @@ func reading(parse func(io.Reader, string) (map[string]string, error)) func(stri
 	return func(text string) (map[string]string, error) { return parse(strings.NewReader(text), "") }
 }
 
-// TestReportIsFresh: docs/COMPATIBILITY.md is what the outcomes say.
+// TestReportIsFresh: docs/reference/compatibility.md is what the outcomes say.
 func TestReportIsFresh(t *testing.T) {
 	page, err := reportPage(".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if is, err := os.ReadFile("../../docs/COMPATIBILITY.md"); err != nil || string(is) != page {
-		t.Errorf("docs/COMPATIBILITY.md is stale (%v): `make compat-report` writes it", err)
+	if is, err := os.ReadFile("../../docs/reference/compatibility.md"); err != nil || string(is) != page {
+		t.Errorf("docs/reference/compatibility.md is stale (%v): `make compat-report` writes it", err)
 	}
 }
 

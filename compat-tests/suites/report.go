@@ -92,13 +92,13 @@ type auditRow struct {
 	Timeout time.Duration
 }
 
-// writeReport writes docs/COMPATIBILITY.md.
+// writeReport writes docs/reference/compatibility.md.
 func writeReport(here string) error {
 	page, err := reportPage(here)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(here, "..", "..", "docs", "COMPATIBILITY.md"), []byte(page), 0o644)
+	return os.WriteFile(filepath.Join(here, "..", "..", "docs", "reference", "compatibility.md"), []byte(page), 0o644)
 }
 
 func reportPage(here string) (string, error) {

@@ -259,7 +259,7 @@ func commit(here string) string {
 
 // modified lists the files that differ from the commit, but for those that a run writes.
 func modified(here string) (string, error) {
-	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!audits", ":!/docs/COMPATIBILITY.md")
+	return git(here, "status", "--porcelain", "--", ":/", ":!results", ":!baselines", ":!audits", ":!/docs/reference/compatibility.md")
 }
 
 func git(dir string, args ...string) (string, error) {

@@ -5,7 +5,7 @@ package lint
 
 // edges lists the packages of this module that each package's non-test files may import. Anything
 // unlisted is forbidden, so every new dependency shows up in review. The groups are those of
-// docs/ARCHITECTURE.md. Client commands work with any cluster and must not import the broker.
+// docs/develop/architecture.md. Client commands work with any cluster and must not import the broker.
 var edges = map[string][]string{
 	// Embedding and wiring
 	"broker": {

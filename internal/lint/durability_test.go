@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// Every test that docs/DURABILITY.md cites must exist.
+// Every test that docs/operate/durability.md cites must exist.
 func TestDurabilityPage_NamesTestsThatExist(t *testing.T) {
 	root := filepath.Join("..", "..")
-	page, err := os.ReadFile(filepath.Join(root, "docs", "DURABILITY.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "durability.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,6 +41,6 @@ func TestDurabilityPage_NamesTestsThatExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range missing {
-		t.Errorf("docs/DURABILITY.md names %s, which is not a test", name)
+		t.Errorf("docs/operate/durability.md names %s, which is not a test", name)
 	}
 }

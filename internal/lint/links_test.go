@@ -25,7 +25,7 @@ func TestLinks(t *testing.T) {
 		}
 		return codeBlock.ReplaceAllString(string(text), "")
 	}
-	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md", "compat-tests/*/README.md"} {
+	for _, pattern := range []string{"*.md", "*/*.md", "docs/*/*.md", "docs/*/*/*.md", "compat-tests/*/README.md"} {
 		pages, err := filepath.Glob(filepath.Join(root(t), pattern))
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("no page matches %s: %v", pattern, err)

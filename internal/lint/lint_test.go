@@ -266,22 +266,22 @@ func TestHandlerFiles(t *testing.T) {
 
 var documented = regexp.MustCompile("`((?:cmd|broker|protocol|storage|replication|internal|compat-tests|docs)/[^`\\s]+)`")
 
-// TestArchitecturePaths checks that every path in docs/ARCHITECTURE.md exists.
+// TestArchitecturePaths checks that every path in docs/develop/architecture.md exists.
 func TestArchitecturePaths(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs/ARCHITECTURE.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs/develop/architecture.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := documented.FindAllStringSubmatch(string(page), -1)
 	if len(found) < 20 {
-		t.Fatalf("docs/ARCHITECTURE.md names only %d paths", len(found))
+		t.Fatalf("docs/develop/architecture.md names only %d paths", len(found))
 	}
 	for _, m := range found {
 		if strings.ContainsAny(m[1], "*…<") {
 			continue
 		}
 		if _, err := os.Stat(filepath.Join(root(t), m[1])); err != nil {
-			t.Errorf("docs/ARCHITECTURE.md names %s: %v", m[1], err)
+			t.Errorf("docs/develop/architecture.md names %s: %v", m[1], err)
 		}
 	}
 }
@@ -289,7 +289,7 @@ func TestArchitecturePaths(t *testing.T) {
 // TestArchitectureRooms checks that the architecture page has a row for each package; those in a
 // directory of commands share one.
 func TestArchitectureRooms(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs/ARCHITECTURE.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs/develop/architecture.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -301,7 +301,7 @@ func TestArchitectureRooms(t *testing.T) {
 			}
 		}
 		if !strings.Contains(string(page), "\n| `"+name+"` | ") {
-			t.Errorf("docs/ARCHITECTURE.md has no row for %s", name)
+			t.Errorf("docs/develop/architecture.md has no row for %s", name)
 		}
 	}
 }

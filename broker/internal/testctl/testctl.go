@@ -1,5 +1,5 @@
 // Package testctl implements the test controls: faults, node restarts and isolation, the clock,
-// snapshots, the request trace and reset (docs/TESTING.md).
+// snapshots, the request trace and reset (docs/guides/test-controls.md).
 //
 // It is safe for concurrent use. An operation that needs the nodes to stay as they are holds the
 // host's turn, which its functions with the suffix Locked require.

@@ -40,7 +40,7 @@ func TestList(t *testing.T) {
 
 // TestServed: nothing waits for an API that is served, where a line would hide what breaks.
 func TestServed(t *testing.T) {
-	apis, err := os.ReadFile("../../../docs/APIS.md") // which the table of APIs writes
+	apis, err := os.ReadFile("../../../docs/reference/apis.md") // which the table of APIs writes
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 const TransactionVersion = "transaction.version"
 
 // supported lists the features of Apache Kafka 4.4. An unserved feature keeps the level that Kafka
-// finalized in a directory, but is not advertised to clients (docs/decisions/0003).
+// finalized in a directory, but is not advertised to clients (docs/develop/decisions/0003).
 var supported = []metadata.Feature{
 	{Name: metadata.FeatureMetadataVersion, Min: metadata.MinMetadataVersion, Max: metadata.LatestMetadataVersion, Bootstrap: metadata.LatestMetadataVersion},
 	{Name: metadata.FeatureKRaftVersion, Min: 0, Max: 1},

@@ -1,5 +1,5 @@
 // Package adminport assembles a node's admin port from the HTTP base, the guard, the test controls
-// and the console (docs/ADMIN.md).
+// and the console (docs/operate/admin-port.md).
 //
 // The port outlives a node that the test controls stop or restart. A handler therefore asks the slot
 // for the node on each request, and keeps none of its components.

@@ -1,6 +1,6 @@
 // Package imageenv translates the conventions of other Kafka container images into Kafka configs:
 // those of apache/kafka, Confluent, Bitnami, wurstmeister and Debezium. tables.go lists the
-// variables and paths, and docs/CONTAINER.md describes them for users.
+// variables and paths, and docs/start/container.md describes them for users.
 //
 // An explicit Kafka config always wins over a value derived from a convention. A security setting
 // that cannot be honoured is an error.
