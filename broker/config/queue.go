@@ -41,7 +41,8 @@ func (b *Broker) Queue(overrides map[string]string) *Queue {
 	}
 	timed := max(q.BackoffMs, q.DelayMs, q.TTLMs) > 0 || q.DelayHeader != "" || q.TTLHeader != ""
 	selective := q.DedupWindowMs > 0 || len(q.FilterKeys)+len(q.FilterHeaders) > 0
-	if timed || selective || q.KeyOrder || q.Lossless || own(queuewire.Enable).number == 1 {
+	ownLimits := own(queuewire.LockMs).number != 0 || own(queuewire.MaxDeliveries).number != 0
+	if timed || selective || ownLimits || q.KeyOrder || q.Lossless || own(queuewire.Enable).number == 1 {
 		return q
 	}
 	return nil
@@ -49,8 +50,11 @@ func (b *Broker) Queue(overrides map[string]string) *Queue {
 
 // checkQueue rejects queue configs that contradict each other.
 func (b *Broker) checkQueue(overrides map[string]string) error {
+	lockMs := b.topicValue(groupTable.byName[queuewire.LockMs], overrides).number
 	switch q := b.Queue(overrides); {
 	case q == nil:
+	case lockMs != 0 && lockMs < queuewire.MinLockMs:
+		return &Invalid{Key: queuewire.LockMs, Message: fmt.Sprintf("%s must be 0 or at least %d", queuewire.LockMs, queuewire.MinLockMs)}
 	case q.BackoffMs > q.BackoffMaxMs:
 		return &Invalid{Key: queuewire.BackoffMs, Message: fmt.Sprintf("%s must not exceed %s (%d)", queuewire.BackoffMs, queuewire.BackoffMaxMs, q.BackoffMaxMs)}
 	case q.TTLMs > 0 && q.TTLMs <= q.DelayMs:

@@ -1,8 +1,11 @@
 package config
 
 import (
+	"math"
 	"strconv"
 	"strings"
+
+	"sluice/internal/queue/queuewire"
 )
 
 // ShareGroup is the effective membership configuration of one share group (KIP-932).
@@ -32,7 +35,7 @@ func (b *Broker) ShareGroup(overrides map[string]string) ShareGroup {
 // ShareDelivery is the effective delivery configuration of one share group.
 type ShareDelivery struct {
 	LockDurationMs  int32
-	DeliveryLimit   int16
+	DeliveryLimit   int16 // math.MaxInt16, which no count reaches, if a queue has no limit
 	MaxRecordLocks  int32
 	Renew           bool
 	ReadCommitted   bool
@@ -45,7 +48,7 @@ type ShareDelivery struct {
 // ShareDelivery combines a group's own configs with the broker's.
 func (b *Broker) ShareDelivery(overrides map[string]string) ShareDelivery {
 	own := func(key string) value { return b.topicValue(groupTable.byName[key], overrides) }
-	return ShareDelivery{
+	d := ShareDelivery{
 		LockDurationMs:  b.groupInt32("share.record.lock.duration.ms", overrides),
 		DeliveryLimit:   int16(b.groupInt32("share.delivery.count.limit", overrides)),
 		MaxRecordLocks:  b.groupInt32("share.partition.max.record.locks", overrides),
@@ -55,6 +58,17 @@ func (b *Broker) ShareDelivery(overrides map[string]string) ShareDelivery {
 		DeadLetterCopy:  own("errors.deadletterqueue.copy.record.enable").number == 1,
 		offsetReset:     own("share.auto.offset.reset").text,
 	}
+	// A queue's wider limits have their own keys, so that Kafka never reads a value beyond its bounds.
+	if lockMs := own(queuewire.LockMs).number; lockMs != 0 {
+		d.LockDurationMs = int32(lockMs)
+	}
+	switch limit := own(queuewire.MaxDeliveries).number; {
+	case limit == queuewire.Unlimited:
+		d.DeliveryLimit = math.MaxInt16
+	case limit != 0:
+		d.DeliveryLimit = int16(limit)
+	}
+	return d
 }
 
 // ResetTimestamp returns share.auto.offset.reset as a ListOffsets timestamp: -1 for latest, -2 for

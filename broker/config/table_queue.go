@@ -25,6 +25,10 @@ var queueTopicRows = []Row{
 var queueGroupRows = []Row{
 	{Name: queuewire.Enable, Type: Boolean, Default: "false", Internal: true,
 		Doc: "Gives a share group the look-ahead and the counts of a queue. Every other queue feature implies it."},
+	{Name: queuewire.LockMs, Type: Int, Default: "0", Valid: Between(0, queuewire.MaxLockMs), Internal: true,
+		Doc: "How long a worker holds a record, from 1000. It replaces `share.record.lock.duration.ms` and the broker's bounds, unless it is 0."},
+	{Name: queuewire.MaxDeliveries, Type: Int, Default: "0", Valid: Between(queuewire.Unlimited, queuewire.MaxDeliveryCount), Internal: true,
+		Doc: "The deliveries per record; -1 means unlimited. It replaces `share.delivery.count.limit` and the broker's bounds, unless it is 0."},
 	{Name: queuewire.BackoffMs, Type: Long, Default: "0", Valid: queueDuration, Internal: true,
 		Doc: "The wait after a record's first failed delivery. It doubles with each further one."},
 	{Name: queuewire.BackoffMaxMs, Type: Long, Default: "900000", Valid: queueDuration, Internal: true,

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"hash/crc32"
+	"math"
 )
 
 // GroupPrefix starts the name of every group config of a queue.
@@ -14,6 +15,8 @@ const GroupPrefix = "sluice.share."
 // Group configs. The config table documents them.
 const (
 	Enable        = GroupPrefix + "queue.enable"
+	LockMs        = GroupPrefix + "lock.duration.ms"
+	MaxDeliveries = GroupPrefix + "max.deliveries"
 	BackoffMs     = GroupPrefix + "retry.backoff.ms"
 	BackoffMaxMs  = GroupPrefix + "retry.backoff.max.ms"
 	DelayMs       = GroupPrefix + "delay.ms"
@@ -39,6 +42,15 @@ const (
 
 // MaxDurationMs, 365 days, limits every delay, back-off, TTL and deduplication window.
 const MaxDurationMs = 365 * 24 * 60 * 60 * 1000
+
+// The bounds of LockMs and MaxDeliveries.
+const (
+	MinLockMs = 1000
+	MaxLockMs = 12 * 60 * 60 * 1000
+	// MaxDeliveryCount is the highest limit, and where the count of an unlimited queue stops.
+	MaxDeliveryCount = math.MaxInt16 - 1
+	Unlimited        = -1
+)
 
 // Record headers.
 const (

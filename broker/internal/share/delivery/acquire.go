@@ -152,7 +152,7 @@ func (c *selection) offer(w *Window, extent Range) bool {
 		if s.Len() <= 0 {
 			return false
 		}
-		c.add(Grant{s.Range, s.deliveries + 1}, s.First == extent.First)
+		c.add(Grant{s.Range, s.nextCount()}, s.First == extent.First)
 	}
 	return c.taken < c.MaxRecords
 }
@@ -160,10 +160,13 @@ func (c *selection) offer(w *Window, extent Range) bool {
 // admit isolates poison records. From half the delivery limit on, records are delivered apart from
 // others, in acquisitions that halve with each attempt, and alone on the last one.
 func (c *selection) admit(s *status) bool {
+	if c.rules.DeliveryLimit == Unlimited {
+		return true // no record can use up its neighbours' deliveries
+	}
 	halvings := s.deliveries - max(2, (c.rules.DeliveryLimit+1)/2) + 1
 	switch {
 	case c.suspects:
-		return s.deliveries+1 == c.grants[0].Deliveries
+		return s.nextCount() == c.grants[0].Deliveries
 	case halvings <= 0:
 		return true
 	case c.taken > 0:

@@ -90,8 +90,12 @@ func (p *Policy) identify(r *record.Record) (id digest) {
 
 // retryAt returns when a record may be delivered again after a failure at nowMs.
 func (p *Policy) retryAt(nowMs int64, deliveries int16) int64 {
-	const maxDoublings = 25 // the highest delivery limit; MaxDurationMs cannot overflow
-	return nowMs + min(p.BackoffMs<<min(max(deliveries-1, 0), maxDoublings), p.BackoffMaxMs)
+	const maxDoublings = 35 // take 1 ms beyond MaxDurationMs
+	doublings := min(max(deliveries-1, 0), maxDoublings)
+	if p.BackoffMs > p.BackoffMaxMs>>doublings { // compared this way round, it cannot overflow
+		return nowMs + p.BackoffMaxMs
+	}
+	return nowMs + p.BackoffMs<<doublings
 }
 
 // header returns the value of the last header with a name.

@@ -250,8 +250,11 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 			default:
 				// The acquisition was never saved, so undoing it needs no revision.
 				s.status = status{deliveries: g.Deliveries - 1, cohort: s.cohort}
-				if s.deliveries == 0 {
+				switch g.Deliveries {
+				case 1:
 					s.cohort = 0
+				case maxCount:
+					s.deliveries = maxCount // the saved count may be as high, and would override a lower one
 				}
 				for e := range q.within(s.Range) {
 					q.place(nowMs, e)

@@ -15,7 +15,7 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 	w.provisional = false
 	for _, b := range saved.Batches {
 		r := Range{b.First, b.Last}.clip(Range{0, math.MaxInt64 - 1})
-		restored := status{state: state(b.State), deliveries: min(max(b.Deliveries, 0), math.MaxInt16-1)}
+		restored := status{state: state(b.State), deliveries: min(max(b.Deliveries, 0), maxCount)}
 		switch restored.state {
 		case acknowledged, archived:
 		case archiving:

@@ -14,6 +14,14 @@
 // Concurrency: the caller serializes all calls on a Window and its Queue.
 package delivery
 
+import "sluice/internal/queue/queuewire"
+
+// Unlimited is a Rules.DeliveryLimit that no record reaches, because counts stop at maxCount.
+const (
+	maxCount  = queuewire.MaxDeliveryCount
+	Unlimited = maxCount + 1
+)
+
 // state has the values that the share coordinator stores.
 type state int8
 
@@ -63,6 +71,9 @@ type status struct {
 func (s *status) finished() bool { return s.state == acknowledged || s.state == archived }
 
 func (s *status) acquirable() bool { return s.state == available && s.unsaved == 0 }
+
+// nextCount returns the count of the next delivery.
+func (s *status) nextCount() int16 { return min(s.deliveries, maxCount-1) + 1 }
 
 func (s *status) unlock() {
 	s.holder = ""
