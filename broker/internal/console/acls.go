@@ -1,10 +1,13 @@
 package console
 
 import (
-	"cmp"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	access "sluice/internal/acl"
+	"sluice/internal/client/acls"
 )
 
 type acl struct {
@@ -31,56 +34,38 @@ type aclList struct {
 	ACLs    []acl `json:"acls"`
 }
 
-func (c *call) listACLs(empty) (list aclList, err error) {
-	request := kmsg.DescribeACLsRequest{
-		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+func (a acl) binding() access.Binding {
+	return access.Binding{
+		Type: access.ResourceType(a.ResourceType), Pattern: access.PatternType(a.Pattern), Name: a.Resource,
+		Principal: a.Principal, Host: a.Host, Operation: access.Operation(a.Operation), Permission: access.Permission(a.Permission),
 	}
-	response, err := request.RequestWith(c, c.home)
-	if err != nil || response.ErrorCode == kerr.SecurityDisabled.Code {
-		return list, err
+}
+
+func (c *call) listACLs(empty) (aclList, error) {
+	bindings, err := acls.Describe(c, c.home, access.Everything())
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return aclList{}, nil
 	}
-	list.Enabled = true
-	for _, r := range response.Resources {
-		for _, a := range r.ACLs {
-			list.ACLs = append(list.ACLs, acl{a.Principal, a.Host, a.PermissionType, a.Operation, r.ResourceType, r.ResourcePatternType, r.ResourceName})
-		}
+	list := aclList{Enabled: true}
+	for _, b := range bindings {
+		a := b.Creation()
+		list.ACLs = append(list.ACLs, acl{a.Principal, a.Host, a.PermissionType, a.Operation, a.ResourceType, a.ResourcePatternType, a.ResourceName})
 	}
-	return list, errorOf(response.ErrorCode, response.ErrorMessage)
+	return list, refusal(err)
 }
 
 func (c *call) createACL(a acl) (empty, error) {
 	if err := a.validate(); err != nil {
 		return empty{}, err
 	}
-	request := kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
-		ResourceType: a.ResourceType, ResourceName: a.Resource, ResourcePatternType: a.Pattern,
-		Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.Permission,
-	}}}
-	response, err := request.RequestWith(c, c.home)
-	if err != nil {
-		return empty{}, err
-	}
-	for _, r := range response.Results {
-		err = cmp.Or(err, errorOf(r.ErrorCode, r.ErrorMessage))
-	}
-	return empty{}, err
+	_, err := acls.Create(c, c.home, []access.Binding{a.binding()})
+	return empty{}, refusal(err)
 }
 
 func (c *call) deleteACL(a acl) (empty, error) {
 	if err := a.validate(); err != nil {
 		return empty{}, err
 	}
-	request := kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{{
-		ResourceType: a.ResourceType, ResourceName: &a.Resource, ResourcePatternType: a.Pattern,
-		Principal: &a.Principal, Host: &a.Host, Operation: a.Operation, PermissionType: a.Permission,
-	}}}
-	response, err := request.RequestWith(c, c.home)
-	if err != nil {
-		return empty{}, err
-	}
-	for _, r := range response.Results {
-		err = cmp.Or(err, errorOf(r.ErrorCode, r.ErrorMessage))
-	}
-	return empty{}, err
+	_, err := acls.Delete(c, c.home, []access.Filter{a.binding().Filter()})
+	return empty{}, refusal(err)
 }

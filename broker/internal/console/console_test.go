@@ -213,7 +213,7 @@ func TestGroupsOfEveryType(t *testing.T) {
 	})
 }
 
-// A group that has committed nothing is not caught up: its lag is unknown.
+// A group that has committed nothing has every record still to read.
 func TestLagWithoutCommits(t *testing.T) {
 	withCluster(t, nil, func(c cluster) {
 		c.fill("t")
@@ -221,8 +221,26 @@ func TestLagWithoutCommits(t *testing.T) {
 		for range 10 {
 			settle()
 		}
-		c.expect(1, "GET group?group=g", 200, `"lag":"-1","members"`, `!"lag":"0"`)
-		c.expect(1, "GET groups", 200, `"lag":"-1","topics":[{"topic":"t","lag":"-1"}]`)
+		c.expect(1, "GET group?group=g", 200, `"lag":"2","members"`, `"committed":"-1","end":"1","lag":"1"`, `!"age_ms":-1`)
+		c.expect(1, "GET groups", 200, `"lag":"2","topics":[{"topic":"t","lag":"2"}]`)
+	})
+}
+
+// An assignment can name a topic that the user may not describe. Its offsets must stay hidden.
+func TestLagOfAHiddenTopic(t *testing.T) {
+	withCluster(t, secured, func(c cluster) {
+		admin, alice := c.as("admin"), c.as("alice")
+		admin.fill("t")
+		admin.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+		for range 10 {
+			settle()
+		}
+		grant := `POST acl {"principal":"User:alice","host":"*","permission":"ALLOW","resource_type":"%s","pattern":"LITERAL","resource":"%s","operation":"DESCRIBE"}`
+		admin.expect(1, fmt.Sprintf(grant, "GROUP", "g"), 200)
+		alice.expect(1, "GET group?group=g", 200, `"lag":"-1","members"`, `!"end":"1"`)
+		alice.expect(1, "GET groups", 200, `"lag":"-1","topics"`)
+		admin.expect(1, fmt.Sprintf(grant, "TOPIC", "t"), 200)
+		alice.expect(1, "GET group?group=g", 200, `"lag":"2","members"`)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/web"
+	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/queue"
 )
 
@@ -70,9 +71,13 @@ func errorOf(code int16, message *string) error {
 	return explain(kerr.ErrorForCode(code), textOf(message))
 }
 
-func textOf(s *string) string {
-	if s == nil {
-		return ""
+// refusal reduces an error of the client library to the Kafka error with the broker's message: the
+// page already shows what the user attempted.
+func refusal(err error) error {
+	if failed, ok := errors.AsType[*kafkaclient.Error](err); ok {
+		return explain(failed.Err, failed.Message)
 	}
-	return *s
+	return err
 }
+
+func textOf(s *string) string { return kafkaclient.Text(s) }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/scan"
+	"sluice/internal/client/batches"
 )
 
 const (
@@ -49,11 +50,7 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 			starts, err := c.admin.ListStartOffsets(ctx, *t.Topic)
 			return nil, max(r.Start, starts[*t.Topic][r.Partition].Offset), err
 		}
-		decoded, next := kgo.ProcessFetchPartition(options, fetched, new(decompressor), nil)
-		if next > r.Start { // the next fetch retries a batch that did not fit
-			return decoded.Records, next, nil
-		}
-		return nil, next, decoded.Err
+		return batches.Decode(options, fetched)
 	}
 }
 

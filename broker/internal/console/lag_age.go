@@ -33,7 +33,7 @@ func (c *call) setAges(offsets []groupOffset) {
 		if err != nil || len(topics) != 1 || topics[0].AuthorizedOperations&(1<<kmsg.ACLOperationRead) == 0 {
 			continue
 		}
-		records, _, _ := c.fetcher(topics[0], false)(ctx, scan.Range{Partition: o.Partition, Start: o.Committed, End: o.Committed + 1})
+		records, _, _ := c.fetcher(topics[0], false)(ctx, scan.Range{Partition: o.Partition, Start: o.next, End: o.next + 1})
 		if len(records) > 0 && records[0].Timestamp.UnixMilli() >= 0 {
 			o.AgeMs = max(0, time.Since(records[0].Timestamp).Milliseconds())
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/activity"
+	"sluice/internal/client/groups"
 )
 
 // The most topics and groups in a frame.
@@ -55,16 +56,18 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 	for _, t := range topics {
 		names = append(names, *t.Topic)
 	}
-	groups := make(chan []group, 1)
-	go func() { groups <- c.liveGroups(q, names) }()
+	described := make(chan []*groups.Group, 1)
+	go func() { described <- c.liveGroups(q, names) }()
 	f.TimeMs = time.Now().UnixMilli()
 	all, unreachable := c.reports(reportQuery{Topics: names, Activity: true})
-	f.Brokers, f.Groups = c.brokerStatuses(unreachable), <-groups
+	f.Brokers = c.brokerStatuses(unreachable)
 	for _, t := range topics {
 		f.Topics = append(f.Topics, newTopic(t, all))
 	}
-	for i := range f.Groups {
-		f.Groups[i].setLag(all)
+	logs := all.logs(names)
+	for _, g := range <-described {
+		g.SetLag(logs)
+		f.Groups = append(f.Groups, newGroup(g))
 	}
 	if !seesClients {
 		return f, nil
@@ -105,18 +108,20 @@ func (c *call) liveTopics(q liveQuery) ([]kmsg.MetadataResponseTopic, error) {
 	return topics, nil
 }
 
-// liveGroups returns the groups that read the topics, those with members first.
-func (c *call) liveGroups(q liveQuery, topics []string) (shown []group) {
+// liveGroups returns the groups that read the topics, those with members first. It drops their
+// partitions in other topics.
+func (c *call) liveGroups(q liveQuery, topics []string) (shown []*groups.Group) {
 	if len(topics) == 0 || len(q.Groups) == 0 && !q.Discover {
 		return nil
 	}
-	groups, _ := c.groups(func(name string) bool { return q.Discover || slices.Contains(q.Groups, name) })
-	for _, g := range groups {
-		g.Offsets = slices.DeleteFunc(g.Offsets, func(o groupOffset) bool { return !slices.Contains(topics, o.Topic) })
-		if len(g.Offsets) > 0 || !q.Discover {
+	isShown := func(topic string) bool { return slices.Contains(topics, topic) }
+	found, _ := c.groups(func(name string) bool { return q.Discover || slices.Contains(q.Groups, name) })
+	for _, g := range found {
+		g.Partitions = slices.DeleteFunc(g.Partitions, func(p groups.Partition) bool { return !isShown(p.Topic) })
+		if !q.Discover || slices.ContainsFunc(g.Topics(), isShown) {
 			shown = append(shown, g)
 		}
 	}
-	slices.SortStableFunc(shown, func(a, b group) int { return min(1, len(b.Members)) - min(1, len(a.Members)) })
+	slices.SortStableFunc(shown, func(a, b *groups.Group) int { return min(1, len(b.Members)) - min(1, len(a.Members)) })
 	return shown[:min(len(shown), maxLiveGroups)]
 }

@@ -1,9 +1,10 @@
 package console
 
 import (
-	"cmp"
+	"maps"
+	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"sluice/internal/client/quotas"
 )
 
 type quota struct {
@@ -17,31 +18,32 @@ type quotaEntity struct {
 	Name *string `json:"name" doc:"Null is the default entity."`
 }
 
-func (c *call) listQuotas(empty) (quotas []quota, err error) {
-	described, err := c.admin.DescribeClientQuotas(c, false, nil)
-	for _, d := range described {
+func (c *call) listQuotas(empty) (list []quota, err error) {
+	entries, err := quotas.Describe(c, c.client, quotas.Filter{})
+	for _, e := range entries {
 		var entity []quotaEntity
-		for _, part := range d.Entity {
-			entity = append(entity, quotaEntity(part))
+		for _, t := range quotas.Types {
+			if name, has := e.Entity[t]; has {
+				entity = append(entity, quotaEntity{t, name})
+			}
 		}
-		for _, v := range d.Values {
-			quotas = append(quotas, quota{entity, v.Key, &v.Value})
+		for _, key := range slices.Sorted(maps.Keys(e.Quotas)) {
+			list = append(list, quota{entity, key, new(e.Quotas[key])})
 		}
 	}
-	return quotas, err
+	return list, refusal(err)
 }
 
 func (c *call) alterQuota(q quota) (empty, error) {
-	entry := kadm.AlterClientQuotaEntry{Ops: []kadm.AlterClientQuotaOp{{Key: q.Key, Remove: q.Value == nil}}}
-	if q.Value != nil {
-		entry.Ops[0].Value = *q.Value
-	}
+	entity := quotas.Entity{}
 	for _, part := range q.Entity {
-		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent(part))
+		entity[part.Type] = part.Name
 	}
-	results, err := c.admin.AlterClientQuotas(c, []kadm.AlterClientQuotaEntry{entry})
-	for _, r := range results {
-		err = cmp.Or(err, explain(r.Err, r.ErrMessage))
+	if len(entity) < len(q.Entity) {
+		return empty{}, badRequest("the entity names a type twice")
 	}
-	return empty{}, err
+	if q.Value == nil {
+		return empty{}, refusal(quotas.Alter(c, c.client, entity, nil, []string{q.Key}))
+	}
+	return empty{}, refusal(quotas.Alter(c, c.client, entity, map[string]float64{q.Key: *q.Value}, nil))
 }

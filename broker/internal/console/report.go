@@ -8,6 +8,7 @@ import (
 	"sluice/broker/internal/activity"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
+	"sluice/internal/client/offsets"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -103,4 +104,20 @@ func (all reports) log(topic string, partition int32) (best logState, known bool
 		}
 	}
 	return best, known
+}
+
+// logs returns the ranges of the topics' partitions that any broker reported.
+func (all reports) logs(topics []string) map[string]offsets.Topic {
+	logs := map[string]offsets.Topic{}
+	for _, topic := range topics {
+		partitions := map[int32]offsets.Log{}
+		for _, r := range all {
+			for p := range r.Logs[topic] {
+				best, _ := all.log(topic, p)
+				partitions[p] = offsets.Log{Range: offsets.Range{Start: best.Start, End: best.HighWatermark}}
+			}
+		}
+		logs[topic] = offsets.Topic{Partitions: partitions}
+	}
+	return logs
 }

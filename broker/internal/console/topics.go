@@ -65,7 +65,9 @@ func (c *call) requestMetadata(request kmsg.MetadataRequest) ([]kmsg.MetadataRes
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(response.Topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(textOf(a.Topic), textOf(b.Topic)) })
+	slices.SortFunc(response.Topics, func(a, b kmsg.MetadataResponseTopic) int {
+		return cmp.Compare(textOf(a.Topic), textOf(b.Topic))
+	})
 	for _, t := range response.Topics {
 		slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	}

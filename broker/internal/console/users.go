@@ -1,15 +1,9 @@
 package console
 
 import (
-	"cmp"
-
-	"github.com/twmb/franz-go/pkg/kadm"
+	"sluice/internal/client/users"
+	"sluice/internal/scram"
 )
-
-// scramIterations is the default of kafka-configs.
-const scramIterations = 4096
-
-var scramMechanisms = map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
 
 type credentialName struct {
 	User      string `json:"user"`
@@ -22,13 +16,11 @@ type credential struct {
 }
 
 func (c *call) listUsers(empty) (credentials []credential, err error) {
-	users, err := c.admin.DescribeUserSCRAMs(c)
-	for _, u := range users.Sorted() {
-		for _, info := range u.CredInfos {
-			credentials = append(credentials, credential{credentialName{u.User, info.Mechanism.String()}, info.Iterations})
-		}
+	all, err := users.List(c, c.client)
+	for _, u := range all {
+		credentials = append(credentials, credential{credentialName{u.User, u.Mechanism.String()}, u.Iterations})
 	}
-	return credentials, err
+	return credentials, refusal(err)
 }
 
 type passwordChange struct {
@@ -37,17 +29,15 @@ type passwordChange struct {
 }
 
 func (c *call) setUser(q passwordChange) (empty, error) {
-	mechanism, known := scramMechanisms[q.Mechanism]
+	mechanism, known := users.Mechanism(q.Mechanism)
 	if !known || q.Password == "" {
 		return empty{}, badRequest("a user needs a password and the mechanism SCRAM-SHA-256 or SCRAM-SHA-512")
 	}
-	results, err := c.admin.AlterUserSCRAMs(c, nil, []kadm.UpsertSCRAM{{
-		User: q.User, Mechanism: mechanism, Iterations: scramIterations, Password: q.Password,
-	}})
-	return empty{}, cmp.Or(err, explain(results[q.User].Err, results[q.User].ErrMessage))
+	wanted := users.Credential{User: q.User, Mechanism: mechanism, Iterations: scram.MinIterations}
+	return empty{}, refusal(users.Set(c, c.client, wanted, q.Password))
 }
 
 func (c *call) deleteUser(q credentialName) (empty, error) {
-	results, err := c.admin.AlterUserSCRAMs(c, []kadm.DeleteSCRAM{{User: q.User, Mechanism: scramMechanisms[q.Mechanism]}}, nil)
-	return empty{}, cmp.Or(err, explain(results[q.User].Err, results[q.User].ErrMessage))
+	mechanism, _ := users.Mechanism(q.Mechanism) // the broker refuses an unknown one
+	return empty{}, refusal(users.Delete(c, c.client, q.User, mechanism))
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client/batches"
 )
 
 const fetchBytes = 1 << 20
@@ -30,8 +32,11 @@ type cursor struct {
 	client    *Client
 	topic     string
 	partition int32
-	from      int64
-	records   []*kgo.Record // all from that offset on, as far as fetched
+
+	from int64 // the offset of the last seek; a seek below it discards records
+	// records has every record from that offset on, as far as fetched. fetch fills it when it is
+	// empty, and seek drops its head.
+	records []*kgo.Record
 }
 
 // seek returns the first record from offset up to end (exclusive), or nil if there is none.
@@ -39,7 +44,8 @@ func (r *cursor) seek(ctx context.Context, offset, end int64) (*kgo.Record, erro
 	for len(r.records) > 0 && (offset < r.from || r.records[0].Offset < offset) {
 		r.records = r.records[1:]
 	}
-	for r.from = offset; len(r.records) == 0 && offset < end; {
+	r.from = offset
+	for len(r.records) == 0 && offset < end {
 		var next int64
 		err := retry(ctx, func() (err error) {
 			next, err = r.fetch(ctx, offset)
@@ -79,11 +85,11 @@ func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error
 		return 0, errors.Join(kerr.NetworkException, err) // a throttled response is empty
 	}
 	options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: r.topic, Partition: r.partition}
-	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) {
+	records, next, err := batches.Decode(options, &response.Topics[0].Partitions[0])
+	if errors.Is(err, kerr.OffsetOutOfRange) {
 		starts, err := offsetsOf(r.client.admin.ListStartOffsets(ctx, r.topic))
 		return starts[r.topic][r.partition].At, err
 	}
-	r.records = fetched.Records
-	return next, fetched.Err
+	r.records = records
+	return next, err
 }

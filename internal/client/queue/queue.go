@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/client"
 	"sluice/internal/clock"
 	"sluice/internal/queue/queuewire"
 )
@@ -51,25 +52,8 @@ func NewClient(cl *kgo.Client) *Client { return &Client{kafka: cl, admin: kadm.N
 
 // refusal adds the attempted action and the broker's message to an error, which may be nil.
 func refusal(action string, err error, message *string) error {
-	code, ok := errors.AsType[*kerr.Error](err)
-	switch {
-	case err == nil:
-		return nil
-	case !ok:
-		return fmt.Errorf("cannot %s: %w", action, err)
-	case message == nil || *message == "":
-		message = &code.Description
-	}
-	return refusedError{fmt.Sprintf("cannot %s: %s (%s)", action, strings.TrimSuffix(*message, "."), code.Message), code}
+	return client.Failed(action, err, client.Text(message))
 }
-
-type refusedError struct {
-	text string
-	code *kerr.Error
-}
-
-func (e refusedError) Error() string { return e.text }
-func (e refusedError) Unwrap() error { return e.code }
 
 // retry repeats a step while metadata propagates or a leader moves.
 func retry(ctx context.Context, step func() error) error {

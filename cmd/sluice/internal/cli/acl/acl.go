@@ -1,4 +1,4 @@
-// Package acl implements `sluice acl`, and the ACL requests that it shares with the kafka-acls
+// Package acl implements `sluice acl`, and the flags and advice that it shares with the kafka-acls
 // front end. It works with any Kafka cluster. A command runs on one goroutine.
 package acl
 
@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/acl"
+	"sluice/internal/client/acls"
 )
 
 // NewCommand returns `sluice acl`.
@@ -49,13 +50,11 @@ func (o *options) addTo(cmd *cobra.Command) *cobra.Command {
 }
 
 func (o *options) connect(cmd *cobra.Command, run func(context.Context, *connect.Client) error) error {
-	c, err := o.connection.Open(cmd.Context())
+	c, ctx, done, err := connect.ForCommand(cmd, &o.connection)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	ctx, cancel := c.Bound(cmd.Context())
-	defer cancel()
+	defer done()
 	return run(ctx, c)
 }
 
@@ -101,9 +100,9 @@ func (o *options) list(cmd *cobra.Command, args []string) error {
 		principals = append(principals, p.String(), acl.UserNamed(acl.Wildcard).String())
 	}
 	return o.connect(cmd, func(ctx context.Context, c *connect.Client) error {
-		all, err := Describe(ctx, c, acl.Everything())
+		all, err := acls.Describe(ctx, c, acl.Everything())
 		if err != nil {
-			return err
+			return Failure(c, err)
 		}
 		resources := o.Resources()
 		entries := entriesOf(slices.DeleteFunc(all, func(b acl.Binding) bool {

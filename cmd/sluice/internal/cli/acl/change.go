@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/acl"
+	"sluice/internal/client/acls"
 )
 
 // change holds the flags of allow, deny and remove.
@@ -115,8 +116,8 @@ func (ch *change) add(cmd *cobra.Command, args []string) error {
 		return ch.report(cmd, "would add", bindings)
 	}
 	return ch.connect(cmd, func(ctx context.Context, c *connect.Client) error {
-		created, err := Create(ctx, c, bindings)
-		return errors.Join(err, ch.report(cmd, "added", created))
+		created, err := acls.Create(ctx, c, bindings)
+		return errors.Join(Failure(c, err), ch.report(cmd, "added", created))
 	})
 }
 
@@ -160,12 +161,13 @@ func (ch *change) remove(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	verb, run := "removed", Delete
+	verb, run := "removed", acls.Delete
 	if ch.dryRun {
-		verb, run = "would remove", Matching
+		verb, run = "would remove", acls.Matching
 	}
 	return ch.connect(cmd, func(ctx context.Context, c *connect.Client) error {
 		removed, err := run(ctx, c, filters)
+		err = Failure(c, err)
 		if err == nil && len(removed) == 0 {
 			err = exit.With(exit.NotFound, errors.New("no such ACL; `sluice acl list` shows the existing ones"))
 		}

@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/acl"
+	"sluice/internal/client/acls"
 )
 
 // verdict is the result of `sluice acl check`.
@@ -95,11 +96,12 @@ func (ch *check) decider(ctx context.Context, c *connect.Client, s acl.Subject, 
 	for _, r := range ch.Resources() {
 		filters = append(filters, r.Filter(acl.Match))
 	}
-	bindings, err := Matching(ctx, c, filters)
+	bindings, err := acls.Matching(ctx, c, filters)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return func(acl.Action) acl.Decision { return acl.Decision{Allowed: true, Reason: acl.NoAuthorizer} }, nil
-	} else if err != nil {
-		return nil, err
+	}
+	if err != nil {
+		return nil, Failure(c, err)
 	}
 	if !s.Host.IsValid() && slices.ContainsFunc(bindings, func(b acl.Binding) bool { return b.Host != acl.Wildcard }) {
 		v.Notes = append(v.Notes, "some ACLs apply only to certain hosts; pass --host to include them")
@@ -147,7 +149,8 @@ func (v *verdict) add(a acl.Action, d acl.Decision) {
 	if d.ACL != nil {
 		result.ACL = &entriesOf(*d.ACL)[0]
 	}
-	v.Checks, v.Allowed = append(v.Checks, result), v.Allowed && d.Allowed
+	v.Checks = append(v.Checks, result)
+	v.Allowed = v.Allowed && d.Allowed
 }
 
 func (v *verdict) write(w io.Writer) error {

@@ -17,6 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
+	"sluice/internal/client/offsets"
 	"sluice/internal/oauth"
 )
 
@@ -191,17 +194,22 @@ func (c *Client) Refused(attempt string, err error, message string) error {
 	if both, ok := errors.AsType[*kadm.ErrAndMessage](err); ok && message == "" {
 		message = both.ErrMessage
 	}
-	if message == "" {
-		message = code.Description
+	return Coded(client.Failed(attempt, code, message))
+}
+
+// Failure adds advice and an exit code to an error from the packages of internal/client.
+func Failure(c *Client, err error) error {
+	if missing, ok := errors.AsType[*offsets.MissingError](err); ok {
+		if missing.Partitions == 0 {
+			return TopicMissing(missing.Topic)
+		}
+		return exit.With(exit.NotFound, fmt.Errorf("%w; it has %s", missing, output.Count(missing.Partitions, "partition")))
 	}
-	return Coded(&refusal{fmt.Sprintf("cannot %s: %s (%s)", attempt, strings.TrimSuffix(message, "."), code.Message), code})
+	if errors.As(err, new(*offsets.NoLeaderError)) {
+		return exit.With(exit.Unreachable, fmt.Errorf("%w; `sluice topic describe` shows which, and --timeout waits longer", err))
+	}
+	if failed, ok := errors.AsType[*client.Error](err); ok {
+		return c.Refused(failed.Attempt, failed.Err, failed.Message)
+	}
+	return c.Explain(err)
 }
-
-// refusal wraps a Kafka error code in a complete message.
-type refusal struct {
-	sentence string
-	code     *kerr.Error
-}
-
-func (r *refusal) Error() string { return r.sentence }
-func (r *refusal) Unwrap() error { return r.code }

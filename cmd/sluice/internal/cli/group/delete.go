@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -52,7 +51,8 @@ func newDeleteCommand() *cobra.Command {
 			report := func(group string, err error) {
 				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil}
 				if err != nil {
-					result.Error, errs = err.Error(), append(errs, err)
+					result.Error = err.Error()
+					errs = append(errs, err)
 				}
 				results = append(results, result)
 			}
@@ -89,33 +89,19 @@ func newDeleteCommand() *cobra.Command {
 }
 
 // deleteOffsets deletes a group's offsets in the topics. It deletes none if a topic has none.
-func deleteOffsets(ctx context.Context, c *connect.Client, group string, topics []string) error {
-	target, err := findResetTarget(ctx, c, group)
+func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string) error {
+	g, err := findGroup(ctx, c, id)
 	if err != nil {
 		return err
 	}
-	if !target.exists {
-		return refusedGroup(c, "describe", group, kerr.GroupIDNotFound, "")
-	}
-	committed, err := target.fetch(ctx, group)
-	if err != nil {
-		return c.Refused("read the offsets of the group "+group, err, "")
-	}
-	doomed := kadm.TopicsSet{}
+	stored := g.Stored()
+	var partitions kadm.TopicsSet
 	for _, topic := range topics {
-		if len(committed[topic]) == 0 {
-			return exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", group, topic))
+		if len(stored[topic]) == 0 {
+			return exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", id, topic))
 		}
-		for partition := range committed[topic] {
-			doomed.Add(topic, partition)
-		}
+		partitions.Add(topic, stored[topic]...)
 	}
-	if target.share {
-		results, failure := c.Admin.DeleteShareGroupOffsets(ctx, group, doomed.Topics()...)
-		err = cmp.Or(failure, results.Error())
-	} else {
-		results, failure := c.Admin.DeleteOffsets(ctx, group, doomed)
-		err = cmp.Or(failure, results.Error())
-	}
-	return refusedGroup(c, "delete offsets of", group, err, "")
+	results, err := g.DeleteOffsets(ctx, c.Client, partitions)
+	return refusedGroup(c, "delete offsets of", id, cmp.Or(err, results.Error()), "")
 }

@@ -2,19 +2,19 @@ package group
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/groups"
+	"sluice/internal/client/offsets"
 )
 
 // resetPartition is a row of what `sluice group reset` did, or would do.
@@ -92,65 +92,31 @@ An out-of-range offset is clamped to the partition's start or end.`,
 	return cmd
 }
 
-func resetGroup(ctx context.Context, c *connect.Client, group string, chosen map[string][]int32, to connect.Position, dryRun bool) ([]resetPartition, error) {
-	target, err := findResetTarget(ctx, c, group)
+func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to connect.Position, dryRun bool) ([]resetPartition, error) {
+	g, err := groups.Describe(ctx, c.Client, id)
 	if err != nil {
-		return nil, err
+		return nil, connect.Failure(c, err)
 	}
-	if n := target.members; n > 0 {
-		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %s` shows them", group, output.Count(n, "member"), group)
-	}
-	if !target.exists && len(chosen) == 0 {
-		return nil, exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist: --topic TOPIC would create it", group))
-	}
-	var committed kadm.OffsetResponses
-	if target.exists {
-		if committed, err = target.fetch(ctx, group); err != nil {
-			return nil, c.Refused("read the offsets of the group "+group, err, "")
-		}
-	}
-	if len(chosen) == 0 {
-		committed.Each(func(o kadm.OffsetResponse) { chosen[o.Topic] = append(chosen[o.Topic], o.Partition) })
-		if len(chosen) == 0 {
-			return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", group)
-		}
-	}
-	ranges, err := c.Ranges(ctx, false, slices.Sorted(maps.Keys(chosen))...)
-	if err != nil {
-		return nil, err
-	}
-	for topic, partitions := range chosen {
-		for _, partition := range partitions {
-			if _, ok := ranges[topic][partition]; !ok {
-				return nil, exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d; it has %s", topic, partition, output.Count(len(ranges[topic]), "partition")))
-			}
-		}
-		if len(partitions) > 0 {
-			maps.DeleteFunc(ranges[topic], func(p int32, _ connect.Range) bool { return !slices.Contains(partitions, p) })
-		}
-	}
-	offsets, err := c.Resolve(ctx, to, ranges)
-	if err != nil {
-		return nil, err
-	}
-	commit := kadm.Offsets{}
-	rows := []resetPartition{}
-	for topic, partitions := range offsets {
-		for partition, at := range partitions {
-			commit.AddOffset(topic, partition, at, -1)
-		}
-	}
-	for _, o := range sortedOffsets(commit) {
-		row := resetPartition{o.Topic, o.Partition, -1, o.At}
-		if before, ok := committed.Lookup(o.Topic, o.Partition); ok {
-			row.Before = before.At
-		}
-		rows = append(rows, row)
+	moves, err := g.PlanReset(ctx, c.Client, chosen, groups.To(to))
+	switch {
+	case errors.Is(err, groups.ErrActive):
+		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %[1]s` shows them",
+			id, output.Count(len(g.Members), "member"))
+	case err != nil:
+		return nil, connect.Failure(c, err)
+	case len(moves) == 0 && !g.Exists():
+		return nil, exit.With(exit.NotFound, fmt.Errorf("the group %s does not exist: --topic TOPIC would create it", id))
+	case len(moves) == 0:
+		return nil, fmt.Errorf("the group %s has no committed offsets: name the topics with --topic", id)
 	}
 	if !dryRun {
-		if err := target.commit(ctx, group, commit); err != nil {
-			return nil, refusedGroup(c, "reset", group, err, "")
+		if err := g.Reset(ctx, c.Client, moves); err != nil {
+			return nil, refusedGroup(c, "reset", id, err, "")
 		}
+	}
+	var rows []resetPartition
+	for _, m := range moves {
+		rows = append(rows, resetPartition{m.Topic, m.Partition, m.From, m.To})
 	}
 	return rows, nil
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/acl"
+	"sluice/internal/client/acls"
 )
 
 type aclsTool struct {
@@ -24,7 +25,7 @@ type aclsTool struct {
 	producer, consumer, idempotent, force bool
 }
 
-func acls(ctx context.Context, in *invocation) error {
+func aclsCommand(ctx context.Context, in *invocation) error {
 	t, f := &aclsTool{invocation: in}, in.flags
 	t.Add(f)
 	f.StringVar(&t.pattern, "resource-pattern-type", "literal", "literal or prefixed; with --list and --remove also any or match")
@@ -64,9 +65,9 @@ func (t *aclsTool) add(ctx context.Context, c *connect.Client) error {
 		if p := target.filter.Pattern; p != acl.Literal && p != acl.Prefixed || len(target.bindings) == 0 {
 			return errors.New("--add needs --allow-principal or --deny-principal, and a literal or prefixed pattern")
 		}
-		existing, err := aclcmd.Describe(ctx, c, target.filter)
+		existing, err := acls.Describe(ctx, c, target.filter)
 		if err != nil {
-			return err
+			return aclcmd.Failure(c, err)
 		}
 		var missing []acl.Binding
 		for _, b := range target.bindings {
@@ -79,8 +80,8 @@ func (t *aclsTool) add(ctx context.Context, c *connect.Client) error {
 		if missing != nil {
 			t.printf("Adding ACLs for resource `%s`: \n %s\n", patternText(target.filter), entryLines(missing))
 		}
-		if _, err := aclcmd.Create(ctx, c, missing); err != nil {
-			return err
+		if _, err := acls.Create(ctx, c, missing); err != nil {
+			return aclcmd.Failure(c, err)
 		}
 	}
 	return nil
@@ -110,8 +111,8 @@ func (t *aclsTool) remove(ctx context.Context, c *connect.Client) error {
 			filters = append(filters, b.Filter())
 		}
 	}
-	_, err = aclcmd.Delete(ctx, c, filters)
-	return err
+	_, err = acls.Delete(ctx, c, filters)
+	return aclcmd.Failure(c, err)
 }
 
 func (t aclTarget) question() string {
@@ -129,9 +130,9 @@ func (t *aclsTool) list(ctx context.Context, c *connect.Client) error {
 	if filters == nil {
 		filters = []acl.Filter{acl.Everything()}
 	}
-	bindings, err := aclcmd.Matching(ctx, c, filters)
+	bindings, err := acls.Matching(ctx, c, filters)
 	if err != nil {
-		return err
+		return aclcmd.Failure(c, err)
 	}
 	if t.listed == nil {
 		t.printCurrent(bindings)

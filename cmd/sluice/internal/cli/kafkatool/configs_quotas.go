@@ -10,15 +10,15 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/quota"
+	"sluice/internal/client/quotas"
 )
 
 // quotaTypes maps the tool's entity types to the protocol's.
 var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
 
 // quotaFilter pairs the entity types with the names, in order.
-func (t *configsTool) quotaFilter() quota.Filter {
-	filter := quota.Filter{Entity: quota.Entity{}, Strict: true}
+func (t *configsTool) quotaFilter() quotas.Filter {
+	filter := quotas.Filter{Entity: quotas.Entity{}, Strict: true}
 	for i, typeName := range t.types {
 		switch entityType := quotaTypes[typeName]; {
 		case i >= len(t.names):
@@ -33,10 +33,10 @@ func (t *configsTool) quotaFilter() quota.Filter {
 }
 
 func (t *configsTool) describeQuotas(ctx context.Context, c *connect.Client) error {
-	entries, err := quota.Describe(ctx, c, t.quotaFilter())
+	entries, err := quotas.Describe(ctx, c.Client, t.quotaFilter())
 	for _, entry := range entries {
 		var parts, values []string
-		for _, entityType := range quota.Types {
+		for _, entityType := range quotas.Types {
 			noun := strings.Replace(entityType, "user", "user-principal", 1)
 			if name, has := entry.Entity[entityType]; name != nil {
 				parts = append(parts, fmt.Sprintf("%s '%s'", noun, *name))
@@ -49,7 +49,7 @@ func (t *configsTool) describeQuotas(ctx context.Context, c *connect.Client) err
 		}
 		t.printf("Quota configs for %s are %s\n", strings.Join(parts, ", "), strings.Join(values, ", "))
 	}
-	return err
+	return connect.Failure(c, err)
 }
 
 // javaDouble formats a positive number like Java's Double.toString.

@@ -11,10 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
+	"sluice/internal/client/users"
 	"sluice/internal/scram"
 )
 
@@ -29,17 +28,22 @@ func (t *configsTool) describeScram(ctx context.Context, c *connect.Client) erro
 	if !t.selectsUsers() {
 		return nil
 	}
-	users, err := c.Admin.DescribeUserSCRAMs(ctx, t.names...)
-	for _, user := range users.Sorted() {
-		var credentials []string
-		for _, info := range user.CredInfos {
-			credentials = append(credentials, fmt.Sprintf("%s=iterations=%d", info.Mechanism, info.Iterations))
-		}
-		if user.Err == nil {
-			t.printf("SCRAM credential configs for user-principal '%s' are %s\n", user.User, strings.Join(credentials, ", "))
-		} else if !errors.Is(user.Err, kerr.ResourceNotFound) {
-			err = withMessage(user.Err, user.ErrMessage)
-		}
+	credentials, err := users.List(ctx, c.Client, t.names...)
+	byUser := map[string][]string{}
+	for _, credential := range credentials {
+		text := fmt.Sprintf("%s=iterations=%d", credential.Mechanism, credential.Iterations)
+		byUser[credential.User] = append(byUser[credential.User], text)
+	}
+	for _, user := range slices.Sorted(maps.Keys(byUser)) {
+		t.printf("SCRAM credential configs for user-principal '%s' are %s\n", user, strings.Join(byUser[user], ", "))
+	}
+	return brokerMessage(err)
+}
+
+// brokerMessage reduces an error of the client library to what Kafka's tools print of it.
+func brokerMessage(err error) error {
+	if failed, ok := errors.AsType[*client.Error](err); ok {
+		return withMessage(failed.Err, failed.Message)
 	}
 	return err
 }
@@ -54,36 +58,34 @@ func (t *configsTool) countScram(added map[string]string) (n int) {
 	return n
 }
 
-// alterScram sends one request for each mechanism, because a request may name a user only once.
+// alterScram parses every credential before it changes any.
 func (t *configsTool) alterScram(ctx context.Context, c *connect.Client, added map[string]string) error {
 	if !t.selectsUsers() || t.countScram(added) < len(added)+len(t.remove) {
 		return errors.New("SCRAM credentials belong to one named user, and cannot be altered together with quotas")
 	}
 	user := t.names[0]
-	var upserts []kadm.UpsertSCRAM
-	for mechanism, value := range added {
+	passwords := map[users.Credential]string{}
+	for name, value := range added {
 		m := scramValue.FindStringSubmatch(strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(value), "["), "]")))
 		if m == nil {
-			return fmt.Errorf("want %s=[password=PASSWORD] or [iterations=N,password=PASSWORD]", mechanism)
+			return fmt.Errorf("want %s=[password=PASSWORD] or [iterations=N,password=PASSWORD]", name)
 		}
 		iterations, err := strconv.Atoi(cmp.Or(m[1], strconv.Itoa(scram.MinIterations)))
 		if err != nil || iterations < scram.MinIterations || iterations > scram.MaxIterations {
-			return fmt.Errorf("%s: iterations must be from %d to %d", mechanism, scram.MinIterations, scram.MaxIterations)
+			return fmt.Errorf("%s: iterations must be from %d to %d", name, scram.MinIterations, scram.MaxIterations)
 		}
-		upserts = append(upserts, kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramMechanism(scram.Named(mechanism)), Iterations: int32(iterations), Password: m[2]})
+		mechanism, _ := users.Mechanism(name) // checked by countScram
+		passwords[users.Credential{User: user, Mechanism: mechanism, Iterations: int32(iterations)}] = m[2]
 	}
-	outcome := func(altered kadm.AlteredUserSCRAMs, err error) error {
-		return withMessage(cmp.Or(err, altered[user].Err), altered[user].ErrMessage)
-	}
-	for _, mechanism := range t.remove {
-		deletion := kadm.DeleteSCRAM{User: user, Mechanism: kadm.ScramMechanism(scram.Named(strings.TrimSpace(mechanism)))}
-		if err := outcome(c.Admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{deletion}, nil)); err != nil {
-			return err
+	for _, name := range t.remove {
+		mechanism, _ := users.Mechanism(strings.TrimSpace(name))
+		if err := users.Delete(ctx, c.Client, user, mechanism); err != nil {
+			return brokerMessage(err)
 		}
 	}
-	for upsert := range slices.Chunk(upserts, 1) {
-		if err := outcome(c.Admin.AlterUserSCRAMs(ctx, nil, upsert)); err != nil {
-			return err
+	for credential, password := range passwords {
+		if err := users.Set(ctx, c.Client, credential, password); err != nil {
+			return brokerMessage(err)
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/groups"
 )
 
 // anyState is the value of --state without a list.
@@ -98,7 +99,7 @@ func (t *groupsTool) selected(ctx context.Context, c *connect.Client) ([]string,
 }
 
 // eachGroup returns an action that visits the selected groups.
-func (t *groupsTool) eachGroup(visit func(context.Context, *connect.Client, group) error) func(context.Context, *connect.Client) error {
+func (t *groupsTool) eachGroup(visit func(context.Context, *connect.Client, *groups.Group) error) func(context.Context, *connect.Client) error {
 	return func(ctx context.Context, c *connect.Client) error {
 		names, err := t.selected(ctx, c)
 		if err != nil {

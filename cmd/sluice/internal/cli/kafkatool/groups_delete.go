@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/groups"
+	"sluice/internal/client/offsets"
 )
 
 // delete succeeds for a missing group, as Kafka's tool does; cleanup scripts rely on that.
@@ -42,9 +44,13 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 	if len(t.groups) != 1 || len(t.topics) == 0 {
 		return errors.New("--delete-offsets needs one --group, and --topic")
 	}
-	ranges, err := t.selectedRanges(ctx, c, group{})
+	selection, err := t.selection()
 	if err != nil {
 		return err
+	}
+	ranges, err := offsets.Select(ctx, c.Client, selection, offsets.HighWatermark)
+	if err != nil {
+		return selectionFailure(c, err)
 	}
 	partitions := kadm.TopicsSet{}
 	for topic, ids := range ranges {
@@ -52,7 +58,8 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 			partitions.Add(topic, id)
 		}
 	}
-	results, err := c.Admin.DeleteOffsets(ctx, t.groups[0], partitions)
+	g := groups.Group{ID: t.groups[0]} // of no type, so the coordinator refuses a share group
+	results, err := g.DeleteOffsets(ctx, c.Client, partitions)
 	if err != nil {
 		return err
 	}
@@ -60,7 +67,8 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 	partitions.Sorted().Each(func(topic string, partition int32) {
 		status := "Successful"
 		if failure := results[topic][partition]; failure != nil {
-			status, err = fmt.Sprint("Error: ", failure), failure
+			status = fmt.Sprint("Error: ", failure)
+			err = failure
 		}
 		rows = append(rows, []any{topic, partition, status})
 	})

@@ -5,150 +5,106 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/groups"
+	"sluice/internal/client/offsets"
 )
 
 var resetTargets = []string{"to-earliest", "to-latest", "to-current", "to-offset", "to-datetime", "by-duration", "shift-by"}
 
-// offsetRanges are the valid offsets of partitions, by topic.
-type offsetRanges = map[string]map[int32]connect.Range
-
-func (t *groupsTool) reset(ctx context.Context, c *connect.Client, g group) error {
-	target, targetErr := t.oneOf(resetTargets...)
+func (t *groupsTool) reset(ctx context.Context, c *connect.Client, g *groups.Group) error {
+	targetFlag, targetErr := t.oneOf(resetTargets...)
 	_, scopeErr := t.oneOf("topic", "all-topics")
-	switch err := cmp.Or(targetErr, scopeErr); {
-	case err != nil:
+	if err := cmp.Or(targetErr, scopeErr); err != nil {
 		return err
-	case t.execute && t.dryRun:
+	}
+	if t.execute && t.dryRun {
 		return errors.New("give only one of --execute and --dry-run")
-	case len(g.members) > 0:
-		return fmt.Errorf("offsets can only be reset if the group '%s' is inactive, but the current state is %s", g.name, g.state)
 	}
-	ranges, err := t.selectedRanges(ctx, c, g)
-	if err != nil {
+	selection, selectionErr := t.selection()
+	target, targetErr := t.target(targetFlag)
+	if err := cmp.Or(selectionErr, targetErr); err != nil {
 		return err
 	}
-	var offsets kadm.Offsets
-	switch target {
-	case "shift-by":
-		offsets, err = t.shifted(g, ranges)
-	case "to-current":
-		offsets = currentOffsets(g, ranges)
-	default:
-		offsets, err = t.resolved(ctx, c, target, ranges)
-	}
-	if err == nil && t.execute && len(offsets) > 0 {
-		err = c.Admin.CommitAllOffsets(ctx, g.name, offsets)
+	moves, err := g.PlanReset(ctx, c.Client, selection, target)
+	if errors.Is(err, groups.ErrActive) {
+		return fmt.Errorf("offsets can only be reset if the group '%s' is inactive, but the current state is %s", g.ID, g.State)
 	}
 	if err != nil {
-		return err
+		return selectionFailure(c, err)
 	}
-	if !t.execute && !t.dryRun {
+	switch {
+	case t.execute:
+		if err := g.Reset(ctx, c.Client, moves); err != nil {
+			return err
+		}
+	case !t.dryRun:
 		fmt.Fprintln(t.Err, "WARN: nothing was changed, because --execute is missing.")
 	}
 	var rows [][]any
-	for _, o := range offsets.Sorted() {
-		rows = append(rows, []any{g.name, o.Topic, o.Partition, o.At})
+	for _, m := range moves {
+		rows = append(rows, []any{g.ID, m.Topic, m.Partition, m.To})
 	}
 	return t.printTable("GROUP|TOPIC|PARTITION|NEW-OFFSET", rows)
 }
 
-// selectedRanges returns the partitions that --topic or --all-topics selects.
-func (t *groupsTool) selectedRanges(ctx context.Context, c *connect.Client, g group) (offsetRanges, error) {
-	var selected kadm.TopicsList
-	if len(t.topics) == 0 {
-		selected = g.committed.TopicsSet().Sorted()
-	}
+// selection parses the --topic flags.
+func (t *groupsTool) selection() (offsets.Selection, error) {
+	selection := offsets.Selection{}
+	var whole []string
 	for _, text := range t.topics {
 		topic, list, hasList := strings.Cut(text, ":")
+		if !hasList {
+			whole = append(whole, topic)
+			continue
+		}
 		partitions, err := parseIDs(list, ",")
-		if hasList && err != nil {
+		if err != nil {
 			return nil, fmt.Errorf("--topic %s: %w", text, err)
 		}
-		selected = append(selected, kadm.TopicPartitions{Topic: topic, Partitions: partitions})
+		selection[topic] = append(selection[topic], partitions...)
 	}
-	scope := offsetRanges{}
-	for _, s := range selected {
-		all, err := c.Ranges(ctx, false, s.Topic)
-		if err != nil {
-			return nil, err
-		}
-		if s.Partitions == nil {
-			s.Partitions = slices.Collect(maps.Keys(all[s.Topic]))
-		}
-		if scope[s.Topic] == nil {
-			scope[s.Topic] = map[int32]connect.Range{}
-		}
-		for _, partition := range s.Partitions {
-			var ok bool
-			if scope[s.Topic][partition], ok = all[s.Topic][partition]; !ok {
-				return nil, fmt.Errorf("partition %s-%d does not exist", s.Topic, partition)
-			}
-		}
+	for _, topic := range whole { // a bare topic overrides a partition list
+		selection[topic] = nil
 	}
-	return scope, nil
+	return selection, nil
 }
 
-func currentOffsets(g group, ranges offsetRanges) (offsets kadm.Offsets) {
-	for topic, partitions := range ranges {
-		for partition, r := range partitions {
-			at := r.End
-			if current, ok := g.committed.Lookup(topic, partition); ok {
-				at = current.At
-			}
-			offsets.AddOffset(topic, partition, at, -1)
-		}
+// selectionFailure names a missing partition in the style of Kafka's tools.
+func selectionFailure(c *connect.Client, err error) error {
+	if missing, ok := errors.AsType[*offsets.MissingError](err); ok && missing.Partitions > 0 {
+		return fmt.Errorf("partition %s-%d does not exist", missing.Topic, missing.Partition)
 	}
-	return offsets
+	return connect.Failure(c, err)
 }
 
-func (t *groupsTool) shifted(g group, ranges offsetRanges) (offsets kadm.Offsets, err error) {
-	by, err := t.flags.GetInt64("shift-by")
-	for topic, partitions := range ranges {
-		for partition, r := range partitions {
-			current, ok := g.committed.Lookup(topic, partition)
-			if !ok {
-				return nil, fmt.Errorf("cannot shift %s-%d: it has no committed offset", topic, partition)
-			}
-			offsets.AddOffset(topic, partition, current.At+min(max(by, r.Start-current.At), r.End-current.At), -1)
-		}
-	}
-	return offsets, err
-}
-
-func (t *groupsTool) resolved(ctx context.Context, c *connect.Client, target string, ranges offsetRanges) (offsets kadm.Offsets, err error) {
-	text := t.flags.Lookup(target).Value.String()
-	switch {
-	case target == "to-earliest" || target == "to-latest":
-		text = strings.TrimPrefix(target, "to-")
-	case target == "by-duration":
+// target parses the value of one of resetTargets.
+func (t *groupsTool) target(flag string) (groups.Target, error) {
+	text := t.flags.Lookup(flag).Value.String()
+	switch flag {
+	case "to-earliest":
+		return groups.To(offsets.Beginning), nil
+	case "to-latest":
+		return groups.To(offsets.End), nil
+	case "to-current":
+		return groups.Current(), nil
+	case "shift-by":
+		n, err := t.flags.GetInt64(flag)
+		return groups.By(n), err
+	case "by-duration":
 		ago, err := parseISODuration(text)
-		if err != nil {
-			return nil, err
+		return groups.To(offsets.AtTime(t.Start.Add(-ago).UnixMilli())), err
+	case "to-datetime":
+		if !strings.Contains(text, "T") {
+			return groups.Target{}, fmt.Errorf("--to-datetime %s: want YYYY-MM-DDThh:mm:ss.sss", text)
 		}
-		text = fmt.Sprint("@", max(t.Start.Add(-ago).UnixMilli(), 0))
-	case target == "to-datetime" && !strings.Contains(text, "T"):
-		return nil, fmt.Errorf("--to-datetime %s: want YYYY-MM-DDThh:mm:ss.sss", text)
 	}
 	position, err := connect.ParsePosition(text, time.Time{}) // supplies the time zone, UTC
-	if err != nil {
-		return nil, err
-	}
-	resolved, err := c.Resolve(ctx, position, ranges)
-	for topic, partitions := range resolved {
-		for partition, at := range partitions {
-			offsets.AddOffset(topic, partition, at, -1)
-		}
-	}
-	return offsets, err
+	return groups.To(position), err
 }
 
 // isoDuration matches java.time.Duration's format without signs.

@@ -27,7 +27,7 @@ var tools = map[string]func(context.Context, *invocation) error{
 	"kafka-console-consumer":    consoleConsumer,
 	"kafka-consumer-groups":     consumerGroups,
 	"kafka-configs":             configs,
-	"kafka-acls":                acls,
+	"kafka-acls":                aclsCommand,
 	"kafka-broker-api-versions": brokerAPIVersions,
 	"kafka-cluster":             cluster,
 	"kafka-get-offsets":         getOffsets,

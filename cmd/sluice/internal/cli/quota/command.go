@@ -1,3 +1,5 @@
+// Package quota implements `sluice quota`, and the parsing of limits that it shares with the
+// kafka-configs front end. It has no state.
 package quota
 
 import (
@@ -15,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/quotas"
 )
 
 // NewCommand returns `sluice quota`.
@@ -32,7 +35,7 @@ func NewCommand() *cobra.Command {
 // A call is one run of a subcommand.
 type call struct {
 	client *connect.Client
-	entity Entity
+	entity quotas.Entity
 	args   []string
 	out    io.Writer
 }
@@ -41,7 +44,7 @@ type call struct {
 func withEntity(cmd *cobra.Command, required bool, run func(context.Context, call) error) *cobra.Command {
 	var connection connect.Flags
 	connection.Add(cmd)
-	for _, t := range Types {
+	for _, t := range quotas.Types {
 		cmd.Flags().String(t, "", "select the "+t+" `NAME`")
 		cmd.Flags().Bool("default-"+t, false, "select the default for every "+t)
 	}
@@ -53,21 +56,19 @@ func withEntity(cmd *cobra.Command, required bool, run func(context.Context, cal
 		if required && len(entity) == 0 {
 			return exit.Usagef("select an entity with --user, --client-id, --ip or their --default-* forms")
 		}
-		client, err := connection.Open(cmd.Context())
+		client, ctx, done, err := connect.ForCommand(cmd, &connection)
 		if err != nil {
 			return err
 		}
-		defer client.Close()
-		ctx, cancel := client.Bound(cmd.Context())
-		defer cancel()
+		defer done()
 		return run(ctx, call{client, entity, args, cmd.OutOrStdout()})
 	}
 	return cmd
 }
 
-func selectedEntity(cmd *cobra.Command) (Entity, error) {
-	entity := Entity{}
-	for _, t := range Types {
+func selectedEntity(cmd *cobra.Command) (quotas.Entity, error) {
+	entity := quotas.Entity{}
+	for _, t := range quotas.Types {
 		switch name, isDefault := cmd.Flag(t), cmd.Flag("default-"+t).Value.String() == "true"; {
 		case name.Changed && isDefault:
 			return nil, exit.Usagef("--%s excludes --default-%[1]s", t)
@@ -93,9 +94,9 @@ func newList() *cobra.Command {
 	}
 	format.AddFlag(cmd)
 	return withEntity(cmd, false, func(ctx context.Context, c call) error {
-		entries, err := Describe(ctx, c.client, Filter{Entity: c.entity})
+		entries, err := quotas.Describe(ctx, c.client.Client, quotas.Filter{Entity: c.entity})
 		if err != nil {
-			return err
+			return connect.Failure(c.client, err)
 		}
 		table := output.NewTable("ENTITY", "QUOTA", "LIMIT")
 		for _, entry := range entries {
@@ -149,8 +150,8 @@ For an address:
 
 // rejectACLSyntax rejects names written as in an ACL. A broker takes them literally, so the quota
 // would limit nobody.
-func rejectACLSyntax(entity Entity) error {
-	for _, t := range Types {
+func rejectACLSyntax(entity quotas.Entity) error {
+	for _, t := range quotas.Types {
 		switch name := entity[t]; {
 		case name == nil:
 		case *name == "*":
@@ -169,8 +170,8 @@ func newDelete() *cobra.Command {
 		Example: "  sluice quota delete --user alice producer_byte_rate\n  sluice quota delete --default-ip",
 	}, true, func(ctx context.Context, c call) (err error) {
 		if len(c.args) == 0 {
-			if c.args, err = keysOf(ctx, c.client, c.entity); err != nil {
-				return err
+			if c.args, err = quotas.Keys(ctx, c.client.Client, c.entity); err != nil {
+				return connect.Failure(c.client, err)
 			}
 		}
 		if len(c.args) == 0 {

@@ -5,14 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/users"
 	"sluice/internal/scram"
 )
 
@@ -22,15 +21,20 @@ func newCreateCommand() *cobra.Command {
 	var mechanisms []string
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user", Long: "Create a user." + passwordHelp}
 	cmd.Flags().StringSliceVar(&mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "the `MECHANISMS` that the user can log in by")
-	return settingPassword(cmd, "created user %s\n", func(name string, existing []kadm.CredInfo) (wanted []kadm.CredInfo, err error) {
+	return settingPassword(cmd, "created user %s\n", func(name string, existing []users.Credential) (wanted []users.Credential, err error) {
 		if len(existing) > 0 {
 			return nil, fmt.Errorf("the user %s exists; `sluice user set-password` changes its password", name)
 		}
-		for _, mechanism := range mechanisms {
-			wanted = append(wanted, kadm.CredInfo{Mechanism: kadm.ScramMechanism(scram.Named(strings.ToUpper(mechanism))), Iterations: scram.MinIterations})
+		errMechanism := exit.Usagef("--mechanism: want SCRAM-SHA-256 or SCRAM-SHA-512")
+		if len(mechanisms) == 0 {
+			return nil, errMechanism
 		}
-		if len(wanted) == 0 || slices.ContainsFunc(wanted, func(c kadm.CredInfo) bool { return !scram.Mechanism(c.Mechanism).Valid() }) {
-			return nil, exit.Usagef("--mechanism: want SCRAM-SHA-256 or SCRAM-SHA-512")
+		for _, text := range mechanisms {
+			mechanism, known := users.Mechanism(strings.ToUpper(text))
+			if !known {
+				return nil, errMechanism
+			}
+			wanted = append(wanted, users.Credential{User: name, Mechanism: mechanism, Iterations: scram.MinIterations})
 		}
 		return wanted, nil
 	})
@@ -38,7 +42,7 @@ func newCreateCommand() *cobra.Command {
 
 func newSetPasswordCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "set-password NAME", Short: "Change a user's password", Long: "Change a user's password, for all of its mechanisms." + passwordHelp}
-	return settingPassword(cmd, "changed the password of %s\n", func(name string, existing []kadm.CredInfo) ([]kadm.CredInfo, error) {
+	return settingPassword(cmd, "changed the password of %s\n", func(name string, existing []users.Credential) ([]users.Credential, error) {
 		if len(existing) == 0 {
 			return nil, userMissing(name)
 		}
@@ -47,7 +51,7 @@ func newSetPasswordCommand() *cobra.Command {
 }
 
 // settingPassword completes a command that stores a password in the credentials that choose selects.
-func settingPassword(cmd *cobra.Command, success string, choose func(name string, existing []kadm.CredInfo) ([]kadm.CredInfo, error)) *cobra.Command {
+func settingPassword(cmd *cobra.Command, success string, choose func(name string, existing []users.Credential) ([]users.Credential, error)) *cobra.Command {
 	var f connect.Flags
 	var p newPassword
 	cmd.Flags().StringVar(&p.file, "password-file", "", "the new password is the first line of `FILE`; - is standard input")
@@ -61,9 +65,9 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 		if err := p.read(cmd); err != nil {
 			return err
 		}
-		return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, users kadm.DescribedUserSCRAMs) error {
+		return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, all []users.Credential) error {
 			name := args[0]
-			credentials, err := choose(name, users[name].CredInfos)
+			credentials, err := choose(name, credentialsOf(name, all))
 			if err != nil {
 				return err
 			}
@@ -72,8 +76,11 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 					return err
 				}
 			}
-			if err := p.store(ctx, c, name, credentials); err != nil {
-				return err
+			for _, credential := range credentials {
+				credential.Iterations = cmp.Or(p.iterations, credential.Iterations)
+				if err := users.Set(ctx, c.Client, credential, p.password); err != nil {
+					return connect.Failure(c, err)
+				}
 			}
 			_, err = fmt.Fprintf(cmd.ErrOrStderr(), success, name)
 			return err
@@ -99,15 +106,4 @@ func (p *newPassword) read(cmd *cobra.Command) (err error) {
 		p.password, err = connect.ReadPasswordFile(p.file)
 	}
 	return err
-}
-
-func (p *newPassword) store(ctx context.Context, c *connect.Client, name string, credentials []kadm.CredInfo) error {
-	for _, info := range credentials { // a request may name a user only once
-		upsert := kadm.UpsertSCRAM{User: name, Mechanism: info.Mechanism, Iterations: cmp.Or(p.iterations, info.Iterations), Password: p.password}
-		altered, err := c.Admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{upsert})
-		if err := c.Refused(fmt.Sprintf("store the %s credential", info.Mechanism), cmp.Or(err, altered[name].Err), altered[name].ErrMessage); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -3,17 +3,17 @@
 package user
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/users"
 )
 
 // NewCommand is `sluice user`.
@@ -50,13 +50,11 @@ func newListCommand() *cobra.Command {
 		Short: "List the users and their mechanisms",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withUsers(cmd, &f, func(_ context.Context, _ *connect.Client, users kadm.DescribedUserSCRAMs) error {
+			return withUsers(cmd, &f, func(_ context.Context, _ *connect.Client, all []users.Credential) error {
 				rows, table := []userCredential{}, output.NewTable("USER", "MECHANISM", "ITERATIONS")
-				for _, user := range users.Sorted() {
-					for _, info := range user.CredInfos {
-						rows = append(rows, userCredential{user.User, info.Mechanism.String(), info.Iterations})
-						table.Row(user.User, info.Mechanism.String(), strconv.Itoa(int(info.Iterations)))
-					}
+				for _, c := range all {
+					rows = append(rows, userCredential{c.User, c.Mechanism.String(), c.Iterations})
+					table.Row(c.User, c.Mechanism.String(), strconv.Itoa(int(c.Iterations)))
 				}
 				return format.Print(cmd.OutOrStdout(), rows, table.Write)
 			})
@@ -75,15 +73,15 @@ func newDeleteCommand() *cobra.Command {
 		Long:  "Delete a user's credentials. Its ACLs, delegation tokens and open connections remain.",
 		Args:  exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, users kadm.DescribedUserSCRAMs) error {
+			return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, all []users.Credential) error {
 				name := args[0]
-				if len(users[name].CredInfos) == 0 {
+				credentials := credentialsOf(name, all)
+				if len(credentials) == 0 {
 					return userMissing(name)
 				}
-				for _, info := range users[name].CredInfos { // a request may name a user only once
-					altered, err := c.Admin.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: name, Mechanism: info.Mechanism}}, nil)
-					if err := c.Refused(fmt.Sprintf("delete the %s credential", info.Mechanism), cmp.Or(err, altered[name].Err), altered[name].ErrMessage); err != nil {
-						return err
+				for _, credential := range credentials {
+					if err := users.Delete(ctx, c.Client, name, credential.Mechanism); err != nil {
+						return connect.Failure(c, err)
 					}
 				}
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted user %s\n", name)
@@ -96,17 +94,21 @@ func newDeleteCommand() *cobra.Command {
 }
 
 // withUsers connects and calls run with the cluster's current users.
-func withUsers(cmd *cobra.Command, f *connect.Flags, run func(context.Context, *connect.Client, kadm.DescribedUserSCRAMs) error) error {
+func withUsers(cmd *cobra.Command, f *connect.Flags, run func(context.Context, *connect.Client, []users.Credential) error) error {
 	c, ctx, done, err := connect.ForCommand(cmd, f)
 	if err != nil {
 		return err
 	}
 	defer done()
-	users, err := c.Admin.DescribeUserSCRAMs(ctx)
+	all, err := users.List(ctx, c.Client)
 	if err != nil {
-		return c.Refused("list the users", err, "")
+		return connect.Failure(c, err)
 	}
-	return run(ctx, c, users)
+	return run(ctx, c, all)
+}
+
+func credentialsOf(name string, all []users.Credential) []users.Credential {
+	return slices.DeleteFunc(slices.Clone(all), func(c users.Credential) bool { return c.User != name })
 }
 
 func userMissing(name string) error {

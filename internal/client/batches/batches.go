@@ -1,10 +1,14 @@
-package console
+// Package batches decodes fetched record batches in bounded memory. The console runs inside a broker,
+// where a small compressed batch from any producer could otherwise expand to gigabytes. The package
+// has no state.
+package batches
 
 import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/protocol/compress"
 )
@@ -17,6 +21,16 @@ const (
 	// twenty times the size of an empty one or more.
 	maxDecompressedElements = 500_000
 )
+
+// Decode returns the records of one partition of a Fetch response, and the offset to fetch next. It
+// stops before a batch that would exceed the limits, and fails only if that leaves nothing decoded.
+func Decode(options kgo.ProcessFetchPartitionOpts, p *kmsg.FetchResponseTopicPartition) (records []*kgo.Record, next int64, err error) {
+	decoded, next := kgo.ProcessFetchPartition(options, p, new(decompressor), nil)
+	if next > options.Offset {
+		return decoded.Records, next, nil
+	}
+	return nil, next, decoded.Err
+}
 
 // decompressor fails once the batches of a response exceed the limits. It serves one response.
 type decompressor struct{ bytes, elements int } // decompressed so far

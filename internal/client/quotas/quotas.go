@@ -1,23 +1,19 @@
-// Package quota implements `sluice quota`, and the requests that it shares with the
-// kafka-configs front end. It has no state.
-package quota
+// Package quotas describes and alters client quotas (KIP-546). It has no state.
+package quotas
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 )
 
 // Types lists Kafka's entity types in display order.
@@ -52,7 +48,7 @@ type Filter struct {
 }
 
 // Describe returns the matching entries, sorted by entity.
-func Describe(ctx context.Context, c *connect.Client, f Filter) ([]Entry, error) {
+func Describe(ctx context.Context, cl *kgo.Client, f Filter) ([]Entry, error) {
 	type component = kmsg.DescribeClientQuotasRequestComponent
 	request := kmsg.DescribeClientQuotasRequest{Strict: f.Strict}
 	for t, name := range f.Entity {
@@ -65,9 +61,9 @@ func Describe(ctx context.Context, c *connect.Client, f Filter) ([]Entry, error)
 	for _, t := range f.AnyName {
 		request.Components = append(request.Components, component{EntityType: t, MatchType: kmsg.QuotasMatchTypeAny})
 	}
-	response, err := request.RequestWith(ctx, c)
+	response, err := request.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, c.Refused("describe quotas", err, "")
+		return nil, client.Failed("describe quotas", err, "")
 	}
 	entries := []Entry{}
 	for _, in := range response.Entries {
@@ -81,48 +77,35 @@ func Describe(ctx context.Context, c *connect.Client, f Filter) ([]Entry, error)
 		entries = append(entries, entry)
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Compare(a.Entity.String(), b.Entity.String()) })
-	return entries, c.Refused("describe quotas", kerr.ErrorForCode(response.ErrorCode), *cmp.Or(response.ErrorMessage, new("")))
+	return entries, client.Refused("describe quotas", response.ErrorCode, response.ErrorMessage)
 }
 
-// keysOf returns the keys of the quotas that an entity has.
-func keysOf(ctx context.Context, c *connect.Client, entity Entity) ([]string, error) {
-	entries, err := Describe(ctx, c, Filter{Entity: entity, Strict: true})
+// Keys returns the keys of the quotas that an entity has.
+func Keys(ctx context.Context, cl *kgo.Client, entity Entity) ([]string, error) {
+	entries, err := Describe(ctx, cl, Filter{Entity: entity, Strict: true})
 	if len(entries) == 0 {
 		return nil, err
 	}
 	return slices.Sorted(maps.Keys(entries[0].Quotas)), err
 }
 
-// Alter sets and removes an entity's quotas atomically. Removing one that is not set is an error:
-// brokers accept it silently, which would hide a typo.
-func Alter(ctx context.Context, c *connect.Client, entity Entity, set map[string]string, remove []string) error {
+// Alter sets and removes an entity's quotas atomically. Removing one that is not set does nothing.
+func Alter(ctx context.Context, cl *kgo.Client, entity Entity, set map[string]float64, remove []string) error {
 	var entry kadm.AlterClientQuotaEntry
 	for t, name := range entity {
 		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent{Type: t, Name: name})
 	}
-	for key, text := range set {
-		value, err := strconv.ParseFloat(text, 64)
-		if err != nil || math.IsNaN(value) || math.IsInf(value, 0) {
-			return exit.Usagef("%s=%s: want a number", key, text)
-		}
+	for key, value := range set {
 		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
 	}
-	if len(remove) > 0 {
-		current, err := keysOf(ctx, c, entity)
-		if err != nil {
-			return err
-		}
-		for _, key := range remove {
-			if key = strings.TrimSpace(key); !slices.Contains(current, key) {
-				return exit.With(exit.NotFound, fmt.Errorf("%s has no quota %s", entity, key))
-			}
-			entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
-		}
+	for _, key := range remove {
+		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
 	}
-	results, err := c.Admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
-	message := ""
-	for _, result := range results {
-		err, message = result.Err, result.ErrMessage
+	attempt := "alter the quotas of " + entity.String()
+	results, err := kadm.NewClient(cl).AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
+	err = client.Failed(attempt, err, "")
+	for _, r := range results {
+		err = cmp.Or(err, client.Failed(attempt, r.Err, r.ErrMessage))
 	}
-	return c.Refused("alter the quotas of "+entity.String(), err, message)
+	return err
 }

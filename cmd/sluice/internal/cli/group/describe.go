@@ -1,0 +1,140 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/complete"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+)
+
+// describedGroup is the output of `sluice group describe` for one group.
+type describedGroup struct {
+	Group       string           `json:"group"`
+	State       string           `json:"state"`
+	Protocol    string           `json:"protocol"`
+	Coordinator int32            `json:"coordinator"`
+	TotalLag    int64            `json:"totalLag"`
+	Members     []groupMember    `json:"members"`
+	Partitions  []groupPartition `json:"partitions"`
+}
+
+type groupMember struct {
+	MemberID   string `json:"memberId"`
+	InstanceID string `json:"instanceId,omitempty"`
+	ClientID   string `json:"clientId"`
+	Host       string `json:"host"`
+	Partitions int    `json:"partitions"`
+}
+
+type groupPartition struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Committed int64  `json:"committedOffset"` // -1: none
+	End       int64  `json:"endOffset"`       // exclusive; -1: not known
+	Lag       int64  `json:"lag"`             // -1: not known
+	MemberID  string `json:"memberId,omitempty"`
+	ClientID  string `json:"clientId,omitempty"`
+	Error     string `json:"error,omitempty"`
+}
+
+func newDescribeCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "describe GROUP...",
+		Short: "Show members, committed offsets and lag of groups",
+		Long: `Show members, committed offsets and lag of groups. LAG is how many records are between the committed offset and the end
+of the partition. For a share group, COMMITTED is the first unfinished offset, and LAG leaves out finished records.`,
+		Example: `  sluice group describe readers
+  sluice group describe readers -o json`,
+		Args:              exit.Args(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: complete.Groups(&f),
+		RunE: func(cmd *cobra.Command, ids []string) error {
+			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			if err != nil {
+				return err
+			}
+			defer done()
+			described := []describedGroup{}
+			var errs []error
+			for _, group := range ids {
+				d, err := describeGroup(ctx, c, group)
+				if err != nil {
+					errs = append(errs, err)
+					continue
+				}
+				described = append(described, d)
+			}
+			return errors.Join(format.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
+				for i, d := range described {
+					if i > 0 {
+						fmt.Fprintln(w)
+					}
+					if err := d.write(w); err != nil {
+						return err
+					}
+				}
+				return nil
+			}), errors.Join(errs...))
+		},
+	}
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+func describeGroup(ctx context.Context, c *connect.Client, id string) (describedGroup, error) {
+	g, err := findGroup(ctx, c, id)
+	if err != nil {
+		return describedGroup{}, err
+	}
+	g.ReadLag(ctx, c.Client)
+	d := describedGroup{
+		Group: id, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID, TotalLag: max(g.Lag(), 0),
+		Members: []groupMember{}, Partitions: []groupPartition{},
+	}
+	for _, m := range g.Members {
+		d.Members = append(d.Members, groupMember{m.ID, m.InstanceID, m.ClientID, m.Host, m.Assigned()})
+	}
+	for _, p := range g.Partitions {
+		row := groupPartition{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: p.End, Lag: p.Lag}
+		if p.Owner != nil {
+			row.MemberID = p.Owner.ID
+			row.ClientID = p.Owner.ClientID
+		}
+		if p.Err != nil {
+			row.Error = c.Explain(p.Err).Error()
+		}
+		d.Partitions = append(d.Partitions, row)
+	}
+	return d, nil
+}
+
+func (d describedGroup) write(w io.Writer) error {
+	fmt.Fprintf(w, "%s  %s  %s  coordinator %d  total lag %d\n", output.Clean(d.Group), d.State, output.Count(len(d.Members), "member"), d.Coordinator, d.TotalLag)
+	if len(d.Members) > 0 {
+		members := output.NewTable("MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS")
+		for _, m := range d.Members {
+			members.Row(m.MemberID, m.InstanceID, m.ClientID, m.Host, m.Partitions)
+		}
+		if err := members.Write(w); err != nil {
+			return err
+		}
+	}
+	if len(d.Partitions) == 0 {
+		_, err := fmt.Fprintln(w, "no offsets committed")
+		return err
+	}
+	table := output.NewTable("TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "PROBLEM")
+	for _, p := range d.Partitions {
+		table.Row(p.Topic, p.Partition, output.OrNone(p.Committed), output.OrNone(p.End), output.OrNone(p.Lag), p.ClientID, p.Error)
+	}
+	return table.Write(w)
+}

@@ -1,0 +1,38 @@
+package acls_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/acl"
+	"sluice/internal/client/acls"
+	"sluice/internal/queue/queuetest"
+)
+
+func TestCreateMatchAndDelete(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		read := acl.Binding{
+			Type: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow,
+		}
+		write, invalid := read, read
+		write.Operation = acl.Write
+		invalid.Principal = "untyped"
+		created, err := acls.Create(w.Context(), w.Kafka, []acl.Binding{read, invalid, write})
+		w.Equal(created, fmt.Sprint([]acl.Binding{read, write}))
+		w.Equal(errors.Is(err, kerr.InvalidRequest), "true")
+
+		w.Equal(fmt.Sprint(acls.Matching(w.Context(), w.Kafka, []acl.Filter{acl.Everything(), read.Filter()})), fmt.Sprint(created, nil))
+		w.Equal(fmt.Sprint(acls.Delete(w.Context(), w.Kafka, []acl.Filter{read.Filter()})), fmt.Sprint([]acl.Binding{read}, nil))
+		w.Equal(fmt.Sprint(acls.Describe(w.Context(), w.Kafka, acl.Everything())), fmt.Sprint([]acl.Binding{write}, nil))
+	}, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+}
+
+func TestWithoutAnAuthorizer(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		_, err := acls.Describe(w.Context(), w.Kafka, acl.Everything())
+		w.Equal(errors.Is(err, kerr.SecurityDisabled), "true")
+	})
+}

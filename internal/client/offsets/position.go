@@ -1,0 +1,88 @@
+package offsets
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client"
+)
+
+// Position is a place in each of several partitions. The zero value is the end.
+type Position struct {
+	kind positionKind
+	n    int64 // by kind: an offset, a number of records, or Unix milliseconds
+}
+
+type positionKind uint8
+
+const (
+	atEnd positionKind = iota
+	atBeginning
+	atOffset
+	beforeEnd
+	atTime
+)
+
+// The positions without an argument.
+var (
+	Beginning = Position{kind: atBeginning}
+	End       = Position{kind: atEnd}
+)
+
+// AtOffset is the same offset in every partition.
+func AtOffset(offset int64) Position { return Position{atOffset, offset} }
+
+// BeforeEnd is n offsets before the end.
+func BeforeEnd(n int64) Position { return Position{beforeEnd, n} }
+
+// AtTime is the first record at or after a time, or the end if there is none. Times before 1970
+// count as 1970, because ListOffsets gives negative timestamps other meanings.
+func AtTime(unixMs int64) Position { return Position{atTime, max(unixMs, 0)} }
+
+// IsBeginning reports whether the position is the beginning.
+func (p Position) IsBeginning() bool { return p.kind == atBeginning }
+
+// IsEnd reports whether the position is the end.
+func (p Position) IsEnd() bool { return p.kind == atEnd }
+
+// Resolve returns the position's offset in each partition of ranges, clamped to the range.
+func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (map[string]map[int32]int64, error) {
+	var byTime map[place]found
+	if p.kind == atTime {
+		wanted := Selection{}
+		for topic, partitions := range ranges {
+			wanted[topic] = slices.Collect(maps.Keys(partitions))
+		}
+		byTime = lookUp(ctx, cl, wanted, p.n, HighWatermark)
+	}
+	offsets := map[string]map[int32]int64{}
+	for topic, partitions := range ranges {
+		offsets[topic] = map[int32]int64{}
+		for partition, r := range partitions {
+			at := r.End
+			switch p.kind {
+			case atEnd:
+			case atBeginning:
+				at = r.Start
+			case atOffset:
+				at = p.n
+			case beforeEnd:
+				at = r.End - min(p.n, r.End)
+			case atTime:
+				first := byTime[place{topic, partition}]
+				if first.err != nil {
+					return nil, client.Failed(fmt.Sprintf("find the time in %s, partition %d", topic, partition), first.err, "")
+				}
+				if first.offset >= 0 {
+					at = first.offset
+				}
+			}
+			offsets[topic][partition] = min(max(at, r.Start), r.End)
+		}
+	}
+	return offsets, nil
+}

@@ -1,0 +1,27 @@
+package users_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/internal/client/users"
+	"sluice/internal/queue/queuetest"
+)
+
+func TestSetListAndDelete(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		ctx := w.Context()
+		for _, name := range []string{"bob", "alice"} {
+			w.Must(users.Set(ctx, w.Kafka, users.Credential{User: name, Mechanism: kadm.ScramSha256, Iterations: 4096}, "secret"))
+		}
+		w.Equal(fmt.Sprint(users.List(ctx, w.Kafka)), "[{alice SCRAM-SHA-256 4096} {bob SCRAM-SHA-256 4096}] <nil>")
+
+		w.Must(users.Delete(ctx, w.Kafka, "alice", kadm.ScramSha256))
+		w.Equal(fmt.Sprint(users.List(ctx, w.Kafka, "alice", "bob")), "[{bob SCRAM-SHA-256 4096}] <nil>")
+		w.Equal(errors.Is(users.Delete(ctx, w.Kafka, "bob", kadm.ScramSha512), kerr.ResourceNotFound), "true")
+	})
+}
