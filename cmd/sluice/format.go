@@ -37,19 +37,22 @@ A controller without controller.quorum.voters, as in Apache Kafka's sample confi
 				return exit.Usagef("format needs --cluster-id ID; `sluice random-uuid` generates one")
 			}
 			if release != "" {
-				if f.Levels = connect.ReleaseLevels(release); f.Levels == nil {
+				f.Levels = connect.ReleaseLevels(release)
+				if f.Levels == nil {
 					return exit.Usagef("--release-version %s: want a release of Apache Kafka, such as 4.0", release)
 				}
 			}
 			var err error
-			if f.Features, err = connect.ParseLevels(given); err != nil {
+			f.Features, err = connect.ParseLevels(given)
+			if err != nil {
 				return err
 			}
 			if level, ok := f.Features[connect.MetadataVersion]; ok && release == "" {
 				f.Levels = connect.ReleaseLevels(connect.ReleaseAt(level))
 			}
 			c := broker.Config{Environment: os.Environ()}
-			if c.Properties, err = properties.ReadFile(file); err != nil {
+			c.Properties, err = properties.ReadFile(file)
+			if err != nil {
 				return err
 			}
 			if image {
@@ -57,12 +60,14 @@ A controller without controller.quorum.voters, as in Apache Kafka's sample confi
 				if err != nil {
 					return err
 				}
-				c.Environment, f.SCRAM = settings.Environ, append(settings.SCRAM, f.SCRAM...)
+				c.Environment = settings.Environ
+				f.SCRAM = append(settings.SCRAM, f.SCRAM...)
 				if settings.Formatted && f.IgnoreFormatted {
 					return nil // start scripts pass a new random id on every restart
 				}
 			}
-			if c.Overrides, err = parseSettings(set); err != nil {
+			c.Overrides, err = parseSettings(set)
+			if err != nil {
 				return err
 			}
 			dirs, err := broker.Format(c, f)

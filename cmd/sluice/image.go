@@ -37,7 +37,8 @@ func readImageSettings(ctx context.Context) (imageenv.Settings, error) {
 		ctx, cancel := context.WithTimeout(ctx, imageCommandTimeout)
 		defer cancel()
 		shell := exec.CommandContext(ctx, "bash", "-c", command)
-		shell.Stderr, shell.WaitDelay = os.Stderr, time.Second
+		shell.Stderr = os.Stderr
+		shell.WaitDelay = time.Second
 		output, err := shell.Output()
 		return string(output), err
 	}})
@@ -50,17 +51,20 @@ func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Co
 		c, err = f.brokerConfig(log)
 		return c, image, err
 	}
-	if image, err = readImageSettings(ctx); err != nil {
+	image, err = readImageSettings(ctx)
+	if err != nil {
 		return c, image, err
 	}
 	for _, warning := range image.Warnings {
 		log.Warn("container settings", zap.String("problem", warning))
 	}
 	f.config = cmp.Or(f.config, image.ConfigFile)
-	if c, err = f.brokerConfig(log); err != nil {
+	c, err = f.brokerConfig(log)
+	if err != nil {
 		return c, image, err
 	}
-	c.Environment, c.ClusterID = image.Environ, cmp.Or(c.ClusterID, image.ClusterID)
+	c.Environment = image.Environ
+	c.ClusterID = cmp.Or(c.ClusterID, image.ClusterID)
 	if c.Ephemeral && len(image.SCRAM) > 0 {
 		log.Warn("container settings", zap.String("problem", "with --ephemeral, the configured users get no SCRAM credentials"))
 	}

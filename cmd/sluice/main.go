@@ -99,7 +99,8 @@ func addGenerated(root *cobra.Command) {
 			cmd.Args = exit.Args(cobra.NoArgs)
 			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 		case "help":
-			cmd.Run, cmd.RunE = nil, func(_ *cobra.Command, args []string) error {
+			cmd.Run = nil
+			cmd.RunE = func(_ *cobra.Command, args []string) error {
 				asked, rest, err := root.Find(args)
 				if err != nil || len(rest) > 0 {
 					return exit.Usagef("there is no command %s: `sluice --help` lists them", strings.Join(args, " "))

@@ -39,7 +39,8 @@ func chooseTuning(getenv func(string) string, cgroupLimit int64) (tuning, error)
 		}
 	}
 	if getenv("GOGC") != "" || getenv("GOMEMLIMIT") != "" {
-		t.ballast, t.idleGC = false, false
+		t.ballast = false
+		t.idleGC = false
 	}
 	if getenv("GOMEMLIMIT") == "" {
 		t.memoryLimit = cgroupLimit / 100 * memoryLimitPercent
@@ -94,7 +95,8 @@ func (p *releasePolicy) due(allocated uint64) bool {
 	p.last = allocated
 	switch {
 	case idle && allocated-p.released > max(releaseMinBytes, p.scannable):
-		p.released, p.untilFollowUp = allocated, followUpIntervals
+		p.released = allocated
+		p.untilFollowUp = followUpIntervals
 		return true
 	case idle && p.untilFollowUp > 0:
 		p.untilFollowUp--

@@ -261,14 +261,17 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		Log:         log,
 	}
 	var err error
-	if c.Dev, err = f.devProfile(); err != nil {
+	c.Dev, err = f.devProfile()
+	if err != nil {
 		return c, err
 	}
 	c.AdminFallback = c.Dev && !f.adminSet
-	if c.Users, err = parseUsers(f.users); err != nil {
+	c.Users, err = parseUsers(f.users)
+	if err != nil {
 		return c, err
 	}
-	if c.Overrides, err = parseSettings(f.set); err != nil {
+	c.Overrides, err = parseSettings(f.set)
+	if err != nil {
 		return c, err
 	}
 	if f.clusterID != "" && !c.AutoFormat {
@@ -298,9 +301,11 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	if err := errors.Join(publishedErr, forwardedErr); err != nil {
 		return c, err
 	}
-	c.PublishedPort, c.ForwardedPort = int(published), forwarded
+	c.PublishedPort = int(published)
+	c.ForwardedPort = forwarded
 	if f.config != "" {
-		if c.Properties, err = properties.ReadFile(f.config); err != nil {
+		c.Properties, err = properties.ReadFile(f.config)
+		if err != nil {
 			return c, err
 		}
 	}
@@ -336,7 +341,8 @@ func parseSettings(pairs []string) (map[string]string, error) {
 	settings := map[string]string{}
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			return nil, exit.Usagef("--set %s: want KEY=VALUE", pair)
 		}
 		settings[key] = value
@@ -371,7 +377,8 @@ func newLogger(level, format string) (*zap.Logger, zap.AtomicLevel, error) {
 		return nil, at, exit.Usagef("--log-level %s: want debug, info, warn or error", level)
 	}
 	encoding := zap.NewProductionEncoderConfig()
-	encoding.TimeKey, encoding.EncodeTime = "time", zapcore.ISO8601TimeEncoder
+	encoding.TimeKey = "time"
+	encoding.EncodeTime = zapcore.ISO8601TimeEncoder
 	encoding.EncodeDuration = zapcore.StringDurationEncoder
 	var encoder zapcore.Encoder
 	switch format {

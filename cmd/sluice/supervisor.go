@@ -24,7 +24,8 @@ func notifySupervisor(state string) error {
 	if err != nil {
 		return fmt.Errorf("dial NOTIFY_SOCKET: %w", err)
 	}
-	if _, err = conn.Write([]byte(state)); err != nil {
+	_, err = conn.Write([]byte(state))
+	if err != nil {
 		err = fmt.Errorf("write to NOTIFY_SOCKET: %w", err)
 	}
 	_ = conn.Close() // datagram writes are atomic

@@ -55,7 +55,8 @@ func writeCommands(b *strings.Builder, cmd *cobra.Command) {
 
 func splitFlags(cmd *cobra.Command) (own, connection *pflag.FlagSet) {
 	own, connection = pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
-	own.SortFlags, connection.SortFlags = false, false
+	own.SortFlags = false
+	connection.SortFlags = false
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		switch {
 		case f.Name == "help" || f.Hidden:

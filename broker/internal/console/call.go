@@ -51,11 +51,13 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	if len(call.brokers) == 0 {
 		return errors.New("no broker is running")
 	}
-	if call.client, err = call.newClient(); err != nil {
+	call.client, err = call.newClient()
+	if err != nil {
 		return err
 	}
 	defer call.client.Close()
-	call.admin, call.home = kadm.NewClient(call.client), call.client.SeedBrokers()[0]
+	call.admin = kadm.NewClient(call.client)
+	call.home = call.client.SeedBrokers()[0]
 	return withStatus(f(call))
 }
 

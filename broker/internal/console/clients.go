@@ -35,7 +35,8 @@ func (s clientSet) add(c client) {
 		c.Connections += known.Connections
 		c.BytesIn += known.BytesIn
 		c.BytesOut += known.BytesOut
-		c.SinceMs, c.Throttled = min(c.SinceMs, known.SinceMs), c.Throttled || known.Throttled
+		c.SinceMs = min(c.SinceMs, known.SinceMs)
+		c.Throttled = c.Throttled || known.Throttled
 	}
 	s[c.clientIdentity] = c
 }

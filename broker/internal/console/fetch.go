@@ -30,13 +30,15 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 			return nil, 0, explainf(kerr.LeaderNotAvailable, "Partition %d has no leader.", r.Partition)
 		}
 		wanted := kmsg.NewFetchRequestTopicPartition()
-		wanted.Partition, wanted.FetchOffset = r.Partition, r.Start
+		wanted.Partition = r.Partition
+		wanted.FetchOffset = r.Start
 		wanted.PartitionMaxBytes = int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset
 		request := kmsg.NewPtrFetchRequest()
 		request.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 		options := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: r.Partition, Offset: r.Start}
 		if committed {
-			request.IsolationLevel, options.IsolationLevel = 1, kgo.ReadCommitted()
+			request.IsolationLevel = 1
+			options.IsolationLevel = kgo.ReadCommitted()
 		}
 		response, err := c.fetchFrom(ctx, leader, request)
 		if err != nil {

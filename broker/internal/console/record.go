@@ -109,7 +109,8 @@ func (c *call) produce(q production) (kafkaRecord, error) {
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 	}
 	if q.Partition != nil {
-		r.Partition, options = *q.Partition, append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		r.Partition = *q.Partition
+		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	producer, err := c.newClient(options...)
 	if err != nil {

@@ -64,10 +64,12 @@ func (q recordQuery) matcher() func(*kgo.Record) bool {
 
 // ranges returns the topic and the offsets that a query covers now.
 func (c *call) ranges(q recordQuery) (t kmsg.MetadataResponseTopic, ranges []scan.Range, err error) {
-	if err = q.validate(); err != nil {
+	err = q.validate()
+	if err != nil {
 		return t, nil, err
 	}
-	if t, err = c.topicMetadata(q.Topic); err != nil {
+	t, err = c.topicMetadata(q.Topic)
+	if err != nil {
 		return t, nil, err
 	}
 	listStarts, listEnds := c.admin.ListStartOffsets, c.admin.ListEndOffsets
@@ -118,7 +120,8 @@ func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
 	within, after := byPartition(q.Within), byPartition(q.After)
 	for _, r := range ranges {
 		if q.Within != nil {
-			r.Start, r.End = max(r.Start, within[r.Partition].Start), min(r.End, within[r.Partition].End)
+			r.Start = max(r.Start, within[r.Partition].Start)
+			r.End = min(r.End, within[r.Partition].End)
 		}
 		r.Start = min(max(r.Start, after[r.Partition].End), r.End)
 		page.Covered = append(page.Covered, r)
@@ -153,7 +156,8 @@ func (c *call) export(q recordQuery, w http.ResponseWriter) error {
 		if !matches(r) {
 			return nil
 		}
-		if line, err = recordjson.Append(line[:0], r); err == nil {
+		line, err = recordjson.Append(line[:0], r)
+		if err == nil {
 			_, err = w.Write(line)
 		}
 		return err

@@ -91,7 +91,9 @@ func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
 		if log, known := all.log(t.Name, p.Index); known {
-			p.Start, p.HighWatermark, p.Bytes = log.Start, log.HighWatermark, log.Bytes
+			p.Start = log.Start
+			p.HighWatermark = log.HighWatermark
+			p.Bytes = log.Bytes
 			t.Records += max(0, log.HighWatermark-log.Start)
 			t.Bytes += log.Bytes
 		}
@@ -165,11 +167,13 @@ func (c *call) growTopic(q partitionCount) (empty, error) {
 
 func (c *call) deleteRecords(q topicName) (empty, error) {
 	ends, err := c.admin.ListEndOffsets(c, q.Topic)
-	if err = cmp.Or(err, ends.Error()); err != nil {
+	err = cmp.Or(err, ends.Error())
+	if err != nil {
 		return empty{}, err
 	}
 	results, err := c.admin.DeleteRecords(c, ends.Offsets())
-	if err = cmp.Or(err, results.Error()); errors.Is(err, kerr.PolicyViolation) {
+	err = cmp.Or(err, results.Error())
+	if errors.Is(err, kerr.PolicyViolation) {
 		err = explain(err, "Records can be deleted only if the topic's cleanup.policy includes delete.")
 	}
 	return empty{}, err

@@ -162,7 +162,8 @@ const wholeFile = "the file as a whole"
 func (p *printer) damage(place, format string, args ...any) {
 	text := place + ": " + fmt.Sprintf(format, args...)
 	p.printf("damaged at %s", text)
-	switch p.damaged.Places++; {
+	p.damaged.Places++
+	switch {
 	case p.damaged.Places == 1:
 		p.damaged.First = text
 	case p.damaged.Places <= maxListedFaults:

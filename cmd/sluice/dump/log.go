@@ -36,7 +36,8 @@ func (p *printer) batches(decode decoder) (err error) {
 	var buffer []byte
 	for position := int64(0); position < size; position += int64(len(buffer)) {
 		var ok bool
-		if buffer, ok, err = p.readBatch(f, buffer, position, size); err != nil || !ok {
+		buffer, ok, err = p.readBatch(f, buffer, position, size)
+		if err != nil || !ok {
 			return err
 		}
 		b := record.Batch(buffer)

@@ -174,7 +174,8 @@ func (s *segmentVerifier) scan() (err error) {
 	position := int64(0)
 	for position < size {
 		var ok bool
-		if s.buffer, ok, err = s.p.readBatch(f, s.buffer, position, size); err != nil {
+		s.buffer, ok, err = s.p.readBatch(f, s.buffer, position, size)
+		if err != nil {
 			return err
 		}
 		if !ok {
@@ -270,7 +271,8 @@ func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
 	header, footer := false, false
 	for position := int64(0); position < size; position += int64(len(buffer)) {
 		var ok bool
-		if buffer, ok, err = p.readBatch(f, buffer, position, size); err != nil || !ok {
+		buffer, ok, err = p.readBatch(f, buffer, position, size)
+		if err != nil || !ok {
 			return err
 		}
 		b := record.Batch(buffer)

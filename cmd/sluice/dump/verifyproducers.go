@@ -30,7 +30,8 @@ func (v *producerVerifier) batch(b record.Batch, marker *record.EndTxnMarker, ab
 	}
 	s, known := v.seen[b.ProducerID()]
 	if !known {
-		s.lastOffset, s.txnFirst = record.NoOffset, record.NoOffset
+		s.lastOffset = record.NoOffset
+		s.txnFirst = record.NoOffset
 	}
 	switch {
 	case marker != nil:
@@ -39,9 +40,13 @@ func (v *producerVerifier) batch(b record.Batch, marker *record.EndTxnMarker, ab
 		} else if !marker.Commit {
 			aborted.unknown(b.LastOffset())
 		}
-		s.txnFirst, s.ended, s.epoch = record.NoOffset, true, b.ProducerEpoch()
+		s.txnFirst = record.NoOffset
+		s.ended = true
+		s.epoch = b.ProducerEpoch()
 	case !b.IsControl():
-		s.epoch, s.lastSequence, s.lastOffset = b.ProducerEpoch(), b.LastSequence(), b.LastOffset()
+		s.epoch = b.ProducerEpoch()
+		s.lastSequence = b.LastSequence()
+		s.lastOffset = b.LastOffset()
 		if b.IsTransactional() && s.txnFirst < 0 && b.Count() > 0 {
 			s.txnFirst = b.BaseOffset()
 		}

@@ -169,7 +169,8 @@ func (c *Client) checkServed(ctx context.Context, name string) error {
 
 // configure sets a group's configs. Configs outlive a group, so it drops those of an earlier queue.
 func (c *Client) configure(ctx context.Context, name string, configs map[string]string) (previous map[string]string, err error) {
-	if previous, err = c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name); err != nil {
+	previous, err = c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
+	if err != nil {
 		return nil, err
 	}
 	var stale map[string]string
@@ -244,7 +245,8 @@ func (c *Client) createSource(ctx context.Context, s *Spec, topic string) error 
 		configs[queuewire.Owner] = &s.Name
 	}
 	if s.DeleteOnAck {
-		configs[queuewire.DeleteOnAck], configs["retention.ms"] = new("true"), new("-1")
+		configs[queuewire.DeleteOnAck] = new("true")
+		configs["retention.ms"] = new("-1")
 		configs["segment.bytes"] = new(strconv.Itoa(deleteOnAckSegmentBytes))
 	}
 	existed, err := c.ensureTopic(ctx, topic, s.Partitions, s.Replicas, configs)

@@ -78,7 +78,9 @@ func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error
 		return 0, kerr.LeaderNotAvailable
 	}
 	request, wanted := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = r.partition, offset, fetchBytes
+	wanted.Partition = r.partition
+	wanted.FetchOffset = offset
+	wanted.PartitionMaxBytes = fetchBytes
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	response, err := request.RequestWith(ctx, r.client.kafka.Broker(int(leader)))
 	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {

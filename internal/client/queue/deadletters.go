@@ -23,7 +23,8 @@ const redriveSuffix = ".redrive"
 type backlog struct {
 	client       *Client
 	queue, topic string
-	from, to     kadm.Offsets
+	from         kadm.Offsets // the next letter of each partition; moved by advance
+	to           kadm.Offsets // exclusive; fixed, so that letters that die again do not prolong a redrive
 }
 
 func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, error) {
@@ -37,12 +38,14 @@ func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, erro
 // deadLetters returns a queue's backlog, which is empty if the topic does not exist yet.
 func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog, err error) {
 	b = backlog{client: c, queue: name, topic: topic}
-	if b.from, err = offsetsOf(c.admin.ListStartOffsets(ctx, topic)); err != nil {
+	b.from, err = offsetsOf(c.admin.ListStartOffsets(ctx, topic))
+	if err != nil {
 		b.from = nil
 		return b, ignore(err, kerr.UnknownTopicOrPartition)
 	}
 	committed, err := c.admin.FetchOffsets(ctx, redriveID(name))
-	if err = ignore(cmp.Or(err, committed.Error()), kerr.GroupIDNotFound); err != nil {
+	err = ignore(cmp.Or(err, committed.Error()), kerr.GroupIDNotFound)
+	if err != nil {
 		return b, refusal("fetch the offsets of group "+redriveID(name), err, nil)
 	}
 	for index, o := range b.from[topic] {

@@ -64,27 +64,34 @@ func (c *Client) List(ctx context.Context) ([]Description, error) {
 // Describe returns a queue's settings and counts. A partition that cannot be counted sets Error.
 func (c *Client) Describe(ctx context.Context, name string) (d Description, err error) {
 	d = Description{Name: name, Topics: []string{}, Partitions: []Partition{}}
-	if d.Configs, err = c.settings(ctx, name); err != nil {
+	d.Configs, err = c.settings(ctx, name)
+	if err != nil {
 		return d, err
 	}
 	groups, err := c.admin.DescribeShareGroups(ctx, name)
-	if err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound); err != nil {
+	err = ignore(cmp.Or(err, groups[name].Err), kerr.GroupIDNotFound)
+	if err != nil {
 		return d, refusal("describe group "+name, err, nil)
 	}
 	partitions, err := c.partitions(ctx, name, &queuewire.Inspect{})
 	if err != nil {
 		return d, err
 	}
-	d.Consumers, d.Topics, d.Partitions = len(groups[name].Members), topicsOf(partitions), partitions
+	d.Consumers = len(groups[name].Members)
+	d.Topics = topicsOf(partitions)
+	d.Partitions = partitions
 	var incomplete error
 	for _, p := range partitions {
 		d.Add(p.Counts)
 		incomplete = cmp.Or(incomplete, p.err)
 	}
-	if d.DeadLetterTopic = d.Configs[deadLetterTopicKey]; d.DeadLetterTopic != "" {
+	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
+	if d.DeadLetterTopic != "" {
 		letters, err := c.deadLetters(ctx, name, d.DeadLetterTopic)
-		if d.Dead = letters.count(); err != nil {
-			d.Dead, incomplete = -1, cmp.Or(incomplete, ignore(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed))
+		d.Dead = letters.count()
+		if err != nil {
+			d.Dead = -1
+			incomplete = cmp.Or(incomplete, ignore(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed))
 		}
 	}
 	if incomplete != nil {

@@ -45,11 +45,14 @@ func (s *sample) full() bool { return len(s.messages) == s.limit || s.bytes > ma
 // add copies the record, which would otherwise keep its whole fetch in memory.
 func (s *sample) add(m Message) {
 	m.Record = new(*m.Record)
-	m.Key, m.Value, m.Headers = slices.Clone(m.Key), slices.Clone(m.Value), slices.Clone(m.Headers)
+	m.Key = slices.Clone(m.Key)
+	m.Value = slices.Clone(m.Value)
+	m.Headers = slices.Clone(m.Headers)
 	for i, h := range m.Headers {
 		m.Headers[i].Value = slices.Clone(h.Value)
 	}
-	s.messages, s.bytes = append(s.messages, m), s.bytes+sizeOf(m.Record)
+	s.messages = append(s.messages, m)
+	s.bytes = s.bytes + sizeOf(m.Record)
 }
 
 func sizeOf(r *kgo.Record) int {

@@ -40,19 +40,23 @@ type Progress struct {
 	Remaining int64 `json:"remaining"`
 }
 
-// redrive is one run. Its backlog's client is transactional.
+// redrive is one run, on one goroutine. Its backlog's client is transactional.
+//
+// The start of the backlog is always just past the letters that are pending or done, and each
+// transaction commits it together with the pending records. A letter is therefore moved exactly
+// once. run must flush a full transaction before it advances past the letter that did not fit.
 type redrive struct {
 	RedriveOptions
 	backlog
-	sources   []Partition
-	originals cursor
+	sources   []Partition // the queue's partitions when the run began
+	originals cursor      // in the source partition of the last letter that needed its original
 	pace      clock.Clock // started with the run
-	done      Progress
+	done      Progress    // committed transactions only
 
-	// The next transaction.
+	// The pending transaction, which run fills and flush empties.
 	records []*kgo.Record
-	bytes   int
-	skipped int64
+	bytes   int   // of records
+	skipped int64 // letters passed without a record
 }
 
 // Redrive appends the current dead letters to their source partitions. Each transaction also
@@ -71,17 +75,21 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 		return Progress{}, err
 	}
 	defer producer.Close()
+	// Getting the producer ID fences an earlier run and ends its transaction, so it must come before
+	// the committed progress is read.
 	if _, _, err := producer.ProducerID(ctx); err != nil {
 		return Progress{}, refusal("initialize transactional ID "+redriveID(name), err, nil)
 	}
 	r := &redrive{RedriveOptions: o}
-	if r.sources, err = c.partitions(ctx, name, nil); err != nil {
+	r.sources, err = c.partitions(ctx, name, nil)
+	if err != nil {
 		return Progress{}, err
 	}
-	if err = retry(ctx, func() (err error) {
+	err = retry(ctx, func() (err error) {
 		r.backlog, err = NewClient(producer).deadLetters(kadm.RequireStable(ctx), name, topic)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return Progress{}, err
 	}
 	err = r.run(ctx)
@@ -89,7 +97,8 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 }
 
 func (r *redrive) run(ctx context.Context) error {
-	r.pace, r.done.Remaining = clock.System(), r.count()
+	r.pace = clock.System()
+	r.done.Remaining = r.count()
 	limit := chunkRecords
 	if r.PerSecond > 0 {
 		limit = min(limit, max(1, r.PerSecond/10))
@@ -105,11 +114,13 @@ func (r *redrive) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if r.advance(letter.Partition, letter.Offset+1); restored == nil {
+		r.advance(letter.Partition, letter.Offset+1)
+		if restored == nil {
 			r.skipped++
 			continue
 		}
-		r.records, r.bytes = append(r.records, restored), r.bytes+sizeOf(restored)
+		r.records = append(r.records, restored)
+		r.bytes = r.bytes + sizeOf(restored)
 		if r.done.Moved+int64(len(r.records)) == r.Max {
 			break
 		}
@@ -140,7 +151,9 @@ func (r *redrive) restore(ctx context.Context, letter *kgo.Record) (*kgo.Record,
 		}
 		switch original, err := r.originals.seek(ctx, offset, offset+1); {
 		case original != nil:
-			out.Key, out.Value, out.Headers = original.Key, original.Value, original.Headers
+			out.Key = original.Key
+			out.Value = original.Value
+			out.Headers = original.Headers
 		case err != nil, out.Key == nil && out.Value == nil:
 			return nil, err
 		}
@@ -169,7 +182,10 @@ func (r *redrive) flush(ctx context.Context) error {
 		return err
 	}
 	r.done = Progress{Moved: r.done.Moved + int64(len(r.records)), Skipped: r.done.Skipped + r.skipped, Remaining: r.count()}
-	if r.records, r.bytes, r.skipped = nil, 0, 0; r.Progress != nil {
+	r.records = nil
+	r.bytes = 0
+	r.skipped = 0
+	if r.Progress != nil {
 		r.Progress(r.done)
 	}
 	return nil
@@ -203,7 +219,8 @@ func (r *redrive) addOffsets(ctx context.Context) error {
 		return err
 	}
 	layout, err := r.client.layout(ctx, r.topic)
-	if err = cmp.Or(kerr.ErrorForCode(added.ErrorCode), err); err != nil {
+	err = cmp.Or(kerr.ErrorForCode(added.ErrorCode), err)
+	if err != nil {
 		return err
 	}
 	topic := kmsg.TxnOffsetCommitRequestTopic{Topic: r.topic, TopicID: layout.TopicID}

@@ -83,7 +83,8 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 	}
 	for _, group := range []string{name, redriveID(name)} {
 		deleted, err := c.admin.DeleteGroup(ctx, group)
-		if err = ignore(cmp.Or(err, deleted.Err), kerr.GroupIDNotFound); errors.Is(err, kerr.NonEmptyGroup) {
+		err = ignore(cmp.Or(err, deleted.Err), kerr.GroupIDNotFound)
+		if errors.Is(err, kerr.NonEmptyGroup) {
 			return d, refusal("delete group "+group, err, new("stop its consumers first"))
 		} else if err != nil {
 			return d, refusal("delete group "+group, err, nil)
@@ -119,7 +120,8 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 			continue
 		}
 		theirs, err := c.topicsUsed(ctx, g)
-		if err = ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed); err != nil {
+		err = ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed)
+		if err != nil {
 			return nil, err
 		}
 		owned = slices.DeleteFunc(owned, func(topic string) bool { return slices.Contains(theirs, topic) })

@@ -36,11 +36,11 @@ type Demo struct {
 	running sync.WaitGroup
 
 	mu        sync.Mutex
-	connect   []kgo.Opt
-	clients   []*kgo.Client
-	admin     *kgo.Client
-	producers map[string]*kgo.Client // of the tour
-	steps     map[string]*stepState  // those visited
+	connect   []kgo.Opt              // set by Start
+	clients   []*kgo.Client          // all that are open, for Stop to close
+	admin     *kgo.Client            // nil before Start and after Stop
+	producers map[string]*kgo.Client // of the tour; fixed by Start
+	steps     map[string]*stepState  // those visited; replaced if a step's topic was deleted
 }
 
 // New returns a Demo that has not started.
@@ -56,11 +56,13 @@ func (d *Demo) Start(ctx context.Context, brokers []string, dial func(context.Co
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.connect = []kgo.Opt{kgo.SeedBrokers(brokers...), kgo.Dialer(dial)}
-	if d.admin, err = d.newClientLocked("demo-admin"); err != nil {
+	d.admin, err = d.newClientLocked("demo-admin")
+	if err != nil {
 		return err
 	}
 	for name, options := range tourProducers {
-		if d.producers[name], err = d.newClientLocked("tour-"+name, options...); err != nil {
+		d.producers[name], err = d.newClientLocked("tour-"+name, options...)
+		if err != nil {
 			return err
 		}
 	}
@@ -75,7 +77,8 @@ func (d *Demo) Stop() {
 	for _, client := range d.clients {
 		d.running.Go(client.Close)
 	}
-	d.clients, d.admin = nil, nil
+	d.clients = nil
+	d.admin = nil
 	d.running.Wait()
 }
 

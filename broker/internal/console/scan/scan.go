@@ -79,7 +79,8 @@ func (s Scan[T]) Page(ctx context.Context, ranges []Range) (results []T, left []
 			break
 		}
 		if len(r.matches) > 0 {
-			results, r.matches = append(results, r.matches[0].result), r.matches[1:]
+			results = append(results, r.matches[0].result)
+			r.matches = r.matches[1:]
 		} else if err := r.fill(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -126,10 +127,14 @@ func (r *reader[T]) rank() int64 {
 // skips a match that was dropped.
 func (r *reader[T]) fill(ctx context.Context) error {
 	chunk, sign := r.unread, int64(1)
-	if n := min(r.chunk, chunk.End-chunk.Start); r.NewestFirst {
-		chunk.Start, r.unread.End, sign = chunk.End-n, chunk.End-n, -1
+	n := min(r.chunk, chunk.End-chunk.Start)
+	if r.NewestFirst {
+		sign = -1
+		chunk.Start = chunk.End - n
+		r.unread.End = chunk.Start
 	} else {
-		chunk.End, r.unread.Start = chunk.Start+n, chunk.Start+n
+		chunk.End = chunk.Start + n
+		r.unread.Start = chunk.End
 	}
 	size := 0
 	r.frontier = math.MinInt64

@@ -92,7 +92,8 @@ func (t *translation) readConfigFile() error {
 		}
 		// At Apache's path even an empty file selects Kafka's defaults.
 		if len(values) > 0 || values != nil && name == apacheConfigFile {
-			t.ConfigFile, t.file = name, values
+			t.ConfigFile = name
+			t.file = values
 			break
 		}
 	}

@@ -22,7 +22,8 @@ func (t *translation) configureListeners() error {
 		}
 	}
 	for _, key := range []string{"listeners", "advertised.listeners", "controller.listener.names", "controller.quorum.voters"} {
-		if t.configs[key] = strings.Join(split(t.configs[key], ","), ","); t.configs[key] == "" {
+		t.configs[key] = strings.Join(split(t.configs[key], ","), ",")
+		if t.configs[key] == "" {
 			delete(t.configs, key)
 		}
 	}
@@ -52,7 +53,8 @@ func (t *translation) applyHostAndPort(explicitListeners bool) {
 	}
 	t.setDefault("listeners", "PLAINTEXT://"+net.JoinHostPort(host, port))
 	if advertisedHost != "" || advertisedPort != "" {
-		if advertisedHost = cmp.Or(advertisedHost, host); advertisedHost == "0.0.0.0" {
+		advertisedHost = cmp.Or(advertisedHost, host)
+		if advertisedHost == "0.0.0.0" {
 			advertisedHost = ""
 		}
 		t.setDefault("advertised.listeners", "PLAINTEXT://"+net.JoinHostPort(advertisedHost, cmp.Or(advertisedPort, port)))

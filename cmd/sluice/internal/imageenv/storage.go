@@ -25,7 +25,8 @@ func (t *translation) configureStorage() error {
 	if t.Formatted || !t.hasRole("controller") || t.get("controller.quorum.voters") != "" {
 		return nil
 	}
-	if t.InitialControllers = t.vars["KAFKA_INITIAL_CONTROLLERS"]; t.InitialControllers == "" {
+	t.InitialControllers = t.vars["KAFKA_INITIAL_CONTROLLERS"]
+	if t.InitialControllers == "" {
 		servers := t.list("controller.quorum.bootstrap.servers")
 		// Without a file, a broker that formats itself takes a single server to be this node.
 		t.Standalone = len(servers) == 1 && (strings.HasPrefix(servers[0], "localhost:") || t.ConfigFile == "" && len(t.SCRAM) > 0)

@@ -47,7 +47,8 @@ func (t *translation) applySecretFiles() error {
 		value := path.Join(secretsDir, name)
 		if secret.content {
 			var err error
-			if value, err = t.readText(value); err != nil && len(t.listenersUsing("SSL")) > 0 {
+			value, err = t.readText(value)
+			if err != nil && len(t.listenersUsing("SSL")) > 0 {
 				return fmt.Errorf("%s: %w", variableName(secret.from), err)
 			}
 		}

@@ -31,7 +31,8 @@ func Open(fsys vfs.FS, dir string) (logs []Log, lock io.Closer, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if logs, err = list(fsys, dir, only); err != nil {
+	logs, err = list(fsys, dir, only)
+	if err != nil {
 		return nil, nil, errors.Join(err, lock.Close())
 	}
 	return logs, lock, nil

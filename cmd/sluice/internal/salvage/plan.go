@@ -58,7 +58,8 @@ const maxRestoredBytes = 100 << 20
 // Inspect scans every segment of a log.
 func Inspect(log Log) (p *Plan, err error) {
 	p = &Plan{Log: log}
-	if p.epochs, err = epoch.Open(log.FS, log.Dir); err != nil {
+	p.epochs, err = epoch.Open(log.FS, log.Dir)
+	if err != nil {
 		p.epochs = epoch.New(log.FS, log.Dir) // opening the log rebuilds the file
 	}
 	if err := p.listSegments(); err != nil {
@@ -130,7 +131,8 @@ func (p *Plan) scan(s *segmentFile) error {
 	}
 	for _, d := range damage {
 		r := Range{Damage: d, File: f.Name()}
-		if r.Restored, err = p.restore(f, d); err != nil {
+		r.Restored, err = p.restore(f, d)
+		if err != nil {
 			return err
 		}
 		if r.Restored != nil {

@@ -92,7 +92,8 @@ func (ch *change) bindings(principal, operations string) ([]acl.Binding, error) 
 			b.Permission = acl.Deny
 		}
 		for _, host := range ch.hosts {
-			if b.Host, err = parseHost(host); err != nil {
+			b.Host, err = parseHost(host)
+			if err != nil {
 				return nil, err
 			}
 			bindings = append(bindings, b)

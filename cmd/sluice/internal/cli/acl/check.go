@@ -64,10 +64,12 @@ func (ch *check) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if subject.Principal, err = parsePrincipal(args[0]); err != nil {
+	subject.Principal, err = parsePrincipal(args[0])
+	if err != nil {
 		return err
 	}
-	if subject.Host, err = netip.ParseAddr(ch.host); err != nil && ch.host != "" {
+	subject.Host, err = netip.ParseAddr(ch.host)
+	if err != nil && ch.host != "" {
 		return exit.Usagef("--host %q: want an IP address", ch.host)
 	}
 	return ch.connect(cmd, func(ctx context.Context, c *connect.Client) error {

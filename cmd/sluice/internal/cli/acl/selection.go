@@ -20,7 +20,9 @@ type Resource struct {
 // Filter returns a filter for all ACLs of the resource that have a pattern type.
 func (r Resource) Filter(pattern acl.PatternType) acl.Filter {
 	filter := acl.Everything()
-	filter.Type, filter.Name, filter.Pattern = r.Type, &r.Name, pattern
+	filter.Type = r.Type
+	filter.Name = &r.Name
+	filter.Pattern = pattern
 	return filter
 }
 

@@ -73,7 +73,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body io.Reader) (*
 func (c *Client) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
 	scheme, hostPort, explicit := strings.Cut(strings.TrimSuffix(c.Address, "/"), "://")
 	if !explicit {
-		if scheme, hostPort = "http", scheme; c.Security.TLS {
+		hostPort = scheme
+		scheme = "http"
+		if c.Security.TLS {
 			scheme = "https"
 		}
 	}

@@ -127,7 +127,8 @@ func (f *Flags) adminPortOf(ctx context.Context, target connect.Target, seed str
 	}
 	for _, address := range candidates {
 		c := f.client(address, target.Security)
-		if err = c.verify(ctx, id); err == nil {
+		err = c.verify(ctx, id)
+		if err == nil {
 			return c, nil
 		}
 	}

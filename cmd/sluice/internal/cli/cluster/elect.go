@@ -67,7 +67,8 @@ records. --unclean requires TOPIC.`,
 				}
 				asked := kmsg.NewElectLeadersRequestTopic()
 				asked.Topic = topic
-				if asked.Partitions = chosen[topic]; len(asked.Partitions) == 0 {
+				asked.Partitions = chosen[topic]
+				if len(asked.Partitions) == 0 {
 					asked.Partitions = t.Partitions.Numbers()
 				}
 				req.Topics = append(req.Topics, asked)

@@ -88,7 +88,8 @@ func fetchFeatures(ctx context.Context, c *connect.Client) ([]feature, error) {
 		for _, s := range raw.SupportedFeatures {
 			f := feature{Name: s.Name, Min: s.MinVersion, Max: s.MaxVersion}
 			if before, is := known[s.Name]; is {
-				f.Min, f.Max = max(f.Min, before.Min), min(f.Max, before.Max)
+				f.Min = max(f.Min, before.Min)
+				f.Max = min(f.Max, before.Max)
 			}
 			known[s.Name] = f
 			supporters[s.Name]++
@@ -104,7 +105,8 @@ func fetchFeatures(ctx context.Context, c *connect.Client) ([]feature, error) {
 	}
 	for _, f := range finalized {
 		row := known[f.Name]
-		row.Name, row.Level = f.Name, f.MaxVersionLevel
+		row.Name = f.Name
+		row.Level = f.MaxVersionLevel
 		known[f.Name] = row
 	}
 	features := []feature{}
@@ -219,10 +221,14 @@ func updateFeatures(cmd *cobra.Command, f *connect.Flags, format *output.Format,
 	}
 	updated := []updatedFeature{}
 	req := kmsg.NewPtrUpdateFeaturesRequest()
-	req.TimeoutMillis, req.ValidateOnly = int32(c.Timeout().Milliseconds()), dryRun
+	req.TimeoutMillis = int32(c.Timeout().Milliseconds())
+	req.ValidateOnly = dryRun
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
 		u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		u.Feature, u.MaxVersionLevel, u.UpgradeType, u.AllowDowngrade = name, chosen[name], direction, direction != upgradeOnly
+		u.Feature = name
+		u.MaxVersionLevel = chosen[name]
+		u.UpgradeType = direction
+		u.AllowDowngrade = direction != upgradeOnly
 		req.FeatureUpdates = append(req.FeatureUpdates, u)
 		updated = append(updated, updatedFeature{name, before[name], chosen[name]})
 	}

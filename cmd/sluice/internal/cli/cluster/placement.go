@@ -119,7 +119,8 @@ func (s *balancer) moveReplicas(brokers []int32) (any bool) {
 				moved[at] = to
 				even := s.replicas.change(p.Topic, from, to)
 				if cmp.Or(s.rackConflicts(moved)-s.rackConflicts(p.Replicas), even[0], even[1]) < 0 {
-					p.Replicas, any = moved, true
+					p.Replicas = moved
+					any = true
 					s.replicas.add(p.Topic, from, -1)
 					s.replicas.add(p.Topic, to, 1)
 				}
@@ -136,7 +137,9 @@ func (s *balancer) changeLeaders() (any bool) {
 		for at := 1; at < len(p.Replicas); at++ {
 			from, to := p.Replicas[0], p.Replicas[at]
 			if even := s.leaders.change(p.Topic, from, to); cmp.Or(even[0], even[1]) < 0 {
-				p.Replicas[0], p.Replicas[at], any = to, from, true
+				p.Replicas[0] = to
+				p.Replicas[at] = from
+				any = true
 				s.leaders.add(p.Topic, from, -1)
 				s.leaders.add(p.Topic, to, 1)
 			}

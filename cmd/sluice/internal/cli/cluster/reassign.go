@@ -88,7 +88,8 @@ when the reassignment completes.`,
 				return err
 			}
 			if file == "" {
-				if plan, err = selectPartitions(m, topics); err != nil {
+				plan, err = selectPartitions(m, topics)
+				if err != nil {
 					return err
 				}
 			}

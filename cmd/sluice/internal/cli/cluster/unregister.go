@@ -49,7 +49,8 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 				req := kmsg.NewPtrUnregisterControllerRequest()
 				req.ControllerID = int32(id)
 				var resp *kmsg.UnregisterControllerResponse
-				if resp, err = req.RequestWith(ctx, c.Client); err == nil {
+				resp, err = req.RequestWith(ctx, c.Client)
+				if err == nil {
 					code, message = resp.ErrorCode, resp.ErrorMessage
 				}
 			} else {
@@ -59,7 +60,8 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 				req := kmsg.NewPtrUnregisterBrokerRequest()
 				req.BrokerID = int32(id)
 				var resp *kmsg.UnregisterBrokerResponse
-				if resp, err = req.RequestWith(ctx, c.Client); err == nil {
+				resp, err = req.RequestWith(ctx, c.Client)
+				if err == nil {
 					code, message = resp.ErrorCode, resp.ErrorMessage
 				}
 			}

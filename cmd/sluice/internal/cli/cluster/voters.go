@@ -50,14 +50,19 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is already a voter\n", v.id)
 					return err
 				}
-				if v.directory, err = findDirectory(currentObservers(q), v.id, "observer"); err != nil {
+				v.directory, err = findDirectory(currentObservers(q), v.id, "observer")
+				if err != nil {
 					return err
 				}
 			}
 			req := kmsg.NewPtrAddRaftVoterRequest()
-			req.VoterID, req.VoterDirectoryID, req.TimeoutMillis = v.id, v.directory, int32(c.Timeout().Milliseconds())
+			req.VoterID = v.id
+			req.VoterDirectoryID = v.directory
+			req.TimeoutMillis = int32(c.Timeout().Milliseconds())
 			l := kmsg.NewAddRaftVoterRequestListener()
-			l.Name, l.Host, l.Port = voterListenerName(q), v.host, v.port
+			l.Name = voterListenerName(q)
+			l.Host = v.host
+			l.Port = v.port
 			req.Listeners = append(req.Listeners, l)
 			resp, err := req.RequestWith(ctx, c.Route)
 			if err != nil {
@@ -132,7 +137,8 @@ the quorum could neither commit nor undo the change.`,
 			}
 			var directory [16]byte
 			if given {
-				if directory, err = parseDirectoryID(directoryID); err != nil {
+				directory, err = parseDirectoryID(directoryID)
+				if err != nil {
 					return err
 				}
 			}
@@ -146,7 +152,8 @@ the quorum could neither commit nor undo the change.`,
 				if err != nil {
 					return err
 				}
-				if directory, err = findDirectory(q.CurrentVoters, int32(id), "voter"); err != nil {
+				directory, err = findDirectory(q.CurrentVoters, int32(id), "voter")
+				if err != nil {
 					return err
 				}
 			}
@@ -154,7 +161,8 @@ the quorum could neither commit nor undo the change.`,
 				return err
 			}
 			req := kmsg.NewPtrRemoveRaftVoterRequest()
-			req.VoterID, req.VoterDirectoryID = int32(id), directory
+			req.VoterID = int32(id)
+			req.VoterDirectoryID = directory
 			resp, err := req.RequestWith(ctx, c.Route)
 			if err != nil {
 				return c.Explain(err)
@@ -204,7 +212,8 @@ func parseVoter(text string) (v voter, err error) {
 	}
 	host, port, err := net.SplitHostPort(address)
 	if end := strings.LastIndexByte(address, ':'); err != nil && end >= 0 {
-		if v.directory, err = parseDirectoryID(address[end+1:]); err != nil {
+		v.directory, err = parseDirectoryID(address[end+1:])
+		if err != nil {
 			return v, err
 		}
 		host, port, err = net.SplitHostPort(address[:end])
@@ -216,7 +225,9 @@ func parseVoter(text string) (v voter, err error) {
 	if err != nil || n == 0 {
 		return v, wrong
 	}
-	v.id, v.host, v.port = int32(id), host, uint16(n)
+	v.id = int32(id)
+	v.host = host
+	v.port = uint16(n)
 	return v, nil
 }
 

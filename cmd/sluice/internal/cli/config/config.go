@@ -313,7 +313,8 @@ func ParsePairs(what string, pairs []string) (map[string]*string, error) {
 	configs := map[string]*string{}
 	for _, pair := range pairs {
 		key, value, ok := strings.Cut(pair, "=")
-		if key = strings.TrimSpace(key); !ok || key == "" {
+		key = strings.TrimSpace(key)
+		if !ok || key == "" {
 			return nil, exit.Usagef("%s %s: want KEY=VALUE", what, pair)
 		}
 		configs[key] = &value

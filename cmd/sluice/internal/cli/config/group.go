@@ -27,7 +27,8 @@ func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.C
 	described := make(kadm.ResourceConfigs, len(resp.Resources))
 	for i, r := range resp.Resources {
 		d := &described[i]
-		d.Name, d.Err = r.ResourceName, kerr.ErrorForCode(r.ErrorCode)
+		d.Name = r.ResourceName
+		d.Err = kerr.ErrorForCode(r.ErrorCode)
 		if r.ErrorMessage != nil {
 			d.ErrMessage = *r.ErrorMessage
 		}
@@ -56,7 +57,8 @@ func alterGroupConfigs(ctx context.Context, c *connect.Client, group string, cha
 	}
 	altered := make(kadm.AlterConfigsResponses, len(resp.Resources))
 	for i, r := range resp.Resources {
-		altered[i].Name, altered[i].Err = r.ResourceName, kerr.ErrorForCode(r.ErrorCode)
+		altered[i].Name = r.ResourceName
+		altered[i].Err = kerr.ErrorForCode(r.ErrorCode)
 		if r.ErrorMessage != nil {
 			altered[i].ErrMessage = *r.ErrorMessage
 		}

@@ -72,7 +72,8 @@ func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, erro
 	if err != nil {
 		return nil, err
 	}
-	if c.Client, err = kgo.NewClient(append(own, options...)...); err != nil {
+	c.Client, err = kgo.NewClient(append(own, options...)...)
+	if err != nil {
 		return nil, err
 	}
 	c.Admin = kadm.NewClient(c.Client)

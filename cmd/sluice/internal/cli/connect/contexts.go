@@ -48,7 +48,8 @@ var contextKeys = map[string]func(t *Target, value string) error{
 func ContextKeys() []string { return slices.Sorted(maps.Keys(contextKeys)) }
 
 func parseBool(to *bool, value string) (err error) {
-	if *to, err = strconv.ParseBool(value); err != nil {
+	*to, err = strconv.ParseBool(value)
+	if err != nil {
 		return fmt.Errorf("%q is neither true nor false", value)
 	}
 	return nil
@@ -82,7 +83,8 @@ func ReadContexts() (Contexts, error) {
 		return c, fmt.Errorf("cannot read the contexts: %w", err)
 	}
 	defer func() { _ = file.Close() }() // only read
-	if c.properties, err = properties.Read(file); err != nil {
+	c.properties, err = properties.Read(file)
+	if err != nil {
 		return c, fmt.Errorf("%s: %w", c.Path, err)
 	}
 	for key, value := range c.properties {

@@ -50,7 +50,8 @@ type Flags struct {
 // Add defines the flags on a command.
 func (f *Flags) Add(cmd *cobra.Command) {
 	flags := pflag.NewFlagSet("connection", pflag.ContinueOnError)
-	flags.SortFlags, cmd.Flags().SortFlags = false, false // help lists them in the order in which they are defined
+	flags.SortFlags = false
+	cmd.Flags().SortFlags = false // help lists them in the order in which they are defined
 	flags.StringSliceVarP(&f.Bootstrap, "bootstrap-server", "b", nil, "comma-separated `HOST:PORT` list of brokers (default $SLUICE_BOOTSTRAP, else the context's, else "+DefaultAddress+")")
 	flags.StringVar(&f.Context, "context", "", "use the context `NAME` from the contexts file (default $SLUICE_CONTEXT; see \"sluice context --help\")")
 	f.Timeout = defaultTimeout
@@ -106,16 +107,20 @@ func (f *Flags) Target() (Target, error) {
 		if err != nil {
 			return t, err
 		}
-		if name = cmp.Or(name, contexts.Current); name != "" {
-			if t, err = contexts.Target(name); err != nil {
+		name = cmp.Or(name, contexts.Current)
+		if name != "" {
+			t, err = contexts.Target(name)
+			if err != nil {
 				return t, err
 			}
 		}
 	} else if len(environment) > 0 {
-		t.Seeds, t.Source = environment, "$SLUICE_BOOTSTRAP"
+		t.Seeds = environment
+		t.Source = "$SLUICE_BOOTSTRAP"
 	}
 	if len(f.Bootstrap) > 0 {
-		if t.Seeds = splitAddresses(strings.Join(f.Bootstrap, ",")); len(t.Seeds) == 0 {
+		t.Seeds = splitAddresses(strings.Join(f.Bootstrap, ","))
+		if len(t.Seeds) == 0 {
 			return t, exit.Usagef("--bootstrap-server is empty: want HOST:PORT")
 		}
 		t.Source = "--bootstrap-server"
@@ -135,15 +140,22 @@ func (f *Flags) Security() (Security, error) {
 }
 
 func (f *Flags) overrideSecurity(s *Security) {
-	s.CA, s.Cert, s.Key = cmp.Or(f.TLSCA, s.CA), cmp.Or(f.TLSCert, s.Cert), cmp.Or(f.TLSKey, s.Key)
-	s.ServerName, s.Insecure = cmp.Or(f.TLSName, s.ServerName), f.TLSInsecure || s.Insecure
+	s.CA = cmp.Or(f.TLSCA, s.CA)
+	s.Cert = cmp.Or(f.TLSCert, s.Cert)
+	s.Key = cmp.Or(f.TLSKey, s.Key)
+	s.ServerName = cmp.Or(f.TLSName, s.ServerName)
+	s.Insecure = f.TLSInsecure || s.Insecure
 	s.TLS = f.TLS || s.TLS || s.CA != "" || s.Cert != "" || s.ServerName != "" || s.Insecure
-	s.Mechanism, s.User = strings.ToUpper(cmp.Or(f.SASLMechanism, s.Mechanism)), cmp.Or(f.SASLUser, s.User)
+	s.Mechanism = strings.ToUpper(cmp.Or(f.SASLMechanism, s.Mechanism))
+	s.User = cmp.Or(f.SASLUser, s.User)
 	if f.SASLTokenFile != "" || f.SASLTokenURL != "" {
-		s.TokenFile, s.TokenURL = f.SASLTokenFile, f.SASLTokenURL
+		s.TokenFile = f.SASLTokenFile
+		s.TokenURL = f.SASLTokenURL
 	}
-	s.Scope, s.DelegationToken = cmp.Or(f.SASLScope, s.Scope), f.SASLDelegationToken || s.DelegationToken
-	if s.Mechanism = cmp.Or(s.Mechanism, s.defaultMechanism()); s.Mechanism == mechanismBearer {
+	s.Scope = cmp.Or(f.SASLScope, s.Scope)
+	s.DelegationToken = f.SASLDelegationToken || s.DelegationToken
+	s.Mechanism = cmp.Or(s.Mechanism, s.defaultMechanism())
+	if s.Mechanism == mechanismBearer {
 		s.Token = strings.TrimSpace(os.Getenv("SLUICE_SASL_TOKEN"))
 	}
 	s.PasswordFile = cmp.Or(f.SASLPasswordFile, s.PasswordFile)
@@ -156,7 +168,8 @@ func (f *Flags) overrideSecurity(s *Security) {
 func splitAddresses(list string) []string {
 	var addresses []string
 	for address := range strings.SplitSeq(list, ",") {
-		if address = strings.TrimSpace(address); address != "" {
+		address = strings.TrimSpace(address)
+		if address != "" {
 			addresses = append(addresses, address)
 		}
 	}

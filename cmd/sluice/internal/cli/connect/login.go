@@ -145,7 +145,8 @@ func ReadPassword(r io.Reader, name string) (string, error) {
 		return "", fmt.Errorf("cannot read the password: %s: %w", name, err)
 	}
 	password, _, _ := strings.Cut(string(content), "\n")
-	if password = strings.TrimSuffix(password, "\r"); password == "" {
+	password = strings.TrimSuffix(password, "\r")
+	if password == "" {
 		return "", fmt.Errorf("the first line of %s is empty: it should be the password", name)
 	}
 	return password, nil

@@ -56,8 +56,11 @@ conditions. An error hits only the matching topics and partitions of a request.`
 	probability := flags.Float64("probability", 1, "hit this `FRACTION` of the matching requests")
 	flags.Int64Var(&f.Seed, "seed", 0, "seed --probability with `N`")
 	return calling(cmd, func([]string) (request, error) {
-		f.Partition, f.Node, f.Probability = ifSet(cmd, "partition", partition), ifSet(cmd, "node", node), ifSet(cmd, "probability", probability)
-		f.DelayMs, f.ThrottleMs = clampMs(*delay), clampMs(*throttle)
+		f.Partition = ifSet(cmd, "partition", partition)
+		f.Node = ifSet(cmd, "node", node)
+		f.Probability = ifSet(cmd, "probability", probability)
+		f.DelayMs = clampMs(*delay)
+		f.ThrottleMs = clampMs(*throttle)
 		return request{"POST /faults", f}, nil
 	}, func(w io.Writer, added broker.FaultStatus) error { return showFaults(w, added) })
 }

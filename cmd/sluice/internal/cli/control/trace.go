@@ -73,7 +73,8 @@ func (t *tracer) run(cmd *cobra.Command) error {
 	defer stop()
 	silent := time.AfterFunc(client.Timeout, stop)
 	response, err := client.Do(ctx, http.MethodGet, prefix+"/trace?"+query.Encode(), nil)
-	if silent.Stop(); err != nil {
+	silent.Stop()
+	if err != nil {
 		return err
 	}
 	defer func() { _ = response.Body.Close() }() // only read

@@ -15,7 +15,8 @@ import (
 func measureClockSkew(ctx context.Context, b *kgo.Broker) (ahead time.Duration, known bool) {
 	partition := kmsg.NewDescribeQuorumRequestTopicPartition()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic, topic.Partitions = "__cluster_metadata", append(topic.Partitions, partition)
+	topic.Topic = "__cluster_metadata"
+	topic.Partitions = append(topic.Partitions, partition)
 	request := kmsg.NewPtrDescribeQuorumRequest()
 	request.Topics = append(request.Topics, topic)
 	asked := time.Now()

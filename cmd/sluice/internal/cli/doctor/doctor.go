@@ -83,7 +83,8 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 	first := max(slices.IndexFunc(seeds, func(e *endpoint) bool { return e.answer != nil }), 0)
 	r := &report{Asked: seeds[first], Others: slices.Delete(slices.Clone(seeds), first, first+1), Controller: -1, Brokers: []*endpoint{}}
 	if a := r.Asked.answer; a != nil {
-		r.ClusterID, r.Controller = a.clusterID, a.controller
+		r.ClusterID = a.clusterID
+		r.Controller = a.controller
 		if a.clockKnown {
 			r.ClockAheadMs = new(a.clockAhead.Milliseconds())
 		}

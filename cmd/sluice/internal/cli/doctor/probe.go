@@ -73,7 +73,8 @@ func (p *prober) probe(ctx context.Context, address string, broker int32) *endpo
 	if apis == nil {
 		return e
 	}
-	e.Release, e.APIs = connect.Release(apis), len(apis)
+	e.Release = connect.Release(apis)
+	e.APIs = len(apis)
 	if !offers(apis, kmsg.Metadata) {
 		if offers(apis, kmsg.Vote) || offers(apis, kmsg.BrokerRegistration) {
 			return e.failed(isController, nil)
@@ -118,7 +119,8 @@ func (p *prober) reach(ctx context.Context, e *endpoint, port string) bool {
 			continue
 		}
 		if e.Connected == "" {
-			e.Connected, e.ConnectMs = ip, milliseconds(began)
+			e.Connected = ip
+			e.ConnectMs = milliseconds(began)
 		}
 		_ = conn.Close() // nothing was written
 	}
@@ -293,7 +295,8 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 	ctx, cancel := context.WithTimeout(ctx, p.step)
 	defer cancel()
 	seed := c.SeedBrokers()[0] // this address, not an advertised one
-	if e.answer, err = fetchMetadata(ctx, seed); err == nil {
+	e.answer, err = fetchMetadata(ctx, seed)
+	if err == nil {
 		began := time.Now() // excludes connecting
 		_, err = fetchMetadata(ctx, seed)
 		e.AnswerMs = milliseconds(began)

@@ -141,7 +141,8 @@ var errOtherBroker = errors.New("a different broker responded")
 
 func fetchConfigs(ctx context.Context, b *kgo.Broker, id int32) (map[string]string, error) {
 	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))
+	resource.ResourceType = kmsg.ConfigResourceTypeBroker
+	resource.ResourceName = strconv.Itoa(int(id))
 	resource.ConfigNames = []string{offsetsReplication, transactionReplication, defaultReplication, minInSyncReplicas, listeners, advertisedListeners}
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = append(request.Resources, resource)

@@ -124,7 +124,8 @@ func (t aclTarget) question() string {
 
 func (t *aclsTool) list(ctx context.Context, c *connect.Client) error {
 	filters, err := t.resourceFilters()
-	if err = errors.Join(err, checkPrincipals(t.listed)); err != nil {
+	err = errors.Join(err, checkPrincipals(t.listed))
+	if err != nil {
 		return err
 	}
 	if filters == nil {

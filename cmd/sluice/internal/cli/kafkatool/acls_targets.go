@@ -49,7 +49,8 @@ func (t *aclsTool) resourceFilters() (filters []acl.Filter, err error) {
 // targets returns what --add or --remove applies to.
 func (t *aclsTool) targets() (targets []aclTarget, err error) {
 	filters, err := t.resourceFilters()
-	if err = errors.Join(err, t.checkRoles(), checkPrincipals(slices.Concat(t.principals[:]...))); err != nil {
+	err = errors.Join(err, t.checkRoles(), checkPrincipals(slices.Concat(t.principals[:]...)))
+	if err != nil {
 		return nil, err
 	}
 	for _, filter := range filters {

@@ -60,7 +60,8 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 	names := t.names
 	if len(names) == 0 {
 		var err error
-		if names, err = kind.list(ctx, c); err != nil {
+		names, err = kind.list(ctx, c)
+		if err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,8 @@ func (e *entitySelection) addFlags(in *invocation) {
 // addNameFlags defines the flags for a name and for the default. Both also select the given types.
 func (e *entitySelection) addNameFlags(in *invocation, nameFlag, defaultFlag string, types ...string) {
 	add := func(name string) error {
-		e.types, e.names = append(e.types, types...), append(e.names, name)
+		e.types = append(e.types, types...)
+		e.names = append(e.names, name)
 		return nil
 	}
 	in.flags.Func(nameFlag, "select an entity by name or id", func(name string) error {

@@ -77,10 +77,12 @@ func newRecordFormat(flags *formatterFlags) (recordFormat, error) {
 
 func (f recordFormat) render(r *kgo.Record) (line []byte, err error) {
 	decoded := *r
-	if decoded.Key, err = f.key.apply(r.Key); err != nil {
+	decoded.Key, err = f.key.apply(r.Key)
+	if err != nil {
 		return nil, fmt.Errorf("cannot deserialize the key at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
 	}
-	if decoded.Value, err = f.value.apply(r.Value); err != nil {
+	decoded.Value, err = f.value.apply(r.Value)
+	if err != nil {
 		return nil, fmt.Errorf("cannot deserialize the value at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
 	}
 	columns := make([]string, len(f.fields))

@@ -29,7 +29,8 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 	}
 	stores := ssl.ClientSettings(s.take)
 	options, err := takeSASL(s, protocol.sasl, login)
-	if login.TLS = protocol.tls; err != nil || !login.TLS {
+	login.TLS = protocol.tls
+	if err != nil || !login.TLS {
 		return options, err
 	}
 	loaded, err := ssl.Load(stores)
@@ -57,7 +58,9 @@ func takeSASL(s settings, enabled bool, login *connect.Security) ([]kgo.Opt, err
 	case options["username"] == "" || options["password"] == "":
 		return nil, errors.New("sasl.jaas.config must have a username and a password")
 	}
-	login.Mechanism, login.User, login.Password = mechanism, options["username"], options["password"]
+	login.Mechanism = mechanism
+	login.User = options["username"]
+	login.Password = options["password"]
 	login.DelegationToken = strings.EqualFold(options["tokenauth"], "true")
 	return nil, nil
 }

@@ -89,7 +89,8 @@ func describePartitions(ctx context.Context, c *connect.Client, name string) (to
 			if err := kerr.ErrorForCode(page.ErrorCode); err != nil {
 				return topic, err
 			}
-			topic.TopicID, topic.Partitions = page.TopicID, append(topic.Partitions, page.Partitions...)
+			topic.TopicID = page.TopicID
+			topic.Partitions = append(topic.Partitions, page.Partitions...)
 		}
 		if response.NextCursor == nil {
 			return topic, nil

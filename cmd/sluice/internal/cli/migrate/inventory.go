@@ -87,7 +87,8 @@ func (inv *inventory) readCluster(ctx context.Context, c *connect.Client) error 
 
 func (inv *inventory) readFeatures(ctx context.Context, c *connect.Client) error {
 	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "sluice", "1"
+	req.ClientSoftwareName = "sluice"
+	req.ClientSoftwareVersion = "1"
 	resp, err := req.RequestWith(ctx, c)
 	if err != nil {
 		return err

@@ -84,7 +84,8 @@ func (t *Table) Row(cells ...any) {
 		case int, int16, int32, int64, float64:
 			t.right[i] = true
 		}
-		if row[i] = Clean(fmt.Sprint(cell)); row[i] == "" {
+		row[i] = Clean(fmt.Sprint(cell))
+		if row[i] == "" {
 			row[i] = "-"
 		}
 	}

@@ -85,7 +85,8 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop failed and expired records instead of dead-lettering them")
 	f.FuncP("set", "s", "set a group config, `KEY=VALUE`; repeatable", func(pair string) error {
 		key, value, ok := strings.Cut(pair, "=")
-		if s.Configs[key] = value; !ok {
+		s.Configs[key] = value
+		if !ok {
 			return errors.New("want KEY=VALUE")
 		}
 		return nil

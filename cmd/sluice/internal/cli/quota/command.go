@@ -170,7 +170,8 @@ func newDelete() *cobra.Command {
 		Example: "  sluice quota delete --user alice producer_byte_rate\n  sluice quota delete --default-ip",
 	}, true, func(ctx context.Context, c call) (err error) {
 		if len(c.args) == 0 {
-			if c.args, err = quotas.Keys(ctx, c.client.Client, c.entity); err != nil {
+			c.args, err = quotas.Keys(ctx, c.client.Client, c.entity)
+			if err != nil {
 				return connect.Failure(c.client, err)
 			}
 		}

@@ -175,7 +175,8 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if err != nil {
 		return err
 	}
-	if err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, format); err != nil {
+	err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, format)
+	if err != nil {
 		if gone := topicsRead.gone(ctx, c); gone != nil { // a deleted topic is the root cause
 			return gone
 		}
@@ -264,7 +265,8 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		fetches := c.PollRecords(polling, pollMax(o.max, printed))
 		cancel()
 		// The intact records before a corrupt batch arrive with its error. Print them first.
-		if incomplete = fetchError(c, fetches); incomplete != nil && fetches.NumRecords() == 0 {
+		incomplete = fetchError(c, fetches)
+		if incomplete != nil && fetches.NumRecords() == 0 {
 			c.AllowRebalance()
 			return incomplete
 		}
@@ -290,7 +292,8 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 				continue
 			}
 			var err error
-			if buffer, err = format(buffer, r); err != nil {
+			buffer, err = format(buffer, r)
+			if err != nil {
 				return err
 			}
 			printed++

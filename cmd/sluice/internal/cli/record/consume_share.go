@@ -62,7 +62,8 @@ func checkShared(ctx context.Context, f *connect.Flags, group string, topics []s
 	defer c.Close()
 	bounded, cancel := c.Bound(ctx)
 	defer cancel()
-	if _, err = c.Ranges(bounded, false, topics...); err != nil {
+	_, err = c.Ranges(bounded, false, topics...)
+	if err != nil {
 		return err
 	}
 	if listed, share := lookUpGroup(bounded, c, group); listed && !share {
@@ -95,7 +96,8 @@ func adviseOnGroupType(ctx context.Context, c *connect.Client, group string, err
 func printAndAcknowledge(out io.Writer, records []*kgo.Record, format func([]byte, *kgo.Record) ([]byte, error)) (err error) {
 	var line []byte
 	for i, r := range records {
-		if line, err = format(line[:0], r); err == nil {
+		line, err = format(line[:0], r)
+		if err == nil {
 			_, err = out.Write(line)
 		}
 		if err != nil {

@@ -30,11 +30,15 @@ type endWatch struct {
 	group     string
 	committed bool
 
-	progressAt, probedAt time.Time
+	progressAt time.Time // when --timeout last restarted
+	probedAt   time.Time // the last progress or probe, whichever is later
 }
 
 // progressed restarts the timeout.
-func (w *endWatch) progressed() { w.progressAt, w.probedAt = time.Now(), time.Now() }
+func (w *endWatch) progressed() {
+	w.progressAt = time.Now()
+	w.probedAt = time.Now()
+}
 
 // idle is called after a poll without progress. It returns an error once --timeout has passed.
 func (w *endWatch) idle(ctx context.Context) error {
@@ -95,7 +99,8 @@ func (w *endWatch) nextRecord(ctx context.Context, topic kadm.TopicDetail, u unr
 	o := kgo.ProcessFetchPartitionOpts{Topic: u.topic, Partition: u.partition, Offset: u.next, KeepControlRecords: true}
 	readable := p.HighWatermark
 	if w.committed {
-		o.IsolationLevel, readable = kgo.ReadCommitted(), p.LastStableOffset
+		o.IsolationLevel = kgo.ReadCommitted()
+		readable = p.LastStableOffset
 	}
 	if len(p.RecordBatches) == 0 { // a leader returns the first batch, however large, if there is one
 		return readable, nil
@@ -113,8 +118,10 @@ func (w *endWatch) fetch(ctx context.Context, topic kadm.TopicDetail, u unreadRa
 		return nil, kerr.LeaderNotAvailable
 	}
 	partition := kmsg.NewFetchRequestTopicPartition()
-	partition.Partition, partition.CurrentLeaderEpoch = u.partition, detail.LeaderEpoch
-	partition.FetchOffset, partition.PartitionMaxBytes = u.next, probeBytes
+	partition.Partition = u.partition
+	partition.CurrentLeaderEpoch = detail.LeaderEpoch
+	partition.FetchOffset = u.next
+	partition.PartitionMaxBytes = probeBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: u.topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
 	if w.committed {

@@ -21,9 +21,9 @@ const topicCheckInterval = time.Second
 // identity detects deleted topics by id. kgo also tracks ids, and waits silently for a deleted
 // topic even after the name is reused.
 type identity struct {
-	ids     map[string]kadm.TopicID
-	asked   time.Time
-	suspect bool // the last check found a topic missing or recreated
+	ids     map[string]kadm.TopicID // as they were at startup
+	asked   time.Time               // when the last check ended
+	suspect bool                    // the last check found a topic missing or recreated
 }
 
 // identify records the current topic ids.
@@ -51,8 +51,10 @@ func (i *identity) watch(ctx context.Context, c *connect.Client) error {
 	if time.Since(i.asked) < topicCheckInterval {
 		return nil
 	}
-	err, suspected := i.gone(ctx, c), i.suspect
-	if i.suspect = err != nil; !suspected {
+	confirming := i.suspect
+	err := i.gone(ctx, c)
+	i.suspect = err != nil
+	if !confirming {
 		return nil
 	}
 	return err

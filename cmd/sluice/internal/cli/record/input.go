@@ -158,12 +158,14 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 		if !found {
 			return nil, fmt.Errorf("no key: there is no %q in it", o.separator)
 		}
-		record.Key, value = bytes.Clone(key), rest
+		record.Key = bytes.Clone(key)
+		value = rest
 		if record.Key == nil {
 			record.Key = []byte{}
 		}
 	}
-	if record.Value = bytes.Clone(value); record.Value == nil {
+	record.Value = bytes.Clone(value)
+	if record.Value == nil {
 		record.Value = []byte{}
 	}
 	return record, nil

@@ -77,10 +77,12 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 func (j *jsonInput) record(keepPartition bool) (*kgo.Record, error) {
 	r := &kgo.Record{Partition: -1}
 	var err error
-	if r.Key, err = bytesOf("key", j.Key, j.KeyBase64); err != nil {
+	r.Key, err = bytesOf("key", j.Key, j.KeyBase64)
+	if err != nil {
 		return nil, err
 	}
-	if r.Value, err = bytesOf("value", j.Value, j.ValueBase64); err != nil {
+	r.Value, err = bytesOf("value", j.Value, j.ValueBase64)
+	if err != nil {
 		return nil, err
 	}
 	for _, h := range j.Headers {
@@ -91,7 +93,8 @@ func (j *jsonInput) record(keepPartition bool) (*kgo.Record, error) {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
 	}
 	if len(j.Timestamp) > 0 {
-		if r.Timestamp, err = parseTimestamp(string(j.Timestamp)); err != nil {
+		r.Timestamp, err = parseTimestamp(string(j.Timestamp))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -45,7 +45,8 @@ func (l *latencies) add(d time.Duration) {
 func (l *latencies) percentile(part float64) float64 {
 	wanted, seen := int64(part*float64(l.n)), int64(0)
 	for bucket, n := range l.buckets {
-		if seen += n; seen > wanted {
+		seen += n
+		if seen > wanted {
 			return min(float64(latencyBound(bucket))/1000, float64(l.most.Microseconds())/1000)
 		}
 	}

@@ -56,9 +56,12 @@ type latencySummary struct {
 }
 
 func (m *measured) finish(p *progress) {
-	m.Records, m.Bytes, m.Seconds = p.records, p.bytes, p.elapsed().Seconds()
+	m.Records = p.records
+	m.Bytes = p.bytes
+	m.Seconds = p.elapsed().Seconds()
 	if m.Seconds > 0 {
-		m.RecordsPerSecond, m.BytesPerSecond = float64(m.Records)/m.Seconds, float64(m.Bytes)/m.Seconds
+		m.RecordsPerSecond = float64(m.Records) / m.Seconds
+		m.BytesPerSecond = float64(m.Bytes) / m.Seconds
 	}
 }
 

@@ -155,7 +155,8 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 			}
 			defer c.Close()
 			largest.Store(largestBatch(cmd.Context(), c, args[0]))
-			if err = send(cmd, c, input, next, prepare, &format, args[0]); err != nil {
+			err = send(cmd, c, input, next, prepare, &format, args[0])
+			if err != nil {
 				if missing := partitioner.missing.Load(); missing != nil {
 					return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d, only 0 to %d: records before that one may have been written", args[0], missing.partition, missing.of-1))
 				}
@@ -219,7 +220,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	context.AfterFunc(reading, stop) // a second signal exits immediately
 	input.until = reading
 	shown := newProgress(cmd.ErrOrStderr(), nil)
-	var mu sync.Mutex
+	var mu sync.Mutex // guards written, acknowledged and shown, which kgo's callbacks update
 	written := writtenTopic{Topic: topic, Records: []writtenRecord{}}
 	acknowledged := 0
 	producer := c.Producer()

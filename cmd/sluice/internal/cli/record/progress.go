@@ -12,8 +12,8 @@ import (
 type progress struct {
 	w     io.Writer // nil: silent
 	began time.Time
-	shown time.Time
-	width int
+	shown time.Time // when the line was last written
+	width int       // of the longest line so far, which the next one must cover
 
 	records, bytes int64
 }
@@ -22,7 +22,8 @@ type progress struct {
 func newProgress(stderr io.Writer, prints io.Writer) *progress {
 	p := &progress{began: time.Now()}
 	if output.IsTerminal(stderr) && (prints == nil || !output.IsTerminal(prints)) {
-		p.w, p.shown = stderr, p.began
+		p.w = stderr
+		p.shown = p.began
 	}
 	return p
 }

@@ -14,14 +14,21 @@ import (
 
 // remaining tracks the unread offsets for --until-end. End offsets are fixed at startup, so
 // concurrent writes cannot keep the consumer running.
+//
+// The consume loop reports records and asks whether it is done, while kgo's group goroutine reports
+// assignments. In a group, only owned partitions count, and a new one counts from its committed
+// offset. kgo reports that offset (starting) after the assignment (assigned), so done must not
+// decide in between.
 type remaining struct {
 	mu       sync.Mutex
-	untilEnd bool
-	group    bool
-	settled  bool // the assignment and its start offsets are known
-	ends     map[place]int64
-	next     map[place]int64 // the offset to be read next
-	mine     map[place]bool  // assigned by the group
+	untilEnd bool // set by start
+	group    bool // set by start
+	// settled is true while the assignment and its start offsets are known. assigned clears it,
+	// unless there are no new partitions, and starting sets it.
+	settled bool
+	ends    map[place]int64 // exclusive; fixed by start
+	next    map[place]int64 // the offset to be read next; moved by read, skip and starting
+	mine    map[place]bool  // added by assigned and removed by revoked; empty without a group
 }
 
 type place struct {
@@ -33,8 +40,11 @@ type place struct {
 func (r *remaining) start(ranges map[string]map[int32]connect.Range, offsets map[string]map[int32]int64, untilEnd, group bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.untilEnd, r.group = untilEnd, group
-	r.ends, r.next, r.mine = map[place]int64{}, map[place]int64{}, map[place]bool{}
+	r.untilEnd = untilEnd
+	r.group = group
+	r.ends = map[place]int64{}
+	r.next = map[place]int64{}
+	r.mine = map[place]bool{}
 	for topic, partitions := range ranges {
 		for partition, ends := range partitions {
 			r.ends[place{topic, partition}] = ends.End

@@ -10,8 +10,8 @@ import (
 type stall struct {
 	mu      sync.Mutex
 	limit   time.Duration
-	timer   *time.Timer
-	waiting int
+	timer   *time.Timer // runs while waiting is positive; each acknowledgement restarts it
+	waiting int         // records sent and not yet answered
 }
 
 // newStall calls happened when records are in flight and none is acknowledged within limit.
@@ -25,7 +25,8 @@ func newStall(limit time.Duration, happened func()) *stall {
 func (s *stall) sent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting++; s.waiting == 1 {
+	s.waiting++
+	if s.waiting == 1 {
 		s.timer.Reset(s.limit)
 	}
 }
@@ -34,7 +35,8 @@ func (s *stall) sent() {
 func (s *stall) answered() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiting--; s.waiting == 0 {
+	s.waiting--
+	if s.waiting == 0 {
 		s.timer.Stop()
 	} else {
 		s.timer.Reset(s.limit)

@@ -80,7 +80,9 @@ default.replication.factor. On success, clients can produce immediately.`,
 				result := changedTopic{Topic: t.Topic}
 				switch {
 				case t.Err == nil:
-					result.Changed, result.Partitions, result.Replicas = !dryRun, t.NumPartitions, t.ReplicationFactor
+					result.Changed = !dryRun
+					result.Partitions = t.NumPartitions
+					result.Replicas = t.ReplicationFactor
 					if !dryRun {
 						result.ID = output.UUID(t.ID)
 					}
@@ -88,7 +90,9 @@ default.replication.factor. On success, clients can produce immediately.`,
 					result.exists = true
 					if existing, err := c.Admin.ListTopicsWithInternal(ctx, t.Topic); err == nil { // the user may lack DESCRIBE
 						is := existing[t.Topic]
-						result.ID, result.Partitions, result.Replicas = output.UUID(is.ID), int32(len(is.Partitions)), int16(is.Partitions.NumReplicas())
+						result.ID = output.UUID(is.ID)
+						result.Partitions = int32(len(is.Partitions))
+						result.Replicas = int16(is.Partitions.NumReplicas())
 					}
 				default:
 					err := c.Refused("create the topic "+t.Topic, t.Err, t.ErrMessage)
