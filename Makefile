@@ -101,6 +101,7 @@ vulncheck: bin/govulncheck ## check for known vulnerabilities; needs Go's vulner
 lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell, Python and JavaScript
 	cd compat-tests && ../bin/golangci-lint run --new-from-rev $(LINT_BASE) ./...
 	cd tools/apidiff && ../../bin/golangci-lint run ./...
+	cd examples/first/go && ../../../bin/golangci-lint run ./...
 	tools/lint-scripts/run $(LINT_BASE)
 
 .PHONY: docs-check
@@ -343,7 +344,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage containers console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -367,9 +368,12 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/... ./sluicetest/...
 
+full-tutorials: build ## the first application in four languages, and the integration tests of docs/start
+	$(COMPAT) go test -count=1 -timeout 30m ./tutorials
+
 CONTAINER_PACKAGES := podman:podman crun:crun /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns \
   iptables:iptables debootstrap:debootstrap docker-compose:docker-compose
-full-containers: build bin/golangci-lint ## the image built with Podman, both Compose examples, and Testcontainers for Java, Go, Python and Node
+full-containers: build bin/golangci-lint ## the image built with Podman, the Compose examples and tutorial, and Testcontainers for Java, Go, Python and Node
 	$(MAKE) system-packages SYSTEM_PACKAGES='$(CONTAINER_PACKAGES)'
 	$(COMPAT) go test -count=1 -timeout 40m -v ./containers
 	cd compat-tests/containers/go && ../../../bin/golangci-lint run ./...

@@ -32,6 +32,7 @@ func TestContainers(t *testing.T) {
 	t.Run("restricted", e.testRestricted)
 	t.Run("compose", e.testCompose)
 	t.Run("compose cluster", e.testComposeCluster)
+	t.Run("tutorial", e.testTutorial)
 	t.Run("testcontainers", e.testTestcontainers)
 }
 
@@ -49,14 +50,24 @@ func (e *engine) buildImage(t *testing.T) {
 	e.run(t, "podman", "import", "--change", path, "--change", "ENV GOPROXY=off", standins+"/debian.tar", baseImage(t, "debian"))
 	e.run(t, "podman", "tag", baseImage(t, "debian"), baseImage(t, "golang"))
 	e.run(t, "podman", "import", standins+"/busybox.tar", baseImage(t, "busybox"))
+	e.build(t, ".", image, versionedImage)
+}
 
+// build builds the Dockerfile in a directory of the checkout.
+func (e *engine) build(t *testing.T, dir string, tags ...string) {
+	t.Helper()
 	// The default format drops the health check. The default isolation raises resource limits, which
 	// a test that itself runs in a container may not do.
-	e.run(t, "podman", "build", "--format", "docker", "--isolation", "chroot", "--pull-never", "--layers=false",
-		"--volume", goEnv(t, "GOROOT")+":/usr/local/go:ro",
-		"--volume", goEnv(t, "GOMODCACHE")+":/root/go/pkg/mod",
-		"--volume", goEnv(t, "GOCACHE")+":/root/.cache/go-build",
-		"--tag", library+image, "--tag", library+versionedImage, absolute(t, checkout))
+	line := []string{
+		"podman", "build", "--format", "docker", "--isolation", "chroot", "--pull-never", "--layers=false",
+		"--volume", goEnv(t, "GOROOT") + ":/usr/local/go:ro",
+		"--volume", goEnv(t, "GOMODCACHE") + ":/root/go/pkg/mod",
+		"--volume", goEnv(t, "GOCACHE") + ":/root/.cache/go-build",
+	}
+	for _, tag := range tags {
+		line = append(line, "--tag", library+tag)
+	}
+	e.run(t, append(line, absolute(t, filepath.Join(checkout, dir)))...)
 }
 
 // baseImage returns the full name, with its tag, by which the Dockerfile refers to an image.

@@ -2,12 +2,13 @@ package lint
 
 import (
 	"os"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// Each recipe in docs/guides/test-controls.md follows a link to the test that it is an excerpt of.
+// The source code on these pages follows a link to the tested file that it is an excerpt of.
 func TestRecipesAreTested(t *testing.T) {
 	read := func(name string) string {
 		text, err := os.ReadFile("../../docs/" + name)
@@ -16,13 +17,19 @@ func TestRecipesAreTested(t *testing.T) {
 		}
 		return strings.Join(strings.Fields(string(text)), " ")
 	}
-	recipes := regexp.MustCompile("\\]\\(([^)]+)\\): ```(?:go|python|java|js) (.*?) ```").FindAllStringSubmatch(read("guides/test-controls.md"), -1)
-	if len(recipes) < 4 {
-		t.Errorf("found %d recipes, want one for each language", len(recipes))
-	}
-	for _, recipe := range recipes {
-		if !strings.Contains(read("guides/"+recipe[1]), recipe[2]) {
-			t.Errorf("the recipe differs from %s", recipe[1])
+	block := regexp.MustCompile("(?:\\]\\(([^)]+)\\): )?```(?:go|python|java|js|yaml) (.*?) ```")
+	for _, page := range []string{"guides/test-controls.md", "start/first-application.md", "start/compose.md", "start/integration-tests.md"} {
+		recipes := block.FindAllStringSubmatch(read(page), -1)
+		if len(recipes) == 0 {
+			t.Errorf("%s has no source code", page)
+		}
+		for _, recipe := range recipes {
+			link, code := recipe[1], recipe[2]
+			if link == "" {
+				t.Errorf("%s does not link to the source of %.60q", page, code)
+			} else if !strings.Contains(read(path.Join(path.Dir(page), link)), code) {
+				t.Errorf("%s differs from %s", page, link)
+			}
 		}
 	}
 }
