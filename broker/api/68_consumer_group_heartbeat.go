@@ -20,7 +20,7 @@ import (
 // group.coordinator.rebalance.protocols lists consumer.
 //
 // Differences from Apache Kafka: a static member may rejoin under its own member ID. The response to
-// a new regex asks for the next heartbeat within 100 ms. Subscriptions have limits (docs/guides/consumer-groups.md).
+// a new regex asks for the next heartbeat within 100 ms. Subscriptions have limits (docs/reference/limits.md).
 
 func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGroupHeartbeatRequest) Reply {
 	if !h.consumerGroupsEnabled() {

@@ -26,7 +26,7 @@ import (
 //
 // Differences from Apache Kafka: a static member may rejoin under its own member ID. A member that
 // reports other tasks than it was assigned is sent its assignment again. Topologies have limits
-// (docs/guides/streams-groups.md).
+// (docs/reference/limits.md).
 
 func (h *Handlers) streamsGroupHeartbeat(c *Context, request *kmsg.StreamsGroupHeartbeatRequest) Reply {
 	if !h.streamsGroupsEnabled() {

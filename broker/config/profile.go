@@ -74,7 +74,7 @@ Flags and `+"`KAFKA_*`"+` variables override single settings and leave the other
 directory defaults to the one that `+"`sluice serve --help`"+` names, and the node is node 1 with both roles.
 
 Kafka's defaults listen on all interfaces and need three brokers for groups and transactions.
-[examples/sluice.service](../examples/sluice.service) has the settings for a single node. A node that runs the
+[examples/sluice.service](../../examples/sluice.service) has the settings for a single node. A node that runs the
 dev profile with controllers in other processes logs a warning at start.
 
 ## Settings of the dev profile

@@ -47,8 +47,10 @@ func TestClusterGuide(t *testing.T) {
 	l.awaitProgress()
 	replace(one)
 
-	g.run("Upgrade 1", nodes...)
-	g.run("Upgrade 2", one)
+	upgrade := readGuide(t, "operate/upgrade.md")
+	upgrade.run("Replace the binary 1", nodes...)
+	upgrade.run("Enable new features 1", one)
+	upgrade.wantAllRan()
 	healthy()
 
 	two.crash(dataDir)
@@ -121,6 +123,6 @@ func TestClusterAtOldestMetadataVersion(t *testing.T) {
 	l.startProducer()
 	l.addGroup("app-classic")
 	l.awaitProgress()
-	readGuide(t, "operate/cluster.md").run("Upgrade 1", nodes...)
+	readGuide(t, "operate/upgrade.md").run("Replace the binary 1", nodes...)
 	l.finish()
 }

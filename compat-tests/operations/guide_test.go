@@ -1,4 +1,4 @@
-// Package operations runs the commands of docs/operate/cluster.md and docs/operate/migration.md under load.
+// Package operations runs the commands of cluster.md, upgrade.md and migration.md in docs/operate under load.
 package operations
 
 import (
@@ -37,7 +37,7 @@ func read(t *testing.T, path string) string {
 	return string(content)
 }
 
-// guide holds a page's shell blocks by heading and position, such as "Upgrade 2".
+// guide holds a page's shell blocks by heading and position, such as "Lose a disk 1".
 type guide struct {
 	t      *testing.T
 	blocks map[string]string

@@ -1,6 +1,6 @@
 # Three nodes without authentication: docker compose -f examples/cluster/compose.yaml up --build
 # Containers connect to kafka1:19092, and clients on the host to localhost:9092.
-# docs/operate/cluster.md says how far this file is tested.
+# docs/develop/testing.md says how far this file is tested.
 x-node: &node
   build: ../..
   restart: unless-stopped

@@ -1,5 +1,5 @@
 # Three nodes without authentication, for Kubernetes 1.28 or later. Clients connect to sluice:9092.
-# Push the image to your registry and set it below. docs/operate/cluster.md says how far this file is tested.
+# Push the image to your registry and set it below. docs/develop/testing.md says how far this file is tested.
 apiVersion: v1
 kind: Service
 metadata:
