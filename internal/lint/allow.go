@@ -132,8 +132,12 @@ var edges = map[string][]string{
 	"broker/internal/share/shareadmin": {
 		"broker/coordinator/group", "broker/coordinator/machine", "broker/internal/backend",
 		"broker/internal/peer/noderpc", "broker/internal/share", "broker/internal/share/persister",
-		"broker/internal/sharestate", "internal/clock", "internal/kafkaerr", "internal/queue/queuewire",
-		"protocol/logrecord", "protocol/uuid", "replication/metadata",
+		"broker/internal/share/sweep", "broker/internal/sharestate", "internal/clock", "internal/kafkaerr",
+		"internal/queue/queuewire", "protocol/logrecord", "protocol/uuid", "replication/metadata",
+	},
+	"broker/internal/share/sweep": {
+		"broker/coordinator/group", "broker/internal/backend", "broker/internal/share",
+		"broker/internal/share/persister", "broker/internal/sharestate", "internal/clock", "replication/metadata",
 	},
 	"broker/internal/sharestate": {"broker/coordinator/machine", "internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
 
@@ -160,8 +164,10 @@ var edges = map[string][]string{
 	"broker/internal/console": {
 		"broker/internal/activity", "broker/internal/console/scan", "broker/internal/peer/localclient",
 		"broker/internal/peer/noderpc", "broker/internal/web", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "internal/client/queue", "internal/recordjson",
-		"protocol/compress", "replication/metadata", "replication/replica",
+		"broker/internal/web/route", "broker/server", "internal/acl", "internal/client", "internal/client/acls",
+		"internal/client/batches", "internal/client/groups", "internal/client/offsets", "internal/client/queue",
+		"internal/client/quotas", "internal/client/users", "internal/recordjson", "internal/scram",
+		"replication/metadata", "replication/replica",
 	},
 	"broker/internal/console/demo": {"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue"},
 	"broker/internal/console/scan": {},
@@ -258,7 +264,7 @@ var edges = map[string][]string{
 	"cmd/sluice/dump":          {"protocol/...", "storage/..."},
 	"cmd/sluice/internal/cli/acl": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/acl",
+		"internal/acl", "internal/client", "internal/client/acls",
 	},
 	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/cluster": {
@@ -272,8 +278,8 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/output",
 	},
 	"cmd/sluice/internal/cli/connect": {
-		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/oauth", "internal/properties",
-		"internal/textfile",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/client",
+		"internal/client/offsets", "internal/oauth", "internal/properties", "internal/textfile",
 	},
 	"cmd/sluice/internal/cli/control": {
 		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
@@ -286,13 +292,14 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/exit": {},
 	"cmd/sluice/internal/cli/group": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/output", "internal/client/groups", "internal/client/offsets",
 	},
 	"cmd/sluice/internal/cli/kafkatool": {
 		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
 		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota", "cmd/sluice/internal/imageenv",
-		"internal/acl", "internal/oauth", "internal/properties", "internal/scram", "internal/textfile",
-		"protocol/uuid",
+		"internal/acl", "internal/client", "internal/client/acls", "internal/client/groups",
+		"internal/client/offsets", "internal/client/quotas", "internal/client/users", "internal/oauth",
+		"internal/properties", "internal/scram", "internal/textfile", "protocol/uuid",
 	},
 	"cmd/sluice/internal/cli/migrate": {
 		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
@@ -304,7 +311,10 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/clock", "internal/recordjson",
 	},
-	"cmd/sluice/internal/cli/quota": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output"},
+	"cmd/sluice/internal/cli/quota": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/client/quotas",
+	},
 	"cmd/sluice/internal/cli/record": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
@@ -317,7 +327,7 @@ var edges = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/user": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/scram",
+		"internal/client/users", "internal/scram",
 	},
 	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/wait": {
@@ -329,8 +339,15 @@ var edges = map[string][]string{
 		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
 		"storage/partlog", "storage/segment", "storage/vfs",
 	},
-	"examples/queue/go":     {},
-	"internal/client/queue": {"internal/clock", "internal/queue/queuewire"},
+	"examples/queue/go":       {},
+	"internal/client":         {},
+	"internal/client/acls":    {"internal/acl", "internal/client"},
+	"internal/client/batches": {"protocol/compress"},
+	"internal/client/groups":  {"internal/client", "internal/client/offsets", "internal/clock"},
+	"internal/client/offsets": {"internal/client", "internal/clock"},
+	"internal/client/queue":   {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
+	"internal/client/quotas":  {"internal/client"},
+	"internal/client/users":   {"internal/client", "internal/scram"},
 
 	// Basics
 	"internal/acl":             {},
@@ -397,8 +414,9 @@ var modules = map[string][]string{
 	"broker/internal/share":               {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/share/delivery":      {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/share/excerpt":       {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr"},
-	"broker/internal/share/persister":     {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/share/persister":     {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sync/errgroup"},
 	"broker/internal/share/shareadmin":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/share/sweep":         {"go.uber.org/zap"},
 	"broker/internal/sharestate":          {"github.com/twmb/franz-go/pkg/kerr"},
 
 	// Security
@@ -417,20 +435,20 @@ var modules = map[string][]string{
 	// HTTP, console and test controls
 	"broker/admin": {"go.uber.org/zap"},
 	"broker/internal/console": {
-		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kbin",
-		"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo",
-		"github.com/twmb/franz-go/pkg/kmsg",
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
 	"broker/internal/console/demo": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"broker/internal/console/scan":   {"github.com/twmb/franz-go/pkg/kgo"},
-	"broker/internal/testctl":        {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/testctl/target": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/testctl/trace":  {"github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/web":            {"go.uber.org/zap"},
-	"broker/internal/web/adminport":  {"go.uber.org/zap"},
+	"broker/internal/console/scan":     {"github.com/twmb/franz-go/pkg/kgo"},
+	"broker/internal/testctl":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/testctl/snapshot": {"golang.org/x/sync/errgroup"},
+	"broker/internal/testctl/target":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/testctl/trace":    {"github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/web":              {"go.uber.org/zap"},
+	"broker/internal/web/adminport":    {"go.uber.org/zap"},
 
 	// Replication
 	"replication/controller":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
@@ -456,18 +474,15 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go", "go.uber.org/zap",
 		"golang.org/x/sys",
 	},
-	"cmd/sluice/cli/admin":   {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/connect": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/cli/doctor":  {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/exit":    {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/record":  {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/reset":   {"github.com/spf13/cobra"},
-	"cmd/sluice/cli/wait":    {"github.com/spf13/cobra"},
-	"cmd/sluice/dump":        {"github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/acl": {
-		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
+	"cmd/sluice/cli/admin":              {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/connect":            {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/cli/doctor":             {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/exit":               {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/record":             {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/reset":              {"github.com/spf13/cobra"},
+	"cmd/sluice/cli/wait":               {"github.com/spf13/cobra"},
+	"cmd/sluice/dump":                   {"github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/acl":       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/cluster": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
@@ -482,13 +497,10 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go",
 		"github.com/twmb/franz-go/pkg/kadm",
 	},
-	"cmd/sluice/internal/cli/control": {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/doctor":  {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/exit":    {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/group": {
-		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
+	"cmd/sluice/internal/cli/control":   {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/doctor":    {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/exit":      {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/group":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/internal/cli/kafkatool": {"github.com/spf13/pflag", "github.com/twmb/franz-go"},
 	"cmd/sluice/internal/cli/migrate": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
@@ -496,24 +508,31 @@ var modules = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/output": {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/queue":  {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
-	"cmd/sluice/internal/cli/quota": {
-		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg",
-	},
+	"cmd/sluice/internal/cli/quota":  {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/record": {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/internal/cli/reset":  {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/topic": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/user":   {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm"},
+	"cmd/sluice/internal/cli/user":   {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/voters": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/wait":   {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
 	"examples/queue/go":              {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/client":                {"github.com/twmb/franz-go/pkg/kerr"},
+	"internal/client/acls":           {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/client/batches":        {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/client/groups": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"internal/client/offsets": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/queue": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"internal/client/quotas": {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/client/users":  {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo"},
 
 	// Basics
 	"internal/acl":             {"github.com/twmb/franz-go/pkg/kmsg"},
