@@ -46,6 +46,7 @@ import (
 //   - A rejected write to an internal topic does not add the partition to the transaction.
 //   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may
 //     return OPERATION_NOT_ATTEMPTED, which makes clients abort.
+//   - A queue's dead letter or redriven record may exceed max.message.bytes; see oversizeLimit.
 //
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
 
@@ -302,7 +303,12 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 			return nil, kerr.InvalidTopicException
 		}
 	}
-	valid, err := record.Validate(records, rulesOf(settings, p.context))
+	rules := rulesOf(settings, p.context)
+	if limit, oversize := p.oversizeLimit(records, rules.MaxMessageBytes); oversize {
+		rules.MaxMessageBytes = limit
+		rules.MaxRecordBytes, _ = p.oversizeLimit(records, rules.MaxRecordBytes)
+	}
+	valid, err := record.Validate(records, rules)
 	if err != nil {
 		return nil, err
 	}
@@ -313,6 +319,7 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 func (p *produceCall) write(w *produceWrite) {
 	count, size := int(w.batch.Count()), len(w.batch)
 	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification}
+	_, query.Oversize = p.oversizeLimit(w.batch, 0)
 	result, err := w.replica.Append(w.batch, query, record.Client, p.context.NowMs)
 	if err != nil {
 		p.fail(w.answer, w.replica, err)

@@ -87,6 +87,9 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 			return
 		}
 		response := answer.(*kmsg.JoinGroupResponse)
+		if response.ErrorCode == kerr.InconsistentGroupProtocol.Code {
+			h.hintAtQueue(request.Group, join.ClientID, join.ClientHost)
+		}
 		if c.Version >= firstNullableProtocol && response.Protocol != nil && *response.Protocol == "" {
 			response.Protocol = nil
 		}

@@ -53,6 +53,9 @@ func (h *Handlers) consumerGroupHeartbeat(c *Context, request *kmsg.ConsumerGrou
 		if err != nil {
 			response = &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: c.code(err)}
 		}
+		if response.ErrorCode == kerr.GroupIDNotFound.Code {
+			h.hintAtQueue(request.Group, heartbeat.ClientID, heartbeat.ClientHost)
+		}
 		complete(response)
 	})
 	return reply

@@ -137,7 +137,7 @@ func (h *Handlers) callQueue(c *Context, payload []byte) Reply {
 		return Respond(c.callResponse(nil, kerr.InvalidRequest))
 	}
 	return c.async(func() kmsg.Response {
-		result, err := h.ShareOffsets.Queues.Serve(c, &call)
+		result, err := h.ShareOffsets.ServeQueues(c, &call)
 		result.ErrorCode, result.ErrorMessage = c.detailedError(err)
 		return c.callResponse(json.Marshal(result))
 	})

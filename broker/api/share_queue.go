@@ -2,8 +2,11 @@ package api
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,11 +14,14 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
+	"sluice/internal/acl"
 	"sluice/internal/queue/queuewire"
+	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 )
 
-// Two APIs take a tagged field for queues. Their handlers authorize the request as usual first.
+// What the handlers do for queues. Two APIs take a tagged field, and authorize the request as usual
+// first.
 
 // maxPeekedRecords limits the records that one response lists, over all partitions.
 const maxPeekedRecords = 100_000
@@ -39,19 +45,69 @@ func (h *Handlers) inspectQueue(c *Context, request *kmsg.DescribeShareGroupOffs
 		}
 	}
 	peek := min(inspect.Peek, maxPeekedRecords/max(1, len(results)))
+	keys := slices.Collect(maps.Keys(results))
+	statuses, errs := make([]queuewire.Status, len(keys)), make([]error, len(keys))
 	calls, ctx, cancel := persister.FanOut(c)
 	defer cancel()
-	for key, p := range results {
+	for i, key := range keys {
 		calls.Go(func() error {
-			status, err := h.ShareOffsets.Queues.Inspect(ctx, key, peek)
-			p.ErrorCode, p.ErrorMessage = c.detailedError(err)
-			if err == nil {
-				queuewire.Put(&p.UnknownTags, status)
-			}
-			return err
+			statuses[i], errs[i] = h.ShareOffsets.Queues.Inspect(ctx, key, peek)
+			return errs[i]
 		})
 	}
 	_ = calls.Wait() // each partition carries its own error
+	for i, key := range keys {
+		p := results[key]
+		p.ErrorCode, p.ErrorMessage = c.detailedError(errs[i])
+		if errs[i] == nil {
+			c.reportHold(&statuses[i])
+			queuewire.Put(&p.UnknownTags, statuses[i])
+		}
+	}
+}
+
+// reportHold turns Status.HeldBy into a problem, which names the group if the client may describe it.
+func (c *Context) reportHold(status *queuewire.Status) {
+	if status.HeldBy == nil {
+		return
+	}
+	holder := "another group"
+	if id := string(status.HeldBy); c.may(acl.Describe, acl.Group, id) {
+		holder = fmt.Sprintf("group %q", id)
+	}
+	status.HeldBy = nil
+	status.Report(queuewire.DeletionHeld, "delete on ack keeps finished records for %s, which makes no progress", holder)
+}
+
+// hintAtQueue tells the operator if a consumer was refused because its group ID names a queue. The
+// consumer's own error says only that the group has another protocol, or does not exist.
+func (h *Handlers) hintAtQueue(groupID, clientID, clientHost string) {
+	if h.Shares != nil {
+		h.Shares.HintAtQueue(groupID, clientID, clientHost)
+	}
+}
+
+// redriveSlackBytes covers the header that redrive adds to a record, less the queue's name.
+const redriveSlackBytes = 64
+
+// oversizeLimit returns the limit that replaces one of a topic's size limits for a batch, or false
+// if none does. A record that a queue's topic has accepted must also get into the dead-letter topic
+// and back, although it gains headers and is compressed anew. So a single record has no limit if a
+// broker writes it, which only dead letters are, and twice the limit if a redrive does.
+func (p *produceCall) oversizeLimit(records []byte, limit int) (raised int, ok bool) {
+	own, id := p.context.origin&ownOrigins != 0, p.request.TransactionID
+	if !own && id == nil || len(records) < record.HeaderBytes || record.Batch(records).Count() != 1 {
+		return limit, false
+	}
+	if own {
+		return math.MaxInt32, true
+	}
+	// Only a transactional batch has had its transactional ID authorized.
+	name, isRedrive := strings.CutSuffix(*id, queuewire.RedriveSuffix)
+	if !isRedrive || !inTransaction(records) || p.handlers.Shares == nil || p.handlers.Shares.QueueSettings(name) == nil {
+		return limit, false
+	}
+	return int(min(2*int64(limit)+redriveSlackBytes+int64(len(name)), math.MaxInt32)), true
 }
 
 // moveShareOffsets resets or purges partitions, and returns the outcome for each topic.

@@ -18,6 +18,8 @@ var queueBrokerRows = []Row{
 var queueTopicRows = []Row{
 	{Name: queuewire.DeleteOnAck, Type: Boolean, Default: "false", Internal: true,
 		Doc: "Deletes records once every share group and consumer group of the topic has finished them."},
+	{Name: queuewire.KeepFinishedMs, Type: Long, Default: "-1", Valid: AtLeast(-1), Internal: true,
+		Doc: "Deletes records of this age, like `retention.ms`, but not before every queue of the topic has finished them; -1 means never."},
 	{Name: queuewire.Owner, Type: String, Internal: true,
 		Doc: "The queue that the topic was created for. `sluice queue delete` deletes only the topics that a queue owns."},
 }

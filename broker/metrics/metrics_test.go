@@ -66,7 +66,12 @@ func populated() *Broker {
 			return Replication{ISRShrinks: 5, ISRExpands: 4, ISRFailures: 1, FailedPartitions: 2, MaxLag: 7}
 		},
 		Share: func() Share {
-			return Share{Acknowledged: map[string]int64{"accept": 1}, Partitions: []SharePartition{{Group: "g", Topic: "orders", Queue: &queuewire.Counts{Ready: 1}}}}
+			status := &queuewire.Status{Problems: []queuewire.Problem{{Reason: queuewire.LockLimit}}}
+			return Share{
+				Acknowledged:  map[string]int64{"accept": 1},
+				Partitions:    []SharePartition{{Group: "g", Topic: "orders", Queue: &queuewire.Counts{Ready: 1}, QueueStatus: status}},
+				DeletionHolds: []DeletionHold{{Group: "stray", Topic: "orders", Records: 1}},
+			}
 		},
 		Quorum: func() Quorum { return Quorum{Active: true, Replicas: []QuorumReplica{{ID: 1, Role: "voter"}}} },
 		Scrubber: func() Scrubber {

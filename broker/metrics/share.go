@@ -14,6 +14,14 @@ type Share struct {
 	Duplicates, Expired, ForgottenIDs          int64
 	IndexBytes                                 int64
 	Partitions                                 []SharePartition
+	DeletionHolds                              []DeletionHold
+}
+
+// DeletionHold is a group that makes no progress and keeps a partition from deleting on ack.
+type DeletionHold struct {
+	Group, Topic string
+	Partition    int32
+	Records      int64 // that another group has finished
 }
 
 // SharePartition is a loaded share partition that this broker leads.
@@ -23,6 +31,7 @@ type SharePartition struct {
 	Locked, Lag  int64
 	DeadLetters  int64             // since it was loaded
 	Queue        *queuewire.Counts // nil for a plain share group
+	QueueStatus  *queuewire.Status // the rest of a queue's state; may be nil
 }
 
 func (s Share) collect(emit page) {
@@ -37,6 +46,9 @@ func (s Share) collect(emit page) {
 	for ackType, records := range s.Acknowledged {
 		emit.send(shareAcknowledged, float64(records), ackType)
 	}
+	for _, h := range s.DeletionHolds {
+		emit.send(queueDeletionHeld, float64(h.Records), label(h.Group), fmt.Sprint(h.Partition), h.Topic)
+	}
 	for _, p := range s.Partitions {
 		emit.send(shareLocked, float64(p.Locked), label(p.Group), fmt.Sprint(p.Partition), p.Topic)
 		emit.send(shareLag, float64(p.Lag), label(p.Group), fmt.Sprint(p.Partition), p.Topic)
@@ -49,10 +61,18 @@ func (s Share) collect(emit page) {
 func (p SharePartition) collectQueue(emit page) {
 	q, group, partition := p.Queue, label(p.Group), fmt.Sprint(p.Partition)
 	for state, records := range map[string]int64{
-		"ready": q.Ready, "in_flight": q.InFlight, "delayed": q.Delayed, "blocked": q.Blocked, "dying": q.Dying, "unscanned": q.Unscanned,
+		"ready": q.Ready, "in_flight": q.InFlight, "delayed": q.Delayed, "blocked": q.Blocked, "dying": q.Dying,
+		"unscanned": q.Unscanned, "uncommitted": q.Uncommitted,
 	} {
 		emit.send(queueRecords, float64(records), group, partition, state, p.Topic)
 	}
 	emit.send(queueOldestAge, float64(q.OldestAgeMs)/1000, group, partition, p.Topic)
 	emit.send(queueDeadLetters, float64(p.DeadLetters), group, partition, p.Topic)
+	if s := p.QueueStatus; s != nil {
+		emit.send(queueLockTimeouts, float64(s.LockTimeouts), group, partition, p.Topic)
+		emit.send(queueLost, float64(s.Lost), group, partition, p.Topic)
+		for _, problem := range s.Problems {
+			emit.send(queueProblem, 1, group, partition, string(problem.Reason), p.Topic)
+		}
+	}
 }

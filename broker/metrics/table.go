@@ -93,6 +93,10 @@ const (
 	queueRecords
 	queueOldestAge
 	queueDeadLetters
+	queueLockTimeouts
+	queueLost
+	queueProblem
+	queueDeletionHeld
 	queueDuplicates
 	queueExpired
 	queueForgottenIDs
@@ -253,11 +257,19 @@ var table = [rowCount]Row{
 	shareLag: {"sluice_share_lag_records", Gauge, "records", []string{"group", "partition", "topic"},
 		"Unfinished records of a share partition, while its group is a queue or has a session on the partition's leader.", ""},
 	queueRecords: {"sluice_queue_records", Gauge, "records", []string{"group", "partition", "state", "topic"},
-		"Unfinished records of a queue: ready, in_flight, delayed, blocked, dying or unscanned.", ""},
+		"Unfinished records of a queue: ready, in_flight, delayed, blocked, dying, unscanned or uncommitted.", ""},
 	queueOldestAge: {"sluice_queue_oldest_record_age_seconds", Gauge, "seconds", []string{"group", "partition", "topic"},
 		"Age of a queue's first unfinished record, or 0.", ""},
 	queueDeadLetters: {"sluice_queue_dead_letters_total", Counter, "records", []string{"group", "partition", "topic"},
 		"Dead letters that the partition's current leader has written for a queue.", ""},
+	queueLockTimeouts: {"sluice_queue_lock_timeouts_total", Counter, "records", []string{"group", "partition", "topic"},
+		"Records of a queue whose lock timed out under the partition's current leader.", ""},
+	queueLost: {"sluice_queue_lost_records_total", Counter, "records", []string{"group", "partition", "topic"},
+		"Unfinished records of a queue that retention, DeleteRecords or compaction removed under the partition's current leader.", ""},
+	queueProblem: {"sluice_queue_problem", Gauge, "problems", []string{"group", "partition", "reason", "topic"},
+		"1 while a queue's records wait, or are at risk, for this reason. `sluice queue describe` has the details.", ""},
+	queueDeletionHeld: {"sluice_queue_deletion_held_records", Gauge, "records", []string{"group", "partition", "topic"},
+		"Records that delete on ack keeps for this group, which makes no progress, although another has finished them.", ""},
 	queueDuplicates: {"sluice_queue_duplicate_records_total", Counter, "records", nil,
 		"Records that queues found to be duplicates.", ""},
 	queueExpired: {"sluice_queue_expired_records_total", Counter, "records", nil,

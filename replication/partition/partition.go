@@ -39,6 +39,8 @@ type AppendQuery struct {
 	LeaderEpoch record.LeaderEpoch
 	// Verification is for batches of transactions.
 	Verification record.Verification
+	// Oversize waives max.message.bytes, for a batch that the caller has checked against another limit.
+	Oversize bool
 }
 
 // AppendResult describes an appended batch.

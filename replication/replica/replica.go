@@ -115,6 +115,9 @@ func (r *Replica) SizeBytes() int64 { return r.log().SizeBytes() }
 // result's high watermark shows whether it is committed. b is modified in place and not retained.
 func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
 	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
+		if q.Oversize {
+			return l.AppendOversize(b, epoch, origin, q.Verification, nowMs)
+		}
 		if b.IsTransactional() {
 			return l.AppendTransactional(b, epoch, origin, q.Verification, nowMs)
 		}

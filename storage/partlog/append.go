@@ -36,6 +36,12 @@ func (l *Log) AppendTransactional(b record.Batch, epoch record.LeaderEpoch, o Or
 	return l.appendAsLeader(b, epoch, appendOptions{origin: o, transactional: true, verification: v}, nowMs)
 }
 
+// AppendOversize is AppendAsLeader, or AppendTransactional for a transactional batch, without the
+// limit of MaxMessageBytes. The batch must still fit a segment.
+func (l *Log) AppendOversize(b record.Batch, epoch record.LeaderEpoch, o Origin, v record.Verification, nowMs int64) (AppendInfo, error) {
+	return l.appendAsLeader(b, epoch, appendOptions{origin: o, transactional: b.IsTransactional(), verification: v, oversize: true}, nowMs)
+}
+
 // AppendMarker is AppendAsLeader for a transaction marker. From transaction version 2, each
 // transaction has its own producer epoch (KIP-890).
 func (l *Log) AppendMarker(b record.Batch, epoch record.LeaderEpoch, transactionVersion int16, nowMs int64) (AppendInfo, error) {
@@ -47,6 +53,7 @@ type appendOptions struct {
 	origin             Origin
 	transactionVersion int16 // of a marker
 	transactional      bool
+	oversize           bool
 	verification       record.Verification // of a transactional batch
 }
 
@@ -68,7 +75,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 	}
 	l.atLocked(nowMs)
 	c := l.config.Load()
-	if len(b) > c.MaxMessageBytes {
+	if len(b) > c.MaxMessageBytes && !t.oversize {
 		return AppendInfo{}, &TooLarge{Bytes: len(b), Max: c.MaxMessageBytes}
 	}
 	if len(b) > c.SegmentBytes {

@@ -7,6 +7,7 @@ type Reader struct {
 	Group           []byte
 	Topic           string
 	Share           bool
+	Idle            bool            // it has no members
 	QueuePartitions int32           // if the group is a queue, its partitions below this have state
 	Committed       map[int32]int64 // by partition, unless Share
 }
@@ -23,7 +24,7 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 			if g := m.groups[id]; len(offsets) == 0 && (isEmpty(g) || !g.isSubscribedTo(topic)) {
 				continue
 			}
-			r := Reader{Group: []byte(id), Topic: topic, Committed: map[int32]int64{}}
+			r := Reader{Group: []byte(id), Topic: topic, Idle: isEmpty(m.groups[id]), Committed: map[int32]int64{}}
 			current, _ := m.env.Topics().ByName(topic)
 			for partition, c := range offsets {
 				if c.topicID == current.ID || c.topicID == [16]byte{} {
@@ -43,7 +44,7 @@ func (m *Machine) appendShareReaders(readers []Reader, g *shareGroup, topics []s
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		r := Reader{Group: []byte(g.id), Topic: name, Share: true}
+		r := Reader{Group: []byte(g.id), Topic: name, Share: true, Idle: len(g.members) == 0}
 		if t, exists := m.env.Topics().ByName(name); exists && isQueue {
 			r.QueuePartitions = g.partitions.initialized.prefix(t.ID)
 		}

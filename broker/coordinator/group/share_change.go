@@ -1,6 +1,8 @@
 package group
 
 import (
+	"iter"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,8 +61,37 @@ func (g *shareGroup) initializeSubscribed(o *op) *ShareChange {
 	if g.busy.Scheduled() {
 		return nil
 	}
+	return o.initializeMissing(g, maps.Keys(g.topics))
+}
+
+// GrowQueue begins a change for the partitions that were added to a queue's topics, if there are
+// any. A heartbeat does the same, but a queue counts and expires records without members too.
+func (m *Machine) GrowQueue(nowMs int64, id string) (*ShareChange, machine.Effects, error) {
+	o := m.begin(nowMs)
+	g, ok := o.groups[id].(*shareGroup)
+	if !ok || !o.env.Share(id).Queue {
+		return nil, o.effects, nil
+	}
+	var grown []string
+	for _, known := range g.partitions.initialized.list() {
+		if t, exists := o.topics.ByID(known.ID); exists && g.partitions.initialized.prefix(t.ID) < t.Partitions {
+			grown = append(grown, t.Name)
+		}
+	}
+	switch {
+	case len(grown) == 0:
+		return nil, o.effects, nil
+	case g.busy.Scheduled():
+		return nil, o.effects, kerr.CoordinatorLoadInProgress
+	}
+	change := o.initializeMissing(g, slices.Values(grown))
+	return change, o.effects, nil
+}
+
+// initializeMissing begins a change for the partitions of some topics that have no state, if any.
+func (o *op) initializeMissing(g *shareGroup, names iter.Seq[string]) *ShareChange {
 	topics, offsets := shareTopics{}, map[logrecord.ShareKey]int64{}
-	for name := range g.topics {
+	for name := range names {
 		t, _ := o.topics.ByName(name)
 		if g.partitions.initialized.prefix(t.ID) >= t.Partitions {
 			continue

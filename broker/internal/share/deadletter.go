@@ -73,6 +73,7 @@ func (p *sharePartition) writeDeadLetters(from *delivery.Window, due []delivery.
 	var held error // why the other records stay archiving
 	switch {
 	case out.err == nil:
+		p.reportLost(out.missing(due), due[0].First)
 	case out.lossless:
 		finished = written
 		held = fmt.Errorf("cannot write dead letters to %s: %w", out.topic, out.err)
@@ -121,9 +122,19 @@ type letterWriter struct {
 	batch    *record.Builder // nil while empty; add fills it and flush takes it
 	// The source offsets after the last record that was added, and after the last that was written.
 	added, written int64
+	letters        int64 // written
 	// err is the first failure. Nothing is written after it, so that written divides the records
 	// that have a dead letter from those that may not.
 	err error
+}
+
+// missing returns how many records got no lossless dead letter because compaction had removed them.
+func (w *letterWriter) missing(due []delivery.Dead) int64 {
+	if !w.lossless {
+		return 0
+	}
+	_, all := below(due, 0)
+	return all - w.letters
 }
 
 // retry repeats a step as Kafka does. Lossless dead letters get one attempt here, because
@@ -223,8 +234,8 @@ func (w *letterWriter) addCopies(due []delivery.Dead) error {
 	})
 }
 
-// add appends the dead letter of a record. A copy that the target cannot hold is left out, or
-// compressed if it must be lossless.
+// add appends the dead letter of a record. A copy that exceeds the target's limit is left out. If it
+// must be lossless, it is compressed and sent alone, and a Sluice leader waives the limit.
 func (w *letterWriter) add(d delivery.Dead, r record.Record) {
 	p, options := w.source, record.Unattributed()
 	var headers []record.Header
@@ -271,6 +282,7 @@ func (w *letterWriter) flush() {
 		return
 	}
 	w.written = w.added
+	w.letters += int64(b.Count())
 	w.source.deadLetters.Add(int64(b.Count()))
 	w.source.leader.deadLetters.Add(int64(b.Count()))
 }

@@ -55,7 +55,8 @@ func (p *sharePartition) await(ctx context.Context, step func(*sharePartition) (
 	visited := false
 	wait := condition{done: make(chan struct{}), holds: func() (done bool) {
 		_, err = p.withQueue(func(*delivery.Queue) {
-			if !p.stale {
+			// A partition that cannot reach its saved state may stay stale, and should say why.
+			if !p.stale || p.syncErr != nil {
 				visited = true
 				done = step(p)
 			}
@@ -77,17 +78,14 @@ func (l *Leader) Inspect(ctx context.Context, groupID string, id ID, peek int) (
 	var saved chan error
 	err = l.visit(ctx, groupID, id, func(p *sharePartition) bool {
 		p.advanceLocked(false)
-		status = p.queue.Status(l.Clock.NowMs(), p.readable, min(peek, queuewire.MaxPeek))
-		if problem := cmp.Or(p.scanErr, p.deadLetterErr); problem != nil {
-			status.Problem = problem.Error()
-		}
-		target = cmp.Or(target, min(p.readable, p.window.StartOffset()+delivery.LookAhead))
+		status = p.statusLocked(min(peek, queuewire.MaxPeek))
+		target = cmp.Or(target, p.readable-max(0, status.Unscanned-delivery.LookAhead))
 		_, incomplete := p.queue.NextScan(target, l.pressure())
 		if !incomplete && saved == nil {
 			saved = make(chan error, 1)
 			p.notifySavedLocked(saved)
 		}
-		return len(saved) > 0 || p.scanErr != nil
+		return len(saved) > 0 || p.scanErr != nil || p.syncErr != nil
 	})
 	return status, err
 }

@@ -70,6 +70,8 @@ type Leader struct {
 	// indexBytes is the sum of queueState.indexBytes over all share partitions.
 	indexBytes atomic.Int64
 
+	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
+	hints            hintLimiter
 	excerpts         excerpt.Cache
 	queuesConfigured chan struct{} // holds one signal, so that Apply never blocks
 
@@ -104,7 +106,8 @@ func (l *Leader) Lifetime() context.Context { return l.ctx }
 // Go runs background work that Close cancels and waits for.
 func (l *Leader) Go(work func(context.Context)) { l.workers.Go(func() { work(l.ctx) }) }
 
-// QueuesConfigured signals that a group may have become a queue, or a topic may delete on ack.
+// QueuesConfigured signals that a group may have become a queue, or a topic may delete finished
+// records.
 func (l *Leader) QueuesConfigured() <-chan struct{} { return l.queuesConfigured }
 
 // Settings returns a group's current configuration.
@@ -235,7 +238,7 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 		case r.Type == metadata.GroupResource:
 			groups[r.Name] = true
 			l.signalQueuesConfigured()
-		case l.Config().DeletesOnAck(d.Next.Configs(r)):
+		case l.Config().DeletesFinished(d.Next.Configs(r)):
 			l.signalQueuesConfigured()
 		}
 	}

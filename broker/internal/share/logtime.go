@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"sluice/broker/internal/backend"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
 )
 
 // LogTime relates record timestamps to Options.Clock, which a test can advance beyond them.
@@ -21,6 +23,51 @@ func (p *sharePartition) clockTime(offset, timestampMs int64) int64 {
 		return timestampMs
 	}
 	return timestampMs + min(p.leader.LogTime.LeadMs(p.replica, offset), math.MaxInt64-timestampMs)
+}
+
+// offsetAt resolves a ListOffsets timestamp. A time after the last record means the log's end.
+func offsetAt(replica backend.Replica, epoch record.LeaderEpoch, timestampMs int64) (int64, error) {
+	const latest = -1
+	query := partition.OffsetQuery{TimestampMs: latest, Isolation: partition.ReadUncommitted, LeaderEpoch: epoch}
+	end, err := replica.ListOffset(query) // first, so that a record appended meanwhile is not passed
+	if timestampMs == latest {
+		return end.Offset, replicaError(err)
+	}
+	query.TimestampMs = timestampMs
+	found, searchErr := replica.ListOffset(query)
+	if searchErr == nil && found.Offset == record.NoOffset {
+		return end.Offset, replicaError(err)
+	}
+	return found.Offset, replicaError(searchErr)
+}
+
+// FirstYounger returns the first offset whose record is no older than an age, or the log's end.
+func (l *Leader) FirstYounger(replica backend.Replica, epoch record.LeaderEpoch, ageMs int64) (int64, error) {
+	// judge applies to all records the lead of the one at an offset. The lead grows with the offset,
+	// so the records up to that one look no older than they are.
+	judge := func(offset int64) (int64, error) {
+		nowMs := l.Clock.NowMs()
+		if l.LogTime != nil {
+			nowMs -= l.LogTime.LeadMs(replica, offset)
+		}
+		return offsetAt(replica, epoch, max(0, nowMs-ageMs))
+	}
+	low := replica.LogStartOffset()
+	high, err := judge(low)
+	if l.LogTime == nil {
+		return high, err
+	}
+	for low < high && err == nil {
+		middle := low + (high-low)/2
+		var young int64
+		young, err = judge(middle)
+		if young > middle {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	return low, err
 }
 
 func (l *Leader) logNowMs() int64 {

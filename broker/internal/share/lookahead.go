@@ -37,7 +37,8 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	defer itemBuffers.Put(buffer)
 	var items []delivery.Item
 	var err error
-	offset := max(scan.From, p.replica.LogStartOffset())
+	logStart := p.replica.LogStartOffset()
+	offset := max(scan.From, logStart)
 	switch {
 	case scan.Recall:
 		offset, err = l.DedupStart(p.replica, p.leaderEpoch, offset, q.Policy.DedupWindowMs)
@@ -51,6 +52,7 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 		switch {
 		case p.queue != q: // the items were classified by another policy
 		case !scan.Recall:
+			q.Trim(logStart)                                      // before Index takes the deleted offsets for unwanted ones
 			q.Index(l.Clock.NowMs(), items, offset, l.pressure()) // also those before an error
 		case err == nil:
 			q.Rewind(offset)

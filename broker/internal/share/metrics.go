@@ -18,7 +18,11 @@ func (l *Leader) Metrics() metrics.Share {
 	}
 	for _, p := range l.loaded() {
 		var counts *queuewire.Counts
-		_, _ = p.withQueue(func(q *delivery.Queue) { counts = new(q.Status(l.Clock.NowMs(), p.readable, 0).Counts) })
+		var status *queuewire.Status
+		_, _ = p.withQueue(func(*delivery.Queue) { // a failure leaves both nil
+			status = new(p.statusLocked(0))
+			counts = &status.Counts
+		})
 		end, err := p.replica.Readable(p.query(0, 0, false))
 		p.mu.Lock()
 		if err == nil && p.window != nil {
@@ -26,10 +30,13 @@ func (l *Leader) Metrics() metrics.Share {
 			m.Partitions = append(m.Partitions, metrics.SharePartition{
 				Group: p.key.Group, Topic: p.topic, Partition: p.key.Partition,
 				Locked: locked, Lag: max(0, end-p.window.StartOffset()-finished),
-				Queue: counts, DeadLetters: p.deadLetters.Load(),
+				Queue: counts, QueueStatus: status, DeadLetters: p.deadLetters.Load(),
 			})
 		}
 		p.mu.Unlock()
+	}
+	for id, h := range l.currentHolds() {
+		m.DeletionHolds = append(m.DeletionHolds, metrics.DeletionHold{Group: h.Group, Topic: h.Topic, Partition: id.Index, Records: h.Records})
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -61,7 +61,8 @@ type sharePartition struct {
 	stateEpoch int32
 	savedStart int64
 
-	deadLetters atomic.Int64 // written since it was opened
+	// Counts of records since it was opened.
+	deadLetters, lockTimeouts, lost atomic.Int64
 
 	mu sync.Mutex
 	// window is nil before the first load and after close. A later load replaces it only if the
@@ -78,6 +79,9 @@ type sharePartition struct {
 	reloads int
 	// Whether the sync and dead-letter goroutines are running. spawnLocked sets and clears them.
 	syncing, deadLettering bool
+	// syncErr is why the last load or save failed and is being retried. handleSyncError sets and
+	// clears it.
+	syncErr error
 	// waiters holds the acknowledgements of unsaved changes, by ascending revision. settleLocked
 	// answers each once: after its save, after a failure, or when the window goes.
 	waiters []waiter
@@ -217,6 +221,7 @@ func (p *sharePartition) expire() {
 		p.disarmLocked() // so that scheduleLocked arms the next deadline
 		timedOut := w.Expire(l.nowMs(), rules)
 		l.lockTimeouts.Add(timedOut)
+		p.lockTimeouts.Add(timedOut)
 	})
 	p.wake()
 }

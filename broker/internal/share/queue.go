@@ -4,8 +4,10 @@ import (
 	"reflect"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share/delivery"
 	"sluice/internal/queue/queuewire"
+	"sluice/protocol/record"
 	"sluice/replication/metadata"
 )
 
@@ -19,7 +21,16 @@ type queueState struct {
 	// readable is the highest end offset seen at the group's isolation level. withQueue raises it,
 	// and a new queue starts from 0, because its isolation level may be stricter.
 	readable int64
-	scanning bool // the scan goroutine is running; spawnLocked sets and clears it
+	// highWatermark is the highest one seen. Under read_committed, the offsets from readable up to
+	// it wait for a transaction.
+	highWatermark int64
+	// flowingAtMs is when withQueue last saw readable advance or reach the high watermark.
+	flowingAtMs int64
+	// unsavedLost counts the unfinished records that have left the log and whose end is not saved.
+	// A stale window cannot tell them from records that an administrator has skipped, so only the
+	// save, which such a window fails, reports them. A new window clears it.
+	unsavedLost int64
+	scanning    bool // the scan goroutine is running; spawnLocked sets and clears it
 	// The errors of the last scan and of the last write of lossless dead letters. A success clears
 	// them, and so does having no dead letter to write.
 	scanErr, deadLetterErr error
@@ -41,18 +52,25 @@ func (p *sharePartition) configureLocked(w *delivery.Window) {
 	case p.queue == nil, before.ReadCommitted != p.settings.ReadCommitted, !reflect.DeepEqual(*features, p.queue.Policy.Queue):
 		p.queue = w.Watch(delivery.NewPolicy(*features, p.key.Group, p.topic))
 		p.readable = 0
+		p.flowingAtMs = p.leader.nowMs()
 	}
 }
 
-// advanceLocked brings the queue up to date. Joining a group does not need READ on the topic, so with
-// an authorizer only a fetch may have undelivered records copied to the dead-letter topic.
+// queueRulesLocked returns the rules of the queue. Joining a group does not need READ on the topic, so
+// with an authorizer only a fetch may have undelivered records copied to the dead-letter topic.
+func (p *sharePartition) queueRulesLocked(forFetch bool) delivery.Rules {
+	rules := rulesOf(p.settings)
+	rules.HoldExpired = !forFetch && p.leader.Config().AuthorizerClassName != ""
+	return rules
+}
+
+// advanceLocked brings the queue up to date.
 func (p *sharePartition) advanceLocked(forFetch bool) {
 	if p.queue != nil {
 		l := p.leader
-		rules := rulesOf(p.settings)
-		rules.HoldExpired = !forFetch && l.Config().AuthorizerClassName != ""
-		events := p.queue.Advance(l.Clock.NowMs(), rules)
+		events := p.queue.Advance(l.Clock.NowMs(), p.queueRulesLocked(forFetch))
 		if events != (delivery.Events{}) {
+			p.unsavedLost += events.Lost
 			l.duplicates.Add(events.Duplicates)
 			l.expired.Add(events.Expired)
 			l.forgottenIDs.Add(events.ForgottenIDs)
@@ -105,12 +123,23 @@ func (p *sharePartition) withQueue(f func(*delivery.Queue)) (called bool, err er
 	if err != nil {
 		return false, replicaError(err)
 	}
+	highWatermark := end
+	if committed {
+		highWatermark, err = p.replica.Readable(p.query(0, 0, false))
+		if err != nil {
+			return false, replicaError(err)
+		}
+	}
 	logStart := p.replica.LogStartOffset()
-	p.update(func(w *delivery.Window) {
+	p.update(func(*delivery.Window) {
 		if p.queue != q {
 			return // end may be for another isolation level
 		}
-		w.Truncate(logStart)
+		q.Trim(logStart)
+		if end > p.readable || end == highWatermark {
+			p.flowingAtMs = p.leader.nowMs()
+		}
+		p.highWatermark = max(p.highWatermark, highWatermark)
 		p.readable = max(p.readable, end)
 		f(q)
 		called = true
@@ -125,14 +154,30 @@ func (l *Leader) Preload(groupID string, id ID) error {
 	return err
 }
 
+// Position returns the first offset that a share group without a saved start offset would read.
+// That is where its loaded partition has started, or else where share.auto.offset.reset points now.
+func (l *Leader) Position(groupID string, id ID, replica backend.Replica, epoch record.LeaderEpoch) (int64, error) {
+	// The reset comes first: a partition that is loaded after the check below resolves a later one.
+	offset, err := offsetAt(replica, epoch, l.Settings(groupID).ResetTimestamp(l.logNowMs()))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	g := l.groups[groupID]
+	if g == nil || g.partitions[id] == nil {
+		return offset, err
+	}
+	p := g.partitions[id]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window == nil {
+		return 0, err // it is loading, and may have chosen any offset
+	}
+	return min(offset, p.window.StartOffset()), err
+}
+
 // Refresh makes the loaded queues notice new records, and offsets that an administrator has changed.
 func (l *Leader) Refresh() {
 	for _, p := range l.loaded() {
-		highWatermark, err := p.replica.Readable(p.query(0, 0, false))
-		if err != nil {
-			continue // Apply closes it
-		}
-		isQueue, _ := p.withQueue(func(q *delivery.Queue) { q.ForgetIdle(l.Clock.NowMs(), highWatermark) })
+		isQueue, _ := p.withQueue(func(q *delivery.Queue) { q.ForgetIdle(l.Clock.NowMs(), p.highWatermark) }) // Apply handles a failure
 		if isQueue {
 			l.recheck(p)
 		}

@@ -2,6 +2,7 @@ package share_test
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -123,22 +125,46 @@ func TestQueue_LooksAhead(t *testing.T) {
 func TestQueue_LosslessDeadLettersWaitForTheirTopic(t *testing.T) {
 	queuetest.Run(t, 1, func(w *queuetest.World) {
 		w.Create(queue.Spec{Name: "q"})
-		w.Set(topic, "dlq.q", "max.message.bytes", "1000")
-		large := ""
-		for range 100 {
-			large += rand.Text()
-		}
-		w.Send("q", "k:small h=1", large)
-		w.Take(w.Worker("q", "q"), "small "+large, kgo.AckReject)
+		worker := w.Worker("q", "q")
+		w.Send("q", "k:first h=1")
+		w.Take(worker, "first", kgo.AckReject)
+		w.Set(topic, "dlq.q", "errors.deadletterqueue.group.enable", "false")
+		w.Send("q", "second")
+		w.Take(worker, "second", kgo.AckReject)
 		w.Pass(40 * time.Second) // longer than Kafka's five attempts
-		if problem := w.Counts("q", "dying=1 dead=1").Partitions[0].Problem; !strings.Contains(problem, "MESSAGE_TOO_LARGE") {
+		w.Counts("q", "dying=1 dead=1")
+		if problem := w.Problems("q", "dead_letter"); !strings.Contains(problem, "errors.deadletterqueue.group.enable") {
 			w.Errorf("problem %q", problem)
 		}
-		w.Set(topic, "dlq.q", "max.message.bytes", "10000")
+		w.Set(topic, "dlq.q", "errors.deadletterqueue.group.enable", "true")
 		w.Pass(2 * time.Second)
-		w.Equal(w.Counts("q", "dead=2").Partitions[0].Problem, "")
+		w.Counts("q", "dead=2")
+		w.Problems("q", "")
 		letters, err := w.Queues.PeekDead(w.Context(), "q", 2)
 		w.Must(err)
-		w.Equal(fmt.Sprintf("%s %s %s", letters[0].Key, letters[0].Headers[0], letters[1].Value), "k {h 1} "+large)
+		w.Equal(fmt.Sprintf("%s %s %s", letters[0].Key, letters[0].Headers[0], letters[1].Value), "k {h 1} second")
+	})
+}
+
+// The source's limit may have been raised since the dead-letter topic was created.
+func TestQueue_LosslessDeadLettersMayExceedTheirTopicsLimit(t *testing.T) {
+	queuetest.Run(t, 3, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "q", Replicas: 3})
+		w.Set(topic, "dlq.q", "max.message.bytes", "1000")
+		w.Set(topic, "dlq.q", "max.decompressed.message.bytes", "1000")
+		large, worker := "", w.Worker("q", "q")
+		for range 200 {
+			large += rand.Text()
+		}
+		for node := range int32(3) { // the target's leader is local once
+			w.Must(w.Cluster.Controls().MoveLeader(w.Context(), "dlq.q", 0, node+1))
+			w.Send("q", large)
+			w.Take(worker, large, kgo.AckReject)
+			w.Pass(2 * time.Second)
+			w.Counts("q", fmt.Sprint("dead=", node+1))
+		}
+		if err := w.Kafka.ProduceSync(w.Context(), jobtext.Records("dlq.q", large)...).FirstErr(); !errors.Is(err, kerr.MessageTooLarge) {
+			w.Errorf("a client's record of the same size: %v", err)
+		}
 	})
 }

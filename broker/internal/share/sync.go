@@ -6,13 +6,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"go.uber.org/zap"
 
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
-	"sluice/protocol/record"
-	"sluice/replication/partition"
 )
 
 // retryBackoff is the pause after a failed load, save or scan.
@@ -36,6 +35,9 @@ func (p *sharePartition) scheduleSyncLocked() {
 
 // handleSyncError closes the partition, or pauses before scheduleLocked starts the step again.
 func (p *sharePartition) handleSyncError(err error) {
+	p.mu.Lock()
+	p.syncErr = err
+	p.mu.Unlock()
 	switch {
 	case err == nil, p.ctx.Err() != nil:
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
@@ -58,7 +60,9 @@ func (p *sharePartition) handleSyncError(err error) {
 func (p *sharePartition) save() error {
 	write := sharestate.Request{Op: sharestate.Write, Key: p.key}
 	var revision delivery.Revision
+	var lost int64
 	loaded := p.update(func(w *delivery.Window) {
+		lost = p.unsavedLost
 		revision, _ = w.Unsaved()
 		write.State = w.Changes()
 	})
@@ -73,6 +77,8 @@ func (p *sharePartition) save() error {
 	p.savedStart = write.StartOffset
 	p.update(func(w *delivery.Window) {
 		w.Saved(revision)
+		p.unsavedLost -= lost
+		p.reportLost(lost, write.StartOffset)
 		// The queue advances before the clients hear, so that the back-off of a confirmed release
 		// has started.
 		p.advanceLocked(false)
@@ -99,6 +105,7 @@ func (p *sharePartition) load(reloads int) error {
 	if !matches && p.ctx.Err() == nil {
 		p.settleLocked(math.MaxUint64, kerr.InvalidRecordState) // their revisions are the old window's
 		p.window = w
+		p.unsavedLost = 0
 		p.stateEpoch = saved.StateEpoch
 		p.savedStart = saved.StartOffset
 		p.queue = nil // or configureLocked would keep the old window's
@@ -114,19 +121,19 @@ func (p *sharePartition) restore(saved sharestate.State) (*delivery.Window, erro
 	if saved.StartOffset != sharestate.Unset {
 		return delivery.Restore(rulesOf(settings), saved), nil
 	}
-	start, err := p.offsetAt(settings.ResetTimestamp(p.leader.logNowMs()))
+	start, err := offsetAt(p.replica, p.leaderEpoch, settings.ResetTimestamp(p.leader.logNowMs()))
 	if err != nil {
 		return nil, err
 	}
 	return delivery.New(start), nil
 }
 
-// offsetAt resolves a ListOffsets timestamp. A time after the last record means the log's end.
-func (p *sharePartition) offsetAt(timestampMs int64) (int64, error) {
-	const latest = -1
-	found, err := p.replica.ListOffset(partition.OffsetQuery{TimestampMs: timestampMs, Isolation: partition.ReadUncommitted, LeaderEpoch: p.leaderEpoch})
-	if err == nil && found.Offset == record.NoOffset && timestampMs != latest {
-		return p.offsetAt(latest)
+// reportLost counts and logs unfinished records of a queue that are no longer in the log.
+func (p *sharePartition) reportLost(records, startOffset int64) {
+	if records == 0 {
+		return
 	}
-	return found.Offset, replicaError(err)
+	p.lost.Add(records)
+	p.logger().Warn("retention, DeleteRecords or compaction removed unfinished records of a queue; they get no dead letters",
+		zap.Int64("records", records), zap.Int64("start_offset", startOffset))
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
 	"sluice/broker/memnet"
@@ -30,15 +32,17 @@ type World struct {
 	Admin   *kadm.Client
 	Queues  *queue.Client
 	Network *memnet.Network
+	Logs    *observer.ObservedLogs // the brokers' warnings and errors
 }
 
 // Run starts a cluster with broker configs of the form KEY=VALUE.
 func Run(t *testing.T, nodes int, test func(*World), configs ...string) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &World{T: t, Network: new(memnet.Network)}
+		core, logs := observer.New(zap.WarnLevel)
+		w := &World{T: t, Network: new(memnet.Network), Logs: logs}
 		overrides := jobtext.Pairs(append(configs, "offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3", "transaction.state.log.num.partitions=1")...)
 		var err error
-		w.Cluster, err = broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: w.Network, Overrides: overrides}, nodes)
+		w.Cluster, err = broker.StartCluster(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: w.Network, Overrides: overrides, Log: zap.New(core)}, nodes)
 		w.Must(err)
 		t.Cleanup(func() { w.Must(w.Cluster.Stop(context.Background())) })
 		w.Kafka = w.Client()
@@ -99,19 +103,66 @@ func (w *World) Send(topic string, jobs ...string) {
 	w.Must(w.Kafka.ProduceSync(w.Context(), jobtext.Records(topic, jobs...)...).FirstErr())
 }
 
+// SendTo is Send to one partition.
+func (w *World) SendTo(topic string, partition int32, jobs ...string) {
+	w.Helper()
+	records := jobtext.Records(topic, jobs...)
+	for _, r := range records {
+		r.Partition = partition
+	}
+	producer := w.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	defer producer.Close()
+	w.Must(producer.ProduceSync(w.Context(), records...).FirstErr())
+}
+
+// AddPartitions raises a topic's number of partitions, and lets every broker learn of it.
+func (w *World) AddPartitions(topic string, total int) {
+	w.Helper()
+	updated, err := w.Admin.UpdatePartitions(w.Context(), total, topic)
+	w.Must(err)
+	w.Must(updated.Error())
+	w.Pass(100 * time.Millisecond)
+}
+
 // Counts checks a queue's counts that are not zero, such as "ready=1 dead=2".
 func (w *World) Counts(name, want string) queue.Description {
 	w.Helper()
 	d, err := w.Queues.Describe(w.Context(), name)
 	w.Must(err)
-	got, names := d.Error, strings.Fields("ready in-flight delayed blocked dying unscanned dead")
-	for i, n := range []int64{d.Ready, d.InFlight, d.Delayed, d.Blocked, d.Dying, d.Unscanned, d.Dead} {
+	got, names := d.Error, strings.Fields("ready in-flight delayed blocked dying unscanned uncommitted dead")
+	for i, n := range []int64{d.Ready, d.InFlight, d.Delayed, d.Blocked, d.Dying, d.Unscanned, d.Uncommitted, d.Dead} {
 		if n != 0 {
 			got += fmt.Sprintf(" %s=%d", names[i], n)
 		}
 	}
 	w.Equal(strings.TrimSpace(got), want)
 	return d
+}
+
+// Problems checks the reasons of a queue's problems, over all partitions, and returns their details.
+func (w *World) Problems(name, want string) (details string) {
+	w.Helper()
+	d, err := w.Queues.Describe(w.Context(), name)
+	w.Must(err)
+	var reasons []string
+	for _, p := range d.Partitions {
+		details += p.Problem
+		for _, problem := range p.Problems {
+			reasons = append(reasons, string(problem.Reason))
+		}
+	}
+	w.Equal(strings.Join(reasons, " "), want)
+	return details
+}
+
+// Logged checks a field of all warnings and errors whose message contains a text.
+func (w *World) Logged(text, field, want string) {
+	w.Helper()
+	var values []string
+	for _, entry := range w.Logs.FilterMessageSnippet(text).All() {
+		values = append(values, fmt.Sprint(entry.ContextMap()[field]))
+	}
+	w.Equal(strings.Join(values, " "), want)
 }
 
 // Worker returns a share consumer.

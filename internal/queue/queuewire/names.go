@@ -36,8 +36,9 @@ const (
 
 // Topic configs.
 const (
-	DeleteOnAck = "sluice.delete.on.ack.enable"
-	Owner       = "sluice.queue.owner"
+	DeleteOnAck    = "sluice.delete.on.ack.enable"
+	KeepFinishedMs = "sluice.finished.retention.ms"
+	Owner          = "sluice.queue.owner"
 )
 
 // MaxDurationMs, 365 days, limits every delay, back-off, TTL and deduplication window.
@@ -62,6 +63,10 @@ const (
 	// RedriveHeader addresses a redriven record to one queue. RedriveMark returns its value.
 	RedriveHeader = "sluice.redrive"
 )
+
+// RedriveSuffix, after a queue's name, makes the transactional ID that redrives its dead letters and
+// the consumer group that records the progress.
+const RedriveSuffix = ".redrive"
 
 // RedriveMark returns CHECKSUM:GROUP. The checksum voids the mark if an application copies the
 // header to another record.

@@ -2,6 +2,7 @@ package queuewire
 
 import (
 	"encoding/json"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -49,6 +50,8 @@ type Counts struct {
 	Blocked   int64 `json:"blocked"`   // behind an earlier record with the same key
 	Dying     int64 `json:"dying"`     // given up, and waiting for the dead letter to be written
 	Unscanned int64 `json:"unscanned"` // offsets that the look-ahead has not reached
+	// Uncommitted counts the offsets from the first open transaction on, under read_committed.
+	Uncommitted int64 `json:"uncommitted"`
 	// OldestAgeMs is the age of the first unfinished record, or 0 if there is none.
 	OldestAgeMs int64 `json:"oldestAgeMs"`
 }
@@ -61,25 +64,74 @@ func (c *Counts) Add(other Counts) {
 	c.Blocked += other.Blocked
 	c.Dying += other.Dying
 	c.Unscanned += other.Unscanned
+	c.Uncommitted += other.Uncommitted
 	c.OldestAgeMs = max(c.OldestAgeMs, other.OldestAgeMs)
 }
 
 // Total returns the number of unfinished records.
 func (c Counts) Total() int64 {
-	return c.Ready + c.InFlight + c.Delayed + c.Blocked + c.Dying + c.Unscanned
+	return c.Ready + c.InFlight + c.Delayed + c.Blocked + c.Dying + c.Unscanned + c.Uncommitted
+}
+
+// Mishaps counts records since the partition's leader loaded the queue.
+type Mishaps struct {
+	LockTimeouts int64 `json:"lockTimeouts"`
+	// Lost records were unfinished when retention, DeleteRecords or compaction removed them.
+	Lost int64 `json:"lost"`
 }
 
 // Status is a partition leader's view of a queue.
 type Status struct {
 	Counts
-	Problem string    `json:"problem,omitempty"` // why deliveries or dead letters are held up
-	Records []Pending `json:"records,omitempty"`
+	Mishaps
+	Problems []Problem `json:"problems,omitempty"`
+	Problem  string    `json:"problem,omitempty"` // the details of Problems, as one text
+	Records  []Pending `json:"records,omitempty"`
+	// HeldBy is the group for which delete on ack keeps records that the queue has finished. The
+	// group coordinator turns it into a Problem, because only it knows whether the client may learn
+	// the name.
+	HeldBy []byte `json:"heldBy,omitempty"`
 }
+
+// Report adds a problem.
+func (s *Status) Report(reason Reason, format string, args ...any) {
+	detail := fmt.Sprintf(format, args...)
+	s.Problems = append(s.Problems, Problem{reason, detail})
+	if s.Problem != "" {
+		s.Problem += "; "
+	}
+	s.Problem += detail
+}
+
+// Problem is a cause, beyond their states, for which records wait or are at risk.
+type Problem struct {
+	Reason Reason `json:"reason"`
+	Detail string `json:"detail"`
+}
+
+// Reason is the kind of a Problem.
+type Reason string
+
+// The reasons. The guide to queues explains each.
+const (
+	OpenTransaction  Reason = "open_transaction"
+	LockLimit        Reason = "lock_limit"
+	LookAheadFull    Reason = "look_ahead"
+	MemoryFull       Reason = "memory"
+	Fragmented       Reason = "fragmented"
+	AwaitsReader     Reason = "awaits_reader"
+	DeadLetterFailed Reason = "dead_letter"
+	ScanFailed       Reason = "scan"
+	SaveFailed       Reason = "save"
+	Retention        Reason = "retention"
+	DeletionHeld     Reason = "deletion_held"
+)
 
 // Pending is an unfinished record.
 type Pending struct {
 	Offset     int64  `json:"offset"`
 	State      string `json:"state"` // ready, in-flight, delayed, blocked or dying
 	Deliveries int16  `json:"deliveries"`
-	DueMs      int64  `json:"dueMs,omitempty"` // Unix time, while delayed
+	DueMs      int64  `json:"dueMs,omitempty"`     // Unix time, while delayed
+	BlockedBy  *int64 `json:"blockedBy,omitempty"` // the previous offset with its key, while blocked
 }

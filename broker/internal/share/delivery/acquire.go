@@ -87,10 +87,8 @@ func (w *Window) lock(nowMs int64, choice *selection) []Grant {
 			s.expiresMs = nowMs + choice.rules.LockMs
 		})
 	}
-	if w.provisional && len(choice.grants) > 0 {
-		// Save the start offset, or the next leader would reset it past these records.
-		w.provisional = false
-		w.revision++
+	if len(choice.grants) > 0 {
+		w.pinStart()
 	}
 	w.tidy()
 	return choice.grants

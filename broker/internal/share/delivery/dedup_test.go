@@ -34,7 +34,7 @@ func TestDedupIndex_AreBounded(t *testing.T) {
 			s.add(digest{i}, 0)
 		}
 	}
-	if unsafe.Sizeof(block{}) > blockBytes || unsafe.Sizeof(dedupSlot{})+4 > dedupSlotBytes {
+	if unsafe.Sizeof(block{})+8 > blockBytes || unsafe.Sizeof(entry{}) > entryBytes || unsafe.Sizeof(dedupSlot{})+4 > dedupSlotBytes {
 		t.Error("the memory estimate is too low")
 	}
 }

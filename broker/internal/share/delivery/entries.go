@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"iter"
+	"maps"
 	"math/bits"
 	"slices"
 	"sort"
@@ -24,16 +25,21 @@ const (
 const (
 	blockOffsets = 64 // the bits of a mask
 	allEntries   = ^uint64(0)
-	blockBytes   = 3200
+
+	// Upper bounds on the memory of a block without its entries, of an entry and of a key.
+	blockBytes, entryBytes, keyBytes = 120, 56, 40
 )
 
 type entry struct {
 	traits
 	// earlier and later are the distances to the unfinished neighbours with the same key, or 0 for
 	// none. push links an entry and remove unlinks it.
-	earlier, later int32
-	phase          phase // only set changes it, because the masks and counts mirror it
-	delivered      bool  // a delivery has failed, so the record already has a saved range
+	earlier, later int64
+	// unwantedAfter is how many unwanted offsets follow it and are to be finished with it.
+	// Queue.attach raises it.
+	unwantedAfter uint16
+	phase         phase // only set changes it, because the masks and counts mirror it
+	delivered     bool  // a delivery has failed, so the record already has a saved range
 }
 
 // wakeMs returns when time next changes the entry's phase.
@@ -48,14 +54,19 @@ func (e *entry) wakeMs() int64 {
 	}
 }
 
+// block holds the entries of 64 offsets. It stores only those that exist, so that a few waiting
+// records among finished ones take little memory.
 type block struct {
-	first   int64
-	wakeMs  int64          // at most that of any entry
-	masks   [phases]uint64 // the entries in each phase
-	entries [blockOffsets]entry
+	first  int64
+	wakeMs int64          // at most that of any entry
+	masks  [phases]uint64 // the offsets in each phase
+	// stored marks the offsets that have an element of entries, in the same order. push adds one,
+	// and it outlives its record until pack.
+	stored  uint64
+	entries []entry
 }
 
-// slot addresses one entry.
+// slot addresses one entry, until the next push or compact.
 type slot struct {
 	*entry
 	block  *block
@@ -70,8 +81,12 @@ type entries struct {
 	// No entry of a phase has an offset below its floor. set lowers it and first raises it.
 	floors [phases]int64
 	// wakeMs is at most that of any block. set lowers it, and wake makes it exact.
-	wakeMs  int64
-	emptied int // blocks that have lost their last entry since compact last freed some
+	wakeMs int64
+
+	live     int64 // entries
+	capacity int64 // of all blocks, in entries
+	removed  int64 // entries, since compact last ran
+	mostKeys int   // the largest size of newest, which a map's memory follows; compact lowers it
 }
 
 // from returns the blocks that end after an offset.
@@ -85,7 +100,11 @@ func (x *entries) from(offset int64) []*block {
 	return x.blocks[sort.Search(len(x.blocks), func(i int) bool { return x.blocks[i].first+blockOffsets > offset }):]
 }
 
-func (b *block) slot(offset int64) slot { return slot{&b.entries[offset-b.first], b, offset} }
+// slot returns an entry that is stored.
+func (b *block) slot(offset int64) slot {
+	before := uint64(1)<<(offset-b.first) - 1
+	return slot{&b.entries[bits.OnesCount64(b.stored&before)], b, offset}
+}
 
 // slot returns an entry that exists.
 func (x *entries) slot(offset int64) slot { return x.from(offset)[0].slot(offset) }
@@ -97,8 +116,10 @@ func (x *entries) within(r Range) iter.Seq[slot] {
 			if b.first > r.Last {
 				return
 			}
-			for at := max(r.First, b.first); at <= min(r.Last, b.first+blockOffsets-1); at++ {
-				if s := b.slot(at); s.phase != absent && !yield(s) {
+			below := max(0, r.First-b.first)
+			for rest := ^b.masks[absent] >> below << below; rest != 0; rest &= rest - 1 {
+				at := b.first + int64(bits.TrailingZeros64(rest))
+				if at > r.Last || !yield(b.slot(at)) {
 					return
 				}
 			}
@@ -164,31 +185,52 @@ func (x *entries) place(nowMs int64, s slot) {
 
 // push adds an entry after all others. The caller sets its phase.
 func (x *entries) push(item *Item) slot {
-	if n := len(x.blocks); n == 0 || item.offset >= x.blocks[n-1].first+blockOffsets {
-		x.blocks = append(x.blocks, &block{first: item.offset &^ (blockOffsets - 1), wakeMs: never, masks: [phases]uint64{absent: allEntries}})
-	}
-	s := x.blocks[len(x.blocks)-1].slot(item.offset)
-	s.traits = item.traits
+	b := x.blockFor(item.offset)
+	x.capacity -= int64(cap(b.entries))
+	b.entries = append(b.entries, entry{traits: item.traits})
+	x.capacity += int64(cap(b.entries))
+	b.stored |= 1 << (item.offset - b.first)
+	x.live++
+	s := b.slot(item.offset)
 	if s.key == 0 {
 		return s
 	}
 	if previous, ok := x.newest[s.key]; ok {
-		s.earlier = int32(s.offset - previous)
+		s.earlier = s.offset - previous
 		x.slot(previous).later = s.earlier
 	} else if x.newest == nil {
 		x.newest = map[uint64]int64{}
 	}
 	x.newest[s.key] = s.offset
+	x.mostKeys = max(x.mostKeys, len(x.newest))
 	return s
+}
+
+// blockFor returns the block of an offset after all entries, and adds it if needed.
+func (x *entries) blockFor(offset int64) *block {
+	expected := 1
+	if n := len(x.blocks); n > 0 {
+		last := x.blocks[n-1]
+		if offset < last.first+blockOffsets {
+			return last
+		}
+		expected = len(last.entries)
+	}
+	b := &block{
+		first: offset &^ (blockOffsets - 1), wakeMs: never,
+		masks: [phases]uint64{absent: allEntries}, entries: make([]entry, 0, expected),
+	}
+	x.blocks = append(x.blocks, b)
+	x.capacity += int64(expected)
+	return b
 }
 
 // remove deletes an entry and unblocks the next one with its key.
 func (x *entries) remove(nowMs int64, s slot) {
 	x.set(s, absent)
-	if s.block.masks[absent] == allEntries {
-		x.emptied++
-	}
-	earlier, later := s.offset-int64(s.earlier), s.offset+int64(s.later)
+	x.live--
+	x.removed++
+	earlier, later := s.offset-s.earlier, s.offset+s.later
 	switch {
 	case s.earlier != 0 && s.later != 0:
 		distance := s.earlier + s.later
@@ -208,17 +250,42 @@ func (x *entries) remove(nowMs int64, s slot) {
 	}
 }
 
-// compact frees the empty blocks, once they are a noticeable part of all.
+// compact frees the memory of removed entries, once they are a noticeable part of all.
 func (x *entries) compact() {
-	if x.emptied <= len(x.blocks)/16 {
+	if x.removed == 0 || x.live > 0 && x.removed <= x.capacity/16 {
 		return
 	}
+	x.removed = 0
 	x.blocks = slices.DeleteFunc(x.blocks, func(b *block) bool { return b.masks[absent] == allEntries })
-	x.emptied = 0
-	if len(x.blocks) == 0 {
-		x.blocks = nil
-		x.newest = nil // a map never shrinks
+	x.capacity = 0
+	for i, b := range x.blocks {
+		// The last block is left alone, as it is still being filled.
+		if i < len(x.blocks)-1 && bits.OnesCount64(^b.masks[absent]) <= cap(b.entries)/4 {
+			b.pack()
+		}
+		x.capacity += int64(cap(b.entries))
 	}
+	if len(x.blocks) < cap(x.blocks)/4 {
+		x.blocks = append([]*block(nil), x.blocks...)
+	}
+	if len(x.newest) < x.mostKeys/4 {
+		x.newest = maps.Collect(maps.All(x.newest)) // a map never shrinks
+		x.mostKeys = len(x.newest)
+	}
+}
+
+func (b *block) pack() {
+	live := ^b.masks[absent]
+	packed := make([]entry, 0, bits.OnesCount64(live))
+	for rest := live; rest != 0; rest &= rest - 1 {
+		packed = append(packed, *b.slot(b.first + int64(bits.TrailingZeros64(rest))).entry)
+	}
+	b.entries = packed
+	b.stored = live
+}
+
+func (x *entries) bytes() int64 {
+	return int64(len(x.blocks))*blockBytes + x.capacity*entryBytes + int64(x.mostKeys)*keyBytes
 }
 
 // wake places the entries whose time has come.

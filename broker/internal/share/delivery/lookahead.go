@@ -1,9 +1,8 @@
 package delivery
 
-import "sluice/internal/queue/queuewire"
-
 const (
-	// LookAhead is how many offsets past the start offset a queue searches for deliverable records.
+	// LookAhead is how many unfinished records a queue indexes in its search for deliverable ones.
+	// Finished records do not count, nor do delayed ones while the broker has memory to spare.
 	LookAhead = 120_000
 	// MaxScan limits the items of one Index call, and how far it overshoots the look-ahead.
 	MaxScan = 8_192
@@ -14,9 +13,9 @@ type Pressure int8
 
 // The levels of Pressure.
 const (
-	Relaxed Pressure = iota // scan the whole look-ahead
-	Tight                   // scan only while few records are deliverable
-	Full                    // scan only the head, and remember no additional IDs
+	Relaxed Pressure = iota // fill the look-ahead
+	Tight                   // count delayed records too, and scan only while few are deliverable
+	Full                    // index only headOffsets records, and remember no additional IDs
 )
 
 // Scan is the read that a queue needs next.
@@ -28,42 +27,73 @@ type Scan struct {
 
 // NextScan returns what to read below endOffset, or false if the look-ahead is complete.
 func (q *Queue) NextScan(endOffset int64, pressure Pressure) (Scan, bool) {
-	start, reach := q.window.StartOffset(), int64(LookAhead)
+	start := q.window.StartOffset()
 	if q.recalled && q.Policy.DedupWindowMs > 0 {
 		q.next = max(q.next, start-DedupHorizon)
 	} else {
 		q.next = max(q.next, start)
 	}
-	if pressure == Full || pressure == Tight && q.counts[fresh] >= headOffsets {
-		reach = headOffsets
-	}
-	return Scan{From: q.next, Recall: !q.recalled}, q.next < min(endOffset, q.base()+reach)
+	q.leapFinished()
+	return Scan{From: q.next, Recall: !q.recalled}, q.next < endOffset && q.hasSpace(pressure)
 }
 
-// base is the start offset, or the first entry if that one's end is not saved yet.
-func (q *Queue) base() int64 { return min(q.window.StartOffset(), q.oldest()) }
+func (q *Queue) hasSpace(pressure Pressure) bool {
+	switch pressure {
+	case Relaxed:
+		return q.live-q.counts[delayed] < LookAhead
+	case Tight:
+		return q.live < LookAhead && q.counts[fresh] < headOffsets
+	default:
+		return q.live < headOffsets
+	}
+}
 
-// Rewind moves the scan back to the offset one deduplication window before Scan.From.
+// leapFinished moves the scan past the finished records at next. A rebuilt queue would otherwise
+// read all that were finished behind a waiting one, which may be billions.
+func (q *Queue) leapFinished() {
+	if q.recalled && q.next <= q.recall.Last {
+		return // the scan is reading them for their IDs
+	}
+	end := q.next
+	for _, s := range q.window.overlapping(Range{q.next, never}) {
+		if !s.finished() || s.unsaved != 0 { // an unsaved end needs the barrier that Index sets
+			break
+		}
+		end = s.Last + 1
+	}
+	switch {
+	case q.Policy.DedupWindowMs == 0:
+		q.next = end
+	case end-q.next > MaxScan: // a shorter run costs less to read than to recall
+		if q.recalled {
+			q.recall.First = q.next
+		}
+		q.recalled = false
+		q.next = end
+	}
+}
+
+// Rewind moves the scan back to the offset one deduplication window before Scan.From, but not into
+// what it has read.
 func (q *Queue) Rewind(offset int64) {
-	q.next = min(q.next, offset)
+	q.recall.Last = q.next - 1
+	q.next = max(q.recall.First, min(q.next, offset))
 	q.recalled = true
 }
 
 // Index takes the result of a Scan that ended before an offset. Offsets without an item are
 // filtered out, aborted, control records or gaps.
 func (q *Queue) Index(nowMs int64, items []Item, end int64, pressure Pressure) {
+	if !q.recalled {
+		return // the scan has leapt since these items were asked for
+	}
 	w := q.window
 	q.scannedMs = nowMs
 	if q.next < w.end {
 		q.barrier = w.revision // these records may have changed before they had entries
 	}
-	limit := q.base() + LookAhead + MaxScan
 	for i := range items {
 		item := &items[i]
-		if item.offset >= limit {
-			end = item.offset
-			break
-		}
 		if item.offset >= q.next {
 			// The ID is remembered first, because a finished record suppresses its duplicates too.
 			duplicate := q.remember(nowMs, item, pressure)
@@ -98,6 +128,7 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	}
 	q.passOver(item.offset)
 	q.next++
+	q.lastPushed = item.offset
 	s := q.push(item)
 	switch {
 	case current.state != available:
@@ -111,8 +142,13 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 
 // passOver marks the offsets from q.next up to end as unwanted.
 func (q *Queue) passOver(end int64) {
-	if r := (Range{max(q.next, q.window.StartOffset()), end - 1}); r.Len() > 0 {
-		q.unwanted = append(q.unwanted, r)
+	r := Range{max(q.next, q.window.StartOffset()), end - 1}
+	switch n := len(q.unwanted); {
+	case r.Len() <= 0:
+	case n > 0 && q.unwanted[n-1].Last+1 == r.First:
+		q.unwanted[n-1].Last = r.Last
+	default:
+		q.unwanted = append(q.unwanted, unwantedRun{r, q.lastPushed})
 	}
 	q.next = max(q.next, end)
 }
@@ -126,39 +162,6 @@ func (q *Queue) ForgetIdle(nowMs, highWatermark int64) {
 
 // Bytes estimates the memory of the queue and its window.
 func (q *Queue) Bytes() int64 {
-	const keyBytes, rangeBytes, spanBytes = 40, 16, 96
-	return int64(len(q.blocks)*blockBytes+len(q.newest)*keyBytes+cap(q.unwanted)*rangeBytes+len(q.ids.ring)*dedupSlotBytes) +
-		q.window.total.spans*spanBytes
-}
-
-var stateNames = [phases]string{fresh: "ready", retry: "ready", delayed: "delayed", blocked: "blocked", expired: "dying", busy: "in-flight"}
-
-// Status counts the unfinished records below endOffset and lists the first peek of them.
-func (q *Queue) Status(nowMs, endOffset int64, peek int) (status queuewire.Status) {
-	w := q.window
-	status.Counts = queuewire.Counts{
-		Ready: q.counts[fresh] + q.counts[retry], Delayed: q.counts[delayed], Blocked: q.counts[blocked],
-		InFlight: max(0, q.counts[busy]-w.total.archiving), Dying: w.total.archiving + q.counts[expired],
-		Unscanned: max(0, endOffset-max(q.next, w.StartOffset())),
-	}
-	if first := q.oldest(); first != never {
-		status.OldestAgeMs = max(0, nowMs-q.slot(first).timestampMs)
-	}
-	for s := range q.within(Range{w.StartOffset(), never}) {
-		if len(status.Records) >= peek {
-			break
-		}
-		current := w.at(s.offset)
-		pending := queuewire.Pending{Offset: s.offset, State: stateNames[s.phase], Deliveries: current.deliveries}
-		switch {
-		case current.finished():
-			continue
-		case current.state == archiving:
-			pending.State = stateNames[expired]
-		case s.phase == delayed:
-			pending.DueMs = s.dueMs
-		}
-		status.Records = append(status.Records, pending)
-	}
-	return status
+	const runBytes, spanBytes = 24, 96
+	return q.entries.bytes() + int64(cap(q.unwanted)*runBytes+len(q.ids.ring)*dedupSlotBytes) + q.window.total.spans*spanBytes
 }

@@ -1,12 +1,15 @@
 package delivery
 
 // The share coordinator stores at most 50,000 ranges per share partition. A queue therefore touches
-// new records only while summary.ranges is below a limit, or within headOffsets of the start offset,
-// which guarantees progress. Skips stop first, because deliveries join the ranges that they leave.
+// an undelivered record only while summary.ranges is below a limit, or within headOffsets of the
+// start offset, which guarantees progress. Skips stop first, because deliveries join the ranges
+// that they leave. Records that deliveries have overtaken stop last, because finishing them is what
+// frees ranges.
 const (
-	headOffsets       = 2_000
-	maxSkipRanges     = 30_000
-	maxDeliveryRanges = 45_000
+	headOffsets        = 2_000
+	maxSkipRanges      = 30_000
+	maxDeliveryRanges  = 43_000
+	maxOvertakenRanges = 45_000
 )
 
 // Queue chooses which of a Window's records to deliver. It is an index over the log and the window
@@ -23,11 +26,13 @@ type Queue struct {
 	entries
 
 	// next is the first offset that has not been scanned. Below it, every unfinished record has an
-	// entry or lies in unwanted. Only Rewind lowers it, and only before the first Index.
+	// entry, or lies in unwanted or in an entry's unwantedAfter. Only Rewind lowers it.
 	next int64
 	// unwanted holds the scanned offsets that got no entry, in ascending order. passOver appends to
-	// it, and skipUnwanted removes those that it has finished.
-	unwanted []Range
+	// it, and skipUnwanted removes those that it has finished or attached to an entry.
+	unwanted []unwantedRun
+	// lastPushed is the offset of the newest entry, which may have been removed, or -1.
+	lastPushed int64
 	// barrier is a revision that must be saved before the queue delivers, expires or skips anything.
 	// The queue learns of changes from the journal, which misses those made before Watch and cannot
 	// apply those to records without an entry. Such a change may still be lost with the leader, so
@@ -36,15 +41,26 @@ type Queue struct {
 	barrier Revision
 
 	ids dedupIndex
-	// recalled means that next has been rewound to find the IDs before the start offset, or that
-	// the policy needs none. Rewind sets it.
-	recalled  bool
+	// recalled means that ids is complete for the record at next, or will be once the scan has read
+	// the records in recall. Watch and leapFinished clear it if the policy deduplicates, and Rewind
+	// sets it.
+	recalled bool
+	// recall holds the finished offsets before the last leap that the scan may read for their IDs.
+	recall    Range
 	scannedMs int64  // the time of the last Index
 	events    Events // since the last Advance
 }
 
 // Events counts what a queue has done with records other than deliver them.
-type Events struct{ Duplicates, Expired, ForgottenIDs int64 }
+type Events struct {
+	Duplicates, Expired, ForgottenIDs int64
+	Lost                              int64 // unfinished, but no longer in the log
+}
+
+type unwantedRun struct {
+	Range
+	after int64 // Queue.lastPushed when it was scanned
+}
 
 // Watch returns a new, empty Queue that replaces any earlier one, or nil for a nil policy.
 func (w *Window) Watch(policy *Policy) *Queue {
@@ -54,7 +70,27 @@ func (w *Window) Watch(policy *Policy) *Queue {
 	if policy == nil {
 		return nil
 	}
-	return &Queue{Policy: policy, window: w, next: w.StartOffset(), barrier: w.revision, recalled: policy.DedupWindowMs == 0}
+	w.pinStart() // a queue counts its records as waiting before it delivers any
+	return &Queue{
+		Policy: policy, window: w, next: w.StartOffset(), lastPushed: -1, barrier: w.revision,
+		recalled: policy.DedupWindowMs == 0, recall: Range{0, -1},
+	}
+}
+
+// Trim gives up the records below the log start offset, and counts the unfinished ones as lost.
+// Every unscanned offset counts, as nothing can tell what it held.
+func (q *Queue) Trim(logStartOffset int64) {
+	w := q.window
+	if logStartOffset <= w.StartOffset() {
+		return
+	}
+	for s := range q.within(Range{w.StartOffset(), logStartOffset - 1}) {
+		if !w.at(s.offset).finished() {
+			q.events.Lost++
+		}
+	}
+	q.events.Lost += w.unfinished(Range{q.next, logStartOffset - 1})
+	w.Truncate(logStartOffset)
 }
 
 // Advance applies the window's saved changes and the passage of time. It returns the events since
@@ -92,6 +128,7 @@ func (q *Queue) apply(nowMs int64, c change) {
 	case acknowledged, archived:
 		for s := range q.within(c.Range) {
 			q.remove(nowMs, s)
+			q.drop(Range{s.offset + 1, s.offset + int64(s.unwantedAfter)})
 		}
 	case available:
 		// A record without an entry was acquired under other settings, and is unwanted now.
@@ -125,16 +162,28 @@ func (q *Queue) drop(r Range) {
 }
 
 // room is how many more ranges an operation may add beyond the head.
-type room struct{ ranges, headEnd int64 }
-
-func (q *Queue) room(limit int64) room {
-	return room{limit - q.window.total.ranges, q.window.StartOffset() + headOffsets}
+type room struct {
+	used, limit int64
+	// The offsets after the head, and after the records that deliveries have overtaken.
+	headEnd, overtakenEnd int64
 }
 
-// fit returns the start of r that may be touched record by record, and charges for it.
+func (q *Queue) room(limit int64) room {
+	w := q.window
+	return room{used: w.total.ranges, limit: limit, headEnd: w.StartOffset() + headOffsets, overtakenEnd: w.end}
+}
+
+// allowed returns the start of r that may be touched record by record.
+func (m *room) allowed(r Range) Range {
+	end := r.First + max(0, m.limit-m.used)
+	end = max(end, m.headEnd, min(m.overtakenEnd, r.First+maxOvertakenRanges-m.used))
+	return Range{r.First, min(r.Last, end-1)}
+}
+
+// fit is allowed, but charges for the result.
 func (m *room) fit(r Range) Range {
-	r.Last = min(r.Last, max(m.headEnd, r.First+max(m.ranges, 0))-1)
-	m.ranges -= r.Len() + 1 // it may split a run of untouched records
+	r = m.allowed(r)
+	m.used += r.Len() + 1 // it may split a run of untouched records
 	return r
 }
 
@@ -156,8 +205,10 @@ func (q *Queue) setBusy(r Range) {
 	}
 }
 
+func (q *Queue) dropsExpired(rules Rules) bool { return q.Policy.DropExpired || !rules.DeadLetters }
+
 func (q *Queue) expire(rules Rules, room *room) {
-	drop := q.Policy.DropExpired || !rules.DeadLetters
+	drop := q.dropsExpired(rules)
 	if !drop && rules.HoldExpired {
 		return
 	}
@@ -184,7 +235,12 @@ func (q *Queue) skipUnwanted(room *room) {
 		r := &q.unwanted[0]
 		s := q.window.at(r.First)
 		part := Range{r.First, min(r.Last, s.Last)}
-		if s.state == available {
+		skip := s.state == available
+		if skip {
+			attached := q.attach(part, r.after)
+			skip = !attached
+		}
+		if skip {
 			fitted := room.fit(Range{r.First, r.First}) // a dropped run is one range, whatever its length
 			if fitted.Len() == 0 {
 				return
@@ -196,6 +252,20 @@ func (q *Queue) skipUnwanted(room *room) {
 			q.unwanted = q.unwanted[1:]
 		}
 	}
+}
+
+// attach leaves unwanted offsets to be finished with the undelivered record just before them, if
+// there is one. Skipping them now would split a run of waiting records into many saved ranges. It
+// refuses a long run, which every new leader would have to scan again.
+func (q *Queue) attach(r Range, offset int64) (attached bool) {
+	for s := range q.within(Range{offset, offset}) {
+		waiting := !s.delivered && (s.phase == delayed || s.phase == blocked)
+		if waiting && offset+int64(s.unwantedAfter)+1 == r.First && r.Last-offset <= MaxScan {
+			s.unwantedAfter = uint16(r.Last - offset)
+			return true
+		}
+	}
+	return false
 }
 
 // Deliverable reports whether a record is due and unblocked.
@@ -246,6 +316,7 @@ func (q *Queue) Revoke(nowMs int64, member string, grants []Grant, gone bool) {
 			switch {
 			case s.state != acquired || s.holder != member || s.deliveries != g.Deliveries:
 			case gone:
+				q.events.Lost += s.Len()
 				q.window.move(s, acknowledged)
 			default:
 				// The acquisition was never saved, so undoing it needs no revision.

@@ -90,7 +90,7 @@ type Window struct {
 	// revision counts the changes that must be saved, and saved is the last durable one.
 	revision, saved Revision
 	// provisional means that the start offset comes from share.auto.offset.reset and was never
-	// saved. New sets it, and the first acquisition clears it.
+	// saved. New sets it, and pinStart clears it.
 	provisional bool
 
 	// Watch resets the next three fields.
@@ -118,6 +118,14 @@ func New(startOffset int64) *Window {
 // StartOffset returns the first offset that is not finished.
 func (w *Window) StartOffset() int64 { return w.pages[0].list[0].First }
 
+// pinStart has a provisional start offset saved, or the next leader would reset it again.
+func (w *Window) pinStart() {
+	if w.provisional {
+		w.provisional = false
+		w.revision++
+	}
+}
+
 // Truncate gives up the records below an offset, whatever their state.
 func (w *Window) Truncate(offset int64) {
 	if offset > w.StartOffset() {
@@ -129,6 +137,9 @@ func (w *Window) Truncate(offset int64) {
 // Counts returns how many offsets from the start offset on are locked, and how many are finished.
 func (w *Window) Counts() (locked, finished int64) { return w.total.locked, w.total.finished }
 
+// maxExactSpans is the size of a queue's window from which it forgets how records were finished.
+const maxExactSpans = 1024
+
 // move changes a record's state and marks it as unsaved.
 func (w *Window) move(s *span, to state) {
 	w.revision++
@@ -137,6 +148,13 @@ func (w *Window) move(s *span, to state) {
 	s.unlock()
 	if to != available {
 		s.cohort = 0
+	}
+	if w.watched && s.finished() && w.total.spans >= maxExactSpans {
+		// Any number of records can finish behind one that waits. Saved with their own states and
+		// counts, they would use up the coordinator's ranges; saved alike, they form one. These two
+		// values override whatever the coordinator holds.
+		s.state = archived
+		s.deliveries = maxCount
 	}
 	if w.watched {
 		w.journal = append(w.journal, change{s.Range, to, s.deliveries, w.revision})

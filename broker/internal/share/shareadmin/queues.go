@@ -99,6 +99,19 @@ func (q *Queues) Serve(ctx context.Context, c *Call) (r Result, err error) {
 	return r, err
 }
 
+// ServeQueues is Queues.Serve, but also initializes the added partitions of the queues that it lists.
+// That happens in the background, and the caller's next sweep loads them.
+func (o *Offsets) ServeQueues(ctx context.Context, c *Call) (Result, error) {
+	result, err := o.Queues.Serve(ctx, c)
+	image := o.State.Image()
+	for _, r := range result.Readers {
+		if t, ok := image.Topic(r.Topic); ok && r.QueuePartitions > 0 && int(r.QueuePartitions) < len(t.Partitions) {
+			go func() { _ = o.grow(string(r.Group)) }() // it ends with Lifetime; the next sweep retries
+		}
+	}
+	return result, err
+}
+
 // localReaders fails unless this broker coordinates all the partitions. ListGroups would silently
 // leave out those that have moved.
 func (q *Queues) localReaders(c *Call) (all []group.Reader, err error) {

@@ -152,8 +152,25 @@ func (o *Offsets) DeleteGroup(id string) error {
 	})
 }
 
-// Partitions returns a group's initialized partitions.
+// grow initializes the partitions that were added to a queue's topics.
+func (o *Offsets) grow(id string) error {
+	outcomes, err := o.Change(id, func(m *group.Machine, nowMs int64) (*group.ShareChange, machine.Effects, error) {
+		return m.GrowQueue(nowMs, id)
+	})
+	for _, failure := range outcomes {
+		err = cmp.Or(err, failure)
+	}
+	return err
+}
+
+// Partitions returns a group's initialized partitions. For a queue these are all partitions of its
+// topics, because a count or a purge that left one out would look complete.
 func (o *Offsets) Partitions(id string) (topics []logrecord.ShareTopic, err error) {
+	if o.Queues.Leader.QueueSettings(id) != nil {
+		if err := o.grow(id); err != nil {
+			return nil, err
+		}
+	}
 	err = o.submit(id, func(m *group.Machine, _ int64) (machine.Effects, error) {
 		topics = m.SharePartitions(id)
 		return machine.Effects{}, nil

@@ -31,3 +31,16 @@ func TestOffsets_ResetFencesAnIdleQueue(t *testing.T) {
 		}
 	})
 }
+
+func TestAddedPartitions_AreCountedAndPurgedWithoutWorkers(t *testing.T) {
+	queuetest.Run(t, 3, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "t", Partitions: 1})
+		w.AddPartitions("t", 3)
+		for partition := range int32(3) {
+			w.SendTo("t", partition, "job")
+		}
+		w.Counts("t", "ready=3")
+		w.Must(w.Queues.Purge(w.Context(), "t"))
+		w.Take(w.Worker("t", "t"), "", 0)
+	})
+}

@@ -1,15 +1,15 @@
 // Package sweep does the periodic work of queues on the partitions that a broker leads. It loads
-// the queues that have no consumers, so that they have counts and their records expire, and it
-// deletes the records that every group has finished (delete on ack).
+// the queues that have no consumers, so that they have counts and their records expire. It deletes
+// the records that every group has finished (delete on ack), and old records that every queue has
+// finished.
 //
 // Invariant: a record is deleted only if every group coordinator has answered, and no group that
-// they listed can still read it.
+// they listed and that the topic waits for can still read it.
 //
 // Concurrency: Run uses one goroutine, and more only within a sweep.
 package sweep
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -32,6 +32,9 @@ type ListReaders func(ctx context.Context, topics []string) ([]group.Reader, err
 type sweeper struct {
 	leader      *share.Leader
 	listReaders ListReaders
+	// laggards holds, for each partition, the group that delete on ack waited for in the last
+	// complete sweep. noteLaggards replaces it.
+	laggards map[share.ID]laggard
 }
 
 // Run sweeps periodically until ctx ends. It has no timer while no group or topic uses the features.
@@ -41,6 +44,7 @@ func Run(ctx context.Context, l *share.Leader, listReaders ListReaders) {
 	for ctx.Err() == nil {
 		trimmed, queues := s.configured()
 		if len(trimmed) == 0 && !queues {
+			s.noteLaggards(nil)
 			select {
 			case <-l.QueuesConfigured():
 			case <-ctx.Done():
@@ -49,22 +53,23 @@ func Run(ctx context.Context, l *share.Leader, listReaders ListReaders) {
 		}
 		err := s.sweep(ctx, trimmed)
 		if err != nil && previous != nil && ctx.Err() == nil { // a single failure is usually a leader change
-			l.Log.Warn("queue sweep failed; idle queues and delete on ack are delayed", zap.Error(err))
+			l.Log.Warn("queue sweep failed; idle queues and the deletion of finished records are delayed", zap.Error(err))
 		}
 		previous = err
 		_ = clock.Sleep(ctx, l.Clock, time.Duration(l.Config().QueueSweepIntervalMs())*time.Millisecond) // the loop checks ctx
 	}
 }
 
-// configured returns the topics that delete on ack, and whether any group is a queue.
+// configured returns the sorted topics that delete finished records, and whether any group is a queue.
 func (s *sweeper) configured() (trimmed []string, queues bool) {
 	broker := s.leader.Config()
 	for r, configs := range s.leader.Image().ConfigResources() {
-		if r.Type == metadata.TopicResource && broker.DeletesOnAck(configs) && !backend.IsInternalTopic(r.Name) {
+		if r.Type == metadata.TopicResource && broker.DeletesFinished(configs) && !backend.IsInternalTopic(r.Name) {
 			trimmed = append(trimmed, r.Name)
 		}
 		queues = queues || r.Type == metadata.GroupResource && broker.Queue(configs) != nil
 	}
+	slices.Sort(trimmed)
 	return trimmed, queues
 }
 
@@ -73,6 +78,7 @@ type led struct {
 	share.ID
 	*metadata.Partition
 	name    string
+	configs map[string]string // of the topic
 	readers []group.Reader
 }
 
@@ -81,26 +87,37 @@ func (s *sweeper) sweep(ctx context.Context, trimmed []string) error {
 	l.Refresh()
 	image := l.Image() // before the readers, so that they are never those of a deleted namesake
 	bounded, cancel := context.WithTimeout(ctx, readersTimeout)
-	readers, incomplete := s.listReaders(bounded, trimmed)
+	// Only delete on ack waits for groups other than queues, which are always listed.
+	onAck := slices.DeleteFunc(slices.Clone(trimmed), func(name string) bool { return !l.Config().DeletesOnAck(topicConfigs(image, name)) })
+	readers, incomplete := s.listReaders(bounded, onAck)
 	cancel()
 	var due []led
-	for _, p := range ledPartitions(image, l.NodeID, readers) {
+	for _, p := range ledPartitions(image, l.NodeID, trimmed, readers) {
 		for _, r := range p.readers {
 			if p.Index < r.QueuePartitions {
 				_ = l.Preload(string(r.Group), p.ID) // fails only if the partition has just moved
 			}
 		}
-		if incomplete == nil && slices.Contains(trimmed, p.name) {
+		if _, found := slices.BinarySearch(trimmed, p.name); found {
 			due = append(due, p)
 		}
 	}
-	err := s.trimAll(ctx, due)
-	return cmp.Or(incomplete, err)
+	if incomplete != nil {
+		return incomplete
+	}
+	return s.trimAll(ctx, due)
 }
 
-// ledPartitions returns the partitions that a broker leads and that have a reader.
-func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []group.Reader) (all []led) {
+func topicConfigs(image *metadata.Image, name string) map[string]string {
+	return image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})
+}
+
+// ledPartitions returns the partitions that a broker leads, of the given topics and the readers'.
+func ledPartitions(image *metadata.Image, self metadata.BrokerID, topics []string, readers []group.Reader) (all []led) {
 	byTopic := map[string][]group.Reader{}
+	for _, name := range topics {
+		byTopic[name] = nil
+	}
 	for _, r := range readers {
 		byTopic[r.Topic] = append(byTopic[r.Topic], r)
 	}
@@ -109,9 +126,10 @@ func ledPartitions(image *metadata.Image, self metadata.BrokerID, readers []grou
 		if !ok {
 			continue
 		}
+		configs := topicConfigs(image, name)
 		for index := range t.Partitions {
 			if p := &t.Partitions[index]; p.Leader == self {
-				all = append(all, led{share.ID{Topic: t.ID, Index: int32(index)}, p, name, readers})
+				all = append(all, led{share.ID{Topic: t.ID, Index: int32(index)}, p, name, configs, readers})
 			}
 		}
 	}

@@ -1,14 +1,17 @@
 package sweep_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
+	"sluice/internal/queue/queuewire"
 )
 
 func at(offset int64) kadm.Offsets { return kadm.Offsets{"t": {0: {Topic: "t", At: offset}}} }
@@ -76,5 +79,88 @@ func TestSweep_LoadsQueuesAfterARestart(t *testing.T) {
 		ends, err := w.Admin.ListEndOffsets(w.Context(), "dlq.t")
 		w.Must(err)
 		w.Equal(ends["dlq.t"][0].Offset, "1")
+	})
+}
+
+func TestSweep_LoadsAddedPartitions(t *testing.T) {
+	queuetest.Run(t, 3, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "t", Partitions: 1, TTL: time.Second})
+		w.AddPartitions("t", 2)
+		w.SendTo("t", 1, "0")
+		w.Pass(16 * time.Second)
+		ends, err := w.Admin.ListEndOffsets(w.Context(), "dlq.t")
+		w.Must(err)
+		w.Equal(ends["dlq.t"][0].Offset, "1")
+	})
+}
+
+// A share group that never got a record would start again at the end of the log.
+func TestDeleteOnAck_IgnoresAGroupThatNeedsNothing(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "t", DeleteOnAck: true})
+		stray := w.Worker("stray", "t")
+		w.Take(stray, "", 0)
+		stray.Close()
+		w.Send("t", "0", "1")
+		w.Take(w.Worker("t", "t"), "0 1", kgo.AckAccept)
+		wantLogStart(w, "2")
+	})
+}
+
+func TestDeleteOnAck_NamesTheGroupThatHoldsIt(t *testing.T) {
+	for name, hold := range map[string]func(*queuetest.World){
+		"a position": func(w *queuetest.World) { w.Must(w.Admin.CommitAllOffsets(w.Context(), "stray", at(0))) },
+		"no position, but starts at the beginning": func(w *queuetest.World) {
+			w.Set(kmsg.ConfigResourceTypeGroupConfig, "stray", "share.auto.offset.reset", "earliest")
+			stray := w.Worker("stray", "t")
+			w.Take(stray, "", 0)
+			stray.Close()
+		},
+		"a member that never commits": func(w *queuetest.World) {
+			w.Client(kgo.ConsumerGroup("stray"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+			w.Pass(5 * time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			queuetest.Run(t, 1, func(w *queuetest.World) {
+				w.Create(queue.Spec{Name: "t", DeleteOnAck: true})
+				hold(w)
+				w.Send("t", "0", "1")
+				w.Pass(70 * time.Second)
+				w.Problems("t", "") // the queue needs the records too
+				w.Take(w.Worker("t", "t"), "0 1", kgo.AckAccept)
+				w.Pass(70 * time.Second)
+				wantLogStart(w, "0")
+				if detail := w.Problems("t", "deletion_held"); !strings.Contains(detail, `"stray"`) {
+					w.Errorf("the problem does not name the group: %s", detail)
+				}
+				w.Logged("delete on ack", "group", "stray")
+			})
+		})
+	}
+}
+
+func TestKeepFinished_DeletesOldRecordsThatNoQueueNeeds(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		advance := func(d time.Duration) { w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), d)) }
+		configs := map[string]*string{"retention.ms": new("-1"), queuewire.KeepFinishedMs: new("3600000")}
+		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, configs, "t"))
+		w.Create(queue.Spec{Name: "t"})
+		w.Must(w.Admin.CommitAllOffsets(w.Context(), "consumers", at(0))) // has only the retention time
+		w.Send("t", "0", "1 delay-ms=999999999", "2")
+		worker := w.Worker("t", "t")
+		w.Take(worker, "0 2", kgo.AckAccept)
+		worker.Close()
+		advance(50 * time.Minute)
+		wantLogStart(w, "0")
+		w.Send("t", "3")
+		advance(20 * time.Minute)
+		wantLogStart(w, "1")
+		w.Must(w.Queues.Purge(w.Context(), "t"))
+		wantLogStart(w, "3")
+		w.Must(w.Queues.Delete(w.Context(), "t"))
+		w.Must(w.Admin.DeleteGroup(w.Context(), "consumers"))
+		advance(time.Hour)
+		wantLogStart(w, "4")
 	})
 }

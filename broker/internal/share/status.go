@@ -1,0 +1,67 @@
+package share
+
+import (
+	"time"
+
+	"sluice/internal/queue/queuewire"
+	"sluice/replication/metadata"
+)
+
+// longTransaction is how long an open transaction may hold a queue up before that is a problem.
+const longTransaction = 10 * time.Second
+
+// Hold is a group that makes no progress and so keeps a partition from deleting on ack.
+type Hold struct {
+	Group, Topic string
+	Offset       int64 // the group's position
+	Records      int64 // from there on, which another group has finished
+}
+
+// SetHolds replaces the holds that the status and the metrics report. The caller must not modify them.
+func (l *Leader) SetHolds(holds map[ID]Hold) { l.holds.Store(&holds) }
+
+func (l *Leader) currentHolds() map[ID]Hold {
+	if holds := l.holds.Load(); holds != nil {
+		return *holds
+	}
+	return nil
+}
+
+// statusLocked says which state each unfinished record of the queue is in, and what else holds them up.
+func (p *sharePartition) statusLocked(peek int) queuewire.Status {
+	l := p.leader
+	status := p.queue.Status(l.Clock.NowMs(), p.readable, peek)
+	status.Uncommitted = max(0, p.highWatermark-max(p.readable, p.window.StartOffset()))
+	status.Mishaps = queuewire.Mishaps{LockTimeouts: p.lockTimeouts.Load(), Lost: p.lost.Load()}
+	if p.syncErr != nil {
+		status.Report(queuewire.SaveFailed, "cannot read or save the delivery state: %v", p.syncErr)
+	}
+	if p.scanErr != nil {
+		status.Report(queuewire.ScanFailed, "%v", p.scanErr)
+	}
+	if p.deadLetterErr != nil {
+		status.Report(queuewire.DeadLetterFailed, "%v", p.deadLetterErr)
+	}
+	if status.Uncommitted > 0 && l.nowMs()-p.flowingAtMs >= longTransaction.Milliseconds() {
+		status.Report(queuewire.OpenTransaction, "records wait for the transaction that is open at offset %d", p.readable)
+	}
+	p.queue.Explain(&status, p.queueRulesLocked(false), l.pressure())
+	p.checkRetentionLocked(&status)
+	if h, held := l.currentHolds()[ID{p.key.Topic, p.key.Partition}]; held && h.Group != p.key.Group && h.Offset < p.window.StartOffset() {
+		status.HeldBy = []byte(h.Group)
+	}
+	return status
+}
+
+// checkRetentionLocked warns before the topic's retention.ms removes unfinished records.
+func (p *sharePartition) checkRetentionLocked(status *queuewire.Status) {
+	l, policy := p.leader, p.queue.Policy
+	topic := l.Config().Topic(l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.topic}))
+	switch retentionMs := topic.RetentionMs; {
+	case retentionMs < 0 || !topic.CleanupPolicyDelete:
+	case max(policy.TTLMs, policy.DelayMs) > retentionMs:
+		status.Report(queuewire.Retention, "the topic's retention.ms (%d) removes records before the queue's TTL or delay ends", retentionMs)
+	case status.OldestAgeMs > retentionMs/2:
+		status.Report(queuewire.Retention, "the oldest record has used more than half of the topic's retention.ms (%d), which removes it even if unfinished", retentionMs)
+	}
+}
