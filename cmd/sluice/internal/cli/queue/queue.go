@@ -19,13 +19,13 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "queue",
-		Short: "Create, inspect, purge, redrive and delete job queues",
+		Short: "Create, inspect, work on, purge, redrive and delete job queues",
 		Long: `A queue is a share group with retries, delays, ordering, routing and dead letters. Producers write to its topic,
 and workers are ordinary share consumers whose group ID is the queue's name.`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newCreate(), newList(), newDescribe(), newPeek(), newPurge(), newRedrive(), newDelete())
+	cmd.AddCommand(newCreate(), newList(), newDescribe(), newPeek(), newWork(), newPurge(), newRedrive(), newDelete())
 	return cmd
 }
 
@@ -53,13 +53,8 @@ func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
 		ctx, cancel := c.Bound(cmd.Context())
 		defer cancel()
 		result, err := o.run(ctx, queue.NewClient(c.Client), cmd.Flags().Arg(0))
-		switch {
-		case errors.Is(err, queue.ErrNotFound):
-			return exit.With(exit.NotFound, err)
-		case errors.As(err, new(*kerr.Error)):
-			return connect.Coded(err)
-		case err != nil:
-			return c.Explain(err)
+		if err != nil {
+			return explain(c, err)
 		}
 		err = format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error { return o.text(w, result) })
 		if err == nil && o.incomplete != nil {
@@ -70,4 +65,17 @@ func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
 	format.AddFlag(cmd)
 	flags.Add(cmd)
 	return cmd
+}
+
+// explain gives an operation's error its advice and exit code. nil stays nil.
+func explain(c *connect.Client, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, queue.ErrNotFound):
+		return exit.With(exit.NotFound, err)
+	case errors.As(err, new(*kerr.Error)):
+		return connect.Coded(err)
+	}
+	return c.Explain(err)
 }

@@ -1,0 +1,126 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/queue"
+	"sluice/internal/client/queue/command"
+)
+
+var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a shell. The job's value is on standard input, and its lock
+is renewed while the command runs. Exit code 0 accepts the job, %d sends it to the dead letters, and any other end retries it.
+
+The first SIGINT or SIGTERM lets the running commands finish. A second one kills them, and their jobs are retried.
+
+  SLUICE_JOB_QUEUE, _TOPIC, _PARTITION, _OFFSET, _TIMESTAMP_MS
+  SLUICE_JOB_DELIVERY     1 for the first attempt
+  SLUICE_JOB_BYTES        the length of the value
+  SLUICE_JOB_KEY          unset if the key is null
+  SLUICE_JOB_HEADER_NAME  NAME is in upper case, with _ for all but ASCII letters and digits; the last header counts
+  SLUICE_JOB_BASE64_KEY, SLUICE_JOB_BASE64_HEADER_NAME
+                          set instead if the bytes are not UTF-8 or contain NUL
+  SLUICE_JOB_OMITTED      how many of these did not fit the %d KiB for the key and headers`, command.RejectCode, command.MaxMetadataBytes>>10)
+
+func newWork() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "work QUEUE -- COMMAND [ARGUMENT...]",
+		Short: "Run a command for each job",
+		Long:  workHelp,
+		Example: `  sluice queue work jobs --concurrency 4 -- ./resize.sh
+  sluice queue work jobs --max 1 -- sh -c 'echo "attempt $SLUICE_JOB_DELIVERY: $(cat)"'`,
+		Args: exit.Args(func(cmd *cobra.Command, args []string) error {
+			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
+				return errors.New("want a queue, then --, then a command")
+			}
+			return nil
+		}),
+	}
+	var flags connect.Flags
+	var options queue.WorkOptions
+	cmd.Flags().IntVar(&options.Concurrency, "concurrency", 1, fmt.Sprintf("run up to `N` commands at a time, at most %d", queue.MaxConcurrency))
+	cmd.Flags().IntVarP(&options.Max, "max", "n", 0, "stop after `N` deliveries")
+	flags.Add(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if options.Concurrency < 1 || options.Concurrency > queue.MaxConcurrency {
+			return exit.Usagef("--concurrency must be from 1 to %d", queue.MaxConcurrency)
+		}
+		if cmd.Flags().Changed("max") && options.Max < 1 {
+			return exit.Usagef("--max must be at least 1")
+		}
+		program := command.Command{Args: args[1:], Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr()}
+		if err := program.Check(); err != nil {
+			return exit.With(exit.Usage, err)
+		}
+		c, err := flags.Open(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, program))
+	}
+	return cmd
+}
+
+func work(ctx context.Context, c *queue.Client, name string, options queue.WorkOptions, program command.Command) error {
+	log := program.Stderr
+	running, kill := context.WithCancel(ctx)
+	defer kill()
+	fetching, drain := context.WithCancel(running)
+	defer drain()
+
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(signals)
+	go func() {
+		for _, step := range []func(){
+			func() {
+				drain()
+				fmt.Fprintln(log, "stopping after the running commands; another signal kills them")
+			},
+			kill,
+		} {
+			select {
+			case <-signals:
+				step()
+			case <-running.Done():
+				return
+			}
+		}
+	}()
+
+	options.Handle = func(job queue.Job) (queue.Outcome, error) { return program.Run(running, job) }
+	options.Done = func(job queue.Job, outcome queue.Outcome, lost error) { writeOutcome(log, job, outcome, lost) }
+	options.Warn = func(err error) { fmt.Fprintln(log, output.Clean(err.Error()+"; retrying")) }
+	err := c.Work(fetching, name, options)
+	if running.Err() != nil {
+		return errors.New("killed the running commands")
+	}
+	return err
+}
+
+// writeOutcome reports every job that is not known to be accepted.
+func writeOutcome(w io.Writer, job queue.Job, outcome queue.Outcome, lost error) {
+	var result string
+	switch {
+	case lost != nil:
+		result = "the job may run again, because " + lost.Error()
+	case outcome.Verdict == queue.Retry:
+		result = "released"
+	case outcome.Verdict == queue.Reject:
+		result = "rejected"
+	default:
+		return
+	}
+	fmt.Fprintln(w, output.Clean(fmt.Sprintf("%s-%d offset %d, delivery %d: %s; %s", job.Topic, job.Partition, job.Offset, job.Delivery, outcome.Reason, result)))
+}
