@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/sharestate"
+	"sluice/protocol/logrecord"
 )
 
 // ReadShareGroupState, version 0: a partition leader loads share partitions and fences earlier
@@ -20,6 +21,7 @@ func (h *Handlers) readShareGroupState(c *Context, request *kmsg.ReadShareGroupS
 				r := &results[i]
 				r.Partition, r.ErrorCode, r.ErrorMessage = p.Partition, code, message
 				r.StateEpoch, r.StartOffset = s.StateEpoch, s.StartOffset
+				logrecord.PutShareLeases(&r.UnknownTags, s.Leases)
 				for _, b := range s.Batches {
 					r.StateBatches = append(r.StateBatches, kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch{
 						FirstOffset: b.First, LastOffset: b.Last, DeliveryState: b.State, DeliveryCount: b.Deliveries,

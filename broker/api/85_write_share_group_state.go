@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/sharestate"
+	"sluice/protocol/logrecord"
 )
 
 // WriteShareGroupState, versions 0 to 1: a partition leader saves delivery state.
@@ -18,6 +19,7 @@ func (h *Handlers) writeShareGroupState(c *Context, request *kmsg.WriteShareGrou
 		response.Topics = append(response.Topics, kmsg.WriteShareGroupStateResponseTopic{TopicID: t.TopicID, Partitions: results})
 		for i, p := range t.Partitions {
 			write := sharestate.State{StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, StartOffset: p.StartOffset, Completed: p.DeliveryCompleteCount}
+			write.Leases = logrecord.GetShareLeases(&p.UnknownTags)
 			for _, b := range p.StateBatches {
 				write.Batches = append(write.Batches, sharestate.Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Deliveries: b.DeliveryCount})
 			}

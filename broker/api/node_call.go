@@ -53,6 +53,8 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return h.callAsUser(c, call.Payload)
 	case noderpc.Queue:
 		return h.callQueue(c, call.Payload)
+	case noderpc.Jobs:
+		return h.callJobs(c, call.Payload)
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}

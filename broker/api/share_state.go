@@ -72,7 +72,7 @@ func (h *Handlers) runStateCall(c *Context, call *stateCall, request kmsg.Reques
 				}
 				err = kafkaerr.FromResponse(code, message)
 			}
-			if code, message := c.detailedError(err); call.op != sharestate.Read || size.add(elementBytes*len(state.Batches)) {
+			if code, message := c.detailedError(err); call.op != sharestate.Read || size.add(elementBytes*(len(state.Batches)+len(state.Leases))) {
 				call.results[i](state, code, message)
 			}
 			all.done()

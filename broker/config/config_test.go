@@ -25,7 +25,10 @@ func TestTable_IsKafkas(t *testing.T) {
 	}
 	defer file.Close()
 	tables := map[string]*table{"broker": brokerTable, "topic": topicTable, "group": groupTable, "client-metrics": clientMetricsTable}
-	seen := map[string]int{"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows), "topic": len(queueTopicRows), "group": len(queueGroupRows)}
+	seen := map[string]int{
+		"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows) + len(sqsBrokerRows),
+		"topic":  len(queueTopicRows) + len(sqsTopicRows), "group": len(queueGroupRows) + len(sqsGroupRows),
+	}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "#") {
 			continue

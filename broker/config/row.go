@@ -130,6 +130,7 @@ var brokerSections = []section{
 	{"Metrics", metricsRows},
 	{"Tiered storage", remoteRows},
 	{"Queues (Sluice only)", queueBrokerRows},
+	{"SQS endpoint (Sluice only)", sqsBrokerRows},
 	{"Sluice only", sluiceRows},
 }
 
@@ -154,8 +155,8 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows})
-	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows})
+	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows}, section{rows: sqsGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )
 

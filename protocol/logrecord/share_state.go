@@ -31,6 +31,7 @@ type ShareState struct {
 	Completed            int32 // finished records at or above StartOffset; -1 if unknown
 	CreatedMs, WrittenMs int64 // snapshots only
 	Batches              []ShareBatch
+	Leases               []ShareLease
 }
 
 // ShareBatch is a run of offsets with the same state.
@@ -114,5 +115,6 @@ func (r ShareRecord) codeValue(c *coder) {
 		c.int16(&b.Deliveries)
 		c.stateTags()
 	})
-	c.stateTags(tagged{name: "DeliveryCompleteCount", set: v.Completed != -1, code: func(c *coder) { c.int32(&v.Completed) }})
+	completed := tagged{name: "DeliveryCompleteCount", set: v.Completed != -1, code: func(c *coder) { c.int32(&v.Completed) }}
+	c.stateTags(completed, taggedLeases(&v.Leases))
 }

@@ -160,7 +160,9 @@ func (w *letterWriter) prepare(ctx context.Context) error {
 	l := w.source.leader
 	broker := l.Config()
 	policy := broker.Share()
-	if w.topic == "" || strings.HasPrefix(w.topic, "__") || !strings.HasPrefix(w.topic, policy.DeadLetterPrefix) {
+	target := metadata.ConfigResource{Type: metadata.TopicResource, Name: w.topic}
+	invited := broker.NamesDeadLetterSource(l.Image().Configs(target), w.source.key.Group)
+	if w.topic == "" || strings.HasPrefix(w.topic, "__") || !invited && !strings.HasPrefix(w.topic, policy.DeadLetterPrefix) {
 		return fmt.Errorf("the topic name must start with %q, and not with two underscores", policy.DeadLetterPrefix)
 	}
 	if _, exists := l.Image().Topic(w.topic); !exists {
@@ -171,7 +173,7 @@ func (w *letterWriter) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	overrides := l.Image().Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: w.topic})
+	overrides := l.Image().Configs(target)
 	if !broker.AcceptsDeadLetters(overrides) {
 		return fmt.Errorf("the topic does not have %s=true", config.DeadLetterTopicKey)
 	}

@@ -90,6 +90,7 @@ type sharePartition struct {
 	timer     clock.Timer
 	timerAtMs int64
 	queueState
+	leaseState
 }
 
 // waiter is an acknowledgement that waits for its revision to be saved.

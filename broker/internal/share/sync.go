@@ -65,6 +65,7 @@ func (p *sharePartition) save() error {
 		lost = p.unsavedLost
 		revision, _ = w.Unsaved()
 		write.State = w.Changes()
+		write.Leases = p.unsavedLeasesLocked()
 	})
 	if !loaded {
 		return nil
@@ -79,6 +80,7 @@ func (p *sharePartition) save() error {
 		w.Saved(revision)
 		p.unsavedLost -= lost
 		p.reportLost(lost, write.StartOffset)
+		p.leasesSavedLocked(revision)
 		// The queue advances before the clients hear, so that the back-off of a confirmed release
 		// has started.
 		p.advanceLocked(false)
@@ -108,6 +110,7 @@ func (p *sharePartition) load(reloads int) error {
 		p.unsavedLost = 0
 		p.stateEpoch = saved.StateEpoch
 		p.savedStart = saved.StartOffset
+		p.restoreLeasesLocked(w, saved.Leases)
 		p.queue = nil // or configureLocked would keep the old window's
 		p.configureLocked(w)
 	}

@@ -22,7 +22,7 @@ import (
 // Key identifies a share partition.
 type Key = logrecord.ShareKey
 
-// State is the durable state of a share partition. Its Batches are immutable.
+// State is the durable state of a share partition. Its Batches and Leases are immutable.
 type State = logrecord.ShareState
 
 // Unset is the start offset of a share partition whose leader has yet to choose one.
@@ -108,6 +108,7 @@ func updated(s State, update *State) State {
 	}
 	s.Completed = update.Completed
 	s.Batches = patch(s.Batches, normalize(update.Batches, s.StartOffset), s.StartOffset)
+	s.Leases = liveLeases(s, update.Leases)
 	return s
 }
 

@@ -110,6 +110,7 @@ func (e *entry) advancedBy(write State) State {
 		u.Completed = write.Completed
 	}
 	u.Batches = normalize(write.Batches, u.StartOffset)
+	u.Leases = write.Leases
 	return u
 }
 

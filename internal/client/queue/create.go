@@ -50,6 +50,10 @@ type Spec struct {
 	DeadLetterTopic string // "dlq." + Name if empty
 	NoDeadLetters   bool
 	Configs         map[string]string // group configs that override the fields above
+	TopicConfigs    map[string]string // for the topic, if Create makes it
+	// DeadLettersReady means that the caller has prepared the dead-letter topic, which may then be
+	// another queue's.
+	DeadLettersReady bool
 }
 
 // Created names the parts of a new queue.
@@ -116,8 +120,10 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err := c.checkGroup(ctx, &s); err != nil {
 		return q, err
 	}
-	if err := c.checkDeadLetters(ctx, q); err != nil {
-		return q, err
+	if !s.DeadLettersReady {
+		if err := c.checkDeadLetters(ctx, q); err != nil {
+			return q, err
+		}
 	}
 	// The configs come first, because running workers fetch as soon as the topic exists.
 	previous, err := c.configure(ctx, s.Name, configs)
@@ -125,7 +131,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 		return q, err
 	}
 	err = c.createSource(ctx, &s, q.Topic)
-	if err == nil && q.DeadLetterTopic != "" {
+	if err == nil && q.DeadLetterTopic != "" && !s.DeadLettersReady {
 		err = retry(ctx, func() error { return c.createDeadLetters(ctx, q, s.Replicas) })
 	}
 	if err != nil {
@@ -248,6 +254,9 @@ func (c *Client) createSource(ctx context.Context, s *Spec, topic string) error 
 		configs[queuewire.DeleteOnAck] = new("true")
 		configs["retention.ms"] = new("-1")
 		configs["segment.bytes"] = new(strconv.Itoa(deleteOnAckSegmentBytes))
+	}
+	for key, value := range s.TopicConfigs {
+		configs[key] = &value
 	}
 	existed, err := c.ensureTopic(ctx, topic, s.Partitions, s.Replicas, configs)
 	if err != nil || !existed || !s.DeleteOnAck {

@@ -39,12 +39,15 @@ const (
 	Queue Method = 3
 	// Report returns a broker's state for a console. The payloads are JSON.
 	Report Method = 4
+	// Jobs works on a queue's records for a user without a share session. The request payload is like
+	// AsUser's; package jobcall defines the bodies.
+	Jobs Method = 5
 )
 
 const (
 	// maxPayloadBytes keeps a call within a frame of 100 MiB, the default of socket.request.max.bytes.
 	maxPayloadBytes = 99 << 20
-	// maxQueryBytes limits the JSON requests, which hold little more than a list of topic names.
+	// maxQueryBytes limits the JSON requests, which hold a list of topic names or 1 MiB of jobs.
 	maxQueryBytes = 4 << 20
 )
 
@@ -58,6 +61,7 @@ var methods = map[Method]struct {
 	AsUser: {"AsUser", maxPayloadBytes, false},
 	Queue:  {"Queue", maxQueryBytes, false},
 	Report: {"Report", maxQueryBytes, false},
+	Jobs:   {"Jobs", maxQueryBytes, false},
 }
 
 func (m Method) String() string {

@@ -54,7 +54,7 @@ func (p *Policy) Classify(nowMs int64, r *record.Record) (Item, bool) {
 	if p.KeyOrder && r.Key != nil {
 		item.key = maphash.Bytes(p.seeds[0], r.Key) | 1
 	}
-	if !redriven {
+	if !redriven && !isDeadLetter(r) {
 		item.id = p.identify(r)
 	}
 	return item, true
@@ -65,7 +65,11 @@ func (p *Policy) times(nowMs int64, r *record.Record) traits {
 	if t.timestampMs < 0 {
 		t.timestampMs = nowMs
 	}
-	if delay := duration(header(r, p.DelayHeader), p.DelayMs); delay > 0 {
+	ownDelay := header(r, p.DelayHeader)
+	if ownDelay != nil && isDeadLetter(r) {
+		ownDelay = nil
+	}
+	if delay := duration(ownDelay, p.DelayMs); delay > 0 {
 		t.dueMs = t.timestampMs + delay
 	}
 	for _, ttl := range [...]int64{p.TTLMs, duration(header(r, p.TTLHeader), 0)} {
@@ -75,6 +79,10 @@ func (p *Policy) times(nowMs int64, r *record.Record) traits {
 	}
 	return t
 }
+
+// isDeadLetter reports whether a record is a lossless dead letter. The delay and the deduplication ID
+// that it has copied were meant for its source queue.
+func isDeadLetter(r *record.Record) bool { return header(r, queuewire.TimestampHeader) != nil }
 
 func (p *Policy) identify(r *record.Record) (id digest) {
 	explicit := header(r, p.DedupHeader)

@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/kafkaerr"
+	"sluice/protocol/logrecord"
 )
 
 // encode returns the RPC for one share partition.
@@ -26,6 +27,7 @@ func encode(r sharestate.Request) kmsg.Request {
 			Partition: index, StateEpoch: r.StateEpoch, LeaderEpoch: r.LeaderEpoch,
 			StartOffset: r.StartOffset, DeliveryCompleteCount: r.Completed,
 		}
+		logrecord.PutShareLeases(&p.UnknownTags, r.Leases)
 		for _, b := range r.Batches {
 			p.StateBatches = append(p.StateBatches, kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch{
 				FirstOffset: b.First, LastOffset: b.Last, DeliveryState: b.State, DeliveryCount: b.Deliveries,
@@ -64,7 +66,7 @@ func decode(response kmsg.Response) (s sharestate.State, err error) {
 	case *kmsg.ReadShareGroupStateResponse:
 		for _, p := range only(r.Topics).Partitions {
 			err = kafkaerr.FromResponse(p.ErrorCode, p.ErrorMessage)
-			s = sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}
+			s = sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset, Leases: logrecord.GetShareLeases(&p.UnknownTags)}
 			for _, b := range p.StateBatches {
 				s.Batches = append(s.Batches, sharestate.Batch{First: b.FirstOffset, Last: b.LastOffset, State: b.DeliveryState, Deliveries: b.DeliveryCount})
 			}

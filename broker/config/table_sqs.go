@@ -1,0 +1,28 @@
+package config
+
+import "sluice/internal/queue/queuewire"
+
+// Apache Kafka has none of these configs. They are Internal, like those of queues.
+
+var sqsBrokerRows = []Row{
+	{Name: "sluice.sqs.address", Type: String, NoDefault: true, Internal: true,
+		Doc: "The HOST:PORT on which a broker serves the Amazon SQS API; if unset, it does not."},
+	{Name: "sluice.sqs.listener.name", Type: String, NoDefault: true, Internal: true,
+		Doc: "The listener whose certificate and logins the SQS endpoint uses; if unset, the first client listener that authenticates."},
+}
+
+var sqsTopicRows = []Row{
+	{Name: queuewire.DeadLetterSources, Type: List, Valid: AnyList, Internal: true,
+		Doc: "The share groups that may write dead letters to the topic although its name lacks `errors.deadletterqueue.topic.name.prefix`."},
+}
+
+var sqsGroupRows = []Row{
+	{Name: queuewire.SQSAttributes, Type: String, Internal: true,
+		Doc: "The queue's SQS attributes that have no config of their own, as JSON. The SQS endpoint maintains it."},
+	{Name: queuewire.SQSTags, Type: String, Internal: true,
+		Doc: "The queue's SQS tags, as JSON. The SQS endpoint maintains it."},
+	{Name: queuewire.SQSMoves, Type: String, Internal: true,
+		Doc: "The queue's latest SQS message move tasks, as JSON. The SQS endpoint maintains it."},
+	{Name: queuewire.SQSCancelMove, Type: String, Internal: true,
+		Doc: "The SQS message move task that was cancelled last. The SQS endpoint maintains it."},
+}

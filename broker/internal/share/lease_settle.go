@@ -1,0 +1,89 @@
+package share
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/internal/share/delivery"
+	"sluice/broker/internal/share/jobcall"
+)
+
+// Settle applies the changes of a jobcall.Settle in order, and returns once they are saved.
+func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outcome, error) {
+	p, err := l.openQueue(ctx, call, call.Partitions[0])
+	if err != nil {
+		return nil, err
+	}
+	var outcomes []jobcall.Outcome
+	saved := make(chan error, 1)
+	// After a leader change, a change may have to wait until the queue has scanned its record.
+	proceed := func(q *delivery.Queue) {
+		_, scanning := q.NextScan(p.readable, l.pressure())
+		for _, c := range call.Changes[len(outcomes):] {
+			standing := q.Standing(claimOf(c.Lease))
+			_, saving := p.window.Unsaved()
+			if standing == delivery.Unknown && c.Offset < p.readable && (scanning || saving) {
+				return
+			}
+			outcomes = append(outcomes, p.changeLocked(c, standing))
+		}
+		p.notifySavedLocked(saved)
+	}
+	l.await(ctx, []*sharePartition{p}, inspectTimeout, func() bool {
+		_, err = p.whenLoaded(proceed)
+		return err != nil || len(outcomes) == len(call.Changes)
+	})
+	if err != nil || len(outcomes) < len(call.Changes) {
+		return nil, cmp.Or[error](err, kerr.CoordinatorLoadInProgress)
+	}
+	return outcomes, awaitSaved(ctx, saved)
+}
+
+// changeLocked applies one change.
+//
+// A record can be finished after its lease has ended, since the work is done. Under key order it
+// cannot: the record's next holder may be at work, and its successor would start beside that.
+func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standing) jobcall.Outcome {
+	l := p.leader
+	switch {
+	case standing == delivery.Over:
+		return jobcall.Gone
+	case standing == delivery.Unknown, standing == delivery.Ended && (!c.Finish || p.queue.Policy.KeyOrder):
+		return jobcall.Lost
+	case c.Finish:
+		p.queue.Finish(claimOf(c.Lease))
+		l.acknowledged[delivery.Accept].Add(1)
+	case c.LeaseMs > jobcall.MaxLeaseMs-max(0, l.Clock.NowMs()-c.ReceivedMs)/1000*1000: // callers count whole seconds
+		return jobcall.TooLong
+	case c.LeaseMs > 0:
+		p.holdLocked(c.Lease, c.LeaseMs)
+		l.acknowledged[delivery.Renew].Add(1)
+	default:
+		p.holdLocked(c.Lease, 0)
+		l.acknowledged[delivery.Release].Add(1)
+	}
+	return jobcall.Done
+}
+
+// holdLocked makes a lease end leaseMs from now, and returns the time of its record's first lease.
+func (p *sharePartition) holdLocked(lease jobcall.Lease, leaseMs int64) (firstMs int64) {
+	nowMs := p.leader.nowMs()
+	lease.Deliveries = p.queue.Hold(claimOf(lease), nowMs+leaseMs)
+	firstMs = p.noteReceiptLocked(lease, leaseMs)
+	if leaseMs == 0 {
+		release := delivery.Ack{Range: delivery.Range{First: lease.Offset, Last: lease.Offset}, Types: []int8{delivery.Release}}
+		_, _ = p.window.Acknowledge(nowMs, rulesOf(p.settings), holderName(lease.Holder), []delivery.Ack{release}) // it is held
+	}
+	return firstMs
+}
+
+func awaitSaved(ctx context.Context, saved <-chan error) error {
+	select {
+	case err := <-saved:
+		return err
+	case <-ctx.Done():
+		return kerr.RequestTimedOut
+	}
+}
