@@ -66,6 +66,9 @@ type Config struct {
 	Admin string
 	// AdminFallback selects a free port, instead of failing, when the port of Admin is in use.
 	AdminFallback bool
+	// SQS is the HOST:PORT on which the broker serves the Amazon SQS API (docs/guides/sqs.md). It
+	// replaces sluice.sqs.address when it is not empty. Port 0 selects a free port.
+	SQS string
 
 	// Network, if set, replaces the system's network; listeners then need an explicit host such as
 	// localhost. Together with Ephemeral it lets the broker run inside a testing/synctest bubble.
@@ -159,6 +162,10 @@ func (c Config) load() (*config.Broker, error) {
 			return nil, err
 		}
 		sources.Overrides["listeners"], sources.Flags["listeners"] = listeners, "--listen"
+	}
+	if c.SQS != "" {
+		sources.Overrides[sqsAddressKey] = c.SQS
+		sources.Flags[sqsAddressKey] = "--sqs"
 	}
 	if c.PublishedPort < 0 || c.PublishedPort > 65535 {
 		return nil, fmt.Errorf("published port %d: want one from 1 to 65535", c.PublishedPort)

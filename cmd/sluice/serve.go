@@ -40,6 +40,7 @@ type serveFlags struct {
 	forwarded string
 	published string
 	admin     string
+	sqs       string
 	set       []string
 	users     []string
 	logLevel  string
@@ -101,6 +102,8 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.forwarded, "forwarded-port", os.Getenv("SLUICE_FORWARDED_PORT"), "the local `PORT` of a tunnel to the listener, such as kubectl port-forward\n($SLUICE_FORWARDED_PORT)")
 	flags.Lookup("forwarded-port").DefValue = ""
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
+	flags.StringVar(&f.sqs, "sqs", os.Getenv("SLUICE_SQS"), "also serve the queues to Amazon SQS clients on `HOST:PORT` ($SLUICE_SQS)")
+	flags.Lookup("sqs").DefValue = ""
 	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
@@ -256,6 +259,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		Ephemeral:   f.ephemeral,
 		Listen:      f.listen,
 		Admin:       f.admin,
+		SQS:         f.sqs,
 		ClusterID:   f.clusterID,
 		Version:     programVersion(),
 		Log:         log,
@@ -288,7 +292,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	if f.ephemeral && f.data != "" {
 		return c, exit.Usagef("--ephemeral cannot be combined with --data")
 	}
-	for flag, address := range map[string]string{"--listen": f.listen, "--admin": f.admin} {
+	for flag, address := range map[string]string{"--listen": f.listen, "--admin": f.admin, "--sqs": f.sqs} {
 		if address == "" || flag == "--admin" && address == "off" {
 			continue
 		}

@@ -27,6 +27,7 @@ import (
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
 	"sluice/broker/internal/security/quota"
+	"sluice/broker/internal/sqs"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
 	"sluice/replication/controller"
@@ -59,6 +60,7 @@ type Node struct {
 	metrics      *metrics.Broker
 	activity     activity.Monitor // records only while a console shows its live view
 	localClients *localclient.Brokers
+	sqs          *sqs.Server   // nil unless sluice.sqs.address is set
 	peers        listenerGroup // controller listeners; server is nil if there are none
 	*role                      // nil on a controller-only node
 
@@ -104,6 +106,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	}
 	n.hasStarted.Store(true)
 	n.ready.Store(true)
+	if n.sqs != nil { // only now do the local clients reach this broker
+		n.sqs.Serve()
+	}
 	n.announce(time.Since(began))
 	return n, nil
 }

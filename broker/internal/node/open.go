@@ -68,6 +68,9 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.bind(); err != nil {
 		return err
 	}
+	if err := n.bindSQS(); err != nil {
+		return err
+	}
 	if err := n.options.Bound(n); err != nil {
 		return err
 	}

@@ -74,6 +74,9 @@ func (n *Node) announce(took time.Duration) {
 	if address := n.options.AdminAddress(); address != "" {
 		fields = append(fields, zap.String("admin", "http://"+address))
 	}
+	if address := n.SQSAddress(); address != "" {
+		fields = append(fields, zap.String("sqs", "http://"+address))
+	}
 	n.log.Info("ready", append(fields, zap.String("version", n.options.Version), zap.Duration("after", took.Round(time.Millisecond)))...)
 }
 

@@ -17,9 +17,12 @@ import (
 // ctx ends first it aborts them. Later calls do nothing.
 func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 	n.servingStopped.Do(func() {
+		if n.sqs != nil { // first, because its requests need the broker
+			err = n.sqs.Shutdown(ctx)
+		}
 		n.ready.Store(false)
 		if n.role != nil {
-			err = n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image())
+			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))
 		}
 	})
 	return err

@@ -75,6 +75,7 @@ type mechanism struct {
 	start    func() exchange
 
 	checkPassword func(user, password string) (Login, bool) // PLAIN and SCRAM
+	secret        secrets                                   // PLAIN and SCRAM
 	validator     *bearer.Validator                         // OAUTHBEARER
 }
 
@@ -214,10 +215,12 @@ func (o Options) newMechanism(ctx context.Context, listener, name string) (*mech
 		}
 		m.start = func() exchange { return &plainExchange{users: users} }
 		m.checkPassword = func(user, password string) (Login, bool) { return Login{}, users.match(user, password) }
+		m.secret = plainSecrets(modules)
 	default:
 		variant := scram.Named(name)
 		m.start = func() exchange { return newScramExchange(variant, o.account) }
 		m.checkPassword = func(user, password string) (Login, bool) { return o.checkScramPassword(variant, user, password) }
+		m.secret = o.tokenSecret
 	}
 	return m, err
 }

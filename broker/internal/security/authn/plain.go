@@ -18,13 +18,21 @@ func (p passwords) match(user, password string) bool {
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1 && known
 }
 
-// plainUsers collects the user_NAME options. The first module that names a user wins.
 func plainUsers(modules []loginModule) passwords {
 	users := passwords{}
+	for user, password := range plainPasswords(modules) {
+		users[user] = sha256.Sum256([]byte(password))
+	}
+	return users
+}
+
+// plainPasswords collects the user_NAME options. The first module that names a user wins.
+func plainPasswords(modules []loginModule) map[string]string {
+	users := map[string]string{}
 	for _, m := range slices.Backward(modules) {
 		for option, password := range m.options {
 			if user, ok := strings.CutPrefix(option, "user_"); ok && m.class == plainModule {
-				users[user] = sha256.Sum256([]byte(password))
+				users[user] = password
 			}
 		}
 	}

@@ -1,0 +1,173 @@
+package sqs
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/share/jobcall"
+	"sluice/broker/internal/sqs/attribute"
+	"sluice/broker/internal/sqs/sqserr"
+	"sluice/internal/acl"
+	"sluice/internal/queue/queuewire"
+)
+
+const arnAttribute = "QueueArn"
+
+// countAttributes are the attributes that only the partitions' leaders know.
+var countAttributes = map[string]func(queuewire.Counts) int64{
+	"ApproximateNumberOfMessages":           visible,
+	"ApproximateNumberOfMessagesNotVisible": func(n queuewire.Counts) int64 { return n.InFlight + n.Dying },
+	"ApproximateNumberOfMessagesDelayed":    func(n queuewire.Counts) int64 { return n.Delayed },
+}
+
+func visible(n queuewire.Counts) int64 { return n.Ready + n.Blocked + n.Unscanned }
+
+type getAttributesInput struct {
+	target
+	AttributeNames []string
+}
+
+type getAttributesOutput struct {
+	Attributes map[string]string `json:",omitempty"`
+}
+
+type setAttributesInput struct {
+	target
+	Attributes map[string]string
+}
+
+func (c *call) getQueueAttributes(in *getAttributesInput) (out getAttributesOutput, err error) {
+	q, err := c.resolve(in.target)
+	if err != nil {
+		return out, err
+	}
+	all := slices.Contains(in.AttributeNames, "All")
+	wantsSettings, wantsCounts := all, all
+	for _, name := range in.AttributeNames {
+		switch {
+		case attribute.Known(name):
+			wantsSettings = true
+		case countAttributes[name] != nil:
+			wantsCounts = true
+		case name != "All" && name != arnAttribute:
+			return out, attribute.Unknown(name)
+		}
+	}
+	values := map[string]string{arnAttribute: c.arn(q.name)}
+	if wantsSettings {
+		if err := c.require(acl.DescribeConfigs, q.name); err != nil {
+			return out, err
+		}
+		maps.Copy(values, q.Values(c.region))
+	}
+	if wantsCounts {
+		counts, err := c.count(q)
+		if err != nil {
+			return out, err
+		}
+		for name, of := range countAttributes {
+			values[name] = strconv.FormatInt(of(counts), 10)
+		}
+	}
+	maps.DeleteFunc(values, func(name, _ string) bool { return !all && !slices.Contains(in.AttributeNames, name) })
+	return getAttributesOutput{values}, nil
+}
+
+func (c *call) count(q *queue) (total queuewire.Counts, err error) {
+	err = c.retry(q, func() error {
+		total = queuewire.Counts{}
+		shards, err := c.shards(q)
+		for _, s := range shards {
+			result, _, err := c.callShard(q, s, jobcall.Count, jobcall.Call{}, nil)
+			if err != nil {
+				return err
+			}
+			total.Add(result.Counts)
+		}
+		return err
+	})
+	return total, err
+}
+
+func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
+	return none{}, c.change(in.target, func(q *queue) (map[string]string, error) {
+		if len(in.Attributes) == 0 {
+			return nil, sqserr.Missing("Attributes")
+		}
+		settings, err := q.With(in.Attributes)
+		switch {
+		case err != nil:
+			return nil, err
+		case settings.FIFO != q.FIFO:
+			return nil, sqserr.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
+		case in.Attributes["RedrivePolicy"] != "":
+			err = c.prepareDeadLetters(q.name, settings)
+		}
+		settings.Modified = c.Clock.NowMs() / 1000
+		return settings.Configs(slices.Collect(maps.Keys(in.Attributes))...), err
+	})
+}
+
+// change alters the group configs that edit derives from a queue. The caller's right to do so is
+// checked first, so that edit's errors reveal nothing to others.
+func (c *call) change(t target, edit func(*queue) (map[string]string, error)) error {
+	return c.exclusively(func() error {
+		q, err := c.resolve(t)
+		if err != nil {
+			return err
+		}
+		if err := c.require(acl.AlterConfigs, q.name); err != nil {
+			return err
+		}
+		configs, err := edit(q)
+		if err != nil {
+			return err
+		}
+		return c.alterGroup(q.name, configs)
+	})
+}
+
+// prepareDeadLetters checks the target of a redrive policy, and makes its topic admit the source's dead
+// letters. The brokers write those without ACLs, so this takes ALTER_CONFIGS on that topic.
+func (c *call) prepareDeadLetters(source string, settings attribute.Settings) error {
+	name := settings.Redrive.Target
+	if name == "" {
+		return nil
+	}
+	invalid := func(reason string) error { return sqserr.Invalid("RedrivePolicy", c.arn(name), reason) }
+	if !c.maySee(name) {
+		return c.require(acl.Describe, name)
+	}
+	switch dead := c.lookUp(name); {
+	case name == source:
+		return invalid("A queue cannot be its own dead-letter queue.")
+	case dead == nil || dead.own == nil:
+		return invalid("Dead letter target does not exist.")
+	case dead.FIFO != settings.FIFO:
+		return invalid("Dead-letter queue must be same type of queue as the source.")
+	case !dead.AllowsSource(source):
+		return invalid("The RedriveAllowPolicy of the dead-letter queue does not allow this queue.")
+	}
+	admits := func() bool {
+		configs := topicConfigs(c.Image(), name)
+		return c.Config().AcceptsDeadLetters(configs) && c.Config().NamesDeadLetterSource(configs, source)
+	}
+	if admits() {
+		return nil
+	}
+	err := c.alter(kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: config.DeadLetterTopicKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: new("true")},
+			{Name: queuewire.DeadLetterSources, Op: kmsg.IncrementalAlterConfigOpAppend, Value: &source},
+		},
+	})
+	if err == nil {
+		c.awaitMetadata(admits)
+	}
+	return err
+}

@@ -1,0 +1,186 @@
+package sqs
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/share/jobcall"
+	"sluice/broker/internal/sqs/sqserr"
+	"sluice/internal/clock"
+	"sluice/internal/kafkaerr"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+const (
+	// patience is how long a request is retried while a leader moves or loads. It outlasts the default
+	// broker.session.timeout.ms, after which a crashed leader is replaced.
+	patience     = 15 * time.Second
+	firstBackoff = 5 * time.Millisecond
+	maxBackoff   = 250 * time.Millisecond
+)
+
+// A shard is some partitions of one topic that have the same leader.
+type shard struct {
+	topic      *metadata.Topic
+	leader     metadata.BrokerID
+	partitions []int32
+}
+
+// shards returns all of a queue's partitions, in a random order so that none starves.
+func (c *call) shards(q *queue) (all []shard, err error) {
+	topics, err := c.topics(q)
+	for _, t := range topics {
+		led := map[metadata.BrokerID][]int32{}
+		for _, index := range rand.Perm(len(t.Partitions)) {
+			leader := t.Partitions[index].Leader
+			led[leader] = append(led[leader], int32(index))
+		}
+		for leader, partitions := range led {
+			all = append(all, shard{t, leader, partitions})
+		}
+	}
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all, err
+}
+
+// callShard makes one attempt at an operation of package jobcall.
+func (c *call) callShard(q *queue, s shard, op kmsg.Key, request jobcall.Call, batch []byte) (result jobcall.Result, batches []byte, err error) {
+	if s.leader < 0 {
+		return result, nil, kerr.LeaderNotAvailable
+	}
+	request.Queue = q.name
+	request.Topic = s.topic.ID
+	request.Partitions = s.partitions
+	body, err := c.Brokers.CallJobs(c.ctx, int32(s.leader), c.user, clientID, op, jobcall.Encode(&request, batch))
+	if errors.Is(err, kerr.InvalidConfig) { // the leader's metadata is behind this node's, or ahead of it
+		return result, nil, kafkaerr.New(kerr.LeaderNotAvailable, "The partition's leader does not know the queue.")
+	}
+	if err != nil {
+		return result, nil, err
+	}
+	batches, err = jobcall.Decode(body, &result)
+	return result, batches, err
+}
+
+// callPartition runs an operation on a partition's leader, wherever that is or moves to.
+func (c *call) callPartition(q *queue, topic uuid.UUID, index int32, op kmsg.Key, request jobcall.Call, batch []byte) (result jobcall.Result, err error) {
+	err = c.retry(q, func() error {
+		t, exists := c.Image().TopicByID(topic)
+		if !exists || int(index) >= len(t.Partitions) {
+			return sqserr.ErrNoQueue
+		}
+		result, _, err = c.callShard(q, shard{t, t.Partitions[index].Leader, []int32{index}}, op, request, batch)
+		return err
+	})
+	return result, err
+}
+
+// retry repeats a step on a queue until it succeeds, fails through the caller's fault, or has failed
+// for too long.
+func (c *call) retry(q *queue, step func() error) error {
+	var giveUp time.Duration
+	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		err := step()
+		if err == nil || sqserr.From(err).SenderFault() {
+			return err
+		}
+		if c.lookUp(q.name) == nil {
+			return sqserr.ErrNoQueue
+		}
+		giveUp = cmp.Or(giveUp, c.Clock.Elapsed()+patience)
+		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil || clock.Sleep(c.ctx, c.Clock, backoff) != nil {
+			return err
+		}
+	}
+}
+
+// withKafka calls use with a Kafka client that acts as the caller.
+func (c *call) withKafka(use func(*kgo.Client) error) error {
+	kafka, err := c.Brokers.NewClient(c.ctx, c.user, c.NodeID, kgo.ClientID(clientID), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	return use(kafka)
+}
+
+// exclusively runs a change to a queue, while this node runs no other.
+func (c *call) exclusively(change func() error) error {
+	select {
+	case c.changing <- struct{}{}:
+		defer func() { <-c.changing }()
+		return change()
+	case <-c.ctx.Done():
+		return c.ctx.Err()
+	}
+}
+
+// alterGroup sets configs of a queue's group, and removes those whose value is "". It returns once
+// this node's metadata has them, so that the caller's next request does too.
+func (c *call) alterGroup(name string, configs map[string]string) error {
+	if err := checkLengths(configs); err != nil {
+		return err
+	}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		entry := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(configs[key])}
+		if configs[key] == "" {
+			entry = kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+		}
+		resource.Configs = append(resource.Configs, entry)
+	}
+	if err := c.alter(resource); err != nil {
+		return err
+	}
+	c.awaitMetadata(func() bool {
+		current := groupConfigs(c.Image(), name)
+		return !slices.ContainsFunc(resource.Configs, func(e kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
+			return current[e.Name] != configs[e.Name]
+		})
+	})
+	return nil
+}
+
+// checkLengths refuses a value that is too long for a config. Only JSON with many escapes can be.
+func checkLengths(configs map[string]string) error {
+	for _, value := range configs {
+		if len(value) > math.MaxInt16 {
+			return sqserr.InvalidAttributeValue.Errorf("A queue's tags, and its attributes, may each take %d bytes as JSON.", math.MaxInt16)
+		}
+	}
+	return nil
+}
+
+func (c *call) alter(resource kmsg.IncrementalAlterConfigsRequestResource) error {
+	return c.withKafka(func(kafka *kgo.Client) error {
+		request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+		response, err := request.RequestWith(c.ctx, kafka)
+		if err != nil {
+			return err
+		}
+		for _, r := range response.Resources {
+			err = cmp.Or(err, kafkaerr.FromResponse(r.ErrorCode, r.ErrorMessage))
+		}
+		return err
+	})
+}
+
+// awaitMetadata waits briefly for a committed change to reach this node. It does not fail: somebody
+// else may have changed the same thing since.
+func (c *call) awaitMetadata(arrived func() bool) {
+	for backoff := time.Millisecond; backoff < 2*time.Second && !arrived(); backoff *= 2 {
+		if clock.Sleep(c.ctx, c.Clock, backoff) != nil {
+			return
+		}
+	}
+}

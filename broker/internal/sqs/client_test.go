@@ -1,0 +1,220 @@
+package sqs_test
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/broker/memnet"
+	"sluice/internal/queue/queuetest"
+)
+
+type (
+	object = map[string]any
+	texts  = map[string]string
+)
+
+// client calls one node's endpoint. Apart from try, its methods fail the test on an error.
+type client struct {
+	*testing.T
+	network     *memnet.Network
+	address     string
+	key, secret string // requests are signed if key is set
+}
+
+// run starts a cluster in virtual time, with a client of its first node.
+func run(t *testing.T, nodes int, test func(*queuetest.World, client), configs ...string) {
+	queuetest.Run(t, nodes, func(w *queuetest.World) { test(w, clientOf(w, 1)) }, append(configs, "sluice.sqs.address=localhost:9324")...)
+}
+
+func clientOf(w *queuetest.World, node int) client {
+	return client{T: w.T, network: w.Network, address: w.Cluster.Nodes()[node-1].SQSAddress()}
+}
+
+type message struct {
+	MessageID                                   string
+	ReceiptHandle, Body, MD5OfMessageAttributes string
+	Attributes                                  texts
+	MessageAttributes                           map[string]texts
+}
+
+// response has the fields of all actions.
+type response struct {
+	status int
+	header http.Header
+	code   string // from x-amzn-query-error; "" for a success
+
+	Type                                              string `json:"__type"`
+	Message, QueueURL, NextToken, TaskHandle          string
+	MessageID, SequenceNumber, MD5OfMessageAttributes string
+	QueueURLs                                         []string
+	Attributes, Tags                                  texts
+	Messages                                          []message
+	Successful, Failed, Results                       []object
+}
+
+func (c client) post(header http.Header, body []byte) (*http.Response, []byte) {
+	c.Helper()
+	request, _ := http.NewRequestWithContext(c.Context(), http.MethodPost, "http://"+c.address+"/", bytes.NewReader(body))
+	request.Header = header
+	got, err := (&http.Transport{DialContext: c.network.DialContext, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		c.Fatal(err)
+	}
+	defer got.Body.Close()
+	text, err := io.ReadAll(got.Body)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return got, text
+}
+
+// try calls an action on a queue, which may be "".
+func (c client) try(action, queue string, in object) (r response) {
+	c.Helper()
+	all := object{"QueueUrl": "http://anywhere/000000000000/" + queue}
+	for key, value := range in {
+		all[key] = value
+	}
+	body, _ := json.Marshal(all)
+	header := http.Header{"X-Amz-Target": {"AmazonSQS." + action}}
+	if c.key != "" {
+		c.sign(header, body)
+	}
+	got, text := c.post(header, body)
+	if err := json.Unmarshal(text, &r); err != nil {
+		c.Fatalf("%s: %v: %s", action, err, text)
+	}
+	r.status, r.header = got.StatusCode, got.Header
+	r.code, _, _ = strings.Cut(got.Header.Get("X-Amzn-Query-Error"), ";")
+	return r
+}
+
+func (c client) sign(header http.Header, body []byte) {
+	const signed = "host;x-amz-date;x-amz-target"
+	stamp := time.Now().UTC().Format("20060102T150405Z")
+	scope := stamp[:8] + "/eu-west-1/sqs/aws4_request"
+	canonical := fmt.Sprintf("POST\n/\n\nhost:%s\nx-amz-date:%s\nx-amz-target:%s\n\n%s\n%x", c.address, stamp, header.Get("X-Amz-Target"), signed, sha256.Sum256(body))
+	key := []byte("AWS4" + c.secret)
+	for _, text := range append(strings.Split(scope, "/"), fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", stamp, scope, sha256.Sum256([]byte(canonical)))) {
+		h := hmac.New(sha256.New, key)
+		h.Write([]byte(text))
+		key = h.Sum(nil)
+	}
+	header.Set("X-Amz-Date", stamp)
+	header.Set("Authorization", fmt.Sprintf("AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x", c.key, scope, signed, key))
+}
+
+func (c client) do(action, queue string, in object) response {
+	c.Helper()
+	r := c.try(action, queue, in)
+	if r.status != http.StatusOK {
+		c.Fatalf("%s %s: %s: %s", action, queue, r.code, r.Message)
+	}
+	return r
+}
+
+// refused expects an error whose code ends with the given one.
+func (c client) refused(code, action, queue string, in object) {
+	c.Helper()
+	if r := c.try(action, queue, in); !strings.HasSuffix(r.code, code) {
+		c.Errorf("%s %.200v: got %d %s %s, want %s", action, in, r.status, r.code, r.Message, code)
+	}
+}
+
+func (c client) equal(got any, want string) {
+	c.Helper()
+	if fmt.Sprint(got) != want {
+		c.Fatalf("got %v, want %s", got, want)
+	}
+}
+
+// create takes attributes as names and values in turn.
+func (c client) create(queue string, attributes ...string) {
+	c.Helper()
+	all := texts{}
+	if strings.HasSuffix(queue, ".fifo") {
+		all = texts{"FifoQueue": "true", "ContentBasedDeduplication": "true"}
+	}
+	for i := 0; i < len(attributes); i += 2 {
+		all[attributes[i]] = attributes[i+1]
+	}
+	c.do("CreateQueue", "", object{"QueueName": queue, "Attributes": all})
+}
+
+// send sends each body. On a FIFO queue, its first letter is its message group.
+func (c client) send(queue string, bodies ...string) (last response) {
+	c.Helper()
+	for _, body := range bodies {
+		in := object{"MessageBody": body}
+		if strings.HasSuffix(queue, ".fifo") {
+			in["MessageGroupId"] = body[:1]
+		}
+		last = c.do("SendMessage", queue, in)
+	}
+	return last
+}
+
+// receive expects these bodies, separated by spaces, from one receive without a wait.
+func (c client) receive(queue, want string) []message {
+	c.Helper()
+	return c.receiveWith(queue, nil, want)
+}
+
+func (c client) receiveWith(queue string, options object, want string) []message {
+	c.Helper()
+	in := object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"}}
+	for key, value := range options {
+		in[key] = value
+	}
+	messages := c.do("ReceiveMessage", queue, in).Messages
+	var bodies []string
+	for _, m := range messages {
+		bodies = append(bodies, m.Body)
+	}
+	c.equal(strings.Join(bodies, " "), want)
+	return messages
+}
+
+func (m message) handle() object { return object{"ReceiptHandle": m.ReceiptHandle} }
+
+func (m message) hiddenFor(seconds int) object {
+	return object{"ReceiptHandle": m.ReceiptHandle, "VisibilityTimeout": seconds}
+}
+
+func (c client) attributes(queue string) texts {
+	c.Helper()
+	return c.do("GetQueueAttributes", queue, object{"AttributeNames": []string{"All"}}).Attributes
+}
+
+// counts returns the visible, in-flight and delayed messages.
+func (c client) counts(queue string) string {
+	c.Helper()
+	a := c.attributes(queue)
+	return a["ApproximateNumberOfMessages"] + " " + a["ApproximateNumberOfMessagesNotVisible"] + " " + a["ApproximateNumberOfMessagesDelayed"]
+}
+
+func arn(queue string) string { return "arn:aws:sqs:us-east-1:123456789012:" + queue }
+
+func redriveTo(queue string, receives int) string {
+	return fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":%d}`, arn(queue), receives)
+}
+
+func scrape(c client, address string) string {
+	request, _ := http.NewRequestWithContext(c.Context(), http.MethodGet, "http://"+address+"/metrics", nil)
+	response, err := (&http.Transport{DialContext: c.network.DialContext, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		c.Fatal(err)
+	}
+	defer response.Body.Close()
+	var text strings.Builder
+	io.Copy(&text, response.Body)
+	return text.String()
+}

@@ -1,0 +1,131 @@
+package sqs_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sluice/internal/queue/queuetest"
+)
+
+func TestAttributesAndTags(t *testing.T) {
+	run(t, 1, func(w *queuetest.World, c client) {
+		c.do("CreateQueue", "", object{"QueueName": "q", "tags": texts{"a": "1", "b": "2"}})
+		c.do("TagQueue", "q", object{"Tags": texts{"c": "3"}})
+		c.do("UntagQueue", "q", object{"TagKeys": []string{"a"}})
+		c.equal(c.do("ListQueueTags", "q", nil).Tags, "map[b:2 c:3]")
+
+		changed := texts{"VisibilityTimeout": "43200", "DelaySeconds": "5", "MessageRetentionPeriod": "60", "MaximumMessageSize": "1024", "Policy": "{}"}
+		c.do("SetQueueAttributes", "q", object{"Attributes": changed})
+		c.do("CreateQueue", "", object{"QueueName": "q", "Attributes": changed})
+		got := c.attributes("q")
+		for name, want := range changed {
+			c.equal(got[name], want)
+		}
+		c.send("q", "a")
+		c.equal(c.counts("q"), "0 0 1")
+		w.Pass(61 * time.Second)
+		c.equal(c.counts("q"), "0 0 0")
+	})
+}
+
+func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
+	run(t, 1, func(_ *queuetest.World, c client) {
+		c.create("dead")
+		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+		for _, name := range []string{"dead", "q"} { // the topic of dead is kept, because q uses it
+			c.send(name, "held", "waiting")
+			c.receiveWith(name, object{"MaxNumberOfMessages": 1}, "held")
+			c.do("DeleteQueue", name, nil)
+			c.refused("NonExistentQueue", "SendMessage", name, object{"MessageBody": "a"})
+			c.create(name)
+			c.send(name, "new")
+			c.receive(name, "new")
+		}
+	})
+}
+
+func TestListQueues_Pages(t *testing.T) {
+	run(t, 1, func(_ *queuetest.World, c client) {
+		for _, name := range []string{"a2", "a1", "b", "a3"} {
+			c.create(name)
+		}
+		first := c.do("ListQueues", "", object{"QueueNamePrefix": "a", "MaxResults": 2})
+		last := c.do("ListQueues", "", object{"QueueNamePrefix": "a", "MaxResults": 2, "NextToken": first.NextToken})
+		c.equal(fmt.Sprintln(len(first.QueueURLs), last.QueueURLs, last.NextToken == ""), "2 [http://"+c.address+"/123456789012/a3] true\n")
+	})
+}
+
+func TestDeadLetters(t *testing.T) {
+	for _, suffix := range []string{"", ".fifo"} {
+		run(t, 1, func(w *queuetest.World, c client) {
+			source, dead := "q"+suffix, "dead"+suffix
+			c.create(dead)
+			c.create(source, "RedrivePolicy", redriveTo(dead, 2))
+			c.equal(c.attributes(source)["RedrivePolicy"], redriveTo(dead, 2))
+			c.equal(len(c.do("ListDeadLetterSourceQueues", dead, nil).QueueURLs), "1")
+			in := object{"MessageBody": "a", "MessageGroupId": "g", "MessageAttributes": object{"n": texts{"DataType": "Number", "StringValue": "1"}}}
+			if suffix == "" {
+				in["DelaySeconds"] = 10 // which must not apply again
+			} else {
+				c.do("DeleteMessage", dead, object{"ReceiptHandle": sendAndReceive(c, dead, "a")}) // nor may this ID suppress it
+			}
+			sent := c.do("SendMessage", source, in)
+			for range 2 {
+				w.Pass(31 * time.Second)
+				c.receive(source, "a")
+			}
+			w.Pass(31 * time.Second)
+			c.receive(source, "")
+			letter := c.receiveWith(dead, object{"VisibilityTimeout": 0}, "a")[0]
+			c.equal(letter.MessageID, sent.MessageID)
+			c.equal(letter.Attributes["ApproximateReceiveCount"]+letter.Attributes["DeadLetterQueueSourceArn"], "3"+arn(source))
+			c.equal(letter.MD5OfMessageAttributes, sent.MD5OfMessageAttributes)
+
+			c.do("StartMessageMoveTask", "", object{"SourceArn": arn(dead)})
+			w.Pass(time.Second)
+			moved := c.receive(source, "a")[0]
+			c.equal(moved.Attributes["ApproximateReceiveCount"]+moved.MD5OfMessageAttributes, "1"+sent.MD5OfMessageAttributes)
+			c.equal(c.counts(dead), "0 0 0")
+			c.equal(c.lastTask(dead), "COMPLETED 1 of 1")
+		})
+	}
+}
+
+func sendAndReceive(c client, queue, body string) (handle string) {
+	c.send(queue, body)
+	return c.receive(queue, body)[0].ReceiptHandle
+}
+
+func (c client) lastTask(queue string) string {
+	task := c.do("ListMessageMoveTasks", "", object{"SourceArn": arn(queue)}).Results[0]
+	return fmt.Sprint(task["Status"], " ", task["ApproximateNumberOfMessagesMoved"], " of ", task["ApproximateNumberOfMessagesToMove"])
+}
+
+func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
+	run(t, 3, func(w *queuetest.World, c client) {
+		other := clientOf(w, 2)
+		c.create("dead")
+		start := object{"SourceArn": arn("dead"), "DestinationArn": arn("q"), "MaxNumberOfMessagesPerSecond": 1}
+		c.refused("ResourceNotFoundException", "StartMessageMoveTask", "", start)
+		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+		c.send("dead", "1", "2", "3", "4", "5", "6", "7", "8")
+
+		c.do("StartMessageMoveTask", "", object{"SourceArn": arn("dead")}) // these messages have no source
+		w.Pass(time.Second)
+		c.equal(other.lastTask("dead")+", "+c.counts("dead"), "FAILED 0 of 8, 8 0 0")
+
+		task := c.do("StartMessageMoveTask", "", start)
+		w.Pass(2500 * time.Millisecond)
+		other.refused("InvalidParameterValue", "StartMessageMoveTask", "", start)
+		other.do("CancelMessageMoveTask", "", object{"TaskHandle": task.TaskHandle})
+		w.Pass(2 * time.Second)
+		c.equal(other.lastTask("dead")+", "+c.counts("q")+", "+c.counts("dead"), "CANCELLED 3 of 8, 3 0 0, 5 0 0")
+
+		c.do("StartMessageMoveTask", "", start)
+		w.Pass(500 * time.Millisecond)
+		w.Must(w.Cluster.Controls().StopNode(w.Context(), 1))
+		w.Pass(time.Second)
+		c.equal(other.lastTask("dead"), "FAILED 1 of 5")
+	})
+}

@@ -1,0 +1,208 @@
+package sqs
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"sluice/broker/internal/share/jobcall"
+	"sluice/broker/internal/sqs/attribute"
+	"sluice/broker/internal/sqs/message"
+	"sluice/broker/internal/sqs/receipt"
+	"sluice/broker/internal/sqs/sqserr"
+	"sluice/internal/clock"
+	"sluice/protocol/record"
+)
+
+type receiveInput struct {
+	target
+	MaxNumberOfMessages, VisibilityTimeout, WaitTimeSeconds *int64
+	// Older clients ask for system attributes by the first list, and newer ones by the second.
+	AttributeNames, MessageSystemAttributeNames []string
+	MessageAttributeNames                       []string
+}
+
+type receiveOutput struct {
+	Messages []receivedMessage `json:",omitempty"`
+}
+
+type receivedMessage struct {
+	MessageID              string `json:"MessageId"`
+	ReceiptHandle          string
+	MD5OfBody, Body        string
+	Attributes             map[string]string  `json:",omitempty"`
+	MD5OfMessageAttributes string             `json:",omitempty"`
+	MessageAttributes      message.Attributes `json:",omitempty"`
+}
+
+// delivery is a leased record.
+type delivery struct {
+	handle          receipt.Handle
+	firstReceivedMs int64
+	record          record.Record
+	message.Incoming
+}
+
+// bounded returns a numeric parameter, or its default.
+func bounded(name string, value *int64, otherwise, low, high int64) (int64, error) {
+	switch {
+	case value == nil:
+		return otherwise, nil
+	case *value < low || *value > high:
+		return 0, sqserr.Invalid(name, *value, "Must be between "+strconv.FormatInt(low, 10)+" and "+strconv.FormatInt(high, 10)+", if provided.")
+	}
+	return *value, nil
+}
+
+func (c *call) receiveMessage(in *receiveInput) (out receiveOutput, err error) {
+	q, err := c.resolve(in.target)
+	if err != nil {
+		return out, err
+	}
+	count, countErr := bounded("MaxNumberOfMessages", in.MaxNumberOfMessages, 1, 1, maxBatchEntries)
+	visibility, visibilityErr := bounded("VisibilityTimeout", in.VisibilityTimeout, q.Visibility, 0, attribute.MaxVisibility)
+	wait, waitErr := bounded("WaitTimeSeconds", in.WaitTimeSeconds, q.Wait, 0, attribute.MaxWait)
+	if err := cmp.Or(countErr, visibilityErr, waitErr); err != nil {
+		return out, err
+	}
+	deliveries, err := c.receive(q, jobcall.Call{MaxRecords: count, LeaseMs: visibility * 1000}, time.Duration(wait)*time.Second)
+	systemNames := slices.Concat(in.AttributeNames, in.MessageSystemAttributeNames)
+	for _, d := range deliveries {
+		attributes := d.Attributes.Select(in.MessageAttributeNames)
+		out.Messages = append(out.Messages, receivedMessage{
+			MessageID: d.Origin.ID(), ReceiptHandle: d.handle.Encode(q.name), Body: d.Body, MD5OfBody: message.BodyMD5(d.Body),
+			Attributes: c.systemAttributes(q, &d, systemNames), MessageAttributes: attributes, MD5OfMessageAttributes: attributes.MD5(),
+		})
+	}
+	return out, err
+}
+
+func (c *call) systemAttributes(q *queue, d *delivery, names []string) map[string]string {
+	if len(names) == 0 {
+		return nil
+	}
+	values := map[string]string{
+		"SenderId":                         cmp.Or(d.SenderID, attribute.Account),
+		"SentTimestamp":                    strconv.FormatInt(d.Origin.TimestampMs, 10),
+		"ApproximateReceiveCount":          strconv.FormatInt(d.EarlierDeliveries+int64(d.handle.Deliveries), 10),
+		"ApproximateFirstReceiveTimestamp": strconv.FormatInt(d.firstReceivedMs, 10),
+		"MessageGroupId":                   d.GroupID,
+		"MessageDeduplicationId":           d.DedupID,
+		message.TraceHeader:                d.TraceHeader,
+	}
+	if q.FIFO {
+		values["SequenceNumber"] = sequenceNumber(d.handle.Offset)
+	}
+	if d.SourceQueue != "" {
+		values["DeadLetterQueueSourceArn"] = c.arn(d.SourceQueue)
+	}
+	all := slices.Contains(names, "All")
+	maps.DeleteFunc(values, func(name, value string) bool { return value == "" || !all && !slices.Contains(names, name) })
+	return values
+}
+
+// receive leases records, and waits for some if there are none. A shutdown ends the wait early.
+func (c *call) receive(q *queue, request jobcall.Call, wait time.Duration) (deliveries []delivery, err error) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	defer context.AfterFunc(c.stopping, cancel)()
+	c = c.within(ctx)
+	deadline := c.Clock.Elapsed() + wait
+	for polls := 0; err == nil && len(deliveries) == 0; polls++ {
+		if polls > 1 { // other receivers are faster, or a leader cannot deliver what it has announced
+			_ = clock.Sleep(ctx, c.Clock, firstBackoff) // poll fails if ctx has ended
+		}
+		err = c.retry(q, func() error {
+			deliveries, err = c.poll(q, request, deadline-c.Clock.Elapsed())
+			return err
+		})
+		if c.Clock.Elapsed() >= deadline {
+			break
+		}
+	}
+	if c.stopping.Err() != nil && wait > 0 {
+		return deliveries, nil
+	}
+	return deliveries, err
+}
+
+// poll asks each leader in turn. If none has a record, it waits until one may have. It fails only if
+// no leader responds, so the partitions that are available go on being served.
+func (c *call) poll(q *queue, request jobcall.Call, wait time.Duration) ([]delivery, error) {
+	shards, err := c.shards(q)
+	if err != nil {
+		return nil, err
+	}
+	waitMs := (max(wait, 0) + time.Millisecond - 1).Milliseconds()
+	if len(shards) == 1 {
+		request.WaitMs = waitMs
+	}
+	responded, full := false, false
+	for _, s := range shards {
+		result, batches, failure := c.callShard(q, s, jobcall.Receive, request, nil)
+		if failure == nil && len(result.Received) > 0 {
+			return q.deliveries(s, result, batches)
+		}
+		err = cmp.Or(err, failure)
+		responded = responded || failure == nil
+		full = full || result.Full
+	}
+	switch {
+	case !responded:
+		return nil, err
+	case full && waitMs == 0 && !q.FIFO:
+		return nil, sqserr.OverLimit.Errorf("The queue has %d messages in flight on a partition. Delete some before you receive more.", jobcall.MaxLeases)
+	case len(shards) > 1 && waitMs > 0:
+		c.awaitDeliverable(q, shards, waitMs)
+	}
+	return nil, c.ctx.Err()
+}
+
+// awaitDeliverable waits on all leaders at once. They lease nothing, because more than one might.
+func (c *call) awaitDeliverable(q *queue, shards []shard, waitMs int64) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	defer cancel()
+	var waits sync.WaitGroup
+	for _, s := range shards {
+		waits.Go(func() {
+			defer cancel()
+			if _, _, err := c.within(ctx).callShard(q, s, jobcall.Receive, jobcall.Call{WaitMs: waitMs}, nil); err != nil {
+				_ = clock.Sleep(ctx, c.Clock, maxBackoff) // then poll looks for the new leader
+			}
+		})
+	}
+	waits.Wait()
+}
+
+// deliveries pairs the leases of a result with their records. The batches may hold other records too.
+func (q *queue) deliveries(s shard, result jobcall.Result, batches []byte) (found []delivery, err error) {
+	leases := result.Received
+	for len(batches) > 0 && len(leases) > 0 {
+		var batch record.Batch
+		batch, batches, err = record.Split(batches)
+		if err != nil {
+			return nil, err
+		}
+		for r, err := range batch.Records(0) {
+			if err != nil {
+				return nil, err
+			}
+			i := slices.IndexFunc(leases, func(l jobcall.Received) bool { return l.Offset == r.Offset })
+			if i < 0 {
+				continue
+			}
+			found = append(found, delivery{
+				handle:          receipt.Handle{Topic: s.topic.ID, Partition: result.Partition, Lease: leases[i].Lease},
+				firstReceivedMs: leases[i].FirstReceivedMs,
+				record:          r,
+				Incoming:        message.FromRecord(q.headers, s.topic.Name, result.Partition, &r),
+			})
+			leases = leases[i+1:]
+		}
+	}
+	return found, nil
+}

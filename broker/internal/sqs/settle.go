@@ -1,0 +1,138 @@
+package sqs
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/broker/internal/share/jobcall"
+	"sluice/broker/internal/sqs/attribute"
+	"sluice/broker/internal/sqs/receipt"
+	"sluice/broker/internal/sqs/sqserr"
+	"sluice/protocol/uuid"
+)
+
+// settlement is the deletion of a message, or a change of its visibility.
+type settlement struct {
+	ReceiptHandle     string
+	VisibilityTimeout *int64
+}
+
+type settleInput struct {
+	target
+	settlement
+}
+
+type settleBatchInput struct {
+	target
+	Entries []struct {
+		entryID
+		settlement
+	}
+}
+
+// What a settlement does.
+const (
+	deleting   = true
+	postponing = false
+)
+
+func (c *call) deleteMessage(in *settleInput) (none, error) { return c.settleOne(in, deleting) }
+
+func (c *call) changeMessageVisibility(in *settleInput) (none, error) {
+	return c.settleOne(in, postponing)
+}
+
+func (c *call) deleteMessageBatch(in *settleBatchInput) (batchOutput[entryID], error) {
+	return c.settleBatch(in, "DeleteMessageBatchRequestEntry", deleting)
+}
+
+func (c *call) changeMessageVisibilityBatch(in *settleBatchInput) (batchOutput[entryID], error) {
+	return c.settleBatch(in, "ChangeMessageVisibilityBatchRequestEntry", postponing)
+}
+
+func (c *call) settleOne(in *settleInput, finish bool) (none, error) {
+	q, err := c.resolve(in.target)
+	if err != nil {
+		return none{}, err
+	}
+	return none{}, c.settle(q, []settlement{in.settlement}, finish)[0]
+}
+
+func (c *call) settleBatch(in *settleBatchInput, kind string, finish bool) (out batchOutput[entryID], err error) {
+	q, err := c.resolve(in.target)
+	if err != nil {
+		return out, err
+	}
+	if err := checkBatch(kind, in.Entries); err != nil {
+		return out, err
+	}
+	var ids []entryID
+	var settlements []settlement
+	for _, e := range in.Entries {
+		ids = append(ids, e.entryID)
+		settlements = append(settlements, e.settlement)
+	}
+	return collect(ids, ids, c.settle(q, settlements, finish))
+}
+
+// settle returns the error of each settlement. It makes one call for each partition.
+func (c *call) settle(q *queue, settlements []settlement, finish bool) []error {
+	type partition struct {
+		topic uuid.UUID
+		index int32
+	}
+	errs := make([]error, len(settlements))
+	changes, sources := map[partition][]jobcall.Change{}, map[partition][]int{}
+	for i, s := range settlements {
+		handle, change, err := c.parseSettlement(q, s, finish)
+		errs[i] = err
+		if err == nil {
+			p := partition{handle.Topic, handle.Partition}
+			changes[p] = append(changes[p], change)
+			sources[p] = append(sources[p], i)
+		}
+	}
+	for p, indexes := range sources {
+		result, err := c.callPartition(q, p.topic, p.index, jobcall.Settle, jobcall.Call{Changes: changes[p]}, nil)
+		if err == nil && len(result.Outcomes) != len(indexes) {
+			err = kerr.UnknownServerError
+		}
+		for n, i := range indexes {
+			errs[i] = err
+			if err == nil {
+				errs[i] = settlements[i].errorOf(result.Outcomes[n], finish)
+			}
+		}
+	}
+	return errs
+}
+
+func (c *call) parseSettlement(q *queue, s settlement, finish bool) (h receipt.Handle, change jobcall.Change, err error) {
+	if s.ReceiptHandle == "" {
+		return h, change, sqserr.Missing("ReceiptHandle")
+	}
+	h, ok := receipt.Parse(q.name, s.ReceiptHandle)
+	t, exists := c.Image().TopicByID(h.Topic) // it does not if the queue has been deleted and created again
+	if !ok || !exists || int(h.Partition) >= len(t.Partitions) {
+		return h, change, sqserr.ReceiptHandleIsInvalid.Errorf("The input receipt handle \"%.600s\" is not a valid receipt handle.", s.ReceiptHandle)
+	}
+	if finish {
+		return h, jobcall.Change{Lease: h.Lease, Finish: true}, nil
+	}
+	if s.VisibilityTimeout == nil {
+		return h, change, sqserr.Missing("VisibilityTimeout")
+	}
+	seconds, err := bounded("VisibilityTimeout", s.VisibilityTimeout, 0, 0, attribute.MaxVisibility)
+	return h, jobcall.Change{Lease: h.Lease, LeaseMs: seconds * 1000}, err
+}
+
+func (s settlement) errorOf(outcome jobcall.Outcome, finish bool) error {
+	switch {
+	case outcome == jobcall.Done, outcome == jobcall.Gone && finish:
+		return nil
+	case outcome == jobcall.TooLong:
+		return sqserr.Invalid("VisibilityTimeout", *s.VisibilityTimeout, "Total VisibilityTimeout for the message is beyond the limit [43200 seconds].")
+	case finish:
+		return sqserr.Invalid("ReceiptHandle", s.ReceiptHandle, "The receipt handle has expired.")
+	}
+	return sqserr.Invalid("ReceiptHandle", s.ReceiptHandle, "Message does not exist or is not available for visibility timeout change.")
+}

@@ -1,0 +1,107 @@
+// Package sqs serves the JSON protocol of Amazon SQS on a broker's queues (docs/guides/sqs.md).
+//
+// The endpoint stores nothing. A queue's attributes are the configs of its share group, which it reads
+// from this node's metadata. Messages go to their partition's leader as calls of package jobcall, and
+// changes to queues are Kafka requests of a local client. Both run as the caller, so the brokers apply
+// its ACLs and quotas; the endpoint itself authorizes only what it reveals from the metadata. Any broker
+// can thus serve any request, with a receipt handle from any other.
+//
+// Concurrency: each request runs on its own goroutine, and so does each move task.
+package sqs
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/web"
+	"sluice/broker/internal/web/login"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+)
+
+// portName names the endpoint in logs, metrics and the audit log.
+const portName = "sqs"
+
+// clientID is the client ID of the endpoint's requests, for quotas.
+const clientID = "sluice-sqs"
+
+// Options are the dependencies of a Server.
+type Options struct {
+	NodeID        int32
+	Config        func() *config.Broker
+	Image         func() *metadata.Image
+	Brokers       *localclient.Brokers
+	Authenticator *authn.Authenticator
+	Authorizer    *authz.Authorizer // nil allows everything
+	// TLS returns the TLS of a Kafka listener, or nil.
+	TLS            func(listener string) *tls.Config
+	MaxConnections int
+	Responded      func(status int)
+	Clock          clock.Clock
+	Log            *zap.Logger
+}
+
+// Server is the endpoint of one run of a node.
+type Server struct {
+	Options
+	http   *web.Server
+	logins *login.Checker
+	queues queueCache
+
+	// stopping ends with Shutdown. Long polls and move tasks end with it.
+	stopping context.Context
+	stop     context.CancelFunc
+
+	bodyBytes atomic.Int64 // read for the requests in progress; see maxBufferedBytes
+	// changing holds a token during each change to a queue. Most read a config and write it back.
+	changing chan struct{}
+	moves    sync.WaitGroup
+	moving   atomic.Int64 // the goroutines in moves
+}
+
+// New returns a server that owns listener, unless it fails. Serve starts it.
+func New(listener net.Listener, o Options) (*Server, error) {
+	name := o.Config().SQSListenerName()
+	accounts, found := login.SelectListener(o.Config(), name)
+	if !found {
+		return nil, fmt.Errorf("sluice.sqs.listener.name=%s: this node has no such listener", name)
+	}
+	s := &Server{Options: o, changing: make(chan struct{}, 1)}
+	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.logins = login.NewChecker(login.Options{
+		Port: portName, Listener: accounts, Config: o.Config,
+		Authenticator: func() (*authn.Authenticator, bool) { return o.Authenticator, true }, // Serve follows the node's start
+	})
+	s.http = web.NewServer(web.Options{
+		Name: portName, Listener: listener, Handler: s, Log: o.Log,
+		TLS: o.TLS(accounts.Name), MaxConnections: o.MaxConnections, Responded: o.Responded,
+	})
+	return s, nil
+}
+
+// Addr returns the bound address.
+func (s *Server) Addr() net.Addr { return s.http.Addr() }
+
+// Serve starts serving in the background. The broker must already serve Kafka clients.
+func (s *Server) Serve() { s.http.Serve() }
+
+// Shutdown ends the long polls and the move tasks, and waits for the other requests until ctx ends. It
+// may be called again, and without Serve.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop()
+	err := s.http.Shutdown(ctx)
+	s.changing <- struct{}{} // a request that outlives ctx may be starting a move task
+	defer func() { <-s.changing }()
+	s.moves.Wait()
+	return err
+}
