@@ -385,10 +385,11 @@ full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node rol
 
 full-operations: compat-operations proof-migration ## the cluster and migration guides
 
-full-queues: build ## queue models, the example workers, and comparisons with RabbitMQ and Kafka
+full-queues: build ## queue models, the example workers, SQS clients, and comparisons with RabbitMQ and Kafka
 	go test -count=1 ./broker/internal/share/delivery -run TestQueueModel -seeds 1024
 	go test -count=1 ./broker/internal/share -run TestQueue_Failovers -seeds 25
-	$(COMPAT) go test -count=1 -timeout 30m ./queues/...
+	$(COMPAT) go test -count=1 -timeout 30m ./queues/... ./sqs/...
+	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestSQSUnderFaults -v -args -rounds 10
 
 .PHONY: bench-queues
 bench-queues: build ## the queue benchmarks that match BENCH

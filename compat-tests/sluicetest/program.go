@@ -121,6 +121,9 @@ func (p *Program) Wait(limit time.Duration) int {
 	return p.cmd.ProcessState.ExitCode()
 }
 
+// PID is the process's id.
+func (p *Program) PID() int { return p.cmd.Process.Pid }
+
 // Output is the last of what the process has printed.
 func (p *Program) Output() string { return p.out.String() }
 
