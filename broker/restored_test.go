@@ -119,3 +119,44 @@ func (c *restoredMajority) electControllerAgain() {
 		c.must(c.startNodes(0, 1))
 	}
 }
+
+// Both histories reuse leader epochs, so their logs can differ in a way that no fetch reveals.
+func TestRestoredMajority_RecordsOnBothSides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newDiskCluster(t, []*vfs.Mem{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()})
+		c.must(c.start())
+		c.createTopic("events", "delete")
+		want := c.produce(c.client(), "events", "a")
+		c.must(c.stop())
+		// Node 3 runs in both histories, so that each goes through the same elections.
+		backup := cloneDisks(c.disks)
+		c.must(c.start())
+		c.createTopic("last", "delete")
+		time.Sleep(10 * time.Second) // for a full ISR
+		c.must(c.lead(0))
+		c.produce(c.client(), "events", "discarded")
+		c.must(c.stop())
+		discarded := c.disks[2]
+		c.disks = backup
+		c.must(c.start())
+		time.Sleep(10 * time.Second)
+		c.must(c.lead(0))
+		want = slices.Concat(want, c.produce(c.client(), "events", "kept", "later"))
+		c.must(c.stop())
+
+		c.disks[2] = discarded
+		c.must(checkpoint.WriteFile(discarded, damageDataDir+"/__cluster_metadata-0/discard-diverged", nil))
+		c.must(c.startNodes(0, 1))
+		c.must(c.start())
+		time.Sleep(40 * time.Second)
+		for node := range c.nodes {
+			c.must(c.lead(node))
+			if got := c.records(); !slices.Equal(got, want) {
+				t.Errorf("node %d serves %q, want %q", node+1, got, want)
+			}
+		}
+		if !strings.Contains(c.logged(), "kept aside") {
+			t.Errorf("the discarded records were not kept:\n%s", c.logged())
+		}
+	})
+}

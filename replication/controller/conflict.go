@@ -10,6 +10,7 @@ import (
 
 	"sluice/protocol/record"
 	"sluice/replication/quorum"
+	"sluice/storage/vfs"
 )
 
 // This file stops a node whose committed metadata contradicts the leader's, and carries out the
@@ -68,7 +69,7 @@ func (c *Controller) diverged(evidence error) error {
 }
 
 func (c *Controller) discardStep() string {
-	return fmt.Sprintf("create the empty file %s/%s and start again: this node keeps a copy of the files, fetches the log from the leader, "+
+	return fmt.Sprintf("create the empty file %s/%s and start again: this node keeps a copy of the files, fetches the metadata and its replicated partitions again, "+
 		"and renames the directories of topics that the leader does not know to *-stray", c.dir, divergedConsentFile)
 }
 
@@ -85,15 +86,23 @@ func (c *Controller) warnIfBehind(m quorum.Message) {
 		zap.String("next_step", "if the controllers were restored from a backup, stop this node, "+c.discardStep()))
 }
 
+// DiscardsHistory reports whether Open will discard the metadata log in dir, which is Options.Dir,
+// because the operator has chosen the history of other nodes.
+func DiscardsHistory(fsys vfs.FS, dir string) (bool, error) {
+	_, err := fsys.Stat(dir + "/" + partitionDir + "/" + divergedConsentFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // discardDiverged empties the log if the operator has consented. The consent is removed last, so
 // the next start finishes the work after a crash.
 func (c *Controller) discardDiverged() error {
 	fsys, consent := c.options.FS, c.dir+"/"+divergedConsentFile
-	_, err := fsys.Stat(consent)
+	consented, err := DiscardsHistory(fsys, c.options.Dir)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
+	case !consented:
 		return err
 	case c.soleVoter():
 		return fmt.Errorf("this node is the only controller, so it cannot fetch the log again: remove %s", consent)

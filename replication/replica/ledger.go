@@ -34,6 +34,9 @@ type ledger struct {
 	// final, but it does not say which. They all count as unverified, so the replica takes the
 	// records from a peer that has them. It is cleared once no such gap is left.
 	AcceptedTo int64 `json:"accepted_to,omitempty"`
+	// Foreign means that the log was written under metadata that has been discarded. MarkForeign sets
+	// it, and the next audit turns it into a loss.
+	Foreign bool `json:"foreign,omitempty"`
 }
 
 // offsetRange is the offsets from From up to To, exclusive.

@@ -88,7 +88,9 @@ func (r *Replica) distrust(f findings) error {
 	if !ok {
 		return nil
 	}
-	l, alone := f.current.loss, len(p.Replicas) == 1
+	alone := len(p.Replicas) == 1
+	f.current = f.current.withoutForeign(r.LogStartOffset(), r.LogEndOffset(), alone)
+	l := f.current.loss
 	withholds := l.Doubt > recovery.None && r.set.canResign() && (!alone || l.Doubt == recovery.Damaged)
 	if !withholds {
 		return r.continueWithLocked(f)

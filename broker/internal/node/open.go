@@ -18,6 +18,7 @@ import (
 	"sluice/broker/internal/node/liveconfig"
 	"sluice/broker/metrics"
 	"sluice/replication/controller"
+	"sluice/replication/replica"
 	"sluice/replication/transport"
 	"sluice/storage/logdir"
 	"sluice/storage/vfs"
@@ -110,6 +111,9 @@ func (n *Node) openQuorum(background context.Context, metadataDir string) error 
 		o.FS = reserved
 		n.closers = append(n.closers, reserved.Close)
 	}
+	if err := n.distrustLogsIfDiscarding(metadataDir); err != nil {
+		return err
+	}
 	n.controller, err = controller.Open(o)
 	if err != nil {
 		return err
@@ -142,6 +146,16 @@ func (n *Node) openQuorum(background context.Context, metadataDir string) error 
 		n.goRun(background, "controller registration", r.Run)
 	}
 	return nil
+}
+
+// distrustLogsIfDiscarding must precede the opening of the controller, which uses up the operator's
+// consent to discard the metadata log.
+func (n *Node) distrustLogsIfDiscarding(metadataDir string) error {
+	discards, err := controller.DiscardsHistory(n.disk, metadataDir)
+	if !discards {
+		return err
+	}
+	return replica.MarkForeign(n.disk, n.dirs)
 }
 
 // sharedDeps returns the dependencies common to broker and controller handlers.
