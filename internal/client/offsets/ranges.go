@@ -40,7 +40,12 @@ func (e *MissingError) Unwrap() error { return kerr.UnknownTopicOrPartition }
 // NoLeaderError reports that the context ended before a partition had a leader.
 type NoLeaderError struct{ Code *kerr.Error }
 
-func (e *NoLeaderError) Error() string { return fmt.Sprintf("a partition has no leader (%v)", e.Code) }
+func (e *NoLeaderError) Error() string {
+	if e.Code == kerr.OffsetNotAvailable {
+		return fmt.Sprintf("a partition's new leader is waiting for in-sync replicas (%v)", e.Code)
+	}
+	return fmt.Sprintf("a partition has no leader (%v)", e.Code)
+}
 
 func (e *NoLeaderError) Unwrap() error { return e.Code }
 

@@ -88,7 +88,7 @@ func TestCache_SavesTheHashing(t *testing.T) {
 	n.expect("alice", "hunter3", ErrInvalid)
 	n.expect("carol", "hunter2", ErrInvalid)
 	n.expect("alice", "hunter2", nil)
-	if kept := fmt.Sprintf("%s", n.passwords.byUser["alice"].digest) + fmt.Sprint(n.passwords.byUser); strings.Contains(kept, "hunter") {
+	if kept := string(n.passwords.byUser["alice"].digest) + fmt.Sprint(n.passwords.byUser); strings.Contains(kept, "hunter") {
 		t.Errorf("the cache holds %q", kept)
 	}
 }
