@@ -175,6 +175,10 @@ func (r *receiver) confirm() error {
 	r.result.Partition = p.key.Partition
 	p.update(func(w *delivery.Window) {
 		before, _ := w.Unsaved()
+		if p.queue != nil && p.queue.Policy.KeyOrder {
+			// A write proves that no later leader has taken over, and perhaps finished these records.
+			w.RequireSave()
+		}
 		for _, g := range r.grants {
 			for offset := g.First; offset <= g.Last; offset++ {
 				lease := jobcall.Lease{Offset: offset, Deliveries: g.Deliveries, Holder: r.holder, ReceivedMs: nowMs}

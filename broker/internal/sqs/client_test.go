@@ -60,7 +60,7 @@ type response struct {
 	Successful, Failed, Results                       []object
 }
 
-func (c client) post(header http.Header, body []byte) (*http.Response, []byte) {
+func (c client) post(header http.Header, body []byte) (r response, text []byte) {
 	c.Helper()
 	request, _ := http.NewRequestWithContext(c.Context(), http.MethodPost, "http://"+c.address+"/", bytes.NewReader(body))
 	request.Header = header
@@ -69,15 +69,15 @@ func (c client) post(header http.Header, body []byte) (*http.Response, []byte) {
 		c.Fatal(err)
 	}
 	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
+	text, err = io.ReadAll(got.Body)
 	if err != nil {
 		c.Fatal(err)
 	}
-	return got, text
+	return response{status: got.StatusCode, header: got.Header}, text
 }
 
 // try calls an action on a queue, which may be "".
-func (c client) try(action, queue string, in object) (r response) {
+func (c client) try(action, queue string, in object) response {
 	c.Helper()
 	all := object{"QueueUrl": "http://anywhere/000000000000/" + queue}
 	for key, value := range in {
@@ -88,12 +88,11 @@ func (c client) try(action, queue string, in object) (r response) {
 	if c.key != "" {
 		c.sign(header, body)
 	}
-	got, text := c.post(header, body)
+	r, text := c.post(header, body)
 	if err := json.Unmarshal(text, &r); err != nil {
 		c.Fatalf("%s: %v: %s", action, err, text)
 	}
-	r.status, r.header = got.StatusCode, got.Header
-	r.code, _, _ = strings.Cut(got.Header.Get("X-Amzn-Query-Error"), ";")
+	r.code, _, _ = strings.Cut(r.header.Get("X-Amzn-Query-Error"), ";")
 	return r
 }
 

@@ -55,6 +55,23 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 	}
 }
 
+func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
+	run(t, 3, func(w *queuetest.World, c client) {
+		const q = "q.fifo"
+		c.create(q)
+		w.Must(w.Cluster.Controls().MoveLeader(w.Context(), q, 0, 1))
+		c.send(q, "a1", "a2")
+		c.equal(c.counts(q), "2 0 0")
+		w.Pass(time.Second)
+		w.Must(w.Cluster.Controls().IsolateNode(w.Context(), 1))
+		c.refused("ServiceUnavailable", "ReceiveMessage", q, nil) // it cannot know whether it still leads
+		w.Pass(time.Minute)
+		other := clientOf(w, 2)
+		other.do("DeleteMessage", q, other.receive(q, "a1")[0].handle())
+		w.Must(w.Cluster.Controls().HealNode(w.Context(), 1))
+	})
+}
+
 func TestLongPoll_WatchesEveryLeader(t *testing.T) {
 	run(t, 3, func(w *queuetest.World, c client) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Partitions: 3}))

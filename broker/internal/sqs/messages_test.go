@@ -184,9 +184,9 @@ func TestRefusals(t *testing.T) {
 		c.equal(c.do("ListQueues", "", nil).QueueURLs, "[http://"+c.address+"/123456789012/q http://"+c.address+"/123456789012/q.fifo]")
 
 		query, text := c.post(http.Header{}, []byte("Action=ListQueues"))
-		c.equal(query.StatusCode == 400 && strings.Contains(string(text), "<Code>AWS.SimpleQueueService.UnsupportedOperation</Code>"), "true")
+		c.equal(query.status == 400 && strings.Contains(string(text), "<Code>AWS.SimpleQueueService.UnsupportedOperation</Code>"), "true")
 		page, _ := c.post(http.Header{"X-Amz-Target": {"AmazonSQS.ListQueues"}, "Origin": {"http://localhost:3000"}}, nil)
-		c.equal(page.StatusCode, "403")
+		c.equal(page.status, "403")
 	})
 }
 
