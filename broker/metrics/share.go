@@ -14,6 +14,7 @@ type Share struct {
 	Duplicates, Expired, ForgottenIDs          int64
 	IndexBytes                                 int64
 	Partitions                                 []SharePartition
+	UnloadedQueues                             []SharePartition // whose leader cannot read their state; only the names are set
 	DeletionHolds                              []DeletionHold
 }
 
@@ -45,6 +46,9 @@ func (s Share) collect(emit page) {
 	emit.send(queueIndexBytes, float64(s.IndexBytes))
 	for ackType, records := range s.Acknowledged {
 		emit.send(shareAcknowledged, float64(records), ackType)
+	}
+	for _, p := range s.UnloadedQueues {
+		emit.send(queueProblem, 1, label(p.Group), fmt.Sprint(p.Partition), string(queuewire.SaveFailed), p.Topic)
 	}
 	for _, h := range s.DeletionHolds {
 		emit.send(queueDeletionHeld, float64(h.Records), label(h.Group), fmt.Sprint(h.Partition), h.Topic)

@@ -20,7 +20,11 @@ type queueStatus struct {
 	InFlight        int64    `json:"in_flight,string"`
 	Delayed         int64    `json:"delayed,string"`
 	Blocked         int64    `json:"blocked,string"`
+	Dying           int64    `json:"dying,string" doc:"Given up, but the dead letter is not written yet."`
+	Uncommitted     int64    `json:"uncommitted,string" doc:"Offsets from the first open transaction on."`
 	Dead            int64    `json:"dead,string"`
+	LockTimeouts    int64    `json:"lock_timeouts,string" doc:"Under the partitions' current leaders."`
+	Lost            int64    `json:"lost,string" doc:"Unfinished records that left the log under the partitions' current leaders."`
 	OldestAgeMs     int64    `json:"oldest_age_ms"`
 	Problems        []string `json:"problems"`
 }
@@ -29,10 +33,14 @@ func newQueueStatus(d queue.Description) queueStatus {
 	s := queueStatus{
 		Name: d.Name, Topics: d.Topics, DeadLetterTopic: d.DeadLetterTopic, Consumers: d.Consumers,
 		Ready: d.Ready + d.Unscanned, InFlight: d.InFlight, Delayed: d.Delayed, Blocked: d.Blocked,
-		Dead: d.Dead, OldestAgeMs: d.OldestAgeMs,
+		Dying: d.Dying, Uncommitted: d.Uncommitted, Dead: d.Dead, OldestAgeMs: d.OldestAgeMs,
+		LockTimeouts: d.LockTimeouts, Lost: d.Lost,
 	}
 	if d.Error != "" {
 		s.Problems = append(s.Problems, d.Error)
+	}
+	if d.Lost > 0 {
+		s.Problems = append(s.Problems, fmt.Sprintf("Retention, DeleteRecords or compaction removed %d of the records before they were finished.", d.Lost))
 	}
 	for _, p := range d.Partitions {
 		if p.Problem != "" {
@@ -90,6 +98,7 @@ type queuedRecord struct {
 	State      string `json:"state"`
 	Deliveries int    `json:"deliveries"`
 	DueMs      int64  `json:"due_ms"`
+	BlockedBy  *int64 `json:"blocked_by,string,omitempty" doc:"The previous offset with the same key, while blocked."`
 }
 
 func (c *call) peekQueue(q queueSide) (records []queuedRecord, err error) {
@@ -100,7 +109,7 @@ func (c *call) peekQueue(q queueSide) (records []queuedRecord, err error) {
 	messages, err := peek(c, q.Queue, pageRecords)
 	for _, m := range messages {
 		due := max(0, m.Due.UnixMilli()-c.node.ClockOffsetMs)
-		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, due})
+		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, due, m.BlockedBy})
 	}
 	return records, err
 }

@@ -33,6 +33,9 @@ func (l *Leader) Metrics() metrics.Share {
 				Queue: counts, QueueStatus: status, DeadLetters: p.deadLetters.Load(),
 			})
 		}
+		if p.window == nil && p.syncErr != nil && p.ctx.Err() == nil && l.QueueSettings(p.key.Group) != nil {
+			m.UnloadedQueues = append(m.UnloadedQueues, metrics.SharePartition{Group: p.key.Group, Topic: p.topic, Partition: p.key.Partition})
+		}
 		p.mu.Unlock()
 	}
 	for id, h := range l.currentHolds() {

@@ -31,6 +31,9 @@ const (
 	deleteOnAckSegmentBytes = 64 << 20
 )
 
+// Unlimited is the Spec.MaxDeliveries of a queue that never gives a record up.
+const Unlimited = queuewire.Unlimited
+
 // Spec describes a new queue. Only Name is required.
 type Spec struct {
 	Name          string // of the share group
@@ -43,7 +46,7 @@ type Spec struct {
 	FIFO                            bool // key order, and deduplication by DedupHeader
 	Delay, Backoff, MaxBackoff, TTL time.Duration
 	Lock                            time.Duration
-	MaxDeliveries                   int
+	MaxDeliveries                   int // or Unlimited
 	Bind, BindHeaders               []string
 	AnyHeader                       bool
 
@@ -68,8 +71,8 @@ func (s *Spec) check() error {
 	if s.Name == "" {
 		return errors.New("a queue needs a name")
 	}
-	if strings.HasSuffix(s.Name, redriveSuffix) {
-		return fmt.Errorf("the suffix %s is reserved for the groups that track redrives", redriveSuffix)
+	if strings.HasSuffix(s.Name, queuewire.RedriveSuffix) {
+		return fmt.Errorf("the suffix %s is reserved for the groups that track redrives", queuewire.RedriveSuffix)
 	}
 	for _, binding := range slices.Concat(s.Bind, s.BindHeaders) {
 		if strings.TrimSpace(binding) == "" || strings.Contains(binding, ",") {
@@ -80,6 +83,22 @@ func (s *Spec) check() error {
 }
 
 func (s *Spec) startsAtEnd() bool { return s.Topic != "" && !s.FromBeginning }
+
+// lockKey and deliveriesKey prefer Kafka's configs, which a Kafka leader applies too, as long as the
+// value is within Kafka's default bounds.
+func (s *Spec) lockKey() string {
+	if s.Lock >= 15*time.Second && s.Lock <= time.Minute {
+		return "share.record.lock.duration.ms"
+	}
+	return queuewire.LockMs
+}
+
+func (s *Spec) deliveriesKey() string {
+	if s.MaxDeliveries >= 2 && s.MaxDeliveries <= 10 {
+		return "share.delivery.count.limit"
+	}
+	return queuewire.MaxDeliveries
+}
 
 func (s *Spec) groupConfigs() map[string]string {
 	configs := map[string]string{
@@ -93,13 +112,13 @@ func (s *Spec) groupConfigs() map[string]string {
 	}
 	for key, d := range map[string]time.Duration{
 		queuewire.DelayMs: s.Delay, queuewire.BackoffMs: s.Backoff, queuewire.BackoffMaxMs: s.MaxBackoff,
-		queuewire.TTLMs: s.TTL, "share.record.lock.duration.ms": s.Lock,
+		queuewire.TTLMs: s.TTL, s.lockKey(): s.Lock,
 	} {
 		set(d != 0, key, d.Milliseconds())
 	}
 	set(s.FIFO, queuewire.KeyOrder, true)
 	set(s.FIFO, queuewire.DedupHeader, DedupHeader)
-	set(s.MaxDeliveries != 0, "share.delivery.count.limit", s.MaxDeliveries)
+	set(s.MaxDeliveries != 0, s.deliveriesKey(), s.MaxDeliveries)
 	set(len(s.Bind) > 0, queuewire.FilterKey, strings.Join(s.Bind, ","))
 	set(len(s.BindHeaders) > 0, queuewire.FilterHeaders, strings.Join(s.BindHeaders, ","))
 	set(s.AnyHeader, queuewire.FilterMatch, "any")
@@ -226,7 +245,10 @@ func (c *Client) checkDeadLetters(ctx context.Context, q Created) error {
 	return nil
 }
 
-const acceptsDeadLettersKey = "errors.deadletterqueue.group.enable"
+const (
+	acceptsDeadLettersKey = "errors.deadletterqueue.group.enable"
+	cleanupPolicyKey      = "cleanup.policy"
+)
 
 // deadLetterPrefix returns the prefix that brokers require, or "" if the caller may not read it.
 func (c *Client) deadLetterPrefix(ctx context.Context) string {
@@ -246,19 +268,27 @@ func (c *Client) deadLetterPrefix(ctx context.Context) string {
 }
 
 func (c *Client) createSource(ctx context.Context, s *Spec, topic string) error {
-	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime")}
+	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime"), cleanupPolicyKey: new("delete")}
 	if s.Topic == "" {
 		configs[queuewire.Owner] = &s.Name
 	}
 	if s.DeleteOnAck {
 		configs[queuewire.DeleteOnAck] = new("true")
-		configs["retention.ms"] = new("-1")
+		configs[retentionKey] = new("-1")
 		configs["segment.bytes"] = new(strconv.Itoa(deleteOnAckSegmentBytes))
 	}
 	for key, value := range s.TopicConfigs {
 		configs[key] = &value
 	}
+	if _, missing := c.layout(ctx, topic); missing != nil && configs[retentionKey] == nil {
+		if err := c.keepUnfinished(ctx, s, topic, configs); err != nil {
+			return err
+		}
+	}
 	existed, err := c.ensureTopic(ctx, topic, s.Partitions, s.Replicas, configs)
+	if err == nil && (existed || configs[retentionKey] == nil) {
+		err = c.checkRetention(ctx, s, topic)
+	}
 	if err != nil || !existed || !s.DeleteOnAck {
 		return err
 	}
@@ -276,7 +306,7 @@ func (c *Client) createDeadLetters(ctx context.Context, q Created, replicas int1
 	}
 	maxBytes, _ := strconv.ParseInt(source["max.message.bytes"], 10, 32) // validated by the broker
 	_, err = c.ensureTopic(ctx, q.DeadLetterTopic, 1, replicas, map[string]*string{
-		acceptsDeadLettersKey: new("true"), queuewire.Owner: &q.Name, "retention.ms": new("-1"),
+		acceptsDeadLettersKey: new("true"), queuewire.Owner: &q.Name, retentionKey: new("-1"), cleanupPolicyKey: new("delete"),
 		"message.timestamp.type": new("CreateTime"), // as on the dead-letter topics that a broker creates
 		"max.message.bytes":      new(fmt.Sprint(min(maxBytes+letterHeadroom, math.MaxInt32))),
 	})

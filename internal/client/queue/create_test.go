@@ -1,6 +1,7 @@
 package queue_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
+	"sluice/internal/queue/queuewire"
 )
 
 func TestCreateRejectsMistakes(t *testing.T) {
@@ -62,5 +64,61 @@ func TestCreateWithWaitingWorkers(t *testing.T) {
 			records = w.Poll(worker)
 		}
 		w.Equal(len(records), "1")
+	})
+}
+
+func TestCreate_KeepsUnfinishedJobsPastRetention(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, spec := range map[string]queue.Spec{
+		"own topic":    {Name: "q", TTL: 14 * day},
+		"shared topic": {Name: "q", Topic: "events"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			queuetest.Run(t, 1, func(w *queuetest.World) {
+				w.Create(spec)
+				topic := cmp.Or(spec.Topic, spec.Name)
+				w.Send(topic, "done", fmt.Sprint("later delay-ms=", (10*day).Milliseconds()))
+				w.Take(w.Worker("q", topic), "done", kgo.AckAccept)
+				for _, logStart := range []string{"0", "1", "1"} { // the broker's retention applies to finished jobs
+					w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), 3*day))
+					w.Pass(6 * time.Second)
+					starts, err := w.Admin.ListStartOffsets(w.Context(), topic)
+					w.Must(err)
+					w.Equal(starts[topic][0].Offset, logStart)
+					w.Counts("q", "delayed=1")
+				}
+				w.Problems("q", "")
+			}, "log.retention.hours=100")
+		})
+	}
+}
+
+func TestCreate_RefusesATopicWhoseRetentionIsTooShort(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, map[string]*string{"retention.ms": new("3600000")}, "events"))
+		for _, spec := range []queue.Spec{{TTL: 2 * time.Hour}, {Delay: 2 * time.Hour}} {
+			spec.Name = "q"
+			spec.Topic = "events"
+			if _, err := w.Queues.Create(w.Context(), spec); !strings.Contains(fmt.Sprint(err), "retention.ms") {
+				w.Errorf("%+v: %v", spec, err)
+			}
+			wantError(w, queue.ErrNotFound)(w.Queues.Describe(w.Context(), "q"))
+		}
+		w.Create(queue.Spec{Name: "q", Topic: "events", TTL: time.Hour})
+	})
+}
+
+func TestCreate_UsesKafkasConfigsWithinKafkasBounds(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		for want, spec := range map[string]queue.Spec{
+			"20000 3  ":     {Name: "kafka", Lock: 20 * time.Second, MaxDeliveries: 3},
+			"  1000 1":      {Name: "low", Lock: time.Second, MaxDeliveries: 1},
+			"  43200000 -1": {Name: "high", Lock: 12 * time.Hour, MaxDeliveries: queue.Unlimited},
+		} {
+			w.Create(spec)
+			c := w.Counts(spec.Name, "").Configs
+			w.Equal(c["share.record.lock.duration.ms"]+" "+c["share.delivery.count.limit"]+" "+c[queuewire.LockMs]+" "+c[queuewire.MaxDeliveries], want)
+		}
+		wantError(w, kerr.InvalidConfig)(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Lock: 13 * time.Hour}))
 	})
 }

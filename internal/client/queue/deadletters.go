@@ -15,9 +15,7 @@ import (
 
 // redriveID names the consumer group that records how far a queue's dead letters have been
 // redriven, and the transactional ID that moves them.
-func redriveID(name string) string { return name + redriveSuffix }
-
-const redriveSuffix = ".redrive"
+func redriveID(name string) string { return name + queuewire.RedriveSuffix }
 
 // backlog is the part of a dead-letter topic that has been neither redriven nor purged.
 type backlog struct {

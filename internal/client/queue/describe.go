@@ -24,6 +24,7 @@ type Description struct {
 	Consumers       int               `json:"consumers"`
 	Configs         map[string]string `json:"configs"`
 	Counts
+	queuewire.Mishaps
 	Dead       int64       `json:"dead"` // dead letters that have not been redriven; -1 if unknown
 	Partitions []Partition `json:"partitions"`
 	Error      string      `json:"error,omitempty"` // why the counts are incomplete
@@ -83,6 +84,8 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	var incomplete error
 	for _, p := range partitions {
 		d.Add(p.Counts)
+		d.LockTimeouts += p.LockTimeouts
+		d.Lost += p.Lost
 		incomplete = cmp.Or(incomplete, p.err)
 	}
 	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]

@@ -24,6 +24,7 @@ type Message struct {
 	State      string // as in queuewire.Pending, or "dead"
 	Deliveries int
 	Due        time.Time // while delayed
+	BlockedBy  *int64    // the previous offset with its key, while blocked
 	Cause      string    // of a dead letter
 }
 
@@ -92,7 +93,7 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 			if err != nil {
 				return nil, err
 			}
-			m := Message{Record: r, State: pending.State, Deliveries: int(pending.Deliveries)}
+			m := Message{Record: r, State: pending.State, Deliveries: int(pending.Deliveries), BlockedBy: pending.BlockedBy}
 			if pending.DueMs != 0 {
 				m.Due = time.UnixMilli(pending.DueMs)
 			}

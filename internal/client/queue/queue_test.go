@@ -112,3 +112,15 @@ func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
 		w.Counts("guest", "dead=1")
 	})
 }
+
+func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		w.Create(queue.Spec{Name: "q"})
+		w.Send("q", "before")
+		producer := w.Client(kgo.TransactionalID("x"))
+		w.Must(producer.BeginTransaction())
+		w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "q"}).FirstErr())
+		w.Equal(fmt.Sprint(w.Queues.Purge(w.Context(), "q")), "1 <nil>")
+		w.Counts("q", "uncommitted=1")
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -44,23 +45,35 @@ type Progress struct {
 //
 // The start of the backlog is always just past the letters that are pending or done, and each
 // transaction commits it together with the pending records. A letter is therefore moved exactly
-// once. run must flush a full transaction before it advances past the letter that did not fit.
+// once. move must flush a full transaction before it advances past the letter that did not fit.
 type redrive struct {
 	RedriveOptions
 	backlog
-	sources   []Partition // the queue's partitions when the run began
-	originals cursor      // in the source partition of the last letter that needed its original
-	pace      clock.Clock // started with the run
-	done      Progress    // committed transactions only
+	sources   []Partition           // the queue's partitions when the run began
+	originals cursor                // in the source partition of the last letter that needed its original
+	pace      clock.Clock           // started with the run
+	done      Progress              // committed transactions only
+	committed map[int32]kadm.Offset // the start of the backlog as of the last transaction
 
-	// The pending transaction, which run fills and flush empties.
-	records []*kgo.Record
-	bytes   int   // of records
-	skipped int64 // letters passed without a record
+	producerOptions []kgo.Opt // without the transactional ID
+	compressor      *compressor
+	// limit is the most records in a transaction. run halves it when the topic refuses several, and
+	// it is restored once a single record turns out to be the cause.
+	limit int
+	// refused counts the letters that went to the end of their topic, and refusal is the last cause.
+	refused int64
+	refusal error
+
+	// The pending transaction, which move fills and flush empties.
+	records    []*kgo.Record
+	lastLetter *kgo.Record // of the last record
+	bytes      int         // of records
+	skipped    int64       // letters passed without a record
 }
 
 // Redrive appends the current dead letters to their source partitions. Each transaction also
-// commits the progress, so another call resumes an interrupted one and fences a running one.
+// commits the progress, so another call resumes an interrupted one and fences a running one. A
+// letter that its topic refuses stays dead, and is reported as an error after the others have moved.
 func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Progress, error) {
 	if o.Max < 0 || o.PerSecond < 0 {
 		return Progress{}, errors.New("the limits of a redrive must not be negative")
@@ -69,8 +82,14 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 	if err != nil {
 		return Progress{}, err
 	}
-	producer, err := kgo.NewClient(append(slices.Clone(c.kafka.Opts()), kgo.TransactionalID(redriveID(name)),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(maxBatch))...)
+	r := &redrive{RedriveOptions: o}
+	r.compressor, err = newCompressor()
+	if err != nil {
+		return Progress{}, err
+	}
+	r.producerOptions = append(slices.Clone(c.kafka.Opts()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(maxBatch), kgo.WithCompressor(r.compressor))
+	producer, err := kgo.NewClient(append(slices.Clone(r.producerOptions), kgo.TransactionalID(redriveID(name)))...)
 	if err != nil {
 		return Progress{}, err
 	}
@@ -80,7 +99,6 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 	if _, _, err := producer.ProducerID(ctx); err != nil {
 		return Progress{}, refusal("initialize transactional ID "+redriveID(name), err, nil)
 	}
-	r := &redrive{RedriveOptions: o}
 	r.sources, err = c.partitions(ctx, name, nil)
 	if err != nil {
 		return Progress{}, err
@@ -99,16 +117,39 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 func (r *redrive) run(ctx context.Context) error {
 	r.pace = clock.System()
 	r.done.Remaining = r.count()
-	limit := chunkRecords
-	if r.PerSecond > 0 {
-		limit = min(limit, max(1, r.PerSecond/10))
+	r.committed = maps.Clone(r.from[r.topic])
+	r.limit = r.fullLimit()
+	err := r.move(ctx)
+	for isRefusal(err) && len(r.records) > 1 {
+		r.limit = len(r.records) / 2
+		r.from[r.topic] = maps.Clone(r.committed)
+		r.clearPending()
+		err = r.move(ctx)
 	}
+	if err == nil {
+		err = r.trim(ctx)
+	}
+	if err == nil && r.refused > 0 {
+		return fmt.Errorf("%d of the dead letters stay in %s: %w", r.refused, r.topic, r.refusal)
+	}
+	return err
+}
+
+func (r *redrive) fullLimit() int {
+	if r.PerSecond > 0 {
+		return min(chunkRecords, max(1, r.PerSecond/10))
+	}
+	return chunkRecords
+}
+
+// move works through the backlog. After an error, the failed transaction is still pending.
+func (r *redrive) move(ctx context.Context) error {
 	for letter, err := range r.all(ctx) {
 		if err != nil {
 			return err
 		}
 		restored, err := r.restore(ctx, letter)
-		if err == nil && restored != nil && (len(r.records) == limit || r.bytes+sizeOf(restored) > chunkBytes) {
+		if err == nil && restored != nil && (len(r.records) >= r.limit || r.bytes+sizeOf(restored) > chunkBytes) {
 			err = r.flush(ctx)
 		}
 		if err != nil {
@@ -120,15 +161,13 @@ func (r *redrive) run(ctx context.Context) error {
 			continue
 		}
 		r.records = append(r.records, restored)
-		r.bytes = r.bytes + sizeOf(restored)
+		r.lastLetter = letter
+		r.bytes += sizeOf(restored)
 		if r.done.Moved+int64(len(r.records)) == r.Max {
 			break
 		}
 	}
-	if err := r.flush(ctx); err != nil {
-		return err
-	}
-	return r.trim(ctx)
+	return r.flush(ctx)
 }
 
 // restore returns the record to produce for a dead letter, or nil if there is none. It trusts the
@@ -178,17 +217,27 @@ func (r *redrive) flush(ctx context.Context) error {
 	// A transaction left open would hold up the queue until it times out.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), chunkTimeout)
 	defer cancel()
-	if err := r.transact(ctx); err != nil {
+	err := r.transact(ctx)
+	if isRefusal(err) && len(r.records) == 1 {
+		r.limit = r.fullLimit()
+		err = r.retryAlone(ctx)
+	}
+	if err != nil {
 		return err
 	}
-	r.done = Progress{Moved: r.done.Moved + int64(len(r.records)), Skipped: r.done.Skipped + r.skipped, Remaining: r.count()}
-	r.records = nil
-	r.bytes = 0
-	r.skipped = 0
+	r.committed = maps.Clone(r.from[r.topic])
+	r.done = Progress{Moved: r.done.Moved + int64(len(r.records)), Skipped: r.done.Skipped + r.skipped, Remaining: r.count() + r.refused}
+	r.clearPending()
 	if r.Progress != nil {
 		r.Progress(r.done)
 	}
 	return nil
+}
+
+func (r *redrive) clearPending() {
+	r.records = nil
+	r.bytes = 0
+	r.skipped = 0
 }
 
 func (r *redrive) transact(ctx context.Context) error {
@@ -203,7 +252,11 @@ func (r *redrive) transact(ctx context.Context) error {
 	if err == nil {
 		err = refusal("commit the offsets of group "+redriveID(r.queue), retry(ctx, func() error { return r.addOffsets(ctx) }), nil)
 	}
-	return cmp.Or(err, producer.EndTransaction(ctx, err == nil))
+	endErr := producer.EndTransaction(ctx, err == nil)
+	if endErr != nil && isRefusal(err) {
+		return endErr // the producer cannot go on to smaller transactions
+	}
+	return cmp.Or(err, endErr)
 }
 
 // addOffsets adds the start of the backlog to the open transaction.

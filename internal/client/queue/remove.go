@@ -15,6 +15,7 @@ import (
 
 // Purge finishes all of a queue's records, including those in flight, and returns how many there
 // were just before. Consumers may stay connected. Other groups of the topic are not affected.
+// Records from an open transaction on stay, so that the transaction is not delivered in part.
 func (c *Client) Purge(ctx context.Context, name string) (purged int64, err error) {
 	if _, err := c.settings(ctx, name); err != nil {
 		return 0, err
@@ -30,7 +31,7 @@ func (c *Client) Purge(ctx context.Context, name string) (purged int64, err erro
 	var offsets kadm.Offsets
 	for _, p := range partitions {
 		offsets.Add(ends[p.Topic][p.Partition])
-		purged += p.Total()
+		purged += p.Total() - p.Uncommitted
 	}
 	return purged, retry(ctx, func() error { return c.moveStart(ctx, name, offsets, true) })
 }

@@ -289,15 +289,20 @@ export type QueueStatus = {
   dead: string
   dead_letter_topic: string
   delayed: string
+  dying: string
   in_flight: string
+  lock_timeouts: string
+  lost: string
   name: string
   oldest_age_ms: number
   problems: string[]
   ready: string
   topics: string[]
+  uncommitted: string
 }
 
 export type QueuedRecord = {
+  blocked_by?: string
   deliveries: number
   due_ms: number
   headers: Header[]

@@ -41,7 +41,11 @@ export default function (page) {
         'In flight': integer(queue.in_flight),
         Delayed: integer(queue.delayed),
         Blocked: integer(queue.blocked),
+        ...unlessZero('Dying', queue.dying),
+        ...unlessZero('Uncommitted', queue.uncommitted),
         Dead: integer(queue.dead),
+        ...unlessZero('Lock timeouts', queue.lock_timeouts),
+        ...unlessZero('Lost', queue.lost),
         Consumers: queue.consumers,
       }),
       tabs(page, TABS),
@@ -49,6 +53,9 @@ export default function (page) {
     ],
   })
 }
+
+/** @param {string} label @param {string} count */
+const unlessZero = (label, count) => count === '0' ? {} : { [label]: integer(count) }
 
 /** @param {Page} page @param {QueuedRecord[]} records @param {boolean} dead */
 function recordTable(page, records, dead) {
@@ -58,7 +65,14 @@ function recordTable(page, records, dead) {
       : emptyState('queue', 'Nothing pending', 'No record is waiting or in flight.')
   }
   return table('Oldest records', records, [
-    { label: 'State', cell: (r) => row(stateBadge(r.state), r.due_ms > Date.now() && muted(duration(r.due_ms - Date.now()))) },
+    {
+      label: 'State',
+      cell: (r) => row(
+        stateBadge(r.state),
+        r.due_ms > Date.now() && muted(duration(r.due_ms - Date.now())),
+        r.blocked_by && muted(`by offset ${r.blocked_by}`),
+      ),
+    },
     numeric('Deliveries', (r) => r.deliveries),
     ...recordColumns((/** @type {QueuedRecord} */ r) => showRecord(page, { topic: r.topic, partition: r.partition, offset: r.offset })),
   ])

@@ -39,7 +39,7 @@ const create = (page) => ask(page, {
     { name: 'name', label: 'Name', required: true },
     { name: 'topic', label: 'Topic', placeholder: 'A new one of the same name' },
     { name: 'order', label: 'Order', options: { '': 'Any', fifo: 'FIFO per key' } },
-    { name: 'deliveries', label: 'Max deliveries', type: 'number', min: 1, placeholder: 'Default' },
+    { name: 'deliveries', label: 'Max deliveries', type: 'number', min: -1, placeholder: 'Default; -1 is unlimited' },
     { name: 'delay', label: 'Delay in ms', type: 'number', min: 0, placeholder: 'None' },
     { name: 'backoff', label: 'Retry back-off in ms', type: 'number', min: 0, placeholder: 'Default' },
   ].map((f) => ({ ...f, half: true })),

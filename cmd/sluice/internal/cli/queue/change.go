@@ -70,14 +70,14 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.BoolVar(&s.FromBeginning, "from-beginning", false, "with --topic, include the records that it already holds")
 	f.Int32VarP(&s.Partitions, "partitions", "p", -1, "give a new topic `N` partitions; -1 is the broker's default")
 	f.Int16VarP(&s.Replicas, "replicas", "r", -1, "give new topics `N` replicas; -1 is the broker's default")
-	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "keep records until every group has finished them, instead of for the retention time")
+	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "delete records as soon as every group has finished them, instead of after the retention time")
 	f.BoolVar(&s.FIFO, "fifo", false, "deliver each key's records one at a time, in order, and deduplicate by the header "+queue.DedupHeader)
 	f.Func("delay", "delay each record's first delivery by `DURATION`", setDuration(&s.Delay))
 	f.Func("backoff", "wait `DURATION` after a failed delivery, and twice as long after each further one", setDuration(&s.Backoff))
 	f.Func("max-backoff", "cap the back-off at `DURATION` instead of 15m", setDuration(&s.MaxBackoff))
 	f.Func("ttl", "expire records older than `DURATION`, such as 90s or 4d", setDuration(&s.TTL))
-	f.Func("lock", "give a worker `DURATION` to acknowledge a record, instead of the broker's default", setDuration(&s.Lock))
-	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "allow `N` delivery attempts per record, instead of the broker's default")
+	f.Func("lock", "give a worker `DURATION` to acknowledge a record, from 1s to 12h, instead of the broker's default", setDuration(&s.Lock))
+	f.IntVar(&s.MaxDeliveries, "max-deliveries", 0, "allow `N` delivery attempts per record, instead of the broker's default; -1 is unlimited")
 	f.StringArrayVar(&s.Bind, "bind", nil, "take only keys that match a `PATTERN`, where * is one word and # any number; repeatable")
 	f.StringArrayVar(&s.BindHeaders, "bind-header", nil, "take only records with the header `NAME[=VALUE]`; repeatable")
 	f.BoolVar(&s.AnyHeader, "match-any", false, "require one of the --bind-header conditions instead of all")
@@ -134,7 +134,8 @@ func newPurge() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "purge QUEUE",
 		Short: "Discard all records of a queue",
-		Long:  "Discard all records of a queue, including those in flight. Workers may keep running. Other groups of the topic are not affected.",
+		Long: "Discard all records of a queue, including those in flight. Workers may keep running. Other groups of the topic are not affected.\n" +
+			"Records from an open transaction on stay.",
 	}
 	dead := cmd.Flags().Bool("dead", false, "discard the dead letters instead")
 	return operation[purged]{

@@ -22,22 +22,45 @@ import (
 
 var countColumns = []string{"READY", "IN-FLIGHT", "DELAYED", "BLOCKED", "DYING", "UNSCANNED", "OLDEST"}
 
+// troubleColumns says whether a table has the columns that are all 0 in a healthy queue.
+type troubleColumns bool
+
+func troubleOf(queues ...queue.Description) troubleColumns {
+	return troubleColumns(slices.ContainsFunc(queues, func(d queue.Description) bool { return d.Uncommitted+d.LockTimeouts+d.Lost > 0 }))
+}
+
+func (shown troubleColumns) names() []string {
+	if !shown {
+		return nil
+	}
+	return []string{"UNCOMMITTED", "TIMEOUTS", "LOST"}
+}
+
+func (shown troubleColumns) cells(uncommitted, lockTimeouts, lost int64) []any {
+	if !shown {
+		return nil
+	}
+	return []any{uncommitted, lockTimeouts, lost}
+}
+
 func countCells(c queue.Counts) []any {
 	oldest := ""
-	if c.Total() > 0 {
+	if c.Total() > c.Uncommitted {
 		oldest = (time.Duration(c.OldestAgeMs) * time.Millisecond).Round(time.Second).String()
 	}
 	return []any{c.Ready, c.InFlight, c.Delayed, c.Blocked, c.Dying, c.Unscanned, oldest}
 }
 
 func writeSummaries(w io.Writer, queues []queue.Description) error {
-	table := output.NewTable(slices.Concat([]string{"QUEUE", "TOPIC", "CONSUMERS"}, countColumns, []string{"DEAD"})...)
+	trouble := troubleOf(queues...)
+	table := output.NewTable(slices.Concat([]string{"QUEUE", "TOPIC", "CONSUMERS"}, countColumns, []string{"DEAD"}, trouble.names())...)
 	for _, d := range queues {
 		var dead any = d.Dead
 		if d.Dead < 0 {
 			dead = "?"
 		}
-		table.Row(slices.Concat([]any{d.Name, strings.Join(d.Topics, ","), d.Consumers}, countCells(d.Counts), []any{dead})...)
+		table.Row(slices.Concat([]any{d.Name, strings.Join(d.Topics, ","), d.Consumers}, countCells(d.Counts), []any{dead},
+			trouble.cells(d.Uncommitted, d.LockTimeouts, d.Lost))...)
 	}
 	return table.Write(w)
 }
@@ -73,21 +96,28 @@ func newDescribe() *cobra.Command {
 		Short: "Show a queue's counts, partitions and configs",
 		Long: `Show a queue's counts, partitions and configs.
 
-  READY      can be delivered now
-  IN-FLIGHT  held by a worker
-  DELAYED    waiting for a delay or a back-off
-  BLOCKED    waiting for an earlier record with the same key
-  DYING      given up, but the dead letter is not written yet
-  UNSCANNED  offsets beyond the look-ahead
-  OLDEST     age of the first unfinished record
-  DEAD       dead letters that have not been redriven or purged`,
+  READY        can be delivered now
+  IN-FLIGHT    held by a worker
+  DELAYED      waiting for a delay or a back-off
+  BLOCKED      waiting for an earlier record with the same key
+  DYING        given up, but the dead letter is not written yet
+  UNSCANNED    offsets beyond the look-ahead
+  OLDEST       age of the first unfinished record
+  DEAD         dead letters that have not been redriven or purged
+  UNCOMMITTED  offsets from the first open transaction on
+  TIMEOUTS     deliveries whose worker did not answer within the lock time
+  LOST         unfinished records that retention, DeleteRecords or compaction removed
+  PROBLEM      what else holds records up, or puts them at risk
+
+UNCOMMITTED, TIMEOUTS and LOST appear unless all three are 0. The last two start from 0 when a partition gets a new leader.`,
 	})
 }
 
 func writeDescription(w io.Writer, d queue.Description) error {
-	partitions := output.NewTable(slices.Concat([]string{"TOPIC", "PARTITION"}, countColumns, []string{"PROBLEM"})...)
+	trouble := troubleOf(d)
+	partitions := output.NewTable(slices.Concat([]string{"TOPIC", "PARTITION"}, countColumns, trouble.names(), []string{"PROBLEM"})...)
 	for _, p := range d.Partitions {
-		partitions.Row(slices.Concat([]any{p.Topic, p.Partition}, countCells(p.Counts), []any{p.Problem})...)
+		partitions.Row(slices.Concat([]any{p.Topic, p.Partition}, countCells(p.Counts), trouble.cells(p.Uncommitted, p.LockTimeouts, p.Lost), []any{p.Problem})...)
 	}
 	configs := output.NewTable("CONFIG", "VALUE")
 	for _, key := range slices.Sorted(maps.Keys(d.Configs)) {
@@ -105,6 +135,7 @@ type peeked struct {
 	State      string          `json:"state"`
 	Deliveries int             `json:"deliveries"`
 	Due        time.Time       `json:"due,omitzero"`
+	BlockedBy  *int64          `json:"blockedBy,omitempty"`
 	Cause      string          `json:"cause,omitempty"`
 	Record     json.RawMessage `json:"record"` // as from sluice consume -o json
 
@@ -129,7 +160,7 @@ func newPeek() *cobra.Command {
 		rows := []peeked{}
 		for _, m := range messages {
 			line, failure := recordjson.Append(nil, m.Record)
-			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.Cause, line, m}), cmp.Or(err, failure)
+			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.BlockedBy, m.Cause, line, m}), cmp.Or(err, failure)
 		}
 		return rows, err
 	}}.bind(cmd)
@@ -145,6 +176,9 @@ func writePeeked(w io.Writer, rows []peeked, dead bool) error {
 		m, detail := row.message, row.Cause
 		if !row.Due.IsZero() {
 			detail = row.Due.Format(time.RFC3339)
+		}
+		if row.BlockedBy != nil {
+			detail = fmt.Sprint("after offset ", *row.BlockedBy)
 		}
 		table.Row(m.Partition, m.Offset, m.State, m.Deliveries, detail, shorten(m.Key), shorten(m.Value))
 	}
