@@ -32,6 +32,13 @@ func TestCreateRejectsMistakes(t *testing.T) {
 	})
 }
 
+func TestDescribeNeedsAName(t *testing.T) {
+	queuetest.Run(t, 1, func(w *queuetest.World) {
+		_, err := w.Queues.Describe(w.Context(), "")
+		w.Equal(err, "cannot find the queue: its name is missing (INVALID_REQUEST)")
+	})
+}
+
 func TestCreateDropsTheConfigsOfAnEarlierQueue(t *testing.T) {
 	queuetest.Run(t, 1, func(w *queuetest.World) {
 		w.Create(queue.Spec{Name: "q", Bind: []string{"eu"}, Delay: time.Hour})

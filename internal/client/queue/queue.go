@@ -86,6 +86,9 @@ func (c *Client) configs(ctx context.Context, kind kmsg.ConfigResourceType, name
 
 // settings returns the configs of a queue's group.
 func (c *Client) settings(ctx context.Context, name string) (map[string]string, error) {
+	if name == "" {
+		return nil, refusal("find the queue", kerr.InvalidRequest, new("its name is missing"))
+	}
 	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, name)
 	for key := range configs {
 		if strings.HasPrefix(key, queuewire.GroupPrefix) {
