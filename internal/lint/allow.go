@@ -115,9 +115,9 @@ var edges = map[string][]string{
 	},
 	"broker/internal/share": {
 		"broker/config", "broker/coordinator/group", "broker/delayed", "broker/internal/backend",
-		"broker/internal/share/delivery", "broker/internal/share/excerpt", "broker/internal/share/persister",
-		"broker/internal/sharestate", "broker/metrics", "internal/clock", "internal/kafkaerr",
-		"internal/queue/queuewire", "protocol/compress", "protocol/record", "protocol/uuid",
+		"broker/internal/share/delivery", "broker/internal/share/excerpt", "broker/internal/share/jobcall",
+		"broker/internal/share/persister", "broker/internal/sharestate", "broker/metrics", "internal/clock",
+		"internal/kafkaerr", "internal/queue/queuewire", "protocol/compress", "protocol/record", "protocol/uuid",
 		"replication/metadata", "replication/partition", "storage/partlog",
 	},
 	"broker/internal/share/delivery": {
@@ -125,9 +125,10 @@ var edges = map[string][]string{
 		"protocol/logrecord", "protocol/record",
 	},
 	"broker/internal/share/excerpt": {"broker/internal/share/delivery", "protocol/compress", "protocol/record"},
+	"broker/internal/share/jobcall": {"internal/queue/queuewire", "protocol/uuid"},
 	"broker/internal/share/persister": {
 		"broker/coordinator/machine", "broker/internal/backend", "broker/internal/sharestate", "internal/clock",
-		"internal/kafkaerr", "protocol/uuid", "replication/metadata",
+		"internal/kafkaerr", "protocol/logrecord", "protocol/uuid", "replication/metadata",
 	},
 	"broker/internal/share/shareadmin": {
 		"broker/coordinator/group", "broker/coordinator/machine", "broker/internal/backend",
@@ -140,6 +141,20 @@ var edges = map[string][]string{
 		"broker/internal/share/persister", "broker/internal/sharestate", "internal/clock", "replication/metadata",
 	},
 	"broker/internal/sharestate": {"broker/coordinator/machine", "internal/kafkaerr", "protocol/logrecord", "protocol/uuid"},
+	"broker/internal/sqs": {
+		"broker/config", "broker/internal/peer/localclient", "broker/internal/security/audit",
+		"broker/internal/security/authn", "broker/internal/security/authz", "broker/internal/share/jobcall",
+		"broker/internal/sqs/attribute", "broker/internal/sqs/message", "broker/internal/sqs/receipt",
+		"broker/internal/sqs/sigv4", "broker/internal/sqs/sqserr", "broker/internal/web",
+		"broker/internal/web/login", "internal/acl", "internal/client/queue", "internal/clock",
+		"internal/kafkaerr", "internal/queue/queuewire", "internal/strictjson", "protocol/record",
+		"protocol/uuid", "replication/metadata",
+	},
+	"broker/internal/sqs/attribute": {"broker/config", "broker/internal/sqs/message", "broker/internal/sqs/sqserr", "internal/queue/queuewire"},
+	"broker/internal/sqs/message":   {"broker/internal/sqs/sqserr", "internal/queue/queuewire", "protocol/record"},
+	"broker/internal/sqs/receipt":   {"broker/internal/share/jobcall", "protocol/uuid"},
+	"broker/internal/sqs/sigv4":     {},
+	"broker/internal/sqs/sqserr":    {},
 
 	// Security
 	"broker/internal/security/audit": {
@@ -309,7 +324,8 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/queue": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/clock", "internal/recordjson",
+		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/client/queue/command",
+		"internal/clock", "internal/recordjson",
 	},
 	"cmd/sluice/internal/cli/quota": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
@@ -339,15 +355,16 @@ var edges = map[string][]string{
 		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
 		"storage/partlog", "storage/segment", "storage/vfs",
 	},
-	"examples/queue/go":       {},
-	"internal/client":         {},
-	"internal/client/acls":    {"internal/acl", "internal/client"},
-	"internal/client/batches": {"protocol/compress"},
-	"internal/client/groups":  {"internal/client", "internal/client/offsets", "internal/clock"},
-	"internal/client/offsets": {"internal/client", "internal/clock"},
-	"internal/client/queue":   {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
-	"internal/client/quotas":  {"internal/client"},
-	"internal/client/users":   {"internal/client", "internal/scram"},
+	"examples/queue/go":             {},
+	"internal/client":               {},
+	"internal/client/acls":          {"internal/acl", "internal/client"},
+	"internal/client/batches":       {"protocol/compress"},
+	"internal/client/groups":        {"internal/client", "internal/client/offsets", "internal/clock"},
+	"internal/client/offsets":       {"internal/client", "internal/clock"},
+	"internal/client/queue":         {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
+	"internal/client/queue/command": {"internal/client/queue"},
+	"internal/client/quotas":        {"internal/client"},
+	"internal/client/users":         {"internal/client", "internal/scram"},
 
 	// Basics
 	"internal/acl":             {},
@@ -393,7 +410,7 @@ var modules = map[string][]string{
 	"broker/config":                    {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/autocreate":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/backend":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"broker/internal/peer/localclient": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/peer/localclient": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/peer/noderpc":     {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/txnflow":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/wire/apitest":     {"github.com/twmb/franz-go/pkg/kmsg"},
@@ -414,10 +431,16 @@ var modules = map[string][]string{
 	"broker/internal/share":               {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/share/delivery":      {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/share/excerpt":       {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/share/jobcall":       {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/share/persister":     {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sync/errgroup"},
 	"broker/internal/share/shareadmin":    {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/share/sweep":         {"go.uber.org/zap"},
 	"broker/internal/sharestate":          {"github.com/twmb/franz-go/pkg/kerr"},
+	"broker/internal/sqs": {
+		"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo",
+		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
+	},
+	"broker/internal/sqs/sqserr": {"github.com/twmb/franz-go/pkg/kerr"},
 
 	// Security
 	"broker/internal/security/audit": {"go.uber.org/zap"},
@@ -543,7 +566,7 @@ var modules = map[string][]string{
 	"internal/queue/jobtext":   {"github.com/twmb/franz-go/pkg/kgo"},
 	"internal/queue/queuetest": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
 	},
 	"internal/queue/queuewire": {"github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/recordjson":      {"github.com/twmb/franz-go/pkg/kgo"},
