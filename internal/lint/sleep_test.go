@@ -16,7 +16,9 @@ import (
 
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
-	"compat-tests/cluster/nemesis_test.go": 1, // the random duration of an injected fault
+	"compat-tests/cluster/nemesis_test.go":     1, // the random duration of an injected fault
+	"compat-tests/cluster/sqs_nemesis_test.go": 2, // the pace of the clients' requests and retries
+	"internal/client/queue/work_test.go":       1, // the duration of a job, in queuetest's bubble
 }
 
 // TestNoSleepingTests rejects tests that sleep on the real clock. Files that import
