@@ -65,7 +65,39 @@ func TestWorkers(t *testing.T) {
 			return []string{sluicetest.InstallPython(t, "out/python", "confluent-kafka==2.16.1"), examples + "python/worker.py"}
 		},
 	} {
-		t.Run(name, func(t *testing.T) { testWorker(t, install(t)) })
+		t.Run(name, func(t *testing.T) {
+			command := install(t)
+			t.Run("features", func(t *testing.T) { testWorker(t, command) })
+			t.Run("slow jobs", func(t *testing.T) { testSlowJobs(t, command) })
+		})
+	}
+}
+
+// testSlowJobs gives three workers more work than fits in one lock. Each job must run once.
+func testSlowJobs(t *testing.T, command []string) {
+	const jobs = 40
+	broker := sluicetest.Start(t)
+	cl := connect(t, broker.Address)
+	queues := queue.NewClient(cl)
+	must(t)(queues.Create(t.Context(), queue.Spec{Name: "q", Configs: jobtext.Pairs("sluice.share.lock.duration.ms=10000")}))
+	must(t)(cl.ProduceSync(t.Context(), jobtext.Records("q", slices.Repeat([]string{"slow"}, jobs)...)...).FirstErr())
+	var workers []*sluicetest.Program
+	for range 3 {
+		workers = append(workers, sluicetest.StartProgram(t, sluicetest.Program{Name: "worker", Command: append(slices.Clone(command), broker.Address, "q")}))
+	}
+	executions := func(text string) (n int) {
+		for _, worker := range workers {
+			n += strings.Count(worker.Output(), text)
+		}
+		return n
+	}
+	sluicetest.Until(t, 2*patience, "the executions", func() bool { return executions("slow attempt ") >= jobs })
+	if first := executions("slow attempt 1\n"); first != jobs {
+		t.Fatalf("only %d of the first %d executions are first attempts", first, jobs)
+	}
+	awaitCounts(t, queues, "q", 0, 0)
+	if all := executions("slow attempt "); all != jobs {
+		t.Errorf("%d jobs ran %d times", jobs, all)
 	}
 }
 

@@ -22,6 +22,8 @@ func main() {
 		log.Fatal("usage: worker BOOTSTRAP QUEUE [TOPIC]")
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(os.Args[1]), kgo.ShareGroup(os.Args[2]), kgo.ConsumeTopics(os.Args[len(os.Args)-1]),
+		// A job's lock runs from its fetch, so take only what can be finished within one lock.
+		kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
 		// An acknowledgement can wait for the fetch before it, and a key waits for the acknowledgement.
 		kgo.FetchMaxWait(100*time.Millisecond))
 	if err != nil {
@@ -43,6 +45,8 @@ func main() {
 func process(job string, attempt int32) kgo.AckStatus {
 	fmt.Println(job, "attempt", attempt)
 	switch {
+	case strings.HasPrefix(job, "slow"):
+		time.Sleep(time.Second)
 	case strings.HasPrefix(job, "invalid"):
 		return kgo.AckReject // to the dead-letter topic
 	case strings.HasPrefix(job, "flaky") && attempt < 3:

@@ -14,13 +14,15 @@ import org.apache.kafka.common.serialization.StringDeserializer;
  * </pre>
  */
 public class Worker {
-    public static void main(String[] args) {
+    public static void main(String[] args) throws InterruptedException {
         if (args.length < 2) {
             System.err.println("usage: Worker BOOTSTRAP QUEUE [TOPIC]");
             System.exit(2);
         }
         Map<String, Object> config = Map.of(
-                "bootstrap.servers", args[0], "group.id", args[1], "share.acknowledgement.mode", "explicit");
+                "bootstrap.servers", args[0], "group.id", args[1], "share.acknowledgement.mode", "explicit",
+                // A job's lock runs from its fetch, so take only what can be finished within one lock.
+                "max.poll.records", 1, "share.acquire.mode", "record_limit");
         try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(args[args.length - 1]));
             while (true) {
@@ -33,8 +35,11 @@ public class Worker {
     }
 
     /** Stands for the real work. */
-    static AcknowledgeType process(String job, int attempt) {
+    static AcknowledgeType process(String job, int attempt) throws InterruptedException {
         System.out.println(job + " attempt " + attempt);
+        if (job.startsWith("slow")) {
+            Thread.sleep(1000);
+        }
         if (job.startsWith("invalid")) {
             return AcknowledgeType.REJECT; // to the dead-letter topic
         }

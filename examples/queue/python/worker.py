@@ -5,6 +5,7 @@ python worker.py localhost:9092 jobs
 """
 
 import sys
+import time
 
 from confluent_kafka import AcknowledgeType, ShareConsumer
 
@@ -12,6 +13,8 @@ from confluent_kafka import AcknowledgeType, ShareConsumer
 def process(job: str, attempt: int) -> AcknowledgeType:
     """Stands for the real work."""
     print(job, "attempt", attempt, flush=True)
+    if job.startswith("slow"):
+        time.sleep(1)
     if job.startswith("invalid"):
         return AcknowledgeType.REJECT  # to the dead-letter topic
     if job.startswith("flaky") and attempt < 3:
@@ -27,6 +30,8 @@ def main(args: list[str]) -> None:
             "bootstrap.servers": args[0],
             "group.id": args[1],
             "share.acknowledgement.mode": "explicit",
+            # A job's lock runs from its fetch, so take only what can be finished within one lock.
+            "max.poll.records": 1,
         }
     )
     try:
