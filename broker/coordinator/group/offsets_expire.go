@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"sluice/internal/queue/queuewire"
 )
 
 // expireOffsets deletes expired offsets, and groups that have neither members nor offsets.
@@ -40,7 +42,7 @@ func (o *op) expireOffsetsOf(id string, g group) (none bool) {
 			if c.expiresAtMs != neverExpires {
 				expired = o.nowMs >= c.expiresAtMs
 			}
-			if expired && !o.offsets.isOpen(id, topic, partition) {
+			if expired && !o.offsets.isOpen(id, topic, partition) && !queuewire.ListsSettled(id, c.metadata) {
 				o.forgetOffset(id, topic, partition)
 			} else {
 				none = false

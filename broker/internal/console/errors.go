@@ -31,9 +31,9 @@ func withStatus(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return errors.New("a broker did not respond")
-	case errors.Is(err, queue.ErrNotFound):
+	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter):
 		return web.Errorf(http.StatusNotFound, "%w", err)
-	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters):
+	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered):
 		return web.Errorf(http.StatusConflict, "%w", err)
 	case !ok:
 		return err

@@ -30,6 +30,7 @@ func TestRoutesThatDiscardRecordsNeedDestroyAccess(t *testing.T) {
 		for _, line := range []string{
 			"DELETE topic?topic=q", "DELETE records?topic=q", "DELETE queue?queue=q",
 			"DELETE queue/records?queue=q", "DELETE queue/records?queue=q&dead=true", `POST queue/redrive?queue=q {"max":1}`,
+			"DELETE queue/letter?queue=q&partition=0&offset=0", "POST queue/letter/redrive?queue=q&partition=0&offset=0",
 		} {
 			c.expect(0, line, 403, "delete.topic.enable")
 		}

@@ -134,3 +134,34 @@ func (c *call) redrive(q redrive) (queue.Progress, error) {
 	}
 	return c.queues().Redrive(c, q.Queue, queue.RedriveOptions{Max: q.Max})
 }
+
+// deadLetter has pointers so that a missing parameter does not choose the first letter.
+type deadLetter struct {
+	queueName
+	Partition *int32 `query:"partition" json:"-" doc:"Of the dead-letter topic. Required."`
+	Offset    *int64 `query:"offset" json:"-" doc:"Required."`
+}
+
+func (q deadLetter) chosen() ([]queue.Letter, error) {
+	if q.Partition == nil || q.Offset == nil {
+		return nil, badRequest("partition and offset are required")
+	}
+	return []queue.Letter{{Partition: *q.Partition, Offset: *q.Offset}}, nil
+}
+
+func (c *call) redriveLetter(q deadLetter) (queue.Progress, error) {
+	letters, err := q.chosen()
+	if err != nil {
+		return queue.Progress{}, err
+	}
+	return c.queues().RedriveLetters(c, q.Queue, letters)
+}
+
+func (c *call) purgeLetter(q deadLetter) (empty, error) {
+	letters, err := q.chosen()
+	if err != nil {
+		return empty{}, err
+	}
+	_, err = c.queues().PurgeLetters(c, q.Queue, letters)
+	return empty{}, err
+}

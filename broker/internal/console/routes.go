@@ -70,6 +70,8 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
 		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
 		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
+		callRoute(c, "POST /console/queue/letter/redrive", destroys, "Redrive one dead letter", (*call).redriveLetter),
+		callRoute(c, "DELETE /console/queue/letter", destroys, "Discard one dead letter", (*call).purgeLetter),
 
 		callRoute(c, "GET /console/acls", describes, "List ACLs", (*call).listACLs),
 		callRoute(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),

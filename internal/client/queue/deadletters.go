@@ -23,6 +23,9 @@ type backlog struct {
 	queue, topic string
 	from         kadm.Offsets // the next letter of each partition; moved by advance
 	to           kadm.Offsets // exclusive; fixed, so that letters that die again do not prolong a redrive
+	// settled has the letters that were taken out of turn, by partition, as ascending runs that do not
+	// touch. settle adds to it. from never points into a run, and may have passed some.
+	settled map[int32][]span
 }
 
 func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, error) {
@@ -35,7 +38,7 @@ func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, erro
 
 // deadLetters returns a queue's backlog, which is empty if the topic does not exist yet.
 func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog, err error) {
-	b = backlog{client: c, queue: name, topic: topic}
+	b = backlog{client: c, queue: name, topic: topic, settled: map[int32][]span{}}
 	b.from, err = offsetsOf(c.admin.ListStartOffsets(ctx, topic))
 	if err != nil {
 		b.from = nil
@@ -47,19 +50,28 @@ func (c *Client) deadLetters(ctx context.Context, name, topic string) (b backlog
 		return b, refusal("fetch the offsets of group "+redriveID(name), err, nil)
 	}
 	for index, o := range b.from[topic] {
+		b.settled[index], err = parseSettled(committed[topic][index].Metadata)
+		if err != nil {
+			return b, refusal("read the offsets of group "+redriveID(name), err, nil)
+		}
 		b.advance(index, max(o.At, committed[topic][index].At))
 	}
 	b.to, err = offsetsOf(c.admin.ListEndOffsets(ctx, topic))
 	return b, err
 }
 
+// advance moves the start of a partition's backlog to offset, or past the settled letters there.
 func (b backlog) advance(partition int32, offset int64) {
+	offset = b.nextUnsettled(partition, offset)
 	b.from[b.topic][partition] = kadm.Offset{Topic: b.topic, Partition: partition, At: offset, LeaderEpoch: -1}
 }
 
 func (b backlog) count() (n int64) {
 	for index, end := range b.to[b.topic] {
 		n += max(0, end.At-b.from[b.topic][index].At)
+		for _, run := range b.settledAhead(index) {
+			n -= max(0, min(run.to, end.At)-run.from)
+		}
 	}
 	return n
 }
@@ -74,10 +86,14 @@ func (b backlog) all(ctx context.Context) iter.Seq2[*kgo.Record, error] {
 				if r == nil && err == nil {
 					break
 				}
-				if !yield(r, err) || err != nil {
+				if err != nil {
+					yield(nil, err)
 					return
 				}
-				next.At = r.Offset + 1
+				if !b.isSettled(next.Partition, r.Offset) && !yield(r, nil) {
+					return
+				}
+				next.At = b.nextUnsettled(next.Partition, r.Offset+1)
 			}
 		}
 	}
@@ -86,7 +102,7 @@ func (b backlog) all(ctx context.Context) iter.Seq2[*kgo.Record, error] {
 // commit records the start of the backlog, outside a transaction.
 func (b backlog) commit(ctx context.Context) error {
 	id := redriveID(b.queue)
-	return refusal("commit the offsets of group "+id, b.client.admin.CommitAllOffsets(ctx, id, b.from), nil)
+	return refusal("commit the offsets of group "+id, b.client.admin.CommitAllOffsets(ctx, id, b.progress()), nil)
 }
 
 // trim deletes the records before the backlog from a topic that only the queue uses. They would

@@ -78,40 +78,54 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 	if o.Max < 0 || o.PerSecond < 0 {
 		return Progress{}, errors.New("the limits of a redrive must not be negative")
 	}
-	topic, err := c.deadLetterTopic(ctx, name)
+	r, err := c.openRedrive(ctx, name, o)
 	if err != nil {
 		return Progress{}, err
 	}
-	r := &redrive{RedriveOptions: o}
+	defer r.client.kafka.Close()
+	err = r.run(ctx)
+	return r.done, err
+}
+
+// openRedrive fences other runs and reads the backlog. The caller closes the run's Kafka client.
+func (c *Client) openRedrive(ctx context.Context, name string, o RedriveOptions) (r *redrive, err error) {
+	topic, err := c.deadLetterTopic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	r = &redrive{RedriveOptions: o}
 	r.compressor, err = newCompressor()
 	if err != nil {
-		return Progress{}, err
+		return nil, err
 	}
 	r.producerOptions = append(slices.Clone(c.kafka.Opts()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(maxBatch), kgo.WithCompressor(r.compressor))
 	producer, err := kgo.NewClient(append(slices.Clone(r.producerOptions), kgo.TransactionalID(redriveID(name)))...)
 	if err != nil {
-		return Progress{}, err
+		return nil, err
 	}
-	defer producer.Close()
+	defer func() {
+		if err != nil {
+			producer.Close()
+		}
+	}()
 	// Getting the producer ID fences an earlier run and ends its transaction, so it must come before
 	// the committed progress is read.
 	if _, _, err := producer.ProducerID(ctx); err != nil {
-		return Progress{}, refusal("initialize transactional ID "+redriveID(name), err, nil)
+		return nil, refusal("initialize transactional ID "+redriveID(name), err, nil)
 	}
 	r.sources, err = c.partitions(ctx, name, nil)
 	if err != nil {
-		return Progress{}, err
+		return nil, err
 	}
 	err = retry(ctx, func() (err error) {
 		r.backlog, err = NewClient(producer).deadLetters(kadm.RequireStable(ctx), name, topic)
 		return err
 	})
 	if err != nil {
-		return Progress{}, err
+		return nil, err
 	}
-	err = r.run(ctx)
-	return r.done, err
+	return r, nil
 }
 
 func (r *redrive) run(ctx context.Context) error {
@@ -277,8 +291,8 @@ func (r *redrive) addOffsets(ctx context.Context) error {
 		return err
 	}
 	topic := kmsg.TxnOffsetCommitRequestTopic{Topic: r.topic, TopicID: layout.TopicID}
-	for index, o := range r.from[r.topic] {
-		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: index, Offset: o.At, LeaderEpoch: -1})
+	for index, o := range r.progress()[r.topic] {
+		topic.Partitions = append(topic.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: index, Offset: o.At, LeaderEpoch: -1, Metadata: &o.Metadata})
 	}
 	commit := kmsg.TxnOffsetCommitRequest{
 		TransactionalID: id, ProducerID: producerID, ProducerEpoch: epoch, Group: id, Generation: -1,

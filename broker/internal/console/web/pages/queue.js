@@ -75,7 +75,23 @@ function recordTable(page, records, dead) {
     },
     numeric('Deliveries', (r) => r.deliveries),
     ...recordColumns((/** @type {QueuedRecord} */ r) => showRecord(page, { topic: r.topic, partition: r.partition, offset: r.offset })),
+    ...dead && page.writable ? [{ label: '', cell: (/** @type {QueuedRecord} */ r) => letterButtons(page, r) }] : [],
   ])
+}
+
+/** @param {Page} page @param {QueuedRecord} letter */
+function letterButtons(page, { partition, offset }) {
+  const query = { queue: page.params.name ?? '', partition, offset }
+  const which = `the dead letter at offset ${offset} of partition ${partition}`
+  return row(
+    button('Retry', () => ask(page, {
+      title: `Retry ${which}?`,
+      text: 'It is produced to its original topic again, where its other consumers see it too.',
+      verb: 'Retry',
+      submit: () => api('POST /console/queue/letter/redrive', { query }).then(() => 'Moved 1 record.'),
+    })),
+    dangerButton(page, 'Discard', `Discard ${which}?`, 'It will not be delivered.', () => api('DELETE /console/queue/letter', { query })),
+  )
 }
 
 /** @param {Page} page @param {string} queue */

@@ -138,8 +138,13 @@ func newPurge() *cobra.Command {
 			"Records from an open transaction on stay.",
 	}
 	dead := cmd.Flags().Bool("dead", false, "discard the dead letters instead")
+	letters := addLetterFlag(cmd, "discard")
 	return operation[purged]{
 		run: func(ctx context.Context, c *queue.Client, name string) (purged, error) {
+			if len(*letters) > 0 {
+				n, err := c.PurgeLetters(ctx, name, *letters)
+				return purged{name, n}, err
+			}
 			purge := c.Purge
 			if *dead {
 				purge = c.PurgeDead
@@ -149,7 +154,7 @@ func newPurge() *cobra.Command {
 		},
 		text: func(w io.Writer, p purged) error {
 			source := p.Name
-			if *dead {
+			if *dead || len(*letters) > 0 {
 				source = "the dead letters of " + p.Name
 			}
 			_, err := fmt.Fprintf(w, "purged %d from %s\n", p.Records, source)
@@ -163,11 +168,18 @@ func newRedrive() *cobra.Command {
 		Use:     "redrive QUEUE",
 		Short:   "Return dead letters to their queue",
 		Long:    "Return the current dead letters to their queue. If it is interrupted, run it again: it resumes without duplicates.",
-		Example: "  sluice queue redrive jobs --rate 100",
+		Example: "  sluice queue redrive jobs --rate 100\n  sluice queue redrive jobs --letter 0:17 --letter 0:20",
 	}
 	var options queue.RedriveOptions
 	cmd.Flags().IntVar(&options.PerSecond, "rate", 0, "move at most `N` records per second")
 	cmd.Flags().Int64VarP(&options.Max, "max", "n", 0, "stop after `N` records")
+	letters := addLetterFlag(cmd, "move")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if len(*letters) > 0 && (cmd.Flags().Changed("rate") || cmd.Flags().Changed("max")) {
+			return exit.Usagef("--letter excludes --rate and --max")
+		}
+		return nil
+	}
 	text := func(w io.Writer, p queue.Progress) error {
 		_, err := fmt.Fprintf(w, "moved %d, skipped %d, remaining %d\n", p.Moved, p.Skipped, p.Remaining)
 		return err
@@ -179,7 +191,14 @@ func newRedrive() *cobra.Command {
 				sinceShown, _ = clock.System(), text(cmd.ErrOrStderr(), p)
 			}
 		}
-		p, err := c.Redrive(cmd.Context(), name, options) // --timeout limits each request, not the run
+		ctx := cmd.Context() // --timeout limits each request, not the run
+		var p queue.Progress
+		var err error
+		if len(*letters) > 0 {
+			p, err = c.RedriveLetters(ctx, name, *letters)
+		} else {
+			p, err = c.Redrive(ctx, name, options)
+		}
 		if err != nil && p.Moved > 0 {
 			_ = text(cmd.ErrOrStderr(), p)
 		}

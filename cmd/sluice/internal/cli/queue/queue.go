@@ -72,7 +72,7 @@ func explain(c *connect.Client, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, queue.ErrNotFound):
+	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter):
 		return exit.With(exit.NotFound, err)
 	case errors.As(err, new(*kerr.Error)):
 		return connect.Coded(err)
