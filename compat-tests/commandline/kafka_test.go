@@ -53,6 +53,7 @@ listener.name.secure.ssl.keystore.location=%s
 offsets.topic.replication.factor=3
 transaction.state.log.replication.factor=3
 transaction.state.log.min.isr=2
+share.coordinator.state.topic.replication.factor=3
 default.replication.factor=2`,
 		l.plain, l.controller, l.unresolvable, l.closed, l.elsewhere, l.login, l.secure, l.plain, closedPort, otherCluster, l.login, l.secure, keystore)
 
@@ -125,7 +126,7 @@ func TestApacheKafka(t *testing.T) {
 	t.Setenv("SLUICE_SASL_PASSWORD", "wrong")
 	alice := []string{"--sasl-user", "alice", "--sasl-password-file", password}
 
-	settings := []string{"offsets-replication", "transactions-replication", "default-replication"}
+	settings := []string{"offsets-replication", "transactions-replication", "share-replication", "default-replication"}
 	for _, test := range []struct {
 		name string
 		args []string

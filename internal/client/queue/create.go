@@ -130,10 +130,14 @@ func (s *Spec) groupConfigs() map[string]string {
 }
 
 // Create sets up the topic, the dead-letter topic and the group. It uses topics that already exist.
+// After a failure it removes what it has made, except a topic that already holds records.
 func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	configs := s.groupConfigs()
 	q := Created{Name: s.Name, Topic: cmp.Or(s.Topic, s.Name), DeadLetterTopic: configs[deadLetterTopicKey]}
 	if err := s.check(); err != nil {
+		return q, err
+	}
+	if err := c.awaitCoordinators(ctx); err != nil {
 		return q, err
 	}
 	if err := c.checkGroup(ctx, &s); err != nil {
@@ -149,18 +153,24 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	if err != nil {
 		return q, err
 	}
-	err = c.createSource(ctx, &s, q.Topic)
+	steps := &creation{Client: c, group: s.Name, applied: configs, previous: previous}
+	err = steps.createSource(ctx, &s, q.Topic)
 	if err == nil && q.DeadLetterTopic != "" && !s.DeadLettersReady {
-		err = retry(ctx, func() error { return c.createDeadLetters(ctx, q, s.Replicas) })
+		err = retry(ctx, func() error { return steps.createDeadLetters(ctx, q, s.Replicas) })
+	}
+	if err == nil {
+		err = steps.start(ctx, &s, q.Topic)
 	}
 	if err != nil {
-		return q, errors.Join(err, c.alterGroup(ctx, s.Name, configs, previous))
+		return q, errors.Join(err, steps.rollback(ctx))
 	}
-	return q, c.start(ctx, &s, q.Topic)
+	// The queue is whole, so it stays even if its leaders are slow to serve it.
+	return q, retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
 }
 
-// start creates the group by setting its offsets, and waits until the queue is served.
-func (c *Client) start(ctx context.Context, s *Spec, topic string) error {
+// start creates the group by setting its offsets.
+func (c *creation) start(ctx context.Context, s *Spec, topic string) error {
+	c.started = true
 	list := c.admin.ListStartOffsets
 	if s.startsAtEnd() {
 		list = c.admin.ListCommittedOffsets
@@ -175,10 +185,10 @@ func (c *Client) start(ctx context.Context, s *Spec, topic string) error {
 	if !s.startsAtEnd() {
 		err = ignore(err, kerr.NonEmptyGroup) // running workers start by share.auto.offset.reset
 	}
-	if err != nil {
-		return err
+	if errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, context.DeadlineExceeded) {
+		return refusal("create group "+s.Name, kerr.CoordinatorNotAvailable, new(noCoordinator))
 	}
-	return retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
+	return err
 }
 
 // checkServed returns a retriable error until every partition's leader has the queue's configs.
@@ -252,22 +262,11 @@ const (
 
 // deadLetterPrefix returns the prefix that brokers require, or "" if the caller may not read it.
 func (c *Client) deadLetterPrefix(ctx context.Context) string {
-	brokers, err := c.admin.ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
-		return ""
-	}
-	described, _ := c.admin.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
-	for _, broker := range described {
-		for _, config := range broker.Configs {
-			if config.Key == "errors.deadletterqueue.topic.name.prefix" {
-				return config.MaybeValue()
-			}
-		}
-	}
-	return ""
+	_, configs := c.brokerConfigs(ctx)
+	return configs["errors.deadletterqueue.topic.name.prefix"]
 }
 
-func (c *Client) createSource(ctx context.Context, s *Spec, topic string) error {
+func (c *creation) createSource(ctx context.Context, s *Spec, topic string) error {
 	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime"), cleanupPolicyKey: new("delete")}
 	if s.Topic == "" {
 		configs[queuewire.Owner] = &s.Name
@@ -299,7 +298,7 @@ func (c *Client) createSource(ctx context.Context, s *Spec, topic string) error 
 	return err
 }
 
-func (c *Client) createDeadLetters(ctx context.Context, q Created, replicas int16) error {
+func (c *creation) createDeadLetters(ctx context.Context, q Created, replicas int16) error {
 	source, err := c.configs(ctx, kmsg.ConfigResourceTypeTopic, q.Topic)
 	if err != nil {
 		return err
@@ -314,13 +313,19 @@ func (c *Client) createDeadLetters(ctx context.Context, q Created, replicas int1
 }
 
 // ensureTopic looks before it creates, so that using an existing topic needs no CREATE permission.
-func (c *Client) ensureTopic(ctx context.Context, topic string, partitions int32, replicas int16, configs map[string]*string) (existed bool, err error) {
+func (c *creation) ensureTopic(ctx context.Context, topic string, partitions int32, replicas int16, configs map[string]*string) (existed bool, err error) {
 	if _, err := c.layout(ctx, topic); err == nil {
 		return true, nil
 	}
 	created, err := c.admin.CreateTopic(ctx, cmp.Or(partitions, -1), cmp.Or(replicas, -1), configs, topic)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return true, nil
+	}
+	if refused, answered := errors.AsType[*kerr.Error](err); !answered || refused.Retriable {
+		c.made = append(c.made, topic)
+	}
+	if errors.Is(err, kerr.InvalidReplicationFactor) && replicas <= 0 {
+		created.ErrMessage = "default.replication.factor is too high: " + created.ErrMessage
 	}
 	return false, refusal("create topic "+topic, err, &created.ErrMessage)
 }

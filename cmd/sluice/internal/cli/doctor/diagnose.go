@@ -270,6 +270,10 @@ func (d *diagnosis) settings() {
 			d.add(warning, "transactions-replication", fmt.Sprintf("%s is %d and %s, so transactions do not work", transactionReplication, value, brokers),
 				fmt.Sprintf("set %s=%d (and transaction.state.log.min.isr no higher), or start more brokers", transactionReplication, max(n, 1)))
 		}
+		if value := wanted(shareReplication); value > 0 && !has["__share_group_state"] {
+			d.add(warning, "share-replication", fmt.Sprintf("%s is %d and %s, so queues and share groups do not work", shareReplication, value, brokers),
+				fmt.Sprintf("set %s=%d (and share.coordinator.state.topic.min.isr no higher), or start more brokers", shareReplication, max(n, 1)))
+		}
 		if value := wanted(defaultReplication); value > 0 {
 			d.add(failure, "default-replication", fmt.Sprintf("%s is %d and %s, so topics cannot be created without an explicit replication factor", defaultReplication, value, brokers),
 				fmt.Sprintf("set %s=%d, or start more brokers", defaultReplication, max(n, 1)))

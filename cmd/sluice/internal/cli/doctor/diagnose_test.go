@@ -110,6 +110,7 @@ func TestDoctor_BrokerWithWrongSettings(t *testing.T) {
 		{"advertised port of another cluster", map[string]string{"advertised.listeners": "PLAINTEXT://" + elsewhere.Address()}, []string{"advertised-other-cluster"}},
 		{"offsets topic with more replicas than brokers", map[string]string{"offsets.topic.replication.factor": "3"}, []string{"offsets-replication"}},
 		{"transactions with more replicas than brokers", map[string]string{"transaction.state.log.replication.factor": "3"}, []string{"transactions-replication"}},
+		{"share state with more replicas than brokers", map[string]string{"share.coordinator.state.topic.replication.factor": "3"}, []string{"share-replication"}},
 		{"topics with more replicas than brokers", map[string]string{"default.replication.factor": "2"}, []string{"default-replication"}},
 		{"more replicas in sync than brokers", map[string]string{"min.insync.replicas": "2"}, []string{"min-insync-replicas"}},
 	} {

@@ -125,6 +125,7 @@ func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 const (
 	offsetsReplication     = "offsets.topic.replication.factor"
 	transactionReplication = "transaction.state.log.replication.factor"
+	shareReplication       = "share.coordinator.state.topic.replication.factor"
 	defaultReplication     = "default.replication.factor"
 	minInSyncReplicas      = "min.insync.replicas"
 )
@@ -143,7 +144,7 @@ func fetchConfigs(ctx context.Context, b *kgo.Broker, id int32) (map[string]stri
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType = kmsg.ConfigResourceTypeBroker
 	resource.ResourceName = strconv.Itoa(int(id))
-	resource.ConfigNames = []string{offsetsReplication, transactionReplication, defaultReplication, minInSyncReplicas, listeners, advertisedListeners}
+	resource.ConfigNames = []string{offsetsReplication, transactionReplication, shareReplication, defaultReplication, minInSyncReplicas, listeners, advertisedListeners}
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = append(request.Resources, resource)
 	response, err := b.Request(ctx, request)
