@@ -4,6 +4,7 @@ export type Routes = {
   'DELETE /console/acl': Empty
   'DELETE /console/group': Empty
   'DELETE /console/queue': Empty
+  'DELETE /console/queue/letter': Empty
   'DELETE /console/queue/records': Empty
   'DELETE /console/records': Empty
   'DELETE /console/topic': Empty
@@ -38,6 +39,7 @@ export type Routes = {
   'POST /clock/advance': ClockStatus
   'POST /console/acl': Empty
   'POST /console/queue': Empty
+  'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
   'POST /console/records/search': RecordPage
