@@ -388,6 +388,7 @@ full-operations: compat-operations proof-migration ## the cluster and migration 
 full-queues: build ## queue models, the example workers, SQS clients, and comparisons with RabbitMQ and Kafka
 	go test -count=1 ./broker/internal/share/delivery -run TestQueueModel -seeds 1024
 	go test -count=1 ./broker/internal/share -run TestQueue_Failovers -seeds 25
+	go test -count=1 -timeout 30m ./broker -run TestQueueRule -queue.seeds 24 -queue.steps 150
 	$(COMPAT) go test -count=1 -timeout 30m ./queues/... ./sqs/...
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestSQSUnderFaults -v -args -rounds 10
 

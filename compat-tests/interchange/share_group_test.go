@@ -2,8 +2,10 @@ package interchange
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"slices"
 	"strings"
@@ -42,8 +44,8 @@ func TestShareGroup_ThereAndBack(t *testing.T) {
 	g.work([]int64{0, 1, 2, 3, 4, 5}, 0, 2)
 	k.stop()
 
-	s := sluicetest.New(t)
-	s.Address, s.Args = k.address, []string{"--config", k.properties, "--admin", s.Admin}
+	s, sqs := sluicetest.New(t), sluicetest.FreeAddress(t)
+	s.Address, s.Args = k.address, []string{"--config", k.properties, "--admin", s.Admin, "--sqs", sqs}
 	s.Launch()
 	s.WaitReady()
 	g.work([]int64{1, 3, 4, 5}, 4)
@@ -56,6 +58,7 @@ func TestShareGroup_ThereAndBack(t *testing.T) {
 	cli("jobs 0 6 4", "group reset java --to 4")
 	cli("job0 job1", "consume jobs --share-group deleted --max 2")
 	cli("deleted", "group delete deleted")
+	leaveSavedLease(t, sqs)
 	s.Stop()
 
 	k.start()
@@ -63,6 +66,42 @@ func TestShareGroup_ThereAndBack(t *testing.T) {
 	cli("total lag 2", "group describe workers")
 	cli("job4 job5", "consume jobs --share-group java --max 2")
 	cli("job0", "consume jobs --share-group deleted --max 1")
+	cli("held waiting", "consume leased --share-group leased --max 2")
+}
+
+// leaveSavedLease fills the queue "leased" with a deleted, a held and a waiting message. The state of
+// the held one has a tagged field that Kafka does not know.
+func leaveSavedLease(t *testing.T, address string) {
+	t.Helper()
+	var received struct {
+		Messages []struct{ ReceiptHandle string }
+	}
+	call := func(action, parameters string) {
+		t.Helper()
+		body := strings.NewReader(`{"QueueUrl": "leased", ` + parameters + "}")
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address, body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if err := json.NewDecoder(response.Body).Decode(&received); err != nil || response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: %s, %v", action, response.Status, err)
+		}
+	}
+	call("CreateQueue", `"QueueName": "leased"`)
+	for _, body := range []string{"deleted", "held", "waiting"} {
+		call("SendMessage", `"MessageBody": "`+body+`"`)
+	}
+	call("ReceiveMessage", `"MaxNumberOfMessages": 2, "VisibilityTimeout": 3600, "WaitTimeSeconds": 20`)
+	if len(received.Messages) != 2 {
+		t.Fatalf("received %d messages, want 2", len(received.Messages))
+	}
+	call("DeleteMessage", `"ReceiptHandle": "`+received.Messages[0].ReceiptHandle+`"`)
 }
 
 // work expects one fetch of the share group to deliver these offsets, and accepts some of them.
