@@ -21,14 +21,14 @@ const MaxMetadataBytes = 16 << 10
 // would pass for the job's.
 func environment(inherited []string, job queue.Job) []string {
 	env := slices.DeleteFunc(slices.Clone(inherited), func(v string) bool { return strings.HasPrefix(strings.ToUpper(v), prefix) })
-	m := metadata{room: MaxMetadataBytes, seen: map[string]bool{}}
+	list := variableList{room: MaxMetadataBytes, seen: map[string]bool{}}
 	if job.Key != nil {
-		m.add("KEY", job.Key)
+		list.add("KEY", job.Key)
 	}
 	for _, h := range slices.Backward(job.Headers) { // the last header of a name counts, as in Kafka
-		m.add("HEADER_"+strings.Map(nameRune, h.Key), h.Value)
+		list.add("HEADER_"+strings.Map(nameRune, h.Key), h.Value)
 	}
-	return append(append(env, m.variables...),
+	return append(append(env, list.variables...),
 		prefix+"QUEUE="+job.Queue,
 		prefix+"TOPIC="+job.Topic,
 		fmt.Sprint(prefix, "PARTITION=", job.Partition),
@@ -36,12 +36,12 @@ func environment(inherited []string, job queue.Job) []string {
 		fmt.Sprint(prefix, "DELIVERY=", job.Delivery),
 		fmt.Sprint(prefix, "TIMESTAMP_MS=", job.Timestamp.UnixMilli()),
 		fmt.Sprint(prefix, "BYTES=", len(job.Value)),
-		fmt.Sprint(prefix, "OMITTED=", m.omitted),
+		fmt.Sprint(prefix, "OMITTED=", list.omitted),
 	)
 }
 
-// metadata collects the variables of a key and headers.
-type metadata struct {
+// variableList collects the variables of a key and headers.
+type variableList struct {
 	variables []string
 	room      int             // MaxMetadataBytes less the length of variables
 	seen      map[string]bool // the names given to add, whether or not they fitted
@@ -50,21 +50,21 @@ type metadata struct {
 
 // add sets a variable, unless the name has been seen. A value that is not text is given in base64,
 // under another name.
-func (m *metadata) add(name string, value []byte) {
-	if m.seen[name] {
+func (l *variableList) add(name string, value []byte) {
+	if l.seen[name] {
 		return
 	}
-	m.seen[name] = true
+	l.seen[name] = true
 	variable := prefix + name + "=" + string(value)
 	if !utf8.Valid(value) || bytes.IndexByte(value, 0) >= 0 {
 		variable = prefix + "BASE64_" + name + "=" + base64.StdEncoding.EncodeToString(value)
 	}
-	if len(variable) > m.room {
-		m.omitted++
+	if len(variable) > l.room {
+		l.omitted++
 		return
 	}
-	m.room -= len(variable)
-	m.variables = append(m.variables, variable)
+	l.room -= len(variable)
+	l.variables = append(l.variables, variable)
 }
 
 func nameRune(r rune) rune {
