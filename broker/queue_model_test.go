@@ -92,6 +92,8 @@ func newQueueModel(t *testing.T, seed uint64) *queueModel {
 		"log.retention.ms": fmt.Sprint(modelRetention.Milliseconds()), "log.retention.check.interval.ms": "2000", "log.initial.task.delay.ms": "0",
 		"share.coordinator.state.topic.num.partitions": "1", "share.coordinator.state.topic.replication.factor": "3",
 		"share.coordinator.state.topic.min.isr": "2",
+		// A new leader counts lost records from 0, so leaders move only in the steps that intend it.
+		"auto.leader.rebalance.enable": "false",
 	}
 	m.must(m.start())
 	m.connect()
@@ -341,8 +343,9 @@ func (m *queueModel) shortenRetention() {
 	}
 	after := m.audit()
 	gone := int64(len(before.pending) - len(after.pending))
-	if lost := after.Lost - before.Lost; lost != gone || m.loggedLosses()-logged != gone || len(after.pending) > 0 {
-		m.t.Fatalf("retention removed %d of %d jobs, but %d are counted\n%s", gone, len(before.pending), lost, m.logged())
+	logged = m.loggedLosses() - logged
+	if lost := after.Lost - before.Lost; lost != gone || logged != gone || len(after.pending) > 0 {
+		m.t.Fatalf("retention removed %d of %d jobs, but %d are counted and %d logged\n%s", gone, len(before.pending), lost, logged, m.logged())
 	}
 }
 
