@@ -103,7 +103,7 @@ var edges = map[string][]string{
 	"broker/coordinator": {"broker/coordinator/machine", "internal/assert", "internal/clock", "protocol/record"},
 	"broker/coordinator/group": {
 		"broker/coordinator/internal/...", "broker/coordinator/machine", "internal/assert", "internal/kafkaerr",
-		"protocol/logrecord", "protocol/record", "protocol/uuid",
+		"internal/queue/queuewire", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	},
 	"broker/coordinator/internal/assignor":  {"protocol/uuid"},
 	"broker/coordinator/internal/streams":   {"protocol/logrecord"},
