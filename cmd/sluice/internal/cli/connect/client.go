@@ -36,7 +36,22 @@ func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := target.Client(f.Timeout, options...)
+	if len(target.Seeds) > 1 {
+		// kgo returns to each seed in turn, and fails some requests if that one is down. So the client
+		// gets only a seed that responds, and learns the other brokers from it.
+		probe, err := target.open(ctx, f.Timeout)
+		if err != nil {
+			return nil, err
+		}
+		probe.Close()
+		options = append(slices.Clone(options), kgo.SeedBrokers(probe.dialled.lastReached()))
+	}
+	return target.open(ctx, f.Timeout, options...)
+}
+
+// open tries the seeds one by one until a broker responds.
+func (t Target) open(ctx context.Context, timeout time.Duration, options ...kgo.Opt) (*Client, error) {
+	c, err := t.Client(timeout, options...)
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +135,7 @@ type dialer struct {
 
 	mu       sync.Mutex
 	failures map[string]error // by HOST:PORT
+	reached  string           // the address of the latest connection; empty before the first
 }
 
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -140,7 +156,14 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 		return nil, err
 	}
 	delete(d.failures, address)
+	d.reached = address
 	return conn, nil
+}
+
+func (d *dialer) lastReached() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.reached
 }
 
 // failure returns a current dial error, or nil if every dialled address was reachable.
