@@ -91,7 +91,8 @@ func TestChosenLetters_StayGoneAfterOffsetsExpireAndARestart(t *testing.T) {
 		w.Pass(time.Second)
 		w.Counts("q", "ready=2 dead=3")
 		w.Equal(fmt.Sprint(w.Queues.Redrive(ctx, "q", queue.RedriveOptions{})), "{3 0 0} <nil>")
-		w.Take(w.Worker("q", "q"), "1 4 0 3 5", kgo.AckAccept)
+		w.Pass(time.Second) // for the transaction's markers
+		w.Equal(values(w)(w.Queues.Peek(ctx, "q", 20)), "[1 4 0 3 5]")
 	}, "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=10000")
 }
 

@@ -123,6 +123,10 @@ func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 				if got := fmt.Sprint(done); got != "[a/1 a/1! b/1]" && got != "[a/1! a/2 b/1]" {
 					w.Errorf("got %s", got)
 				}
+				// franz-go asks any broker that it knows for the coordinator, and does not try another.
+				fresh := w.Client()
+				w.Must(fresh.UpdateSeedBrokers(w.Cluster.Addresses()[leader%3]))
+				w.Queues = queue.NewClient(fresh)
 				w.Counts("q", "")
 			})
 		})
