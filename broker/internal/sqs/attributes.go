@@ -139,8 +139,8 @@ func (c *call) prepareDeadLetters(source string, settings attribute.Settings) er
 		return nil
 	}
 	invalid := func(reason string) error { return sqserr.Invalid("RedrivePolicy", c.arn(name), reason) }
-	if !c.maySee(name) {
-		return c.require(acl.Describe, name)
+	if err := c.requireSight(name); err != nil {
+		return err
 	}
 	switch dead := c.lookUp(name); {
 	case name == source:

@@ -15,6 +15,7 @@ import (
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/sqserr"
+	"sluice/internal/acl"
 	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
 	"sluice/protocol/uuid"
@@ -62,14 +63,26 @@ func (c *call) callShard(q *queue, s shard, op kmsg.Key, request jobcall.Call, b
 	request.Topic = s.topic.ID
 	request.Partitions = s.partitions
 	body, err := c.Brokers.CallJobs(c.ctx, int32(s.leader), c.user, clientID, op, jobcall.Encode(&request, batch))
-	if errors.Is(err, kerr.InvalidConfig) { // the leader's metadata is behind this node's, or ahead of it
-		return result, nil, kafkaerr.New(kerr.LeaderNotAvailable, "The partition's leader does not know the queue.")
-	}
 	if err != nil {
-		return result, nil, err
+		return result, nil, c.explain(err, op, q, s.topic.Name)
 	}
 	batches, err = jobcall.Decode(body, &result)
 	return result, batches, err
+}
+
+// explain rewords a leader's refusal of an operation of package jobcall.
+func (c *call) explain(err error, op kmsg.Key, q *queue, topic string) error {
+	switch {
+	case errors.Is(err, kerr.InvalidConfig): // the leader's metadata is behind this node's, or ahead of it
+		return kafkaerr.New(kerr.LeaderNotAvailable, "The partition's leader does not know the queue.")
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return c.lacks(acl.Read, "group", q.name)
+	case errors.Is(err, kerr.TopicAuthorizationFailed) && op == jobcall.Send:
+		return c.lacks(acl.Write, "topic", topic)
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return c.lacks(acl.Read, "topic", topic)
+	}
+	return err
 }
 
 // callPartition runs an operation on a partition's leader, wherever that is or moves to.

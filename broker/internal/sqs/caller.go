@@ -119,7 +119,19 @@ func (c *call) require(op acl.Operation, queue string) error {
 	if c.Authorizer.Authorize(c.actor, op.On(acl.Group, queue)).Allowed {
 		return nil
 	}
-	return sqserr.AccessDenied.Errorf("%s lacks the %s permission on group %s.", c.actor.Principal, op, queue)
+	return c.lacks(op, "group", queue)
+}
+
+func (c *call) lacks(op acl.Operation, kind, name string) error {
+	return sqserr.AccessDenied.Errorf("%s lacks the %s permission on %s %s.", c.actor.Principal, op, kind, name)
+}
+
+// requireSight is maySee with an audited denial.
+func (c *call) requireSight(queue string) error {
+	if c.maySee(queue) || c.require(acl.Describe, queue) == nil {
+		return nil
+	}
+	return sqserr.AccessDenied.Errorf("%s has no permission on topic %s or group %[2]s.", c.actor.Principal, queue)
 }
 
 // maySee reports whether the caller may know that a queue exists. A sender has rights only on its topic.

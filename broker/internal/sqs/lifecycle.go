@@ -32,8 +32,8 @@ type createInput struct {
 // createQueue can be repeated, since every worker of some frameworks calls it at its start.
 func (c *call) createQueue(in *createInput) (target, error) {
 	name := in.QueueName
-	if !c.maySee(name) {
-		return target{}, c.require(acl.Describe, name)
+	if err := c.requireSight(name); err != nil {
+		return target{}, err
 	}
 	err := c.exclusively(func() error {
 		if q := c.lookUp(name); q != nil {
@@ -111,11 +111,14 @@ func (c *call) create(in *createInput) error {
 		return err
 	}
 	// A topic of this name is a Kafka user's, or was kept by DeleteQueue because another group used it.
-	// The queue leaves it as it is, and starts empty, as every new SQS queue does.
+	// The queue leaves it as it is, and starts empty, as every new SQS queue does. Only a former
+	// dead-letter queue starts with the letters that its sources have written since, and have no copy of.
 	image := c.Image()
 	if _, exists := image.Topic(name); exists && c.Config().Queue(groupConfigs(image, name)) == nil {
 		spec.Topic = name
 		spec.DeleteOnAck = false
+		kept := topicConfigs(image, name)
+		spec.FromBeginning = kept[queuewire.Owner] == name && kept[queuewire.DeadLetterSources] != ""
 	}
 	if err := c.prepareDeadLetters(name, settings); err != nil {
 		return err

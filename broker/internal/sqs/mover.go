@@ -151,6 +151,9 @@ func (m *mover) forward(d *delivery) error {
 		return sqserr.InvalidParameterValue.Errorf("CouldNotDetermineMessageSource: message %s is not a dead letter. Name a destination.", d.Origin.ID())
 	}
 	destination, err := m.find(name)
+	if errors.Is(err, sqserr.ErrNoQueue) {
+		return sqserr.QueueDoesNotExist.Errorf("The destination %s does not exist. Create it, or name another.", name)
+	}
 	if err != nil {
 		return err
 	}

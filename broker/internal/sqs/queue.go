@@ -14,7 +14,6 @@ import (
 	"sluice/broker/internal/sqs/attribute"
 	"sluice/broker/internal/sqs/message"
 	"sluice/broker/internal/sqs/sqserr"
-	"sluice/internal/acl"
 	queueclient "sluice/internal/client/queue"
 	"sluice/internal/queue/queuewire"
 	"sluice/replication/metadata"
@@ -55,8 +54,8 @@ func (c *call) resolve(t target) (*queue, error) {
 
 // find returns a queue that the caller may know of.
 func (c *call) find(name string) (*queue, error) {
-	if !c.maySee(name) {
-		return nil, cmp.Or(c.require(acl.Describe, name), sqserr.ErrNoQueue)
+	if err := c.requireSight(name); err != nil {
+		return nil, err
 	}
 	if q := c.lookUp(name); q != nil {
 		return q, nil

@@ -2,9 +2,11 @@ package sqs_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"sluice/internal/client/queue"
 	"sluice/internal/queue/queuetest"
 )
 
@@ -127,5 +129,76 @@ func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
 		w.Must(w.Cluster.Controls().StopNode(w.Context(), 1))
 		w.Pass(time.Second)
 		c.equal(other.lastTask("dead"), "FAILED 1 of 5")
+	})
+}
+
+// kill sends a message to a queue with maxReceiveCount 1, and waits until it is a dead letter.
+func kill(w *queuetest.World, c client, queue, body string) {
+	c.send(queue, body)
+	c.receiveWith(queue, object{"VisibilityTimeout": 0}, body)
+	w.Pass(2 * time.Second)
+}
+
+// The dead-letter queue's share group is the only record of which letters are left.
+func TestDeadLetterQueue_IsTheBacklogOfItsSources(t *testing.T) {
+	run(t, 1, func(w *queuetest.World, c client) {
+		c.create("dead")
+		for _, name := range []string{"other", "q"} {
+			c.create(name, "RedrivePolicy", redriveTo("dead", 1))
+			kill(w, c, name, "of-"+name)
+		}
+		w.Counts("q", "dead=2")
+		letters, err := w.Queues.PeekDead(w.Context(), "q", 1)
+		w.Must(err)
+		w.Equal(len(letters), "1")
+		w.Equal(string(letters[0].Value)+" "+letters[0].State, "of-q dead")
+
+		_, redriveErr := w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{})
+		_, purgeErr := w.Queues.PurgeDead(w.Context(), "q")
+		_, chosenErr := w.Queues.PurgeLetters(w.Context(), "q", []queue.Letter{{Offset: 1}})
+		for _, err := range []error{redriveErr, purgeErr, chosenErr} {
+			if !strings.Contains(fmt.Sprint(err), "messages of queue dead") {
+				t.Errorf("got %v, want a refusal that names the dead-letter queue", err)
+			}
+		}
+
+		c.do("StartMessageMoveTask", "", object{"SourceArn": arn("dead")})
+		w.Pass(time.Second)
+		w.Counts("q", "ready=1")
+	})
+}
+
+func TestDeadLetterQueue_CreatedAgainHasTheLettersSinceItsDeletion(t *testing.T) {
+	run(t, 1, func(w *queuetest.World, c client) {
+		c.create("dead")
+		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+		kill(w, c, "q", "before")
+		c.do("DeleteQueue", "dead", nil)
+		kill(w, c, "q", "meanwhile")
+		c.create("dead")
+		w.Pass(time.Minute)
+		c.receive("dead", "meanwhile")
+	})
+}
+
+func TestMoveTask_NamesAMissingDestination(t *testing.T) {
+	run(t, 1, func(w *queuetest.World, c client) {
+		c.create("dead")
+		c.create("kept", "RedrivePolicy", redriveTo("dead", 1))
+		c.create("gone", "RedrivePolicy", redriveTo("dead", 1))
+		kill(w, c, "gone", "a")
+		c.do("DeleteQueue", "gone", nil)
+		c.do("StartMessageMoveTask", "", object{"SourceArn": arn("dead")})
+		w.Pass(time.Second)
+		task := c.do("ListMessageMoveTasks", "", object{"SourceArn": arn("dead")}).Results[0]
+		c.equal(task["FailureReason"], "AWS.SimpleQueueService.NonExistentQueue: The destination gone does not exist. Create it, or name another.")
+		c.equal(c.counts("dead"), "1 0 0")
+	})
+}
+
+func TestRetention_MustExceedTheDelay(t *testing.T) {
+	run(t, 1, func(_ *queuetest.World, c client) {
+		in := object{"QueueName": "q", "Attributes": texts{"DelaySeconds": "900", "MessageRetentionPeriod": "60"}}
+		c.equal(c.try("CreateQueue", "", in).Message, "Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
 	})
 }

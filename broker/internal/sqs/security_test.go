@@ -143,9 +143,24 @@ func TestLeastPrivilege(t *testing.T) {
 		bob.create("own")
 		bob.refused("AccessDenied", "DeleteQueue", "own", nil)
 		s.grant("bob", acl.Group, "own", acl.Delete)
-		s.grant("bob", acl.Group, "own.redrive", acl.Delete)
+		admin.send("own", "kept")
+		bob.refused("AccessDenied", "DeleteQueue", "own", nil)
+		bob.equal(bob.counts("own"), "1 0 0") // a refusal deletes no part of the queue
 		s.grant("bob", acl.Topic, "own", acl.Delete)
 		bob.do("DeleteQueue", "own", nil)
+	})
+}
+
+func TestDenials_NameThePermission(t *testing.T) {
+	runSecured(t, func(s secured) {
+		s.as("admin").create("q")
+		alice, send := s.as("alice"), object{"MessageBody": "a"}
+		alice.equal(alice.try("SendMessage", "q", send).Message, "User:alice has no permission on topic q or group q.")
+		s.grant("alice", acl.Topic, "q", acl.Describe)
+		alice.equal(alice.try("SendMessage", "q", send).Message, "User:alice lacks the WRITE permission on topic q.")
+		alice.equal(alice.try("ReceiveMessage", "q", nil).Message, "User:alice lacks the READ permission on group q.")
+		s.grant("alice", acl.Group, "q", acl.Read)
+		alice.equal(alice.try("ReceiveMessage", "q", nil).Message, "User:alice lacks the READ permission on topic q.")
 	})
 }
 

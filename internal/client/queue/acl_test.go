@@ -1,6 +1,7 @@
 package queue_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -13,6 +14,34 @@ import (
 	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
+
+func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
+	for name, withheld := range map[string]*kadm.ACLBuilder{
+		"topic":             kadm.NewACLs().Topics("q").Operations(kadm.OpDelete),
+		"dead-letter topic": kadm.NewACLs().Topics("dlq.q").Operations(kadm.OpDelete),
+		"redrive group":     kadm.NewACLs().Groups("q.redrive").Operations(kadm.OpDelete),
+		"configs":           kadm.NewACLs().Groups("q").Operations(kadm.OpAlterConfigs),
+	} {
+		t.Run(name, func(t *testing.T) {
+			queuetest.Run(t, 1, func(w *queuetest.World) {
+				w.Create(queue.Spec{Name: "q"})
+				w.Must(w.Queues.PurgeDead(w.Context(), "q")) // creates the redrive group
+				w.Send("q", "job")
+				all := kadm.NewACLs().Topics("*").Groups("*").Allow("User:ANONYMOUS").Operations(kadm.OpAll)
+				cluster := kadm.NewACLs().Clusters().Allow("User:ANONYMOUS").Operations(kadm.OpAlter) // and so no DELETE
+				for _, acls := range []*kadm.ACLBuilder{all, cluster, withheld.Deny("User:ANONYMOUS")} {
+					w.Must(w.Admin.CreateACLs(w.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral)))
+				}
+				w.Pass(time.Second)
+				_, err := w.Queues.Delete(w.Context(), "q")
+				if !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
+					t.Fatalf("got %v, want a denial", err)
+				}
+				w.Counts("q", "ready=1")
+			}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+		})
+	}
+}
 
 func TestACLs(t *testing.T) {
 	queuetest.Run(t, 1, func(w *queuetest.World) {

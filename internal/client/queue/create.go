@@ -66,6 +66,8 @@ type Created struct {
 	DeadLetterTopic string `json:"deadLetterTopic,omitempty"`
 }
 
+func defaultDeadLetterTopic(queue string) string { return "dlq." + queue }
+
 // check finds the mistakes that the broker cannot see in the group configs.
 func (s *Spec) check() error {
 	if s.Name == "" {
@@ -122,7 +124,7 @@ func (s *Spec) groupConfigs() map[string]string {
 	set(len(s.Bind) > 0, queuewire.FilterKey, strings.Join(s.Bind, ","))
 	set(len(s.BindHeaders) > 0, queuewire.FilterHeaders, strings.Join(s.BindHeaders, ","))
 	set(s.AnyHeader, queuewire.FilterMatch, "any")
-	set(!s.NoDeadLetters, deadLetterTopicKey, cmp.Or(s.DeadLetterTopic, "dlq."+s.Name))
+	set(!s.NoDeadLetters, deadLetterTopicKey, cmp.Or(s.DeadLetterTopic, defaultDeadLetterTopic(s.Name)))
 	set(!s.NoDeadLetters, queuewire.Lossless, true)
 	set(!s.NoDeadLetters, "errors.deadletterqueue.copy.record.enable", true) // for a Kafka leader
 	maps.Copy(configs, s.Configs)

@@ -28,12 +28,26 @@ type backlog struct {
 	settled map[int32][]span
 }
 
+// deadLetterTopic returns the topic of a queue's backlog. A queue with a dead-letter queue has none.
 func (c *Client) deadLetterTopic(ctx context.Context, name string) (string, error) {
-	configs, err := c.settings(ctx, name)
-	if err == nil && configs[deadLetterTopicKey] == "" {
-		err = ErrNoDeadLetters
+	topic, isQueue, err := c.deadLetterTarget(ctx, name)
+	if isQueue {
+		return "", errInDeadLetterQueue(name, topic)
 	}
-	return configs[deadLetterTopicKey], err
+	return topic, err
+}
+
+// deadLetterTarget returns a queue's dead-letter topic, and whether that is a dead-letter queue.
+func (c *Client) deadLetterTarget(ctx context.Context, name string) (topic string, isQueue bool, err error) {
+	configs, err := c.settings(ctx, name)
+	if err != nil {
+		return "", false, err
+	}
+	if configs[deadLetterTopicKey] == "" {
+		return "", false, ErrNoDeadLetters
+	}
+	isQueue, err = c.hasDeadLetterQueue(ctx, name, configs)
+	return configs[deadLetterTopicKey], isQueue, err
 }
 
 // deadLetters returns a queue's backlog, which is empty if the topic does not exist yet.
@@ -108,7 +122,7 @@ func (b backlog) commit(ctx context.Context) error {
 // trim deletes the records before the backlog from a topic that only the queue uses. They would
 // otherwise come back when the committed offsets expire.
 func (b backlog) trim(ctx context.Context) error {
-	if own, err := b.client.exclusiveTopics(ctx, b.queue, []string{b.topic}); len(own) == 0 {
+	if own, err := b.client.exclusiveTopics(ctx, b.queue, []string{b.topic}, b.client.topicsUsed); len(own) == 0 {
 		return err
 	}
 	deleted, err := b.client.admin.DeleteRecords(ctx, b.from)

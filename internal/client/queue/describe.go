@@ -90,8 +90,7 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	}
 	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
 	if d.DeadLetterTopic != "" {
-		letters, err := c.deadLetters(ctx, name, d.DeadLetterTopic)
-		d.Dead = letters.count()
+		d.Dead, err = c.countDead(ctx, name, d.Configs)
 		if err != nil {
 			d.Dead = -1
 			incomplete = cmp.Or(incomplete, ignore(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed))
@@ -101,6 +100,18 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 		d.Error = incomplete.Error()
 	}
 	return d, nil
+}
+
+func (c *Client) countDead(ctx context.Context, name string, configs map[string]string) (int64, error) {
+	isQueue, err := c.hasDeadLetterQueue(ctx, name, configs)
+	if err != nil {
+		return 0, err
+	}
+	if isQueue {
+		return c.countUnfinished(ctx, configs[deadLetterTopicKey])
+	}
+	letters, err := c.deadLetters(ctx, name, configs[deadLetterTopicKey])
+	return letters.count(), err
 }
 
 // partitions returns a share group's partitions in order, with their status if inspect is set.

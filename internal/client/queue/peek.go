@@ -56,6 +56,14 @@ func (s *sample) add(m Message) {
 	s.bytes = s.bytes + sizeOf(m.Record)
 }
 
+// addLetter adds a dead letter, unless it is another queue's.
+func (s *sample) addLetter(queue string, r *kgo.Record) {
+	if letterHeader(r, "group") == queue {
+		deliveries, _ := strconv.Atoi(letterHeader(r, "delivery.count")) // 0 if absent
+		s.add(Message{Record: r, State: "dead", Deliveries: deliveries, Cause: letterHeader(r, "message")})
+	}
+}
+
 func sizeOf(r *kgo.Record) int {
 	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
@@ -106,15 +114,18 @@ func (c *Client) Peek(ctx context.Context, name string, limit int) ([]Message, e
 	return out.messages, nil
 }
 
-// PeekDead returns the first dead letters that Redrive would return to the queue.
+// PeekDead returns the first of a queue's dead letters that are left.
 func (c *Client) PeekDead(ctx context.Context, name string, limit int) ([]Message, error) {
 	out, err := newSample(limit)
 	if err != nil {
 		return nil, err
 	}
-	topic, err := c.deadLetterTopic(ctx, name)
+	topic, isQueue, err := c.deadLetterTarget(ctx, name)
 	if err != nil {
 		return nil, err
+	}
+	if isQueue {
+		return c.peekDeadLetterQueue(ctx, name, topic, out)
 	}
 	letters, err := c.deadLetters(ctx, name, topic)
 	if err != nil {
@@ -124,10 +135,7 @@ func (c *Client) PeekDead(ctx context.Context, name string, limit int) ([]Messag
 		if err != nil || out.full() {
 			return out.messages, err
 		}
-		if letterHeader(r, "group") == name {
-			deliveries, _ := strconv.Atoi(letterHeader(r, "delivery.count")) // 0 if absent
-			out.add(Message{Record: r, State: "dead", Deliveries: deliveries, Cause: letterHeader(r, "message")})
-		}
+		out.addLetter(name, r)
 	}
 	return out.messages, nil
 }

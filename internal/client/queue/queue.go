@@ -100,6 +100,10 @@ func (c *Client) settings(ctx context.Context, name string) (map[string]string, 
 
 // alterGroup atomically replaces a group's old configs with new ones, and keeps any others.
 func (c *Client) alterGroup(ctx context.Context, name string, old, configs map[string]string) error {
+	return c.sendAlterGroup(ctx, alterGroupRequest(name, old, configs))
+}
+
+func alterGroupRequest(name string, old, configs map[string]string) *kmsg.IncrementalAlterConfigsRequest {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(configs)) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(configs[key])})
@@ -109,13 +113,16 @@ func (c *Client) alterGroup(ctx context.Context, name string, old, configs map[s
 			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 		}
 	}
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	return &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+}
+
+func (c *Client) sendAlterGroup(ctx context.Context, request *kmsg.IncrementalAlterConfigsRequest) error {
 	response, err := request.RequestWith(ctx, c.kafka)
 	if err != nil {
 		return err
 	}
 	for _, r := range response.Resources {
-		err = cmp.Or(err, refusal("configure group "+name, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
+		err = cmp.Or(err, refusal("configure group "+r.ResourceName, kerr.ErrorForCode(r.ErrorCode), r.ErrorMessage))
 	}
 	return err
 }

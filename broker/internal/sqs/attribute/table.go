@@ -191,6 +191,11 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 			return s, Unknown(name)
 		}
 	}
+	_, newRetention := values["MessageRetentionPeriod"]
+	_, newDelay := values["DelaySeconds"]
+	if (newRetention || newDelay) && s.Retention <= s.Delay {
+		return s, sqserr.InvalidAttributeValue.Errorf("Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
+	}
 	s.NoVisibility = s.Visibility == 0
 	return s, nil
 }

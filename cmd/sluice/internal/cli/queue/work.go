@@ -34,7 +34,7 @@ The first SIGINT or SIGTERM lets the running commands finish. A second one kills
 
 func newWork() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "work QUEUE -- COMMAND [ARGUMENT...]",
+		Use:   "work QUEUE [flags] -- COMMAND [ARGUMENT...]",
 		Short: "Run a command for each job",
 		Long:  workHelp,
 		Example: `  sluice queue work jobs --concurrency 4 -- ./resize.sh
