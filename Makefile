@@ -394,7 +394,7 @@ full-queues: build ## queue models, the example workers, SQS clients, and compar
 
 .PHONY: bench-queues
 bench-queues: build ## the queue benchmarks that match BENCH
-	$(COMPAT) go test ./queues -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
+	$(COMPAT) go test -p 1 ./queues ./sqs -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s
