@@ -161,6 +161,31 @@ func BenchmarkFIFO(b *testing.B) {
 	}
 }
 
+func BenchmarkDelayed(b *testing.B) {
+	ready := load{scaled(1_000_000), 32, 1, 10_000, 500}
+	measure := func(name string, delayed int) float64 {
+		broker := startQueue(b, &queue.Spec{Name: "q"})
+		defer broker.Stop()
+		cl := connect(b, broker.Address)
+		first, day := kgo.AbortingFirstErrPromise(cl), []kgo.RecordHeader{{Key: queue.DelayHeader, Value: []byte("86400000")}}
+		for range delayed {
+			cl.Produce(b.Context(), &kgo.Record{Topic: "q", Value: ready.body(), Headers: day}, first.Promise())
+		}
+		must(b)(first.Err())
+		warmUp := load{1, 32, 1, 1, 1} // its job is delivered once the leader has passed the delayed ones
+		warmUp.produce(b, broker.Address)
+		warmUp.consume(b, broker.Address)()
+		rate := ready.measure(b, name, broker.PID(), func() {
+			wait := ready.consume(b, broker.Address)
+			ready.produce(b, broker.Address)
+			wait()
+		})
+		b.ReportMetric(float64(broker.ResidentBytes()>>20), name+"-MiB")
+		return rate
+	}
+	b.ReportMetric(measure("alone", 0)/measure("behind", scaled(1_000_000)), "cpu-ratio")
+}
+
 func BenchmarkBacklog(b *testing.B) {
 	for _, jobs := range []int{scaled(1_000_000), scaled(10_000_000)} {
 		b.Run(fmt.Sprint("jobs=", jobs), func(b *testing.B) {
