@@ -12,6 +12,10 @@ const (
 	maxOvertakenRanges = 45_000
 )
 
+// Below plentifulRanges, skips do not wait to save ranges. Kafka would deliver the records of a
+// postponed skip after a hand-over.
+const plentifulRanges = 1_000
+
 // Queue chooses which of a Window's records to deliver. It is an index over the log and the window
 // and has no saved state of its own, so it can be rebuilt at any time.
 //
@@ -236,7 +240,7 @@ func (q *Queue) skipUnwanted(room *room) {
 		s := q.window.at(r.First)
 		part := Range{r.First, min(r.Last, s.Last)}
 		skip := s.state == available
-		if skip {
+		if skip && room.used >= plentifulRanges {
 			attached := q.attach(part, r.after)
 			skip = !attached
 		}
