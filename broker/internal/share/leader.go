@@ -167,6 +167,7 @@ func (l *Leader) open(ctx context.Context, groupID string, id ID) (*sharePartiti
 		leader: l, key: sharestate.Key{Group: groupID, Topic: id.Topic, Partition: id.Index},
 		topic: name, leaderEpoch: at.LeaderEpoch, replica: replica, wakeKey: l.lastKey,
 	}
+	p.sends = newSendLog()
 	p.ctx, p.cancel = context.WithCancelCause(l.ctx)
 	context.AfterFunc(p.ctx, p.wake)
 	g.partitions[id] = p

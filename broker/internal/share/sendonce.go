@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"slices"
-	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/semaphore"
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/internal/queue/queuewire"
@@ -29,13 +31,16 @@ type sentID [16]byte
 // sendLog holds the deduplication IDs at the end of a partition's log. It is filled only from the
 // log, so a new leader arrives at the same IDs.
 type sendLog struct {
-	// mu is held from the check of a batch until its commit, so that the next check sees it.
-	mu     sync.Mutex
+	// mu is held from the check of a batch until its commit, so that the next check sees it. It is
+	// a semaphore of one, because a sender must be able to give up while a commit takes long.
+	mu     *semaphore.Weighted
 	header string // that holds the IDs; "" while the other fields are unused
 	next   int64  // the first offset that has not been read
 	last   map[sentID]jobcall.Position
 	order  []sighting // every entry of last, and replaced ones, by ascending offset
 }
+
+func newSendLog() sendLog { return sendLog{mu: semaphore.NewWeighted(1)} }
 
 type sighting struct {
 	id      sentID
@@ -56,8 +61,10 @@ func (l *Leader) SendOnce(ctx context.Context, call *jobcall.Call, records []rec
 		return nil, cmp.Or[error](err, errNotAQueue)
 	}
 	s := &p.sends
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	if err := s.mu.Acquire(ctx, 1); err != nil {
+		return nil, kerr.RequestTimedOut
+	}
+	defer s.mu.Release(1)
 	if err := p.readSendsLocked(call.DedupHeader, cmp.Or(features.DedupWindowMs, defaultSendWindowMs)); err != nil {
 		return nil, err
 	}
@@ -173,12 +180,12 @@ func (p *sharePartition) freeSendsLater(windowMs int64) {
 			return
 		}
 		// A timer must not wait for a sender, which may be waiting in LogTime for the timers.
-		locked := s.mu.TryLock()
+		locked := s.mu.TryAcquire(1)
 		if !locked {
 			p.freeSendsLater(windowMs)
 			return
 		}
-		defer s.mu.Unlock()
+		defer s.mu.Release(1)
 		s.forgetLocked(l.Clock.NowMs() - windowMs)
 		if len(s.order) > 0 {
 			p.freeSendsLater(windowMs)
