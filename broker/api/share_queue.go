@@ -92,7 +92,7 @@ const redriveSlackBytes = 64
 
 // oversizeLimit returns the limit that replaces one of a topic's size limits for a batch, or false
 // if none does. A record that a queue's topic has accepted must also get into the dead-letter topic
-// and back, although it gains headers and is compressed anew. So a single record has no limit if a
+// and back, although it gains headers and is recompressed. So a single record has no limit if a
 // broker writes it, which only dead letters are, and twice the limit if a redrive does.
 func (p *produceCall) oversizeLimit(records []byte, limit int) (raised int, ok bool) {
 	own, id := p.context.origin&ownOrigins != 0, p.request.TransactionID

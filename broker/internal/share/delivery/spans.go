@@ -56,7 +56,7 @@ func (s *span) summary() summary {
 type page struct {
 	list    []span // never empty; ascending and without gaps
 	summary        // of list, unless dirty
-	dirty   bool   // set by whoever edits a span, and cleared by tidy
+	dirty   bool   // set by each edit of a span, and cleared by tidy
 }
 
 // spanList holds the status of every offset from the start offset to math.MaxInt64. A queue's
