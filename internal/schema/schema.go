@@ -1,0 +1,79 @@
+// Package schema defines what the registry, the command line and the console need of a schema,
+// whatever its format. The packages below it implement the formats, and package format selects
+// one by type.
+//
+// A Schema is immutable and safe for concurrent use. Nothing here reads a file or the network: a
+// Source carries every text that it refers to.
+package schema
+
+import "errors"
+
+// Type is a schema format, spelled as in the registry's API.
+type Type string
+
+// The formats.
+const (
+	Avro     Type = "AVRO"
+	Protobuf Type = "PROTOBUF"
+	JSON     Type = "JSON"
+)
+
+// ErrTooComplex is wrapped by the error of a schema or a comparison that exceeds a limit.
+var ErrTooComplex = errors.New("schema is too complex")
+
+// Source is the text of a schema with everything that it refers to.
+type Source struct {
+	Type Type
+	Text string
+	// Imports are the direct and indirect references. Each name occurs once, and an import comes
+	// after those that it refers to.
+	Imports []Import
+	// Stored marks text that a registry has already accepted. Parsing then omits the checks that
+	// apply only to new schemas, such as those of Avro defaults.
+	Stored bool
+}
+
+// Import is a referenced schema, under the name that the referring schema uses.
+type Import struct{ Name, Text string }
+
+// Schema is a parsed schema.
+type Schema interface {
+	Type() Type
+	// Canonical returns the text that a registry stores for the schema.
+	Canonical() string
+	// Normalized returns the text that a registry stores when a client asks for normalization.
+	Normalized() string
+	// Reads returns the reasons why this schema cannot read data written with writer, which has the
+	// same type. The error wraps ErrTooComplex if the comparison exceeds its budget of steps.
+	Reads(writer Schema, rules Rules) ([]Difference, error)
+
+	// RecordName returns the full name that the record name strategies use. For Protobuf it is that
+	// of the message whose indexes begin the payload.
+	RecordName(payload []byte) (string, error)
+	// Validate checks a payload: the bytes that follow the schema id in a record.
+	Validate(payload []byte) error
+	// Decode returns a payload as JSON.
+	Decode(payload []byte) ([]byte, error)
+	// Encode returns the payload for a JSON document. For Protobuf, message names the message type;
+	// it is empty for the file's first.
+	Encode(document []byte, message string) ([]byte, error)
+}
+
+// Rules are the options of a comparison.
+type Rules struct {
+	// Lenient lets an open JSON Schema object gain properties (compatibilityPolicy LENIENT).
+	Lenient bool
+	// ReaderIsOld makes descriptions call the reader the old schema and the writer the new one, as
+	// in a forward check. It does not change the verdict.
+	ReaderIsOld bool
+}
+
+// Difference is one reason why two schemas are incompatible.
+type Difference struct {
+	// Kind is the registry's error type, such as READER_FIELD_MISSING_DEFAULT_VALUE.
+	Kind string
+	// Description is a sentence that names the field and says what changed.
+	Description string
+	// Info is the registry's additionalInfo, which only Avro has.
+	Info string
+}
