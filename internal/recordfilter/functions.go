@@ -1,0 +1,145 @@
+package recordfilter
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/itchyny/gojq"
+)
+
+// cost says how a function pays for itself.
+type cost struct {
+	// weight multiplies the size of the input. It is 0 for a function that takes constant time, or
+	// whose work consists of instructions.
+	weight int64
+	// values means that the function works on its arguments' values, which then pay too. Other
+	// arguments are filters, which pay for themselves.
+	values bool
+	// pairs means that the function combines each element of its input with its argument.
+	pairs bool
+}
+
+const (
+	encodingWeight  = 8  // a byte can become \u0000, in a buffer that doubles
+	splittingWeight = 32 // a byte can become an element
+)
+
+// functions is the table of jq's functions that an expression may call. It is a function so that a
+// process that compiles no expression does not build it.
+func functions() map[string]cost {
+	table := map[string]cost{}
+	for _, row := range []struct {
+		names string
+		cost  cost
+	}{
+		{"select not empty type first last isempty values nulls booleans numbers strings arrays objects iterables scalars", cost{}},
+		{"floor ceil round abs now", cost{weight: 1}},
+		{"length utf8bytelength any all map reverse min max tonumber fromjson", cost{weight: 1}},
+		{"ascii_downcase ascii_upcase trim ltrim rtrim todate fromdate", cost{weight: 2}},
+		{"has startswith endswith ltrimstr rtrimstr IN", cost{weight: 1, values: true}},
+		{"keys to_entries add sort unique tostring tojson", cost{weight: encodingWeight}},
+		{"split", cost{weight: splittingWeight, values: true}},
+		{"contains inside", cost{pairs: true}},
+		{"join", cost{weight: encodingWeight, values: true, pairs: true}},
+		{"test", cost{}}, // its weight is that of its pattern
+	} {
+		for name := range strings.FieldsSeq(row.names) {
+			table[name] = row.cost
+		}
+	}
+	return table
+}
+
+// Functions returns the sorted names of the functions that an expression may call.
+func Functions() []string { return slices.Sorted(maps.Keys(functions())) }
+
+// The functions that meter inserts. An expression cannot call them itself.
+const (
+	// _pay(WEIGHT) pays for its input and returns it. _pay(X; WEIGHT) also pays for X, and returns X.
+	payFunction       = "_pay"
+	payPairsFunction  = "_pay_pairs" // _pay_pairs(X) pays for its input combined with X, and returns X
+	operandFunction   = "_operand"   // returns its input if that is a number of ordinary size
+	subscriptFunction = "_subscript" // returns its input unless that is an array, which would search
+)
+
+// replacement returns the name to call instead of a function. jq's tonumber and fromjson parse
+// numbers of any length, which takes quadratic time.
+func replacement(name string) string {
+	if name == "tonumber" || name == "fromjson" {
+		return "_" + name
+	}
+	return name
+}
+
+// maxOperandBits keeps repeated multiplication from building huge integers.
+const maxOperandBits = 512
+
+// natives returns the implementations of the functions that meter inserts.
+func (e *Expression) natives() []gojq.CompilerOption {
+	paid := func(covered bool, v any) any {
+		if !covered {
+			return ErrTooExpensive
+		}
+		return v
+	}
+	return []gojq.CompilerOption{
+		gojq.WithFunction(payFunction, 1, 1, func(v any, args []any) any {
+			return paid(e.budget.spendOn(v, weightOf(args[0])), v)
+		}),
+		gojq.WithFunction(payFunction, 2, 2, func(v any, args []any) any {
+			weight := weightOf(args[1])
+			return paid(e.budget.spendOn(v, weight) && e.budget.spendOn(args[0], weight), args[0])
+		}),
+		gojq.WithFunction(payPairsFunction, 1, 1, func(v any, args []any) any {
+			return paid(e.budget.spendOnPairs(v, args[0]), args[0])
+		}),
+		gojq.WithFunction(operandFunction, 0, 0, func(v any, _ []any) any { return operand(v) }),
+		gojq.WithFunction(subscriptFunction, 0, 0, func(v any, _ []any) any {
+			if _, isArray := v.([]any); isArray {
+				return errors.New("an array cannot be an index")
+			}
+			return v
+		}),
+		gojq.WithFunction(replacement("fromjson"), 0, 0, func(v any, _ []any) any { return e.fromJSON(v) }),
+		gojq.WithFunction(replacement("tonumber"), 0, 0, func(v any, _ []any) any {
+			if _, isText := v.(string); isText {
+				v = e.fromJSON(v)
+			}
+			if _, isNumber := gojq.ToInt(v); !isNumber {
+				return errors.New("tonumber needs a number, or a string that holds one")
+			}
+			return v
+		}),
+	}
+}
+
+func weightOf(v any) int64 {
+	weight, _ := gojq.ToInt(v) // meter has written a number
+	return int64(weight)
+}
+
+func operand(v any) any {
+	switch v := v.(type) {
+	case int, float64:
+		return v
+	case *big.Int:
+		if v.BitLen() > maxOperandBits {
+			return fmt.Errorf("arithmetic is limited to integers of %d bits", maxOperandBits)
+		}
+		return v
+	}
+	return fmt.Errorf("the operators - * / and %% need numbers, not %s", gojq.TypeOf(v))
+}
+
+func (e *Expression) fromJSON(v any) any {
+	if text, isText := v.(string); isText {
+		if parsed, valid := e.input.json([]byte(text), everything()); valid {
+			return parsed
+		}
+	}
+	return errors.New("fromjson needs a string that holds JSON")
+}

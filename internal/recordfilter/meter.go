@@ -1,0 +1,253 @@
+package recordfilter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/itchyny/gojq"
+)
+
+// meter rewrites a query so that each operation that takes more than constant time first pays for
+// its operands. For example, `keys` becomes `_pay(8) | keys`. It rejects whatever it
+// has no rule for, so a new feature of gojq stays unavailable until it gets one.
+func meter(q *gojq.Query) error {
+	m := meterer{functions: functions()}
+	m.query(q)
+	return m.err
+}
+
+type meterer struct {
+	functions map[string]cost
+	err       error // the first reason to reject the query
+}
+
+func (m *meterer) reject(what string) {
+	m.err = cmp.Or(m.err, fmt.Errorf("%s cannot be used here", what))
+}
+
+func (m *meterer) query(q *gojq.Query) {
+	switch {
+	case q == nil:
+		return
+	case q.Meta != nil || len(q.Imports) > 0:
+		m.reject("modules")
+	case len(q.FuncDefs) > 0:
+		m.reject("def")
+	case len(q.Patterns) > 1 || len(q.Patterns) == 1 && q.Patterns[0].Name == "":
+		m.reject("destructuring")
+	case q.Term != nil:
+		m.term(q.Term)
+	default:
+		m.query(q.Left)
+		m.query(q.Right)
+		m.operator(q)
+	}
+}
+
+func (m *meterer) operator(q *gojq.Query) {
+	switch q.Op {
+	case gojq.OpPipe, gojq.OpComma, gojq.OpAlt, gojq.OpAnd, gojq.OpOr:
+	case gojq.OpEq, gojq.OpNe, gojq.OpGt, gojq.OpLt, gojq.OpGe, gojq.OpLe, gojq.OpAdd:
+		*q = *paidOperation(q.Left, q.Op, q.Right)
+	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod: // on other types they repeat, split or pair
+		q.Left = pipe(q.Left, call(operandFunction))
+		q.Right = pipe(q.Right, call(operandFunction))
+	case 0:
+		m.err = cmp.Or(m.err, errors.New("the expression is empty"))
+	default:
+		m.err = cmp.Or(m.err, fmt.Errorf("the assignment %s cannot be used here; to compare, write ==", q.Op))
+	}
+}
+
+// paidOperation returns `RIGHT as $right | LEFT | . OP _pay($right; 2)`, in which each combination
+// of the operands' values pays for both.
+func paidOperation(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Query {
+	const variable = "$%right" // not a name that an expression can write
+	identity := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeIdentity}}
+	operation := &gojq.Query{Left: identity, Op: op, Right: call(payFunction, call(variable), number(2))}
+	return &gojq.Query{Left: parenthesized(right), Op: gojq.OpPipe, Patterns: []*gojq.Pattern{{Name: variable}}, Right: pipe(left, operation)}
+}
+
+// term meters the head of a term, and then applies its suffixes to that.
+func (m *meterer) term(t *gojq.Term) {
+	suffixes := t.SuffixList
+	if t.Type == gojq.TermTypeIndex { // .a is the identity with the suffix .a
+		suffixes = slices.Insert(suffixes, 0, &gojq.Suffix{Index: t.Index})
+		*t = gojq.Term{Type: gojq.TermTypeIdentity}
+	}
+	t.SuffixList = nil
+	m.head(t)
+	for _, s := range suffixes {
+		if s.Index != nil {
+			m.index(s.Index)
+		}
+		// Iterating copies its operand, and indexing or slicing a string walks along it.
+		if s.Iter || s.Index != nil && (s.Index.Start != nil || s.Index.End != nil) {
+			replace(t, pipe(queryOf(t), pay(1)))
+		}
+		t.SuffixList = append(t.SuffixList, s)
+	}
+}
+
+func (m *meterer) index(i *gojq.Index) {
+	m.text(i.Str)
+	i.Start = m.subscript(i.Start)
+	i.End = m.subscript(i.End)
+}
+
+// subscript meters a computed index or member name.
+func (m *meterer) subscript(q *gojq.Query) *gojq.Query {
+	if q == nil {
+		return nil
+	}
+	m.query(q)
+	return pipe(pipe(q, call(subscriptFunction)), pay(1))
+}
+
+func (m *meterer) head(t *gojq.Term) {
+	switch t.Type {
+	case gojq.TermTypeIdentity, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse, gojq.TermTypeNumber:
+	case gojq.TermTypeString:
+		m.text(t.Str)
+	case gojq.TermTypeRecurse:
+		replace(t, pipe(pay(2), queryOf(t)))
+	case gojq.TermTypeFunc:
+		m.function(t)
+	case gojq.TermTypeQuery:
+		m.query(t.Query)
+	case gojq.TermTypeArray:
+		m.query(t.Array.Query)
+	case gojq.TermTypeObject:
+		for _, member := range t.Object.KeyVals {
+			m.text(member.KeyString)
+			member.KeyQuery = m.subscript(member.KeyQuery)
+			m.query(member.Val)
+		}
+	case gojq.TermTypeUnary:
+		m.term(t.Unary.Term)
+	case gojq.TermTypeIf:
+		for _, branch := range t.If.Elif {
+			m.query(branch.Cond)
+			m.query(branch.Then)
+		}
+		m.query(t.If.Cond)
+		m.query(t.If.Then)
+		m.query(t.If.Else)
+	case gojq.TermTypeTry:
+		m.query(t.Try.Body)
+		m.query(t.Try.Catch)
+	default:
+		keyword, _, _ := strings.Cut(t.String(), " ") // reduce, foreach, label, break or a format
+		m.reject(keyword)
+	}
+}
+
+// text rejects interpolation, which copies the text so far for each further part.
+func (m *meterer) text(s *gojq.String) {
+	switch {
+	case s == nil:
+	case s.Format != "":
+		m.reject(s.Format)
+	case s.Queries != nil:
+		m.reject("string interpolation")
+	}
+}
+
+func (m *meterer) function(t *gojq.Term) {
+	f := t.Func
+	if strings.HasPrefix(f.Name, "$") && f.Name != "$ENV" {
+		return
+	}
+	c, allowed := m.functions[f.Name]
+	switch {
+	case !allowed:
+		m.err = cmp.Or(m.err, fmt.Errorf("unknown function %s; a field starts with a dot and text needs quotes, as in .key == \"a\"", f.Name))
+	case f.Name == "test":
+		c.weight = m.patternWeight(f.Args)
+	case len(f.Args) > 1 && f.Name != "any" && f.Name != "all", len(f.Args) > 0 && f.Name == "add":
+		m.reject(fmt.Sprintf("%s/%d", f.Name, len(f.Args)))
+	}
+	for i, arg := range f.Args {
+		m.query(arg)
+		// A function runs once for each value of its argument, so each of them pays for the input.
+		if c.pairs {
+			arg = call(payPairsFunction, arg)
+		}
+		if c.values {
+			arg = call(payFunction, arg, number(c.weight))
+		}
+		f.Args[i] = arg
+	}
+	f.Name = replacement(f.Name)
+	if c.weight > 0 && !c.values {
+		replace(t, pipe(pay(c.weight), queryOf(t)))
+	}
+}
+
+// patternWeight returns the cost of a regular expression for each byte, which in the worst case is
+// a step for each of its instructions. The pattern must be a literal: gojq keeps every pattern that
+// it has compiled.
+func (m *meterer) patternWeight(args []*gojq.Query) int64 {
+	notLiteral := func(q *gojq.Query) bool {
+		return q.Term == nil || q.Term.Type != gojq.TermTypeString || len(q.Term.SuffixList) > 0
+	}
+	if len(args) == 0 || slices.ContainsFunc(args, notLiteral) {
+		m.err = cmp.Or(m.err, errors.New(`test needs a pattern and optional flags in quotes, as in test("^a"; "i")`))
+		return 0
+	}
+	parsed, err := syntax.Parse(args[0].Term.Str.Str, syntax.Perl)
+	if err != nil {
+		m.err = cmp.Or(m.err, err)
+		return 0
+	}
+	weight := instructions(parsed)
+	if weight > maxPatternInstructions {
+		m.err = cmp.Or(m.err, errors.New("the regular expression is too large"))
+	}
+	return weight
+}
+
+const maxPatternInstructions = 5000
+
+// instructions estimates the size of a compiled pattern without compiling it.
+func instructions(re *syntax.Regexp) int64 {
+	n := int64(1)
+	if re.Op == syntax.OpLiteral {
+		n = int64(len(re.Rune))
+	}
+	for _, sub := range re.Sub {
+		n += instructions(sub)
+	}
+	if re.Op == syntax.OpRepeat {
+		n *= int64(max(1, re.Min, re.Max))
+	}
+	return n
+}
+
+// queryOf returns a query of a copy of t, so that t can be replaced.
+func queryOf(t *gojq.Term) *gojq.Query { return &gojq.Query{Term: new(*t)} }
+
+func replace(t *gojq.Term, q *gojq.Query) { *t = gojq.Term{Type: gojq.TermTypeQuery, Query: q} }
+
+func pipe(left, right *gojq.Query) *gojq.Query {
+	return &gojq.Query{Left: parenthesized(left), Op: gojq.OpPipe, Right: right}
+}
+
+func parenthesized(q *gojq.Query) *gojq.Query {
+	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeQuery, Query: q}}
+}
+
+func call(name string, args ...*gojq.Query) *gojq.Query {
+	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeFunc, Func: &gojq.Func{Name: name, Args: args}}}
+}
+
+func pay(weight int64) *gojq.Query { return call(payFunction, number(weight)) }
+
+func number(n int64) *gojq.Query {
+	return &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeNumber, Number: strconv.FormatInt(n, 10)}}
+}
