@@ -77,3 +77,10 @@ type Difference struct {
 	// Info is the registry's additionalInfo, which only Avro has.
 	Info string
 }
+
+// Serializer is implemented by a Schema that has a binary form, which a client requests with
+// format=serialized.
+type Serializer interface {
+	// Serialized returns the binary form in base64.
+	Serialized() string
+}

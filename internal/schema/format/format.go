@@ -1,0 +1,31 @@
+// Package format selects the implementation of a schema by its type.
+package format
+
+import (
+	"fmt"
+
+	"sluice/internal/schema"
+	"sluice/internal/schema/avro"
+)
+
+// Types returns the formats, in the order in which a registry lists them.
+func Types() []schema.Type { return []schema.Type{schema.Avro} }
+
+// Parse parses a schema. An empty type means Avro, as in the registry's API. The error wraps
+// schema.ErrTooComplex if the source exceeds a limit.
+func Parse(source schema.Source) (schema.Schema, error) {
+	switch source.Type {
+	case schema.Avro, "":
+		return asSchema(avro.Parse(source))
+	default:
+		return nil, fmt.Errorf("unknown schema type %q; the types are %v", schema.Abbreviate(string(source.Type)), Types())
+	}
+}
+
+// asSchema keeps a nil pointer from becoming a Schema that is not nil.
+func asSchema[S schema.Schema](parsed S, err error) (schema.Schema, error) {
+	if err != nil {
+		return nil, err
+	}
+	return parsed, nil
+}
