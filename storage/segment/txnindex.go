@@ -58,6 +58,32 @@ func decodeTxnEntry(b []byte) (AbortedTxn, error) {
 	}, nil
 }
 
+// AppendTxnIndex appends the content of a transaction index file to dst.
+func AppendTxnIndex(dst []byte, aborted []AbortedTxn) []byte {
+	for _, t := range aborted {
+		var b [txnEntryBytes]byte
+		encodeTxnEntry(b[:], t)
+		dst = append(dst, b[:]...)
+	}
+	return dst
+}
+
+// ParseTxnIndex decodes the content of a transaction index file. The error is a *record.Corrupt.
+func ParseTxnIndex(b []byte) ([]AbortedTxn, error) {
+	if len(b)%txnEntryBytes != 0 {
+		return nil, &record.Corrupt{Reason: "transaction index ends inside an entry"}
+	}
+	var aborted []AbortedTxn
+	for ; len(b) > 0; b = b[txnEntryBytes:] {
+		t, err := decodeTxnEntry(b)
+		if err != nil {
+			return nil, err
+		}
+		aborted = append(aborted, t)
+	}
+	return aborted, nil
+}
+
 // addToSum extends the checksum by one entry.
 func (x *txnIndex) addToSum(t AbortedTxn) {
 	var b [txnEntryBytes]byte

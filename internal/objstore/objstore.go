@@ -1,0 +1,77 @@
+// Package objstore is the object store behind tiered storage: a bucket with the S3 API, or a directory.
+//
+// Keys are slash paths relative to the store's prefix. An object appears whole or not at all, and is
+// durable once Put returns. A call that fails may still take effect, even later. Stores are safe for
+// concurrent use.
+package objstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+
+	"sluice/storage/vfs"
+)
+
+// The errors that callers act on.
+var (
+	ErrNotFound = errors.New("no such object")
+	ErrExists   = errors.New("the object exists")
+	ErrTooLarge = errors.New("the object is too large")
+)
+
+// ToEnd is the length of a Get that reads the rest of the object.
+const ToEnd = -1
+
+// Store holds objects.
+type Store interface {
+	// Put writes the first size bytes of content, replacing any object of that key.
+	Put(ctx context.Context, key string, content io.ReaderAt, size int64) error
+	// Create is Put for a new key. It returns ErrExists otherwise.
+	Create(ctx context.Context, key string, content []byte) error
+	// Get reads a range of positive length, or ToEnd. The reader ends early if the object does.
+	Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error)
+	// Delete removes an object. A missing one is not an error.
+	Delete(ctx context.Context, key string) error
+	// List yields the objects whose keys start with prefix, in no defined order. It ends after an error.
+	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
+	// URL names an object for an operator. It contains no credentials.
+	URL(key string) string
+}
+
+// Object is an entry of a listing.
+type Object struct {
+	Key   string
+	Bytes int64
+}
+
+// Open returns the store at a location, without contacting it. fsys holds a directory store. getenv
+// supplies the AWS_ variables of an S3 store.
+func Open(l Location, fsys vfs.FS, getenv func(string) string) (Store, error) {
+	if l.Dir != "" {
+		return NewDirectory(fsys, l.Dir, l.Prefix), nil
+	}
+	return openS3(l, getenv)
+}
+
+// PutBytes is Put for content in memory.
+func PutBytes(ctx context.Context, s Store, key string, content []byte) error {
+	return s.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
+}
+
+// ReadAll returns a whole object, or ErrTooLarge if it exceeds maxBytes.
+func ReadAll(ctx context.Context, s Store, key string, maxBytes int64) ([]byte, error) {
+	r, err := s.Get(ctx, key, 0, ToEnd)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	content, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	if err == nil && int64(len(content)) > maxBytes {
+		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, maxBytes)
+	}
+	return content, err
+}

@@ -1,0 +1,188 @@
+package objstore
+
+import (
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sluice/storage/vfs"
+)
+
+// fakeS3 serves the requests of one bucket, in path style.
+type fakeS3 struct {
+	mu      sync.Mutex
+	objects map[string][]byte
+}
+
+func (f *fakeS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	refuse := func(status int, code string) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, "<Error><Code>"+code+"</Code></Error>")
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	key := strings.TrimPrefix(r.URL.Path, "/bucket/")
+	content, exists := f.objects[key]
+	switch {
+	case !strings.Contains(r.Header.Get("Authorization"), "Credential=key/"):
+		refuse(http.StatusForbidden, "InvalidAccessKeyId")
+	case key == "":
+		f.list(w, r.URL.Query().Get("prefix"))
+	case r.Method == http.MethodPut && exists && r.Header.Get("If-None-Match") == "*":
+		refuse(http.StatusPreconditionFailed, "PreconditionFailed")
+	case r.Method == http.MethodPut:
+		f.objects[key], _ = io.ReadAll(r.Body)
+	case r.Method == http.MethodDelete:
+		delete(f.objects, key)
+		w.WriteHeader(http.StatusNoContent)
+	case !exists:
+		refuse(http.StatusNotFound, "NoSuchKey")
+	default:
+		http.ServeContent(w, r, "", time.Unix(1, 0), bytes.NewReader(content))
+	}
+}
+
+func (f *fakeS3) list(w io.Writer, prefix string) {
+	type object struct {
+		Key  string
+		Size int
+	}
+	var result struct {
+		XMLName  xml.Name `xml:"ListBucketResult"`
+		Contents []object
+	}
+	for key, content := range f.objects {
+		if strings.HasPrefix(key, prefix) {
+			result.Contents = append(result.Contents, object{key, len(content)})
+		}
+	}
+	_ = xml.NewEncoder(w).Encode(result)
+}
+
+func openFake(t *testing.T, accessKey string) Store {
+	server := httptest.NewServer(&fakeS3{objects: map[string][]byte{"other/x": nil}})
+	t.Cleanup(server.Close)
+	l, err := ParseLocation("s3://bucket/prefix?region=test&endpoint=" + server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := map[string]string{"AWS_ACCESS_KEY_ID": accessKey, "AWS_SECRET_ACCESS_KEY": "secret", "AWS_EC2_METADATA_DISABLED": "true"}
+	store, err := Open(l, nil, func(name string) string { return env[name] })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+func TestStores(t *testing.T) {
+	for name, store := range map[string]Store{
+		"memory": NewDirectory(vfs.NewMem(), "/tier", "p-"),
+		"disk":   NewDirectory(vfs.OS(), filepath.ToSlash(t.TempDir())+"/new", ""),
+		"s3":     openFake(t, "key"),
+	} {
+		t.Run(name, func(t *testing.T) { testStore(t, store) })
+	}
+}
+
+func testStore(t *testing.T, s Store) {
+	ctx, long := t.Context(), strings.Repeat("t", 272)+"/0/x"
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(prefix string, want map[string]int64) {
+		t.Helper()
+		got := map[string]int64{}
+		for o, err := range s.List(ctx, prefix) {
+			must(err)
+			got[o.Key] = o.Bytes
+		}
+		if !maps.Equal(got, want) {
+			t.Fatalf("List(%.10q) = %v, want %v", prefix, got, want)
+		}
+	}
+	expect("", nil)
+	must(PutBytes(ctx, s, "a/0/x", []byte("old")))
+	must(PutBytes(ctx, s, "a/0/x", []byte("0123456789")))
+	must(PutBytes(ctx, s, long, []byte("1")))
+	must(PutBytes(ctx, s, "ab", nil))
+	must(s.Create(ctx, "owner", []byte("me")))
+	if err := s.Create(ctx, "owner", []byte("other")); !errors.Is(err, ErrExists) {
+		t.Errorf("second Create: %v", err)
+	}
+	all := map[string]int64{"a/0/x": 10, long: 1, "ab": 0, "owner": 2}
+	expect("", all)
+	expect("a/", map[string]int64{"a/0/x": 10})
+	expect(long[:260], map[string]int64{long: 1})
+	for want, at := range map[string][2]int64{"0123456789": {0, ToEnd}, "0": {0, 1}, "234": {2, 3}, "789": {7, ToEnd}, "89": {8, 5}, "": {10, 1}} {
+		r, err := s.Get(ctx, "a/0/x", at[0], at[1])
+		must(err)
+		got, err := io.ReadAll(r)
+		must(errors.Join(err, r.Close()))
+		if string(got) != want {
+			t.Errorf("Get%v = %q, want %q", at, got, want)
+		}
+	}
+	if _, err := ReadAll(ctx, s, "a/0/x", 9); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("ReadAll beyond its limit: %v", err)
+	}
+	for _, key := range append(slices.Sorted(maps.Keys(all)), "never/there") {
+		must(s.Delete(ctx, key))
+		if _, err := ReadAll(ctx, s, key, 100); !errors.Is(err, ErrNotFound) {
+			t.Errorf("Get after Delete: %v", err)
+		}
+	}
+	expect("", nil)
+}
+
+func TestS3_RefusalIsNotAMissingObject(t *testing.T) {
+	_, err := ReadAll(t.Context(), openFake(t, "wrong"), "x", 1)
+	if err == nil || errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), "InvalidAccessKeyId") {
+		t.Fatal(err)
+	}
+}
+
+func TestDirectory_RefusesKeysOutsideItsRoot(t *testing.T) {
+	s := NewDirectory(vfs.NewMem(), "/tier", "")
+	for _, key := range []string{"../x", "/x", "a/../../x", `..\x`, "", "a+part"} {
+		if PutBytes(t.Context(), s, key, nil) == nil || s.Delete(t.Context(), key) == nil {
+			t.Errorf("%q was accepted", key)
+		}
+	}
+}
+
+func TestParseLocation(t *testing.T) {
+	for text, want := range map[string]Location{
+		"file:///var/tier/": {Dir: "/var/tier"},
+		"file:///C:/a%20b":  {Dir: "C:/a b"},
+		"s3://b":            {Bucket: "b"},
+		"s3://b/x/y/":       {Bucket: "b", Prefix: "x/y/"},
+		"s3://b/x?endpoint=http://127.0.0.1:9000&region=r&path-style=true": {Bucket: "b", Prefix: "x/", Endpoint: "http://127.0.0.1:9000", Region: "r", PathStyle: new(true)},
+	} {
+		if got, err := ParseLocation(text); err != nil || !cmp.Equal(got, want) {
+			t.Errorf("%s: %+v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{
+		"", "/dir", "file://dir/x", "file:dir", "gs://b", "s3:///x", "s3://b:9000", "s3://key:hunter2@b", "s3://b/../x",
+		"s3://b?endpoint=host", "s3://b?endpoint=http://key:hunter2@host", "s3://b?secret=hunter2", "s3://b?path-style=hunter2",
+	} {
+		if _, err := ParseLocation(text); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
