@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/quota"
 	"sluice/cmd/sluice/internal/cli/record"
 	"sluice/cmd/sluice/internal/cli/topic"
+	"sluice/cmd/sluice/internal/cli/transaction"
 	"sluice/cmd/sluice/internal/cli/user"
 	"sluice/cmd/sluice/internal/cli/wait"
 )
@@ -31,6 +32,7 @@ func newClientCommands() []*cobra.Command {
 		record.NewProduceCommand(),
 		record.NewConsumeCommand(),
 		group.NewCommand(),
+		transaction.NewCommand(),
 		queue.NewCommand(),
 		config.NewCommand(),
 		quota.NewCommand(),

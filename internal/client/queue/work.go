@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -45,6 +46,8 @@ type Outcome struct {
 type WorkOptions struct {
 	Concurrency int // 1 if zero
 	Max         int // stop after this many deliveries; zero means no limit
+	// StartTimeout limits the search for the queue's topics; zero means no limit.
+	StartTimeout time.Duration
 
 	// Handle runs a job, on a goroutine of its own. An error means that no job can be run: Work
 	// releases this one and stops.
@@ -101,7 +104,7 @@ func (c *Client) Work(ctx context.Context, name string, o WorkOptions) error {
 	if o.Max > 0 {
 		o.Concurrency = min(o.Concurrency, o.Max)
 	}
-	topics, err := c.workTopics(ctx, name)
+	topics, err := c.workTopics(ctx, name, o.StartTimeout)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -118,7 +121,12 @@ func (c *Client) Work(ctx context.Context, name string, o WorkOptions) error {
 
 // workTopics returns a queue's topics. It reads the configs only to explain why there are none, so
 // that a worker needs no DESCRIBE_CONFIGS.
-func (c *Client) workTopics(ctx context.Context, name string) (topics []string, err error) {
+func (c *Client) workTopics(ctx context.Context, name string, timeout time.Duration) (topics []string, err error) {
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
 	err = retry(ctx, func() (err error) {
 		topics, err = c.topics(ctx, name)
 		return err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,18 +16,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// dialTimeout limits one connection attempt.
-const dialTimeout = 5 * time.Second
+const (
+	dialTimeout = 5 * time.Second // of one connection attempt
+
+	// The timeout also limits the wait for one response, which ends a request that has no deadline.
+	// The bounds are kgo's minimum and its default, after which it tries a new connection.
+	minResponseTimeout = 100 * time.Millisecond
+	maxResponseTimeout = 10 * time.Second
+)
 
 // Client is a connection to a cluster.
 type Client struct {
 	*kgo.Client
 	Admin  *kadm.Client
 	Target Target
+	// Wording replaces the flags in advice, for a front end that has other ones. It may be nil.
+	Wording *strings.Replacer
 
 	timeout   time.Duration
 	dialled   *dialer
-	responded bool // a broker responded to Open
+	responded bool               // a broker responded to Open
+	abandon   context.CancelFunc // fails every request of the client, for good
 }
 
 // Open connects to the selected cluster. It returns once a broker responds, or with an explained
@@ -87,12 +97,28 @@ func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, erro
 	if err != nil {
 		return nil, err
 	}
-	c.Client, err = kgo.NewClient(append(own, options...)...)
+	lifetime, abandon := context.WithCancel(context.Background())
+	c.abandon = abandon
+	c.Client, err = kgo.NewClient(slices.Concat(own, []kgo.Opt{kgo.WithContext(lifetime)}, options)...)
 	if err != nil {
+		abandon()
 		return nil, err
 	}
 	c.Admin = kadm.NewClient(c.Client)
 	return c, nil
+}
+
+// Close leaves the client's group, if that is possible within the timeout, and disconnects.
+func (c *Client) Close() {
+	limit := time.AfterFunc(c.timeout, c.abandon)
+	defer limit.Stop()
+	c.Client.Close()
+}
+
+// CloseAllowingRebalance is Close for a consumer that blocks rebalances while it polls.
+func (c *Client) CloseAllowingRebalance() {
+	c.AllowRebalance()
+	c.Close()
 }
 
 // options returns the options common to all commands. Retries are few because use is interactive.
@@ -111,6 +137,7 @@ func (c *Client) options() ([]kgo.Opt, error) {
 		kgo.ClientID("sluice"),
 		kgo.Dialer(c.dialled.dial),
 		kgo.RetryTimeout(c.timeout),
+		kgo.RequestTimeoutOverhead(min(max(c.timeout, minResponseTimeout), maxResponseTimeout)),
 		kgo.RequestRetries(5),
 		kgo.DisableClientMetrics(),
 		kgo.MetadataMinAge(250 * time.Millisecond),

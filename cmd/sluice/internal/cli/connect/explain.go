@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -38,38 +39,38 @@ func (c *Client) Explain(err error) error {
 		return c.explainDial(dial)
 	}
 	where := strings.Join(c.Target.Seeds, ",")
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		// A failed dial is the likely cause of the timeout.
 		if dial, ok := errors.AsType[*dialError](c.dialled.failure()); ok {
 			return c.explainDial(dial)
 		}
 		if c.responded {
-			return exit.With(exit.Unreachable, fmt.Errorf("%s is reachable, but the request did not complete within %v: the cluster may be overloaded "+
+			return exit.With(exit.Unreachable, c.advise("%s is reachable, but the request did not complete within %v: the cluster may be overloaded "+
 				"or have no active controller; run `sluice cluster quorum describe`, or raise --timeout", where, c.timeout))
 		}
-		return exit.With(exit.Unreachable, fmt.Errorf("%s did not respond within %v: is that a Kafka listener? Run `sluice doctor %s`, or raise --timeout", where, c.timeout, c.Target.Seeds[0]))
+		return exit.With(exit.Unreachable, c.advise("%s did not respond within %v: is that a Kafka listener? Run `sluice doctor %s`, or raise --timeout", where, c.timeout, c.Target.Seeds[0]))
 	}
 	if WantsCertificate(err) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s ended the TLS connection (%s): it requires a trusted client certificate; use --tls-cert FILE and "+
+		return exit.With(exit.Unreachable, c.advise("%s ended the TLS connection (%s): it requires a trusted client certificate; use --tls-cert FILE and "+
 			"--tls-key FILE", where, err.Error()))
 	}
 	if errors.As(err, new(*kgo.ErrFirstReadEOF)) || errors.Is(err, io.EOF) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s closed the connection without responding: %s; run `sluice doctor %s`", where, c.suspect(), c.Target.Seeds[0]))
+		return exit.With(exit.Unreachable, c.advise("%s closed the connection without responding: %s; run `sluice doctor %s`", where, c.reword(c.suspect()), c.Target.Seeds[0]))
 	}
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		switch code.Code {
 		case kerr.SaslAuthenticationFailed.Code:
 			if errors.Is(err, oauth.ErrRefused) {
-				return fmt.Errorf("%s refused the access token: `sluice doctor` with the same flags examines it", where)
+				return c.advise("%s refused the access token: `sluice doctor` with the same flags examines it", where)
 			}
 			if password, _ := c.Target.Security.password(); password != strings.TrimSpace(password) {
-				return fmt.Errorf("%s refused the login of %s: the password starts or ends with white space, which counts as part of it", where, c.Target.Security.User)
+				return c.advise("%s refused the login of %s: the password starts or ends with white space, which counts as part of it", where, c.Target.Security.User)
 			}
-			return fmt.Errorf("%s refused the login of %s: check the user, the password and --sasl-mechanism", where, c.Target.Security.User)
+			return c.advise("%s refused the login of %s: check the user, the password and --sasl-mechanism", where, c.Target.Security.User)
 		case kerr.UnsupportedSaslMechanism.Code:
-			return fmt.Errorf("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)
+			return c.advise("%s does not offer %s: try another --sasl-mechanism", where, c.Target.Security.Mechanism)
 		case kerr.CoordinatorNotAvailable.Code: // Kafka creates the offsets topic on first use
-			return fmt.Errorf("%s has no coordinator for the group yet: try again in a few seconds (%s)", where, code.Message)
+			return c.advise("%s has no coordinator for the group yet: try again in a few seconds (%s)", where, code.Message)
 		}
 		return Coded(err)
 	}
@@ -92,9 +93,9 @@ func (c *Client) suspect() string {
 
 func (c *Client) explainDial(e *dialError) error {
 	if !c.isSeed(e.address) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%s: the cluster advertises that address; set the broker's advertised.listeners to one that this "+
+		return exit.With(exit.Unreachable, c.advise("%s: the cluster advertises that address; set the broker's advertised.listeners to one that this "+
 			"machine can reach, or run `sluice doctor %s`",
-			DialSentence(e.address, e.err), c.Target.Seeds[0]))
+			c.reword(DialSentence(e.address, e.err)), c.Target.Seeds[0]))
 	}
 	var hint string
 	switch {
@@ -108,7 +109,19 @@ func (c *Client) explainDial(e *dialError) error {
 	default:
 		hint = "check " + c.Target.Source + ", or start a broker there with `sluice`"
 	}
-	return exit.With(exit.Unreachable, fmt.Errorf("%s: %s", DialSentence(e.address, e.err), hint))
+	return exit.With(exit.Unreachable, c.advise("%s: %s", c.reword(DialSentence(e.address, e.err)), c.reword(hint)))
+}
+
+// advise is fmt.Errorf in the front end's wording. The arguments stay as they are.
+func (c *Client) advise(format string, args ...any) error {
+	return fmt.Errorf(c.reword(format), args...)
+}
+
+func (c *Client) reword(advice string) string {
+	if c.Wording == nil {
+		return advice
+	}
+	return c.Wording.Replace(advice)
 }
 
 // isSeed reports whether the user gave the address, rather than the cluster.
@@ -171,6 +184,7 @@ func timedOut(err error) bool {
 // notFound lists the errors that map to exit.NotFound.
 var notFound = []*kerr.Error{
 	kerr.UnknownTopicOrPartition, kerr.GroupIDNotFound, kerr.UnknownTopicID, kerr.UnknownMemberID, kerr.BrokerIDNotRegistered, kerr.ControllerIDNotRegistered,
+	kerr.TransactionalIDNotFound,
 }
 
 // Coded attaches the exit code to a Kafka error.
@@ -206,7 +220,7 @@ func Failure(c *Client, err error) error {
 		return exit.With(exit.NotFound, fmt.Errorf("%w; it has %s", missing, output.Count(missing.Partitions, "partition")))
 	}
 	if errors.As(err, new(*offsets.NoLeaderError)) {
-		return exit.With(exit.Unreachable, fmt.Errorf("%w; `sluice topic describe` shows which, and --timeout waits longer", err))
+		return exit.With(exit.Unreachable, c.advise("%w; `sluice topic describe` shows which, and --timeout waits longer", err))
 	}
 	if failed, ok := errors.AsType[*client.Error](err); ok {
 		return c.Refused(failed.Attempt, failed.Err, failed.Message)

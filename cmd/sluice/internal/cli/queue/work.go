@@ -67,6 +67,7 @@ func newWork() *cobra.Command {
 			return err
 		}
 		defer c.Close()
+		options.StartTimeout = c.Timeout()
 		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, program))
 	}
 	return cmd

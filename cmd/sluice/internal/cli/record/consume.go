@@ -48,7 +48,8 @@ func NewConsumeCommand() *cobra.Command {
 		Long: `Consume and print records until Ctrl-C or --max. By default only new records are read.
 
 --until-end stops at the end offsets found at startup, and --from then defaults to beginning. It
-exits 0 only if it has reached the end, and 3 after --timeout without progress.
+exits 0 only if it has reached the end, and 3 after --timeout without progress. A rebalance of the
+group counts as progress.
 
 POSITION is:
 ` + connect.PositionHelp + `

@@ -66,11 +66,7 @@ func (w *endWatch) probe(ctx context.Context) error {
 		return err
 	}
 	if w.remaining.joining() {
-		if err := w.client.Admin.FindGroupCoordinators(ctx, w.group).Error(); err != nil {
-			return err
-		}
-		w.progressed() // the group has a coordinator, whose rebalance may wait for dead members
-		return nil
+		return w.probeGroup(ctx)
 	}
 	for _, u := range w.remaining.unread() {
 		for u.next < u.end {
@@ -84,6 +80,22 @@ func (w *endWatch) probe(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// probeGroup counts a rebalance as progress: it may wait for crashed members, and the coordinator
+// limits that wait. Nothing limits the other reasons for which a member cannot start.
+func (w *endWatch) probeGroup(ctx context.Context) error {
+	if w.remaining.awaitsOffsets() {
+		return errors.New("the group's committed offsets are unavailable, or pending in a transaction: see `sluice transaction list --open`")
+	}
+	if err := w.client.Admin.FindGroupCoordinators(ctx, w.group).Error(); err != nil {
+		return err
+	}
+	described, err := w.client.Admin.DescribeGroups(ctx, w.group)
+	if described[w.group].State == "PreparingRebalance" {
+		w.progressed()
+	}
+	return err
 }
 
 // nextRecord returns an offset such that the partition has no record from u.next up to it.

@@ -125,6 +125,13 @@ func (r *remaining) joining() bool {
 	return r.group && !r.settled
 }
 
+// awaitsOffsets reports whether the member has partitions, but not yet their committed offsets.
+func (r *remaining) awaitsOffsets() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.settled && len(r.mine) > 0
+}
+
 func (r *remaining) assigned(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,11 +21,11 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "topic",
-		Short: "Create, list, describe, alter and delete topics",
+		Short: "Create, list, describe, alter, purge and delete topics",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newCreateCommand(), newListCommand(), newDescribeCommand(), newAlterCommand(), newDeleteCommand())
+	cmd.AddCommand(newCreateCommand(), newListCommand(), newDescribeCommand(), newAlterCommand(), newPurgeCommand(), newDeleteCommand())
 	return cmd
 }
 
