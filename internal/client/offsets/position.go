@@ -14,7 +14,8 @@ import (
 // Position is a place in each of several partitions. The zero value is the end.
 type Position struct {
 	kind positionKind
-	n    int64 // by kind: an offset, a number of records, or Unix milliseconds
+	n    int64                       // by kind: an offset, a number of records, or Unix milliseconds
+	each *map[string]map[int32]int64 // for atEach; a pointer keeps positions comparable
 }
 
 type positionKind uint8
@@ -25,6 +26,7 @@ const (
 	atOffset
 	beforeEnd
 	atTime
+	atEach
 )
 
 // The positions without an argument.
@@ -34,14 +36,19 @@ var (
 )
 
 // AtOffset is the same offset in every partition.
-func AtOffset(offset int64) Position { return Position{atOffset, offset} }
+func AtOffset(offset int64) Position { return Position{kind: atOffset, n: offset} }
+
+// AtEach is an offset for each partition, by topic. It is the start of a partition without one.
+func AtEach(offsets map[string]map[int32]int64) Position {
+	return Position{kind: atEach, each: &offsets}
+}
 
 // BeforeEnd is n offsets before the end.
-func BeforeEnd(n int64) Position { return Position{beforeEnd, n} }
+func BeforeEnd(n int64) Position { return Position{kind: beforeEnd, n: n} }
 
 // AtTime is the first record at or after a time, or the end if there is none. Times before 1970
 // count as 1970, because ListOffsets gives negative timestamps other meanings.
-func AtTime(unixMs int64) Position { return Position{atTime, max(unixMs, 0)} }
+func AtTime(unixMs int64) Position { return Position{kind: atTime, n: max(unixMs, 0)} }
 
 // IsBeginning reports whether the position is the beginning.
 func (p Position) IsBeginning() bool { return p.kind == atBeginning }
@@ -70,6 +77,8 @@ func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (m
 				at = r.Start
 			case atOffset:
 				at = p.n
+			case atEach:
+				at = (*p.each)[topic][partition]
 			case beforeEnd:
 				at = r.End - min(p.n, r.End)
 			case atTime:

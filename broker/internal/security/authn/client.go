@@ -17,6 +17,7 @@ import (
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/ssl"
 	"sluice/internal/clock"
+	"sluice/internal/jaas"
 	"sluice/internal/scram"
 	"sluice/protocol/frame"
 )
@@ -54,14 +55,14 @@ func (o Options) newLogin(listener, mechanism string) (sasl.Mechanism, error) {
 }
 
 // ownAccount returns the account of the mechanism's module, or else the first that any module has.
-func ownAccount(modules []loginModule, mechanism string) (user, password string) {
+func ownAccount(modules []jaas.Module, mechanism string) (user, password string) {
 	class := scramModule
 	if mechanism == mechanismPlain {
 		class = plainModule
 	}
 	for _, m := range modules {
-		if name := m.options["username"]; name != "" && (user == "" || m.class == class) {
-			user, password = name, m.options["password"]
+		if name := m.Options["username"]; name != "" && (user == "" || m.Class == class) {
+			user, password = name, m.Options["password"]
 		}
 	}
 	return user, password

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/broker/internal/security/jvm"
+	"sluice/internal/jaas"
 	"sluice/internal/javaclass"
+	"sluice/internal/javaopts"
 	"sluice/internal/scram"
-	"sluice/internal/textfile"
 )
 
 const (
@@ -17,8 +17,6 @@ const (
 	scramModule        = javaclass.ScramModule
 	bearerModule       = javaclass.BearerModule
 	unsecuredValidator = javaclass.UnsecuredValidator
-
-	maxJAASFileBytes = 4 << 20
 )
 
 func checkClass(key, class string) error {
@@ -40,7 +38,7 @@ func checkResolved(name, secret string) error {
 }
 
 // loginModules checks that a mechanism is supported as configured, and returns its JAAS modules.
-func (o Options) loginModules(listener, mechanism string) (modules []loginModule, err error) {
+func (o Options) loginModules(listener, mechanism string) (modules []jaas.Module, err error) {
 	if mechanism != mechanismPlain && mechanism != mechanismBearer && !scram.Named(mechanism).Valid() {
 		return nil, fmt.Errorf("SASL mechanism %s is not supported: use %s", mechanism, supported)
 	}
@@ -52,18 +50,18 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 	}
 	source := settings.JAASKey
 	if settings.JAAS != "" {
-		modules, err = parseInlineJAAS(settings.JAAS)
-	} else if source = jaasPath(o.Environ); source != "" {
+		modules, err = jaas.ParseInline(settings.JAAS)
+	} else if source = javaopts.JAASFile(o.Environ); source != "" {
 		modules, err = readJAASFile(source, listener)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
 	for _, m := range modules {
-		if !javaclass.BuiltIn(m.class) {
-			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.class)
+		if !javaclass.BuiltIn(m.Class) {
+			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.Class)
 		}
-		for name, value := range m.options {
+		for name, value := range m.Options {
 			if err := checkResolved("option "+name, value); err != nil {
 				return nil, fmt.Errorf("%s: %w", source, err)
 			}
@@ -75,33 +73,7 @@ func (o Options) loginModules(listener, mechanism string) (modules []loginModule
 	return modules, nil
 }
 
-// jaasPath returns the JAAS file that KAFKA_OPTS names, or "". A second equals sign tells Java to
-// read no other file.
-func jaasPath(environ []string) string {
-	path := jvm.Property(environ, "java.security.auth.login.config")
-	return strings.TrimPrefix(strings.TrimLeft(path, `="'`), "file:")
-}
-
 // readJAASFile returns the section LISTENER.KafkaServer, or else KafkaServer.
-func readJAASFile(path, listener string) ([]loginModule, error) {
-	text, err := textfile.ReadFile(path, maxJAASFileBytes)
-	if err != nil {
-		return nil, err
-	}
-	sections, err := parseJAASFile(string(text))
-	if err != nil {
-		return nil, err
-	}
-	modules, own := sections[strings.ToLower(listener)+".KafkaServer"]
-	if !own {
-		modules = sections["KafkaServer"]
-	}
-	for _, m := range modules {
-		for name, value := range m.options {
-			if strings.Contains(value, "${") { // the placeholder itself would become the password
-				return nil, fmt.Errorf("option %s: Java system properties are not expanded", name)
-			}
-		}
-	}
-	return modules, nil
+func readJAASFile(path, listener string) ([]jaas.Module, error) {
+	return jaas.ReadSection(path, strings.ToLower(listener)+".KafkaServer", "KafkaServer")
 }

@@ -20,6 +20,7 @@ import (
 	"sluice/broker/internal/security/authn/bearer"
 	"sluice/broker/internal/security/jvm"
 	"sluice/broker/ssl"
+	"sluice/internal/jaas"
 	"sluice/internal/oauth"
 )
 
@@ -30,7 +31,7 @@ const (
 
 // newValidator returns a listener's token validator. Kafka falls back to the unsecured one; here it
 // must be named, or selected by its JAAS options where no JWKS is configured.
-func (o Options) newValidator(ctx context.Context, listener string, modules []loginModule) (*bearer.Validator, error) {
+func (o Options) newValidator(ctx context.Context, listener string, modules []jaas.Module) (*bearer.Validator, error) {
 	s, options := o.Config.OAuth(listener), bearerOptions(modules)
 	if err := checkClass("sasl.oauthbearer.jwt.validator.class", s.ValidatorClass); err != nil {
 		return nil, err
@@ -88,7 +89,7 @@ func newUnsecuredValidator(options map[string]string) (*bearer.Validator, error)
 }
 
 // newBearerLogin returns this node's OAUTHBEARER login to other nodes.
-func (o Options) newBearerLogin(listener string, modules []loginModule) (sasl.Mechanism, error) {
+func (o Options) newBearerLogin(listener string, modules []jaas.Module) (sasl.Mechanism, error) {
 	options := bearerOptions(modules)
 	source, err := o.tokenSource(o.Config.OAuth(listener), options)
 	if err != nil {
@@ -138,9 +139,9 @@ func (o Options) providerClient(endpoint string, options map[string]string) (*ht
 	return oauth.NewHTTPClient(stores.Client(u.Hostname())), nil
 }
 
-func bearerOptions(modules []loginModule) map[string]string {
-	if i := slices.IndexFunc(modules, func(m loginModule) bool { return m.class == bearerModule }); i >= 0 {
-		return modules[i].options
+func bearerOptions(modules []jaas.Module) map[string]string {
+	if i := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == bearerModule }); i >= 0 {
+		return modules[i].Options
 	}
 	return nil
 }

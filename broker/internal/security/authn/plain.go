@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sluice/internal/jaas"
 )
 
 // passwords holds digests by user name, so that a comparison does not reveal a password's length.
@@ -18,7 +20,7 @@ func (p passwords) match(user, password string) bool {
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1 && known
 }
 
-func plainUsers(modules []loginModule) passwords {
+func plainUsers(modules []jaas.Module) passwords {
 	users := passwords{}
 	for user, password := range plainPasswords(modules) {
 		users[user] = sha256.Sum256([]byte(password))
@@ -27,11 +29,11 @@ func plainUsers(modules []loginModule) passwords {
 }
 
 // plainPasswords collects the user_NAME options. The first module that names a user wins.
-func plainPasswords(modules []loginModule) map[string]string {
+func plainPasswords(modules []jaas.Module) map[string]string {
 	users := map[string]string{}
 	for _, m := range slices.Backward(modules) {
-		for option, password := range m.options {
-			if user, ok := strings.CutPrefix(option, "user_"); ok && m.class == plainModule {
+		for option, password := range m.Options {
+			if user, ok := strings.CutPrefix(option, "user_"); ok && m.Class == plainModule {
 				users[user] = password
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 
+	"sluice/internal/jaas"
 	"sluice/internal/scram"
 )
 
@@ -11,7 +12,7 @@ import (
 // has none: the node stores only one-way derivatives of the password.
 type secrets func(name string) (secret string, id Identity, known bool)
 
-func plainSecrets(modules []loginModule) secrets {
+func plainSecrets(modules []jaas.Module) secrets {
 	users := plainPasswords(modules)
 	return func(user string) (string, Identity, bool) {
 		return users[user], Identity{User: user}, users[user] != ""

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,13 +8,14 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/partitions"
 )
 
 // election is the result of a leader election for one partition.
@@ -55,47 +55,32 @@ records. --unclean requires TOPIC.`,
 				return err
 			}
 			defer done()
-			req := kmsg.NewPtrElectLeadersRequest()
-			req.TimeoutMillis = int32(c.Timeout().Milliseconds())
-			if unclean {
-				req.ElectionType = 1
-			}
+			asked := kadm.TopicsSet{}
 			for _, topic := range slices.Sorted(maps.Keys(chosen)) {
 				t, err := connect.FindTopic(ctx, c, topic)
 				if err != nil {
 					return err
 				}
-				asked := kmsg.NewElectLeadersRequestTopic()
-				asked.Topic = topic
-				asked.Partitions = chosen[topic]
-				if len(asked.Partitions) == 0 {
-					asked.Partitions = t.Partitions.Numbers()
+				ids := chosen[topic]
+				if len(ids) == 0 {
+					ids = t.Partitions.Numbers()
 				}
-				req.Topics = append(req.Topics, asked)
+				asked.Add(topic, ids...)
 			}
-			resp, err := req.RequestWith(ctx, c.Client)
+			elections, err := partitions.Elect(ctx, c.Client, asked, unclean)
 			if err != nil {
-				return c.Explain(err)
-			}
-			if err := c.Refused("elect leaders", kerr.ErrorForCode(resp.ErrorCode), ""); err != nil {
-				return err
+				return connect.Failure(c, err)
 			}
 			results, errs := []election{}, []error(nil)
-			for _, t := range resp.Topics {
-				for _, p := range t.Partitions {
-					e := election{Topic: t.Topic, Partition: p.Partition, Elected: p.ErrorCode == 0}
-					if code := kerr.ErrorForCode(p.ErrorCode); !errors.Is(code, kerr.ElectionNotNeeded) {
-						if err := c.Refused(fmt.Sprintf("elect a leader of %s, partition %d", t.Topic, p.Partition), code, messageOf(p.ErrorMessage)); err != nil {
-							e.Error = err.Error()
-							errs = append(errs, err)
-						}
-					}
-					results = append(results, e)
+			for _, p := range elections {
+				e := election{Topic: p.Topic, Partition: p.Partition, Elected: p.Err == nil}
+				if p.Err != nil && !errors.Is(p.Err, kerr.ElectionNotNeeded) {
+					err := c.Refused(fmt.Sprintf("elect a leader of %s, partition %d", p.Topic, p.Partition), p.Err, p.Message)
+					e.Error = err.Error()
+					errs = append(errs, err)
 				}
+				results = append(results, e)
 			}
-			slices.SortFunc(results, func(a, b election) int {
-				return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-			})
 			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				elected := 0
 				for _, e := range results {

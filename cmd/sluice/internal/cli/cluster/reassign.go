@@ -10,13 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/reassign"
 )
 
 func newReassignCommand() *cobra.Command {
@@ -32,8 +31,8 @@ func newReassignCommand() *cobra.Command {
 
 // reassignment is a plan in the JSON format of kafka-reassign-partitions.
 type reassignment struct {
-	Version    int         `json:"version"` // always 1
-	Partitions []placement `json:"partitions"`
+	Version    int                  `json:"version"` // always 1
+	Partitions []reassign.Placement `json:"partitions"`
 }
 
 func newReassignStartCommand() *cobra.Command {
@@ -101,7 +100,7 @@ when the reassignment completes.`,
 					return err
 				}
 			}
-			plan.Partitions = slices.DeleteFunc(plan.Partitions, func(p placement) bool { return slices.Equal(p.Replicas, p.Before) })
+			plan.Partitions = slices.DeleteFunc(plan.Partitions, func(p reassign.Placement) bool { return slices.Equal(p.Replicas, p.Before) })
 			if !dryRun && len(plan.Partitions) > 0 {
 				if err := plan.start(ctx, c, throttle); err != nil {
 					return err
@@ -139,7 +138,7 @@ func selectPartitions(m kadm.Metadata, topics []string) (r reassignment, err err
 			return r, connect.TopicMissing(topic)
 		}
 		for _, p := range t.Partitions.Sorted() {
-			r.Partitions = append(r.Partitions, placement{Topic: topic, Partition: p.Partition})
+			r.Partitions = append(r.Partitions, reassign.Placement{Topic: topic, Partition: p.Partition})
 		}
 	}
 	return r, nil
@@ -188,7 +187,7 @@ func (r *reassignment) spread(m kadm.Metadata, named []int, replicas int) error 
 			return fmt.Errorf("%s, partition %d, would have %s on %s: name more brokers, or fewer replicas", p.Topic, p.Partition, output.Count(n, "replica"), output.Count(len(brokers), "broker"))
 		}
 	}
-	r.Partitions = spread(r.Partitions, brokers, racks, replicas)
+	r.Partitions = reassign.Spread(r.Partitions, brokers, racks, replicas)
 	return nil
 }
 
@@ -201,7 +200,7 @@ func (r reassignment) start(ctx context.Context, c *connect.Client, bytesPerSeco
 		_, err := alterAssignments(ctx, c, req, "move")
 		return err
 	}
-	err := r.throttle(ctx, c, bytesPerSecond)
+	err := connect.Failure(c, reassign.Throttle(ctx, c.Client, r.Partitions, bytesPerSecond))
 	if err == nil {
 		_, err = alterAssignments(ctx, c, req, "move")
 	}
@@ -255,25 +254,17 @@ func (r reassignment) write(w io.Writer, throttle int64, dryRun bool) error {
 
 // listReassignments returns the reassignments in progress.
 func listReassignments(ctx context.Context, c *connect.Client) (kadm.ListPartitionReassignmentsResponses, error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest() // without topics: all
-	req.TimeoutMillis = int32(c.Timeout().Milliseconds())
-	resp, err := req.RequestWith(ctx, c.Client)
+	moving, err := reassign.List(ctx, c.Client)
+	return moving, connect.Failure(c, err)
+}
+
+// removeThrottle deletes the replication throttle of all brokers and topics.
+func removeThrottle(ctx context.Context, c *connect.Client) error {
+	m, err := c.Admin.Metadata(ctx)
 	if err != nil {
-		return nil, c.Explain(err)
+		return c.Explain(err)
 	}
-	if err := c.Refused("list reassignments", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
-		return nil, err
-	}
-	moving := kadm.ListPartitionReassignmentsResponses{}
-	for _, t := range resp.Topics {
-		moving[t.Topic] = map[int32]kadm.ListPartitionReassignmentsResponse{}
-		for _, p := range t.Partitions {
-			moving[t.Topic][p.Partition] = kadm.ListPartitionReassignmentsResponse{
-				Topic: t.Topic, Partition: p.Partition, Replicas: p.Replicas, AddingReplicas: p.AddingReplicas, RemovingReplicas: p.RemovingReplicas,
-			}
-		}
-	}
-	return moving, nil
+	return connect.Failure(c, reassign.RemoveThrottle(ctx, c.Client, m.Brokers.NodeIDs(), m.Topics.Names()))
 }
 
 // movingPartition is a row of `sluice cluster reassign status`.

@@ -1,4 +1,4 @@
-package cluster
+package reassign
 
 import (
 	"fmt"
@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // TestSpread shows where partitions go, as "replicas of partition 0 / of partition 1 …".
@@ -31,17 +29,17 @@ func TestSpread(t *testing.T) {
 		{name: "leaders", before: "1,2/1,2/1,2/1,2", brokers: []int32{1, 2}, want: "2,1/2,1/1,2/1,2"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			var partitions []placement
+			var partitions []Placement
 			for i, replicas := range strings.Split(test.before, "/") {
-				p := placement{Topic: "t", Partition: int32(i)}
+				p := Placement{Topic: "t", Partition: int32(i)}
 				for id := range strings.SplitSeq(replicas, ",") {
 					p.Before = append(p.Before, int32(id[0]-'0'))
 				}
 				partitions = append(partitions, p)
 			}
 			var got []string
-			for _, p := range spread(partitions, test.brokers, test.racks, test.factor) {
-				got = append(got, output.JoinIDs(p.Replicas))
+			for _, p := range Spread(partitions, test.brokers, test.racks, test.factor) {
+				got = append(got, strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Replicas), "[]"), " ", ","))
 			}
 			if after := strings.Join(got, "/"); after != test.want {
 				t.Errorf("%s becomes %s, want %s", test.before, after, test.want)
@@ -53,14 +51,14 @@ func TestSpread(t *testing.T) {
 // TestSpread_ManyTopics: topics of one partition each are even together, larger ones each by itself too, and what is even is not moved again.
 func TestSpread_ManyTopics(t *testing.T) {
 	brokers := []int32{1, 2, 3, 4, 5}
-	var partitions []placement
+	var partitions []Placement
 	for topic := range 40 {
 		for partition := range 1 + topic%4*5 {
-			partitions = append(partitions, placement{Topic: fmt.Sprint("t", topic), Partition: int32(partition), Before: []int32{1, 2, 3}})
+			partitions = append(partitions, Placement{Topic: fmt.Sprint("t", topic), Partition: int32(partition), Before: []int32{1, 2, 3}})
 		}
 	}
-	placed := spread(partitions, brokers, nil, 0)
-	uneven := func(count func(p placement, add func(broker int32))) int {
+	placed := Spread(partitions, brokers, nil, 0)
+	uneven := func(count func(p Placement, add func(broker int32))) int {
 		n := map[int32]int{}
 		for _, p := range placed {
 			count(p, func(broker int32) { n[broker]++ })
@@ -71,17 +69,17 @@ func TestSpread_ManyTopics(t *testing.T) {
 		}
 		return counts[len(counts)-1] - counts[0]
 	}
-	if n := uneven(func(p placement, add func(int32)) {
+	if n := uneven(func(p Placement, add func(int32)) {
 		for _, id := range p.Replicas {
 			add(id)
 		}
 	}); n > 1 {
 		t.Errorf("the fullest broker has %d replicas more than the emptiest", n)
 	}
-	if n := uneven(func(p placement, add func(int32)) { add(p.Replicas[0]) }); n > 1 {
+	if n := uneven(func(p Placement, add func(int32)) { add(p.Replicas[0]) }); n > 1 {
 		t.Errorf("one broker has %d preferred leaders more than another", n)
 	}
-	if n := uneven(func(p placement, add func(int32)) {
+	if n := uneven(func(p Placement, add func(int32)) {
 		if p.Topic == "t3" {
 			for _, id := range p.Replicas {
 				add(id)
@@ -94,7 +92,7 @@ func TestSpread_ManyTopics(t *testing.T) {
 	for i, p := range placed {
 		again[i].Before = p.Replicas
 	}
-	for _, p := range spread(again, brokers, nil, 0) {
+	for _, p := range Spread(again, brokers, nil, 0) {
 		if !slices.Equal(p.Before, p.Replicas) {
 			t.Errorf("%s-%d moves again, from %v to %v", p.Topic, p.Partition, p.Before, p.Replicas)
 		}

@@ -1,28 +1,28 @@
-package cluster
+package reassign
 
 import (
 	"cmp"
 	"slices"
 )
 
-// placement is a partition's replica assignment, preferred leader first.
-type placement struct {
+// Placement is a partition's replica assignment, preferred leader first.
+type Placement struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
 	Replicas  []int32 `json:"replicas"`
 	Before    []int32 `json:"before,omitempty"`
 }
 
-// spread balances replicas over racks and brokers, per topic and overall. It starts from each
+// Spread balances replicas over racks and brokers, per topic and overall. It starts from each
 // partition's Before and moves a replica only if needed or if that improves the balance.
 //
 // factor is the new replication factor, or 0 to keep it. racks omits brokers without a rack. The
 // caller ensures that there are enough brokers.
-func spread(partitions []placement, brokers []int32, racks map[int32]string, factor int) []placement {
+func Spread(partitions []Placement, brokers []int32, racks map[int32]string, factor int) []Placement {
 	s := balancer{racks: racks, replicas: newLoad(), leaders: newLoad()}
 	for _, p := range partitions {
 		wanted := cmp.Or(factor, len(p.Before))
-		next := placement{Topic: p.Topic, Partition: p.Partition, Before: p.Before}
+		next := Placement{Topic: p.Topic, Partition: p.Partition, Before: p.Before}
 		for _, id := range p.Before {
 			if slices.Contains(brokers, id) && len(next.Replicas) < wanted {
 				next.Replicas = append(next.Replicas, id)
@@ -50,7 +50,7 @@ func spread(partitions []placement, brokers []int32, racks map[int32]string, fac
 
 type balancer struct {
 	racks             map[int32]string
-	placed            []placement
+	placed            []Placement
 	replicas, leaders load
 }
 
@@ -77,7 +77,7 @@ func (l load) change(topic string, from, to int32) [2]int {
 }
 
 // leastLoaded returns the best broker for a partition's next replica.
-func (s *balancer) leastLoaded(p *placement, brokers []int32) int32 {
+func (s *balancer) leastLoaded(p *Placement, brokers []int32) int32 {
 	free := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(p.Replicas, id) })
 	return slices.MinFunc(free, func(a, b int32) int {
 		return cmp.Or(

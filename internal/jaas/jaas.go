@@ -1,0 +1,160 @@
+// Package jaas parses Java's login configuration, for brokers and for Kafka's tool names. It has no
+// state.
+package jaas
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/internal/textfile"
+)
+
+// Module is one JAAS entry: CLASS FLAG NAME=VALUE...;
+type Module struct {
+	Class   string
+	Options map[string]string
+}
+
+var (
+	space       = regexp.MustCompile(`^(?:\s|//[^\r\n]*|/\*(?s:.*?)\*/)*`)
+	wordPattern = regexp.MustCompile(`^(?:"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|[^\s"'=;{}/]+)`)
+	escape      = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|.)`)
+)
+
+// parser keeps the first error. Errors give a position but no input, which may be a password.
+type parser struct {
+	text   string
+	offset int   // of the first byte of text that is not yet parsed
+	err    error // the first error; later ones do not replace it
+}
+
+// ParseInline parses a value of sasl.jaas.config, which must have exactly one module.
+func ParseInline(text string) ([]Module, error) {
+	p := &parser{text: text}
+	m := p.module()
+	if p.rest() != "" {
+		p.fail("only one login module")
+	}
+	return []Module{m}, p.err
+}
+
+// maxFileBytes limits a JAAS file.
+const maxFileBytes = 4 << 20
+
+// ReadSection returns the modules of the first of the named sections that a file has.
+func ReadSection(path string, names ...string) ([]Module, error) {
+	text, err := textfile.ReadFile(path, maxFileBytes)
+	if err != nil {
+		return nil, err
+	}
+	sections, err := Parse(string(text))
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		if modules, ok := sections[name]; ok {
+			return modules, checkExpanded(modules)
+		}
+	}
+	return nil, nil
+}
+
+func checkExpanded(modules []Module) error {
+	for _, m := range modules {
+		for name, value := range m.Options {
+			if strings.Contains(value, "${") { // the placeholder itself would become the password
+				return fmt.Errorf("option %s: Java system properties are not expanded", name)
+			}
+		}
+	}
+	return nil
+}
+
+// Parse parses sections of the form NAME { MODULE... };
+func Parse(text string) (map[string][]Module, error) {
+	p := &parser{text: text}
+	sections := map[string][]Module{}
+	for p.err == nil && p.rest() != "" {
+		if strings.HasPrefix(p.rest(), "#") {
+			p.fail("a section name; comments start with //")
+		}
+		name := p.word("a section name")
+		if _, repeated := sections[name]; repeated {
+			p.fail("a unique section name")
+		}
+		p.expect("{")
+		sections[name] = nil
+		for p.err == nil && !p.accept("}") {
+			sections[name] = append(sections[name], p.module())
+		}
+		p.expect(";")
+	}
+	return sections, p.err
+}
+
+func (p *parser) module() Module {
+	const flags = "required, requisite, sufficient or optional"
+	m := Module{Class: p.word("a login module"), Options: map[string]string{}}
+	if !slices.Contains([]string{"required", "requisite", "sufficient", "optional"}, strings.ToLower(p.word(flags))) {
+		p.fail(flags)
+	}
+	for p.err == nil && !p.accept(";") {
+		name := p.word(`an option or ";"`)
+		p.expect("=")
+		m.Options[name] = p.word("a value")
+	}
+	return m
+}
+
+// rest skips white space and comments, and returns the remaining input.
+func (p *parser) rest() string {
+	p.offset += len(space.FindString(p.text[p.offset:]))
+	return p.text[p.offset:]
+}
+
+func (p *parser) accept(symbol string) bool {
+	found := strings.HasPrefix(p.rest(), symbol)
+	if found {
+		p.offset += len(symbol)
+	}
+	return found
+}
+
+func (p *parser) expect(symbol string) {
+	if !p.accept(symbol) {
+		p.fail(strconv.Quote(symbol))
+	}
+}
+
+func (p *parser) word(expected string) string {
+	word := wordPattern.FindString(p.rest())
+	p.offset += len(word)
+	if word == "" {
+		p.fail(expected)
+	} else if word[0] == '"' || word[0] == '\'' {
+		return escape.ReplaceAllStringFunc(word[1:len(word)-1], unescape)
+	}
+	return word
+}
+
+// unescape decodes an escape sequence of Java's StreamTokenizer.
+func unescape(sequence string) string {
+	if code, err := strconv.ParseUint(sequence[1:], 8, 8); err == nil {
+		return string(rune(code))
+	}
+	if i := strings.IndexByte("abfnrtv", sequence[1]); i >= 0 {
+		return "\a\b\f\n\r\t\v"[i : i+1]
+	}
+	return sequence[1:]
+}
+
+func (p *parser) fail(expected string) {
+	if p.err == nil {
+		before := p.text[:p.offset]
+		p.err = fmt.Errorf("invalid JAAS at line %d, column %d: expected %s",
+			1+strings.Count(before, "\n"), p.offset-strings.LastIndexByte(before, '\n'), expected)
+	}
+}
