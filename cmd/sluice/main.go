@@ -26,7 +26,7 @@ var version string
 
 func main() {
 	cobra.EnableCommandSorting = false // list commands in order of typical use
-	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Start: time.Now(), Sluice: execute}
+	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Environ: os.Environ(), Start: time.Now(), Sluice: execute}
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
 		os.Exit(code)
 	}

@@ -18,6 +18,7 @@ var aclSession = []string{
 	"--list --principal User:a --topic apple --group g --resource-pattern-type match",
 	"--remove --force --deny-principal User:b --operation Read --topic t",
 	"--remove --force --group app --resource-pattern-type any",
+	"--add --deny-principal User:c --deny-host 10.0.0.1 --topic t --command-config /dev/null",
 	"--list",
 }
 

@@ -77,6 +77,8 @@ var nodeSession = []string{
 	"storage format -c FILE -t first --standalone --no-initial-controllers",
 	"storage format -c FILE -t first --standalone --release-version 2.8",
 	"storage format -c FILE -t first --standalone --release-version 4.0 --add-scram SCRAM-SHA-256=[name=a,password=b]",
+	"storage format -c FILE -t first --initial-controllers nonsense",
+	"storage format -c FILE -t first --standalone --feature no.such.feature=1",
 	"storage format -c FILE -t first --standalone",
 	"storage format --config FILE --cluster-id first --standalone --ignore-formatted",
 	"storage format -c FILE -t second -s -g",

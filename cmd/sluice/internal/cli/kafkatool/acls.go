@@ -39,6 +39,7 @@ func aclsCommand(ctx context.Context, in *invocation) error {
 	f.BoolVar(&t.consumer, "consumer", false, "Read and Describe on the topics; Read on the groups")
 	f.BoolVar(&t.idempotent, "idempotent", false, "with --producer, IdempotentWrite on the cluster")
 	f.BoolVar(&t.force, "force", false, "remove without asking")
+	in.refuse("bootstrap-controller", useBroker)
 	in.args = withoutClusterName(in.args)
 	changing := []string{"allow-principal", "deny-principal", "allow-host", "deny-host", "producer", "consumer", "idempotent"}
 	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{

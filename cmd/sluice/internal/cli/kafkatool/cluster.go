@@ -3,8 +3,10 @@ package kafkatool
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,24 +15,72 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/client"
 )
+
+// brokerEndpoints is the endpoint type with which DescribeCluster lists brokers.
+const brokerEndpoints = 1
 
 func cluster(ctx context.Context, in *invocation) error {
 	conn := in.connectionFlags("b", "c")
+	conn.controllerFlag("C")
 	in.alias("command-config", "config")
-	if _, err := in.subcommand("cluster-id"); err != nil {
+	fenced := in.flags.Bool("include-fenced-brokers", false, "also list the endpoints of fenced brokers")
+	selected, err := in.selectCommand(map[string]action{
+		"cluster-id": {}, "api-versions": {}, "list-endpoints": {flags: []string{"include-fenced-brokers"}},
+	}, map[string]string{
+		"unregister": "use `sluice cluster unregister`", "unregister-controller": "use `sluice cluster unregister`",
+	})
+	switch {
+	case err != nil:
 		return err
+	case conn.controllers != "" && (*fenced || selected == "api-versions"):
+		return errors.New("api-versions and --include-fenced-brokers need --bootstrap-server")
+	case selected == "api-versions":
+		return conn.admin(ctx, in.printAPIVersions)
 	}
-	if err := in.parse(); err != nil {
-		return err
-	}
-	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
-		metadata, err := c.Admin.BrokerMetadata(ctx)
-		if err == nil {
-			in.printf("Cluster ID: %s\n", metadata.Cluster)
+	return conn.quorum(ctx, func(ctx context.Context, c voters.Client) error {
+		described, err := describeCluster(ctx, c, kmsg.DescribeClusterRequest{EndpointType: conn.endpointType(), IncludeFencedBrokers: *fenced})
+		switch {
+		case err != nil:
+		case selected == "cluster-id":
+			in.printf("Cluster ID: %s\n", described.ClusterID)
+		default:
+			in.printEndpoints(described.Brokers, conn.controllers != "")
 		}
 		return err
 	})
+}
+
+func describeCluster(ctx context.Context, c voters.Client, request kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
+	response, err := request.RequestWith(ctx, c.Route)
+	if err != nil {
+		return nil, c.Explain(err)
+	}
+	return response, client.Refused("describe the cluster", response.ErrorCode, response.ErrorMessage)
+}
+
+func (in *invocation) printEndpoints(nodes []kmsg.DescribeClusterResponseBroker, controllers bool) {
+	row := func(id, host, port, rack any, state, kind string) {
+		in.printf("%-10v %-25v %-10v %-10v ", id, host, port, rack)
+		if !controllers {
+			in.printf("%-10s ", state)
+		}
+		in.printf("%-15s\n", kind)
+	}
+	row("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE")
+	slices.SortFunc(nodes, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	for _, n := range nodes {
+		state, kind := "unfenced", "broker"
+		if n.IsFenced {
+			state = "fenced"
+		}
+		if controllers {
+			kind = "controller"
+		}
+		row(n.NodeID, n.Host, n.Port, orNull(n.Rack), state, kind)
+	}
 }
 
 // cub is the kafka-ready command of Confluent's utility belt.
@@ -68,20 +118,22 @@ func brokerAPIVersions(ctx context.Context, in *invocation) error {
 	if err := in.parse(); err != nil {
 		return err
 	}
-	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
-		metadata, err := c.Admin.BrokerMetadata(ctx)
-		if err != nil {
-			return err
-		}
-		versions, err := c.Admin.ApiVersions(ctx)
-		if err != nil {
-			return err
-		}
-		for _, b := range metadata.Brokers {
-			in.printf("%s (id: %d rack: %s isFenced: false) -> %s\n", address(b), b.NodeID, orNull(b.Rack), formatVersions(versions[b.NodeID]))
-		}
-		return nil
-	})
+	return conn.admin(ctx, in.printAPIVersions)
+}
+
+func (in *invocation) printAPIVersions(ctx context.Context, c *connect.Client) error {
+	metadata, err := c.Admin.BrokerMetadata(ctx)
+	if err != nil {
+		return err
+	}
+	versions, err := c.Admin.ApiVersions(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range metadata.Brokers {
+		in.printf("%s (id: %d rack: %s isFenced: false) -> %s\n", address(b), b.NodeID, orNull(b.Rack), formatVersions(versions[b.NodeID]))
+	}
+	return nil
 }
 
 // kafkaAPINames converts franz-go's names of APIs to Kafka's.

@@ -27,25 +27,30 @@ var entityTypes = map[string]entityType{
 	"topics":  {"topic", kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig},
 	"brokers": {"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig},
 	"groups":  {"group", kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig},
+
+	"broker-loggers": {"broker-logger", kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigSourceDynamicBrokerLoggerConfig},
+	"client-metrics": {"client-metric", kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigSourceClientMetricsConfig},
 }
 
 type configsTool struct {
 	*invocation
 	entitySelection
-	add    string
-	remove []string
-	all    bool
+	add, addFile string
+	remove       []string
+	all          bool
 }
 
 func configs(ctx context.Context, in *invocation) error {
 	t, f := &configsTool{invocation: in}, in.flags
 	t.addFlags(in)
 	f.StringVar(&t.add, "add-config", "", "configs to set, as a=1,b=[x,y]")
+	f.StringVar(&t.addFile, "add-config-file", "", "a properties `FILE` of configs to set")
+	in.refuse("bootstrap-controller", useBroker)
 	f.StringSliceVar(&t.remove, "delete-config", nil, "configs to remove, as a,b")
 	f.BoolVar(&t.all, "all", false, "include static and default values")
 	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{
 		"describe": {t.describe, []string{"all"}},
-		"alter":    {t.alter, []string{"add-config", "delete-config"}},
+		"alter":    {t.alter, []string{"add-config", "add-config-file", "delete-config"}},
 	})
 }
 
@@ -80,8 +85,14 @@ func (t *configsTool) describe(ctx context.Context, c *connect.Client) error {
 
 // list returns the names of all entities of this type.
 func (kind entityType) list(ctx context.Context, c *connect.Client) ([]string, error) {
-	if kind.resource == kmsg.ConfigResourceTypeGroupConfig {
+	switch kind.resource {
+	case kmsg.ConfigResourceTypeGroupConfig:
 		return listConfigurableGroups(ctx, c)
+	case kmsg.ConfigResourceTypeClientMetrics:
+		return listConfigured(ctx, c, kind.resource)
+	case kmsg.ConfigResourceTypeBrokerLogger:
+		return nil, errors.New("broker-loggers needs --entity-name")
+	default:
 	}
 	metadata, err := c.Admin.Metadata(ctx)
 	if kind.resource == kmsg.ConfigResourceTypeBroker {
@@ -93,19 +104,31 @@ func (kind entityType) list(ctx context.Context, c *connect.Client) ([]string, e
 // listConfigurableGroups includes the groups that have configs but do not exist yet.
 func listConfigurableGroups(ctx context.Context, c *connect.Client) ([]string, error) {
 	groups, groupsErr := c.Admin.ListGroups(ctx)
-	request := kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}}
+	configured, err := listConfigured(ctx, c, kmsg.ConfigResourceTypeGroupConfig)
+	names := append(groups.Groups(), configured...)
+	slices.Sort(names)
+	return slices.Compact(names), cmp.Or(groupsErr, err)
+}
+
+// listConfigured returns the sorted names of the resources that have configs.
+func listConfigured(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType) (names []string, _ error) {
+	request := kmsg.ListConfigResourcesRequest{ResourceTypes: []int8{int8(kind)}}
 	response, err := request.RequestWith(ctx, c)
-	if err := cmp.Or(groupsErr, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	names := groups.Groups()
 	for _, resource := range response.ConfigResources {
-		if response.Version > 0 { // version 0 lists only client metrics
+		if response.Version > 0 || kind == kmsg.ConfigResourceTypeClientMetrics { // version 0 lists only those
 			names = append(names, resource.Name)
 		}
 	}
 	slices.Sort(names)
-	return slices.Compact(names), kerr.ErrorForCode(response.ErrorCode)
+	return names, kerr.ErrorForCode(response.ErrorCode)
+}
+
+// sourceNames has the sources that Kafka and franz-go name differently.
+var sourceNames = map[kmsg.ConfigSource]string{
+	kmsg.ConfigSourceGroupConfig: "DYNAMIC_GROUP_CONFIG", kmsg.ConfigSourceClientMetricsConfig: "DYNAMIC_CLIENT_METRICS_CONFIG",
 }
 
 func (t *configsTool) print(kind entityType, name string, configs []configEntry) {
@@ -124,10 +147,7 @@ func (t *configsTool) print(kind entityType, name string, configs []configEntry)
 		}
 		var synonyms []string
 		for _, s := range config.ConfigSynonyms {
-			source := s.Source.String()
-			if s.Source == kmsg.ConfigSourceGroupConfig {
-				source = "DYNAMIC_GROUP_CONFIG"
-			}
+			source := cmp.Or(sourceNames[s.Source], s.Source.String())
 			synonyms = append(synonyms, fmt.Sprintf("%s:%s=%s", source, s.Name, orNull(s.Value)))
 		}
 		t.printf("  %s=%s sensitive=%t synonyms={%s}\n", config.Name, orNull(config.Value), config.IsSensitive, strings.Join(synonyms, ", "))
@@ -154,8 +174,23 @@ func describeConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigRes
 // addedConfig matches one item of --add-config: text up to a comma outside square brackets.
 var addedConfig = regexp.MustCompile(`(?:\[[^\]]*\]|[^,])+`)
 
-func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
+// added returns the configs to set, without the brackets of --add-config.
+func (t *configsTool) added() (map[string]string, error) {
+	if t.addFile != "" {
+		if t.add != "" {
+			return nil, errors.New("give only one of --add-config and --add-config-file")
+		}
+		return readSettings(t.addFile, nil)
+	}
 	added, err := parsePairs(addedConfig.FindAllString(t.add, -1))
+	for name, value := range added {
+		added[name] = strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(value), "["), "]"))
+	}
+	return added, err
+}
+
+func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
+	added, err := t.added()
 	if err := cmp.Or(t.check(t.invocation), err); err != nil {
 		return err
 	}
@@ -169,12 +204,12 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 	} else {
 		err = quota.Alter(ctx, c, t.quotaFilter().Entity, added, t.remove)
 	}
-	switch {
+	switch i := t.reported(t.invocation); {
 	case err != nil:
-	case t.names[0] == "":
-		t.printf("Completed updating default config for %s in the cluster.\n", t.types[0])
+	case t.names[i] == "":
+		t.printf("Completed updating default config for %s in the cluster.\n", t.types[i])
 	default:
-		t.printf("Completed updating config for %s %s.\n", strings.TrimSuffix(t.types[0], "s"), t.names[0])
+		t.printf("Completed updating config for %s %s.\n", strings.TrimSuffix(t.types[i], "s"), t.names[i])
 	}
 	return err
 }
@@ -183,7 +218,7 @@ func (t *configsTool) alterResource(ctx context.Context, c *connect.Client, kind
 	type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: t.names[0]}
 	for name, value := range added {
-		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(strings.Trim(value, "[] "))})
+		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}
 	for _, name := range t.remove {
 		resource.Configs = append(resource.Configs, change{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})

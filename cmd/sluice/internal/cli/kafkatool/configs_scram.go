@@ -66,7 +66,7 @@ func (t *configsTool) alterScram(ctx context.Context, c *connect.Client, added m
 	user := t.names[0]
 	passwords := map[users.Credential]string{}
 	for name, value := range added {
-		m := scramValue.FindStringSubmatch(strings.TrimSpace(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(value), "["), "]")))
+		m := scramValue.FindStringSubmatch(strings.TrimSpace(value))
 		if m == nil {
 			return fmt.Errorf("want %s=[password=PASSWORD] or [iterations=N,password=PASSWORD]", name)
 		}

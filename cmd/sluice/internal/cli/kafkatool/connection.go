@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/voters"
 	"sluice/internal/oauth"
-	"sluice/internal/properties"
 )
 
 const (
@@ -24,20 +23,34 @@ const (
 	retryBackoff   = 250 * time.Millisecond
 )
 
+// propertyWording turns the flags in the advice of package connect into client properties.
+var propertyWording = strings.NewReplacer(
+	"raise --timeout", "raise default.api.timeout.ms", "--timeout", "default.api.timeout.ms",
+	"--tls-cert FILE and --tls-key FILE", "ssl.keystore.location", "--tls-cert", "ssl.keystore.location",
+	"--tls-ca FILE", "ssl.truststore.location", "the --tls flags", "the ssl.* properties", "--tls", "security.protocol",
+	"--sasl-user", "sasl.jaas.config", "--sasl-mechanism", "sasl.mechanism", "with the same flags", "with the same settings",
+)
+
 // connection holds the flags that say how to reach the cluster.
 type connection struct {
-	servers, file string
-	overrides     []string
-	timeout       time.Duration
+	in                         *invocation
+	servers, controllers, file string
+	overrides                  []string
+	timeout                    time.Duration // unless default.api.timeout.ms is set
 }
 
 // connectionFlags defines the flags, with the given one-letter forms if those are not empty.
 func (in *invocation) connectionFlags(serverShort, fileShort string) *connection {
-	c := &connection{timeout: defaultTimeout}
+	c := &connection{in: in, timeout: defaultTimeout}
 	in.flags.StringVarP(&c.servers, "bootstrap-server", serverShort, "", "brokers to connect to, `HOST:PORT,...`")
 	in.flags.StringVarP(&c.file, "command-config", fileShort, "", "a `FILE` of client properties")
 	in.flags.StringArrayVar(&c.overrides, "command-property", nil, "a client property, `KEY=VALUE`")
 	return c
+}
+
+// controllerFlag defines --bootstrap-controller for a tool that connects with quorum.
+func (c *connection) controllerFlag(short string) {
+	c.in.flags.StringVarP(&c.controllers, "bootstrap-controller", short, "", "controller listeners to connect to instead, `HOST:PORT,...`")
 }
 
 // override sets a property from a flag, if the flag was given.
@@ -47,21 +60,13 @@ func (c *connection) override(key, value string) {
 	}
 }
 
-// properties merges the file and the overrides.
+// properties merges the file and the overrides. The result is never nil.
 func (c *connection) properties() (settings, error) {
-	s := settings{}
-	overrides, err := parsePairs(c.overrides)
-	if err == nil && c.file != "" {
-		s, err = properties.ReadFile(c.file)
-	}
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(s, overrides)
+	s, err := readSettings(c.file, c.overrides)
 	for key, value := range s {
 		s[key] = strings.TrimSpace(value)
 	}
-	return s, nil
+	return s, err
 }
 
 // admin connects and calls run with a deadline.
@@ -80,44 +85,47 @@ func (c *connection) admin(ctx context.Context, run func(context.Context, *conne
 	return run(ctx, client)
 }
 
-// skippedProperties are accepted because tools often share a properties file with an application.
-var skippedProperties = []string{
-	// These tune the Java client without changing a result.
-	"request.timeout.ms", "retries", "retry.backoff.ms", "reconnect.backoff.ms", "reconnect.backoff.max.ms", "client.dns.lookup",
-	"connections.max.idle.ms", "metadata.max.age.ms", "linger.ms", "batch.size", "buffer.memory", "session.timeout.ms",
-	"heartbeat.interval.ms", "auto.commit.interval.ms", "max.poll.records", "max.poll.interval.ms", "fetch.min.bytes", "fetch.max.wait.ms",
-	// Kafka's console tools override these.
-	"key.serializer", "value.serializer", "key.deserializer", "value.deserializer",
-	// The console producer and consumer take these before they connect.
-	"acks", "compression.type", "partitioner.class", "group.id", "auto.offset.reset", "enable.auto.commit", "isolation.level",
+// quorum is admin for requests that a controller serves too.
+func (c *connection) quorum(ctx context.Context, run func(context.Context, voters.Client) error) error {
+	if c.controllers == "" {
+		return c.admin(ctx, func(ctx context.Context, client *connect.Client) error { return run(ctx, voters.Through(client)) })
+	}
+	s, fileErr := c.properties()
+	_, flagErr := c.in.oneOf("bootstrap-server", "bootstrap-controller")
+	target := connect.Target{Seeds: splitServers(c.controllers), Source: "--bootstrap-controller"}
+	opener, settingsErr := c.configure(s, &target)
+	if err := cmp.Or(fileErr, flagErr, settingsErr); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	var client voters.Client
+	if err := retry(ctx, func(ctx context.Context) (err error) {
+		client, err = voters.Direct(ctx, target, opener)
+		return err
+	}); err != nil {
+		return err
+	}
+	defer client.Close()
+	return run(ctx, client)
+}
+
+// endpointType returns the kind of node that DescribeCluster must ask for.
+func (c *connection) endpointType() int8 {
+	if c.controllers != "" {
+		return voters.ControllerEndpoints
+	}
+	return brokerEndpoints
 }
 
 // open waits until a broker responds. Init containers rely on Kafka's tools doing so.
 func (c *connection) open(ctx context.Context, s settings, options ...kgo.Opt) (*connect.Client, error) {
-	target := connect.Target{Source: "--bootstrap-server"}
-	for server := range strings.FieldsSeq(strings.ReplaceAll(cmp.Or(c.servers, s.take("bootstrap.servers", "")), ",", " ")) {
-		if _, address, hasScheme := strings.Cut(server, "://"); hasScheme {
-			server = address
-		}
-		target.Seeds = append(target.Seeds, server)
-	}
-	if len(target.Seeds) == 0 {
-		return nil, errors.New("--bootstrap-server is required")
-	}
-	timeoutMs, err := strconv.ParseUint(s.take("default.api.timeout.ms", fmt.Sprint(c.timeout.Milliseconds())), 10, 31)
-	if err != nil {
-		return nil, fmt.Errorf("default.api.timeout.ms: %w", err)
-	}
-	secure, err := takeSecurity(s, &target.Security)
+	target := connect.Target{Seeds: splitServers(cmp.Or(c.servers, s.take("bootstrap.servers", ""))), Source: "--bootstrap-server"}
+	opener, err := c.configure(s, &target, options...)
 	if err != nil {
 		return nil, err
 	}
-	options = append(append(options, secure...), kgo.ClientID(s.take("client.id", "sluice")))
-	maps.DeleteFunc(s, func(key, _ string) bool { return slices.Contains(skippedProperties, key) })
-	if err := s.rejectRest(); err != nil {
-		return nil, err
-	}
-	client, err := target.Client(time.Duration(timeoutMs)*time.Millisecond, options...)
+	client, err := opener(target)
 	if err != nil {
 		return nil, err
 	}
@@ -130,12 +138,49 @@ func (c *connection) open(ctx context.Context, s settings, options ...kgo.Opt) (
 	return client, nil
 }
 
+func splitServers(list string) (servers []string) {
+	for _, server := range splitList(list) {
+		if _, address, hasScheme := strings.Cut(server, "://"); hasScheme {
+			server = address
+		}
+		servers = append(servers, server)
+	}
+	return servers
+}
+
+// configure consumes the properties of every kind of client, and completes the target.
+func (c *connection) configure(s settings, target *connect.Target, options ...kgo.Opt) (voters.Opener, error) {
+	if len(target.Seeds) == 0 {
+		return nil, errors.New(target.Source + " is required")
+	}
+	if err := checkClasses(s); err != nil {
+		return nil, err
+	}
+	timeoutMs, timeoutErr := s.takeCount("default.api.timeout.ms", c.timeout.Milliseconds())
+	secure, securityErr := takeSecurity(s, c.in.Environ, &target.Security)
+	if err := cmp.Or(timeoutErr, securityErr); err != nil {
+		return nil, err
+	}
+	c.timeout = milliseconds(timeoutMs)
+	options = append(slices.Concat(options, secure), kgo.ClientID(s.take("client.id", "sluice")))
+	// The other properties tune the Java client, or belong to an application that shares the file.
+	maps.DeleteFunc(s, func(key, _ string) bool { return !isUnknownSecurityProperty(key) })
+	c.in.warnIgnored(s)
+	return func(target connect.Target) (*connect.Client, error) {
+		client, err := target.Client(c.timeout, options...)
+		if err == nil {
+			client.Wording = propertyWording
+		}
+		return client, err
+	}, nil
+}
+
 // retry calls attempt until it succeeds, fails permanently or ctx ends. It returns the last error.
 func retry(ctx context.Context, attempt func(context.Context) error) error {
 	for {
 		err := attempt(ctx)
 		code, refused := errors.AsType[*kerr.Error](err)
-		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) {
+		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) || exit.Code(err) == exit.Usage {
 			return err
 		}
 		select {

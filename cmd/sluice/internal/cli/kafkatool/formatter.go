@@ -19,14 +19,23 @@ var recordFields = []struct {
 	{"timestamp", recordFormat.timestamp},
 	{"partition", func(_ recordFormat, r *kgo.Record) string { return fmt.Sprint("Partition:", r.Partition) }},
 	{"offset", func(_ recordFormat, r *kgo.Record) string { return fmt.Sprint("Offset:", r.Offset) }},
+	{"delivery", func(_ recordFormat, r *kgo.Record) string { return "Delivery:" + ifPresent(r.DeliveryCount(), 1) }},
+	{"epoch", func(_ recordFormat, r *kgo.Record) string { return "Epoch:" + ifPresent(r.LeaderEpoch, 0) }},
 	{"headers", recordFormat.headers},
 	{"key", func(f recordFormat, r *kgo.Record) string { return f.text(r.Key) }},
 	{"value", func(f recordFormat, r *kgo.Record) string { return f.text(r.Value) }},
 }
 
+func ifPresent(n, least int32) string {
+	if n < least {
+		return "NOT_PRESENT"
+	}
+	return fmt.Sprint(n)
+}
+
 type recordFormat struct {
-	fields     []recordField
-	key, value deserializer
+	fields             []recordField
+	key, value, header deserializer
 
 	separator, lineEnd, headerSeparator, null string
 }
@@ -35,8 +44,8 @@ type recordFormat struct {
 var defaultFormatters = []string{"org.apache.kafka.tools.consumer.DefaultMessageFormatter", "kafka.tools.DefaultMessageFormatter"}
 
 type formatterFlags struct {
-	class, keyDeserializer, valueDeserializer string
-	properties                                []string
+	class, file, keyDeserializer, valueDeserializer string
+	properties                                      []string
 }
 
 func (in *invocation) formatterFlags() *formatterFlags {
@@ -45,16 +54,17 @@ func (in *invocation) formatterFlags() *formatterFlags {
 	in.flags.StringVar(&f.keyDeserializer, "key-deserializer", "", "the `CLASS` of Kafka's String, Short, Integer or Long deserializer")
 	in.flags.StringVar(&f.valueDeserializer, "value-deserializer", "", "a `CLASS`, as for --key-deserializer")
 	in.flags.StringArrayVar(&f.properties, "formatter-property", nil, "what to print, `KEY=VALUE`, such as print.key=true")
+	in.flags.StringVar(&f.file, "formatter-config", "", "a `FILE` of formatter properties")
 	in.alias("formatter-property", "property")
 	return &f
 }
 
-func newRecordFormat(flags *formatterFlags) (recordFormat, error) {
+func (in *invocation) newRecordFormat(flags *formatterFlags) (recordFormat, error) {
 	if !slices.Contains(defaultFormatters, flags.class) {
 		return recordFormat{}, fmt.Errorf("--formatter %s: Java classes cannot be loaded; want %s", flags.class, defaultFormatters[0])
 	}
-	values, err := parsePairs(flags.properties)
-	s := settings(values)
+	s, err := readSettings(flags.file, flags.properties)
+	header, headerErr := deserializerNamed(s.take("headers.deserializer", ""))
 	key, keyErr := deserializerNamed(s.take("key.deserializer", flags.keyDeserializer))
 	value, valueErr := deserializerNamed(s.take("value.deserializer", flags.valueDeserializer))
 	f := recordFormat{
@@ -65,6 +75,8 @@ func newRecordFormat(flags *formatterFlags) (recordFormat, error) {
 		if s.takeBool("print."+field.name, field.name == "value") {
 			f.fields = append(f.fields, field.render)
 			switch field.name { // only printed fields are deserialized
+			case "headers":
+				f.header = header
 			case "key":
 				f.key = key
 			case "value":
@@ -72,22 +84,32 @@ func newRecordFormat(flags *formatterFlags) (recordFormat, error) {
 			}
 		}
 	}
-	return f, cmp.Or(err, keyErr, valueErr, s.rejectRest())
+	in.warnIgnored(s)
+	return f, cmp.Or(err, keyErr, valueErr, headerErr)
 }
 
+// render deserializes the record in place: kgo finds no delivery count for a copy.
 func (f recordFormat) render(r *kgo.Record) (line []byte, err error) {
-	decoded := *r
-	decoded.Key, err = f.key.apply(r.Key)
-	if err != nil {
-		return nil, fmt.Errorf("cannot deserialize the key at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
+	failed := func(part string) error {
+		return fmt.Errorf("cannot deserialize the %s at offset %d of %s-%d: %w", part, r.Offset, r.Topic, r.Partition, err)
 	}
-	decoded.Value, err = f.value.apply(r.Value)
+	r.Key, err = f.key.apply(r.Key)
 	if err != nil {
-		return nil, fmt.Errorf("cannot deserialize the value at offset %d of %s-%d: %w", r.Offset, r.Topic, r.Partition, err)
+		return nil, failed("key")
+	}
+	r.Value, err = f.value.apply(r.Value)
+	if err != nil {
+		return nil, failed("value")
+	}
+	for i, h := range r.Headers {
+		r.Headers[i].Value, err = f.header.apply(h.Value)
+		if err != nil {
+			return nil, failed("header")
+		}
 	}
 	columns := make([]string, len(f.fields))
 	for i, field := range f.fields {
-		columns[i] = field(f, &decoded)
+		columns[i] = field(f, r)
 	}
 	return []byte(strings.Join(columns, f.separator) + f.lineEnd), nil
 }

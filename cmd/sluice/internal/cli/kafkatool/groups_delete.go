@@ -1,6 +1,7 @@
 package kafkatool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,15 +21,22 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 	if err != nil {
 		return err
 	}
+	if t.kind.noun == shareKind.noun { // DeleteGroups would delete a group of any type
+		for _, name := range names {
+			if _, err := t.load(ctx, c, name); err != nil {
+				return err
+			}
+		}
+	}
 	results, err := c.Admin.DeleteGroups(ctx, names...)
 	if err != nil {
 		return err
 	}
 	if results.Error() == nil {
-		t.printf("Deletion of requested consumer groups ('%s') was successful.\n", strings.Join(names, "', '"))
+		t.printf("Deletion of requested %s groups ('%s') was successful.\n", t.kind.noun, strings.Join(names, "', '"))
 		return nil
 	}
-	t.printf("\nError: Deletion of some consumer groups failed:\n")
+	t.printf("\nError: Deletion of some %s groups failed:\n", t.kind.noun)
 	for _, result := range results.Sorted() {
 		if result.Err != nil {
 			t.printf("* Group '%s' could not be deleted due to: %v\n", result.Group, result.Err)
@@ -41,9 +49,6 @@ func (t *groupsTool) delete(ctx context.Context, c *connect.Client) error {
 }
 
 func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error {
-	if len(t.groups) != 1 || len(t.topics) == 0 {
-		return errors.New("--delete-offsets needs one --group, and --topic")
-	}
 	selection, err := t.selection()
 	if err != nil {
 		return err
@@ -65,15 +70,18 @@ func (t *groupsTool) deleteOffsets(ctx context.Context, c *connect.Client) error
 	}
 	var rows [][]any
 	partitions.Sorted().Each(func(topic string, partition int32) {
-		status := "Successful"
-		if failure := results[topic][partition]; failure != nil {
-			status = fmt.Sprint("Error: ", failure)
-			err = failure
-		}
-		rows = append(rows, []any{topic, partition, status})
+		rows = append(rows, []any{topic, partition, deletionStatus(results[topic][partition])})
+		err = cmp.Or(err, results[topic][partition])
 	})
 	if err == nil {
 		t.printf("Request succeeded for deleting offsets from group %s.\n", t.groups[0])
 	}
 	return errors.Join(err, t.printTable("TOPIC|PARTITION|STATUS", rows))
+}
+
+func deletionStatus(err error) string {
+	if err != nil {
+		return fmt.Sprint("Error: ", err)
+	}
+	return "Successful"
 }

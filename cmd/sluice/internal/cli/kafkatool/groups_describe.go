@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -14,47 +15,73 @@ import (
 	"sluice/internal/client/groups"
 )
 
-// loadGroup describes a group. As in Kafka's tool, share and streams groups do not exist.
-func loadGroup(ctx context.Context, c *connect.Client, id string) (g *groups.Group, err error) {
-	err = retry(ctx, func(ctx context.Context) error { // a broker may be restarting
-		g, err = groups.DescribeConsumers(ctx, c.Client, id)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range g.Partitions {
-		err = cmp.Or(err, p.Err)
-	}
-	return g, err
-}
-
-func (t *groupsTool) describe(ctx context.Context, c *connect.Client, g *groups.Group) error {
-	if !g.Exists() { // Kafka's tool exits with 0 here
-		t.printf("\nError: Group %s not found.\n", g.ID)
+// describeEach returns the action that describes the selected groups.
+func (t *groupsTool) describeEach(describe groupVisitor) func(context.Context, *connect.Client) error {
+	return func(ctx context.Context, c *connect.Client) error {
+		names, err := t.selected(ctx, c)
+		switch {
+		case err != nil:
+			return err
+		case t.states != "" && t.members, t.flags.Changed("offsets") && (t.states != "" || t.members):
+			return errors.New("give only one of --offsets, --state and --members")
+		case t.states != "" && t.states != anyValue:
+			return errors.New("--state takes a value only with --list")
+		}
+		for _, name := range names {
+			g, err := t.load(ctx, c, name)
+			if err != nil {
+				return err
+			}
+			if !g.Exists() { // Kafka's tool exits with 0 here
+				t.printf("\nError: Group %s not found.\n", g.ID)
+				continue
+			}
+			if len(g.Members) == 0 {
+				fmt.Fprintf(t.Err, "\n%s group '%s' has no active members.\n", capitalize(t.kind.noun), g.ID)
+			}
+			if err := describe(ctx, c, g); err != nil {
+				return err
+			}
+		}
 		return nil
 	}
-	if len(g.Members) == 0 {
-		fmt.Fprintf(t.Err, "\nConsumer group '%s' has no active members.\n", g.ID)
-	}
+}
+
+func capitalize(word string) string { return strings.ToUpper(word[:1]) + word[1:] }
+
+func coordinatorText(g *groups.Group) string {
+	return fmt.Sprintf("%s  (%d)", address(g.Coordinator), g.Coordinator.NodeID)
+}
+
+func (t *groupsTool) describeConsumers(ctx context.Context, c *connect.Client, g *groups.Group) error {
 	switch {
-	case t.states != "" && t.members:
-		return errors.New("give only one of --state and --members")
-	case t.states != "" && t.states != anyState:
-		return errors.New("--state takes a value only with --list")
 	case t.states != "":
-		coordinator := fmt.Sprintf("%s  (%d)", address(g.Coordinator), g.Coordinator.NodeID)
 		return t.printTable("GROUP|COORDINATOR (ID)|ASSIGNMENT-STRATEGY|STATE|+GROUP-EPOCH|+TARGET-ASSIGNMENT-EPOCH|#MEMBERS",
-			[][]any{{g.ID, coordinator, cmp.Or(g.Assignor, "-"), g.State, orDash(g.Epoch), orDash(g.TargetEpoch), len(g.Members)}})
+			[][]any{{g.ID, coordinatorText(g), cmp.Or(g.Assignor, "-"), g.State, orDash(g.Epoch), orDash(g.TargetEpoch), len(g.Members)}})
 	case t.members:
-		var rows [][]any
-		for _, m := range g.Members {
-			rows = append(rows, []any{g.ID, m.ID, m.Host, m.ClientID, m.Assigned(),
-				orDash(m.Epoch), formatAssignment(m.Assignment), orDash(g.TargetEpoch), formatAssignment(m.Target)})
-		}
-		return t.printTable("GROUP|CONSUMER-ID|HOST|CLIENT-ID|#PARTITIONS|+CURRENT-EPOCH|+CURRENT-ASSIGNMENT|+TARGET-EPOCH|+TARGET-ASSIGNMENT", rows)
+		return t.describeMembers(g)
 	}
 	return t.describeOffsets(ctx, c, g)
+}
+
+// describeMembers has a column of instance IDs only if a member is static.
+func (t *groupsTool) describeMembers(g *groups.Group) error {
+	const instanceColumn = 2
+	header := "GROUP|CONSUMER-ID|GROUP-INSTANCE-ID|HOST|CLIENT-ID|#PARTITIONS|+CURRENT-EPOCH|+CURRENT-ASSIGNMENT|+TARGET-EPOCH|+TARGET-ASSIGNMENT"
+	static := slices.ContainsFunc(g.Members, func(m groups.Member) bool { return m.InstanceID != "" })
+	if !static {
+		header = strings.Replace(header, "GROUP-INSTANCE-ID|", "", 1)
+	}
+	var rows [][]any
+	for _, m := range g.Members {
+		row := []any{g.ID, m.ID, m.Host, m.ClientID, m.Assigned(),
+			orDash(m.Epoch), formatAssignment(m.Assignment), orDash(g.TargetEpoch), formatAssignment(m.Target)}
+		if static {
+			row = slices.Insert(row, instanceColumn, any(cmp.Or(m.InstanceID, "-")))
+		}
+		rows = append(rows, row)
+	}
+	return t.printTable(header, rows)
 }
 
 // describeOffsets prints what Kafka's tool prints, because scripts parse it. That tool omits a

@@ -16,7 +16,7 @@ func TestImageLinksEveryTool(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := strings.Fields(string(list)), slices.Sorted(maps.Keys(tools)); !slices.Equal(got, want) {
+	if got, want := strings.Fields(string(list)), slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(tools)), maps.Keys(missingTools)))); !slices.Equal(got, want) {
 		t.Errorf("image/tools has %v, want %v", got, want)
 	}
 }
@@ -26,12 +26,12 @@ func TestTakeSecurity_SASL(t *testing.T) {
 	_, err := takeSecurity(settings{
 		"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
 		"sasl.jaas.config": `a.PlainLoginModule required username='al' password="x\"; username=y";`,
-	}, &login)
+	}, nil, &login)
 	if want := (connect.Security{Mechanism: "PLAIN", User: "al", Password: `x"; username=y`}); err != nil || login != want {
 		t.Errorf("got %+v, %v", login, err)
 	}
 	for _, protocol := range []string{"SASL_SSL", "TLS"} {
-		if _, err := takeSecurity(settings{"security.protocol": protocol}, &login); err == nil {
+		if _, err := takeSecurity(settings{"security.protocol": protocol}, nil, &login); err == nil {
 			t.Errorf("%s without further settings was accepted", protocol)
 		}
 	}

@@ -12,12 +12,16 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 )
 
 // namedTimes are the special timestamps of ListOffsets.
-var namedTimes = map[string]int64{"latest": -1, "earliest": -2, "max-timestamp": -3}
+var namedTimes = map[string]int64{"latest": -1, "earliest": -2, "max-timestamp": -3, "earliest-local": -4, "latest-tiered": -5, "earliest-pending-upload": -6}
+
+const timeHelp = "earliest, latest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or milliseconds since 1970"
 
 // partitionRule selects the partitions from first up to, but not including, end.
 type partitionRule struct {
@@ -30,7 +34,7 @@ func getOffsets(ctx context.Context, in *invocation) error {
 	topic := f.String("topic", "", "a regular expression that selects topics")
 	partitions := f.String("partitions", "", "partitions, as 0,2")
 	patterns := f.String("topic-partitions", "", "`TOPIC[:PARTITIONS],...`, with a partition or a range such as 1-3, which excludes 3")
-	when := f.String("time", "latest", "earliest, latest, max-timestamp, or milliseconds since 1970")
+	when := f.String("time", "latest", timeHelp)
 	excludeInternal := f.Bool("exclude-internal-topics", false, "omit internal topics")
 	in.alias("bootstrap-server", "broker-list")
 	if err := in.parse(); err != nil {
@@ -61,27 +65,40 @@ func getOffsets(ctx context.Context, in *invocation) error {
 
 // printOffsets omits a partition without a record at or after the timestamp, as Kafka's tool does.
 func (in *invocation) printOffsets(ctx context.Context, c *connect.Client, selected kadm.TopicsSet, timestamp int64) error {
-	list := func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-		return c.Admin.ListOffsetsAfterMilli(ctx, timestamp, topics...)
+	request := kmsg.NewPtrListOffsetsRequest()
+	for _, topic := range selected.Sorted() {
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic.Topic}
+		for _, partition := range topic.Partitions {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Partition = partition
+			p.Timestamp = timestamp
+			t.Partitions = append(t.Partitions, p)
+		}
+		request.Topics = append(request.Topics, t)
 	}
-	switch timestamp {
-	case namedTimes["latest"]:
-		list = c.Admin.ListEndOffsets
-	case namedTimes["earliest"]:
-		list = c.Admin.ListStartOffsets
-	case namedTimes["max-timestamp"]:
-		list = c.Admin.ListMaxTimestampOffsets
+	var errs []error
+	found := offsetTable{}
+	for _, shard := range c.RequestSharded(ctx, request) {
+		if shard.Err != nil {
+			errs = append(errs, c.Explain(shard.Err))
+			continue
+		}
+		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode != 0 {
+					errs = append(errs, fmt.Errorf("%s: %w", partitionName(t.Topic, p.Partition), kerr.ErrorForCode(p.ErrorCode)))
+				} else if p.Offset >= 0 {
+					setOffset(found, t.Topic, p.Partition, p.Offset)
+				}
+			}
+		}
 	}
-	offsets, err := list(ctx, selected.Topics()...)
 	selected.Sorted().Each(func(topic string, partition int32) {
-		switch o, ok := offsets.Lookup(topic, partition); {
-		case o.Err != nil:
-			err = errors.Join(err, fmt.Errorf("%s-%d: %w", topic, partition, o.Err))
-		case ok && o.Offset >= 0 && (timestamp < 0 || o.Timestamp >= 0): // kadm substitutes the end offset
-			in.printf("%s:%d:%d\n", topic, partition, o.Offset)
+		if offset, ok := found[topic][partition]; ok {
+			in.printf("%s:%d:%d\n", topic, partition, offset)
 		}
 	})
-	return err
+	return errors.Join(errs...)
 }
 
 func parseOffsetTime(text string) (int64, error) {
@@ -89,8 +106,8 @@ func parseOffsetTime(text string) (int64, error) {
 		return timestamp, nil
 	}
 	timestamp, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || timestamp < namedTimes["max-timestamp"] {
-		return 0, fmt.Errorf("--time %s: want earliest, latest, max-timestamp, or milliseconds since 1970", text)
+	if err != nil || timestamp < namedTimes["earliest-pending-upload"] {
+		return 0, fmt.Errorf("--time %s: want %s", text, timeHelp)
 	}
 	return timestamp, nil
 }

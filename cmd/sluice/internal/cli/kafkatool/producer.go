@@ -6,8 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -16,32 +14,36 @@ import (
 	"sluice/internal/textfile"
 )
 
+// producerFlags maps the console producer's numeric flags to the properties that they set. A later
+// row overrides an earlier one.
+var producerFlags = []struct{ flag, property string }{
+	{"batch-size", "batch.size"}, {"max-partition-memory-bytes", "batch.size"}, {"timeout", "linger.ms"},
+	{"max-block-ms", "max.block.ms"}, {"max-memory-bytes", "buffer.memory"}, {"message-send-max-retries", "retries"},
+	{"metadata-expiry-ms", "metadata.max.age.ms"}, {"request-timeout-ms", "request.timeout.ms"},
+	{"retry-backoff-ms", "retry.backoff.ms"}, {"socket-buffer-size", "send.buffer.bytes"},
+}
+
 const (
-	maxRecordBytes   = 1 << 20  // Kafka's max.request.size
-	maxBufferedBytes = 32 << 20 // Kafka's buffer.memory
+	lineReaderClass = "org.apache.kafka.tools.LineMessageReader"
+	// defaultBatchBytes keeps a batch of several records below a default topic's max.message.bytes.
+	defaultBatchBytes = 1_000_000
+	recordOverhead    = 32 // the most that a record adds to its key, value and headers
+	headerOverhead    = 10
 )
 
-var codecs = map[string]kgo.CompressionCodec{
-	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
-	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-}
-
-var acksOptions = map[string][]kgo.Opt{
-	"all": nil, "-1": nil,
-	"1": {kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()},
-	"0": {kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite()},
-}
-
 func consoleProducer(ctx context.Context, in *invocation) error {
-	conn := in.connectionFlags("", "")
-	topic := in.flags.String("topic", "", "the topic to write to")
-	codecName := in.flags.String("compression-codec", "", "none, gzip, snappy, lz4 or zstd")
-	in.flags.Lookup("compression-codec").NoOptDefVal = "gzip"
-	synchronous := in.flags.Bool("sync", false, "wait for each record's acknowledgement")
-	in.flags.Uint32("batch-size", 0, "no effect, like batch.size")
-	in.flags.Uint64("timeout", 0, "no effect, like linger.ms")
-	acks := in.flags.String("request-required-acks", "", "all, 1 or 0")
-	readerProperties := in.flags.StringArray("reader-property", nil, "how to split a line, `KEY=VALUE`, such as parse.key=true")
+	f, conn := in.flags, in.connectionFlags("", "")
+	topic := f.String("topic", "", "the topic to write to")
+	codecName := f.String("compression-codec", "", "none, gzip, snappy, lz4 or zstd")
+	f.Lookup("compression-codec").NoOptDefVal = "gzip"
+	synchronous := f.Bool("sync", false, "wait for each record's acknowledgement")
+	for _, p := range producerFlags {
+		f.Uint64(p.flag, 0, "sets "+p.property)
+	}
+	acks := f.String("request-required-acks", "", "all, 1 or 0")
+	reader := f.String("line-reader", lineReaderClass, "only the default `CLASS` is supported")
+	readerFile := f.String("reader-config", "", "a `FILE` of reader properties")
+	readerProperties := f.StringArray("reader-property", nil, "how to split a line, `KEY=VALUE`, such as parse.key=true")
 	in.alias("reader-property", "property")
 	in.alias("bootstrap-server", "broker-list")
 	in.alias("command-config", "producer.config")
@@ -52,62 +54,84 @@ func consoleProducer(ctx context.Context, in *invocation) error {
 	if *topic == "" {
 		return errNoTopic
 	}
+	if *reader != lineReaderClass {
+		return fmt.Errorf("--line-reader %s: Java classes cannot be loaded; want %s", *reader, lineReaderClass)
+	}
 	conn.override("compression.type", *codecName)
 	conn.override("acks", *acks)
+	for _, p := range producerFlags {
+		if f.Changed(p.flag) {
+			conn.override(p.property, f.Lookup(p.flag).Value.String())
+		}
+	}
 	s, fileErr := conn.properties()
-	codec, codecErr := takeChoice(s, "compression.type", "none", codecs)
-	options, acksErr := takeChoice(s, "acks", "all", acksOptions)
-	partitioner, partitionerErr := takePartitioner(s)
-	format, formatErr := newLineFormat(*readerProperties)
-	if err := cmp.Or(fileErr, codecErr, acksErr, partitionerErr, formatErr); err != nil {
+	producer, producerErr := takeProducer(s, conn, *topic)
+	format, formatErr := in.newLineFormat(*readerFile, *readerProperties)
+	if err := cmp.Or(fileErr, producerErr, formatErr); err != nil {
 		return err
 	}
-	options = slices.Concat(options, partitioner)
-	c, err := conn.open(ctx, s, append(options, kgo.DefaultProduceTopic(*topic), kgo.AllowAutoTopicCreation(), kgo.ProducerBatchCompression(codec),
-		kgo.ProducerBatchMaxBytes(maxRecordBytes), kgo.MaxBufferedBytes(maxBufferedBytes), kgo.RecordDeliveryTimeout(defaultTimeout))...)
+	if s["transactional.id"] != "" {
+		return errors.New("transactional.id is set, but the console producer writes no transactions")
+	}
+	c, err := conn.open(ctx, s, producer.options...)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	readErr, writeErr := in.produceLines(ctx, c, format, producer, *synchronous)
+	return cmp.Or(c.Refused("write to the topic "+*topic, writeErr, ""), readErr)
+}
 
-	// The first delivery failure stops the input. Lines before a malformed one are still delivered.
+// produceLines stops at the first delivery failure. Lines before a malformed one are delivered.
+//
+// kgo has one limit for a record and for a batch. So that a large max.request.size does not gather
+// small records into a batch that the topic refuses, the loop flushes after each batch's worth.
+func (in *invocation) produceLines(ctx context.Context, c *connect.Client, format lineFormat, p producerSettings, synchronous bool) (readErr, writeErr error) {
 	producing, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	producer := c.Producer()
-	readErr := in.readRecords(format, func(r *kgo.Record) bool {
+	var unflushed int64
+	flush := func() {
+		flushing, cancel := c.Bound(producing)
+		defer cancel()
+		if err := c.Flush(flushing); err != nil {
+			fail(err)
+		}
+		unflushed = 0
+	}
+	readErr = in.readRecords(format, int(p.maxBytes), func(r *kgo.Record) bool {
+		size := recordSize(r)
+		if unflushed+size > cmp.Or(p.batchBytes, defaultBatchBytes) {
+			flush()
+		}
+		unflushed += size
 		producer.Produce(producing, r, func(_ *kgo.Record, err error) {
 			if err != nil {
 				fail(err)
 			}
 		})
-		if *synchronous {
-			_ = c.Flush(producing) // fails only if producing has ended
+		if synchronous {
+			flush()
 		}
 		return producing.Err() == nil
 	})
-	flushing, cancel := c.Bound(ctx)
-	defer cancel()
-	flushErr := c.Flush(flushing)
-	return cmp.Or(c.Refused("write to the topic "+*topic, cmp.Or(context.Cause(producing), flushErr), ""), readErr)
+	flush()
+	return readErr, context.Cause(producing)
 }
 
-func takePartitioner(s settings) ([]kgo.Opt, error) {
-	const roundRobin = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
-	switch class := s.take("partitioner.class", ""); class {
-	case "":
-		return nil, nil
-	case roundRobin:
-		return []kgo.Opt{kgo.RecordPartitioner(kgo.RoundRobinPartitioner())}, nil
-	default:
-		return nil, fmt.Errorf("partitioner.class=%s: Java classes cannot be loaded; want %s", class, roundRobin)
+func recordSize(r *kgo.Record) int64 {
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
+	return int64(size)
 }
 
 // readRecords yields each line of standard input until yield returns false.
-func (in *invocation) readRecords(format lineFormat, yield func(*kgo.Record) bool) error {
+func (in *invocation) readRecords(format lineFormat, maxBytes int, yield func(*kgo.Record) bool) error {
 	prompt := output.IsTerminal(in.In) && output.IsTerminal(in.Out)
 	lines := bufio.NewScanner(textfile.NewReader(in.In))
-	lines.Buffer(nil, maxRecordBytes)
+	lines.Buffer(nil, maxBytes)
 	for number := 1; ; number++ {
 		if prompt {
 			in.printf(">")
@@ -117,7 +141,7 @@ func (in *invocation) readRecords(format lineFormat, yield func(*kgo.Record) boo
 		}
 		record, err := format.parse(lines.Text())
 		if errors.Is(lines.Err(), bufio.ErrTooLong) {
-			return fmt.Errorf("line %d is longer than %d bytes: use `sluice produce`", number, maxRecordBytes)
+			return fmt.Errorf("line %d is longer than %d bytes: raise the property max.request.size", number, maxBytes)
 		} else if err := cmp.Or(lines.Err(), err); err != nil {
 			return fmt.Errorf("line %d: %w", number, err)
 		}
@@ -125,65 +149,4 @@ func (in *invocation) readRecords(format lineFormat, yield func(*kgo.Record) boo
 			return nil
 		}
 	}
-}
-
-// lineFormat holds the properties of Kafka's LineMessageReader.
-type lineFormat struct {
-	hasKey, hasHeaders, hasNull, lenient bool
-
-	keyEnd, headersEnd, headerSeparator, headerKeyEnd, null string
-}
-
-func newLineFormat(pairs []string) (lineFormat, error) {
-	values, err := parsePairs(pairs)
-	s := settings(values)
-	_, hasNull := s["null.marker"]
-	f := lineFormat{
-		hasKey: s.takeBool("parse.key", false), keyEnd: s.take("key.separator", "\t"),
-		hasHeaders: s.takeBool("parse.headers", false), headersEnd: s.take("headers.delimiter", "\t"),
-		headerSeparator: s.take("headers.separator", ","), headerKeyEnd: s.take("headers.key.separator", ":"),
-		hasNull: hasNull, null: s.take("null.marker", ""), lenient: s.takeBool("ignore.error", false),
-	}
-	return f, cmp.Or(err, s.rejectRest())
-}
-
-func (f lineFormat) parse(line string) (*kgo.Record, error) {
-	headers, line, headersErr := f.cut(f.hasHeaders, line, f.headersEnd, "headers delimiter")
-	key, line, keyErr := f.cut(f.hasKey, line, f.keyEnd, "key separator")
-	r := &kgo.Record{Key: key, Value: f.bytes(line)}
-	if err := cmp.Or(headersErr, keyErr); err != nil || headers == nil {
-		return r, err
-	}
-	for text := range strings.SplitSeq(string(headers), f.headerSeparator) {
-		if len(r.Headers) == connect.MaxHeaders {
-			return nil, connect.ErrTooManyHeaders
-		}
-		name, value, found := strings.Cut(text, f.headerKeyEnd)
-		header := kgo.RecordHeader{Key: name}
-		if found {
-			header.Value = f.bytes(value)
-		} else if !f.lenient {
-			return nil, fmt.Errorf("no header key separator %q found", f.headerKeyEnd)
-		}
-		r.Headers = append(r.Headers, header)
-	}
-	return r, nil
-}
-
-// cut removes an optional leading field from line.
-func (f lineFormat) cut(enabled bool, line, end, endName string) (field []byte, rest string, err error) {
-	switch text, rest, found := strings.Cut(line, end); {
-	case enabled && found:
-		return f.bytes(text), rest, nil
-	case enabled && !f.lenient:
-		return nil, line, fmt.Errorf("no %s %q found", endName, end)
-	}
-	return nil, line, nil
-}
-
-func (f lineFormat) bytes(text string) []byte {
-	if f.hasNull && text == f.null {
-		return nil
-	}
-	return []byte(text)
 }

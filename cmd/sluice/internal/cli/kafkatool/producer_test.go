@@ -6,7 +6,7 @@ import (
 )
 
 func TestLineFormat_LimitsHeaders(t *testing.T) {
-	format, err := newLineFormat([]string{"parse.headers=true"})
+	format, err := new(invocation).newLineFormat("", []string{"parse.headers=true"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,71 +8,57 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"text/tabwriter"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/voters"
 	"sluice/protocol/uuid"
 )
 
-type quorumReplica = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+type quorumReplica = voters.Replica
 
 // quorum is the active controller's view of the metadata quorum.
 type quorum struct {
-	kmsg.DescribeQuorumResponseTopicPartition
+	voters.Quorum
 	leader quorumReplica
-	nodes  []kmsg.DescribeQuorumResponseNode
 }
 
 func metadataQuorum(ctx context.Context, in *invocation) error {
 	conn := in.connectionFlags("", "")
+	conn.controllerFlag("")
 	in.flags.Bool("status", false, "describe the leader and the members")
 	in.flags.Bool("replication", false, "describe the progress of each member")
-	if err := in.parse("describe"); err != nil {
+	relative := in.flags.Bool("human-readable", false, "with --replication, show how long ago each time was")
+	if _, err := in.selectCommand(map[string]action{"describe": {}}, map[string]string{
+		"add-controller": "use `sluice cluster quorum add`", "remove-controller": "use `sluice cluster quorum remove`",
+	}); err != nil {
 		return err
-	}
-	if in.flags.Arg(0) != "describe" {
-		return errors.New("the supported commands are: describe; `sluice cluster quorum` adds and removes controllers")
 	}
 	view, err := in.oneOf("status", "replication")
 	if err != nil {
 		return err
 	}
-	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
-		q, err := loadQuorum(ctx, c)
-		if err != nil {
-			return err
+	if *relative && view == "status" {
+		return errors.New("--human-readable needs --replication")
+	}
+	return conn.quorum(ctx, func(ctx context.Context, c voters.Client) error {
+		described, err := c.Describe(ctx)
+		leader := slices.IndexFunc(described.CurrentVoters, func(r quorumReplica) bool { return r.ReplicaID == described.LeaderID })
+		if err != nil || leader < 0 {
+			return cmp.Or(err, errors.New("the leader is not a voter"))
 		}
+		q := quorum{described, described.CurrentVoters[leader]}
 		if view == "replication" {
-			return in.printReplication(q)
+			in.printReplication(q, *relative)
+			return nil
 		}
-		metadata, err := c.Admin.BrokerMetadata(ctx)
+		cluster, err := describeCluster(ctx, c, kmsg.DescribeClusterRequest{EndpointType: conn.endpointType()})
 		if err == nil {
-			in.printQuorumStatus(metadata.Cluster, q)
+			in.printQuorumStatus(cluster.ClusterID, q)
 		}
 		return err
 	})
-}
-
-func loadQuorum(ctx context.Context, c *connect.Client) (quorum, error) {
-	request := kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
-	}}
-	response, err := request.RequestWith(ctx, c)
-	if err != nil {
-		return quorum{}, c.Explain(err)
-	}
-	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return quorum{}, cmp.Or(kerr.ErrorForCode(response.ErrorCode), errors.New("the response has no partition"))
-	}
-	p := response.Topics[0].Partitions[0]
-	leader := slices.IndexFunc(p.CurrentVoters, func(r quorumReplica) bool { return r.ReplicaID == p.LeaderID })
-	if leader < 0 {
-		return quorum{}, cmp.Or(kerr.ErrorForCode(p.ErrorCode), errors.New("the leader is not a voter"))
-	}
-	return quorum{p, p.CurrentVoters[leader], response.Nodes}, nil
 }
 
 func (in *invocation) printQuorumStatus(clusterID string, q quorum) {
@@ -108,7 +94,7 @@ func (q quorum) formatReplicas(replicas []quorumReplica) string {
 }
 
 func (q quorum) endpoints(id int32) (endpoints []string) {
-	for _, node := range q.nodes {
+	for _, node := range q.Nodes {
 		for _, l := range node.Listeners {
 			if node.NodeID == id && l.Port != 0 { // a single node needs no controller listener
 				endpoints = append(endpoints, l.Name+"://"+net.JoinHostPort(l.Host, fmt.Sprint(l.Port)))
@@ -118,21 +104,22 @@ func (q quorum) endpoints(id int32) (endpoints []string) {
 	return endpoints
 }
 
-// printReplication pads each column and ends it with a tab, as Kafka's tool does.
-func (in *invocation) printReplication(q quorum) error {
-	var padded strings.Builder
-	table := tabwriter.NewWriter(&padded, 0, 0, 0, ' ', tabwriter.Debug) // Debug ends each column with "|"
-	fmt.Fprintln(table, "NodeId\tDirectoryId\tLogEndOffset\tLag\tLastFetchTimestamp\tLastCaughtUpTimestamp\tStatus\t")
+func (in *invocation) printReplication(q quorum, relative bool) {
+	when := func(unixMs int64) any {
+		if relative && unixMs >= 0 {
+			return fmt.Sprintf("%d ms ago", time.Now().UnixMilli()-unixMs)
+		}
+		return unixMs
+	}
+	var rows [][]any
 	add := func(status string, replicas ...quorumReplica) {
 		for _, r := range replicas {
-			fmt.Fprintf(table, "%d\t%s\t%d\t%d\t%d\t%d\t%s\t\n", r.ReplicaID, uuid.UUID(r.ReplicaDirectoryID), r.LogEndOffset,
-				q.leader.LogEndOffset-r.LogEndOffset, r.LastFetchTimestamp, r.LastCaughtUpTimestamp, status)
+			rows = append(rows, []any{r.ReplicaID, uuid.UUID(r.ReplicaDirectoryID), r.LogEndOffset,
+				q.leader.LogEndOffset - r.LogEndOffset, when(r.LastFetchTimestamp), when(r.LastCaughtUpTimestamp), status})
 		}
 	}
 	add("Leader", q.leader)
 	add("Follower", slices.DeleteFunc(slices.Clone(q.CurrentVoters), func(r quorumReplica) bool { return r.ReplicaID == q.LeaderID })...)
 	add("Observer", q.Observers...)
-	err := table.Flush()
-	in.printf("%s", strings.ReplaceAll(padded.String(), "|", "\t"))
-	return err
+	in.printTabbed("NodeId DirectoryId LogEndOffset Lag LastFetchTimestamp LastCaughtUpTimestamp Status", rows)
 }

@@ -1,13 +1,14 @@
 package kafkatool
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,12 +16,15 @@ import (
 
 	"sluice/broker/ssl"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/jaas"
+	"sluice/internal/javaclass"
+	"sluice/internal/javaopts"
 	"sluice/internal/oauth"
 )
 
 // takeSecurity consumes the Java client's security properties. It stores the SASL account in login
 // and returns the options for TLS and OAUTHBEARER.
-func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
+func takeSecurity(s settings, environ []string, login *connect.Security) ([]kgo.Opt, error) {
 	protocol, err := takeChoice(s, "security.protocol", "plaintext", map[string]struct{ tls, sasl bool }{
 		"plaintext": {}, "ssl": {tls: true}, "sasl_plaintext": {sasl: true}, "sasl_ssl": {tls: true, sasl: true},
 	})
@@ -28,10 +32,15 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 		return nil, err
 	}
 	stores := ssl.ClientSettings(s.take)
-	options, err := takeSASL(s, protocol.sasl, login)
+	options, err := takeSASL(s, environ, protocol.sasl, login)
 	login.TLS = protocol.tls
 	if err != nil || !login.TLS {
 		return options, err
+	}
+	if location, password := javaopts.TrustStore(environ); location != "" && stores.Truststore.Location+stores.Truststore.Certificates == "" {
+		stores.Truststore.Type = "JKS"
+		stores.Truststore.Location = location
+		stores.Truststore.Password = password
 	}
 	loaded, err := ssl.Load(stores)
 	if err != nil {
@@ -45,18 +54,23 @@ func takeSecurity(s settings, login *connect.Security) ([]kgo.Opt, error) {
 }
 
 // takeSASL consumes the sasl.* properties, which count only if enabled.
-func takeSASL(s settings, enabled bool, login *connect.Security) ([]kgo.Opt, error) {
-	mechanism, options := s.take("sasl.mechanism", "GSSAPI"), jaasOptions(s.take("sasl.jaas.config", ""))
-	switch {
-	case !enabled:
+func takeSASL(s settings, environ []string, enabled bool, login *connect.Security) ([]kgo.Opt, error) {
+	if !enabled {
+		maps.DeleteFunc(s, func(key, _ string) bool { return strings.HasPrefix(key, "sasl.") })
 		return nil, nil
+	}
+	mechanism := s.take("sasl.mechanism", "GSSAPI")
+	options, err := loginOptions(s.take("sasl.jaas.config", ""), environ, mechanism)
+	switch {
+	case err != nil:
+		return nil, err
 	case mechanism == "OAUTHBEARER":
 		source, err := takeTokenSource(s, options)
 		return []kgo.Opt{kgo.SASL(source.Mechanism(oauth.Extensions(options)))}, err
 	case !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, mechanism):
 		return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism)
 	case options["username"] == "" || options["password"] == "":
-		return nil, errors.New("sasl.jaas.config must have a username and a password")
+		return nil, errors.New("sasl.jaas.config, or the KafkaClient section of the JAAS file in KAFKA_OPTS, must have a username and a password")
 	}
 	login.Mechanism = mechanism
 	login.User = options["username"]
@@ -78,18 +92,60 @@ func takeTokenSource(s settings, options map[string]string) (oauth.Source, error
 	}, options)
 }
 
-var (
-	jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;]+))`)
-	jaasEscape = regexp.MustCompile(`\\(.)`)
-)
-
-// jaasOptions returns the NAME=VALUE options of a JAAS entry.
-func jaasOptions(entry string) map[string]string {
-	options := map[string]string{}
-	for _, match := range jaasOption.FindAllStringSubmatch(entry, -1) {
-		options[match[1]] = jaasEscape.ReplaceAllString(match[2]+match[3]+match[4], "$1")
+// loginOptions returns the options of sasl.jaas.config, or else of the JAAS file's KafkaClient
+// section. Of several modules, it prefers the mechanism's own.
+func loginOptions(inline string, environ []string, mechanism string) (map[string]string, error) {
+	var modules []jaas.Module
+	var err error
+	source := javaopts.JAASFile(environ)
+	if inline != "" {
+		source = "sasl.jaas.config"
+		modules, err = jaas.ParseInline(strings.TrimSuffix(inline, ";") + ";") // the semicolon is often lost in a shell
+	} else if source != "" {
+		modules, err = jaas.ReadSection(source, "KafkaClient")
 	}
-	return options
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", source, err)
+	}
+	if len(modules) == 0 {
+		return nil, nil
+	}
+	own := cmp.Or(map[string]string{"PLAIN": javaclass.PlainModule, "OAUTHBEARER": javaclass.BearerModule}[mechanism], javaclass.ScramModule)
+	at := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == own })
+	return modules[max(at, 0)].Options, nil
+}
+
+// classProperties name Java classes that decide how a client logs in, or whom it trusts.
+var classProperties = []string{"ssl.engine.factory.class", "sasl.client.callback.handler.class", "sasl.login.class"}
+
+// checkClasses refuses properties that would need Java code to give the intended security.
+func checkClasses(s settings) error {
+	for _, key := range classProperties {
+		if class := s.take(key, ""); class != "" && !strings.HasPrefix(class, "org.apache.kafka.") {
+			return fmt.Errorf("%s=%s: Sluice cannot run Java classes", key, class)
+		}
+	}
+	for _, provider := range splitList(s["config.providers"]) {
+		for _, key := range slices.Sorted(maps.Keys(s)) {
+			if strings.Contains(s[key], "${"+provider+":") { // the placeholder itself would be sent
+				return fmt.Errorf("%s: config providers are not supported; write the value itself", key)
+			}
+		}
+	}
+	return nil
+}
+
+// securityTuning has the prefixes of the Java client's security properties that change no result.
+var securityTuning = []string{
+	"ssl.protocol", "ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.secure.random.implementation",
+	"sasl.kerberos.", "sasl.login.", "sasl.oauthbearer.", "security.providers",
+}
+
+// isUnknownSecurityProperty reports whether a property that nothing has consumed may be a typo that
+// matters.
+func isUnknownSecurityProperty(key string) bool {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
+	return slices.ContainsFunc([]string{"ssl.", "sasl.", "security."}, hasPrefix) && !slices.ContainsFunc(securityTuning, hasPrefix)
 }
 
 func isCertificateError(err error) bool {

@@ -2,6 +2,7 @@ package kafkatool
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,7 +13,7 @@ import (
 func storage(_ context.Context, in *invocation) error {
 	command, err := in.subcommand("format", "random-uuid")
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; `sluice dump` prints meta.properties, and `sluice cluster features` the feature levels", err)
 	}
 	return in.runSluice(append([]string{command}, in.args...))
 }

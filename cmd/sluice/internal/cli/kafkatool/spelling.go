@@ -42,3 +42,20 @@ func findFlag(flags *pflag.FlagSet, spelling string) *pflag.Flag {
 	}
 	return flags.Lookup(strings.TrimPrefix(name, "-"))
 }
+
+// spreadValues rewrites FLAG A B as FLAG A FLAG B, for the flags that take several values at once.
+func spreadValues(args []string, flags ...string) (spread []string) {
+	var open string // the flag whose values are being read
+	for i, arg := range args {
+		switch {
+		case slices.Contains(flags, arg):
+			open = arg
+		case strings.HasPrefix(arg, "-"):
+			open = ""
+		case open != "" && args[i-1] != open:
+			spread = append(spread, open)
+		}
+		spread = append(spread, arg)
+	}
+	return spread
+}

@@ -14,14 +14,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 )
 
 type topicsTool struct {
 	*invocation
-	topic, assignment string
-	partitions        int32
-	replicas          int16
-	configs           []string
+	topic, id, assignment string
+	partitions, pageSize  int32
+	replicas              int16
+	configs               []string
 
 	ifExists, ifNotExists, excludeInternal bool
 	summaryOnly                            bool
@@ -38,7 +40,10 @@ func topics(ctx context.Context, in *invocation) error {
 	f.BoolVar(&t.ifNotExists, "if-not-exists", false, "succeed if the topic exists")
 	f.BoolVar(&t.excludeInternal, "exclude-internal", false, "omit internal topics")
 	f.BoolVar(&t.summaryOnly, "topics-with-overrides", false, "show only the first line of each topic that has configs")
-	describeFlags := []string{"if-exists", "topics-with-overrides"}
+	f.StringVar(&t.id, "topic-id", "", "describe the topic with this `ID`")
+	f.Int32Var(&t.pageSize, "partition-size-limit-per-response", 2000, "describe at most this many partitions in one request")
+	in.refuse("delete-config", "Kafka has withdrawn it too; use kafka-configs")
+	describeFlags := []string{"if-exists", "topic-id", "topics-with-overrides"}
 	for _, filter := range partitionFilters {
 		f.Bool(filter.flag, false, "show only partitions "+filter.help)
 		describeFlags = append(describeFlags, filter.flag)
@@ -47,7 +52,7 @@ func topics(ctx context.Context, in *invocation) error {
 		"list":     {run: t.list},
 		"create":   {t.create, []string{"partitions", "replication-factor", "replica-assignment", "config", "if-not-exists"}},
 		"describe": {t.describe, describeFlags},
-		"alter":    {t.alter, []string{"if-exists", "partitions"}},
+		"alter":    {t.alter, []string{"if-exists", "partitions", "replica-assignment"}},
 		"delete":   {t.delete, []string{"if-exists"}},
 	})
 }
@@ -74,6 +79,13 @@ func (t *topicsTool) matching(ctx context.Context, c *connect.Client, mustExist 
 	all, err := c.Admin.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if t.id != "" { // it overrides --topic, as in Kafka's tool
+		names := slices.DeleteFunc(all.Names(), func(name string) bool { return output.UUID(all[name].ID) != t.id })
+		if len(names) == 0 && mustExist {
+			return nil, t.fail(fmt.Errorf("TopicId '%s' does not exist as expected", t.id))
+		}
+		return names, nil
 	}
 	names := slices.DeleteFunc(all.Names(), func(name string) bool {
 		return !pattern.MatchString(name) || t.excludeInternal && all[name].IsInternal
@@ -126,34 +138,63 @@ func (t *topicsTool) newTopic() (kmsg.CreateTopicsRequestTopic, error) {
 	for name, value := range configs {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
-	if err != nil || t.assignment == "" {
-		return topic, err
-	}
-	for partition, brokers := range strings.Split(t.assignment, ",") {
-		replicas, err := parseIDs(brokers, ":")
-		if err != nil {
-			return topic, fmt.Errorf("--replica-assignment: %w", err)
-		}
+	assignment, assignmentErr := t.parseAssignment()
+	for partition, replicas := range assignment {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(partition), Replicas: replicas})
 	}
-	return topic, nil
+	return topic, cmp.Or(err, assignmentErr)
 }
 
+// parseAssignment returns the replicas of each partition, or nil without --replica-assignment.
+func (t *topicsTool) parseAssignment() (assignment [][]int32, _ error) {
+	if t.assignment == "" {
+		return nil, nil
+	}
+	for brokers := range strings.SplitSeq(t.assignment, ",") {
+		replicas, err := parseIDs(brokers, ":")
+		if err != nil {
+			return nil, fmt.Errorf("--replica-assignment: %w", err)
+		}
+		assignment = append(assignment, replicas)
+	}
+	return assignment, nil
+}
+
+// alter ignores the assignment of the existing partitions, as Kafka's tool does.
 func (t *topicsTool) alter(ctx context.Context, c *connect.Client) error {
-	if t.topic == "" || t.partitions < 0 {
-		return errors.New("--alter needs --topic and --partitions")
+	assignment, err := t.parseAssignment()
+	if err != nil || t.topic == "" || t.partitions < 0 {
+		return cmp.Or(err, errors.New("--alter needs --topic and --partitions"))
 	}
 	names, err := t.matching(ctx, c, !t.ifExists)
 	if len(names) == 0 {
 		return err
 	}
-	results, err := c.Admin.UpdatePartitions(ctx, int(t.partitions), names...)
-	for _, result := range results.Sorted() {
-		if result.Err != nil {
-			return t.fail(withMessage(result.Err, result.ErrMessage))
+	existing, err := c.Admin.ListTopicsWithInternal(ctx, names...)
+	if err != nil {
+		return c.Explain(err)
+	}
+	request := kmsg.NewPtrCreatePartitionsRequest()
+	for _, name := range names {
+		topic := kmsg.CreatePartitionsRequestTopic{Topic: name, Count: t.partitions}
+		for _, replicas := range assignment[min(len(existing[name].Partitions), len(assignment)):] {
+			topic.Assignment = append(topic.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: replicas})
+		}
+		if assignment != nil && topic.Assignment == nil {
+			return t.fail(errors.New("--replica-assignment must list the existing partitions and the new ones"))
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	response, err := request.RequestWith(ctx, c)
+	if err != nil {
+		return c.Explain(err)
+	}
+	for _, result := range response.Topics {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+			return t.fail(withMessage(err, client.Text(result.ErrorMessage)))
 		}
 	}
-	return err
+	return nil
 }
 
 func (t *topicsTool) delete(ctx context.Context, c *connect.Client) error {

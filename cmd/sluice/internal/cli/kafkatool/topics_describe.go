@@ -40,7 +40,7 @@ func (t *topicsTool) describe(ctx context.Context, c *connect.Client) error {
 		return err
 	}
 	for _, name := range names {
-		topic, topicErr := describePartitions(ctx, c, name)
+		topic, topicErr := describePartitions(ctx, c, name, t.pageSize)
 		configs, configsErr := describeConfigs(ctx, c, kmsg.ConfigResourceTypeTopic, name)
 		if err := cmp.Or(topicErr, configsErr); err != nil {
 			return t.fail(err)
@@ -77,8 +77,9 @@ func (t *topicsTool) printPartition(topic string, p partitionState) {
 }
 
 // describePartitions collects all pages of one topic's description.
-func describePartitions(ctx context.Context, c *connect.Client, name string) (topic kmsg.DescribeTopicPartitionsResponseTopic, err error) {
+func describePartitions(ctx context.Context, c *connect.Client, name string, pageSize int32) (topic kmsg.DescribeTopicPartitionsResponseTopic, err error) {
 	request := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	request.ResponsePartitionLimit = max(pageSize, 1)
 	request.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}
 	for {
 		response, err := request.RequestWith(ctx, c)

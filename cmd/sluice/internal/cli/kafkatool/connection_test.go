@@ -1,0 +1,44 @@
+package kafkatool
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/offsets"
+)
+
+// The advice for each failure of a connection must name no flag that Kafka's tools lack.
+func TestAdviceNamesOnlyTheToolsFlags(t *testing.T) {
+	flag := regexp.MustCompile(`--[a-z][\w-]*`)
+	failures := []error{
+		context.DeadlineExceeded, io.EOF, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism,
+		&net.OpError{Op: "remote error", Err: errors.New("certificate required")}, &offsets.NoLeaderError{Code: kerr.LeaderNotAvailable},
+	}
+	for _, security := range []connect.Security{{}, {TLS: true}, {Mechanism: "PLAIN", Password: "p"}, {TLS: true, Mechanism: "PLAIN", Password: "p"}} {
+		c, err := connect.Target{Seeds: []string{"127.0.0.1:1"}, Security: security}.Client(time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Wording = propertyWording
+		for _, failure := range failures {
+			if advice := connect.Failure(c, failure).Error(); flag.MatchString(advice) {
+				t.Error(advice)
+			}
+		}
+		c.Close()
+	}
+}
+
+func TestCheckClasses_RefusesAnUnresolvedPlaceholder(t *testing.T) {
+	if err := checkClasses(settings{"config.providers": "env", "ssl.key.password": "${env:KEY}"}); err == nil {
+		t.Error("the placeholder would become the password")
+	}
+}
