@@ -4,7 +4,7 @@ import "fmt"
 
 // The limits of a schema. An error for one of them wraps ErrTooComplex.
 const (
-	// MaxTextBytes bounds one schema text.
+	// MaxTextBytes bounds the text of a new schema. Its canonical text may be longer.
 	MaxTextBytes = 1 << 20
 	// MaxSourceBytes bounds a text together with all its imports.
 	MaxSourceBytes = 8 << 20
@@ -12,9 +12,12 @@ const (
 	MaxImports = 1000
 	// MaxNesting bounds the brackets that are open at once in a schema text.
 	MaxNesting = 200
-	// MaxNameBytes bounds a name, and a namespace or package. A short name in the text stands for the
+	// MaxNameBytes bounds an Avro name or namespace, and a full name in Protobuf.
+	// A short name in the text stands for the
 	// full one, so without this limit a small schema could expand to gigabytes.
 	MaxNameBytes = 512
+	// MaxSubschemas bounds the subschemas of a JSON Schema and its imports.
+	MaxSubschemas = 100_000
 	// MaxPatternInstructions bounds the compiled size of all regular expressions of a JSON Schema.
 	MaxPatternInstructions = 200_000
 )
@@ -85,14 +88,11 @@ func (s Source) Check() error {
 	if len(s.Imports) > MaxImports {
 		return Exceeded("the schema has %d direct and indirect references; the limit is %d", len(s.Imports), MaxImports)
 	}
-	if len(s.Text) > MaxTextBytes {
+	if len(s.Text) > MaxTextBytes && !s.Stored {
 		return Exceeded("the schema has %d bytes; the limit is %d", len(s.Text), MaxTextBytes)
 	}
 	total := len(s.Text)
 	for _, imported := range s.Imports {
-		if len(imported.Text) > MaxTextBytes {
-			return Exceeded("reference %q has %d bytes; the limit is %d", imported.Name, len(imported.Text), MaxTextBytes)
-		}
 		total += len(imported.Text)
 	}
 	if total > MaxSourceBytes {

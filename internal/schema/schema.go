@@ -84,3 +84,9 @@ type Serializer interface {
 	// Serialized returns the binary form in base64.
 	Serialized() string
 }
+
+// Inliner is implemented by a Schema that clients may send with its references written out.
+type Inliner interface {
+	// Inlined returns the canonical text with the definition of every imported type in it.
+	Inlined() string
+}

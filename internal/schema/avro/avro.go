@@ -119,7 +119,10 @@ func (s *Schema) Type() schema.Type { return schema.Avro }
 func (s *Schema) Canonical() string { return s.canonical }
 
 // Normalized implements schema.Schema.
-func (s *Schema) Normalized() string { return printSchema(s.root, true) }
+func (s *Schema) Normalized() string { return printSchema(s.root, style{normalize: true}) }
+
+// Inlined implements schema.Inliner.
+func (s *Schema) Inlined() string { return printSchema(s.root, style{inline: true}) }
 
 // RecordName implements schema.Schema.
 func (s *Schema) RecordName([]byte) (string, error) {

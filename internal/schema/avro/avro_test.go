@@ -67,6 +67,10 @@ func TestImportedTypesAreOnlyNamed(t *testing.T) {
 	if s.Canonical() != quote(text) {
 		t.Errorf("canonical text is %s", s.Canonical())
 	}
+	inlined := record("{'name':'price','type':{'type':'record','name':'Money','namespace':'pay','fields':[{'name':'cents','type':'int'}]}}")
+	if s.Inlined() != quote(inlined) {
+		t.Errorf("inlined text is %s", s.Inlined())
+	}
 	if got, err := s.Decode([]byte{4}); err != nil || string(got) != `{"price":{"cents":2}}` {
 		t.Errorf("Decode = %s, %v", got, err)
 	}

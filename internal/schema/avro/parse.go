@@ -27,7 +27,14 @@ func Parse(source schema.Source) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{root: root, recordName: root.label(), canonical: printSchema(root, false)}, nil
+	s := &Schema{root: root, recordName: root.label(), canonical: printSchema(root, style{})}
+	// Printing moves each definition to its first use, which can nest the text too deep to read back.
+	if len(p.earlyUses) > 0 {
+		if _, err := jsontree.ParseSchema(s.canonical); err != nil {
+			return nil, fmt.Errorf("with each type defined at its first use: %w", err)
+		}
+	}
+	return s, nil
 }
 
 // A parser reads one text.

@@ -10,18 +10,22 @@ import (
 )
 
 // printSchema returns the text that Java's Schema.toString gives. Unlike the specification's Parsing
-// Canonical Form, it keeps docs, defaults and properties. With normalize it sorts aliases and
-// properties.
-func printSchema(root *node, normalize bool) string {
-	p := printer{normalize: normalize, defined: map[*node]bool{}}
+// Canonical Form, it keeps docs, defaults and properties.
+func printSchema(root *node, s style) string {
+	p := printer{style: s, defined: map[name]bool{}}
 	p.printType(root, "")
 	return string(p.out)
 }
 
+type style struct {
+	normalize bool // sort aliases and properties
+	inline    bool // define imported types too
+}
+
 type printer struct {
-	normalize bool
-	defined   map[*node]bool // the named types whose definitions have begun in out
-	out       []byte
+	style
+	defined map[name]bool // the named types whose definitions have begun in out
+	out     []byte
 }
 
 func (p *printer) raw(text string)    { p.out = append(p.out, text...) }
@@ -52,7 +56,7 @@ func (p *printer) printType(n *node, space string) {
 	switch {
 	case n.kind == kindUnion:
 		printArray(p, n.branches, func(branch *node) { p.printType(branch, space) })
-	case n.imported || p.defined[n]:
+	case n.imported && !p.inline || p.defined[n.name]:
 		p.quoted(n.name.relativeTo(space))
 	case n.kind.isNamed():
 		p.printDefinition(n, space)
@@ -84,7 +88,7 @@ func (n name) relativeTo(space string) string {
 }
 
 func (p *printer) printDefinition(n *node, space string) {
-	p.defined[n] = true
+	p.defined[n.name] = true
 	p.raw(`{"type":`)
 	if n.isError {
 		p.quoted("error")

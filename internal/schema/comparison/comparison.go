@@ -142,6 +142,22 @@ func (w *Walk[N]) ReportInfo(kind, info, format string, args ...any) {
 	w.differences = append(w.differences, schema.Difference{Kind: kind, Description: description, Info: schema.Abbreviate(info)})
 }
 
+// ReportCause records one difference of the given kind, with the description of the first that
+// explain finds. It reports whether explain found one.
+func (w *Walk[N]) ReportCause(kind string, explain func()) bool {
+	if w.trials > 0 {
+		return false
+	}
+	recorded := len(w.differences)
+	explain()
+	if len(w.differences) == recorded {
+		return false
+	}
+	w.differences = w.differences[:recorded+1]
+	w.differences[recorded].Kind = kind
+	return true
+}
+
 func (w *Walk[N]) place() string {
 	if len(w.path) == 0 {
 		return "top level"

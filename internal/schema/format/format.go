@@ -6,10 +6,12 @@ import (
 
 	"sluice/internal/schema"
 	"sluice/internal/schema/avro"
+	"sluice/internal/schema/jsonschema"
+	"sluice/internal/schema/protobuf"
 )
 
 // Types returns the formats, in the order in which a registry lists them.
-func Types() []schema.Type { return []schema.Type{schema.Avro} }
+func Types() []schema.Type { return []schema.Type{schema.JSON, schema.Protobuf, schema.Avro} }
 
 // Parse parses a schema. An empty type means Avro, as in the registry's API. The error wraps
 // schema.ErrTooComplex if the source exceeds a limit.
@@ -17,6 +19,10 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	switch source.Type {
 	case schema.Avro, "":
 		return asSchema(avro.Parse(source))
+	case schema.Protobuf:
+		return asSchema(protobuf.Parse(source))
+	case schema.JSON:
+		return asSchema(jsonschema.Parse(source))
 	default:
 		return nil, fmt.Errorf("unknown schema type %q; the types are %v", schema.Abbreviate(string(source.Type)), Types())
 	}

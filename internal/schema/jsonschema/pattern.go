@@ -1,0 +1,95 @@
+package jsonschema
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"strings"
+
+	"sluice/internal/schema"
+)
+
+// A pattern is a regular expression. Matching takes linear time, which rules out lookaround and
+// backreferences. A schema with those is valid, but a string cannot be checked against it.
+type pattern struct {
+	text         string
+	compiled     *regexp.Regexp // nil if the pattern uses an unsupported feature
+	instructions int
+}
+
+// compilePattern takes the pattern's size from the instructions that are left for its schema.
+func compilePattern(text string, left *schema.Budget) (*pattern, error) {
+	errTooLarge := schema.Exceeded("the schema's patterns are larger than %d instructions", schema.MaxPatternInstructions)
+	// Each Unicode class expands to hundreds of ranges, before there is a program to measure.
+	const classCost = 100
+	if !left.Spend(len(text) + classCost*strings.Count(strings.ToLower(text), `\p`)) {
+		return nil, errTooLarge
+	}
+	translated := translateEscapes(text)
+	tree, err := syntax.Parse(translated, syntax.Perl)
+	if fault, ok := errors.AsType[*syntax.Error](err); ok {
+		switch fault.Code {
+		case syntax.ErrMissingBracket, syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingRepeatArgument, syntax.ErrTrailingBackslash:
+			return nil, fmt.Errorf("the pattern is not a regular expression: %s", fault.Code)
+		case syntax.ErrLarge, syntax.ErrNestingDepth:
+			return nil, errTooLarge
+		default:
+			return &pattern{text: text}, nil
+		}
+	}
+	p := &pattern{text: text, instructions: instructions(tree)}
+	if !left.Spend(p.instructions) {
+		return nil, errTooLarge
+	}
+	p.compiled, err = regexp.Compile(translated)
+	return p, err
+}
+
+// instructions estimates the size of the program, with counted repetitions written out.
+func instructions(tree *syntax.Regexp) int {
+	size := 1
+	if tree.Op == syntax.OpLiteral {
+		size = len(tree.Rune)
+	}
+	for _, sub := range tree.Sub {
+		size += instructions(sub)
+	}
+	if tree.Op == syntax.OpRepeat {
+		size *= max(tree.Min, tree.Max, 1)
+	}
+	return size
+}
+
+// translateEscapes rewrites ECMAScript's \uXXXX as Go's \x{XXXX}.
+func translateEscapes(text string) string {
+	var out strings.Builder
+	for {
+		before, after, found := strings.Cut(text, `\`)
+		out.WriteString(before)
+		switch {
+		case !found:
+			return out.String()
+		case after == "":
+			return out.String() + `\`
+		case after[0] == 'u' && len(after) > 4:
+			out.WriteString(`\x{` + after[1:5] + `}`)
+			text = after[5:]
+		default:
+			out.WriteString(`\` + after[:1])
+			text = after[1:]
+		}
+	}
+}
+
+// steps is the cost of matching a text.
+func (p *pattern) steps(text string) int {
+	return 1 + int(min(int64(p.instructions)*int64(len(text))/schema.PatternWorkPerStep, schema.MaxSteps))
+}
+
+func (p *pattern) matches(text string) (bool, error) {
+	if p.compiled == nil {
+		return false, schema.Exceeded("the pattern %q cannot be checked: it needs lookaround, a backreference or another feature that RE2 lacks", schema.Abbreviate(p.text))
+	}
+	return p.compiled.MatchString(text), nil
+}

@@ -1,0 +1,155 @@
+package protobuf
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bufbuild/protocompile/ast"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"sluice/internal/schema"
+)
+
+var errEditions = errors.New(`editions are not supported; use syntax = "proto2" or "proto3"`)
+
+// parseText parses a .proto file without resolving its names.
+func parseText(path, text string) (parser.Result, error) {
+	tree, err := parser.Parse(path, strings.NewReader(text), reporter.NewHandler(nil))
+	if err != nil {
+		return nil, positioned(err)
+	}
+	if tree.Edition != nil {
+		return nil, positioned(reporter.Error(tree.NodeInfo(tree.Edition), errEditions))
+	}
+	if deep := tooDeep(tree, 0); deep != nil {
+		return nil, positioned(reporter.Error(tree.NodeInfo(deep), schema.Exceeded("the schema is nested deeper than %d levels", schema.MaxNesting)))
+	}
+	parsed, err := parser.ResultFromAST(tree, false, reporter.NewHandler(nil))
+	if err != nil {
+		return nil, positioned(err)
+	}
+	file := parsed.FileDescriptorProto()
+	if err := checkNameLengths(len(file.GetPackage()), file.GetMessageType(), file.GetEnumType()); err != nil {
+		return nil, err
+	}
+	// The text does not show the entry type of a map<,>, and serializers that work from the text do
+	// not count it in message indexes. At the end of the list it displaces no other type.
+	eachMessage(file.GetMessageType(), func(message *descriptorpb.DescriptorProto) {
+		isEntry := func(nested *descriptorpb.DescriptorProto) bool { return nested.GetOptions().GetMapEntry() }
+		entries := slices.DeleteFunc(slices.Clone(message.NestedType), func(nested *descriptorpb.DescriptorProto) bool { return !isEntry(nested) })
+		message.NestedType = append(slices.DeleteFunc(message.NestedType, isEntry), entries...)
+	})
+	return parsed, nil
+}
+
+// tooDeep returns a node that exceeds the limit on nesting, or nil.
+func tooDeep(node ast.Node, depth int) ast.Node {
+	switch node.(type) {
+	case *ast.MessageNode, *ast.GroupNode, *ast.MessageLiteralNode, *ast.ArrayLiteralNode:
+		depth++
+	case *ast.OptionNameNode:
+		depth += len(node.(ast.CompositeNode).Children()) / 2
+	}
+	if depth > schema.MaxNesting {
+		return node
+	}
+	if parent, ok := node.(ast.CompositeNode); ok {
+		for _, child := range parent.Children() {
+			if deep := tooDeep(child, depth); deep != nil {
+				return deep
+			}
+		}
+	}
+	return nil
+}
+
+func checkNameLengths(scopeBytes int, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) error {
+	check := func(name string) error {
+		if scopeBytes+1+len(name) > schema.MaxNameBytes {
+			return schema.Exceeded("the full name of %s is longer than %d bytes", schema.Abbreviate(name), schema.MaxNameBytes)
+		}
+		return nil
+	}
+	for _, enum := range enums {
+		if err := check(enum.GetName()); err != nil {
+			return err
+		}
+	}
+	for _, message := range messages {
+		if err := check(message.GetName()); err != nil {
+			return err
+		}
+		if err := checkNameLengths(scopeBytes+1+len(message.GetName()), message.GetNestedType(), message.GetEnumType()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decodeDescriptor returns the bytes of a text that is base64. No .proto file is, since each
+// statement has a semicolon or a brace.
+func decodeDescriptor(text string) ([]byte, bool) {
+	data, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
+	return data, err == nil && len(data) > 0
+}
+
+// descriptorText returns a serialized FileDescriptorProto as a .proto file.
+func (c *compiler) descriptorText(data []byte) (string, error) {
+	file := &descriptorpb.FileDescriptorProto{}
+	decoder := proto.UnmarshalOptions{RecursionLimit: schema.MaxNesting}
+	if err := decoder.Unmarshal(data, file); err != nil {
+		return "", fmt.Errorf("the text is neither a .proto file nor a FileDescriptorProto in base64: %w", libraryError(err))
+	}
+	if file.GetSyntax() == "editions" {
+		return "", errEditions
+	}
+	if err := checkNameLengths(len(file.GetPackage()), file.GetMessageType(), file.GetEnumType()); err != nil {
+		return "", err
+	}
+	// Custom options are unknown fields until they are decoded with the extensions of the imports,
+	// and of the file itself.
+	if _, err := c.loadAll(file.GetDependency()); err != nil {
+		return "", err
+	}
+	decoder.Resolver = dynamicpb.NewTypes(c.registry)
+	if len(file.GetExtension()) > 0 {
+		file.Name = proto.String(rootPath)
+		if own, err := protodesc.NewFile(file, c.registry); err == nil {
+			decoder.Resolver = typesOf(own)
+		}
+	}
+	if err := decoder.Unmarshal(data, file); err != nil {
+		return "", fmt.Errorf("the options of the FileDescriptorProto are damaged: %w", libraryError(err))
+	}
+	text := printFile(file, nil, false)
+	if len(text) > schema.MaxSourceBytes {
+		return "", schema.Exceeded("the descriptor's text is larger than %d bytes", schema.MaxSourceBytes)
+	}
+	return text, nil
+}
+
+// typesOf returns the types of a file and of all that it imports.
+func typesOf(file protoreflect.FileDescriptor) *dynamicpb.Types {
+	files := &protoregistry.Files{}
+	var add func(protoreflect.FileDescriptor)
+	add = func(file protoreflect.FileDescriptor) {
+		if files.RegisterFile(file) != nil {
+			return // already added
+		}
+		for i := range file.Imports().Len() {
+			add(file.Imports().Get(i).FileDescriptor)
+		}
+	}
+	add(file)
+	return dynamicpb.NewTypes(files)
+}
