@@ -1,0 +1,215 @@
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/schema"
+	"sluice/internal/schema/format"
+	"sluice/internal/schema/wire"
+)
+
+// Part is the key or the value of a record.
+type Part bool
+
+// The parts.
+const (
+	Key   Part = true
+	Value Part = false
+)
+
+// String returns "key" or "value".
+func (p Part) String() string {
+	if p == Key {
+		return "key"
+	}
+	return "value"
+}
+
+// Subject returns the part's subject under the default strategy, such as "orders-value".
+func (p Part) Subject(topic string) string { return wire.TopicName.Subject(topic, p == Key, "") }
+
+// Of returns the part's field of a record.
+func (p Part) Of(r *kgo.Record) *[]byte {
+	if p == Key {
+		return &r.Key
+	}
+	return &r.Value
+}
+
+func (p Part) isHeader(h kgo.RecordHeader) bool {
+	return p == Key && h.Key == wire.KeyHeader || p == Value && h.Key == wire.ValueHeader
+}
+
+// header returns the value of the last header that names the part's schema, or nil.
+func (p Part) header(r *kgo.Record) []byte {
+	for _, h := range slices.Backward(r.Headers) {
+		if p.isHeader(h) {
+			return h.Value
+		}
+	}
+	return nil
+}
+
+// Replace sets the part of a record, and removes the headers that name the schema of its old bytes.
+// It changes neither those bytes nor the old list of headers, which a copy of the record may share.
+func (p Part) Replace(r *kgo.Record, data []byte) {
+	*p.Of(r) = data
+	if slices.ContainsFunc(r.Headers, p.isHeader) {
+		r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), p.isHeader)
+	}
+}
+
+// ErrNotFramed is the error of Decode for a key or value that is null or names no schema.
+var ErrNotFramed = wire.ErrNotFramed
+
+// RecordError is a fault of one key or value: its schema is unknown or unusable, or its payload is
+// damaged. Other records may still be decoded.
+type RecordError struct{ Err error }
+
+func (e *RecordError) Error() string { return e.Err.Error() }
+func (e *RecordError) Unwrap() error { return e.Err }
+
+// Codec converts keys and values to and from JSON. It takes the schema behind an id to stay the same,
+// so it should not outlive a reset of the registry.
+type Codec struct {
+	client *Client
+	cache  cache
+}
+
+// NewCodec returns a codec with an empty cache.
+func NewCodec(client *Client) *Codec { return &Codec{client: client} }
+
+// Origin is the schema that a key or value was written with.
+type Origin struct {
+	ID   int32       `json:"id,omitempty"`   // may be 0 if the record has a guid
+	GUID string      `json:"guid,omitempty"` // set if the record has one
+	Type schema.Type `json:"type"`
+	// Message is the full name of a Protobuf message, and empty for the other formats.
+	Message string `json:"message,omitempty"`
+}
+
+// Decoded is a key or value as JSON.
+type Decoded struct {
+	JSON []byte
+	Origin
+}
+
+// Decode returns a part of a record as JSON. The error is ErrNotFramed, a *RecordError, or else a
+// failure of the registry that the next record would meet too.
+func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, error) {
+	data := *part.Of(r)
+	if data == nil {
+		return Decoded{}, ErrNotFramed
+	}
+	ref, payload, err := wire.Split(data, part.header(r))
+	switch {
+	case errors.Is(err, wire.ErrNotFramed):
+		return Decoded{}, ErrNotFramed
+	case err != nil:
+		return Decoded{}, &RecordError{err}
+	case !ref.HasGUID && ref.ID <= 0:
+		return Decoded{}, ErrNotFramed // no registry issues such an id; it is the start of a binary number
+	}
+	e, err := c.lookUp(ctx, ref)
+	if err != nil {
+		return Decoded{}, err
+	}
+	decoded := Decoded{Origin: Origin{ID: e.id, Type: e.schema.Type()}}
+	if ref.HasGUID {
+		decoded.GUID = wire.FormatGUID(ref.GUID)
+	}
+	if decoded.JSON, err = e.schema.Decode(payload); err != nil {
+		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema with %s: %w", ref, err)}
+	}
+	if decoded.Type == schema.Protobuf {
+		decoded.Message, err = e.schema.RecordName(payload)
+	}
+	return decoded, err
+}
+
+func (c *Codec) lookUp(ctx context.Context, ref wire.Ref) (entry, error) {
+	if e, found := c.cache.get(ref); found {
+		return e, e.err
+	}
+	var e entry
+	v, err := c.client.ByRef(ctx, ref)
+	if err == nil {
+		e, err = c.parse(ctx, v)
+	}
+	switch _, isRequest := errors.AsType[*Error](err); {
+	case err == nil:
+	case isRequest && !IsNotFound(err):
+		return entry{}, err
+	case v.Text == "":
+		e = entry{err: &RecordError{fmt.Errorf("the registry has no schema with %s", ref)}}
+	default:
+		e = entry{err: &RecordError{fmt.Errorf("the schema with %s is unusable: %w", ref, err)}}
+	}
+	c.cache.put(ref, e)
+	return e, e.err
+}
+
+func (c *Codec) parse(ctx context.Context, v Version) (entry, error) {
+	source, err := c.client.Source(ctx, v)
+	if err != nil {
+		return entry{}, err
+	}
+	e := entry{id: v.ID, bytes: len(source.Text)}
+	for _, imported := range source.Imports {
+		e.bytes += len(imported.Text)
+	}
+	e.schema, err = format.Parse(source)
+	return e, err
+}
+
+// Choice selects the schema to encode with: by ID if that is not 0, and otherwise by Subject.
+type Choice struct {
+	ID      int32
+	Subject string
+	Version int // of Subject; 0 is the latest
+	// Message names a message of a Protobuf schema; empty for its first.
+	Message string
+}
+
+// Encoder encodes JSON with one schema.
+type Encoder struct {
+	Origin
+	schema schema.Schema
+}
+
+// Encoder fetches the chosen schema.
+func (c *Codec) Encoder(ctx context.Context, choice Choice) (*Encoder, error) {
+	var v Version
+	var err error
+	if choice.ID != 0 {
+		v, err = c.client.ByRef(ctx, wire.Ref{ID: choice.ID})
+	} else {
+		v, err = c.client.Version(ctx, choice.Subject, cmp.Or(choice.Version, Latest))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if choice.Message != "" && v.Type != schema.Protobuf {
+		return nil, fmt.Errorf("the schema with id %d is of type %s, which has no messages to choose from", v.ID, v.Type)
+	}
+	e, err := c.parse(ctx, v)
+	if err != nil {
+		return nil, fmt.Errorf("the schema with id %d is unusable: %w", v.ID, err)
+	}
+	return &Encoder{Origin{ID: v.ID, Type: v.Type, Message: choice.Message}, e.schema}, nil
+}
+
+// Encode returns a JSON document as a key or value, with the schema's id before it.
+func (e *Encoder) Encode(document []byte) ([]byte, error) {
+	payload, err := e.schema.Encode(document, e.Message)
+	if err != nil {
+		return nil, err
+	}
+	return append(wire.Ref{ID: e.ID}.Append(nil), payload...), nil
+}
