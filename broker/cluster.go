@@ -118,7 +118,9 @@ func (c Config) ofCluster(n int) ([]Config, error) {
 			node.DataDir, node.DefaultDataDir = "", ""
 		}
 		node.Admin = nextAddress(c.Admin, i)
-		node.SQS = nextAddress(c.sqsAddress(), i)
+		for _, e := range endpoints {
+			*e.field(&node) = nextAddress(e.address(c), i)
+		}
 		node.Log = c.Log.With(zap.Int("node", i+1))
 		node.profile = map[string]string{
 			"default.replication.factor": replicas, "offsets.topic.replication.factor": replicas,

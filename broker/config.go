@@ -69,6 +69,10 @@ type Config struct {
 	// SQS is the HOST:PORT on which the broker serves the Amazon SQS API (docs/guides/sqs.md). It
 	// replaces sluice.sqs.address when it is not empty. Port 0 selects a free port.
 	SQS string
+	// SchemaRegistry is the HOST:PORT on which the broker serves the schema registry
+	// (docs/guides/schemas.md). It replaces sluice.schema.registry.address when it is not empty. Port 0
+	// selects a free port.
+	SchemaRegistry string
 
 	// Network, if set, replaces the system's network; listeners then need an explicit host such as
 	// localhost. Together with Ephemeral it lets the broker run inside a testing/synctest bubble.
@@ -163,9 +167,11 @@ func (c Config) load() (*config.Broker, error) {
 		}
 		sources.Overrides["listeners"], sources.Flags["listeners"] = listeners, "--listen"
 	}
-	if c.SQS != "" {
-		sources.Overrides[sqsAddressKey] = c.SQS
-		sources.Flags[sqsAddressKey] = "--sqs"
+	for _, e := range endpoints {
+		if address := *e.field(&c); address != "" {
+			sources.Overrides[e.key] = address
+			sources.Flags[e.key] = e.flag
+		}
 	}
 	if c.PublishedPort < 0 || c.PublishedPort > 65535 {
 		return nil, fmt.Errorf("published port %d: want one from 1 to 65535", c.PublishedPort)

@@ -47,6 +47,7 @@ import (
 //   - If the coordinator does not know a new partition yet, the error is retriable; Kafka may
 //     return OPERATION_NOT_ATTEMPTED, which makes clients abort.
 //   - A queue's dead letter or redriven record may exceed max.message.bytes; see oversizeLimit.
+//   - A topic can require registered schemas; see produce_schemas.go.
 //
 // KIPs: 98, 110, 360, 467, 516, 890, 951.
 
@@ -309,6 +310,9 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 		rules.MaxRecordBytes, _ = p.oversizeLimit(records, rules.MaxRecordBytes)
 	}
 	valid, err := record.Validate(records, rules)
+	if err == nil {
+		err = p.handlers.checkSchemas(p.context, name, settings.SchemaValidation, valid.Batch)
+	}
 	if err != nil {
 		return nil, err
 	}

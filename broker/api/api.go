@@ -26,6 +26,7 @@ import (
 	"sluice/broker/internal/activity"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
@@ -72,6 +73,9 @@ type Deps struct {
 	ShareStates  backend.ShareStates
 	ShareOffsets *shareadmin.Offsets
 
+	// SchemaValidator checks the records of topics with schema validation. If nil, those take none.
+	SchemaValidator *validate.Validator
+
 	// Quotas throttles clients. If nil, there are no quotas.
 	Quotas *quota.Enforcer
 	// SASL authenticates connections. If nil, all clients are anonymous.
@@ -103,18 +107,19 @@ type Deps struct {
 // Handlers has one method per API, in the file NN_name.go.
 type Handlers struct {
 	Deps
-	stages          []stage
-	table           index
-	controllerTable index                            // serves Call and Envelope
-	largeResponse   sync.Mutex                       // held while building a response with many parts
-	responseBytes   [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
-	txns            *txnflow.Router
-	markers         *txnflow.MarkerWriter
-	queues          txnflow.ProducerQueues
-	streamsTopics   autocreate.StreamsTopics
-	creationLog     autocreate.Log
-	stopping        atomic.Bool
-	stopped         chan struct{} // closed when stopping is set
+	stages             []stage
+	table              index
+	controllerTable    index                            // serves Call and Envelope
+	largeResponse      sync.Mutex                       // held while building a response with many parts
+	responseBytes      [privateKeySlot + 1]atomic.Int32 // last response size per key, to size the next buffer
+	txns               *txnflow.Router
+	markers            *txnflow.MarkerWriter
+	queues             txnflow.ProducerQueues
+	conditionalAppends conditionalAppends
+	streamsTopics      autocreate.StreamsTopics
+	creationLog        autocreate.Log
+	stopping           atomic.Bool
+	stopped            chan struct{} // closed when stopping is set
 }
 
 // New returns the handlers for the listener kind in deps.

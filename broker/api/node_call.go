@@ -55,6 +55,8 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return h.callQueue(c, call.Payload)
 	case noderpc.Jobs:
 		return h.callJobs(c, call.Payload)
+	case noderpc.AppendAt:
+		return h.callAppendAt(c, call.Payload)
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}
@@ -89,16 +91,25 @@ func (h *Handlers) callAsNode(c *Context, payload []byte) Reply {
 	return c.invokeNested(inner, body, inner.sealCall)
 }
 
-func (h *Handlers) callAsUser(c *Context, payload []byte) Reply {
+// openDelegated returns the context and the body of the user's request in a call's payload.
+func (h *Handlers) openDelegated(c *Context, payload []byte) (user *Context, body []byte, err error) {
 	envelope := kmsg.NewPtrEnvelopeRequest()
 	if err := codec.DecodeRequest(envelope, payload, c.charge); err != nil {
-		return Respond(c.callResponse(nil, kerr.InvalidRequest))
+		return nil, nil, kerr.InvalidRequest
 	}
-	inner := c.nested(originDelegated)
-	inner.Listener = h.Config().InterBrokerListenerName // a call within the process has none
-	body, refusal := inner.open(envelope)
+	user = c.nested(originDelegated)
+	user.Listener = h.Config().InterBrokerListenerName // a call within the process has none
+	body, refusal := user.open(envelope)
 	if refusal != nil {
-		return Respond(c.callResponse(nil, refusal))
+		return nil, nil, refusal
+	}
+	return user, body, nil
+}
+
+func (h *Handlers) callAsUser(c *Context, payload []byte) Reply {
+	inner, body, err := h.openDelegated(c, payload)
+	if err != nil {
+		return Respond(c.callResponse(nil, err))
 	}
 	if inner.ClientID == noderpc.ConsoleClientID && h.ConsoleReport == nil {
 		return Respond(c.callResponse(nil, errConsoleOff))

@@ -14,7 +14,6 @@ import (
 	"sluice/broker/internal/security/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/jobcall"
-	"sluice/broker/internal/wire/codec"
 	"sluice/internal/acl"
 	"sluice/internal/kafkaerr"
 	"sluice/protocol/record"
@@ -28,15 +27,9 @@ func (h *Handlers) callJobs(c *Context, payload []byte) Reply {
 	if !h.shareGroupsEnabled() {
 		return Respond(c.callResponse(nil, kafkaerr.New(kerr.UnsupportedVersion, "A broker does not support queues.")))
 	}
-	envelope := kmsg.NewPtrEnvelopeRequest()
-	if err := codec.DecodeRequest(envelope, payload, c.charge); err != nil {
-		return Respond(c.callResponse(nil, kerr.InvalidRequest))
-	}
-	user := c.nested(originDelegated)
-	user.Listener = h.Config().InterBrokerListenerName // a call within the process has none
-	body, refusal := user.open(envelope)
-	if refusal != nil {
-		return Respond(c.callResponse(nil, refusal))
+	user, body, err := h.openDelegated(c, payload)
+	if err != nil {
+		return Respond(c.callResponse(nil, err))
 	}
 	startMetering(user, inbound{body: body})
 	defer user.chargeRequestTime()
@@ -91,6 +84,10 @@ func (h *Handlers) sendJobs(c *Context, call *jobcall.Call, batch []byte) ([]job
 	b, _, err := record.Split(batch)
 	if err != nil {
 		return nil, kerr.InvalidRequest
+	}
+	name := h.topicName(call.Topic)
+	if err := h.checkSchemas(c, name, h.TopicConfig(name).SchemaValidation, b); err != nil {
+		return nil, err
 	}
 	if call.DedupHeader == "" {
 		first, err := h.appendJobs(c, call, b)

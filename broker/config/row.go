@@ -131,6 +131,7 @@ var brokerSections = []section{
 	{"Tiered storage", remoteRows},
 	{"Queues (Sluice only)", queueBrokerRows},
 	{"SQS endpoint (Sluice only)", sqsBrokerRows},
+	{"Schema registry (Sluice only)", schemaBrokerRows},
 	{"Sluice only", sluiceRows},
 }
 
@@ -155,7 +156,7 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: schemaTopicRows})
 	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows}, section{rows: sqsGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )

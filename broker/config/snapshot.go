@@ -192,8 +192,9 @@ type Topic struct {
 	MinCleanableDirtyRatio                    float64
 	MinCompactionLagMs                        int64
 	MinInsyncReplicas                         int
-	RetentionBytes                            int64 // -1: unlimited
-	RetentionMs                               int64 // -1: unlimited
+	SchemaValidation                          *SchemaValidation // nil if the topic has none
+	RetentionBytes                            int64             // -1: unlimited
+	RetentionMs                               int64             // -1: unlimited
 	SegmentBytes                              int
 	SegmentIndexBytes                         int
 	SegmentJitterMs                           int64

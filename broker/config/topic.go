@@ -32,6 +32,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		MinInsyncReplicas:             v.int("min.insync.replicas"),
 		RetentionBytes:                v.int64("retention.bytes"),
 		RetentionMs:                   v.int64("retention.ms"),
+		SchemaValidation:              schemaValidation(v),
 		SegmentBytes:                  v.int("segment.bytes"),
 		SegmentIndexBytes:             v.int("segment.index.bytes"),
 		SegmentJitterMs:               v.int64("segment.jitter.ms"),

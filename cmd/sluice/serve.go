@@ -41,6 +41,7 @@ type serveFlags struct {
 	published string
 	admin     string
 	sqs       string
+	registry  string
 	set       []string
 	users     []string
 	logLevel  string
@@ -104,6 +105,8 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve metrics and health on `HOST:PORT`, or off")
 	flags.StringVar(&f.sqs, "sqs", os.Getenv("SLUICE_SQS"), "also serve the queues to Amazon SQS clients on `HOST:PORT` ($SLUICE_SQS)")
 	flags.Lookup("sqs").DefValue = ""
+	flags.StringVar(&f.registry, "schema-registry", os.Getenv("SLUICE_SCHEMA_REGISTRY"), "also serve the schema registry on `HOST:PORT` ($SLUICE_SCHEMA_REGISTRY)")
+	flags.Lookup("schema-registry").DefValue = ""
 	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
@@ -253,16 +256,17 @@ func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context
 // brokerConfig converts the flags to a broker.Config.
 func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	c := broker.Config{
-		AutoFormat:  f.config == "",
-		Environment: os.Environ(),
-		DataDir:     f.data,
-		Ephemeral:   f.ephemeral,
-		Listen:      f.listen,
-		Admin:       f.admin,
-		SQS:         f.sqs,
-		ClusterID:   f.clusterID,
-		Version:     programVersion(),
-		Log:         log,
+		AutoFormat:     f.config == "",
+		Environment:    os.Environ(),
+		DataDir:        f.data,
+		Ephemeral:      f.ephemeral,
+		Listen:         f.listen,
+		Admin:          f.admin,
+		SQS:            f.sqs,
+		SchemaRegistry: f.registry,
+		ClusterID:      f.clusterID,
+		Version:        programVersion(),
+		Log:            log,
 	}
 	var err error
 	c.Dev, err = f.devProfile()
@@ -292,7 +296,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 	if f.ephemeral && f.data != "" {
 		return c, exit.Usagef("--ephemeral cannot be combined with --data")
 	}
-	for flag, address := range map[string]string{"--listen": f.listen, "--admin": f.admin, "--sqs": f.sqs} {
+	for flag, address := range map[string]string{"--listen": f.listen, "--admin": f.admin, "--sqs": f.sqs, "--schema-registry": f.registry} {
 		if address == "" || flag == "--admin" && address == "off" {
 			continue
 		}

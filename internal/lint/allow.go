@@ -61,18 +61,19 @@ var edges = map[string][]string{
 	"broker/api": {
 		"broker/config", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 		"broker/delayed", "broker/fetchsession", "broker/internal/activity", "broker/internal/autocreate",
-		"broker/internal/backend", "broker/internal/peer/noderpc", "broker/internal/security/audit",
-		"broker/internal/security/authn", "broker/internal/security/authz", "broker/internal/security/quota",
-		"broker/internal/share", "broker/internal/share/...", "broker/internal/sharestate",
-		"broker/internal/testctl/fault", "broker/internal/testctl/target", "broker/internal/testctl/trace",
-		"broker/internal/txnflow", "broker/internal/wire/codec", "broker/internal/wire/messageset",
-		"broker/metrics", "broker/server", "internal/acl", "internal/assert", "internal/clock",
-		"internal/kafkaerr", "internal/queue/queuewire", "internal/scram", "protocol/...", "protocol/logrecord",
-		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
+		"broker/internal/backend", "broker/internal/peer/noderpc", "broker/internal/registry/validate",
+		"broker/internal/security/audit", "broker/internal/security/authn", "broker/internal/security/authz",
+		"broker/internal/security/quota", "broker/internal/share", "broker/internal/share/...",
+		"broker/internal/sharestate", "broker/internal/testctl/fault", "broker/internal/testctl/target",
+		"broker/internal/testctl/trace", "broker/internal/txnflow", "broker/internal/wire/codec",
+		"broker/internal/wire/messageset", "broker/metrics", "broker/server", "internal/acl", "internal/assert",
+		"internal/clock", "internal/kafkaerr", "internal/queue/queuewire", "internal/scram", "protocol/...",
+		"protocol/logrecord", "replication/metadata", "replication/partition", "storage/partlog",
+		"storage/producer",
 	},
 	"broker/config": {
 		"internal/acl", "internal/assert", "internal/properties", "internal/queue/queuewire",
-		"internal/queue/route", "internal/textfile", "replication/metadata",
+		"internal/queue/route", "internal/schema/wire", "internal/textfile", "replication/metadata",
 	}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":           {"internal/assert", "internal/clock"},
 	"broker/fetchsession":      {"broker/delayed", "internal/assert", "protocol/uuid"},
@@ -87,7 +88,7 @@ var edges = map[string][]string{
 		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
 	},
 	"broker/internal/peer/localclient": {"broker/internal/peer/noderpc", "internal/clock", "protocol/frame", "replication/transport"},
-	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "replication/transport"},
+	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "protocol/uuid", "replication/transport"},
 	"broker/internal/txnflow": {
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine",
 		"broker/coordinator/txn", "broker/delayed", "broker/internal/backend", "internal/clock",
@@ -156,6 +157,41 @@ var edges = map[string][]string{
 	"broker/internal/sqs/sigv4":     {},
 	"broker/internal/sqs/sqserr":    {},
 
+	// Schemas
+	"broker/internal/registry": {
+		"broker/config", "broker/internal/registry/catalog", "broker/internal/registry/parsecache",
+		"broker/internal/registry/store", "broker/internal/security/audit", "broker/internal/security/authn",
+		"broker/internal/security/authz", "broker/internal/web", "broker/internal/web/login", "internal/acl",
+		"internal/schema", "internal/schema/format", "internal/schema/wire", "internal/strictjson",
+	},
+	"broker/internal/registry/catalog":    {"internal/assert", "internal/schema", "internal/schema/wire"},
+	"broker/internal/registry/parsecache": {"internal/schema", "internal/schema/format"},
+	"broker/internal/registry/store": {
+		"broker/config", "broker/coordinator/group", "broker/coordinator/machine", "broker/internal/backend",
+		"broker/internal/peer/noderpc", "broker/internal/registry/catalog", "internal/clock", "internal/kafkaerr",
+		"protocol/compress", "protocol/record", "protocol/uuid", "replication/metadata",
+	},
+	"broker/internal/registry/validate": {
+		"broker/config", "broker/internal/registry/catalog", "broker/internal/registry/parsecache",
+		"broker/internal/registry/store", "internal/schema", "internal/schema/wire", "protocol/record",
+	},
+	"internal/schema":            {},
+	"internal/schema/avro":       {"internal/schema", "internal/schema/comparison", "internal/schema/jsontree"},
+	"internal/schema/comparison": {"internal/schema"},
+	"internal/schema/format":     {"internal/schema", "internal/schema/avro", "internal/schema/jsonschema", "internal/schema/protobuf"},
+	"internal/schema/jsonschema": {"internal/schema", "internal/schema/comparison", "internal/schema/jsontree"},
+	"internal/schema/jsontree":   {"internal/schema"},
+	"internal/schema/protobuf":   {"internal/schema", "internal/schema/comparison", "internal/schema/jsontree", "internal/schema/wire"},
+	"internal/schema/wire":       {},
+
+	// Tiered storage
+	"internal/objstore":     {"storage/vfs"},
+	"internal/tier/catalog": {"protocol/logrecord", "protocol/record", "protocol/uuid", "storage/epoch"},
+	"internal/tier/layout": {
+		"internal/objstore", "internal/tier/catalog", "protocol/compress", "protocol/record", "protocol/uuid",
+		"storage/checkpoint", "storage/producer", "storage/segment",
+	},
+
 	// Security
 	"broker/internal/security/audit": {
 		"broker/config", "internal/acl", "internal/clock", "internal/scram", "protocol/logrecord",
@@ -164,13 +200,14 @@ var edges = map[string][]string{
 	"broker/internal/security/authn": {
 		"broker/config", "broker/internal/node/kraft", "broker/internal/security/audit",
 		"broker/internal/security/authn/bearer", "broker/internal/security/authn/certname",
-		"broker/internal/security/jvm", "broker/ssl", "internal/acl", "internal/clock", "internal/javaclass",
-		"internal/oauth", "internal/scram", "internal/textfile", "protocol/frame", "protocol/logrecord",
+		"broker/internal/security/jvm", "broker/ssl", "internal/acl", "internal/clock", "internal/jaas",
+		"internal/javaclass", "internal/javaopts", "internal/oauth", "internal/scram", "protocol/frame",
+		"protocol/logrecord",
 	},
 	"broker/internal/security/authn/bearer":   {"internal/clock", "internal/oauth", "internal/textfile"},
 	"broker/internal/security/authn/certname": {},
 	"broker/internal/security/authz":          {"broker/internal/security/audit", "internal/acl"},
-	"broker/internal/security/jvm":            {"broker/config"},
+	"broker/internal/security/jvm":            {"broker/config", "internal/javaopts"},
 	"broker/internal/security/quota":          {"broker/config", "broker/metrics", "internal/clock", "replication/metadata"},
 	"broker/ssl":                              {"broker/config", "internal/textfile"},
 
@@ -284,8 +321,8 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/cluster": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/strictjson",
-		"internal/textfile",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/client/partitions",
+		"internal/client/reassign", "internal/strictjson", "internal/textfile",
 	},
 	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
 	"cmd/sluice/internal/cli/config": {
@@ -311,10 +348,12 @@ var edges = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/kafkatool": {
 		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota", "cmd/sluice/internal/imageenv",
-		"internal/acl", "internal/client", "internal/client/acls", "internal/client/groups",
-		"internal/client/offsets", "internal/client/quotas", "internal/client/users", "internal/oauth",
-		"internal/properties", "internal/scram", "internal/textfile", "protocol/uuid",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota",
+		"cmd/sluice/internal/cli/voters", "cmd/sluice/internal/imageenv", "internal/acl", "internal/client",
+		"internal/client/acls", "internal/client/groups", "internal/client/offsets", "internal/client/partitions",
+		"internal/client/quotas", "internal/client/reassign", "internal/client/transactions",
+		"internal/client/users", "internal/jaas", "internal/javaclass", "internal/javaopts", "internal/oauth",
+		"internal/properties", "internal/scram", "internal/strictjson", "internal/textfile", "protocol/uuid",
 	},
 	"cmd/sluice/internal/cli/migrate": {
 		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
@@ -339,7 +378,12 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/timespan": {},
 	"cmd/sluice/internal/cli/topic": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
-		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/client/offsets",
+		"internal/client/partitions",
+	},
+	"cmd/sluice/internal/cli/transaction": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/client/transactions",
 	},
 	"cmd/sluice/internal/cli/user": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
@@ -361,9 +405,12 @@ var edges = map[string][]string{
 	"internal/client/batches":       {"protocol/compress"},
 	"internal/client/groups":        {"internal/client", "internal/client/offsets", "internal/clock"},
 	"internal/client/offsets":       {"internal/client", "internal/clock"},
+	"internal/client/partitions":    {"internal/client"},
 	"internal/client/queue":         {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
 	"internal/client/queue/command": {"internal/client/queue"},
 	"internal/client/quotas":        {"internal/client"},
+	"internal/client/reassign":      {"internal/client", "internal/clock"},
+	"internal/client/transactions":  {"internal/client", "internal/clock"},
 	"internal/client/users":         {"internal/client", "internal/scram"},
 
 	// Basics
@@ -371,7 +418,9 @@ var edges = map[string][]string{
 	"internal/assert":          {},
 	"internal/batchscan":       {"protocol/record"},
 	"internal/clock":           {},
+	"internal/jaas":            {"internal/textfile"},
 	"internal/javaclass":       {},
+	"internal/javaopts":        {},
 	"internal/kafkaerr":        {},
 	"internal/lint":            {},
 	"internal/memory":          {},
@@ -383,6 +432,7 @@ var edges = map[string][]string{
 	"internal/queue/queuewire": {},
 	"internal/queue/route":     {"protocol/record"},
 	"internal/rate":            {},
+	"internal/recordfilter":    {},
 	"internal/recordjson":      {},
 	"internal/scram":           {},
 	"internal/strictjson":      {},
@@ -444,6 +494,29 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
 	},
 	"broker/internal/sqs/sqserr": {"github.com/twmb/franz-go/pkg/kerr"},
+
+	// Schemas
+	"broker/internal/registry":       {"go.uber.org/zap", "golang.org/x/sync/semaphore"},
+	"broker/internal/registry/store": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"internal/schema/protobuf": {
+		"github.com/bufbuild/protocompile/ast", "github.com/bufbuild/protocompile/linker",
+		"github.com/bufbuild/protocompile/options", "github.com/bufbuild/protocompile/parser",
+		"github.com/bufbuild/protocompile/reporter", "google.golang.org/protobuf/encoding/protojson",
+		"google.golang.org/protobuf/encoding/protowire", "google.golang.org/protobuf/proto",
+		"google.golang.org/protobuf/reflect/protodesc", "google.golang.org/protobuf/reflect/protopath",
+		"google.golang.org/protobuf/reflect/protorange", "google.golang.org/protobuf/reflect/protoreflect",
+		"google.golang.org/protobuf/reflect/protoregistry", "google.golang.org/protobuf/types/descriptorpb",
+		"google.golang.org/protobuf/types/dynamicpb", "google.golang.org/protobuf/types/known/anypb",
+		"google.golang.org/protobuf/types/known/apipb", "google.golang.org/protobuf/types/known/durationpb",
+		"google.golang.org/protobuf/types/known/emptypb", "google.golang.org/protobuf/types/known/fieldmaskpb",
+		"google.golang.org/protobuf/types/known/sourcecontextpb",
+		"google.golang.org/protobuf/types/known/structpb", "google.golang.org/protobuf/types/known/timestamppb",
+		"google.golang.org/protobuf/types/known/typepb", "google.golang.org/protobuf/types/known/wrapperspb",
+	},
+
+	// Tiered storage
+	"internal/objstore":     {"github.com/minio/minio-go/v7"},
+	"internal/tier/catalog": {"github.com/twmb/franz-go/pkg/kgo"},
 
 	// Security
 	"broker/internal/security/audit": {"go.uber.org/zap"},
@@ -541,24 +614,37 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/user":   {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/voters": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/wait":   {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
-	"examples/queue/go":              {"github.com/twmb/franz-go/pkg/kgo"},
-	"internal/client":                {"github.com/twmb/franz-go/pkg/kerr"},
-	"internal/client/acls":           {"github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/client/batches":        {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/transaction": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/user":        {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/voters":      {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/wait":        {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
+	"examples/queue/go":                   {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/client":                     {"github.com/twmb/franz-go/pkg/kerr"},
+	"internal/client/acls":                {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/client/batches":             {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/groups": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
 	"internal/client/offsets": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/client/partitions": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
 	"internal/client/queue": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
 	"internal/client/quotas": {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/client/users":  {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo"},
+	"internal/client/reassign": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"internal/client/transactions": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"internal/client/users": {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo"},
 
 	// Basics
 	"internal/acl":             {"github.com/twmb/franz-go/pkg/kmsg"},
@@ -572,6 +658,7 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
 	},
 	"internal/queue/queuewire": {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/recordfilter":    {"github.com/go-json-experiment/json/jsontext", "github.com/itchyny/gojq", "github.com/twmb/franz-go/pkg/kgo"},
 	"internal/recordjson":      {"github.com/twmb/franz-go/pkg/kgo"},
 }
 
@@ -579,6 +666,7 @@ var modules = map[string][]string{
 var pure = []string{
 	"internal/queue/route",
 	"internal/acl",
+	"broker/internal/registry/catalog",
 	"internal/kafkaerr", "broker/internal/share/delivery", "broker/internal/sharestate",
 	"protocol/uuid", "protocol/frame", "protocol/record", "protocol/logrecord", "internal/batchscan",
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",
@@ -618,4 +706,7 @@ var wallClock = []string{
 	"replication/fetcher",
 	"replication/replica",
 	"storage/vfs", // waits for other programs to close a file on Windows
+	"cmd/sluice/internal/cli/kafkatool",
+	"cmd/sluice/internal/cli/topic",
+	"cmd/sluice/internal/cli/transaction",
 }

@@ -11,6 +11,11 @@ import (
 	"sluice/broker/internal/backend"
 )
 
+// NewTopic returns the CreateTopics entry with which Create would create a topic.
+func (c Creator) NewTopic(name string) kmsg.CreateTopicsRequestTopic {
+	return newTopic(name, scaled(c.Config(), c.expectedBrokers()))
+}
+
 // newTopic returns the CreateTopics entry for a topic. An internal topic gets its coordinator's
 // settings. Any other gets this broker's explicit defaults, or -1 for the controller's.
 func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
@@ -21,20 +26,26 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		c.Name, c.Value = key, &value
 		t.Configs = append(t.Configs, c)
 	}
-	switch name {
-	case group.Topic:
+	switch {
+	case name == backend.SchemasTopic && b.SchemaRegistryAddress() != "": // also if a client asks for it first
+		t.NumPartitions, t.ReplicationFactor = 1, b.OffsetsTopicReplicationFactor
+		set("cleanup.policy", "compact")
+		set("flush.messages", "1") // a power failure must not free an ID that records already carry
+		set("min.insync.replicas", strconv.Itoa(int(t.ReplicationFactor+1)/2))
+		set("unclean.leader.election.enable", "false")
+	case name == group.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.OffsetsTopicNumPartitions, b.OffsetsTopicReplicationFactor
 		set("compression.type", "producer")
 		set("cleanup.policy", "compact")
 		set("segment.bytes", strconv.Itoa(b.OffsetsTopicSegmentBytes))
-	case txn.Topic:
+	case name == txn.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.TransactionStateLogNumPartitions, b.TransactionStateLogReplicationFactor
 		set("compression.type", "uncompressed")
 		set("cleanup.policy", "compact")
 		set("min.insync.replicas", strconv.Itoa(b.TransactionStateLogMinISR))
 		set("segment.bytes", strconv.Itoa(b.TransactionStateLogSegmentBytes))
 		set("unclean.leader.election.enable", "false")
-	case backend.ShareStateTopic:
+	case name == backend.ShareStateTopic:
 		t.NumPartitions, t.ReplicationFactor = b.ShareCoordinatorStateTopicNumPartitions, b.ShareCoordinatorStateTopicReplicationFactor
 		set("compression.type", "producer")
 		set("cleanup.policy", "delete")

@@ -2,6 +2,7 @@ package backend
 
 import (
 	"slices"
+
 	"sluice/broker/coordinator"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
@@ -36,6 +37,9 @@ type Transactions interface {
 
 // ShareStateTopic is the internal topic of the share coordinator.
 const ShareStateTopic = "__share_group_state"
+
+// SchemasTopic holds the schema registry's state. As in Kafka, it is an ordinary topic to clients.
+const SchemasTopic = "_schemas"
 
 // IsInternalTopic reports whether a topic holds a coordinator's state.
 func IsInternalTopic(name string) bool { return slices.Contains(internalTopics[:], name) }

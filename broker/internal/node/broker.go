@@ -18,6 +18,7 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/shareadmin"
@@ -40,6 +41,7 @@ type role struct {
 	shareStates  *coordhost.ShareStates
 	shares       *share.Leader
 	shareOffsets *shareadmin.Offsets
+	schemas      *validate.Validator
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -71,6 +73,10 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 		if !upgrade.Try(ctx) { // before the first client reads the features
 			n.goRun(background, "feature upgrade", upgrade.Run)
 		}
+	}
+	n.openSchemas()
+	if err := n.openRegistry(); err != nil {
+		return err
 	}
 	return n.serveClients(quorum)
 }
@@ -183,6 +189,7 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.SchemaValidator = n.schemas
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ import (
 	"sluice/broker/internal/node/listener"
 	"sluice/broker/internal/node/liveconfig"
 	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/registry"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
@@ -52,17 +54,19 @@ type Node struct {
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
 
-	disk         *datadir.Disk // fs with the reserves of dirs
-	dirs         logdir.Dirs
-	clusterID    string
-	controller   *controller.Controller // an observer on nodes without the controller role
-	channel      *lifecycle.Channel
-	metrics      *metrics.Broker
-	activity     activity.Monitor // records only while a console shows its live view
-	localClients *localclient.Brokers
-	sqs          *sqs.Server   // nil unless sluice.sqs.address is set
-	peers        listenerGroup // controller listeners; server is nil if there are none
-	*role                      // nil on a controller-only node
+	disk             *datadir.Disk // fs with the reserves of dirs
+	dirs             logdir.Dirs
+	clusterID        string
+	controller       *controller.Controller // an observer on nodes without the controller role
+	channel          *lifecycle.Channel
+	metrics          *metrics.Broker
+	activity         activity.Monitor // records only while a console shows its live view
+	localClients     *localclient.Brokers
+	sqs              *sqs.Server      // nil unless sluice.sqs.address is set
+	registryListener net.Listener     // nil unless sluice.schema.registry.address is set
+	registry         *registry.Server // serves registryListener
+	peers            listenerGroup    // controller listeners; server is nil if there are none
+	*role                             // nil on a controller-only node
 
 	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
@@ -108,6 +112,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	n.ready.Store(true)
 	if n.sqs != nil { // only now do the local clients reach this broker
 		n.sqs.Serve()
+	}
+	if n.registry != nil {
+		n.registry.Serve()
 	}
 	n.announce(time.Since(began))
 	return n, nil

@@ -72,6 +72,10 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.bindSQS(); err != nil {
 		return err
 	}
+	n.registryListener, err = n.bindEndpoint(registryEndpoint, n.static.SchemaRegistryAddress())
+	if err != nil {
+		return err
+	}
 	if err := n.options.Bound(n); err != nil {
 		return err
 	}

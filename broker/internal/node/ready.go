@@ -77,6 +77,9 @@ func (n *Node) announce(took time.Duration) {
 	if address := n.SQSAddress(); address != "" {
 		fields = append(fields, zap.String("sqs", "http://"+address))
 	}
+	if address := n.SchemaRegistryAddress(); address != "" {
+		fields = append(fields, zap.String("schema_registry", "http://"+address))
+	}
 	n.log.Info("ready", append(fields, zap.String("version", n.options.Version), zap.Duration("after", took.Round(time.Millisecond)))...)
 }
 

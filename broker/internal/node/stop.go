@@ -20,6 +20,9 @@ func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 		if n.sqs != nil { // first, because its requests need the broker
 			err = n.sqs.Shutdown(ctx)
 		}
+		if n.registry != nil {
+			err = errors.Join(err, n.registry.Shutdown(ctx))
+		}
 		n.ready.Store(false)
 		if n.role != nil {
 			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"slices"
 	"time"
 
-	"sluice/broker/config"
 	"sluice/broker/internal/peer/localclient"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/sqs/attribute"
@@ -87,14 +85,7 @@ func (s *Server) identifyWithoutSASL(r *http.Request) (login.Login, error) {
 	if err != nil || found.User != "" {
 		return found, denial(err)
 	}
-	// Beside a listener that requires a login, an open one is usually for the nodes alone. Only the
-	// operator may choose its rules for the endpoint.
-	c := s.Config()
-	deciding := login.ClientListeners(c)
-	if c.SQSListenerName() != "" {
-		deciding = []config.Listener{s.logins.Listener()}
-	}
-	if slices.ContainsFunc(deciding, func(l config.Listener) bool { return login.RequiredBy(c, l) }) {
+	if !s.logins.AdmitsAnonymous(s.Config().SQSListenerName() != "") {
 		return found, sqserr.AccessDenied.Errorf("The broker requires https:// and a client certificate.")
 	}
 	found.User = anonymous

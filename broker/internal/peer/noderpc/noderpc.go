@@ -42,6 +42,9 @@ const (
 	// Jobs works on a queue's records for a user without a share session. The request payload is like
 	// AsUser's; package jobcall defines the bodies.
 	Jobs Method = 5
+	// AppendAt appends a batch and waits for its commit, if the leader epoch and the log end offset are
+	// those that the caller expects. Another end offset is OFFSET_OUT_OF_RANGE. The payloads are JSON.
+	AppendAt Method = 6
 )
 
 const (
@@ -62,6 +65,8 @@ var methods = map[Method]struct {
 	Queue:  {"Queue", maxQueryBytes, false},
 	Report: {"Report", maxQueryBytes, false},
 	Jobs:   {"Jobs", maxQueryBytes, false},
+
+	AppendAt: {"AppendAt", maxPayloadBytes, false},
 }
 
 func (m Method) String() string {
@@ -99,10 +104,11 @@ func tooLarge(what string, size, limit int) error {
 // that they travel in AsNode. Each has the version that every node with this RPC serves.
 var nodeAPIs = map[kmsg.Key]int16{
 	kmsg.Produce:     13, // dead letters
-	kmsg.Fetch:       18, // repair; followers fetch directly
+	kmsg.Fetch:       18, // repair and schemas; followers fetch directly
 	kmsg.ListOffsets: 11, // the lag of groups, and whether a broker serves a new topic
 
 	kmsg.CreateTopics:              7, // the coordinators' topics and dead-letter topics
+	kmsg.DescribeGroups:            5, // whether another schema registry is running
 	kmsg.UpdateFeatures:            2, // the upgrade of a dev broker
 	kmsg.ElectLeaders:              2, // the test controls
 	kmsg.AlterPartitionAssignments: 1, // the test controls

@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,6 +103,18 @@ func (c *Checker) Methods() []string {
 		methods = append(methods, "certificate")
 	}
 	return methods
+}
+
+// AdmitsAnonymous reports whether a caller without credentials may go on. Beside a listener that
+// requires a login, an open one is usually for the nodes alone, so it counts only if the operator has
+// chosen it for this port.
+func (c *Checker) AdmitsAnonymous(chosen bool) bool {
+	settings := c.options.Config()
+	deciding := []config.Listener{c.options.Listener}
+	if !chosen {
+		deciding = append(deciding, ClientListeners(settings)...)
+	}
+	return !slices.ContainsFunc(deciding, func(l config.Listener) bool { return RequiredBy(settings, l) })
 }
 
 // Actor returns the user behind a request, for the authorizer and the audit log.

@@ -1,0 +1,43 @@
+package config
+
+import (
+	"cmp"
+
+	"sluice/internal/schema/wire"
+)
+
+// SchemaRegistryAddress returns sluice.schema.registry.address.
+func (b *Broker) SchemaRegistryAddress() string {
+	return b.values.text("sluice.schema.registry.address")
+}
+
+// SchemaRegistryListenerName returns sluice.schema.registry.listener.name.
+func (b *Broker) SchemaRegistryListenerName() string {
+	return b.values.text("sluice.schema.registry.listener.name")
+}
+
+// SchemaValidation says how the broker checks a topic's records against the schema registry.
+type SchemaValidation struct{ Key, Value SchemaRule }
+
+// SchemaRule is the check of keys or of values.
+type SchemaRule struct {
+	ID       bool // the schema must be registered under the subject that Strategy gives
+	Payload  bool // the data must also match the schema; implies ID
+	Strategy wire.Strategy
+}
+
+// schemaValidation returns nil if the topic checks neither keys nor values.
+func schemaValidation(v values) *SchemaValidation {
+	rule := func(part string) (r SchemaRule) {
+		r.Payload = v.bool("sluice." + part + ".schema.payload.validation")
+		r.ID = r.Payload || v.bool("confluent."+part+".schema.validation") || v.bool("redpanda."+part+".schema.id.validation")
+		class := cmp.Or(v.text("confluent."+part+".subject.name.strategy"), v.text("redpanda."+part+".subject.name.strategy"), wire.TopicName.String())
+		r.Strategy, _ = wire.ParseStrategy(class) // the rows allow no other
+		return r
+	}
+	rules := &SchemaValidation{Key: rule("key"), Value: rule("value")}
+	if !rules.Key.ID && !rules.Value.ID {
+		return nil
+	}
+	return rules
+}

@@ -1,0 +1,34 @@
+package config
+
+import "sluice/internal/schema/wire"
+
+// Apache Kafka has none of these configs. They are Internal, like those of queues.
+
+var schemaBrokerRows = []Row{
+	{Name: "sluice.schema.registry.address", Type: String, NoDefault: true, Internal: true,
+		Doc: "The HOST:PORT on which a broker serves the schema registry; if unset, it does not."},
+	{Name: "sluice.schema.registry.listener.name", Type: String, NoDefault: true, Internal: true,
+		Doc: "The listener whose certificate and logins the schema registry uses; if unset, the first client listener that authenticates."},
+}
+
+var schemaTopicRows = append(schemaRuleRows("key"), schemaRuleRows("value")...)
+
+// schemaRuleRows returns the configs that validate a topic's keys or its values.
+func schemaRuleRows(part string) []Row {
+	var classes []string
+	for _, s := range []wire.Strategy{wire.TopicName, wire.RecordName, wire.TopicRecordName} {
+		classes = append(classes, s.String(), wire.StrategyPackage+s.String())
+	}
+	return []Row{
+		{Name: "confluent." + part + ".schema.validation", Type: Boolean, Default: "false", Internal: true,
+			Doc: "Whether the broker refuses a " + part + " whose schema is not registered under the topic's subject."},
+		{Name: "confluent." + part + ".subject.name.strategy", Type: String, NoDefault: true, Valid: OneOf(classes...), Internal: true,
+			Doc: "How validation derives the subject of a " + part + "; if unset, as TopicNameStrategy."},
+		{Name: "redpanda." + part + ".schema.id.validation", Type: Boolean, Default: "false", Internal: true,
+			Doc: "Redpanda's name for `confluent." + part + ".schema.validation`."},
+		{Name: "redpanda." + part + ".subject.name.strategy", Type: String, NoDefault: true, Valid: OneOf(classes...), Internal: true,
+			Doc: "Redpanda's name for `confluent." + part + ".subject.name.strategy`, which takes precedence."},
+		{Name: "sluice." + part + ".schema.payload.validation", Type: Boolean, Default: "false", Internal: true,
+			Doc: "Whether the broker also refuses a " + part + " that does not match its schema. It implies `confluent." + part + ".schema.validation`."},
+	}
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"crypto/tls"
+
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/registry"
+	"sluice/broker/internal/registry/parsecache"
+	"sluice/broker/internal/registry/store"
+	"sluice/broker/internal/registry/validate"
+	"sluice/replication/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// openSchemas creates the broker's access to the schemas. It reads nothing until the registry or a
+// topic's validation asks, so every broker can have it.
+func (n *Node) openSchemas() {
+	log := &store.Partition{
+		Image: func() *metadata.Image { return n.controller.Image() }, Config: n.settings.Broker,
+		NewTopic: func(name string) kmsg.CreateTopicsRequestTopic {
+			creator := autocreate.Creator{Config: n.settings.Broker, Controller: clusterController{n.controller}, Uptime: n.clients.handlers.Uptime}
+			return creator.NewTopic(name)
+		},
+		Controller: n.channel, Reads: n.newBrokers("schema-reads"), Writes: n.newBrokers("schema-writes"),
+	}
+	n.schemas = &validate.Validator{Store: store.New(log, n.clock.NowMs, n.log), Schemas: new(parsecache.Cache)}
+	n.closers = append(n.closers, func() error {
+		n.schemas.Store.Close()
+		return nil
+	})
+}
+
+var registryEndpoint = endpoint{name: "schema registry", flag: "--schema-registry", config: "sluice.schema.registry.address"}
+
+// openRegistry creates the schema registry on the listener that bindEndpoints has bound, if any.
+func (n *Node) openRegistry() (err error) {
+	if n.registryListener == nil {
+		return nil
+	}
+	n.registry, err = registry.New(n.registryListener, registry.Options{
+		Store: n.schemas.Store, Schemas: n.schemas.Schemas, Config: n.settings.Broker,
+		Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit,
+		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },
+		MaxConnections: maxEndpointConnections(),
+		Responded:      func(status int) { n.metrics.HTTPResponded(registry.PortName, status) },
+		ClusterID:      n.clusterID, Version: n.options.Version, Log: n.log,
+	})
+	if err != nil {
+		return err
+	}
+	n.closeEndpoint(n.registry)
+	return nil
+}
+
+// SchemaRegistry returns the node's schema registry, or nil if it is off or the node has not started.
+func (n *Node) SchemaRegistry() *registry.Server {
+	if !n.Started() {
+		return nil
+	}
+	return n.registry
+}
+
+// SchemaRegistryAddress returns the HOST:PORT of the schema registry, or "" if it is off.
+func (n *Node) SchemaRegistryAddress() string {
+	if n.registryListener == nil {
+		return ""
+	}
+	return dialable(n.registryListener.Addr())
+}

@@ -1,0 +1,123 @@
+package registry
+
+// The bodies of responses.
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"slices"
+
+	"sluice/broker/internal/registry/catalog"
+	"sluice/internal/schema"
+)
+
+// A streamer is a body that writes itself.
+type streamer interface{ stream(io.Writer) }
+
+// rawBody is a schema's text, sent as it is.
+type rawBody string
+
+func (b rawBody) stream(w io.Writer) { _, _ = io.WriteString(w, string(b)) }
+
+// noContent is the body of status 204.
+type noContent struct{}
+
+func (noContent) stream(io.Writer) {}
+
+// versionList is encoded one version at a time, because it can be as large as the catalog.
+type versionList []*catalog.Version
+
+func (l versionList) stream(w io.Writer) {
+	rawBody("[").stream(w)
+	for i, v := range l {
+		if i > 0 {
+			rawBody(",").stream(w)
+		}
+		jsonBody{bodyOf(v)}.stream(w)
+	}
+	rawBody("]").stream(w)
+}
+
+type jsonBody struct{ value any }
+
+// stream ignores errors: the types of this file always encode, and a write fails only if the client has
+// gone. The text has no final newline, since scripts compare it with Confluent's.
+func (b jsonBody) stream(w io.Writer) {
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(b.value)
+	_, _ = w.Write(bytes.TrimSuffix(encoded.Bytes(), []byte("\n")))
+}
+
+type versionBody struct {
+	Subject string `json:"subject"`
+	Version int32  `json:"version"`
+	ID      *int32 `json:"id,omitempty"` // nil if the request named the schema by it
+	GUID    string `json:"guid"`
+	catalog.Definition
+	MaxID       int32 `json:"maxId,omitempty"`
+	TimestampMs int64 `json:"ts"`
+	Deleted     bool  `json:"deleted"`
+}
+
+type registration struct {
+	ID      int32  `json:"id"`
+	Version int32  `json:"version"`
+	GUID    string `json:"guid"`
+	catalog.Definition
+}
+
+type verdict struct {
+	Compatible bool     `json:"is_compatible"`
+	Messages   []string `json:"messages,omitzero"`
+}
+
+type subjectVersion struct {
+	Subject string `json:"subject"`
+	Version int32  `json:"version"`
+}
+
+type contextID struct {
+	Context string `json:"context"`
+	ID      int32  `json:"id"`
+}
+
+type modeBody struct {
+	Mode catalog.Mode `json:"mode"`
+}
+
+func bodyOf(v *catalog.Version) versionBody {
+	return versionBody{
+		Subject: v.Subject, Version: v.Number, ID: new(v.ID), GUID: v.GUID.String(), Definition: v.Definition,
+		TimestampMs: v.TimestampMs, Deleted: v.Deleted,
+	}
+}
+
+// describe returns a version in the form that the format and referenceFormat parameters ask for.
+// Without them it needs no parsing, so it also serves text that only another registry accepts.
+func (c *call) describe(state *catalog.Catalog, v *catalog.Version) (versionBody, error) {
+	body := bodyOf(v)
+	if c.query.Get("referenceFormat") == "qualified" {
+		body.References = slices.Clone(v.References)
+		for i, r := range v.References {
+			body.References[i].Subject = catalog.Within(catalog.ContextOf(v.Subject), r.Subject)
+		}
+	}
+	form := c.query.Get("format")
+	if !(form == "serialized" && v.Type == schema.Protobuf || form == "resolved" && v.Type == schema.Avro) {
+		return body, nil
+	}
+	err := c.work(func(parse catalog.Parser) error {
+		parsed, err := state.Parse(parse, v)
+		switch s := parsed.(type) {
+		case schema.Serializer:
+			body.Text = s.Serialized()
+		case schema.Inliner:
+			body.Text = s.Inlined()
+		}
+		return err
+	})
+	return body, err
+}

@@ -1,0 +1,138 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	strictPolicy  = "STRICT"
+	lenientPolicy = "LENIENT"
+)
+
+// Config holds the settings of a scope: a subject, a context, or "" for the registry.
+type Config struct {
+	// Alias makes requests for this subject go to another.
+	Alias              string `json:"alias,omitempty"`
+	Normalize          *bool  `json:"normalize,omitempty"`
+	ValidateNewSchemas *bool  `json:"validateNewSchemas,omitempty"`
+	Level              Level  `json:"compatibilityLevel,omitempty"`
+	Policy             string `json:"compatibilityPolicy,omitempty"`
+	// Group names a metadata property. Only versions with the same value of it are compared.
+	Group            string       `json:"compatibilityGroup,omitempty"`
+	DefaultMetadata  *Annotations `json:"defaultMetadata,omitempty"`
+	OverrideMetadata *Annotations `json:"overrideMetadata,omitempty"`
+}
+
+func (c Config) normalizes() bool { return c.Normalize != nil && *c.Normalize }
+
+func (c Config) validatesNewSchemas() bool {
+	return c.ValidateNewSchemas == nil || *c.ValidateNewSchemas
+}
+
+// over returns c with its unset fields taken from base. An alias is not inherited.
+func (c Config) over(base Config) Config {
+	return Config{
+		Alias: c.Alias, Normalize: cmp.Or(c.Normalize, base.Normalize), ValidateNewSchemas: cmp.Or(c.ValidateNewSchemas, base.ValidateNewSchemas),
+		Level: cmp.Or(c.Level, base.Level), Policy: cmp.Or(c.Policy, base.Policy), Group: cmp.Or(c.Group, base.Group),
+		DefaultMetadata: cmp.Or(c.DefaultMetadata, base.DefaultMetadata), OverrideMetadata: cmp.Or(c.OverrideMetadata, base.OverrideMetadata),
+	}
+}
+
+// scopesOf returns the scopes that apply to one, the most specific first. The registry's own settings
+// are those of the default context, so they do not reach into other contexts.
+func scopesOf(scope string) [3]string {
+	return [...]string{scope, Qualify(ContextOf(scope), ""), globalScope}
+}
+
+// EffectiveConfig returns the config that applies to a scope. It has a level.
+func (c *Catalog) EffectiveConfig(scope string) (config Config) {
+	config.Alias = c.configs.get(scope).Alias
+	for _, s := range scopesOf(scope) {
+		config = config.over(c.configs.get(s))
+	}
+	return config.over(Config{Level: DefaultLevel})
+}
+
+// Config returns a scope's own config. The registry always has one.
+func (c *Catalog) Config(scope string) (Config, error) {
+	config, found := c.configs.lookUp(scope)
+	if !found && scope != "" && scope != globalScope {
+		return config, Errorf(NoSubjectConfig, "Subject '%s' does not have subject-level compatibility configured", scope)
+	}
+	config.Level = c.EffectiveConfig(scope).Level
+	return config, nil
+}
+
+// Dealias returns the subject that requests for a subject go to.
+func (c *Catalog) Dealias(subject string) string {
+	if alias := c.configs.get(subject).Alias; alias != "" {
+		return Within(ContextOf(subject), alias)
+	}
+	return subject
+}
+
+// ConfigUpdate holds the fields that a request names. A null resets the field.
+type ConfigUpdate map[string]json.RawMessage
+
+// String returns the update as JSON.
+func (u ConfigUpdate) String() string { return string(encode(u)) }
+
+// UpdateConfig changes a scope's config, and returns the fields that took effect, as the API echoes
+// them. Unknown fields and rules are ignored, as by Confluent's free server.
+func (c *Catalog) UpdateConfig(scope string, update ConfigUpdate) (ConfigUpdate, []Record, error) {
+	if err := cmp.Or(checkScope(scope), c.checkWritable(scope), c.checkRoom()); err != nil {
+		return nil, nil, err
+	}
+	if string(update["validateFields"]) == "true" {
+		return nil, nil, Errorf(InvalidConfig, "Invalid config: validateFields is not supported")
+	}
+	config := c.configs.get(scope)
+	fields := map[string]func(json.RawMessage) error{
+		"alias": replace(&config.Alias), "normalize": replace(&config.Normalize), "validateNewSchemas": replace(&config.ValidateNewSchemas),
+		"compatibility": replace(&config.Level), "compatibilityPolicy": replace(&config.Policy), "compatibilityGroup": replace(&config.Group),
+		"defaultMetadata": replace(&config.DefaultMetadata), "overrideMetadata": replace(&config.OverrideMetadata),
+	}
+	echo := ConfigUpdate{}
+	for _, name := range slices.Sorted(maps.Keys(update)) {
+		set := fields[name]
+		if set == nil {
+			continue
+		}
+		if err := set(update[name]); err != nil {
+			return nil, nil, Errorf(InvalidConfig, "Invalid config: %s has the wrong type", name)
+		}
+		if string(update[name]) != "null" {
+			echo[name] = update[name]
+		}
+	}
+	config.Level = Level(strings.ToUpper(string(config.Level)))
+	config.Policy = strings.ToUpper(config.Policy)
+	if _, known := levels[config.Level]; !known && echo["compatibility"] != nil {
+		return nil, nil, Errorf(InvalidConfig, "Invalid compatibility level. Valid values are none, backward, forward, full, backward_transitive, forward_transitive, and full_transitive")
+	}
+	if config.Policy != strictPolicy && config.Policy != lenientPolicy && echo["compatibilityPolicy"] != nil {
+		return nil, nil, Errorf(InvalidConfig, "Invalid compatibility policy. Valid values are strict and lenient")
+	}
+	return echo, c.put(key{Type: configKey, Subject: scope}, configValue{scope, config}), nil
+}
+
+// replace returns a function that decodes into a fresh value, because the old one is shared.
+func replace[T any](field *T) func(json.RawMessage) error {
+	return func(data json.RawMessage) error { return decoded(data, func(v T) { *field = v }) }
+}
+
+// DeleteConfig removes a scope's config, and returns what it was.
+func (c *Catalog) DeleteConfig(scope string) (Config, []Record, error) {
+	config, err := c.Config(scope)
+	if err != nil {
+		return config, nil, subjectNotFound(scope)
+	}
+	if err := c.checkWritable(scope); err != nil {
+		return config, nil, err
+	}
+	return config, c.remove(key{Type: configKey, Subject: scope}), nil
+}

@@ -1,0 +1,135 @@
+package catalog
+
+import (
+	"bytes"
+	"crypto/md5" //nolint:gosec // the API defines a GUID as an MD5; equality is never decided by it
+	"encoding/binary"
+	"encoding/json"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+
+	"sluice/internal/schema"
+	"sluice/internal/schema/wire"
+)
+
+// Definition is what an ID stands for.
+type Definition struct {
+	Type       schema.Type  `json:"schemaType,omitempty"`
+	References []Reference  `json:"references,omitempty"`
+	Metadata   *Annotations `json:"metadata,omitempty"`
+	// RuleSet is kept and served if another registry stored one. This one accepts none.
+	RuleSet json.RawMessage `json:"ruleSet,omitempty"`
+	Text    string          `json:"schema"`
+}
+
+// Reference names a version of another subject, under the name by which a schema imports it.
+type Reference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"` // in the referrer's context, unless it names one
+	Version int32  `json:"version"`
+}
+
+func (r Reference) place(context string) place { return place{Within(context, r.Subject), r.Version} }
+
+func (d *Definition) equal(o *Definition) bool {
+	return d.Type == o.Type && d.Text == o.Text && slices.Equal(d.References, o.References) &&
+		d.Metadata.equal(o.Metadata) && bytes.Equal(d.RuleSet, o.RuleSet)
+}
+
+// GUID identifies a definition across contexts and registries.
+type GUID [md5.Size]byte
+
+// guid hashes the text, the references and the metadata, in the order that the API defines.
+func (d *Definition) guid() GUID {
+	h := md5.New() //nolint:gosec // see the import
+	write := func(texts ...string) {
+		for _, text := range texts {
+			_, _ = io.WriteString(h, text) // a hash never fails
+		}
+	}
+	write(d.Text)
+	for _, r := range d.References {
+		write(r.Name, r.Subject)
+		h.Write(binary.BigEndian.AppendUint32(nil, uint32(r.Version)))
+	}
+	if m := d.Metadata; m != nil {
+		for _, path := range slices.Sorted(maps.Keys(m.Tags)) {
+			write(path)
+			write(m.Tags[path]...)
+		}
+		for _, name := range slices.Sorted(maps.Keys(m.Properties)) {
+			write(name, m.Properties[name])
+		}
+		write(m.Sensitive...)
+	}
+	return GUID(h.Sum(nil))
+}
+
+// String returns the GUID in the form of a UUID.
+func (g GUID) String() string { return wire.FormatGUID(g) }
+
+// Annotations are the metadata of a schema. A nil pointer is empty, and stored ones are immutable.
+type Annotations struct {
+	Tags       map[string][]string `json:"tags,omitempty"` // by field path; each list is a sorted set
+	Properties map[string]string   `json:"properties,omitempty"`
+	Sensitive  []string            `json:"sensitive,omitempty"` // a sorted set
+}
+
+// versionProperty repeats the version number in the metadata, so that a client can register the same
+// text as a new version.
+const versionProperty = "confluent:version"
+
+// property returns a property, or "".
+func (m *Annotations) property(name string) string {
+	if m == nil {
+		return ""
+	}
+	return m.Properties[name]
+}
+
+func (m *Annotations) equal(o *Annotations) bool {
+	if m == nil {
+		m = &Annotations{}
+	}
+	if o == nil {
+		o = &Annotations{}
+	}
+	return maps.EqualFunc(m.Tags, o.Tags, slices.Equal) && maps.Equal(m.Properties, o.Properties) && slices.Equal(m.Sensitive, o.Sensitive)
+}
+
+// matches reports whether the metadata of a request finds that of a stored version. The version
+// property counts only if the request has one.
+func (m *Annotations) matches(v *Version) bool {
+	number := strconv.Itoa(int(v.Number))
+	if asked := m.property(versionProperty); asked != "" && asked != number {
+		return false
+	}
+	return m.withVersion(v.Number).equal(v.Metadata.withVersion(v.Number))
+}
+
+func (m *Annotations) withVersion(number int32) *Annotations {
+	return merge(m, &Annotations{Properties: map[string]string{versionProperty: strconv.Itoa(int(number))}})
+}
+
+// merge returns the union of the layers, or nil if all are nil. A later layer's value wins.
+func merge(layers ...*Annotations) *Annotations {
+	var merged *Annotations
+	for _, layer := range layers {
+		if layer == nil {
+			continue
+		}
+		if merged == nil {
+			merged = &Annotations{Tags: map[string][]string{}, Properties: map[string]string{}}
+		}
+		for path, tags := range layer.Tags {
+			merged.Tags[path] = sortedSet(tags)
+		}
+		maps.Copy(merged.Properties, layer.Properties)
+		merged.Sensitive = sortedSet(slices.Concat(merged.Sensitive, layer.Sensitive))
+	}
+	return merged
+}
+
+func sortedSet(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

@@ -1,0 +1,130 @@
+package registry_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
+	"sluice/internal/clock"
+)
+
+func (w *world) pass(d time.Duration) { w.must(clock.Sleep(w.Context(), clock.System(), d)) }
+
+func (w *world) schemasPartition() kadm.PartitionDetail {
+	topics, err := kadm.NewClient(w.kafka()).ListTopics(w.Context(), "_schemas")
+	w.must(err)
+	return topics["_schemas"].Partitions[0]
+}
+
+func TestCluster_ConcurrentWritersGetDistinctIDsThroughFailovers(t *testing.T) {
+	run(t, 3, broker.Config{}, func(w *world) {
+		w.expect("POST /subjects/first/versions", record("First"), `"id":1,`)
+		if replicas := w.schemasPartition().Replicas; len(replicas) != 3 {
+			t.Fatalf("replicas %v", replicas)
+		}
+		const perWriter = 15
+		var writers sync.WaitGroup
+		responses := make([]string, len(w.urls)*perWriter)
+		for node, url := range w.urls {
+			writers.Go(func() {
+				for i := node * perWriter; i < (node+1)*perWriter; {
+					response, err := w.try(url, fmt.Sprintf("POST /subjects/s%d/versions", i), record(fmt.Sprintf("R%d", i)))
+					if err == nil && strings.HasPrefix(response, "200") {
+						responses[i] = response
+						i++
+					}
+					w.pass(300 * time.Millisecond)
+				}
+			})
+		}
+		for range 2 {
+			leader := w.schemasPartition().Leader
+			w.must(w.cluster.Controls().StopNode(w.Context(), leader))
+			w.pass(time.Second)
+			w.must(w.cluster.Controls().StartNode(w.Context(), leader))
+			w.pass(time.Second)
+		}
+		writers.Wait()
+		for i, response := range responses {
+			var id int
+			w.must(fmt.Sscanf(response, `200 {"id":%d`, &id))
+			w.expect(fmt.Sprintf("GET /schemas/ids/%d/versions", id), "", fmt.Sprintf(`200 [{"subject":"s%d","version":1}]`, i))
+		}
+		w.expect("POST /subjects/last/versions", record("Last"), fmt.Sprintf(`"id":%d,`, len(responses)+2))
+	})
+}
+
+func TestCluster_ReadsByIDOutliveTheLeader(t *testing.T) {
+	run(t, 3, broker.Config{}, func(w *world) {
+		w.expect("POST /subjects/a/versions", record("R"), "200")
+		survivor := w.schemasPartition().Leader%3 + 1
+		w.urls = w.urls[survivor-1 : survivor]
+		w.expect("GET /subjects", "", `200 ["a"]`)
+		w.must(w.cluster.Controls().IsolateNode(w.Context(), survivor))
+		w.expect("GET /schemas/ids/1", "", "200")
+		w.expect("GET /schemas/ids/2", "", `500 {"error_code":50001,`)
+		w.expect("POST /subjects/b/versions", record("B"), `500 {"error_code":50001,`)
+		w.must(w.cluster.Controls().HealNode(w.Context(), survivor))
+		w.expect("POST /subjects/b/versions", record("B"), `200 {"id":2,`)
+	})
+}
+
+func TestCluster_ResetAndSnapshots(t *testing.T) {
+	run(t, 3, broker.Config{}, func(w *world) {
+		w.expect("POST /subjects/saved/versions", record("Saved"), `"id":1,`)
+		w.must(w.cluster.Controls().SaveSnapshot(w.Context(), "s"))
+		w.must(w.cluster.Nodes()[0].Reset(w.Context()))
+		for range w.urls {
+			w.expect("GET /schemas/ids/1", "", "40403")
+		}
+		w.expect("POST /subjects/later/versions", record("Later"), `"id":1,`)
+		w.must(w.cluster.Controls().RestoreSnapshot(w.Context(), "s"))
+		for range w.urls {
+			w.expect("GET /subjects", "", `200 ["saved"]`)
+		}
+	})
+}
+
+func TestTopic_RecordsOfOtherWritersCount(t *testing.T) {
+	run(t, 1, broker.Config{}, func(w *world) {
+		// The client's request creates the topic, which must then be the registry's kind.
+		producer := w.kafka(kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("_schemas"))
+		w.must(producer.ProduceSync(w.Context(),
+			kgo.KeyStringRecord("not", "ours"),
+			kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}`, `{"subject":"a","version":1,"id":41,"schema":"unparsable"}`),
+		).FirstErr())
+		w.expect("GET /schemas/ids/41/schema", "", "200 unparsable")
+		w.expect("POST /subjects/a/versions", record("R"), "Cannot parse the stored version 1")
+		w.expect("POST /subjects/b/versions", record("R"), `200 {"id":42,`)
+	})
+}
+
+func TestTopic_WithRetentionIsRefused(t *testing.T) {
+	run(t, 1, broker.Config{}, func(w *world) {
+		w.createTopic("_schemas", 1)
+		w.expect("POST /subjects/a/versions", record("R"), "cleanup.policy=compact")
+	})
+}
+
+func TestTopic_IsNotSharedWithConfluentsServer(t *testing.T) {
+	run(t, 3, broker.Config{Overrides: map[string]string{"offsets.topic.num.partitions": "2"}}, func(w *world) {
+		w.expect("POST /subjects/a/versions", record("A"), "200")
+		joined := make(chan struct{})
+		other := w.kafka(kgo.ConsumerGroup("schema-registry"), kgo.GroupProtocol("sr"), kgo.ConsumeTopics("_schemas"), kgo.DisableAutoCommit(),
+			kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { close(joined) }))
+		<-joined
+		for range w.urls {
+			w.expect("POST /subjects/b/versions", record("B"), "Another registry writes")
+		}
+		w.expect("POST /subjects/a/versions", record("A"), "200")
+		other.Close()
+		w.expect("POST /subjects/b/versions", record("B"), "200")
+	})
+}

@@ -1,0 +1,167 @@
+package registry
+
+// The routes below /schemas.
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"sluice/broker/internal/registry/catalog"
+	"sluice/internal/acl"
+	"sluice/internal/schema/format"
+	"sluice/internal/schema/wire"
+)
+
+// patience is how long a read by ID waits for the latest catalog before it tries the cached one.
+// ClickHouse gives up after a second.
+const patience = 500 * time.Millisecond
+
+// readImmutable returns the versions that find selects and the caller may read. What an ID stands for
+// never changes, so consumers keep working from the cached catalog while the log has no leader.
+func (c *call) readImmutable(find func(*catalog.Catalog) ([]*catalog.Version, error)) (*catalog.Catalog, []*catalog.Version, error) {
+	soon, cancel := context.WithTimeout(c.ctx, patience)
+	defer cancel()
+	state, err := c.Store.Latest(soon)
+	if err != nil {
+		state, _ = c.Store.Cached()
+	}
+	if err != nil && (state == nil || !finds(state, find)) {
+		state, err = c.Store.Latest(c.ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	versions, err := find(state)
+	if err != nil {
+		return nil, nil, err
+	}
+	first := versions[0].Subject
+	versions = c.visible(versions)
+	if len(versions) == 0 {
+		_ = c.require(acl.Describe, first) // audits the denial; its message would reveal the subject
+		return nil, nil, catalog.Errorf(catalog.Forbidden, "%s lacks the %s permission on every subject that has this schema.", c.actor.Principal, acl.Describe)
+	}
+	return state, versions, nil
+}
+
+func finds(state *catalog.Catalog, find func(*catalog.Catalog) ([]*catalog.Version, error)) bool {
+	_, err := find(state)
+	return err == nil
+}
+
+func (c *call) hint() string { return catalog.Within(c.context, c.query.Get("subject")) }
+
+func (c *call) readID() (*catalog.Catalog, []*catalog.Version, error) {
+	id, err := strconv.ParseInt(c.path["id"], 10, 32)
+	if err != nil {
+		return nil, nil, statusError(http.StatusNotFound)
+	}
+	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, error) {
+		return state.ByID(int32(id), state.Dealias(c.hint()))
+	})
+}
+
+func (c *call) readGUID() (*catalog.Catalog, []*catalog.Version, error) {
+	guid, err := wire.ParseGUID(c.path["guid"])
+	if err != nil {
+		return nil, nil, catalog.Errorf(catalog.SchemaNotFound, "Schema %s not found", c.path["guid"])
+	}
+	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, error) { return state.ByGUID(guid) })
+}
+
+// describeOne describes a schema by one of its versions: a live one of the hinted subject if possible.
+func (c *call) describeOne(state *catalog.Catalog, versions []*catalog.Version) (versionBody, error) {
+	hint := c.hint()
+	i := slices.IndexFunc(versions, func(v *catalog.Version) bool { return v.Subject == hint && !v.Deleted })
+	if i < 0 {
+		i = slices.IndexFunc(versions, func(v *catalog.Version) bool { return !v.Deleted })
+	}
+	v := versions[max(i, 0)]
+	described, err := c.describe(state, v)
+	described.ID = nil
+	if c.flag("fetchMaxId") {
+		described.MaxID = state.HighestID(catalog.ContextOf(v.Subject))
+	}
+	return described, err
+}
+
+func (c *call) getByID() (any, error) {
+	state, versions, err := c.readID()
+	if err != nil {
+		return nil, err
+	}
+	return c.describeOne(state, versions)
+}
+
+func (c *call) getTextByID() (any, error) {
+	state, versions, err := c.readID()
+	if err != nil {
+		return nil, err
+	}
+	described, err := c.describeOne(state, versions)
+	return rawBody(described.Text), err
+}
+
+func (c *call) getByGUID() (any, error) {
+	state, versions, err := c.readGUID()
+	if err != nil {
+		return nil, err
+	}
+	return c.describeOne(state, versions)
+}
+
+func (c *call) listVersionsOfID() (any, error) {
+	_, versions, err := c.readID()
+	var places []subjectVersion
+	for _, v := range versions {
+		if !v.Deleted || c.flag("deleted") {
+			places = append(places, subjectVersion{v.Subject, v.Number})
+		}
+	}
+	return page(c, places), err
+}
+
+func (c *call) listSubjectsOfID() (any, error) {
+	_, versions, err := c.readID()
+	var subjects []string
+	for _, v := range versions {
+		if !v.Deleted || c.flag("deleted") {
+			subjects = append(subjects, v.Subject)
+		}
+	}
+	return page(c, slices.Compact(subjects)), err
+}
+
+func (c *call) listIDsOfGUID() (any, error) {
+	_, versions, err := c.readGUID()
+	var ids []contextID
+	for _, v := range versions {
+		if id := (contextID{catalog.ContextOf(v.Subject), v.ID}); !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+func (c *call) listTypes() (any, error) { return format.Types(), nil }
+
+func (c *call) listSchemas() (any, error) {
+	latest, err := c.Store.Latest(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	var selected []*catalog.Version
+	for _, subject := range latest.Subjects(c.prefix(), catalog.WithDeleted) {
+		versions, _ := latest.Versions(subject, c.filter())
+		if c.flag("latestOnly") {
+			versions = versions[max(0, len(versions)-1):]
+		}
+		if c.maySee(subject) {
+			selected = append(selected, versions...)
+		}
+	}
+	return versionList(page(c, selected)), nil
+}

@@ -1,0 +1,137 @@
+package registry
+
+// The routes of configs, modes and contexts, and those that describe the server.
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/broker/internal/registry/catalog"
+)
+
+// apiVersion is the release of Confluent's server whose API this one follows.
+const apiVersion = "8.3.1"
+
+func (c *call) readScope() (*catalog.Catalog, error) {
+	if err := c.requireSight(c.scope()); err != nil {
+		return nil, err
+	}
+	return c.Store.Latest(c.ctx)
+}
+
+func (c *call) getConfig() (any, error) {
+	latest, err := c.readScope()
+	switch {
+	case err != nil:
+		return nil, err
+	case c.flag("defaultToGlobal"), c.path["subject"] == "":
+		return latest.EffectiveConfig(c.scope()), nil
+	}
+	return latest.Config(c.scope())
+}
+
+func (c *call) updateConfig() (any, error) {
+	var update, echo catalog.ConfigUpdate
+	if err := c.requireSettings(c.scope()); err != nil {
+		return nil, err
+	}
+	if err := c.decode(&update); err != nil {
+		return nil, err
+	}
+	err := c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
+		echo, records, err = latest.UpdateConfig(c.scope(), update)
+		return c.scope(), "updated the config: " + echo.String(), records, err
+	})
+	return echo, err
+}
+
+func (c *call) deleteConfig() (any, error) {
+	if err := c.requireSettings(c.scope()); err != nil {
+		return nil, err
+	}
+	var old catalog.Config
+	err := c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
+		old, records, err = latest.DeleteConfig(c.scope())
+		return c.scope(), "deleted the config", records, err
+	})
+	return old, err
+}
+
+func (c *call) getMode() (any, error) {
+	latest, err := c.readScope()
+	switch {
+	case err != nil:
+		return nil, err
+	case c.flag("defaultToGlobal"), c.path["subject"] == "":
+		return modeBody{latest.EffectiveMode(c.scope())}, nil
+	}
+	mode, err := latest.Mode(c.scope())
+	return modeBody{mode}, err
+}
+
+func (c *call) setMode() (any, error) {
+	var body modeBody
+	if err := c.requireSettings(c.scope()); err != nil {
+		return nil, err
+	}
+	if err := c.decode(&body); err != nil {
+		return nil, err
+	}
+	mode, err := catalog.ParseMode(string(body.Mode))
+	if err == nil && mode == catalog.Import { // an import chooses IDs, which all subjects share
+		err = c.requireCluster()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return body, c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
+		records, err = latest.SetMode(c.scope(), mode, c.flag("force"))
+		return c.scope(), "set the mode to " + string(mode), records, err
+	})
+}
+
+func (c *call) deleteMode() (any, error) {
+	if err := c.requireSettings(c.scope()); err != nil {
+		return nil, err
+	}
+	var old modeBody
+	err := c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
+		old.Mode, records, err = latest.DeleteMode(c.scope(), c.flag("recursive"))
+		return c.scope(), "deleted the mode", records, err
+	})
+	return old, err
+}
+
+func (c *call) listContexts() (any, error) {
+	latest, err := c.Store.Latest(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	other := func(context string) bool { return !strings.HasPrefix(context, c.query.Get("contextPrefix")) }
+	return page(c, slices.DeleteFunc(latest.Contexts(), other)), nil
+}
+
+func (c *call) deleteContext() (any, error) {
+	if err := c.requireCluster(); err != nil {
+		return nil, err
+	}
+	context := contextNamed(c.path["context"])
+	return noContent{}, c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
+		records, err = latest.DeleteContext(context)
+		return catalog.Qualify(context, ""), "deleted the context", records, err
+	})
+}
+
+func (c *call) root() (any, error) { return struct{}{}, nil }
+
+// noAssociations makes serializers fall back to the subject that the topic's name gives.
+func (c *call) noAssociations() (any, error) { return []struct{}{}, nil }
+
+func (c *call) clusterID() (any, error) {
+	clusters := map[string]string{"kafka-cluster": c.ClusterID, "schema-registry-cluster": "schema-registry"}
+	return map[string]any{"scope": map[string]any{"path": []string{}, "clusters": clusters}, "id": ""}, nil
+}
+
+func (c *call) serverVersion() (any, error) {
+	return map[string]string{"version": apiVersion, "commitId": "sluice-" + c.Version}, nil
+}

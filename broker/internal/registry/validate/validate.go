@@ -1,0 +1,198 @@
+// Package validate checks that produced records have schemas of their topic's subjects.
+//
+// A batch is accepted on the cached catalog, without a wait. It is refused for an unknown schema only
+// on the latest one, so a producer can use a schema as soon as any node has registered it.
+//
+// A Validator is safe for concurrent use.
+package validate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/registry/catalog"
+	"sluice/broker/internal/registry/parsecache"
+	"sluice/broker/internal/registry/store"
+	"sluice/internal/schema"
+	"sluice/internal/schema/wire"
+	"sluice/protocol/record"
+)
+
+const (
+	// maxAge is the age at which a batch starts a refresh of the catalog, so that a permanent deletion
+	// on another node takes effect.
+	maxAge = time.Second
+	// maxWait is how long a batch, and with it its connection, waits for the latest catalog.
+	maxWait = 2 * time.Second
+	// maxRecordErrors ends the check of a batch that is refused anyway.
+	maxRecordErrors = 100
+)
+
+// ErrUnavailable means that the batch has a schema that may be registered. The producer should retry.
+var ErrUnavailable = errors.New("the schemas cannot be read")
+
+// Validator checks the batches of one broker.
+type Validator struct {
+	Store   *store.Store
+	Schemas *parsecache.Cache
+}
+
+// Check checks a well-formed batch. The error is a *record.Invalid, or wraps ErrUnavailable.
+func (v *Validator) Check(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch) error {
+	if cached, age := v.Store.Cached(); cached != nil {
+		if age > maxAge {
+			v.Store.Refresh()
+		}
+		if unknown, err := v.check(cached, topic, rules, batch); !unknown {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	latest, err := v.Store.Latest(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	_, err = v.check(latest, topic, rules, batch)
+	return err
+}
+
+// check also reports whether a newer catalog could change the verdict on some record.
+func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.SchemaValidation, batch record.Batch) (unknown bool, _ error) {
+	key := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Key, isKey: true, name: "key", header: wire.KeyHeader}
+	value := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Value, name: "value", header: wire.ValueHeader}
+	var refused []record.RecordError
+	index := int32(0)
+	for r, err := range batch.Records(0) {
+		if err != nil {
+			return false, &record.Invalid{Kind: record.KindInvalidRecord, Message: "the records cannot be checked against their schemas: " + err.Error()}
+		}
+		err = key.check(r.Key, r.Headers)
+		if err == nil {
+			err = value.check(r.Value, r.Headers)
+		}
+		if err != nil {
+			refused = append(refused, record.RecordError{BatchIndex: index, Message: err.Error()})
+		}
+		if len(refused) == maxRecordErrors {
+			break
+		}
+		index++
+	}
+	if refused == nil {
+		return false, nil
+	}
+	message := fmt.Sprintf("record %d of the batch fails the schema validation of topic %s: %s", refused[0].BatchIndex, topic, refused[0].Message)
+	return key.unknown || value.unknown, &record.Invalid{Kind: record.KindInvalidRecord, Message: message, RecordErrors: refused}
+}
+
+// A part checks the keys or the values of one batch.
+type part struct {
+	schemas      *parsecache.Cache
+	catalog      *catalog.Catalog
+	topic        string
+	rule         config.SchemaRule
+	isKey        bool
+	name, header string
+
+	last    *known              // the schema of the previous record, which most records repeat; or nil
+	seen    map[wire.Ref]*known // the other schemas of the batch
+	unknown bool                // some record's schema was missing from the catalog or from its subject
+}
+
+// known is a schema that the catalog has.
+type known struct {
+	ref    wire.Ref
+	id     int32
+	parsed schema.Schema // nil unless the rule looks into payloads
+	// admitted means that the subject of recordName holds the schema.
+	admitted   bool
+	recordName string
+}
+
+// check lets null pass, because a tombstone has no schema.
+func (p *part) check(data []byte, headers []record.Header) error {
+	if !p.rule.ID || data == nil {
+		return nil
+	}
+	var header []byte
+	for i := range headers {
+		if headers[i].Key == p.header { // deserializers read the last one
+			header = headers[i].Value
+		}
+	}
+	ref, payload, err := wire.Split(data, header)
+	if err != nil {
+		return fmt.Errorf("the %s has no schema: %w", p.name, err)
+	}
+	if p.last == nil || p.last.ref != ref {
+		p.last, err = p.find(ref)
+		if err != nil {
+			return err
+		}
+	}
+	if err := p.checkSubject(p.last, payload); err != nil {
+		return err
+	}
+	if !p.rule.Payload {
+		return nil
+	}
+	if err := p.last.parsed.Validate(payload); err != nil {
+		return fmt.Errorf("the %s does not match its schema, %s: %w", p.name, ref, err)
+	}
+	return nil
+}
+
+func (p *part) find(ref wire.Ref) (*known, error) {
+	if k := p.seen[ref]; k != nil {
+		return k, nil
+	}
+	id, found := ref.ID, true
+	if ref.HasGUID {
+		id, found = p.catalog.IDOf(ref.GUID)
+	}
+	version := p.catalog.Any(id)
+	if !found || version == nil {
+		p.unknown = true
+		return nil, fmt.Errorf("the %s's schema, %s, is not registered", p.name, ref)
+	}
+	k := &known{ref: ref, id: id}
+	if p.rule.Payload || p.rule.Strategy.UsesRecordName() {
+		var err error
+		k.parsed, err = p.catalog.Parse(p.schemas.Parse, version)
+		if err != nil {
+			return nil, fmt.Errorf("the %s's schema, %s, cannot be parsed", p.name, ref) // the cause may quote a subject that the producer may not read
+		}
+	}
+	if p.last != nil || p.seen != nil { // a batch of one schema needs no map
+		if p.seen == nil {
+			p.seen = map[wire.Ref]*known{}
+		}
+		p.seen[ref] = k
+	}
+	return k, nil
+}
+
+func (p *part) checkSubject(k *known, payload []byte) (err error) {
+	var recordName string
+	if p.rule.Strategy.UsesRecordName() {
+		recordName, err = k.parsed.RecordName(payload)
+		if err != nil {
+			return fmt.Errorf("the %s has no record name for %s: %w", p.name, p.rule.Strategy, err)
+		}
+	}
+	if k.admitted && k.recordName == recordName {
+		return nil
+	}
+	subject := p.rule.Strategy.Subject(p.topic, p.isKey, recordName)
+	if p.catalog.Holding(p.catalog.Dealias(subject), k.id) == nil {
+		p.unknown = true
+		return fmt.Errorf("the %s's schema, %s, is not registered under the subject %s", p.name, k.ref, subject)
+	}
+	k.admitted = true
+	k.recordName = recordName
+	return nil
+}
