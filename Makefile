@@ -344,7 +344,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, and
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -395,6 +395,14 @@ full-queues: build ## queue models, the example workers, SQS clients, and compar
 .PHONY: bench-queues
 bench-queues: build ## the queue benchmarks that match BENCH
 	$(COMPAT) go test -p 1 ./queues ./sqs -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
+
+full-schemas: build ## the schema registry's model, its history under kills, and real clients
+	go test -count=1 ./broker/internal/registry/catalog -run TestModel -rapid.checks 5000 -rapid.steps 60
+	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestSchemasUnderFaults -v -args -rounds 12
+
+.PHONY: bench-schemas
+bench-schemas: build ## the schema registry's benchmarks that match BENCH
+	$(COMPAT) go test -timeout 30m ./registry -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s

@@ -5,9 +5,7 @@ import (
 	"crypto/rand"
 	"flag"
 	"fmt"
-	"os"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -40,20 +38,11 @@ func (l load) body() []byte {
 	return body
 }
 
-func cpuSeconds(b *testing.B, pid int) float64 {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	must(b)(err)
-	var user, system float64
-	_, fields, _ := strings.Cut(string(stat), ") ")
-	must(b)(fmt.Sscan(strings.Join(strings.Fields(fields)[11:13], " "), &user, &system))
-	return (user + system) / 100
-}
-
 // measure reports a run's rates and returns its jobs per broker CPU second.
 func (l load) measure(b *testing.B, name string, pid int, run func()) float64 {
-	before, started := cpuSeconds(b, pid), time.Now()
+	before, started := sluicetest.CPUSeconds(b, pid), time.Now()
 	run()
-	rate := float64(l.jobs) / (cpuSeconds(b, pid) - before)
+	rate := float64(l.jobs) / (sluicetest.CPUSeconds(b, pid) - before)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(rate, name+"-jobs/cpu-s")
 	b.ReportMetric(float64(l.jobs)/time.Since(started).Seconds(), name+"-jobs/s")

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -61,9 +60,9 @@ func measure(b *testing.B, name string, start func(*testing.B) (string, *sluicet
 		return err
 	})
 	runJobs(b, client, queue.QueueUrl)
-	before, began := cpuSeconds(b, server.PID()), time.Now()
+	before, began := sluicetest.CPUSeconds(b, server.PID()), time.Now()
 	runJobs(b, client, queue.QueueUrl)
-	used := cpuSeconds(b, server.PID()) - before
+	used := sluicetest.CPUSeconds(b, server.PID()) - before
 	b.ReportMetric(float64(*jobs)/used, name+"-jobs/cpu-s")
 	b.ReportMetric(float64(*jobs)/time.Since(began).Seconds(), name+"-jobs/s")
 	return used
@@ -106,11 +105,4 @@ func runBatch(ctx context.Context, client *sqs.Client, url *string) error {
 		return fmt.Errorf("deleting: %+v, %v", removed, err)
 	}
 	return nil
-}
-
-func cpuSeconds(b *testing.B, pid int) float64 {
-	_, stat, _ := strings.Cut(string(must(os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)))(b)), ") ")
-	var userTicks, systemTicks float64
-	must(fmt.Sscan(strings.Join(strings.Fields(stat)[11:13], " "), &userTicks, &systemTicks))(b)
-	return (userTicks + systemTicks) / 100
 }

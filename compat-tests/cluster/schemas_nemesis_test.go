@@ -1,0 +1,161 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+const (
+	registryClients  = 5
+	registrySubjects = 3
+)
+
+// TestSchemasUnderFaults kills brokers while clients, which choose a node at random for each request,
+// register schemas and count versions. The history must be linearizable: as if one registry, which
+// forgets nothing, had served each request at one moment.
+func TestSchemasUnderFaults(t *testing.T) {
+	seed := cmp.Or(*seed, uint64(time.Now().UnixNano()))
+	t.Logf("-rounds %d -seed %d", *rounds, seed)
+	hosts := sluicetest.LoopbackHosts(t, 3)
+	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
+	h := &registryHistory{t: t, began: time.Now()}
+	for i, p := range cluster.Nodes {
+		address := net.JoinHostPort(hosts[i].IP, "8081")
+		p.Args = append(p.Args, "--schema-registry", address)
+		client, err := sr.NewClient(sr.URLs("http://" + address))
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.nodes = append(h.nodes, client)
+	}
+	cluster.Launch()
+	cluster.WaitReady()
+	kills := slices.DeleteFunc(slices.Clone(harms), func(h harm) bool { return !strings.HasPrefix(h.name, "kill") })
+	n := &nemesis{trial: &trial{Cluster: cluster, client: open(t, cluster.Bootstrap())}, random: rand.New(rand.NewPCG(seed, 0)), harms: kills}
+	t.Cleanup(n.client.Close)
+	t.Cleanup(func() { n.keepData(t) })
+	if _, err := kadm.NewClient(n.client).CreateTopic(t.Context(), partitions, 3, nil, topic); err != nil { // "kill a leader" looks at it
+		t.Fatal(err)
+	}
+	if result := h.nodes[0].SetCompatibility(t.Context(), sr.SetCompatibility{Level: sr.CompatNone}); result[0].Err != nil {
+		t.Fatal(result[0].Err)
+	}
+
+	var clients sync.WaitGroup
+	t.Cleanup(clients.Wait)
+	working, stop := context.WithCancel(t.Context())
+	defer stop()
+	for id := range registryClients {
+		clients.Go(func() { h.work(working, id, rand.New(rand.NewPCG(seed, uint64(id)+1))) })
+	}
+	for round := range *rounds {
+		before := h.completed.Load()
+		sluicetest.Until(t, 3*progressLimit, "progress", func() bool { return h.completed.Load() > before+50 })
+		t.Logf("round %d: %s", round+1, n.harm(t))
+	}
+	stop()
+	clients.Wait()
+	if result := porcupine.CheckOperationsTimeout(registryModel, h.operations, 5*time.Minute); result != porcupine.Ok {
+		t.Fatalf("the history of %d requests: %s", len(h.operations), result)
+	}
+	t.Logf("%d requests are linearizable", len(h.operations))
+}
+
+// A registryRequest registers a numbered schema or, with schema 0, counts a subject's versions.
+type registryRequest struct{ subject, schema int }
+
+// registryResponse has the ID and the version of a registration, or only the count as the version.
+type registryResponse struct{ id, version int }
+
+// registryState lists schemas in the order of their IDs, and of their versions in each subject.
+type registryState struct {
+	ids      []int
+	subjects [registrySubjects][]int
+}
+
+var registryModel = porcupine.Model{
+	Init: func() any { return registryState{} },
+	Step: func(state, input, output any) (bool, any) {
+		s, request := state.(registryState), input.(registryRequest)
+		versions := &s.subjects[request.subject]
+		if request.schema == 0 {
+			return output == registryResponse{version: len(*versions)}, s
+		}
+		want := registryResponse{numberIn(&s.ids, request.schema), numberIn(versions, request.schema)}
+		return output == want, s
+	},
+	// Each response fixes a position, so the same requests always lead to the same lists.
+	Equal: func(a, b any) bool { return len(a.(registryState).ids) == len(b.(registryState).ids) },
+}
+
+// numberIn returns a schema's position from 1, after adding it to a copy of the list if necessary.
+func numberIn(list *[]int, schema int) int {
+	if !slices.Contains(*list, schema) {
+		*list = append(slices.Clip(*list), schema)
+	}
+	return slices.Index(*list, schema) + 1
+}
+
+type registryHistory struct {
+	t         *testing.T
+	began     time.Time
+	nodes     []*sr.Client
+	completed atomic.Int64
+
+	mu         sync.Mutex
+	operations []porcupine.Operation
+}
+
+// work repeats each request until it succeeds. A registration is idempotent, so its attempts count as one.
+func (h *registryHistory) work(working context.Context, id int, random *rand.Rand) {
+	for working.Err() == nil {
+		request := registryRequest{subject: random.IntN(registrySubjects)}
+		if random.IntN(3) > 0 { // the clients draw from a few schemas, so that they often race for one
+			request.schema = 1 + int(h.completed.Load())/3 + random.IntN(3)
+		}
+		called := time.Since(h.began)
+		var response registryResponse
+		for err := errors.ErrUnsupported; err != nil; {
+			select {
+			case <-h.t.Context().Done():
+				return
+			case <-time.After(time.Duration(random.IntN(40)) * time.Millisecond):
+			}
+			response, err = h.send(h.nodes[random.IntN(len(h.nodes))], request)
+		}
+		operation := porcupine.Operation{ClientId: id, Input: request, Output: response, Call: int64(called), Return: int64(time.Since(h.began))}
+		h.mu.Lock()
+		h.operations = append(h.operations, operation)
+		h.mu.Unlock()
+		h.completed.Add(1)
+	}
+}
+
+func (h *registryHistory) send(node *sr.Client, r registryRequest) (registryResponse, error) {
+	subject := fmt.Sprint("subject-", r.subject)
+	if r.schema != 0 {
+		created, err := node.CreateSchema(h.t.Context(), subject, sr.Schema{Schema: fmt.Sprintf(`{"type":"fixed","name":"F","size":%d}`, r.schema)})
+		return registryResponse{created.ID, created.Version}, err
+	}
+	versions, err := node.SubjectVersions(h.t.Context(), subject)
+	if refusal, ok := errors.AsType[*sr.ResponseError](err); ok && refusal.ErrorCode == sr.ErrSubjectNotFound.Code {
+		err = nil
+	}
+	return registryResponse{version: len(versions)}, err
+}
