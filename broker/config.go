@@ -74,6 +74,10 @@ type Config struct {
 	// selects a free port.
 	SchemaRegistry string
 
+	// TieredStorage is the object store for tiered topics: s3://BUCKET/PREFIX or file:///DIR
+	// (docs/operate/tiered-storage.md). It replaces sluice.tiered.storage when it is not empty.
+	TieredStorage string
+
 	// Network, if set, replaces the system's network; listeners then need an explicit host such as
 	// localhost. Together with Ephemeral it lets the broker run inside a testing/synctest bubble.
 	Network *memnet.Network
@@ -172,6 +176,10 @@ func (c Config) load() (*config.Broker, error) {
 			sources.Overrides[e.key] = address
 			sources.Flags[e.key] = e.flag
 		}
+	}
+	if c.TieredStorage != "" {
+		sources.Overrides[config.TieredStorageKey] = c.TieredStorage
+		sources.Flags[config.TieredStorageKey] = "--tiered-storage"
 	}
 	if c.PublishedPort < 0 || c.PublishedPort > 65535 {
 		return nil, fmt.Errorf("published port %d: want one from 1 to 65535", c.PublishedPort)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"slices"
 	"sync"
 
@@ -42,6 +43,9 @@ import (
 // fetch.max.bytes caps. The first batch is always returned whole. In a session, partitions that
 // returned records move to the back.
 //
+// Offloaded records come from the cache of tiered storage (fetch_remote.go). A follower gets
+// OFFSET_MOVED_TO_TIERED_STORAGE for them.
+//
 // Differences from Apache Kafka: total session memory is limited, and beyond the limit clients get
 // no session. A sessionless request with more than 1,000 unknown partitions does not wait.
 
@@ -69,6 +73,7 @@ func (h *Handlers) fetch(c *Context, request *kmsg.FetchRequest) Reply {
 		return Hangup("large fetch session while responses use too much memory (queued.max.request.bytes)")
 	}
 	f.read()
+	f.extendForRemote()
 	if f.respondsNow() {
 		if f.isLegacy() {
 			return f.finishLegacy(true)
@@ -103,6 +108,7 @@ type fetchCall struct {
 	parts   *fetchParts // as the session's partitions, in order; nil while parked
 	bytes   int64       // total size of the slices
 	failed  bool        // respond now: an error, a diverging epoch or a preferred replica
+	loading bool        // some partition's records are being downloaded from tiered storage
 	readers int         // number of readable partitions
 
 	watching []watchedPart // while parked
@@ -193,6 +199,7 @@ func (f *fetchCall) read() {
 	partitions := f.pending()
 	f.parts = newFetchParts(len(partitions))
 	f.bytes, f.failed, f.readers = 0, false, f.session.Len()-len(partitions)
+	f.loading = false
 	left := int64(f.maxBytes)
 	for i, p := range partitions {
 		part := &f.parts.all[i]
@@ -303,6 +310,10 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	f.watch(part, &q)
 	var err error
 	part.result, part.slice, err = part.replica.Read(q)
+	if err != nil && errors.As(err, new(*partition.Loading)) {
+		f.loading = true
+		err = nil
+	}
 	if err == nil && limit < 0 && part.slice.FirstBatchBytes > 0 {
 		err = kerr.UnknownServerError
 	}
@@ -313,7 +324,7 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 	if err == nil && f.isolation == partition.ReadCommitted && part.result.Diverging == nil {
 		part.committed = true
 		if part.slice.Bytes > 0 {
-			part.aborted, err = abortedIn(part, p.FetchOffset)
+			part.aborted, err = abortedIn(part)
 		}
 	}
 	if err != nil {
@@ -327,7 +338,11 @@ func (f *fetchCall) readPart(part *fetchPart, limit int64) {
 
 // abortedIn lists the aborted transactions that overlap a part. It looks up the slice's end offset
 // only if the log has any, which is rare.
-func abortedIn(part *fetchPart, fetchOffset int64) ([]partlog.AbortedTransaction, error) {
+func abortedIn(part *fetchPart) ([]partlog.AbortedTransaction, error) {
+	if remote := part.slice.Remote(); remote != nil {
+		return remote.Aborted, nil
+	}
+	fetchOffset := part.slice.FetchOffset
 	if !part.replica.HasAborted(fetchOffset) {
 		return nil, nil
 	}
@@ -444,6 +459,7 @@ func (f *fetchCall) Ready(key delayed.Key) bool {
 // regardless of min_bytes.
 func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 	waiting := partition.ReadQuery{Offset: w.fetchOffset, LeaderEpoch: w.leaderEpoch, Isolation: f.isolation, AnyReplica: f.anyReplica}
+	waiting.Delayed, waiting.MaxBytes, waiting.AtLeastOne = true, int(w.maxBytes), true
 	if f.follower != partition.NoBroker {
 		waiting.Follower = &partition.FollowerFetch{Broker: f.follower}
 	}
@@ -464,7 +480,7 @@ func (f *fetchCall) refresh(w *watchedPart) (now bool) {
 		Isolation: f.isolation, AnyReplica: f.anyReplica,
 	}
 	_, slice, err := w.replica.Read(query)
-	if err != nil {
+	if err != nil || slice.Remote() != nil {
 		return true
 	}
 	defer slice.Close()

@@ -19,7 +19,7 @@ import (
 //	7   -3, the record with the largest timestamp (KIP-734)
 //	8   -4, the first offset on the leader's own disk (KIP-405): without tiered storage the log start
 //	9   -5, the last tiered offset (KIP-1005): without tiered storage none
-//	10  timeout, for tiered storage
+//	10  timeout, for searches in tiered storage
 //	11  -6, the first offset that waits to be tiered (KIP-1023): without tiered storage none
 //
 // A search by time finds the record, not its batch: the smallest offset with that timestamp or a
@@ -37,6 +37,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 		query.Isolation = partition.ReadCommitted
 	}
 	reported, twice := map[topicPartition]bool{}, duplicatePartitions(request)
+	var searches []func(waitMs int64) // those that may wait for tiered storage
 	response := kmsg.NewPtrListOffsetsResponse()
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(request.Topics))
 	for i := range request.Topics {
@@ -52,28 +53,28 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 			answered.Partitions = append(answered.Partitions, kmsg.NewListOffsetsResponseTopicPartition())
 			a := &answered.Partitions[len(answered.Partitions)-1]
 			a.Partition = q.Partition
-			found := partition.TimestampOffset{Offset: record.NoOffset, TimestampMs: record.NoTimestamp, LeaderEpoch: record.NoLeaderEpoch}
-			var err error
 			switch {
 			case twice[key]:
-				err = kerr.InvalidRequest
-			case !servesTimestamp(q.Timestamp, c.Version):
-				err = kerr.UnsupportedVersion
-			case c.Version == 0:
-				a.OldStyleOffsets, err = h.listOffsetsV0(asked.Topic, q, query)
+				c.answerOffset(a, noOffset, kerr.InvalidRequest)
+			// A follower of a tiered topic needs -4 and -5 at any metadata.version.
+			case !servesTimestamp(q.Timestamp, c.Version) && (request.ReplicaID < 0 || !h.isTiered(asked.Topic)):
+				c.answerOffset(a, noOffset, kerr.UnsupportedVersion)
+			case h.mayBlock(c, asked.Topic, q.Timestamp):
+				searches = append(searches, func(waitMs int64) {
+					query := query
+					query.WaitMs = waitMs
+					h.listOffset(c, asked.Topic, q, query, a)
+				})
 			default:
-				query.TimestampMs, query.LeaderEpoch = q.Timestamp, record.LeaderEpoch(q.CurrentLeaderEpoch)
-				found, err = h.listOffset(asked.Topic, q.Partition, query, found)
+				h.listOffset(c, asked.Topic, q, query, a)
 			}
-			a.ErrorCode = c.code(err)
-			if a.ErrorCode == kerr.OffsetNotAvailable.Code && c.Version < 5 {
-				a.ErrorCode = kerr.LeaderNotAvailable.Code
-			}
-			a.Timestamp, a.Offset, a.LeaderEpoch = found.TimestampMs, found.Offset, int32(found.LeaderEpoch)
 		}
 		if len(answered.Partitions) > 0 {
 			response.Topics = append(response.Topics, answered)
 		}
+	}
+	if len(searches) > 0 {
+		return h.searchRemote(c, request, response, searches)
 	}
 	return Respond(response)
 }
@@ -95,16 +96,34 @@ func refusedListOffsets(request *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsRespo
 	return response
 }
 
-func (h *Handlers) listOffset(topic string, index int32, query partition.OffsetQuery, none partition.TimestampOffset) (partition.TimestampOffset, error) {
-	replica, err := h.Replicas.Get(topic, index)
-	if err != nil {
-		return none, err
+var noOffset = partition.TimestampOffset{Offset: record.NoOffset, TimestampMs: record.NoTimestamp, LeaderEpoch: record.NoLeaderEpoch}
+
+// listOffset fills in the answer for one partition.
+func (h *Handlers) listOffset(c *Context, topic string, q *kmsg.ListOffsetsRequestTopicPartition, query partition.OffsetQuery, a *kmsg.ListOffsetsResponseTopicPartition) {
+	if c.Version == 0 {
+		var err error
+		a.OldStyleOffsets, err = h.listOffsetsV0(topic, q, query)
+		c.answerOffset(a, noOffset, err)
+		return
 	}
-	found, err := replica.ListOffset(query)
-	if err != nil {
-		return none, err
+	query.TimestampMs, query.LeaderEpoch = q.Timestamp, record.LeaderEpoch(q.CurrentLeaderEpoch)
+	found := noOffset
+	replica, err := h.Replicas.Get(topic, q.Partition)
+	if err == nil {
+		found, err = replica.ListOffset(query)
 	}
-	return found, nil
+	c.answerOffset(a, found, err)
+}
+
+func (c *Context) answerOffset(a *kmsg.ListOffsetsResponseTopicPartition, found partition.TimestampOffset, err error) {
+	if err != nil {
+		found = noOffset
+	}
+	a.ErrorCode = c.code(err)
+	if a.ErrorCode == kerr.OffsetNotAvailable.Code && c.Version < 5 {
+		a.ErrorCode = kerr.LeaderNotAvailable.Code
+	}
+	a.Timestamp, a.Offset, a.LeaderEpoch = found.TimestampMs, found.Offset, int32(found.LeaderEpoch)
 }
 
 // duplicatePartitions finds the partitions that the request names more than once.

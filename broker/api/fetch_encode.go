@@ -69,7 +69,7 @@ func (f *fetchCall) finish() Reply {
 // updateSession records a partition's result in the session and reports whether the response must include
 // it.
 func (f *fetchCall) updateSession(part *fetchPart) bool {
-	if part.code != 0 {
+	if part.code != 0 && part.code != kerr.OffsetMovedToTieredStorage.Code { // that follower needs the log start offset
 		part.result = partition.ReadResult{HighWatermark: -1, LastStableOffset: -1, LogStartOffset: -1}
 	}
 	return f.session.Tell(part.partition, fetchsession.Answer{
@@ -145,8 +145,7 @@ func (b *fetchBody) reply() Reply {
 	segments := make([]server.Segment, 0, 2*len(b.cuts)+1)
 	at := 0
 	for _, c := range b.cuts {
-		segments = append(segments, server.Segment{Bytes: b.buffer.B[at:c.at]},
-			server.Segment{Source: c.slice.Source(), Offset: c.slice.Position, Length: c.slice.Bytes})
+		segments = append(segments, server.Segment{Bytes: b.buffer.B[at:c.at]}, segmentOf(&c.slice))
 		at = c.at
 	}
 	segments = append(segments, server.Segment{Bytes: b.buffer.B[at:]})
@@ -154,6 +153,14 @@ func (b *fetchBody) reply() Reply {
 	b.all.free() // several times the size of the response, which may wait for a slow client
 	b.all, b.included = nil, nil
 	return rawWithFailures(segments, failures, b.done)
+}
+
+// segmentOf returns the part of a response that sends a slice without copying it.
+func segmentOf(s *partlog.Slice) server.Segment {
+	if remote := s.Remote(); remote != nil {
+		return server.Segment{Bytes: remote.Content[s.Position : s.Position+s.Bytes]}
+	}
+	return server.Segment{Source: s.Source(), Offset: s.Position, Length: s.Bytes}
 }
 
 func (b *fetchBody) done() {

@@ -127,6 +127,9 @@ func (f *fetchCall) convertPart(part *fetchPart, e *messageset.Encoder) error {
 			Offset: e.Next, MaxBytes: max(e.MaxBytes, minConversionReadBytes), AtLeastOne: true,
 			LeaderEpoch: record.NoLeaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch, Isolation: f.isolation,
 		})
+		if errors.As(err, new(*partition.Loading)) {
+			return nil
+		}
 		if err != nil {
 			return err
 		}

@@ -61,8 +61,7 @@ func (b *shareFetchBody) addPartition(c *Context, p *sharePart) {
 		b.segments = append(b.segments, server.Segment{Bytes: dst}, server.Segment{Bytes: p.Excerpts})
 		dst = dst[len(dst):]
 	} else if p.Records.Bytes > 0 {
-		b.segments = append(b.segments, server.Segment{Bytes: dst},
-			server.Segment{Source: p.Records.Source(), Offset: p.Records.Position, Length: p.Records.Bytes})
+		b.segments = append(b.segments, server.Segment{Bytes: dst}, segmentOf(&p.Records))
 		dst = dst[len(dst):]
 	}
 	dst = kbin.AppendCompactArrayLen(dst, len(p.Grants))

@@ -82,6 +82,7 @@ func build(l layers) (*Broker, []error) {
 	b.checkListeners(problem)
 	b.checkRules(problem)
 	b.checkAuthorizer(problem)
+	b.fillRemote(problem)
 	if len(problems) > 0 {
 		return nil, problems
 	}
@@ -134,7 +135,7 @@ func (l layers) keyError(key, message string) *KeyError {
 	} else if text, ok := l.static[key]; ok {
 		e.Value, e.Source = text, l.origin[key]
 	}
-	if row := brokerRow(key); row != nil && row.Type == Password {
+	if row := brokerRow(key); row != nil && row.Type == Password || key == TieredStorageKey { // an invalid URL may hold a secret
 		e.Value = ""
 	}
 	return e

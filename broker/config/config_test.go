@@ -26,8 +26,8 @@ func TestTable_IsKafkas(t *testing.T) {
 	defer file.Close()
 	tables := map[string]*table{"broker": brokerTable, "topic": topicTable, "group": groupTable, "client-metrics": clientMetricsTable}
 	seen := map[string]int{
-		"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows) + len(sqsBrokerRows) + len(schemaBrokerRows),
-		"topic":  len(queueTopicRows) + len(sqsTopicRows) + len(schemaTopicRows), "group": len(queueGroupRows) + len(sqsGroupRows),
+		"broker": len(sluiceRows) + len(authorizerRows) + len(queueBrokerRows) + len(sqsBrokerRows) + len(tieredBrokerRows) + len(schemaBrokerRows),
+		"topic":  len(queueTopicRows) + len(sqsTopicRows) + len(tieredTopicRows) + len(schemaTopicRows), "group": len(queueGroupRows) + len(sqsGroupRows),
 	}
 	for lines := bufio.NewScanner(file); lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "#") {

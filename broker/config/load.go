@@ -107,6 +107,7 @@ func Load(sources Sources) (*Broker, []Warning, error) {
 		}
 	}
 	l.raiseProfileToMinimums()
+	l.implyRemoteSystem()
 	l.set = l.static
 	b, problems := build(l)
 	errs = append(errs, problems...)

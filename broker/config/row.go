@@ -93,7 +93,6 @@ const (
 	javaPlugin        = "Java classes cannot be loaded"
 	javaMetrics       = "metrics are served to Prometheus on the admin port"
 	noPurgatory       = "delayed requests are removed on completion"
-	tieredStorage     = "there is no tiered storage"
 	controllerMetrics = "metrics of the controller are served to Prometheus on the admin port"
 	kerberos          = "Kerberos is not supported"
 	noClientMetrics   = "client metrics are not supported"
@@ -129,6 +128,7 @@ var brokerSections = []section{
 	{"Quotas", quotaRows},
 	{"Metrics", metricsRows},
 	{"Tiered storage", remoteRows},
+	{"Tiered storage (Sluice only)", tieredBrokerRows},
 	{"Queues (Sluice only)", queueBrokerRows},
 	{"SQS endpoint (Sluice only)", sqsBrokerRows},
 	{"Schema registry (Sluice only)", schemaBrokerRows},
@@ -156,7 +156,7 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: schemaTopicRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: tieredTopicRows}, section{rows: schemaTopicRows})
 	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows}, section{rows: sqsGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )

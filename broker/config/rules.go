@@ -312,7 +312,7 @@ func (b *Broker) checkGroups(problem problemFunc) {
 
 // conflictWarnings warns about valid combinations that are probably mistakes.
 func (b *Broker) conflictWarnings() []Warning {
-	odd := append(b.superUserWarnings(), b.securityWarnings()...)
+	odd := slices.Concat(b.superUserWarnings(), b.securityWarnings(), b.remoteWarnings())
 	if 2*b.BrokerHeartbeatIntervalMs > b.BrokerSessionTimeoutMs {
 		odd = append(odd, Warning{Key: "broker.heartbeat.interval.ms", Source: b.layers.origin["broker.heartbeat.interval.ms"],
 			Message: fmt.Sprintf("is more than half of broker.session.timeout.ms (%d): one late heartbeat fences the broker", b.BrokerSessionTimeoutMs)})

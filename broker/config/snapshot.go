@@ -161,6 +161,7 @@ type Broker struct {
 	layers layers
 	values values
 	topic  *Topic // the config of a topic without overrides
+	remote *Remote
 
 	consumerGroup *ConsumerGroup // of a group without overrides; every heartbeat reads it
 }
@@ -171,6 +172,8 @@ type ListenerLimits struct{ MaxConnections, MaxConnectionCreationRate int }
 
 // Topic is an immutable snapshot of one topic's configuration: its own overrides over the broker's values.
 type Topic struct {
+	Remote RemoteTopic
+
 	CleanupPolicyCompact, CleanupPolicyDelete bool
 	CompressionType                           string // "producer" keeps the client's
 	CompressionGzipLevel                      int

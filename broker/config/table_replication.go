@@ -40,6 +40,5 @@ var replicationRows = []Row{
 	{Name: "controller.socket.timeout.ms", Type: Int, Default: "30000",
 		Doc: "Timeout in milliseconds for a broker's requests to the controller."},
 	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Default: "false", Update: ClusterWide,
-		Ignored: tieredStorage,
-		Doc:     "Whether a new follower starts at the end of the tiered part of the log instead of its start."},
+		Doc: "Whether a follower that is behind the leader's local log starts after the last tiered offset, instead of near the start of that log."},
 }

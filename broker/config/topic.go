@@ -10,6 +10,8 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 	}
 	v := b.topicValues(overrides)
 	t := &Topic{
+		Remote: remoteTopicOf(v),
+
 		CleanupPolicyCompact:          slices.Contains(v.list("cleanup.policy"), "compact"),
 		CleanupPolicyDelete:           slices.Contains(v.list("cleanup.policy"), "delete"),
 		CompressionType:               v.text("compression.type"),

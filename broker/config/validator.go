@@ -48,8 +48,10 @@ func (v Validator) ValidateTopicConfigs(configs map[string]string) error {
 	if get(queuewire.KeepFinishedMs).number >= 0 && !slices.Contains(get("cleanup.policy").list, "delete") {
 		return &Invalid{Key: queuewire.KeepFinishedMs, Message: queuewire.KeepFinishedMs + " requires a cleanup.policy that includes delete"}
 	}
-	if get("remote.storage.enable").number == 1 {
-		return &Invalid{Key: "remote.storage.enable", Message: "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."}
+	if get(remoteEnableKey).number == 1 {
+		if invalid := v.checkTiered(get); invalid != nil {
+			return invalid
+		}
 	}
 	return nil
 }

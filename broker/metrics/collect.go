@@ -18,6 +18,7 @@ type State struct {
 	Cleaner     func() Cleaner
 	Scrubber    func() Scrubber
 	Share       func() Share
+	Tiered      func() Tiered
 	Replication func() Replication
 	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
 	TransactionalIDs func(yield func(state string, ids int) bool)
@@ -172,6 +173,9 @@ func (s *State) collect(emit page) {
 	}
 	if s.Scrubber != nil {
 		s.Scrubber().collect(emit)
+	}
+	if s.Tiered != nil {
+		s.Tiered().collect(emit)
 	}
 	if s.Cleaner != nil {
 		c := s.Cleaner()

@@ -107,6 +107,18 @@ const (
 	scrubRepairs
 	damagedSegments
 	damagedOffsets
+	tieredOperations
+	tieredErrors
+	tieredUploadedBytes
+	tieredDownloadedBytes
+	tieredCacheBytes
+	tieredLocalStart
+	tieredSegments
+	tieredBytes
+	tieredLagSegments
+	tieredLagBytes
+	tieredPendingAge
+	tieredStalled
 	lastStableOffsetLag
 	lateTransactions
 	verificationFailures
@@ -291,6 +303,30 @@ var table = [rowCount]Row{
 		"Segments with damage that is not yet repaired.", ""},
 	damagedOffsets: {"sluice_damaged_offsets", Gauge, "offsets", []string{"topic", "partition", "file", "first_offset", "last_offset"},
 		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
+	tieredOperations: {"sluice_tiered_operations_total", Counter, "operations", []string{"operation"},
+		"Segments uploaded (upload) and deleted (delete), and downloads of blocks and indexes (read).", ""},
+	tieredErrors: {"sluice_tiered_errors_total", Counter, "errors", []string{"operation"},
+		"Failed uploads, deletions and reads. The log names the object.", ""},
+	tieredUploadedBytes: {"sluice_tiered_uploaded_bytes_total", Counter, "bytes", nil,
+		"Log bytes uploaded to tiered storage.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyBytesPerSec"},
+	tieredDownloadedBytes: {"sluice_tiered_downloaded_bytes_total", Counter, "bytes", nil,
+		"Bytes downloaded from tiered storage into the cache.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
+	tieredCacheBytes: {"sluice_tiered_cache_bytes", Gauge, "bytes", nil,
+		"Memory that the cache of tiered storage holds.", ""},
+	tieredLocalStart: {"sluice_tiered_local_log_start_offset", Gauge, "offset", []string{"partition", "topic"},
+		"The first offset on the leader's disk.", ""},
+	tieredSegments: {"sluice_tiered_remote_segments", Gauge, "segments", []string{"partition", "topic"},
+		"Uploaded segments, on the leader.", ""},
+	tieredBytes: {"sluice_tiered_remote_bytes", Gauge, "bytes", []string{"partition", "topic"},
+		"Size of the uploaded segments, on the leader.", "kafka.server:type=BrokerTopicMetrics,name=RemoteLogSizeBytes"},
+	tieredLagSegments: {"sluice_tiered_lag_segments", Gauge, "segments", []string{"partition", "topic"},
+		"Closed segments that the leader has not uploaded.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagSegments"},
+	tieredLagBytes: {"sluice_tiered_lag_bytes", Gauge, "bytes", []string{"partition", "topic"},
+		"Size of those segments.", "kafka.server:type=BrokerTopicMetrics,name=RemoteCopyLagBytes"},
+	tieredPendingAge: {"sluice_tiered_pending_age_seconds", Gauge, "seconds", []string{"partition", "topic"},
+		"An upper bound on the age of the oldest record that the leader has not uploaded.", ""},
+	tieredStalled: {"sluice_tiered_upload_stalled_seconds", Gauge, "seconds", []string{"partition", "topic"},
+		"How long an upload has been due without one succeeding.", ""},
 	lastStableOffsetLag: {"sluice_last_stable_offset_lag_records", Gauge, "records", []string{"partition", "topic"},
 		"High watermark minus last stable offset, on the leader: records that an open transaction hides from read_committed consumers.",
 		"kafka.cluster:type=Partition,name=LastStableOffsetLag"},

@@ -41,6 +41,7 @@ type serveFlags struct {
 	published string
 	admin     string
 	sqs       string
+	tiered    string
 	registry  string
 	set       []string
 	users     []string
@@ -107,6 +108,8 @@ the environment over the file, and the file over the profile.`,
 	flags.Lookup("sqs").DefValue = ""
 	flags.StringVar(&f.registry, "schema-registry", os.Getenv("SLUICE_SCHEMA_REGISTRY"), "also serve the schema registry on `HOST:PORT` ($SLUICE_SCHEMA_REGISTRY)")
 	flags.Lookup("schema-registry").DefValue = ""
+	flags.StringVar(&f.tiered, "tiered-storage", os.Getenv("SLUICE_TIERED_STORAGE"), "keep the older records of tiered topics at `URL`: s3://BUCKET/PREFIX or file:///DIR\n($SLUICE_TIERED_STORAGE)")
+	flags.Lookup("tiered-storage").DefValue = ""
 	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
@@ -263,6 +266,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		Listen:         f.listen,
 		Admin:          f.admin,
 		SQS:            f.sqs,
+		TieredStorage:  f.tiered,
 		SchemaRegistry: f.registry,
 		ClusterID:      f.clusterID,
 		Version:        programVersion(),

@@ -152,6 +152,9 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 			return rejected
 		}
 		err = m.settings.Configs.ValidateTopicConfigs(configs)
+		if changes, ok := m.settings.Configs.(topicChangeValidator); ok && err == nil {
+			err = changes.ValidateTopicChange(m.next.configsOf(r), configs)
+		}
 	case BrokerResource:
 		// The forwarding broker has validated the keys and values.
 		return validateBrokerName(r.Name)
@@ -166,6 +169,11 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 		return reject(kerr.InvalidRequest, "Unknown resource type %s", r.Type)
 	}
 	return invalidConfig(err)
+}
+
+// topicChangeValidator is a ConfigValidator that also judges the step from a topic's present overrides.
+type topicChangeValidator interface {
+	ValidateTopicChange(before, after map[string]string) error
 }
 
 func invalidConfig(err error) *Error {

@@ -106,3 +106,25 @@ type Diverged struct{ FetchOffset, LogEndOffset int64 }
 func (e *Diverged) Error() string {
 	return fmt.Sprintf("records from offset %d on do not continue a log that ends at %d", e.FetchOffset, e.LogEndOffset)
 }
+
+// MovedToTiered tells a follower that the leader holds an offset only in remote storage.
+type MovedToTiered struct{ Offset int64 }
+
+func (e *MovedToTiered) Error() string {
+	return fmt.Sprintf("offset %d has moved to tiered storage", e.Offset)
+}
+
+// Loading means that a download from remote storage has yet to finish. The replica reports a change
+// when it has.
+type Loading struct{}
+
+func (*Loading) Error() string { return "waiting for tiered storage" }
+
+// RemoteFailure means that remote storage could not supply records. A later attempt may succeed.
+type RemoteFailure struct {
+	Damaged bool // an object has the wrong content
+	Err     error
+}
+
+func (e *RemoteFailure) Error() string { return "tiered storage: " + e.Err.Error() }
+func (e *RemoteFailure) Unwrap() error { return e.Err }

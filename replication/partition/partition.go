@@ -66,6 +66,8 @@ type OffsetQuery struct {
 	LeaderEpoch record.LeaderEpoch // expected epoch; record.NoLeaderEpoch for any
 	// AnyReplica allows a follower to respond.
 	AnyReplica bool
+	// WaitMs limits a search in remote storage; 0 selects remote.list.offsets.request.timeout.ms.
+	WaitMs int64
 }
 
 // ReadQuery asks for the batches from an offset on.
@@ -85,6 +87,10 @@ type ReadQuery struct {
 	AnyReplica bool
 	// Follower is set for a replica fetch. The read fills in its LeaderEpoch and LeaderEndOffset.
 	Follower *FollowerFetch
+	// WaitMs is how long the read may block for remote storage before it returns *Loading.
+	WaitMs int64
+	// Delayed marks the query of a fetch that waits for the records at Offset.
+	Delayed bool
 }
 
 // ReadResult is the partition state returned with the batches.
@@ -117,6 +123,14 @@ type Position struct {
 	LogStartOffset, LogEndOffset, HighWatermark int64
 	// LastEpoch is the leader epoch of the last record, record.NoLeaderEpoch when none is known.
 	LastEpoch record.LeaderEpoch
+}
+
+// TieredOffsets are what a follower knows of its leader's remote part.
+type TieredOffsets struct {
+	LogStartOffset, LocalLogStartOffset int64
+	// LastOffset (inclusive) is the last that the leader has uploaded, and LastEpoch its leader epoch.
+	LastOffset int64
+	LastEpoch  record.LeaderEpoch
 }
 
 // EpochEnd is a leader epoch and the offset at which it ends, exclusive. Unknown:

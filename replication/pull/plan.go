@@ -115,6 +115,10 @@ const (
 	// wantsSpace means that the log is full and must not fetch. It asks for the leader's log start
 	// offset instead, because deleting what the leader has deleted may be the only way to free it.
 	wantsSpace
+	// The steps after OFFSET_MOVED_TO_TIERED_STORAGE; see tiered.go.
+	wantsLocalStart
+	wantsLastTiered
+	wantsHead
 )
 
 // part is one partition of a plan.
@@ -128,6 +132,8 @@ type part struct {
 	failures                    int   // consecutive
 	heldUntilMs                 int64 // end of the backoff; 0 for none
 	queued                      bool  // in Plan.changed
+	// tiered is filled in the states from wantsLocalStart on.
+	tiered partition.TieredOffsets
 }
 
 // asked is a partition's state as last sent in the session.
@@ -310,6 +316,7 @@ func (p *Plan) release(nowMs int64) {
 		err error
 	}
 	var failed []failure
+	var loading []*part
 	p.held = slices.DeleteFunc(p.held, func(one *part) bool {
 		if p.parts[one.Key] != one {
 			return true
@@ -325,6 +332,10 @@ func (p *Plan) release(nowMs int64) {
 			one.state = wantsSpace
 		}
 		one.heldUntilMs = 0
+		if one.state == wantsHead {
+			loading = append(loading, one)
+			return true
+		}
 		if one.state != fetching {
 			p.offsets = append(p.offsets, one)
 			return true
@@ -349,6 +360,9 @@ func (p *Plan) release(nowMs int64) {
 	}
 	for _, f := range failed {
 		p.handleLogError(f.of, "truncate", f.err, nowMs)
+	}
+	for _, one := range loading {
+		p.startAfterTiered(one, nowMs)
 	}
 }
 

@@ -66,6 +66,10 @@ func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition,
 	if one == nil || one.state != fetching || one.heldUntilMs > 0 || was.leaderEpoch != one.LeaderEpoch || was.fetchOffset != one.fetchOffset {
 		return // reassigned since the request
 	}
+	if _, tiered := one.Log.(tieredLog); tiered && answer.ErrorCode == kerr.OffsetMovedToTieredStorage.Code && answer.LogStartOffset >= 0 {
+		p.movedToTiered(one, answer.LogStartOffset)
+		return
+	}
 	switch answer.ErrorCode {
 	case 0:
 		if answer.DivergingEpoch.EndOffset >= 0 {
@@ -219,7 +223,14 @@ func (p *Plan) offsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPart
 		return
 	case answer.ErrorCode != 0 || answer.Offset < 0:
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "ListOffsets failed", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
+		if one.state == wantsLastTiered { // the leader may have no remote part any more
+			one.state = fetching
+		}
 		p.hold(one, nowMs)
+		return
+	}
+	if one.state == wantsLocalStart || one.state == wantsLastTiered {
+		p.tieredOffsetListed(one, answer, nowMs)
 		return
 	}
 	if one.state == wantsSpace {

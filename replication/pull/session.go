@@ -140,4 +140,4 @@ func (p *Plan) listOffsets() kmsg.Request {
 const listOffsetsVersion = 9
 
 // timestampOf maps a state to its special ListOffsets timestamp.
-var timestampOf = map[state]int64{wantsLatest: -1, wantsEarliest: -2, wantsSpace: -2}
+var timestampOf = map[state]int64{wantsLatest: -1, wantsEarliest: -2, wantsSpace: -2, wantsLocalStart: -4, wantsLastTiered: -5}

@@ -87,7 +87,7 @@ func (r *Replica) appendFetched(f partition.Fetched, config *TopicConfig, nowMs 
 		}
 	}
 	log, state := r.log(), r.writer.state
-	moved = state.FollowHighWatermark(f.HighWatermark, log.LogStartOffset(), log.LogEndOffset())
+	moved = state.FollowHighWatermark(f.HighWatermark, log.LocalLogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(state.HighWatermark())
 	if s := r.suspect.Load(); s != nil && log.LogEndOffset() >= f.HighWatermark {
 		s.caughtUp = true

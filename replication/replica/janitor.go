@@ -44,7 +44,7 @@ func (j *janitor) shrinkLogs(selected func(*directory) bool, shrink shrinkFunc) 
 		}
 		if deleted > 0 {
 			r.logger().Info("deleted old segments",
-				zap.Int("segments", deleted), zap.Int64("log_start_offset", r.LogStartOffset()))
+				zap.Int("segments", deleted), zap.Int64("log_start_offset", r.LogStartOffset()), localStart(log))
 		}
 		if r.LogStartOffset() != before {
 			moved = true
@@ -54,6 +54,14 @@ func (j *janitor) shrinkLogs(selected func(*directory) bool, shrink shrinkFunc) 
 	if moved { // or the next start could mistake the deleted segments for lost ones
 		j.set.SaveLogStartOffsets()
 	}
+}
+
+// localStart is the log field for the local log start offset, if that differs.
+func localStart(l *partlog.Log) zap.Field {
+	if l.LocalLogStartOffset() == l.LogStartOffset() {
+		return zap.Skip()
+	}
+	return zap.Int64("local_log_start_offset", l.LocalLogStartOffset())
 }
 
 // reclaimIntervalMs is the file delete delay, within bounds: an idle broker must not spin, and a

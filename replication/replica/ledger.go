@@ -197,7 +197,7 @@ func (r *Replica) closeGapsLocked() error {
 func (r *Replica) settleLocked(pending loss) error {
 	var final []offsetRange
 	if pending.GapOffset != nil {
-		if start := r.LogStartOffset(); *pending.GapOffset < start {
+		if start := r.log().LocalLogStartOffset(); *pending.GapOffset < start {
 			final = append(final, offsetRange{*pending.GapOffset, start})
 		}
 		gaps, err := r.log().Gaps(r.cleanedTo.Load())

@@ -69,12 +69,28 @@ func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool,
 		a.exists = !errors.Is(err, fs.ErrNotExist)
 	}
 	if a.exists && !a.compacted {
-		a.head = partlog.MissingHead(fsys, a.dir, a.checkpoints.logStartOffset)
+		a.head = a.missingHead(config.Log.Tiered)
 	}
 	if !held && d.checkpointedEarlierTopic(tp) {
 		a.checkpoints = unknown
 	}
 	return a
+}
+
+// missingHead returns the first segments that are gone although they were not offloaded. A tiered log
+// that has no record of what it offloaded comes from Kafka, and is taken as it is.
+func (a *audit) missingHead(tiered bool) *partlog.Gap {
+	gap := partlog.MissingHead(a.fs, a.dir, a.checkpoints.logStartOffset)
+	if gap == nil {
+		return nil
+	}
+	switch offloadedTo, known := partlog.OffloadedTo(a.fs, a.dir); {
+	case known:
+		return partlog.MissingHead(a.fs, a.dir, max(a.checkpoints.logStartOffset, offloadedTo))
+	case tiered:
+		return nil
+	}
+	return gap
 }
 
 // postponeAudit is for a log that could not be opened at start-up. If its directory is missing too,

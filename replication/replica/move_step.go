@@ -38,12 +38,12 @@ func (mv *mover) step(m *move, buffer *[]byte) (pauseMs int64, ended bool) {
 		return moveAwaitsSpace, false
 	}
 	v := partition.MoveView{
-		CurrentStart: r.LogStartOffset(), CurrentEnd: r.LogEndOffset(), FutureEnd: m.log.LogEndOffset(), Throttled: mv.throttle.Exceeded(nowMs),
+		CurrentStart: r.log().LocalLogStartOffset(), CurrentEnd: r.LogEndOffset(), FutureEnd: m.log.LogEndOffset(), Throttled: mv.throttle.Exceeded(nowMs),
 		Asked: mv.set.assigner.asked(m), Registered: mv.set.assigner.registered(r, m.dir.dir.ID()),
 	}
 	next := v.Next()
 	if next == partition.MoveStartOver {
-		if err := m.startAt(v.CurrentStart); err != nil {
+		if err := m.startOver(); err != nil {
 			return mv.failed(m, err)
 		}
 		return 0, false
@@ -156,15 +156,19 @@ func (m *move) appendLocked(batches []byte, nowMs int64) error {
 	return err
 }
 
-// startAt empties the copy.
-func (m *move) startAt(offset int64) error {
+// startOver empties the copy, and continues it where the local records of the current log start.
+func (m *move) startOver() error {
+	head, err := m.replica.log().Head()
+	if err != nil {
+		return err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.ended {
 		return nil
 	}
 	m.mu.truncations++
-	return m.log.TruncateFullyAndStartAt(offset)
+	return m.log.StartAfter(head)
 }
 
 // leave ends a move whose replica is gone or whose target is offline. The copy stays on disk.

@@ -46,6 +46,7 @@ type TopicConfig struct {
 	Log               partlog.Config
 	MinInSyncReplicas int // min.insync.replicas
 	Compaction        compact.Policy
+	Remote            RemoteConfig // applies if Log.Tiered is set
 	// ThrottledLeaders are the replicas that send at a limited rate to followers outside the ISR.
 	// ThrottledFollowers are those that fetch at a limited rate.
 	ThrottledLeaders, ThrottledFollowers Throttled

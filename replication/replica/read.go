@@ -13,9 +13,9 @@ const (
 	latestTimestamp        = -1
 	earliestTimestamp      = -2
 	maxTimestamp           = -3
-	earliestLocalTimestamp = -4 // without tiered storage the same as the earliest
-	// -5 (the last tiered offset) and -6 (the first that waits to be tiered) do not exist without
-	// tiered storage.
+	earliestLocalTimestamp = -4
+	latestTieredTimestamp  = -5
+	pendingUploadTimestamp = -6
 )
 
 // leading returns the replica's role if it leads in the requested leader epoch.
@@ -55,7 +55,8 @@ func (r *Replica) end(isolation partition.Isolation, highWatermark, lastStableOf
 }
 
 // Readable returns the exclusive offset up to which a delayed fetch could read now, or the error
-// that it would get. A throttled follower gets q.Offset.
+// that it would get. A throttled follower gets q.Offset, and so does a q.Delayed whose records are
+// being downloaded.
 func (r *Replica) Readable(q partition.ReadQuery) (endOffset int64, err error) {
 	if _, err := r.serving(q.LeaderEpoch, q.AnyReplica); err != nil {
 		return record.NoOffset, err
@@ -64,13 +65,18 @@ func (r *Replica) Readable(q partition.ReadQuery) (endOffset int64, err error) {
 		return q.Offset, nil
 	}
 	highWatermark := r.highWatermark.Load()
-	if q.Isolation == partition.ReadUncommitted {
-		return highWatermark, nil
+	endOffset = highWatermark
+	if q.Isolation != partition.ReadUncommitted {
+		endOffset = r.end(q.Isolation, highWatermark, r.log().LastStableOffset(highWatermark))
 	}
-	return r.end(q.Isolation, highWatermark, r.log().LastStableOffset(highWatermark)), nil
+	if q.Delayed && r.loading(q, endOffset) {
+		return q.Offset, nil
+	}
+	return endOffset, nil
 }
 
-// Read returns the batches for q. The caller must close the slice.
+// Read returns the batches for q. The caller must close the slice. With *partition.Loading and
+// *partition.MovedToTiered, the result is still valid.
 func (r *Replica) Read(q partition.ReadQuery) (partition.ReadResult, partlog.Slice, error) {
 	if q.Follower != nil {
 		return r.readForFollower(q)
@@ -212,9 +218,14 @@ func (r *Replica) diverging(q partition.ReadQuery, logStartOffset int64) (*parti
 	}
 }
 
-// AbortedTransactions lists the aborted transactions that overlap the offsets [from, upTo).
+var errJustOffloaded = errors.New("the segment was offloaded during the read")
+
+// AbortedTransactions lists the aborted transactions that overlap the local offsets [from, upTo).
 func (r *Replica) AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransaction, error) {
 	aborted, err := reread(r, func(l *partlog.Log) ([]partlog.AbortedTransaction, error) { return l.AbortedTransactions(from, upTo) })
+	if r.log().Offloaded(from) { // since the caller's read, and its transaction index with it
+		return nil, &partition.RemoteFailure{Err: errJustOffloaded}
+	}
 	if err != nil {
 		return nil, r.check(err)
 	}
@@ -222,11 +233,15 @@ func (r *Replica) AbortedTransactions(from, upTo int64) ([]partlog.AbortedTransa
 }
 
 // HasAborted reports whether AbortedTransactions may return any from that offset.
-func (r *Replica) HasAborted(from int64) bool { return r.log().HasAborted(from) }
+func (r *Replica) HasAborted(from int64) bool {
+	l := r.log()
+	return l.HasAborted(from) || l.Offloaded(from)
+}
 
 var nothingFound = partition.TimestampOffset{Offset: record.NoOffset, TimestampMs: record.NoTimestamp, LeaderEpoch: record.NoLeaderEpoch}
 
-// ListOffset looks up an offset by timestamp, including the special ListOffsets timestamps.
+// ListOffset looks up an offset by timestamp, including the special ListOffsets timestamps. A search
+// by time in a tiered log may block for q.WaitMs.
 func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset, error) {
 	now, err := r.serving(q.LeaderEpoch, q.AnyReplica)
 	if err != nil {
@@ -246,20 +261,19 @@ func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset
 			return nothingFound, unknown
 		}
 		return partition.TimestampOffset{Offset: upTo, TimestampMs: record.NoTimestamp, LeaderEpoch: now.leaderEpoch}, nil
-	case earliestTimestamp, earliestLocalTimestamp:
-		start := r.log().LogStartOffset()
-		return partition.TimestampOffset{Offset: start, TimestampMs: record.NoTimestamp, LeaderEpoch: r.log().EpochForOffset(start)}, nil
+	case earliestTimestamp:
+		return r.offsetWithEpoch(r.log().LogStartOffset()), nil
+	case earliestLocalTimestamp:
+		return r.offsetWithEpoch(r.log().LocalLogStartOffset()), nil
+	case latestTieredTimestamp, pendingUploadTimestamp:
+		return r.listTiered(q.TimestampMs), nil
 	}
 	if q.TimestampMs < 0 && q.TimestampMs != maxTimestamp {
 		return nothingFound, nil
 	}
 	var ok bool
 	found, err := reread(r, func(l *partlog.Log) (found partlog.TimestampOffset, err error) {
-		if q.TimestampMs == maxTimestamp {
-			found, ok, err = l.OffsetOfMaxTimestamp(upTo)
-		} else {
-			found, ok, err = l.OffsetForTimestamp(q.TimestampMs, upTo)
-		}
+		found, ok, err = r.search(l, q, upTo)
 		return found, err
 	})
 	switch {
@@ -270,6 +284,10 @@ func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset
 	default:
 		return partition.TimestampOffset{Offset: found.Offset, TimestampMs: found.TimestampMs, LeaderEpoch: found.LeaderEpoch}, nil
 	}
+}
+
+func (r *Replica) offsetWithEpoch(offset int64) partition.TimestampOffset {
+	return partition.TimestampOffset{Offset: offset, TimestampMs: record.NoTimestamp, LeaderEpoch: r.log().EpochForOffset(offset)}
 }
 
 // EndOffsetForEpoch returns the largest epoch of the log that is not above epoch, and where it ends.

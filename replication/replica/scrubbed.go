@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -36,6 +37,9 @@ func AttachScrubber(s *Set, o ScrubOptions) *Scrubber {
 // lagging follower copies: the follower rejects a damaged batch, but has no way to report that.
 func (r *Replica) readChecked(l *partlog.Log, q partition.ReadQuery, end int64) (partlog.Slice, error) {
 	slice, err := l.Read(q.Offset, q.MaxBytes, q.AtLeastOne, end)
+	if err != nil && l.Offloaded(q.Offset) {
+		return r.readOffloaded(l, q, end)
+	}
 	lagging := q.Follower != nil && q.Offset < r.HighWatermark()
 	if err == nil && lagging {
 		if err = slice.CheckOrder(); err != nil {
@@ -121,4 +125,26 @@ func (r scrubbed) ResetCleaner() error {
 func (r scrubbed) Reinstate() {
 	r.set.cleaner.Retry(cleanerLog(r))
 	r.Replica.Reinstate()
+}
+
+var errNoCopy = errors.New("tiered storage has no copy")
+
+// Copies returns a function that reads local offsets from tiered storage, or nil if the log is not tiered.
+func (r scrubbed) Copies() func(offset int64, maxBytes int, waitMs int64) ([]byte, error) {
+	t := r.Tiered()
+	if r.set.remote == nil || !t.Config.Log.Tiered {
+		return nil
+	}
+	return func(offset int64, maxBytes int, waitMs int64) ([]byte, error) {
+		copiedTo := r.set.remote.CopiedTo(t)
+		if offset >= copiedTo {
+			return nil, errNoCopy
+		}
+		slice, err := r.set.remote.Read(t, partition.ReadQuery{Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, WaitMs: waitMs}, copiedTo)
+		defer slice.Close()
+		if slice.Remote() == nil {
+			return nil, cmp.Or(err, errNoCopy)
+		}
+		return slice.Remote().Content, nil
+	}
 }

@@ -37,6 +37,7 @@ type Set struct {
 	mover        mover
 	cleaner      *cleaner.Cleaner
 	scrubber     *scrub.Scrubber // nil without AttachScrubber
+	remote       Remote          // nil without AttachRemote
 	suspects     suspectList
 	// committedTruncations counts truncations below the high watermark.
 	committedTruncations atomic.Int64

@@ -84,7 +84,7 @@ func (r *Replica) truncatedLocked(err error) error {
 	if m := r.move.Load(); m != nil {
 		m.truncateLocked(log.LogEndOffset())
 	}
-	r.writer.state.LogTruncated(log.LogStartOffset(), log.LogEndOffset())
+	r.writer.state.LogTruncated(log.LocalLogStartOffset(), log.LogEndOffset())
 	r.highWatermark.Store(r.writer.state.HighWatermark())
 	r.cleanedTo.Lower(log.LogEndOffset())
 	if err != nil {

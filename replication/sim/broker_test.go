@@ -16,6 +16,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
+	"sluice/internal/tier"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/metadata"
@@ -46,6 +47,9 @@ type broker struct {
 	leaving     bool
 	deltas      []*metadata.Delta // not yet applied
 	buffer      []byte            // of moves between directories
+	tiered      *tier.Service     // nil unless harm.tiered is set
+	tasks       map[*task]bool    // of tiered storage, started and not ended
+	running     *task
 }
 
 // loadedConfig is the brokers' configuration. It is shared because loading it takes longer than
@@ -73,17 +77,20 @@ func (n *node) newBroker() *broker {
 		})
 		return t
 	})
-	topic := b.topicConfig()
+	topic := b.tieredConfigs(b.topicConfig())
 	settings := &replica.BrokerConfig{
 		RecoveryThreads: 1, ReplicaLagTimeMaxMs: lagTimeMaxMs, FlushSchedulerIntervalMs: 1000, FlushOffsetCheckpointIntervalMs: 700,
 		FlushStartOffsetCheckpointIntervalMs: 900, RetentionCheckIntervalMs: 3000, FileDeleteDelayMs: 500, InitialTaskDelayMs: 100,
 		HighWatermarkCheckpointIntervalMs: 500, ProducerIDExpirationMs: 1 << 40, ProducerIDExpirationCheckIntervalMs: 5000,
 		LeaderThrottledRate: replica.Unlimited, FollowerThrottledRate: replica.Unlimited, MoveRate: replica.Unlimited, MoveBytes: 2000,
 	}
+	if n.harm.tiered {
+		settings.RetentionCheckIntervalMs = 200
+	}
 	b.set = replica.NewSet(replica.Options{
 		NodeID: metadata.BrokerID(n.id), FS: n.fs, Dirs: n.dirs, Log: n.log, NowMs: n.wallMs,
 		BrokerEpoch: func() metadata.BrokerEpoch { return metadata.BrokerEpoch(b.epoch) }, Controller: noController{}, AssignDirectories: noController{}.assign,
-		Broker: func() *replica.BrokerConfig { return settings }, Topic: func(string) *replica.TopicConfig { return topic },
+		Broker: func() *replica.BrokerConfig { return settings }, Topic: topic,
 		Opened:  func(late []metadata.TopicChange) { b.fetchers.Apply(&metadata.Delta{TopicsChanged: late}) },
 		Changed: func(serial uint64) { b.waiting.Changed(delayed.Key(serial)) }, Background: func(work func()) { work() }, InOrder: true,
 		Failed: func(dir string, err error, online int) {
@@ -108,6 +115,9 @@ func (n *node) newBroker() *broker {
 		},
 		Throttle: &b.set.FollowerThrottle,
 	})
+	if n.harm.tiered {
+		b.tiered = b.newTiered(topic)
+	}
 	b.register()
 	return b
 }
@@ -241,7 +251,7 @@ func (b *broker) follow(d *metadata.Delta) {
 	if b.lazyMs == 0 || !b.applied {
 		b.applied = true
 		b.set.Apply(d)
-		b.fetchers.Apply(d)
+		b.afterReplicas(d)
 		return
 	}
 	b.deltas = append(b.deltas, d)
@@ -250,11 +260,18 @@ func (b *broker) follow(d *metadata.Delta) {
 	}
 }
 
+func (b *broker) afterReplicas(d *metadata.Delta) {
+	b.fetchers.Apply(d)
+	if b.tiered != nil {
+		b.tiered.Apply(d)
+	}
+}
+
 func (b *broker) applyNext() {
 	d := b.deltas[0]
 	b.set.Apply(d)
 	b.do(b.between(0, b.lazyMs), func() {
-		b.fetchers.Apply(d)
+		b.afterReplicas(d)
 		b.deltas = b.deltas[1:]
 		if len(b.deltas) > 0 {
 			b.applyNext()
@@ -275,6 +292,9 @@ func (b *broker) serveClients() {
 		Replicas: replicas{b.set, b.harm.replica}, Waiting: b.waiting, Sessions: fetchsession.New(100, func() int32 { session++; return session }),
 		Transactions: b.coordinator,
 	})
+	if b.tiered != nil {
+		b.often(0, func() int64 { return 50 }, func() { b.tiered.Tick() })
+	}
 	b.note("node %d serves", b.id)
 }
 
@@ -369,6 +389,10 @@ func (b *broker) leave(left func()) {
 }
 
 func (b *broker) close() error {
+	if b.tiered != nil {
+		b.tiered.Close()
+		b.killTasks()
+	}
 	b.fetchers.Close()
 	return b.set.Close()
 }

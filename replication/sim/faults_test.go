@@ -20,6 +20,8 @@ type harm struct {
 	copy    func(pull.Log) pull.Log       // as the fetchers see it
 	files   bool                          // files of stopped brokers are damaged, which the cluster must survive
 	systems bool                          // the seed also selects a system
+	tiered  bool                          // the topic is tiered, with a faulty bucket
+	bucket  func(w *world, key string)    // follows each write of an object
 }
 
 // faults lists everything that the simulation injects. Each is undone after a while.
@@ -304,6 +306,7 @@ func (w *world) deleteRecords(p int) {
 	q := kmsg.NewPtrDeleteRecordsRequest()
 	t, one := kmsg.NewDeleteRecordsRequestTopic(), kmsg.NewDeleteRecordsRequestTopicPartition()
 	t.Topic, one.Partition, one.Offset = topicName, int32(p), w.between(0, upTo)
+	w.deletedTo[p] = max(w.deletedTo[p], one.Offset)
 	t.Partitions = append(t.Partitions, one)
 	q.Topics = append(q.Topics, t)
 	w.request(0, to, viaBroker, q, 1000, func(response kmsg.Response, err error) {

@@ -129,6 +129,9 @@ func (h *history) traceChanges(image *metadata.Image) {
 
 // look checks every node's leaders, offsets and committed records.
 func (w *world) look() {
+	if w.over {
+		return
+	}
 	w.heal()
 	for _, n := range w.nodes {
 		if n.up {
@@ -173,6 +176,9 @@ func (h *history) lookAt(n *node, p int, r *replica.Replica) {
 		h.fail(ruleMonotonic, "node %d, partition %d: epoch %d after %d, high watermark %d after %d", n.id, p, epoch, known.epoch, high, known.highWatermark)
 	}
 	known.epoch, known.highWatermark = epoch, high
+	if h.harm.tiered { // the copies of deleted records may be gone before this replica hears of it
+		start = max(start, min(h.deletedTo[p], r.Tiered().Log.LocalLogStartOffset()))
+	}
 	known.read = h.read(n, p, r, max(known.read, start), high)
 }
 
@@ -209,6 +215,9 @@ func (h *history) read(n *node, p int, r *replica.Replica, from, to int64) int64
 
 // batches reads what a replica has at an offset.
 func (h *history) batches(n *node, p int, r *replica.Replica, offset int64) []byte {
+	if r.Tiered().Log.Offloaded(offset) {
+		return h.offloaded(n, p, r, offset)
+	}
 	_, slice, err := r.Read(partition.ReadQuery{
 		Offset: offset, MaxBytes: 1 << 20, AtLeastOne: true, LeaderEpoch: record.NoLeaderEpoch, LastFetchedEpoch: record.NoLeaderEpoch,
 		AnyReplica: true, Isolation: partition.ReadLogEnd,
@@ -325,6 +334,9 @@ func (h *history) compareLogs() {
 	t, _ := h.metadata().Topic(topicName)
 	for p, registered := range t.Partitions {
 		var start int64
+		if h.harm.tiered {
+			start = h.deletedTo[p]
+		}
 		for _, id := range registered.Replicas {
 			start = max(start, h.nodes[id-1].broker.local(p).LogStartOffset())
 		}

@@ -11,13 +11,14 @@ import (
 // reader consumes the whole topic, from leaders and sometimes from followers.
 type reader struct {
 	*world
-	committed bool // with isolation.level=read_committed
+	committed bool    // with isolation.level=read_committed
+	from      []int64 // where it began
 	next      []int64
 	values    [][]string
 }
 
 func (w *world) startReader(committed bool) {
-	r := &reader{world: w, committed: committed, next: make([]int64, w.partitions), values: make([][]string, w.partitions)}
+	r := &reader{world: w, committed: committed, from: make([]int64, w.partitions), next: make([]int64, w.partitions), values: make([][]string, w.partitions)}
 	w.readers = append(w.readers, r)
 	for p := range w.partitions {
 		w.after(0, func() { r.fetch(p) })
@@ -25,6 +26,9 @@ func (w *world) startReader(committed bool) {
 }
 
 func (r *reader) fetch(p int) {
+	if r.over {
+		return
+	}
 	to := r.leader(p)
 	if r.chance(0.2) {
 		to = r.anyone()
@@ -122,7 +126,7 @@ func (w *world) compareTransactions() {
 	for _, r := range w.readers {
 		for p, all := range w.committed {
 			var want []string
-			for _, s := range all {
+			for _, s := range all[r.from[p]:] {
 				if s.value != "" && (!r.committed || w.coordinator.isCommitted(s.value)) {
 					want = append(want, s.value)
 				}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 
+	"sluice/internal/tier/catalog"
 	"sluice/replication/metadata"
 )
 
@@ -31,6 +32,13 @@ type world struct {
 	writing     int // producers that have not finished
 
 	damaged []string // the kinds of file damage done so far
+
+	deletedTo map[int]int64 // by partition: the highest offset of a DeleteRecords request
+	over      bool          // the clients and the checks of replicas have ended
+
+	bucket    *bucket                     // nil unless harm.tiered is set
+	described map[string]*catalog.Segment // by the key of the manifest
+	reached   map[string]bool             // the situations of tiered storage that the run has been in
 
 	tracing bool
 	trace   []string
@@ -137,6 +145,13 @@ func play(seed uint64, h harm, tracing bool) (w *world, broken *violation) {
 			broken = &violation{rulePanic, fmt.Sprintf("%v\n%s", fault, debug.Stack()), w.nowMs - startMs}
 		}
 	}()
+	defer func() {
+		for _, n := range w.nodes {
+			if n.broker != nil {
+				n.broker.killTasks()
+			}
+		}
+	}()
 	w.live()
 	return w, nil
 }
@@ -145,6 +160,7 @@ const rulePanic = "no panic"
 
 func newWorld(seed uint64, h harm, tracing bool) *world {
 	w := &world{seed: seed, random: rand.New(rand.NewPCG(seed, 7)), nowMs: startMs, links: links{cut: map[link]bool{}}, harm: h, tracing: tracing}
+	w.deletedTo, w.described, w.reached = map[int]int64{}, map[string]*catalog.Segment{}, map[string]bool{}
 	w.scenario = drawScenario(w.random)
 	if h.systems {
 		w.system = drawSystem(seed)
@@ -172,6 +188,10 @@ func (w *world) boot() {
 
 // live boots the cluster, runs clients and faults, and finally heals all faults.
 func (w *world) live() {
+	if w.harm.tiered {
+		w.startBucket()
+		w.every(100, w.lookAtTiers)
+	}
 	w.boot()
 	w.links.loss, w.links.twice = w.loss, w.twice
 	for id := range w.producers {
@@ -190,4 +210,7 @@ func (w *world) live() {
 		w.run(w.nowMs+w.lifeMs, nil)
 	}
 	w.finish()
+	if w.harm.tiered {
+		w.finishTiered()
+	}
 }

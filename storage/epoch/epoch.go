@@ -189,6 +189,16 @@ func (c *Cache) Clear() error {
 	return c.Save(0)
 }
 
+// Replace replaces all entries, and saves those that start below logEndOffset.
+func (c *Cache) Replace(entries []Entry, logEndOffset int64) error {
+	var next Cache
+	for _, e := range entries {
+		next.Assign(e.Epoch, e.StartOffset)
+	}
+	c.set(next.Entries())
+	return c.Save(logEndOffset)
+}
+
 // Save persists the entries that start below logEndOffset, if they changed. Opening a log discards
 // an epoch without records, so an empty log needs no file.
 func (c *Cache) Save(logEndOffset int64) error {

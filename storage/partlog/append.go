@@ -87,7 +87,7 @@ func (l *Log) appendBatchLocked(b record.Batch, epoch record.LeaderEpoch, t appe
 	if c.LogAppendTime && b.TimestampType() != record.LogAppendTime {
 		b.SetLogAppendTime(nowMs)
 	}
-	info := AppendInfo{BaseOffset: base, LastOffset: b.LastOffset(), LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.start.Load(), MaxTimestampMs: b.MaxTimestamp()}
+	info := AppendInfo{BaseOffset: base, LastOffset: b.LastOffset(), LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.logStart.Load(), MaxTimestampMs: b.MaxTimestamp()}
 	if b.TimestampType() == record.LogAppendTime {
 		info.LogAppendTimeMs = info.MaxTimestampMs
 	}
@@ -194,7 +194,7 @@ func (l *Log) appendBatchesLocked(batches []byte, leaderEpoch record.LeaderEpoch
 		return AppendInfo{}, err
 	}
 	end := l.end.Load()
-	info := AppendInfo{BaseOffset: end, LastOffset: end - 1, LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.start.Load(), MaxTimestampMs: record.NoTimestamp}
+	info := AppendInfo{BaseOffset: end, LastOffset: end - 1, LogAppendTimeMs: record.NoTimestamp, LogStartOffset: l.logStart.Load(), MaxTimestampMs: record.NoTimestamp}
 	for first := true; len(batches) > 0; first = false {
 		r := nextRun(batches, c.SegmentBytes)
 		rolled, err := l.maybeRollLocked(c, r)

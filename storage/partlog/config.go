@@ -20,6 +20,12 @@ type Config struct {
 	LogAppendTime   bool  // message.timestamp.type=LogAppendTime
 	Delete          bool  // cleanup.policy has delete: RetentionMs and RetentionBytes count
 	Compact         bool  // cleanup.policy has compact
+
+	// Tiered is remote.storage.enable. Retain then applies only the local limits, and only to segments
+	// that have a copy; the caller applies the total ones.
+	Tiered              bool
+	LocalRetentionMs    int64 // local.retention.ms; negative = forever
+	LocalRetentionBytes int64 // local.retention.bytes; negative = without limit
 }
 
 // DefaultConfig has Kafka's defaults.

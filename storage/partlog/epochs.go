@@ -24,7 +24,7 @@ func (l *Log) readEpochs() error {
 // verifyEpochs trims the leader epochs to the log, and rebuilds them if they contradict the
 // batches. With wrong epochs, followers and consumers would truncate at the wrong offset.
 func (l *Log) verifyEpochs(m manifest) error {
-	start, end := l.start.Load(), l.end.Load()
+	start, end := l.logStart.Load(), l.end.Load()
 	if err := l.epochs.TruncateFromEnd(end); err != nil {
 		return err
 	}

@@ -95,7 +95,8 @@ type Log struct {
 	// State for lock-free readers. The segment list is sorted, nonempty and copy-on-write; its last
 	// element is the active segment.
 	segments      atomic.Pointer[[]*segment.Segment]
-	start         atomic.Int64 // log start offset
+	logStart      atomic.Int64 // log start offset
+	start         atomic.Int64 // local log start offset; above logStart only if segments were offloaded
 	end           atomic.Int64 // log end offset
 	recoveryPoint atomic.Int64
 	truncations   atomic.Int64 // incremented before and after each; a failed read retries if it changed
@@ -127,6 +128,9 @@ type Log struct {
 	truncatedSince bool
 
 	agings atomic.Pointer[[]aging] // see Age; replaced under mu, never modified
+
+	copied copied  // as told by SetCopied; a truncation or switching tiering clears it
+	saved  *starts // the content of TieredFile; nil if there is no valid one
 
 	manifestSum uint32                     // checksum of the manifest on disk
 	unverified  map[*segment.Segment]int64 // first unreadable offsets; see markUnverifiedLocked
@@ -165,8 +169,8 @@ func floor(segments []*segment.Segment, offset int64) int {
 	return i - 1
 }
 
-// LogStartOffset is the first offset that can be read.
-func (l *Log) LogStartOffset() int64 { return l.start.Load() }
+// LogStartOffset is the first offset of the log. A tiered log may hold it only in remote storage.
+func (l *Log) LogStartOffset() int64 { return l.logStart.Load() }
 
 // LogEndOffset is the next offset to be written.
 func (l *Log) LogEndOffset() int64 { return l.end.Load() }
@@ -190,7 +194,7 @@ func (l *Log) Segments() int { return len(l.list()) }
 // transaction that is open or whose marker is not yet committed. highWatermark must not decrease
 // between calls, except after a truncation.
 func (l *Log) LastStableOffset(highWatermark int64) int64 {
-	return min(highWatermark, max(l.producers.LastStableOffset(highWatermark), l.start.Load()))
+	return min(highWatermark, max(l.producers.LastStableOffset(highWatermark), l.logStart.Load()))
 }
 
 // LatestEpoch is the epoch of the last leader, record.NoLeaderEpoch if there was none.
@@ -214,7 +218,13 @@ func (l *Log) AssignEpochStart(e record.LeaderEpoch, startOffset int64) {
 }
 
 // SetConfig replaces the config for later operations.
-func (l *Log) SetConfig(c *Config) { l.config.Store(c) }
+func (l *Log) SetConfig(c *Config) {
+	if c.Tiered != l.config.Load().Tiered {
+		l.switchTiering(c)
+		return
+	}
+	l.config.Store(c)
+}
 
 // SetProducerIDExpiration changes producer.id.expiration.ms.
 func (l *Log) SetProducerIDExpiration(ms int64) { l.expirationMs.Store(ms) }
@@ -265,17 +275,18 @@ func (l *Log) AdvanceLogStartOffset(offset int64) error {
 }
 
 func (l *Log) advanceStartLocked(offset int64) {
-	if offset <= l.start.Load() {
+	if offset <= l.logStart.Load() {
 		return
 	}
 	// Keep the recovery point: the log end offset must not decrease after a crash, even if the log
 	// is empty.
-	l.start.Store(offset)
+	l.logStart.Store(offset)
+	l.start.Store(max(l.start.Load(), offset))
 	l.epochs.TruncateFromStart(offset)
 }
 
 func (l *Log) outOfRange(offset int64) error {
-	return &OffsetOutOfRange{Requested: offset, LogStartOffset: l.start.Load(), LogEndOffset: l.end.Load()}
+	return &OffsetOutOfRange{Requested: offset, LogStartOffset: l.logStart.Load(), LogEndOffset: l.end.Load()}
 }
 
 // writable returns an error if the log is closed or stopped.

@@ -66,6 +66,7 @@ type dirListing struct {
 	epochs     bool // there is a leader-epoch-checkpoint
 	manifest   manifest
 	quarantine bool // there is a QuarantineFile
+	tiered     bool // there is a TieredFile
 }
 
 // scanDir lists the partition directory and removes leftover files.
@@ -97,6 +98,7 @@ func (l *Log) scanDir() (dirListing, error) {
 			continue
 		}
 		f.quarantine = f.quarantine || name == QuarantineFile
+		f.tiered = f.tiered || name == TieredFile
 		if name == ManifestFile {
 			f.manifest = l.readManifest()
 			continue
@@ -183,7 +185,11 @@ func (l *Log) open(o Options) error {
 	}
 	l.manifestSum = f.manifest.sum
 	l.snapshots = producer.NewSnapshots(l.fs, l.dir, f.snapshots)
-	l.start.Store(max(o.LogStartOffset, 0))
+	l.logStart.Store(max(o.LogStartOffset, 0))
+	l.start.Store(l.logStart.Load())
+	if f.tiered {
+		l.saved = readStarts(l.fs, l.dir)
+	}
 	l.recoveryPoint.Store(max(o.RecoveryPoint, 0))
 	bases := slices.Sorted(maps.Keys(f.segments))
 	l.noteVanished(f.vanished, bases)
@@ -205,8 +211,7 @@ func (l *Log) open(o Options) error {
 		return l.startOverLocked(l.start.Load())
 	}
 	l.end.Store(end)
-	start := max(l.start.Load(), l.list()[0].BaseOffset())
-	l.start.Store(start)
+	l.openStarts(max(l.start.Load(), l.list()[0].BaseOffset()))
 	if o.CleanShutdown && !recovered {
 		l.recoveryPoint.Store(end)
 	}
@@ -231,6 +236,9 @@ func (l *Log) openEmpty() error {
 		if err := l.snapshots.Remove(at); err != nil {
 			return err
 		}
+	}
+	if err := l.resetStartsLocked(starts{start, start}); err != nil {
+		return err
 	}
 	return l.epochs.TruncateFromEnd(start)
 }

@@ -25,6 +25,7 @@ func (l *Log) TruncateInto(offset int64, dir string) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
+	offset = l.localTruncationPoint(offset)
 	l.noteTruncationLocked(offset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)

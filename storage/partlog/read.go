@@ -75,8 +75,8 @@ func (l *Log) readFailed(op string, err error, truncations, offset int64) error 
 }
 
 func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64) (Slice, error) {
-	s := Slice{FetchOffset: fetchOffset, LogEndOffset: l.end.Load(), LogStartOffset: l.start.Load()}
-	if fetchOffset < s.LogStartOffset || fetchOffset > s.LogEndOffset {
+	s := Slice{FetchOffset: fetchOffset, LogEndOffset: l.end.Load(), LogStartOffset: l.logStart.Load()}
+	if fetchOffset < l.start.Load() || fetchOffset > s.LogEndOffset {
 		return Slice{}, l.outOfRange(fetchOffset)
 	}
 	upTo = min(upTo, s.LogEndOffset)
@@ -87,6 +87,9 @@ func (l *Log) read(fetchOffset int64, maxBytes int, atLeastOne bool, upTo int64)
 		return Slice{}, ErrClosed
 	}
 	segments := l.list()
+	if fetchOffset < l.start.Load() { // offloaded since the check above; the read must not skip it
+		return Slice{}, l.outOfRange(fetchOffset)
+	}
 	for i := max(floor(segments, fetchOffset), 0); i < len(segments) && segments[i].BaseOffset() < upTo; i++ {
 		from := segments[i]
 		at, ok, err := from.Find(fetchOffset)

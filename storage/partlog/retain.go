@@ -28,9 +28,11 @@ func (l *Log) shrink(nowMs, highWatermark int64, full bool) (int, error) {
 	active := l.last()
 	deleted, err := l.shrinkLocked(nowMs, highWatermark, full)
 	rolled := l.last().BaseOffset() != active.BaseOffset()
+	// A tiered log deletes only flushed segments, and recovery leaves some unflushed.
+	unflushed := l.config.Load().Tiered && l.recoveryPoint.Load() < l.last().BaseOffset()
 	l.mu.Unlock()
 	l.flushing.Unlock()
-	if err != nil || !rolled || l.Stopped() != nil {
+	if err != nil || !rolled && !unflushed || l.Stopped() != nil {
 		return deleted, err
 	}
 	return deleted, l.flushRolled()
@@ -62,7 +64,7 @@ func (l *Log) shrinkLocked(nowMs, highWatermark int64, full bool) (deleted int, 
 func (l *Log) deleteExpiredLocked(highWatermark int64, full bool) (deleted int, err error) {
 	c := l.config.Load()
 	conditions := []func(*Config) deletable{func(*Config) deletable { return l.belowStartLocked(full) }}
-	if c.Delete {
+	if c.Delete && !c.Tiered {
 		conditions = append(conditions, l.beyondSizeLocked, l.beyondTimeLocked)
 	}
 	for _, condition := range conditions {
@@ -79,7 +81,14 @@ func (l *Log) deleteExpiredLocked(highWatermark int64, full bool) (deleted int, 
 			return deleted, err
 		}
 	}
-	return deleted, nil
+	if !c.Tiered {
+		return deleted, nil
+	}
+	n, err := l.offloadLocked(c, highWatermark, full)
+	if errors.Is(err, segment.ErrPostponed) {
+		err = nil
+	}
+	return deleted + n, err
 }
 
 // deletable reports whether a segment may be deleted, given the next one's base offset.
@@ -172,10 +181,15 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 		}
 		deleted++
 	}
-	if deleted > 0 {
-		l.advanceStartLocked(segments[deleted].BaseOffset())
-		l.publishLocked(slices.Clone(segments[deleted:]))
+	if deleted == 0 {
+		return 0, err
 	}
+	if base := segments[deleted].BaseOffset(); l.config.Load().Tiered {
+		l.start.Store(max(l.start.Load(), base))
+	} else {
+		l.advanceStartLocked(base)
+	}
+	l.publishLocked(slices.Clone(segments[deleted:]))
 	return deleted, err
 }
 

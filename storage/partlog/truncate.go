@@ -21,7 +21,7 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset < 0 {
 		return l.outOfRange(offset)
 	}
-	offset, err := l.truncationPointLocked(offset)
+	offset, err := l.truncationPointLocked(l.localTruncationPoint(offset))
 	if err != nil {
 		return err
 	}
@@ -46,6 +46,8 @@ func (l *Log) truncateToLocked(offset int64) error {
 	l.end.Store(offset)
 	l.recoveryPoint.Store(min(l.recoveryPoint.Load(), offset))
 	l.start.Store(min(l.start.Load(), offset))
+	l.logStart.Store(min(l.logStart.Load(), offset))
+	l.copied = copied{}
 	l.publishLocked(slices.Clone(segments[:i+1]))
 	if err := l.discardFromEndLocked(segments[i+1:]); err != nil {
 		return err
@@ -124,15 +126,29 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 }
 
 func (l *Log) startOverLocked(offset int64) error {
-	old := l.list()
-	l.end.Store(offset)
-	l.start.Store(offset)
-	l.recoveryPoint.Store(offset)
-	l.publishLocked([]*segment.Segment{l.newSegmentLocked(offset)})
-	if err := l.discardFromEndLocked(old); err != nil {
+	if err := l.emptyLocked(starts{offset, offset}); err != nil {
 		return err
 	}
 	if err := l.epochs.Clear(); err != nil {
+		return err
+	}
+	l.producers.Reset(offset)
+	return l.persistEndLocked()
+}
+
+// emptyLocked removes all segments and producer snapshots. The log then ends at its local start.
+func (l *Log) emptyLocked(at starts) error {
+	if err := l.resetStartsLocked(at); err != nil {
+		return err
+	}
+	old := l.list()
+	l.end.Store(at.Local)
+	l.logStart.Store(at.Log)
+	l.start.Store(at.Local)
+	l.recoveryPoint.Store(at.Local)
+	l.copied = copied{}
+	l.publishLocked([]*segment.Segment{l.newSegmentLocked(at.Local)})
+	if err := l.discardFromEndLocked(old); err != nil {
 		return err
 	}
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
@@ -140,16 +156,16 @@ func (l *Log) startOverLocked(offset int64) error {
 			return err
 		}
 	}
-	l.producers.Reset(offset)
-	return l.persistEndLocked()
+	return nil
 }
 
 // rebuildProducersLocked rebuilds the producer state at offset from the latest usable snapshot and
 // later batches.
 func (l *Log) rebuildProducersLocked(offset int64) error {
-	start := l.start.Load()
+	start, local := l.logStart.Load(), l.start.Load()
 	for _, at := range slices.Clone(l.snapshots.Offsets()) {
-		if at > offset || at <= start {
+		// The snapshot at the end of a remote part stays: it stands for the offloaded records.
+		if at > offset || at <= start || at < local {
 			if err := l.snapshots.Remove(at); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package autocreate
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
 	"sluice/broker/internal/backend"
+	"sluice/internal/tier/catalog"
 )
 
 // NewTopic returns the CreateTopics entry with which Create would create a topic.
@@ -52,6 +54,16 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		set("min.insync.replicas", strconv.Itoa(b.ShareCoordinatorStateTopicMinISR))
 		set("segment.bytes", strconv.Itoa(b.ShareCoordinatorStateTopicSegmentBytes))
 		set("retention.ms", "-1")
+	case name == catalog.Topic:
+		remote := b.Remote()
+		t.NumPartitions = remote.MetadataPartitions
+		t.ReplicationFactor = cmp.Or(remote.MetadataReplicationFactor, b.OffsetsTopicReplicationFactor)
+		set("cleanup.policy", "delete")
+		set("retention.ms", "-1")
+		set("retention.bytes", "-1")
+		set("min.insync.replicas", strconv.Itoa(int(cmp.Or(remote.MetadataMinISR, min(max(t.ReplicationFactor-1, 1), fullMinISR)))))
+		set("unclean.leader.election.enable", "false")
+		set("flush.messages", "1") // replicas delete local segments on the word of these records
 	default:
 		t.NumPartitions, t.ReplicationFactor = -1, -1
 		if b.NumPartitionsSet {

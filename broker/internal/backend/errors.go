@@ -20,6 +20,14 @@ var errorRows = []errorRow{
 	// is(partlog.ErrX, kerr.Y),                               a sentinel
 	// as[*partlog.OffsetOutOfRange](kerr.OffsetOutOfRange),   a type
 	// pick(func(e *record.Invalid) *kerr.Error { … }),        a type whose fields decide
+	pick(func(e *partition.RemoteFailure) *kerr.Error { // first: its cause may be any error
+		if e.Damaged {
+			return kerr.CorruptMessage
+		}
+		return kerr.KafkaStorageError
+	}),
+	as[*partition.Loading](kerr.RequestTimedOut),
+	as[*partition.MovedToTiered](kerr.OffsetMovedToTieredStorage),
 	pick(invalidRecords),
 	as[*record.Corrupt](kerr.CorruptMessage),
 	as[*partition.Unknown](kerr.UnknownTopicOrPartition),

@@ -31,6 +31,7 @@ var exempt = map[string]string{
 	"transport": "whoever asks another node for a client translates it",
 
 	"partition.Diverged":   "of a follower's own log; it asks its leader again",
+	"partlog.ErrNotTiered": "of a follower whose metadata is behind; it asks its leader again",
 	"partlog.ErrChanged":   "of putting a compacted segment in its place; the cleaner tries again",
 	"segment.ErrInUse":     "of putting a compacted segment in its place; the cleaner tries again",
 	"segment.ErrPostponed": "of deleting a segment that another program holds; the log tries again",

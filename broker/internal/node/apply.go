@@ -30,6 +30,7 @@ func (n *Node) apply(d *metadata.Delta) {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
 	}
 	n.replicas.Apply(d)
+	n.applyTiered(d)
 	n.followReplicas(d)
 	n.deleted.Add(d.TopicsDeleted)
 	for _, t := range d.TopicsDeleted {

@@ -11,7 +11,6 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/backend"
 	"sluice/broker/internal/console"
 	"sluice/broker/internal/node/advertise"
 	"sluice/broker/internal/node/coordhost"
@@ -24,6 +23,7 @@ import (
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
+	"sluice/internal/tier"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/replica"
@@ -36,6 +36,7 @@ type role struct {
 	replicas     *replica.Set
 	fetchers     *fetcher.Set
 	scrubber     *replica.Scrubber
+	tiered       *tier.Service // nil without tiered storage
 	groups       *coordhost.Groups
 	transactions *coordhost.Transactions
 	shareStates  *coordhost.ShareStates
@@ -53,6 +54,9 @@ type role struct {
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
 	n.openPartitions()
+	if err := n.openTiered(ctx); err != nil {
+		return err
+	}
 	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
 	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
 		return err
@@ -97,7 +101,7 @@ func (n *Node) openPartitions() {
 		Progress:          n.recoveryProgress(),
 		Opened:            n.followOpened,
 		Failed:            n.directoryFailed,
-		Internal:          backend.IsInternalTopic,
+		Internal:          usesReserve,
 	})
 	n.closers = append(n.closers, n.replicas.Close)
 	n.scrubber = n.newScrubber()
@@ -205,12 +209,16 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	}
 	state := node.Metrics()
 	state.Share = n.shares.Metrics
+	state.Tiered = inspect.TieredMetrics(n.tiered)
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {
 		return err
 	}
 	n.clients.server.Serve()
 	n.shares.Go(n.shareOffsets.Queues.Sweep)
+	if n.tiered != nil { // only now can it send requests to this broker
+		n.tiered.Start()
+	}
 	return nil
 }
 

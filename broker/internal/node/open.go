@@ -47,7 +47,7 @@ func (n *Node) openUnlessFailed(ctx context.Context) error {
 func (n *Node) open(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	n.disk = datadir.NewDisk(n.fs, backend.IsInternalTopic)
+	n.disk = datadir.NewDisk(n.fs, usesReserve)
 	dirs, metadataDir, err := datadir.Open(n.disk, n.static, datadir.Options{
 		AutoFormat: n.options.Dev || n.options.AutoFormat || n.options.Ephemeral, Ephemeral: n.options.Ephemeral,
 		ClusterID: n.options.ClusterID, Log: n.log,

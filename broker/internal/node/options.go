@@ -61,6 +61,8 @@ type TestHooks struct {
 	// it to the timestamps of records.
 	ExpiryClock clock.Clock
 	LogTime     share.LogTime
+	// KeepObjects reports whether tiered storage must not delete objects now.
+	KeepObjects func() bool
 	// WrapFetcher wraps a follower's connection to a leader.
 	WrapFetcher func(fetcher.Client) fetcher.Client
 }

@@ -70,6 +70,7 @@ func (r *role) stop(ctx context.Context, self metadata.BrokerID, healthy bool, i
 		leave()
 	}
 	r.clients.server.Drain()
+	err = errors.Join(err, r.closeTiered()) // before the share partitions, which may wait for it
 	if r.clients.handlers.Handlers != nil {
 		r.clients.handlers.Stop()
 	}

@@ -10,6 +10,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/internal/share/delivery"
+	"sluice/replication/partition"
 	"sluice/storage/partlog"
 )
 
@@ -164,6 +165,9 @@ func (f *fetch) read(p *sharePartition) (wanted delivery.Range, slice partlog.Sl
 	q.Offset = wanted.First
 	q.AtLeastOne = !f.acquired
 	_, slice, err = p.replica.Read(q)
+	if errors.As(err, new(*partition.Loading)) {
+		return wanted, slice, nil // the end of the download wakes the fetch
+	}
 	err = replicaError(err)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		err = nil // retention has just passed it; the next read truncates the window

@@ -67,9 +67,11 @@ func (p *sharePartition) lookAhead(q *delivery.Queue, scan delivery.Scan, commit
 	_ = clock.Sleep(p.ctx, l.Clock, retryBackoff) // scheduleLocked checks ctx
 }
 
-// transient reports whether a read failed only because retention or leadership moved under it.
+// transient reports whether a read failed only because retention or leadership moved under it, or
+// tiered storage was slow.
 func transient(err error) bool {
-	return errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.OffsetNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition)
+	return errors.Is(err, kerr.RequestTimedOut) ||
+		errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.OffsetNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition)
 }
 
 // classify fills items from one read of the log and returns the offset that it got to, also after an

@@ -90,6 +90,7 @@ func (f *fetch) attachExcerpts(r *Fetched, atLeastOne bool) {
 	p, l := r.source, f.session.leader
 	log := newLogReader(p.replica, p.query(0, readAheadBytes, false))
 	defer log.close()
+	log.query.WaitMs = int64(l.Config().RemoteFetchMaxWaitMs()) // the response may have other partitions' records
 	r.buffer = buffers.Get().(*[]byte)
 	w := excerpt.Writer{MaxBytes: int(f.MaxBytes), AtLeastOne: atLeastOne, Pending: r.Grants, Batches: (*r.buffer)[:0]}
 	for more := f.MaxBytes > 0; more && len(w.Pending) > 0; {

@@ -17,6 +17,10 @@ import (
 // maxPooledBytes is the size of the largest buffer that is reused.
 const maxPooledBytes = 4 << 20
 
+// remoteWaitMs is how long a logReader waits for tiered storage. The download goes on after that, and
+// the caller's retry finds it done.
+const remoteWaitMs = 5000
+
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func recycle(buffer *[]byte) {
@@ -25,7 +29,7 @@ func recycle(buffer *[]byte) {
 	}
 }
 
-// logReader reads whole batches into memory, at ascending offsets.
+// logReader reads whole batches into memory, at ascending offsets. It may block on tiered storage.
 type logReader struct {
 	replica backend.Replica
 	query   partition.ReadQuery // MaxBytes is the read-ahead
@@ -36,6 +40,7 @@ type logReader struct {
 }
 
 func newLogReader(replica backend.Replica, q partition.ReadQuery) *logReader {
+	q.WaitMs = remoteWaitMs
 	return &logReader{replica: replica, query: q, buffer: buffers.Get().(*[]byte)}
 }
 

@@ -112,16 +112,23 @@ func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed
 type abortedTransactions map[record.ProducerID][]int64
 
 func abortedIn(replica backend.Replica, s *partlog.Slice, from int64) (abortedTransactions, error) {
-	end, err := s.UpperBound()
-	if err != nil {
-		return nil, replicaError(err)
-	}
-	list, err := replica.AbortedTransactions(from, end)
+	list, err := listAborted(replica, s, max(from, s.FetchOffset))
 	aborted := abortedTransactions{}
 	for _, t := range list {
 		aborted[t.ProducerID] = append(aborted[t.ProducerID], t.FirstOffset)
 	}
 	return aborted, replicaError(err)
+}
+
+func listAborted(replica backend.Replica, s *partlog.Slice, from int64) ([]partlog.AbortedTransaction, error) {
+	if remote := s.Remote(); remote != nil {
+		return remote.Aborted, nil
+	}
+	end, err := s.UpperBound()
+	if err != nil {
+		return nil, err
+	}
+	return replica.AbortedTransactions(from, end)
 }
 
 // observe reports whether a batch holds aborted records. It must see every batch, in order, because

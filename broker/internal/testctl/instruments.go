@@ -27,6 +27,7 @@ func (c instruments) Adapt(s *host.Slot, o *node.Options) {
 	if c.Enabled() != nil {
 		return
 	}
+	o.Test.KeepObjects = c.hasSnapshots
 	o.Test.ExpiryClock = c.clock.Load()
 	o.Test.LogTime = agedLogTime{clock.OrSystem(o.Clock), c.Controls}
 	o.Test.WrapFetcher = func(client fetcher.Client) fetcher.Client { return slowClient{client, c.delays[s]} }

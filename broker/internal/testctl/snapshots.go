@@ -10,6 +10,7 @@ import (
 	"sluice/broker/internal/node/datadir"
 	"sluice/broker/internal/testctl/snapshot"
 	"sluice/internal/clock"
+	"sluice/internal/tier/catalog"
 )
 
 // SaveSnapshot implements broker.Controls.
@@ -33,7 +34,9 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		return c.whileStoppedLocked(ctx, "snapshot restored", name, func() error {
+		var uploaded []*catalog.Segment
+		err = c.whileStoppedLocked(ctx, "snapshot restored", name, func() error {
+			uploaded = c.remoteSegments()
 			if err := c.store().Restore(name); err != nil {
 				return err
 			}
@@ -42,6 +45,10 @@ func (c *Controls) RestoreSnapshot(ctx context.Context, name string) error {
 			c.clock.Store(then)
 			return nil
 		})
+		if err != nil {
+			return err
+		}
+		return c.disown(ctx, uploaded)
 	}))
 }
 

@@ -25,7 +25,7 @@ type manifest struct {
 	Indexes     indexRanges      `json:"segmentIndexes"`
 	Compression bool             `json:"compression"`
 	Encryption  *json.RawMessage `json:"encryption,omitempty"`
-	Metadata    *segmentMetadata `json:"remoteLogSegmentMetadata,omitempty"`
+	Metadata    *description     `json:"remoteLogSegmentMetadata,omitempty"`
 }
 
 // indexRanges locates the parts of the .indexes object.
@@ -42,7 +42,7 @@ type byteRange struct {
 	Size     int32 `json:"size"`
 }
 
-type segmentMetadata struct {
+type description struct {
 	SegmentID struct {
 		TopicIDPartition struct {
 			TopicID        uuid.UUID `json:"topicId"`
@@ -61,8 +61,8 @@ type segmentMetadata struct {
 	Epochs           map[record.LeaderEpoch]int64 `json:"segmentLeaderEpochs"`
 }
 
-func describe(s *catalog.Segment) *segmentMetadata {
-	m := &segmentMetadata{
+func describe(s *catalog.Segment) *description {
+	m := &description{
 		StartOffset: s.StartOffset, LastOffset: s.EndOffset - 1, MaxTimestampMs: s.MaxTimestampMs,
 		BrokerID: s.BrokerID, EventTimestampMs: s.StartedMs, Epochs: map[record.LeaderEpoch]int64{},
 	}

@@ -67,6 +67,7 @@ func (s *Scrubber) attempt(ctx context.Context, in *incident) (over bool) {
 	if len(peers) > 0 {
 		r.Resign(errDamaged)
 	}
+	peers = append(peers, remoteOf(r)...) // after the decision above: it cannot take over
 	for _, damaged := range r.Log().Quarantined() {
 		file := damaged.LogPath()
 		// A quarantine loaded from disk may be stale, so the first attempt inspects again.

@@ -79,7 +79,7 @@ func (s *Scrubber) stepPass(ctx context.Context) {
 func (s *Scrubber) planPass() []stretch {
 	var all []stretch
 	for _, r := range s.options.Replicas() {
-		if start, end := r.Log().LogStartOffset(), r.Log().LogEndOffset(); start < end {
+		if start, end := r.Log().LocalLogStartOffset(), r.Log().LogEndOffset(); start < end {
 			all = append(all, stretch{r, start, end})
 		}
 	}

@@ -97,7 +97,7 @@ func (s *Scrubber) replace(ctx context.Context, r Replica, c copier, base int64)
 		return err
 	}
 	e := c.log.Extent(base)
-	if c.gaps && e.Segment.CheckOffsets(c.log.LogStartOffset(), endOfLog) != nil {
+	if c.gaps && e.Segment.CheckOffsets(c.log.LocalLogStartOffset(), endOfLog) != nil {
 		return s.resynchronize(ctx, c)
 	}
 	intact := c.withGaps()

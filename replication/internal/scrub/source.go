@@ -55,6 +55,25 @@ func (s *Scrubber) peersOf(r Replica) []source {
 	return peers
 }
 
+// remoteOf returns the source for the copies in tiered storage, if the log has any. The method is not
+// part of Replica for the reason given at gapAccepted.
+func remoteOf(r Replica) []source {
+	tiered, ok := r.(interface {
+		Copies() func(offset int64, maxBytes int, waitMs int64) ([]byte, error)
+	})
+	if !ok {
+		return nil
+	}
+	read := tiered.Copies()
+	if read == nil {
+		return nil
+	}
+	return []source{func(_ context.Context, offset int64) ([]byte, int64, error) {
+		batches, err := read(offset, fetchBytes, fetchTimeout.Milliseconds())
+		return batches, r.Log().LogEndOffset(), err
+	}}
+}
+
 func (s *Scrubber) fetch(ctx context.Context, from metadata.BrokerID, r Replica, offset int64) (none kmsg.FetchResponseTopicPartition, err error) {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.Index(), offset, fetchBytes
@@ -102,7 +121,7 @@ type copier struct {
 
 // copy passes the verified batches from offset to end (exclusive) to write, in order.
 func (c copier) copy(ctx context.Context, offset, end int64, write func([]byte) error) error {
-	for offset = max(offset, c.log.LogStartOffset()); offset < end; {
+	for offset = max(offset, c.log.LocalLogStartOffset()); offset < end; {
 		batches, next, err := c.next(ctx, offset, end)
 		if err == nil && len(batches) > 0 {
 			err = write(batches)
@@ -140,7 +159,7 @@ func (c copier) verified(batches []byte, limit, offset, end int64, one bool) (pr
 		File: bytes.NewReader(batches), Size: int64(len(batches)), FirstOffset: offset, EndOffset: limit,
 		Compacted: c.gaps, EpochAt: func(int64) record.LeaderEpoch { return record.NoLeaderEpoch },
 	}
-	if offset <= c.log.LogStartOffset() {
+	if offset <= c.log.LocalLogStartOffset() {
 		in.FirstOffset = c.log.Extent(offset).Segment.BaseOffset() // a log may start inside a batch
 	}
 	next = offset

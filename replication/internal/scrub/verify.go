@@ -26,7 +26,7 @@ const (
 // verify checks one window of a log from offset on, and returns where to continue. If the window
 // looks wrong in any way, the whole segment is inspected to find the exact ranges.
 func (s *Scrubber) verify(ctx context.Context, r Replica, offset int64) (next int64) {
-	offset = max(offset, r.Log().LogStartOffset())
+	offset = max(offset, r.Log().LocalLogStartOffset())
 	e := r.Log().Extent(offset)
 	if r.Gone() != nil || offset >= e.EndOffset {
 		return endOfLog

@@ -25,6 +25,7 @@ func newTopicSettings(t *config.Topic) *topicSettings {
 			MaxLagMs:          t.MaxCompactionLagMs,
 			DeleteRetentionMs: t.DeleteRetentionMs,
 		},
+		Remote: remoteConfig(t.Remote),
 		Log: partlog.Config{
 			SegmentBytes:       t.SegmentBytes,
 			SegmentMs:          segmentMs,
@@ -39,7 +40,9 @@ func newTopicSettings(t *config.Topic) *topicSettings {
 			MaxMessageBytes:    t.MaxMessageBytes,
 			LogAppendTime:      t.MessageTimestampLogAppendTime,
 			Delete:             t.CleanupPolicyDelete,
-			Compact:            t.CleanupPolicyCompact,
+			// A tiered topic can inherit compaction only through a later change of the broker's default.
+			Compact: t.CleanupPolicyCompact && !t.Remote.Enable,
+			Tiered:  t.Remote.Enable, LocalRetentionMs: t.Remote.LocalRetentionMs, LocalRetentionBytes: t.Remote.LocalRetentionBytes,
 		},
 	}}
 }

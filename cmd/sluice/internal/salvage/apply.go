@@ -49,8 +49,12 @@ func (p *Plan) Apply(o Options) error {
 	if err := o.setAside(p.FS, path.Join(p.Dir, partlog.QuarantineFile)); err != nil {
 		return err
 	}
+	// The topic's config is unknown here. A tiered log keeps the leader epochs and the producer state of
+	// the records before its first segment, which does no harm to any other.
+	config := partlog.DefaultConfig()
+	config.Tiered = true
 	log, err := partlog.Open(partlog.Options{
-		FS: p.FS, Dir: p.Dir, LogStartOffset: p.LogStartOffset, CleanedTo: p.CleanedTo, NowMs: o.NowMs,
+		FS: p.FS, Dir: p.Dir, Config: config, LogStartOffset: p.LogStartOffset, CleanedTo: p.CleanedTo, NowMs: o.NowMs,
 		CleanShutdown: true, // every batch was just verified
 	})
 	if err != nil {

@@ -1,0 +1,116 @@
+package node
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/backend"
+	"sluice/internal/objstore"
+	"sluice/internal/tier"
+	"sluice/internal/tier/catalog"
+	"sluice/internal/tier/layout"
+	"sluice/replication/metadata"
+	"sluice/storage/vfs"
+)
+
+// ownerTimeout limits how long a store that is down delays the start.
+const ownerTimeout = 5 * time.Second
+
+// openTiered creates the tiered storage service, if a store is configured. It precedes the first
+// metadata delta. Only a store of another cluster stops the start: an outage must not.
+func (n *Node) openTiered(ctx context.Context) error {
+	location := n.static.Remote().Store
+	if location == nil {
+		return nil
+	}
+	store, err := objstore.Open(*location, vfs.OS(), n.getenv) // also for an Ephemeral node
+	if err != nil {
+		return fmt.Errorf("tiered storage: %w", err)
+	}
+	if closer, ok := store.(io.Closer); ok {
+		n.closers = append(n.closers, closer.Close)
+	}
+	creator := autocreate.Creator{
+		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
+		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
+	}
+	n.tiered = tier.New(tier.Options{
+		NodeID: n.nodeID(), ClusterID: n.clusterID, Store: store, Replicas: n.replicas, Image: n.controller.Image,
+		Config: n.settings.Tiered, Topic: n.settings.ReplicaTopic, Request: n.newBrokers("tiered-storage").Request,
+		CreateTopic: func(ctx context.Context) error { return creator.CreateInternal(ctx, catalog.Topic) },
+		KeepObjects: n.options.Test.KeepObjects, Clock: n.clock, Random: cryptorand.Reader, Log: n.log.Named("tiered"),
+	})
+	n.closers = append(n.closers, n.closeTiered)
+	return n.checkStoreOwner(ctx, store)
+}
+
+func (n *Node) checkStoreOwner(ctx context.Context, store objstore.Store) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
+	defer cancel()
+	if n.options.Ephemeral { // each run is a new cluster, which claims the store only with its first upload
+		err = layout.CheckOwner(ctx, store, n.clusterID)
+	} else {
+		err = n.tiered.CheckOwner(ctx)
+	}
+	switch {
+	case errors.As(err, new(*layout.ForeignError)):
+		return err
+	case err != nil && !errors.Is(err, objstore.ErrNotFound):
+		n.log.Warn("cannot reach tiered storage; records stay on the local disks until it can be", zap.Error(err))
+	}
+	return nil
+}
+
+func (r *role) closeTiered() error {
+	if r.tiered != nil {
+		r.tiered.Close()
+	}
+	return nil
+}
+
+// applyTiered passes a delta to tiered storage. Without a store, it reports the topics that need one.
+func (n *Node) applyTiered(d *metadata.Delta) {
+	if n.tiered != nil {
+		n.tiered.Apply(d)
+		return
+	}
+	for _, r := range d.ConfigsChanged {
+		if r.Type == metadata.TopicResource && n.settings.Topic(r.Name).Remote.Enable {
+			n.log.Error("topic is tiered, but this broker has no tiered storage; it keeps all local records and cannot read remote ones",
+				zap.String("topic", r.Name), zap.String("fix", "set "+config.TieredStorageKey))
+		}
+	}
+}
+
+// Tiered returns the broker's tiered storage, or nil if it has none.
+func (n *Node) Tiered() *tier.Service {
+	if n.role == nil {
+		return nil
+	}
+	return n.tiered
+}
+
+// getenv reads Options.Environ, and the process's environment for what that lacks.
+func (n *Node) getenv(name string) string {
+	for _, entry := range slices.Backward(n.options.Environ) {
+		if value, found := strings.CutPrefix(entry, name+"="); found {
+			return value
+		}
+	}
+	return os.Getenv(name)
+}
+
+// usesReserve reports whether a topic may write to the space that is held back for a full disk. Tiered
+// storage frees a disk only after it has recorded an upload.
+func usesReserve(topic string) bool { return backend.IsInternalTopic(topic) || topic == catalog.Topic }

@@ -1,0 +1,105 @@
+package tier
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"sluice/internal/tier/catalog"
+	"sluice/internal/tier/reader"
+)
+
+// Status describes a tiered partition on its leader, as of the last review.
+type Status struct {
+	Topic     string
+	Partition int32
+	// CopiedEnd is the first offset that has no copy yet.
+	LocalLogStartOffset, CopiedEnd int64
+	RemoteSegments, RemoteBytes    int64
+	// LagSegments and LagBytes are the closed local segments that have no copy.
+	LagSegments, LagBytes int64
+	// WaitedMs is an upper bound on how long the record at CopiedEnd has been on the broker.
+	WaitedMs int64
+	// StalledMs is how long an upload has been due without one succeeding.
+	StalledMs int64
+	// Err is why the last upload or deletion failed, or why none can start; nil if all is well.
+	Err error
+}
+
+// Stats counts a broker's work since its start.
+type Stats struct {
+	Uploads, UploadedBytes, UploadErrors int64
+	Deletions, DeleteErrors              int64
+	Reads                                reader.Stats
+}
+
+type counts struct {
+	uploads, uploadedBytes, uploadErrors, deletions, deleteErrors atomic.Int64
+}
+
+// Stats returns the present counts.
+func (s *Service) Stats() Stats {
+	c := &s.counts
+	return Stats{
+		Uploads: c.uploads.Load(), UploadedBytes: c.uploadedBytes.Load(), UploadErrors: c.uploadErrors.Load(),
+		Deletions: c.deletions.Load(), DeleteErrors: c.deleteErrors.Load(), Reads: s.reader.Stats(),
+	}
+}
+
+// Partitions describes the tiered partitions that this broker leads, ordered by topic and partition.
+func (s *Service) Partitions() (all []Status) {
+	s.mu.Lock()
+	partitions := slices.Collect(maps.Values(s.partitions))
+	s.mu.Unlock()
+	for _, p := range partitions {
+		p.mu.Lock()
+		if status := p.status; p.leads {
+			status.Err = cmp.Or(status.Err, p.uploads.err, p.deletes.err)
+			all = append(all, status)
+		}
+		p.mu.Unlock()
+	}
+	slices.SortFunc(all, func(a, b Status) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return all
+}
+
+// recordLocked updates the status from a review. due says whether an upload is due.
+func (p *tracked) recordLocked(v *situation, due bool) {
+	p.leads = v.leads && v.Log.Tiered
+	p.status = Status{Partition: p.key.Index, LocalLogStartOffset: v.LocalLogStartOffset, CopiedEnd: v.CopiedEnd, WaitedMs: v.WaitedMs, Err: v.paused}
+	if v.replica.Replica != nil {
+		p.status.Topic = v.replica.Topic()
+	}
+	if due {
+		p.dueSinceMs = cmp.Or(p.dueSinceMs, v.NowMs)
+		p.status.StalledMs = max(v.NowMs-p.dueSinceMs, 0)
+	} else {
+		p.dueSinceMs = 0
+		p.uploads.err = nil
+	}
+	for _, c := range v.Remote.Segments {
+		p.status.Topic = c.Topic
+		if c.State == catalog.Copied {
+			p.status.RemoteSegments++
+			p.status.RemoteBytes += int64(c.Bytes)
+		}
+	}
+	for _, part := range v.Parts {
+		if !part.Active {
+			p.status.LagSegments++
+			p.status.LagBytes += part.Bytes
+		}
+	}
+}
+
+// Segments returns all remote segments that this broker knows, of any partition and in any state.
+func (s *Service) Segments() (all []*catalog.Segment) {
+	for _, k := range slices.SortedFunc(maps.Keys(s.journal.keys()), catalog.Key.Compare) {
+		remote, _ := s.journal.lookup(k)
+		all = append(all, remote.Segments...)
+	}
+	return all
+}

@@ -1,0 +1,56 @@
+package pull
+
+import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+)
+
+// A follower does not copy what its leader has offloaded (KIP-405). On OFFSET_MOVED_TO_TIERED_STORAGE:
+//
+//  1. Ask for the leader's local log start offset.
+//  2. Ask for its last tiered offset. With its epoch, that identifies the leader's history.
+//  3. Restart the log after a remote segment of that history. The download runs in the background, and
+//     the partition backs off meanwhile.
+
+// tieredLog is a Log that can continue after its remote part.
+type tieredLog interface {
+	StartAfterTiered(leaderEpoch record.LeaderEpoch, leader partition.TieredOffsets) (partition.Position, error)
+}
+
+func (p *Plan) movedToTiered(one *part, leaderStartOffset int64) {
+	one.tiered = partition.TieredOffsets{LogStartOffset: leaderStartOffset}
+	one.state = wantsLocalStart
+	p.offsets = append(p.offsets, one)
+	p.forget(one.Key)
+}
+
+func (p *Plan) tieredOffsetListed(one *part, answer *kmsg.ListOffsetsResponseTopicPartition, nowMs int64) {
+	if one.state == wantsLocalStart {
+		one.tiered.LocalLogStartOffset = answer.Offset
+		one.state = wantsLastTiered
+		p.offsets = append(p.offsets, one)
+		return
+	}
+	one.tiered.LastOffset = answer.Offset
+	one.tiered.LastEpoch = record.LeaderEpoch(answer.LeaderEpoch)
+	p.startAfterTiered(one, nowMs)
+}
+
+func (p *Plan) startAfterTiered(one *part, nowMs int64) {
+	at, err := one.Log.(tieredLog).StartAfterTiered(one.LeaderEpoch, one.tiered)
+	one.state = fetching
+	switch {
+	case errors.As(err, new(*partition.Loading)):
+		one.state = wantsHead // with the same offsets: newer ones would start another download
+		p.hold(one, nowMs)
+	case errors.As(err, new(*partition.RemoteFailure)):
+		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "start after the remote part", Err: err})
+		p.hold(one, nowMs)
+	default:
+		p.truncated(one, at, err, nowMs)
+	}
+}
