@@ -250,7 +250,6 @@ func TestToolFlags(t *testing.T) {
 				}
 				want, wantCode := theirs.run(t, program, prefix+line)
 				got, gotCode := ours.run(t, sluicetest.Binary(t), "kafka-"+line)
-				t.Logf("%.100s\n%s", line, strings.Join(got, "\n"))
 				if !slices.Equal(got, want) || gotCode != wantCode || fails != (gotCode != 0) {
 					t.Errorf("%.200s\nSluice, exit code %d:\n%s\nKafka, exit code %d:\n%s", line, gotCode, strings.Join(got, "\n"), wantCode, strings.Join(want, "\n"))
 				}
@@ -270,7 +269,7 @@ var helpCommands = []string{
 
 var (
 	// definedFlag matches a flag where a help text defines it, and not where it mentions one.
-	definedFlag = regexp.MustCompile(`(?m)^ {0,6}(?:-\w, )?--([\w.-]+)(.*)`)
+	definedFlag = regexp.MustCompile(`(?m)^ {0,6}(?:-\w, )?--(\w[\w.-]*)(.*)`)
 	refusedFlag = regexp.MustCompile(`^\s+not supported: `)
 )
 

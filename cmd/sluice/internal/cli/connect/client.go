@@ -36,7 +36,7 @@ type Client struct {
 	timeout   time.Duration
 	dialled   *dialer
 	responded bool               // a broker responded to Open
-	abandon   context.CancelFunc // fails every request of the client, for good
+	abandon   context.CancelFunc // fails every request of the client, for good; set by Target.Client
 }
 
 // Open connects to the selected cluster. It returns once a broker responds, or with an explained
@@ -110,8 +110,10 @@ func (t Target) Client(timeout time.Duration, options ...kgo.Opt) (*Client, erro
 
 // Close leaves the client's group, if that is possible within the timeout, and disconnects.
 func (c *Client) Close() {
-	limit := time.AfterFunc(c.timeout, c.abandon)
-	defer limit.Stop()
+	if c.abandon != nil {
+		limit := time.AfterFunc(c.timeout, c.abandon)
+		defer limit.Stop()
+	}
 	c.Client.Close()
 }
 

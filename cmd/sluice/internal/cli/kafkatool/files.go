@@ -95,7 +95,13 @@ func setOffset(table offsetTable, topic string, partition int32, offset int64) {
 // parseOffsetsCSV parses the output of --export into a table for each group. Rows without a group
 // belong to onlyGroup, and are an error if that is empty.
 func parseOffsetsCSV(text []byte, onlyGroup string) (map[string]offsetTable, error) {
+	if !bytes.Contains(text, []byte("\n")) { // old spreadsheets end lines with CR
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
 	rows := csv.NewReader(bytes.NewReader(text))
+	if at := bytes.IndexAny(text, ";\t"); at >= 0 && !bytes.Contains(text, []byte(",")) { // a spreadsheet's separator
+		rows.Comma = rune(text[at])
+	}
 	rows.FieldsPerRecord = -1
 	rows.TrimLeadingSpace = true
 	tables := map[string]offsetTable{}
@@ -107,7 +113,10 @@ func parseOffsetsCSV(text []byte, onlyGroup string) (map[string]offsetTable, err
 		if err != nil {
 			return nil, err
 		}
-		if strings.TrimSpace(strings.Join(row, "")) == "" {
+		for len(row) > 0 && strings.TrimSpace(row[len(row)-1]) == "" {
+			row = row[:len(row)-1]
+		}
+		if len(row) == 0 {
 			continue
 		}
 		if len(row) == 3 && onlyGroup != "" {

@@ -16,6 +16,8 @@ func TestParseOffsetsCSV(t *testing.T) {
 		"topic,partition,offset":     "line 1: the partition",
 		"t,0,5\nt;1;6":               "line 2: want GROUP,TOPIC",
 		"t,0,5\nt,0,6":               "line 2: t-0 has another offset",
+		"t;0;5;\rt;1;6;":             "map[g:map[t:map[0:5 1:6]]] <nil>",
+		"t\t0\t5":                    "map[g:map[t:map[0:5]]] <nil>",
 		"t,-1,5":                     "must be integers",
 	} {
 		if got := fmt.Sprint(parseOffsetsCSV([]byte(text), "g")); !strings.Contains(got, want) {
