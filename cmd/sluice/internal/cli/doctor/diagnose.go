@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
+	"sluice/internal/client/health"
 )
 
 // diagnose derives findings from a report. It does no I/O.
@@ -20,17 +20,27 @@ func diagnose(r *report) []finding {
 		d.asked(e)
 	}
 	if r.Asked.answer != nil {
-		d.cluster()
 		d.clock()
 		for _, b := range r.Brokers {
 			d.broker(b)
-			d.directories(b)
 		}
 		d.sameAddress()
-		d.settings()
-		d.partitions()
+		d.findings = append(d.findings, health.Check(r.cluster())...)
 	}
 	return d.findings
+}
+
+// cluster returns the input of the checks that the console runs too.
+func (r *report) cluster() health.Cluster {
+	c := health.Cluster{HasController: r.Asked.answer.controller >= 0, Topics: r.Asked.answer.topics}
+	for _, e := range r.Brokers {
+		b := health.Broker{ID: e.Broker}
+		if e.answer != nil {
+			b = e.answer.broker
+		}
+		c.Brokers = append(c.Brokers, b)
+	}
+	return c
 }
 
 type diagnosis struct {
@@ -39,7 +49,7 @@ type diagnosis struct {
 }
 
 func (d *diagnosis) add(s severity, code, problem, change string) {
-	d.findings = append(d.findings, finding{s, code, problem, change})
+	d.findings = append(d.findings, finding{Severity: s, Code: code, Problem: problem, Change: change})
 }
 
 // asked checks one bootstrap address. Clients need only one that works.
@@ -121,17 +131,6 @@ func listenerTrouble(e *endpoint) (problem, change string) {
 // code converts a trouble to its part of a finding's code.
 func code(t trouble) string { return strings.ToLower(strings.ReplaceAll(string(t), " ", "-")) }
 
-// cluster checks the metadata from the bootstrap broker.
-func (d *diagnosis) cluster() {
-	a := d.report.Asked.answer
-	if len(a.brokers) == 0 {
-		d.add(failure, "no-brokers", "the cluster has no live brokers", "check the controller's log: the brokers have not registered, or are fenced")
-	}
-	if a.controller < 0 {
-		d.add(failure, "no-controller", "the cluster has no controller, so it cannot create topics or elect leaders", "start the controllers: a majority of controller.quorum.voters must run and reach each other")
-	}
-}
-
 // broker checks the address that a broker advertises.
 func (d *diagnosis) broker(e *endpoint) {
 	who := fmt.Sprintf("broker %d advertises %s", e.Broker, e.Address)
@@ -175,34 +174,15 @@ func (d *diagnosis) broker(e *endpoint) {
 // client connected to. Sluice does so for a wildcard listener without advertised.listeners, so only
 // local clients get a loopback address.
 func (e *endpoint) advertisesReached() bool {
-	if e.answer == nil || e.answer.settings[advertisedListeners] != "" {
+	if e.answer == nil || e.answer.broker.Configs[advertisedListeners] != "" {
 		return false
 	}
-	for listener := range strings.SplitSeq(e.answer.settings[listeners], ",") {
+	for listener := range strings.SplitSeq(e.answer.broker.Configs[listeners], ",") {
 		if _, address, found := strings.Cut(strings.TrimSpace(listener), "://"); found && portOf(address) == portOf(e.Address) {
 			return hostOf(address) == "" || isWildcard(hostOf(address))
 		}
 	}
 	return false
-}
-
-// minFreeBytes is the free space needed for one batch of the default maximum size.
-const minFreeBytes = 1 << 20
-
-// directories finds log directories whose partitions cannot be written to.
-func (d *diagnosis) directories(e *endpoint) {
-	if e.answer == nil {
-		return
-	}
-	for _, dir := range e.answer.directories {
-		where := fmt.Sprintf("%s of broker %d", dir.path, e.Broker)
-		switch {
-		case errors.Is(dir.err, kerr.KafkaStorageError):
-			d.add(failure, "directory-offline", fmt.Sprintf("the log directory %s is offline, so its partitions cannot be used there", where), "find the cause in the broker's log, repair the disk, and restart the broker")
-		case dir.err == nil && dir.free >= 0 && dir.free < minFreeBytes:
-			d.add(failure, "disk-full", fmt.Sprintf("the disk under the log directory %s is full, so its partitions cannot be written to", where), "free up space, or lower retention.bytes or retention.ms")
-		}
-	}
 }
 
 // identity checks whether the address leads to the broker that advertises it.
@@ -211,7 +191,7 @@ func (d *diagnosis) identity(e *endpoint, who, change string) {
 	case e.answer.clusterID != d.report.ClusterID:
 		e.Trouble = otherCluster
 		d.add(failure, "advertised-other-cluster", fmt.Sprintf("%s, which leads to a broker of another cluster (%s, not %s)", who, e.answer.clusterID, d.report.ClusterID), change)
-	case errors.Is(e.answer.settingsErr, errOtherBroker):
+	case errors.Is(e.answer.brokerErr, health.ErrOtherBroker):
 		e.Trouble = otherBroker
 		d.add(failure, "advertised-other-broker", who+", which leads to another broker of the cluster", change)
 	}
@@ -237,86 +217,6 @@ func (d *diagnosis) sameAddress() {
 		d.add(failure, "advertised-twice", fmt.Sprintf("the brokers %d and %d both advertise %s, so clients reach only one of them", other, b.Broker, b.Address),
 			"give each broker a unique advertised.listeners")
 	}
-}
-
-// settings compares settings with the number of brokers.
-func (d *diagnosis) settings() {
-	n := len(d.report.Brokers)
-	has := map[string]bool{}
-	for _, t := range d.report.Asked.answer.topics {
-		if t.Topic != nil {
-			has[*t.Topic] = true
-		}
-	}
-	seen := map[string]bool{} // the same setting of all brokers is one finding
-	for _, b := range d.report.Brokers {
-		if b.answer == nil {
-			continue
-		}
-		wanted := func(key string) int {
-			var value int
-			if _, err := fmt.Sscan(b.answer.settings[key], &value); err != nil || value <= n || seen[key] {
-				return 0
-			}
-			seen[key] = true
-			return value
-		}
-		brokers := fmt.Sprintf("the cluster has %d", n)
-		if value := wanted(offsetsReplication); value > 0 && !has["__consumer_offsets"] {
-			d.add(failure, "offsets-replication", fmt.Sprintf("%s is %d and %s, so __consumer_offsets cannot be created, and consumer groups do not work", offsetsReplication, value, brokers),
-				fmt.Sprintf("set %s=%d, or start more brokers", offsetsReplication, max(n, 1)))
-		}
-		if value := wanted(transactionReplication); value > 0 && !has["__transaction_state"] {
-			d.add(warning, "transactions-replication", fmt.Sprintf("%s is %d and %s, so transactions do not work", transactionReplication, value, brokers),
-				fmt.Sprintf("set %s=%d (and transaction.state.log.min.isr no higher), or start more brokers", transactionReplication, max(n, 1)))
-		}
-		if value := wanted(shareReplication); value > 0 && !has["__share_group_state"] {
-			d.add(warning, "share-replication", fmt.Sprintf("%s is %d and %s, so queues and share groups do not work", shareReplication, value, brokers),
-				fmt.Sprintf("set %s=%d (and share.coordinator.state.topic.min.isr no higher), or start more brokers", shareReplication, max(n, 1)))
-		}
-		if value := wanted(defaultReplication); value > 0 {
-			d.add(failure, "default-replication", fmt.Sprintf("%s is %d and %s, so topics cannot be created without an explicit replication factor", defaultReplication, value, brokers),
-				fmt.Sprintf("set %s=%d, or start more brokers", defaultReplication, max(n, 1)))
-		}
-		if value := wanted(minInSyncReplicas); value > 0 {
-			d.add(failure, "min-insync-replicas", fmt.Sprintf("%s is %d and %s, so writes with acks=all (most clients' default) are rejected", minInSyncReplicas, value, brokers),
-				fmt.Sprintf("set %s=%d, or start more brokers", minInSyncReplicas, max(n, 1)))
-		}
-	}
-}
-
-// partitions finds partitions that cannot be used.
-func (d *diagnosis) partitions() {
-	var leaderless, behind []string
-	for _, t := range d.report.Asked.answer.topics {
-		for _, p := range t.Partitions {
-			if t.Topic == nil {
-				continue
-			}
-			name := fmt.Sprintf("%s-%d", *t.Topic, p.Partition)
-			if p.Leader < 0 {
-				leaderless = append(leaderless, name)
-			} else if len(p.ISR) < len(p.Replicas) {
-				behind = append(behind, name)
-			}
-		}
-	}
-	if len(leaderless) > 0 {
-		d.add(failure, "no-leader", fmt.Sprintf("%d partitions have no leader and can be neither written nor read: %s", len(leaderless), some(leaderless)), "start the brokers that have their replicas")
-	}
-	if len(behind) > 0 {
-		d.add(warning, "out-of-sync", fmt.Sprintf("%d partitions are under-replicated: %s", len(behind), some(behind)), "start the missing brokers, or find out why they lag")
-	}
-}
-
-// some joins the first few names.
-func some(names []string) string {
-	const shown = 5
-	slices.Sort(names)
-	if len(names) > shown {
-		return strings.Join(names[:shown], ", ") + " and others"
-	}
-	return strings.Join(names, ", ")
 }
 
 // containerName returns a hint if the host looks like a container name.

@@ -26,6 +26,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/health"
 )
 
 // step is long: whatever answers does so before it is over, on a busy machine too.
@@ -311,8 +312,8 @@ func TestDiagnose_Addresses(t *testing.T) {
 	}{
 		{"loopback, refused", endpoint{Address: "localhost:9092", IPs: []string{"::1", "127.0.0.1"}, Trouble: refused}, []string{"error advertised-loopback"}},
 		{"loopback, on this machine", endpoint{Address: "localhost:9092", IPs: []string{"127.0.0.1"}, answer: &answer{}}, []string{"warning advertised-loopback"}},
-		{"loopback for this machine only", endpoint{Address: "localhost:9092", IPs: []string{"127.0.0.1"}, answer: &answer{settings: map[string]string{"listeners": "CONTROLLER://127.0.0.1:9093,PLAINTEXT://0.0.0.0:9092"}}}, nil},
-		{"loopback for everybody", endpoint{Address: "localhost:9092", IPs: []string{"127.0.0.1"}, answer: &answer{settings: map[string]string{"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://localhost:9092"}}}, []string{"warning advertised-loopback"}},
+		{"loopback for this machine only", endpoint{Address: "localhost:9092", IPs: []string{"127.0.0.1"}, answer: &answer{broker: health.Broker{Configs: map[string]string{"listeners": "CONTROLLER://127.0.0.1:9093,PLAINTEXT://0.0.0.0:9092"}}}}, nil},
+		{"loopback for everybody", endpoint{Address: "localhost:9092", IPs: []string{"127.0.0.1"}, answer: &answer{broker: health.Broker{Configs: map[string]string{"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://localhost:9092"}}}}, []string{"warning advertised-loopback"}},
 		{"container's own address", endpoint{Address: "172.17.0.2:9092", IPs: []string{"172.17.0.2"}, Trouble: silentHost}, []string{"error advertised-silent"}},
 		{"listener with TLS", endpoint{Address: "192.0.2.1:9093", IPs: []string{"192.0.2.1"}, Trouble: wantsTLS}, []string{"error advertised-wants-tls"}},
 		{"one of two addresses", endpoint{Address: "kafka:9092", IPs: []string{"192.0.2.1", "192.0.2.2"}, unconnected: []string{"192.0.2.2"}, answer: &answer{}}, []string{"warning advertised-partly-refused"}},

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/health"
 	"sluice/internal/oauth"
 )
 
@@ -304,10 +305,9 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 	switch {
 	case err == nil:
 		if e.Broker >= 0 {
-			e.answer.settings, e.answer.settingsErr = fetchConfigs(ctx, seed, e.Broker)
-			if offers(apis, kmsg.DescribeLogDirs) {
-				e.answer.directories = fetchLogDirs(ctx, seed)
-			}
+			e.answer.broker, e.answer.brokerErr = health.ReadBroker(ctx, seed, e.Broker, health.Reading{
+				Configs: true, MoreConfigs: []string{listeners, advertisedListeners}, Directories: offers(apis, kmsg.DescribeLogDirs),
+			})
 		} else if offers(apis, kmsg.DescribeQuorum) {
 			e.answer.clockAhead, e.answer.clockKnown = measureClockSkew(ctx, seed)
 		}

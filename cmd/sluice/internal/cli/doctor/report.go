@@ -8,6 +8,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/health"
 )
 
 // report holds the probe results and the findings.
@@ -23,22 +24,15 @@ type report struct {
 	Findings     []finding   `json:"findings"`
 }
 
-// severity determines a finding's effect on the exit code.
-type severity string
-
-const (
-	failure severity = "error"   // clients do not work, or not all of the time
-	warning severity = "warning" // works from here, or for now
+type (
+	severity = health.Severity // determines a finding's effect on the exit code
+	finding  = health.Finding
 )
 
-// finding is one problem and its fix.
-type finding struct {
-	Severity severity `json:"severity"`
-	// Code is a stable identifier for scripts; the messages may change.
-	Code    string `json:"code"`
-	Problem string `json:"problem"`
-	Change  string `json:"change"`
-}
+const (
+	failure = health.Error
+	warning = health.Warning
+)
 
 // bootstrapBroker is the endpoint.Broker of a bootstrap address.
 const bootstrapBroker int32 = -1

@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client/health"
 )
 
 // answer is one broker's view of its cluster.
@@ -23,24 +24,15 @@ type answer struct {
 	brokers    []member
 	topics     []kmsg.MetadataResponseTopic
 
-	// settings holds the expected broker's configs, unless settingsErr is set.
-	settings    map[string]string
-	settingsErr error
-
-	// directories is empty if the broker does not describe its log directories to this user.
-	directories []directory
+	// broker is what the expected broker tells this user about itself. brokerErr is why it has no
+	// configs. Neither is set for a bootstrap address.
+	broker    health.Broker
+	brokerErr error
 
 	// clockAhead is how far the active controller's clock is ahead of this machine's, if
 	// clockKnown. It is measured only through a bootstrap address.
 	clockAhead time.Duration
 	clockKnown bool
-}
-
-// directory is a log directory of a broker.
-type directory struct {
-	path string
-	err  error // why it is offline
-	free int64 // bytes; -1: not known
 }
 
 type member struct {
@@ -121,66 +113,8 @@ func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
 	return a, nil
 }
 
-// The settings that diagnose compares with the number of brokers.
-const (
-	offsetsReplication     = "offsets.topic.replication.factor"
-	transactionReplication = "transaction.state.log.replication.factor"
-	shareReplication       = "share.coordinator.state.topic.replication.factor"
-	defaultReplication     = "default.replication.factor"
-	minInSyncReplicas      = "min.insync.replicas"
-)
-
 // The configs that decide whether a broker advertises the address that the client connected to.
 const (
 	listeners           = "listeners"
 	advertisedListeners = "advertised.listeners"
 )
-
-// errOtherBroker means that a broker with another id responded: each describes only its own
-// configs.
-var errOtherBroker = errors.New("a different broker responded")
-
-func fetchConfigs(ctx context.Context, b *kgo.Broker, id int32) (map[string]string, error) {
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType = kmsg.ConfigResourceTypeBroker
-	resource.ResourceName = strconv.Itoa(int(id))
-	resource.ConfigNames = []string{offsetsReplication, transactionReplication, shareReplication, defaultReplication, minInSyncReplicas, listeners, advertisedListeners}
-	request := kmsg.NewPtrDescribeConfigsRequest()
-	request.Resources = append(request.Resources, resource)
-	response, err := b.Request(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	described, ok := response.(*kmsg.DescribeConfigsResponse)
-	if !ok || len(described.Resources) != 1 {
-		return nil, fmt.Errorf("the DescribeConfigs response does not have exactly one resource")
-	}
-	answered := described.Resources[0]
-	if answered.ErrorCode == kerr.InvalidRequest.Code {
-		return nil, errOtherBroker
-	}
-	if err := kerr.ErrorForCode(answered.ErrorCode); err != nil {
-		return nil, err
-	}
-	settings := map[string]string{}
-	for _, config := range answered.Configs {
-		if config.Value != nil {
-			settings[config.Name] = *config.Value
-		}
-	}
-	return settings, nil
-}
-
-// fetchLogDirs returns nil if DescribeLogDirs fails.
-func fetchLogDirs(ctx context.Context, b *kgo.Broker) []directory {
-	response, err := b.Request(ctx, kmsg.NewPtrDescribeLogDirsRequest())
-	described, ok := response.(*kmsg.DescribeLogDirsResponse)
-	if err != nil || !ok {
-		return nil
-	}
-	var directories []directory
-	for _, d := range described.Dirs {
-		directories = append(directories, directory{d.Dir, kerr.ErrorForCode(d.ErrorCode), d.UsableBytes})
-	}
-	return directories
-}

@@ -1,0 +1,85 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Broker is what the checks know about a live broker. A part that could not be read is empty.
+type Broker struct {
+	ID          int32
+	Configs     map[string]string
+	Directories []Directory
+}
+
+// Directory is a log directory of a broker.
+type Directory struct {
+	Path      string
+	Err       error // why it is offline
+	FreeBytes int64 // -1 if unknown
+}
+
+// Reading selects the parts of a Broker to read. A front end leaves out those that the broker does
+// not offer or the user may not see.
+type Reading struct {
+	Configs     bool     // needs DESCRIBE_CONFIGS on the cluster
+	MoreConfigs []string // besides those of the checks
+	Directories bool     // needs DESCRIBE on the cluster
+}
+
+// ErrOtherBroker means that a broker with another ID responded: each describes only its own configs.
+var ErrOtherBroker = errors.New("a different broker responded")
+
+// ReadBroker sends its requests to one broker, which should have the ID. The result is usable even
+// with an error, which is that of reading the configs.
+func ReadBroker(ctx context.Context, to kmsg.Requestor, id int32, r Reading) (b Broker, err error) {
+	b.ID = id
+	if r.Configs {
+		b.Configs, err = readConfigs(ctx, to, id, r.MoreConfigs)
+	}
+	if r.Directories {
+		b.Directories = readDirectories(ctx, to)
+	}
+	return b, err
+}
+
+func readConfigs(ctx context.Context, to kmsg.Requestor, id int32, more []string) (map[string]string, error) {
+	resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}
+	for _, row := range checks() {
+		resource.ConfigNames = append(resource.ConfigNames, row.configs...)
+	}
+	resource.ConfigNames = append(resource.ConfigNames, more...)
+	response, err := (&kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{resource}}).RequestWith(ctx, to)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(response.Resources) != 1:
+		return nil, errors.New("the DescribeConfigs response does not have exactly one resource")
+	case response.Resources[0].ErrorCode == kerr.InvalidRequest.Code:
+		return nil, ErrOtherBroker
+	}
+	configs := map[string]string{}
+	for _, config := range response.Resources[0].Configs {
+		if config.Value != nil {
+			configs[config.Name] = *config.Value
+		}
+	}
+	return configs, kerr.ErrorForCode(response.Resources[0].ErrorCode)
+}
+
+// readDirectories returns nil if DescribeLogDirs fails.
+func readDirectories(ctx context.Context, to kmsg.Requestor) (directories []Directory) {
+	noPartitions := []kmsg.DescribeLogDirsRequestTopic{} // nil would list all of them
+	response, err := (&kmsg.DescribeLogDirsRequest{Topics: noPartitions}).RequestWith(ctx, to)
+	if err != nil {
+		return nil
+	}
+	for _, d := range response.Dirs {
+		directories = append(directories, Directory{d.Dir, kerr.ErrorForCode(d.ErrorCode), d.UsableBytes})
+	}
+	return directories
+}

@@ -1,0 +1,133 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+)
+
+// check is a row of the table.
+type check struct {
+	configs []string // the broker configs that run reads; ReadBroker requests them
+	run     func(Cluster, *findings)
+}
+
+// checks is the table of checks, with causes before their symptoms.
+func checks() []check {
+	return []check{
+		{run: checkNodes},
+		{run: checkDirectories},
+		replicaCount{
+			config: "offsets.topic.replication.factor", topic: "__consumer_offsets", severity: Error, code: "offsets-replication",
+			effect: "__consumer_offsets cannot be created, and consumer groups do not work",
+		}.check(),
+		replicaCount{
+			config: "transaction.state.log.replication.factor", topic: "__transaction_state", severity: Warning, code: "transactions-replication",
+			effect: "transactions do not work", minISRConfig: "transaction.state.log.min.isr",
+		}.check(),
+		replicaCount{
+			config: "share.coordinator.state.topic.replication.factor", topic: "__share_group_state", severity: Warning, code: "share-replication",
+			effect: "queues and share groups do not work", minISRConfig: "share.coordinator.state.topic.min.isr",
+		}.check(),
+		replicaCount{
+			config: "default.replication.factor", severity: Error, code: "default-replication",
+			effect: "topics cannot be created without an explicit replication factor",
+		}.check(),
+		replicaCount{
+			config: "min.insync.replicas", severity: Error, code: "min-insync-replicas",
+			effect: "writes with acks=all (most clients' default) are rejected",
+		}.check(),
+		{run: checkPartitions},
+	}
+}
+
+func checkNodes(c Cluster, f *findings) {
+	if len(c.Brokers) == 0 {
+		f.add(Error, "no-brokers", "the cluster has no live brokers", "check the controller's log: the brokers have not registered, or are fenced")
+	}
+	if !c.HasController {
+		f.add(Error, "no-controller", "the cluster has no controller, so it cannot create topics or elect leaders",
+			"start the controllers: a majority of controller.quorum.voters must run and reach each other")
+	}
+	for _, id := range c.Fenced {
+		f.add(Warning, "broker-fenced", fmt.Sprintf("broker %d is stopped, or cannot reach the controller", id),
+			"start it and check its log, or unregister it if it is gone for good")
+	}
+}
+
+// minFreeBytes is the free space needed for one batch of the default maximum size.
+const minFreeBytes = 1 << 20
+
+// checkDirectories finds log directories whose partitions cannot be written to.
+func checkDirectories(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		for _, dir := range b.Directories {
+			where := fmt.Sprintf("%s of broker %d", dir.Path, b.ID)
+			switch {
+			case errors.Is(dir.Err, kerr.KafkaStorageError):
+				f.add(Error, "directory-offline", fmt.Sprintf("the log directory %s is offline, so its partitions cannot be used there", where),
+					"find the cause in the broker's log, repair the disk, and restart the broker")
+			case dir.Err == nil && dir.FreeBytes >= 0 && dir.FreeBytes < minFreeBytes:
+				f.add(Error, "disk-full", fmt.Sprintf("the disk under the log directory %s is full, so its partitions cannot be written to", where),
+					"free up space, or lower retention.bytes or retention.ms")
+			}
+		}
+	}
+}
+
+// replicaCount is the check that a config asks for no more replicas than there are brokers.
+type replicaCount struct {
+	config       string
+	topic        string // if set, the config matters only until this topic exists
+	minISRConfig string // if set, it must be lowered together with config
+	severity     Severity
+	code, effect string
+}
+
+func (r replicaCount) check() check { return check{configs: []string{r.config}, run: r.run} }
+
+func (r replicaCount) run(c Cluster, f *findings) {
+	if r.topic != "" && slices.ContainsFunc(c.Topics, func(t kmsg.MetadataResponseTopic) bool { return client.Text(t.Topic) == r.topic }) {
+		return
+	}
+	also := ""
+	if r.minISRConfig != "" {
+		also = fmt.Sprintf(" (and %s no higher)", r.minISRConfig)
+	}
+	for _, b := range c.Brokers {
+		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) { // 0 if unknown
+			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect),
+				fmt.Sprintf("set %s=%d%s, or start more brokers", r.config, len(c.Brokers), also))
+			return // the same config on other brokers is the same finding
+		}
+	}
+}
+
+// checkPartitions finds partitions that cannot be used, or that have lost a replica.
+func checkPartitions(c Cluster, f *findings) {
+	var leaderless, behind []string
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			switch {
+			case p.Leader < 0:
+				leaderless = append(leaderless, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
+			case len(p.ISR) < len(p.Replicas):
+				behind = append(behind, fmt.Sprintf("%s-%d", client.Text(t.Topic), p.Partition))
+			}
+		}
+	}
+	if len(leaderless) > 0 {
+		f.add(Error, "no-leader", counted(len(leaderless), "has", "have")+" no leader and can be neither written nor read: "+some(leaderless),
+			"start the brokers that have their replicas")
+	}
+	if len(behind) > 0 {
+		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind),
+			"start the missing brokers, or find out why they lag")
+	}
+}

@@ -1,0 +1,36 @@
+package health
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestCheck(t *testing.T) {
+	three := map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"}
+	two := []Broker{{ID: 1, Configs: three}, {ID: 2, Configs: three}}
+	offsets := kmsg.MetadataResponseTopic{Topic: new("__consumer_offsets"), Partitions: []kmsg.MetadataResponseTopicPartition{
+		{Leader: 1, Replicas: []int32{1, 3}, ISR: []int32{1}}, {Partition: 1, Leader: -1, Replicas: []int32{3}},
+	}}
+	disks := []Directory{{FreeBytes: -1}, {FreeBytes: 1}, {Err: kerr.KafkaStorageError}}
+	for want, cluster := range map[string]Cluster{
+		"[]":                                    {HasController: true, Brokers: []Broker{{ID: 1}}},
+		"[no-brokers no-controller]":            {},
+		"[offsets-replication]":                 {HasController: true, Brokers: two},
+		"[broker-fenced no-leader out-of-sync]": {HasController: true, Brokers: two, Fenced: []int32{3}, Topics: []kmsg.MetadataResponseTopic{offsets}},
+		"[disk-full directory-offline]":         {HasController: true, Brokers: []Broker{{Directories: disks}}},
+	} {
+		var codes []string
+		for _, f := range Check(cluster) {
+			codes = append(codes, f.Code)
+			if f.Problem == "" || f.Change == "" {
+				t.Errorf("%s lacks a text", f.Code)
+			}
+		}
+		if fmt.Sprint(codes) != want {
+			t.Errorf("found %v, want %s", codes, want)
+		}
+	}
+}
