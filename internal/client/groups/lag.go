@@ -59,13 +59,16 @@ func (g *Group) SetLag(logs map[string]offsets.Topic) {
 		p.End = log.End
 		// Kafka 4.1 reports a share group's start offsets without their lag.
 		if g.Type != Share || p.Lag == Unknown && p.Committed != Unknown {
-			p.Lag = max(0, p.End-p.Next())
+			p.Lag = p.Unread()
 		}
 	}
 }
 
 // Next returns the first offset that the group has not read and that the log still has.
 func (p Partition) Next() int64 { return max(p.Committed, p.Start) }
+
+// Unread returns the number of offsets from Next to the end, which must be known.
+func (p Partition) Unread() int64 { return max(0, p.End-p.Next()) }
 
 // Lag returns the sum of the partitions' known lags, or Unknown if none is known.
 func (g *Group) Lag() int64 {

@@ -1,0 +1,85 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/offsets"
+)
+
+// MinPeriod is the shortest period over which a group's progress means anything. Most consumers
+// commit every five seconds.
+const MinPeriod = 10 * time.Second
+
+// Place names a partition.
+type Place struct {
+	Topic     string
+	Partition int32
+}
+
+// Place returns the partition's name.
+func (p Partition) Place() Place { return Place{p.Topic, p.Partition} }
+
+// Evidence is what a front end knows about a group besides its description. Every part is optional:
+// Kafka's APIs reveal less than a broker's own records.
+type Evidence struct {
+	// LastStable has the last stable offset of the partitions with an open transaction.
+	LastStable map[Place]int64
+	Leaderless map[Place]bool
+
+	// Earlier has Committed, End and Lag of the group's partitions one Period ago.
+	Earlier map[Place]Partition
+	Period  time.Duration
+
+	Rebalances []Rebalance // of the last few minutes, oldest first
+	Throttled  []string    // the client IDs that a quota throttles now
+}
+
+// Rebalance is a rebalance of a group.
+type Rebalance struct {
+	Ago   time.Duration
+	Cause string // empty if unknown
+}
+
+// ReadEvidence looks up the last stable offsets of the partitions in which the group lags, whose lag
+// must be set. It leaves out what it cannot read.
+func (g *Group) ReadEvidence(ctx context.Context, cl *kgo.Client) Evidence {
+	e := Evidence{LastStable: map[Place]int64{}, Leaderless: map[Place]bool{}}
+	lagging := kadm.TopicsSet{}
+	for _, p := range g.Partitions {
+		if p.Lag > 0 {
+			lagging.Add(p.Topic, p.Partition)
+		}
+		if isLeaderless(p.Err) {
+			e.Leaderless[p.Place()] = true
+		}
+	}
+	if len(lagging) == 0 {
+		return e
+	}
+	listed, _ := kadm.NewClient(cl).ListCommittedOffsets(ctx, lagging.Topics()...) // partial after an error
+	for _, p := range g.Partitions {
+		if stable, found := listed.Lookup(p.Topic, p.Partition); found && stable.Err == nil && stable.Offset < p.End {
+			e.LastStable[p.Place()] = stable.Offset
+		}
+	}
+	return e
+}
+
+func isLeaderless(err error) bool {
+	return errors.As(err, new(*offsets.NoLeaderError)) || errors.Is(err, kerr.LeaderNotAvailable)
+}
+
+// CompareWith adds a description of the group from one period ago, whose lag must be set.
+func (e *Evidence) CompareWith(earlier *Group, period time.Duration) {
+	e.Period = period
+	e.Earlier = map[Place]Partition{}
+	for _, p := range earlier.Partitions {
+		e.Earlier[p.Place()] = p
+	}
+}
