@@ -16,9 +16,6 @@ import (
 	"sluice/broker/internal/web/guard"
 )
 
-// brokerTimeout is how long a page waits for one broker before it does without that broker's part.
-const brokerTimeout = 3 * time.Second
-
 // call is one HTTP request's connection to the cluster. As a Context it ends with the request.
 type call struct {
 	context.Context
@@ -28,6 +25,12 @@ type call struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	home    *kgo.Broker // this node or, on a controller, any broker
+
+	*shared
+	// patient makes questions wait for every broker. It must not change while one is asked.
+	patient bool
+	// background counts the requests of questions, which may outlast the call and keep client open.
+	background sync.WaitGroup
 }
 
 // run connects as the request's caller, runs f and gives its error an HTTP status.
@@ -40,7 +43,7 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	defer cancel()
 	caller := guard.CallerOf(ctx)
 	call := &call{
-		Context: ctx, node: node,
+		Context: ctx, node: node, shared: c.shared,
 		user: localclient.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
 	}
 	for b := range node.Image.Brokers() {
@@ -51,19 +54,29 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	if len(call.brokers) == 0 {
 		return errors.New("no broker is running")
 	}
-	call.client, err = call.newClient()
+	connected, disconnect := context.WithCancel(context.WithoutCancel(ctx))
+	defer func() {
+		go func() {
+			call.background.Wait()
+			disconnect()
+		}()
+	}()
+	call.client, err = call.newClient(connected)
 	if err != nil {
 		return err
 	}
-	defer call.client.Close()
+	context.AfterFunc(connected, call.client.Close)
 	call.admin = kadm.NewClient(call.client)
 	call.home = call.client.SeedBrokers()[0]
 	return withStatus(f(call))
 }
 
-func (c *call) newClient(extra ...kgo.Opt) (*kgo.Client, error) {
-	seed := c.brokers[max(0, slices.Index(c.brokers, c.node.ID))]
-	return c.node.Brokers.NewClient(c, c.user, seed, append([]kgo.Opt{
+// homeID returns the ID of home.
+func (c *call) homeID() int32 { return c.brokers[max(0, slices.Index(c.brokers, c.node.ID))] }
+
+// newClient returns a client whose connections end with ctx.
+func (c *call) newClient(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, error) {
+	return c.node.Brokers.NewClient(ctx, c.user, c.homeID(), append([]kgo.Opt{
 		kgo.ClientID(noderpc.ConsoleClientID), kgo.RetryTimeout(brokerTimeout), kgo.MetadataMinAge(100 * time.Millisecond),
 	}, extra...)...)
 }
@@ -79,32 +92,32 @@ func (c *call) fetchFrom(ctx context.Context, broker int32, request *kmsg.FetchR
 	}
 }
 
-// askBrokers calls ask for all unfenced brokers at once. It returns the results by broker, and the
-// brokers that failed.
-func askBrokers[T any](c *call, ask func(context.Context, int32) (T, error)) (results map[int32]T, failed []int32) {
-	ctx, cancel := context.WithTimeout(c, brokerTimeout)
-	defer cancel()
-	values, errs := make([]T, len(c.brokers)), make([]error, len(c.brokers))
-	var all sync.WaitGroup
-	for i, broker := range c.brokers {
-		all.Go(func() { values[i], errs[i] = ask(ctx, broker) })
+// takeTurn waits until the call may run a matcher, and returns the function that ends its turn.
+func (c *call) takeTurn(m *matcher) (end func(), err error) {
+	if !m.evaluates() {
+		return func() {}, nil
 	}
-	all.Wait()
-	results = map[int32]T{}
-	for i, broker := range c.brokers {
-		if errs[i] != nil {
-			failed = append(failed, broker)
-		} else {
-			results[broker] = values[i]
-		}
+	select {
+	case c.evaluations <- struct{}{}:
+		return func() { <-c.evaluations }, nil
+	case <-c.Done():
+		return nil, errors.New("the node is busy with other filters; try again later")
 	}
-	return results, failed
+}
+
+// clusterRights returns a function that reports whether the user has a right on the cluster.
+func (c *call) clusterRights() (func(kmsg.ACLOperation) bool, error) {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	response, err := request.RequestWith(c, c.home)
+	if err != nil {
+		return nil, err
+	}
+	return func(op kmsg.ACLOperation) bool { return response.ClusterAuthorizedOperations&(1<<op) != 0 }, nil
 }
 
 // mayDescribeCluster reports whether the user has DESCRIBE on the cluster.
 func (c *call) mayDescribeCluster() (bool, error) {
-	request := kmsg.NewPtrDescribeClusterRequest()
-	request.IncludeClusterAuthorizedOperations = true
-	response, err := request.RequestWith(c, c.home)
-	return err == nil && response.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) != 0, err
+	may, err := c.clusterRights()
+	return err == nil && may(kmsg.ACLOperationDescribe), err
 }

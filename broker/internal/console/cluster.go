@@ -3,11 +3,14 @@ package console
 import (
 	"context"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/web"
 )
 
 type brokerStatus struct {
@@ -55,9 +58,11 @@ type quorumMember struct {
 }
 
 type cluster struct {
-	ID      string   `json:"id"`
-	Brokers []broker `json:"brokers"`
-	Quorum  *quorum  `json:"quorum" doc:"Null if no active controller responds."`
+	ID            string         `json:"id"`
+	Brokers       []broker       `json:"brokers"`
+	Quorum        *quorum        `json:"quorum" doc:"Null if no active controller responds."`
+	QuorumPending bool           `json:"quorum_pending" doc:"Quorum is null only because the controller has not responded yet."`
+	Reassignments []reassignment `json:"reassignments"`
 }
 
 func (c *call) requireClusterDescribe() error {
@@ -82,7 +87,8 @@ func (c *call) cluster(empty) (cluster, error) {
 		}
 	}
 	all, unreachable := c.reports(reportQuery{AllTopics: true})
-	out, registered := cluster{ID: c.node.Image.ClusterID(), Quorum: c.quorum()}, slices.Collect(c.node.Image.Brokers())
+	out, registered := cluster{ID: c.node.Image.ClusterID()}, slices.Collect(c.node.Image.Brokers())
+	out.Quorum, out.QuorumPending = c.quorum()
 	for i, s := range c.brokerStatuses(unreachable) {
 		b := broker{brokerStatus: s, Rack: registered[i].Rack, Leaders: leaders[s.ID], Replicas: replicas[s.ID]}
 		for name, e := range registered[i].Endpoints {
@@ -96,12 +102,30 @@ func (c *call) cluster(empty) (cluster, error) {
 		}
 		out.Brokers = append(out.Brokers, b)
 	}
-	return out, nil
+	var err error
+	out.Reassignments, err = c.reassignments(all)
+	return out, err
 }
 
-func (c *call) quorum() *quorum {
-	ctx, cancel := context.WithTimeout(c, brokerTimeout)
-	defer cancel()
+// quorum returns nil if no active controller responds, or if it is too early to tell.
+func (c *call) quorum() (q *quorum, pending bool) {
+	results, missing := question[*quorum]{
+		key: c.userKey("quorum"), optional: true,
+		ask: func(ctx context.Context, _ int32) (*quorum, error) { return c.describeQuorum(ctx), nil },
+	}.askSome(c, []int32{c.homeID()})
+	return results[c.homeID()], len(missing) > 0
+}
+
+// runningBroker parses the ID of a broker that is not fenced.
+func (c *call) runningBroker(name string) (int32, error) {
+	id, err := strconv.ParseInt(name, 10, 32)
+	if err != nil || !slices.Contains(c.brokers, int32(id)) {
+		return 0, web.Errorf(http.StatusNotFound, "Broker %.20s is not running, or does not exist.", name)
+	}
+	return int32(id), nil
+}
+
+func (c *call) describeQuorum(ctx context.Context) *quorum {
 	request := kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{
 		Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1),
 	}}}

@@ -71,6 +71,21 @@ func withNodes(t *testing.T, configs []broker.Config, test func(cluster)) {
 	})
 }
 
+// withNodesInOneProcess runs nodes 1 to n as `sluice serve --nodes` does, with the test controls.
+func withNodesInOneProcess(t *testing.T, n int, test func(cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := new(memnet.Network)
+		config := broker.Config{Dev: true, Ephemeral: true, Network: network, Listen: "localhost:0", Admin: "localhost:0"}
+		nodes, err := broker.StartCluster(t.Context(), config, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { nodes.Stop(context.Background()) })
+		settle()
+		test(cluster{T: t, network: network, nodes: nodes.Nodes()})
+	})
+}
+
 // settle lets metadata and high watermarks reach every node.
 func settle() { time.Sleep(time.Second) }
 

@@ -2,13 +2,8 @@ package console
 
 import (
 	"cmp"
-	"net/http"
-	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"sluice/broker/internal/web"
 )
 
 // configKinds maps a kind of resource to its type, and to the source of values set on the resource.
@@ -43,8 +38,8 @@ func (c *call) describeConfigs(q configResource) (configs []config, err error) {
 	if !known {
 		return nil, errConfigKind
 	}
-	if id, err := strconv.ParseInt(q.Name, 10, 32); q.Kind == "broker" && err == nil && !slices.Contains(c.brokers, int32(id)) {
-		return nil, web.Errorf(http.StatusNotFound, "Broker %d is not running, or does not exist.", id)
+	if _, err := c.runningBroker(q.Name); q.Kind == "broker" && q.Name != "" && err != nil { // "" is the cluster's default
+		return nil, err
 	}
 	request := kmsg.DescribeConfigsRequest{
 		Resources:            []kmsg.DescribeConfigsRequestResource{{ResourceType: kind.resource, ResourceName: q.Name}},

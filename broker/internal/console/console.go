@@ -5,7 +5,8 @@
 // APIs do not offer cheaply comes from each broker's report, and is shown only for resources that
 // the user could describe.
 //
-// The package keeps no state and runs no goroutine between requests.
+// Between requests the routes keep only the brokers' last responses, for a few seconds (see ask.go).
+// On each broker, a Recorder samples the history that the charts and diagnoses use.
 package console
 
 import (
@@ -45,6 +46,18 @@ type Console struct {
 	Node func() (Node, error)
 	// Controls and Tour report whether the test controls and the guided tour are available.
 	Controls, Tour bool
+
+	shared *shared // set by Routes
+}
+
+// maxEvaluations is the number of requests that may run users' expressions at once, each of which
+// can take a core and tens of MiB.
+const maxEvaluations = 4
+
+// shared is what the calls of one admin port have in common.
+type shared struct {
+	answers     answers
+	evaluations chan struct{} // holds a token for each call that runs expressions
 }
 
 // Node is the console's way into the cluster.
@@ -62,8 +75,10 @@ type settings struct {
 	Access   Level  `json:"access"`
 	Controls bool   `json:"controls"`
 	Tour     bool   `json:"tour"`
+	// ManagedTopics lets a page leave out the actions that the routes would refuse.
+	ManagedTopics []string `json:"managed_topics"`
 }
 
 func (c Console) settings(context.Context, route.Empty) (settings, error) {
-	return settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour}, nil
+	return settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour, ManagedTopics: managedTopics()}, nil
 }

@@ -20,6 +20,7 @@ var statusOfError = map[int16]int{
 	kerr.UnknownTopicOrPartition.Code: http.StatusNotFound,
 	kerr.GroupIDNotFound.Code:         http.StatusNotFound,
 	kerr.ResourceNotFound.Code:        http.StatusNotFound,
+	kerr.TransactionalIDNotFound.Code: http.StatusNotFound,
 	kerr.TopicAlreadyExists.Code:      http.StatusConflict,
 	kerr.NonEmptyGroup.Code:           http.StatusConflict,
 	kerr.UnknownServerError.Code:      http.StatusInternalServerError,
@@ -31,7 +32,7 @@ func withStatus(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):
 		return errors.New("a broker did not respond")
-	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter):
+	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter), errors.Is(err, queue.ErrNoOriginal):
 		return web.Errorf(http.StatusNotFound, "%w", err)
 	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered):
 		return web.Errorf(http.StatusConflict, "%w", err)
@@ -49,6 +50,14 @@ func withStatus(err error) error {
 
 func badRequest(format string, args ...any) error {
 	return web.Errorf(http.StatusBadRequest, format, args...)
+}
+
+// errUnreachable returns nil if no broker is missing.
+func errUnreachable(missing []int32) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("broker %d did not respond", missing[0])
 }
 
 // explain replaces the generic description of a Kafka error with a specific message, if there is one.

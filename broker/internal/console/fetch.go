@@ -19,8 +19,17 @@ const (
 	maxFetchOffsets     = 1 << 10
 )
 
-// fetcher reads a topic from its leaders. With committed, it omits aborted transactions.
-func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch {
+// visibility selects what a fetch returns.
+type visibility int
+
+const (
+	allRecords        visibility = iota
+	committedRecords             // without aborted and open transactions
+	recordsAndMarkers            // with the markers that end transactions
+)
+
+// fetcher reads a topic from its leaders.
+func (c *call) fetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fetch {
 	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
 		if err := checkPartition(t, &r.Partition); err != nil {
 			return nil, 0, err
@@ -35,8 +44,8 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 		wanted.PartitionMaxBytes = int32(min(r.End-r.Start, maxFetchOffsets)) * fetchBytesPerOffset
 		request := kmsg.NewPtrFetchRequest()
 		request.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-		options := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: r.Partition, Offset: r.Start}
-		if committed {
+		options := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: r.Partition, Offset: r.Start, KeepControlRecords: visible == recordsAndMarkers}
+		if visible == committedRecords {
 			request.IsolationLevel = 1
 			options.IsolationLevel = kgo.ReadCommitted()
 		}
@@ -49,8 +58,8 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, committed bool) scan.Fetch 
 		}
 		fetched := &response.Topics[0].Partitions[0]
 		if fetched.ErrorCode == kerr.OffsetOutOfRange.Code { // retention overtook the scan
-			starts, err := c.admin.ListStartOffsets(ctx, *t.Topic)
-			return nil, max(r.Start, starts[*t.Topic][r.Partition].Offset), err
+			starts, err := c.listOffsets(t, []int32{r.Partition}, earliestOffset, false)
+			return nil, max(r.Start, starts[r.Partition]), err
 		}
 		return batches.Decode(options, fetched)
 	}

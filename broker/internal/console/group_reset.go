@@ -33,14 +33,58 @@ func (q offsetReset) position() (offsets.Position, error) {
 	return offsets.Position{}, badRequest("to must be oldest, newest, offset or time")
 }
 
-func (c *call) resetOffsets(q offsetReset) (empty, error) {
-	position, err := q.position()
+type offsetMove struct {
+	topicPartition
+	From   int64 `json:"from,string" doc:"-1 if nothing is committed."`
+	To     int64 `json:"to,string"`
+	Lag    int64 `json:"lag,string" doc:"Before the reset; -1 if unknown."`
+	NewLag int64 `json:"new_lag,string" doc:"After the reset; -1 if unknown."`
+}
+
+// previewReset also works for a group with members, whose reset would be refused.
+func (c *call) previewReset(q offsetReset) (preview []offsetMove, err error) {
+	g, err := c.findGroup(q.Group)
 	if err != nil {
+		return nil, err
+	}
+	c.setLags(g)
+	g.Members = nil
+	moves, err := c.planReset(g, q)
+	partitions := map[groups.Place]groups.Partition{}
+	for _, p := range g.Partitions {
+		partitions[p.Place()] = p
+	}
+	for _, m := range moves {
+		row := offsetMove{topicPartition{m.Topic, m.Partition}, m.From, m.To, groups.Unknown, groups.Unknown}
+		if p, known := partitions[groups.Place{Topic: m.Topic, Partition: m.Partition}]; known && p.End != groups.Unknown {
+			p.Committed = m.To
+			row.Lag = p.Lag
+			row.NewLag = p.Unread()
+		}
+		preview = append(preview, row)
+	}
+	return preview, err
+}
+
+func (c *call) resetOffsets(q offsetReset) (empty, error) {
+	if _, err := q.position(); err != nil {
 		return empty{}, err
 	}
 	g, err := c.findGroup(q.Group)
 	if err != nil {
 		return empty{}, err
+	}
+	moves, err := c.planReset(g, q)
+	if err != nil {
+		return empty{}, err
+	}
+	return empty{}, g.Reset(c, c.client, moves)
+}
+
+func (c *call) planReset(g *groups.Group, q offsetReset) ([]groups.Move, error) {
+	position, err := q.position()
+	if err != nil {
+		return nil, err
 	}
 	selection := offsets.Selection{q.Topic: nil}
 	if q.Partition != nil {
@@ -52,13 +96,11 @@ func (c *call) resetOffsets(q offsetReset) (empty, error) {
 	missing, isMissing := errors.AsType[*offsets.MissingError](err)
 	switch {
 	case errors.Is(err, groups.ErrActive):
-		return empty{}, explain(err, "Stop the group's members before resetting its offsets.")
+		return nil, explain(err, "Stop the group's members before resetting its offsets.")
 	case isMissing && missing.Partitions == 0:
-		return empty{}, explainf(err, "Topic %q does not exist.", q.Topic)
+		return nil, explainf(err, "Topic %q does not exist.", q.Topic)
 	case isMissing:
-		return empty{}, explainf(err, "Topic %s has no partition %d.", q.Topic, missing.Partition)
-	case err != nil:
-		return empty{}, err
+		return nil, explainf(err, "Topic %s has no partition %d.", q.Topic, missing.Partition)
 	}
-	return empty{}, g.Reset(c, c.client, moves)
+	return moves, err
 }

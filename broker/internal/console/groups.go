@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/client/groups"
@@ -43,6 +44,13 @@ func (a topicPartition) compare(b topicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
+func sortedPartitions(set kadm.TopicsSet) []topicPartition {
+	sorted := []topicPartition{}
+	set.Each(func(topic string, p int32) { sorted = append(sorted, topicPartition{topic, p}) })
+	slices.SortFunc(sorted, topicPartition.compare)
+	return sorted
+}
+
 // groupOffset is a group's position in a partition. -1 stands for an unknown value.
 type groupOffset struct {
 	topicPartition
@@ -59,10 +67,7 @@ func newGroup(g *groups.Group) group {
 		Name: g.ID, Type: string(g.Type), State: g.State, Assignor: g.Assignor, Coordinator: g.Coordinator.NodeID, Lag: g.Lag(),
 	}
 	for _, m := range g.Members {
-		row := member{ID: m.ID, ClientID: m.ClientID, Host: m.Host}
-		m.Assignment.Each(func(topic string, p int32) { row.Assignment = append(row.Assignment, topicPartition{topic, p}) })
-		slices.SortFunc(row.Assignment, topicPartition.compare)
-		shown.Members = append(shown.Members, row)
+		shown.Members = append(shown.Members, member{m.ID, m.ClientID, m.Host, sortedPartitions(m.Assignment)})
 	}
 	slices.SortFunc(shown.Members, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	for _, p := range g.Partitions {
@@ -74,22 +79,40 @@ func newGroup(g *groups.Group) group {
 	return shown
 }
 
-// groups describes the selected groups, sorted by name and without lag.
-func (c *call) groups(selected func(name string) bool) (found []*groups.Group, unreachable []int32) {
-	byBroker, unreachable := askBrokers(c, func(ctx context.Context, id int32) ([]*groups.Group, error) {
-		return groups.DescribeOn(ctx, c.client, id, selected)
-	})
-	found = slices.Concat(slices.Collect(maps.Values(byBroker))...)
+// groups describes the named groups or, if names is nil, all. They are sorted by name and have no
+// lag. A coordinator responds only once its writes are committed, so one slow follower can delay
+// every broker; a page that can do without groups passes optional.
+func (c *call) groups(names []string, optional bool) (found []*groups.Group, unreachable []int32) {
+	byBroker, unreachable := question[[]*groups.Group]{
+		key: c.userKey("groups", names), optional: optional,
+		ask: func(ctx context.Context, id int32) ([]*groups.Group, error) {
+			return groups.DescribeOn(ctx, c.client, id, func(name string) bool { return names == nil || slices.Contains(names, name) })
+		},
+	}.askAll(c)
+	for _, described := range byBroker {
+		for _, g := range described {
+			own := *g // setting the lag changes the partitions
+			own.Partitions = slices.Clone(g.Partitions)
+			found = append(found, &own)
+		}
+	}
 	slices.SortFunc(found, func(a, b *groups.Group) int { return cmp.Compare(a.ID, b.ID) })
 	// Two brokers may list a group while its coordinator moves.
 	return slices.CompactFunc(found, func(a, b *groups.Group) bool { return a.ID == b.ID }), unreachable
 }
 
-func everyGroup(string) bool { return true }
+func (c *call) everyGroup(optional bool) (found []*groups.Group, unreachable []int32) {
+	return c.groups(nil, optional)
+}
 
 // findGroup describes a group without lag.
 func (c *call) findGroup(name string) (*groups.Group, error) {
-	found, unreachable := c.groups(func(id string) bool { return id == name })
+	found, unreachable := c.groups([]string{name}, false)
+	if len(found) == 0 && len(unreachable) > 0 && !c.patient { // its coordinator may be the slow broker
+		c.patient = true
+		found, unreachable = c.groups([]string{name}, false)
+		c.patient = false
+	}
 	switch {
 	case len(found) > 0:
 		return found[0], found[0].Err
@@ -136,7 +159,7 @@ func (c *call) describableTopics(found []*groups.Group) []string {
 		}
 	}
 	maps.DeleteFunc(allowed, func(_ string, ok bool) bool { return !ok })
-	return slices.Collect(maps.Keys(allowed))
+	return slices.Sorted(maps.Keys(allowed))
 }
 
 type groupList struct {
@@ -159,7 +182,10 @@ type topicLag struct {
 }
 
 func (c *call) listGroups(empty) (groupList, error) {
-	found, unreachable := c.groups(everyGroup)
+	return c.summarizeGroups(c.everyGroup(false)), nil
+}
+
+func (c *call) summarizeGroups(found []*groups.Group, unreachable []int32) groupList {
 	c.setLags(found...)
 	list := groupList{Unreachable: unreachable}
 	for _, g := range found {
@@ -173,7 +199,7 @@ func (c *call) listGroups(empty) (groupList, error) {
 		}
 		list.Groups = append(list.Groups, s)
 	}
-	return list, nil
+	return list
 }
 
 func (c *call) describeGroup(q groupName) (group, error) {

@@ -22,7 +22,7 @@ const (
 type liveQuery struct {
 	Topics   []string `query:"topic" json:"-"`
 	Groups   []string `query:"group" json:"-"`
-	Discover bool     `query:"discover" json:"-" doc:"Find the topics' groups and, if no topic is named, the busiest topics."`
+	Discover bool     `query:"discover" json:"-" doc:"Find the topics' groups and, if no topic is named, the topics with the most lag or traffic."`
 }
 
 // frame is one sample of the live view. The page derives rates and events from successive frames.
@@ -44,7 +44,11 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 	if len(q.Topics) > maxLiveTopics || len(q.Groups) > maxLiveGroups {
 		return f, badRequest("the live view shows at most %d topics and %d groups", maxLiveTopics, maxLiveGroups)
 	}
-	topics, err := c.liveTopics(q)
+	var readers []*groups.Group
+	if q.Discover {
+		readers, _ = c.everyGroup(true)
+	}
+	topics, err := c.liveTopics(q, readers)
 	if err != nil {
 		return f, err
 	}
@@ -57,7 +61,7 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 		names = append(names, *t.Topic)
 	}
 	described := make(chan []*groups.Group, 1)
-	go func() { described <- c.liveGroups(q, names) }()
+	go func() { described <- c.liveGroups(q, readers, names) }()
 	f.TimeMs = time.Now().UnixMilli()
 	all, unreachable := c.reports(reportQuery{Topics: names, Activity: true})
 	f.Brokers = c.brokerStatuses(unreachable)
@@ -69,6 +73,10 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 		g.SetLag(logs)
 		f.Groups = append(f.Groups, newGroup(g))
 	}
+	slices.SortStableFunc(f.Groups, func(a, b group) int {
+		return cmp.Or(cmp.Compare(notable(b.Lag), notable(a.Lag)), min(1, len(b.Members))-min(1, len(a.Members)))
+	})
+	f.Groups = f.Groups[:min(len(f.Groups), maxLiveGroups)]
 	if !seesClients {
 		return f, nil
 	}
@@ -83,14 +91,25 @@ func (c *call) live(q liveQuery) (f frame, err error) {
 	return f, nil
 }
 
-// liveTopics returns the topics to show, among those that the user may describe.
-func (c *call) liveTopics(q liveQuery) ([]kmsg.MetadataResponseTopic, error) {
+// notable ignores the small lag that every busy group has between its commits, which would keep
+// changing the choice of topics and groups.
+func notable(lag int64) int64 {
+	const smallLag = 100
+	if lag < smallLag {
+		return 0
+	}
+	return lag
+}
+
+// liveTopics returns the topics to show, among those that the user may describe: first those in
+// which readers lag, then the busiest.
+func (c *call) liveTopics(q liveQuery, readers []*groups.Group) ([]kmsg.MetadataResponseTopic, error) {
 	if len(q.Topics) == 0 && !q.Discover {
 		return nil, nil
 	}
 	topics, err := c.metadata(q.Topics...)
 	topics = slices.DeleteFunc(topics, func(t kmsg.MetadataResponseTopic) bool {
-		return t.ErrorCode != 0 || t.IsInternal && len(q.Topics) == 0
+		return t.ErrorCode != 0 || isManaged(textOf(t.Topic)) && len(q.Topics) == 0
 	})
 	if len(topics) <= maxLiveTopics {
 		return topics, err
@@ -102,26 +121,36 @@ func (c *call) liveTopics(q liveQuery) ([]kmsg.MetadataResponseTopic, error) {
 			records[flow.Topic] += int64(flow.Records)
 		}
 	}
-	slices.SortStableFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(records[*b.Topic], records[*a.Topic]) })
+	lags := map[string]int64{}
+	for _, g := range c.summarizeGroups(readers, nil).Groups {
+		for _, t := range g.Topics {
+			lags[t.Topic] = max(lags[t.Topic], t.Lag)
+		}
+	}
+	slices.SortStableFunc(topics, func(left, right kmsg.MetadataResponseTopic) int {
+		a, b := *left.Topic, *right.Topic
+		return cmp.Or(cmp.Compare(notable(lags[b]), notable(lags[a])), cmp.Compare(records[b], records[a]), cmp.Compare(lags[b], lags[a]))
+	})
 	topics = topics[:maxLiveTopics]
 	slices.SortFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
 	return topics, nil
 }
 
-// liveGroups returns the groups that read the topics, those with members first. It drops their
-// partitions in other topics.
-func (c *call) liveGroups(q liveQuery, topics []string) (shown []*groups.Group) {
-	if len(topics) == 0 || len(q.Groups) == 0 && !q.Discover {
+// liveGroups returns the named groups or, of those discovered, the ones that read the topics. It
+// drops their partitions in other topics.
+func (c *call) liveGroups(q liveQuery, found []*groups.Group, topics []string) (shown []*groups.Group) {
+	if len(topics) == 0 {
 		return nil
 	}
+	if !q.Discover && len(q.Groups) > 0 {
+		found, _ = c.groups(slices.Sorted(slices.Values(q.Groups)), true)
+	}
 	isShown := func(topic string) bool { return slices.Contains(topics, topic) }
-	found, _ := c.groups(func(name string) bool { return q.Discover || slices.Contains(q.Groups, name) })
 	for _, g := range found {
 		g.Partitions = slices.DeleteFunc(g.Partitions, func(p groups.Partition) bool { return !isShown(p.Topic) })
 		if !q.Discover || slices.ContainsFunc(g.Topics(), isShown) {
 			shown = append(shown, g)
 		}
 	}
-	slices.SortStableFunc(shown, func(a, b *groups.Group) int { return min(1, len(b.Members)) - min(1, len(a.Members)) })
-	return shown[:min(len(shown), maxLiveGroups)]
+	return shown
 }

@@ -1,8 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
-	"time"
+	"slices"
 
 	"sluice/internal/client/queue"
 )
@@ -31,7 +32,7 @@ type queueStatus struct {
 
 func newQueueStatus(d queue.Description) queueStatus {
 	s := queueStatus{
-		Name: d.Name, Topics: d.Topics, DeadLetterTopic: d.DeadLetterTopic, Consumers: d.Consumers,
+		Name: d.Name, Topics: slices.Clone(d.Topics), DeadLetterTopic: d.DeadLetterTopic, Consumers: d.Consumers,
 		Ready: d.Ready + d.Unscanned, InFlight: d.InFlight, Delayed: d.Delayed, Blocked: d.Blocked,
 		Dying: d.Dying, Uncommitted: d.Uncommitted, Dead: d.Dead, OldestAgeMs: d.OldestAgeMs,
 		LockTimeouts: d.LockTimeouts, Lost: d.Lost,
@@ -52,7 +53,13 @@ func newQueueStatus(d queue.Description) queueStatus {
 
 func (c *call) queues() *queue.Client { return queue.NewClient(c.client) }
 
-func (c *call) listQueues(empty) (statuses []queueStatus, err error) {
+type queueList struct {
+	Queues      []queueStatus `json:"queues"`
+	Unreachable []int32       `json:"unreachable"`
+}
+
+// allQueues is listQueues for a caller that needs all of them or an error.
+func (c *call) allQueues(empty) (statuses []queueStatus, err error) {
 	described, err := c.queues().List(c)
 	for _, d := range described {
 		statuses = append(statuses, newQueueStatus(d))
@@ -60,26 +67,21 @@ func (c *call) listQueues(empty) (statuses []queueStatus, err error) {
 	return statuses, err
 }
 
+func (c *call) listQueues(empty) (list queueList, err error) {
+	byBroker, unreachable := question[[]queue.Description]{key: c.userKey("queues"), ask: c.queues().ListOn}.askAll(c)
+	for _, described := range byBroker {
+		for _, d := range described {
+			list.Queues = append(list.Queues, newQueueStatus(d))
+		}
+	}
+	slices.SortFunc(list.Queues, func(a, b queueStatus) int { return cmp.Compare(a.Name, b.Name) })
+	// Two brokers may list a queue while its coordinator moves.
+	return queueList{slices.CompactFunc(list.Queues, func(a, b queueStatus) bool { return a.Name == b.Name }), unreachable}, nil
+}
+
 func (c *call) describeQueue(q queueName) (queueStatus, error) {
 	d, err := c.queues().Describe(c, q.Queue)
 	return newQueueStatus(d), err
-}
-
-type queueCreation struct {
-	queueName
-	Topic         string `json:"topic,omitempty"`
-	FIFO          bool   `json:"fifo,omitempty"`
-	MaxDeliveries int    `json:"max_deliveries,omitempty"`
-	DelayMs       uint32 `json:"delay_ms,omitempty"`
-	BackoffMs     uint32 `json:"backoff_ms,omitempty"`
-}
-
-func (c *call) createQueue(q queueCreation) (empty, error) {
-	_, err := c.queues().Create(c, queue.Spec{
-		Name: q.Queue, Topic: q.Topic, FIFO: q.FIFO, MaxDeliveries: q.MaxDeliveries,
-		Delay: time.Duration(q.DelayMs) * time.Millisecond, Backoff: time.Duration(q.BackoffMs) * time.Millisecond,
-	})
-	return empty{}, err
 }
 
 func (c *call) deleteQueue(q queueName) (empty, error) {
@@ -99,19 +101,50 @@ type queuedRecord struct {
 	Deliveries int    `json:"deliveries"`
 	DueMs      int64  `json:"due_ms"`
 	BlockedBy  *int64 `json:"blocked_by,string,omitempty" doc:"The previous offset with the same key, while blocked."`
+	Cause      string `json:"cause,omitempty" doc:"Of a dead letter."`
 }
 
-func (c *call) peekQueue(q queueSide) (records []queuedRecord, err error) {
-	peek := c.queues().Peek
+type queuePeek struct {
+	queueSide
+	recordChoice
+}
+
+// peekQueue returns the first page of records or, for a search, of the matches among as many as a
+// peek can reach.
+func (c *call) peekQueue(q queuePeek) (records []queuedRecord, err error) {
+	m, err := newMatcher(c, q.recordChoice, nil)
+	if err != nil {
+		return nil, err
+	}
+	peek, limit := c.queues().Peek, pageRecords
 	if q.Dead {
 		peek = c.queues().PeekDead
 	}
-	messages, err := peek(c, q.Queue, pageRecords)
-	for _, m := range messages {
-		due := max(0, m.Due.UnixMilli()-c.node.ClockOffsetMs)
-		records = append(records, queuedRecord{preview(m.Record), m.Topic, m.State, m.Deliveries, due, m.BlockedBy})
+	if m.selects() {
+		limit = queue.MaxPeek
 	}
-	return records, err
+	messages, err := peek(c, q.Queue, limit)
+	if err != nil {
+		return nil, err
+	}
+	endTurn, err := c.takeTurn(m)
+	if err != nil {
+		return nil, err
+	}
+	defer endTurn()
+	for _, message := range messages {
+		m.decoder = c.decoder(message.Topic)
+		if len(records) == pageRecords || !m.matches(message.Record) {
+			continue
+		}
+		row := m.preview(message.Record)
+		row.Transaction = "" // the queue's state says more
+		records = append(records, queuedRecord{
+			kafkaRecord: row, Topic: message.Topic, State: message.State, Deliveries: message.Deliveries,
+			DueMs: max(0, message.Due.UnixMilli()-c.node.ClockOffsetMs), BlockedBy: message.BlockedBy, Cause: shorten([]byte(message.Cause)),
+		})
+	}
+	return records, m.err()
 }
 
 func (c *call) purgeQueue(q queueSide) (empty, error) {
@@ -120,48 +153,5 @@ func (c *call) purgeQueue(q queueSide) (empty, error) {
 		purge = c.queues().PurgeDead
 	}
 	_, err := purge(c, q.Queue)
-	return empty{}, err
-}
-
-type redrive struct {
-	queueName
-	Max int64 `json:"max"`
-}
-
-func (c *call) redrive(q redrive) (queue.Progress, error) {
-	if q.Max < 1 {
-		return queue.Progress{}, badRequest("max must be at least 1")
-	}
-	return c.queues().Redrive(c, q.Queue, queue.RedriveOptions{Max: q.Max})
-}
-
-// deadLetter has pointers so that a missing parameter does not choose the first letter.
-type deadLetter struct {
-	queueName
-	Partition *int32 `query:"partition" json:"-" doc:"Of the dead-letter topic. Required."`
-	Offset    *int64 `query:"offset" json:"-" doc:"Required."`
-}
-
-func (q deadLetter) chosen() ([]queue.Letter, error) {
-	if q.Partition == nil || q.Offset == nil {
-		return nil, badRequest("partition and offset are required")
-	}
-	return []queue.Letter{{Partition: *q.Partition, Offset: *q.Offset}}, nil
-}
-
-func (c *call) redriveLetter(q deadLetter) (queue.Progress, error) {
-	letters, err := q.chosen()
-	if err != nil {
-		return queue.Progress{}, err
-	}
-	return c.queues().RedriveLetters(c, q.Queue, letters)
-}
-
-func (c *call) purgeLetter(q deadLetter) (empty, error) {
-	letters, err := q.chosen()
-	if err != nil {
-		return empty{}, err
-	}
-	_, err = c.queues().PurgeLetters(c, q.Queue, letters)
 	return empty{}, err
 }

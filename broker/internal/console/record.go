@@ -1,13 +1,14 @@
 package console
 
 import (
-	"errors"
+	"bytes"
 	"math"
 	"net/http"
+	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/broker/internal/console/readable"
 	"sluice/broker/internal/console/scan"
 	"sluice/broker/internal/web"
 )
@@ -19,6 +20,12 @@ const previewBytes = 400
 type payload struct {
 	Base64 []byte `json:"base64"`
 	Size   int    `json:"size,omitempty" doc:"The whole length; a preview holds less."`
+
+	Text     string `json:"text,omitempty" doc:"What to show instead of the bytes: the decoded JSON or, in a preview, its gist."`
+	Label    string `json:"label,omitempty" doc:"In a preview, the kind of change event."`
+	Format   string `json:"format,omitempty" doc:"From which the bytes were decoded."`
+	SchemaID int32  `json:"schema_id,omitempty"`
+	Problem  string `json:"problem,omitempty" doc:"Why they could not be decoded."`
 }
 
 func newPayload(b []byte, limit int) *payload {
@@ -26,6 +33,50 @@ func newPayload(b []byte, limit int) *payload {
 		return nil
 	}
 	return &payload{Base64: append([]byte{}, b[:min(len(b), limit)]...), Size: len(b)}
+}
+
+// setDecoded notes a decoder's verdict, if there is one.
+func (p *payload) setDecoded(d *readable.Decoded) {
+	if p == nil || d == nil {
+		return
+	}
+	p.Format = d.Format
+	p.SchemaID = d.SchemaID
+	if d.Err != nil {
+		p.Problem = shorten([]byte(d.Err.Error()))
+	}
+}
+
+// previewPayload adds a text where the start of the bytes would tell little.
+func previewPayload(raw, shown []byte, d *readable.Decoded) *payload {
+	p := newPayload(raw, previewBytes)
+	p.setDecoded(d)
+	gist := readable.Summarize(shown)
+	if unescaped := readable.Unescaped(gist.Text); unescaped != nil {
+		gist.Text = unescaped
+	}
+	if p != nil && (gist.Label != "" || !bytes.Equal(gist.Text, raw)) {
+		p.Text = shorten(gist.Text)
+		p.Label = shorten([]byte(gist.Label))
+	}
+	return p
+}
+
+func wholePayload(raw []byte, d *readable.Decoded) *payload {
+	p := newPayload(raw, math.MaxInt)
+	p.setDecoded(d)
+	if p != nil && d != nil {
+		p.Text = string(d.JSON)
+	}
+	return p
+}
+
+// shorten returns the start of a text.
+func shorten(text []byte) string {
+	if len(text) <= previewBytes {
+		return string(text)
+	}
+	return strings.ToValidUTF8(string(text[:previewBytes]), "") + "…"
 }
 
 func (p *payload) bytes() []byte {
@@ -51,16 +102,36 @@ type kafkaRecord struct {
 	Offset      int64 `json:"offset,string"`
 	TimestampMs int64 `json:"timestamp_ms,string"`
 	recordContent
+	Transaction string   `json:"transaction,omitempty" doc:"For a transactional record: committed, aborted, open or unknown."`
+	Columns     []string `json:"columns,omitempty" doc:"The values of the query's columns."`
+
+	producerID int64
 }
 
-func newRecord(r *kgo.Record, limit int) kafkaRecord {
-	return kafkaRecord{
-		Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(),
-		recordContent: recordContent{Key: newPayload(r.Key, limit), Value: newPayload(r.Value, limit)},
+func newRecord(r *kgo.Record, content recordContent) kafkaRecord {
+	out := kafkaRecord{Partition: r.Partition, Offset: r.Offset, TimestampMs: r.Timestamp.UnixMilli(), recordContent: content, producerID: r.ProducerID}
+	if r.Attrs.IsTransactional() {
+		out.Transaction = outcomeUnknown // until setOutcomes
 	}
+	return out
 }
 
-func preview(r *kgo.Record) kafkaRecord { return newRecord(r, previewBytes) }
+func preview(v readable.View) kafkaRecord {
+	return newRecord(v.Raw, recordContent{
+		Key: previewPayload(v.Raw.Key, v.Shown.Key, v.Key), Value: previewPayload(v.Raw.Value, v.Shown.Value, v.Value),
+	})
+}
+
+func wholeRecord(v readable.View) kafkaRecord {
+	content := recordContent{Key: wholePayload(v.Raw.Key, v.Key), Value: wholePayload(v.Raw.Value, v.Value)}
+	for _, h := range v.Raw.Headers {
+		content.Headers = append(content.Headers, header{h.Key, newPayload(h.Value, math.MaxInt)})
+	}
+	return newRecord(v.Raw, content)
+}
+
+// decoder returns how to read a topic's records, or nil if they are shown as they are.
+func (c *call) decoder(topic string) readable.Decoder { return readable.Internal(topic) }
 
 type recordPosition struct {
 	topicName
@@ -68,64 +139,22 @@ type recordPosition struct {
 	Offset    int64 `query:"offset" json:"-"`
 }
 
-func (c *call) readRecord(q recordPosition) (found *kafkaRecord, err error) {
+func (c *call) readRecord(q recordPosition) (*kafkaRecord, error) {
 	t, err := c.topicMetadata(q.Topic)
 	if err != nil {
 		return nil, err
 	}
-	err = c.fetcher(t, false).Each(c, scan.Range{Partition: q.Partition, Start: q.Offset, End: q.Offset + 1}, func(r *kgo.Record) error {
-		found = new(newRecord(r, math.MaxInt))
-		for _, h := range r.Headers {
-			found.Headers = append(found.Headers, header{h.Key, newPayload(h.Value, math.MaxInt)})
-		}
+	var found []kafkaRecord
+	err = c.fetcher(t, allRecords).Each(c, scan.Range{Partition: q.Partition, Start: q.Offset, End: q.Offset + 1}, func(r *kgo.Record) error {
+		found = append(found, wholeRecord(c.decoder(q.Topic).View(r)))
 		return nil
 	})
-	if err == nil && found == nil {
-		err = web.Errorf(http.StatusNotFound, "partition %d has no record at offset %d", q.Partition, q.Offset)
-	}
-	return found, err
-}
-
-type production struct {
-	topicName
-	Partition *int32 `json:"partition,omitempty" doc:"By default the key decides, as in the Java client."`
-	recordContent
-}
-
-func (c *call) produce(q production) (kafkaRecord, error) {
-	t, err := c.topicMetadata(q.Topic)
-	if err == nil {
-		err = checkPartition(t, q.Partition)
-	}
 	if err != nil {
-		return kafkaRecord{}, err
+		return nil, err
 	}
-	r := &kgo.Record{Topic: q.Topic, Key: q.Key.bytes(), Value: q.Value.bytes()}
-	for _, h := range q.Headers {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value.bytes()})
+	if len(found) == 0 {
+		return nil, web.Errorf(http.StatusNotFound, "partition %d has no record at offset %d", q.Partition, q.Offset)
 	}
-	options := []kgo.Opt{
-		kgo.ProducerLinger(0), kgo.RecordRetries(3), kgo.ProducerBatchMaxBytes(largeBodyBytes),
-		kgo.ProducerBatchCompression(kgo.NoCompression()),
-	}
-	if q.Partition != nil {
-		r.Partition = *q.Partition
-		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	}
-	producer, err := c.newClient(options...)
-	if err != nil {
-		return kafkaRecord{}, err
-	}
-	defer producer.Close()
-	done := make(chan error, 1)
-	producer.Produce(c, r, func(_ *kgo.Record, err error) { done <- err })
-	select {
-	case err := <-done:
-		if r.Key == nil && errors.Is(err, kerr.InvalidRecord) {
-			err = explain(err, "The broker rejected the record. On a compacted topic, a record needs a key.")
-		}
-		return preview(r), err
-	case <-c.Done(): // an idempotent producer does not abandon a batch in flight
-		return kafkaRecord{}, c.Err()
-	}
+	c.setOutcomes(t, found)
+	return &found[0], nil
 }

@@ -2,10 +2,13 @@ package console
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"sluice/broker/internal/activity"
+	"sluice/broker/internal/console/history"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
 	"sluice/internal/client/offsets"
@@ -16,10 +19,17 @@ import (
 // reportQuery selects the parts of a report. Brokers of different releases exchange queries and
 // reports, so their fields may be added to but not changed.
 type reportQuery struct {
-	Topics    []string `json:"topics,omitempty"`
-	AllTopics bool     `json:"all_topics,omitempty"`
-	Activity  bool     `json:"activity,omitempty"`
-	Clients   bool     `json:"clients,omitempty"`
+	Topics    []string       `json:"topics,omitempty"`
+	AllTopics bool           `json:"all_topics,omitempty"`
+	Activity  bool           `json:"activity,omitempty"`
+	Clients   bool           `json:"clients,omitempty"`
+	History   *history.Query `json:"history,omitempty"`
+}
+
+// key returns the key of the query's question. A query can name thousands of topics.
+func (q reportQuery) key() string {
+	encoded, _ := json.Marshal(q) // it has no value that JSON lacks
+	return fmt.Sprintf("report %x", sha256.Sum256(encoded))
 }
 
 // report is one broker's state, not yet filtered by the user's permissions.
@@ -28,6 +38,7 @@ type report struct {
 	Flows     []activity.Flow               `json:"flows,omitempty"`
 	Throttles []activity.Throttle           `json:"throttles,omitempty"`
 	Clients   []client                      `json:"clients,omitempty"`
+	History   history.Result                `json:"history,omitzero"`
 }
 
 type logState struct {
@@ -35,6 +46,8 @@ type logState struct {
 	HighWatermark int64 `json:"high,omitempty"`
 	End           int64 `json:"end,omitempty"`
 	Bytes         int64 `json:"bytes,omitempty"`
+	// Unstable is the number of offsets from the last stable offset to the high watermark.
+	Unstable int64 `json:"unstable,omitempty"`
 }
 
 // Reporter responds to the consoles' queries on one broker.
@@ -43,6 +56,7 @@ type Reporter struct {
 	Replicas    *replica.Set
 	Activity    *activity.Monitor
 	Connections func() []server.ConnSnapshot
+	History     *history.Store
 }
 
 // Report serves noderpc.Report.
@@ -69,6 +83,13 @@ func (r Reporter) Report(query []byte) ([]byte, error) {
 	if q.Clients {
 		out.Clients = clientsOf(r.Connections())
 	}
+	if q.History != nil {
+		var err error
+		out.History, err = r.History.Query(*q.History)
+		if err != nil {
+			return nil, err
+		}
+	}
 	return json.Marshal(out)
 }
 
@@ -76,7 +97,8 @@ func (r Reporter) logs(t *metadata.Topic) map[int32]logState {
 	logs := map[int32]logState{}
 	for i := range int32(len(t.Partitions)) {
 		if log, err := r.Replicas.Get(t.Name, i); err == nil {
-			logs[i] = logState{log.LogStartOffset(), log.HighWatermark(), log.LogEndOffset(), log.SizeBytes()}
+			high := log.HighWatermark() // first, so that a write in between does not look like a transaction
+			logs[i] = logState{log.LogStartOffset(), high, log.LogEndOffset(), log.SizeBytes(), max(0, high-log.LastStableOffset())}
 		}
 	}
 	return logs
@@ -86,10 +108,13 @@ func (r Reporter) logs(t *metadata.Topic) map[int32]logState {
 type reports map[int32]report
 
 func (c *call) reports(q reportQuery) (all reports, unreachable []int32) {
-	return askBrokers(c, func(ctx context.Context, broker int32) (r report, err error) {
-		err = c.node.Brokers.Sender(broker).CallJSON(ctx, noderpc.Report, q, &r)
-		return r, err
-	})
+	return question[report]{
+		key: q.key(),
+		ask: func(ctx context.Context, broker int32) (r report, err error) {
+			err = c.node.Brokers.Sender(broker).CallJSON(ctx, noderpc.Report, q, &r)
+			return r, err
+		},
+	}.askAll(c)
 }
 
 // log returns the highest values among a partition's replicas, so it works without a leader too.
@@ -98,8 +123,8 @@ func (all reports) log(topic string, partition int32) (best logState, known bool
 		if log, ok := r.Logs[topic][partition]; ok {
 			known = true
 			best = logState{
-				max(best.Start, log.Start), max(best.HighWatermark, log.HighWatermark),
-				max(best.End, log.End), max(best.Bytes, log.Bytes),
+				Start: max(best.Start, log.Start), HighWatermark: max(best.HighWatermark, log.HighWatermark),
+				End: max(best.End, log.End), Bytes: max(best.Bytes, log.Bytes),
 			}
 		}
 	}

@@ -34,15 +34,24 @@ type empty = route.Empty
 // Routes returns the console's part of /api/v1. Names are query parameters rather than path
 // segments, because a group or a user may be called "..".
 func (c Console) Routes() []route.Route {
+	c.shared = &shared{evaluations: make(chan struct{}, maxEvaluations)}
 	return []route.Route{
 		c.restrict(describes, route.JSON("GET /console/settings", guard.Read, "Describe the console", c.settings)),
 		callRoute(c, "GET /console/live", describes, "Sample the live view", (*call).live),
 		callRoute(c, "GET /console/cluster", describes, "Describe brokers and quorum", (*call).cluster),
 		callRoute(c, "GET /console/clients", describes, "List connected clients", (*call).clients),
-		callRoute(c, "GET /console/transactions", describes, "List open transactions", (*call).transactions),
+		callRoute(c, "GET /console/overview", describes, "Sum up lag and problems", (*call).overview),
+		callRoute(c, "GET /console/charts", describes, "Read the last hour's history", (*call).charts),
+
+		callRoute(c, "GET /console/transactions", describes, "List open transactions", (*call).allTransactions),
+		callRoute(c, "GET /console/transactions/list", describes, "List the open transactions of prompt brokers", (*call).listTransactions),
+		callRoute(c, "DELETE /console/transaction", writes, "Abort a transaction", (*call).abortTransaction),
+		callRoute(c, "GET /console/transactions/hanging", describes, "Find hanging transactions", (*call).listHanging),
+		callRoute(c, "DELETE /console/transaction/hanging", writes, "Abort a hanging transaction", (*call).abortHanging),
 
 		callRoute(c, "GET /console/topics", describes, "List topics", (*call).listTopics),
 		callRoute(c, "GET /console/topic", describes, "Describe a topic", (*call).describeTopic),
+		callRoute(c, "GET /console/topic/dependents", describes, "List what uses a topic", (*call).topicDependents),
 		callRoute(c, "POST /console/topic", writes, "Create a topic", (*call).createTopic),
 		callRoute(c, "DELETE /console/topic", destroys, "Delete a topic", (*call).deleteTopic),
 		callRoute(c, "PUT /console/topic/partitions", writes, "Add partitions", (*call).growTopic),
@@ -60,16 +69,20 @@ func (c Console) Routes() []route.Route {
 
 		callRoute(c, "GET /console/groups", describes, "List groups", (*call).listGroups),
 		callRoute(c, "GET /console/group", describes, "Describe a group", (*call).describeGroup),
+		callRoute(c, "GET /console/group/diagnosis", describes, "Explain a group's lag", (*call).diagnoseGroup),
 		callRoute(c, "DELETE /console/group", writes, "Delete a group", (*call).deleteGroup),
+		callRoute(c, "POST /console/group/offsets/preview", describes, "Preview a reset", (*call).previewReset),
 		callRoute(c, "PUT /console/group/offsets", writes, "Reset a group's offsets", (*call).resetOffsets),
 
-		callRoute(c, "GET /console/queues", describes, "List queues", (*call).listQueues),
+		callRoute(c, "GET /console/queues", describes, "List queues", (*call).allQueues),
+		callRoute(c, "GET /console/queues/list", describes, "List the queues of prompt brokers", (*call).listQueues),
 		callRoute(c, "GET /console/queue", describes, "Describe a queue", (*call).describeQueue),
 		callRoute(c, "POST /console/queue", writes, "Create a queue", (*call).createQueue),
 		callRoute(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
 		callRoute(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
 		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
 		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
+		callRoute(c, "GET /console/queue/letter", reads, "Read the original of a dead letter", (*call).readOriginal),
 		callRoute(c, "POST /console/queue/letter/redrive", destroys, "Redrive one dead letter", (*call).redriveLetter),
 		callRoute(c, "DELETE /console/queue/letter", destroys, "Discard one dead letter", (*call).purgeLetter),
 
@@ -90,6 +103,7 @@ func callRoute[Req, Resp any](c Console, pattern string, n need, summary string,
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		err = c.run(ctx, func(c *call) (err error) {
+			c.patient = n.level == Write
 			response, err = handle(c, request)
 			return err
 		})

@@ -1,16 +1,13 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"fmt"
 	"mime"
 	"net/http"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -31,73 +28,50 @@ const (
 
 type recordQuery struct {
 	topicName
-	Partition *int32 `query:"partition" json:"-"`
-	From      string `query:"from" json:"-" doc:"newest (the default) reads backwards; oldest, offset and time read forwards."`
-	At        int64  `query:"at" json:"-" doc:"The offset, or the time in Unix milliseconds."`
-	Text      string `query:"text" json:"-" doc:"A substring to find, ignoring case."`
-	In        string `query:"in" json:"-" doc:"key, value or headers; by default all three."`
-	Committed bool   `query:"committed" json:"-" doc:"Omit aborted and open transactions."`
+	Partition  *int32 `query:"partition" json:"-"`
+	From       string `query:"from" json:"-" doc:"newest (the default) reads backwards; oldest, offset and time read forwards."`
+	At         int64  `query:"at" json:"-" doc:"The offset, or the time in Unix milliseconds."`
+	Committed  bool   `query:"committed" json:"-" doc:"Omit aborted and open transactions."`
+	Everywhere bool   `query:"everywhere" json:"-" doc:"Look for the key in all partitions, and not only where the usual partitioners put it."`
+	recordChoice
 }
 
-func (q recordQuery) validate() error {
+// search is a recordQuery that is ready to run.
+type search struct {
+	*matcher
+	topic  kmsg.MetadataResponseTopic
+	ranges []scan.Range // the offsets that the query covers now
+	fetch  scan.Fetch
+}
+
+func (c *call) newSearch(q recordQuery) (s search, err error) {
 	switch {
 	case !slices.Contains([]string{"", "newest", "oldest", "offset", "time"}, q.From):
-		return badRequest("from must be newest, oldest, offset or time")
-	case !slices.Contains([]string{"", "key", "value", "headers"}, q.In):
-		return badRequest("in must be key, value or headers")
+		return s, badRequest("from must be newest, oldest, offset or time")
 	case q.At < 0:
-		return badRequest("the offset or time must not be negative")
+		return s, badRequest("the offset or time must not be negative")
 	}
-	return nil
-}
-
-func (q recordQuery) matcher() func(*kgo.Record) bool {
-	text := bytes.ToLower([]byte(q.Text))
-	has := func(part string, b []byte) bool {
-		return (q.In == "" || q.In == part) && bytes.Contains(bytes.ToLower(b), text)
-	}
-	inHeader := func(h kgo.RecordHeader) bool { return has("headers", []byte(h.Key)) || has("headers", h.Value) }
-	return func(r *kgo.Record) bool {
-		return q.Text == "" || has("key", r.Key) || has("value", r.Value) || slices.ContainsFunc(r.Headers, inHeader)
-	}
-}
-
-// ranges returns the topic and the offsets that a query covers now.
-func (c *call) ranges(q recordQuery) (t kmsg.MetadataResponseTopic, ranges []scan.Range, err error) {
-	err = q.validate()
+	s.matcher, err = newMatcher(c, q.recordChoice, c.decoder(q.Topic))
 	if err != nil {
-		return t, nil, err
+		return s, err
 	}
-	t, err = c.topicMetadata(q.Topic)
+	s.topic, err = c.topicMetadata(q.Topic)
 	if err != nil {
-		return t, nil, err
+		return s, err
 	}
-	listStarts, listEnds := c.admin.ListStartOffsets, c.admin.ListEndOffsets
+	visible := allRecords
 	if q.Committed {
-		listEnds = c.admin.ListCommittedOffsets
+		visible = committedRecords
 	}
-	if q.From == "time" {
-		listStarts = func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-			return c.admin.ListOffsetsAfterMilli(ctx, q.At, topics...)
+	fetch := c.fetcher(s.topic, visible)
+	s.fetch = func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
+		if err := s.err(); err != nil {
+			return nil, 0, err
 		}
+		return fetch(ctx, r)
 	}
-	starts, startsErr := listStarts(c, q.Topic)
-	ends, endsErr := listEnds(c, q.Topic)
-	for p := range int32(len(t.Partitions)) {
-		if q.Partition != nil && *q.Partition != p {
-			continue
-		}
-		start, hasStart := starts.Lookup(q.Topic, p)
-		end, hasEnd := ends.Lookup(q.Topic, p)
-		if err := cmp.Or(start.Err, end.Err); err != nil || !hasStart || !hasEnd {
-			return t, nil, fmt.Errorf("partition %d is unavailable: %w", p, cmp.Or(err, startsErr, endsErr, context.DeadlineExceeded))
-		}
-		if q.From == "offset" {
-			start.Offset = max(start.Offset, q.At)
-		}
-		ranges = append(ranges, scan.Range{Partition: p, Start: min(start.Offset, end.Offset), End: end.Offset})
-	}
-	return t, ranges, checkPartition(t, q.Partition)
+	s.ranges, err = c.ranges(q, s.topic, s.key)
+	return s, err
 }
 
 type recordSearch struct {
@@ -110,15 +84,21 @@ type recordPage struct {
 	Records []kafkaRecord `json:"records"`
 	Covered []scan.Range  `json:"covered" doc:"The offsets that the request selected."`
 	Left    []scan.Range  `json:"left" doc:"Those not yet searched."`
+	Problem string        `json:"problem,omitempty" doc:"Why the filter has skipped records."`
 }
 
 func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
-	t, ranges, err := c.ranges(q.recordQuery)
+	s, err := c.newSearch(q.recordQuery)
 	if err != nil {
 		return page, err
 	}
+	endTurn, err := c.takeTurn(s.matcher)
+	if err != nil {
+		return page, err
+	}
+	defer endTurn()
 	within, after := byPartition(q.Within), byPartition(q.After)
-	for _, r := range ranges {
+	for _, r := range s.ranges {
 		if q.Within != nil {
 			r.Start = max(r.Start, within[r.Partition].Start)
 			r.End = min(r.End, within[r.Partition].End)
@@ -126,12 +106,17 @@ func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {
 		r.Start = min(max(r.Start, after[r.Partition].End), r.End)
 		page.Covered = append(page.Covered, r)
 	}
-	deadline := time.Now().Add(min(maxPageTime, pageTime+time.Duration(len(ranges))*pageTimePerPartition))
+	deadline := time.Now().Add(min(maxPageTime, pageTime+time.Duration(len(s.ranges))*pageTimePerPartition))
 	page.Records, page.Left, err = scan.Scan[kafkaRecord]{
-		Fetch: c.fetcher(t, q.Committed), Match: q.matcher(), Convert: preview, Limit: pageRecords,
+		Fetch: s.fetch, Match: s.matches, Convert: s.preview, Limit: pageRecords,
 		NewestFirst: q.From == "" || q.From == "newest", Expired: func() bool { return time.Now().After(deadline) },
 	}.Page(c, page.Covered)
-	return page, err
+	if err = cmp.Or(err, s.err()); err != nil {
+		return page, err
+	}
+	page.Problem = s.problem
+	c.setOutcomes(s.topic, page.Records)
+	return page, nil
 }
 
 func byPartition(ranges []scan.Range) map[int32]scan.Range {
@@ -144,17 +129,23 @@ func byPartition(ranges []scan.Range) map[int32]scan.Range {
 
 // export writes every match as `sluice consume -o json` does, one partition after another.
 func (c *call) export(q recordQuery, w http.ResponseWriter) error {
-	t, ranges, err := c.ranges(q)
+	s, err := c.newSearch(q)
 	if err != nil {
 		return err
 	}
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": q.Topic + ".jsonl"}))
-	response, matches := http.NewResponseController(w), q.matcher()
+	response := http.NewResponseController(w)
 	var line []byte
-	write := func(r *kgo.Record) (err error) {
+	write := func(r *kgo.Record) error {
 		_ = response.SetWriteDeadline(time.Now().Add(exportStallTimeout)) // otherwise the server's applies
-		if !matches(r) {
-			return nil
+		endTurn, err := c.takeTurn(s.matcher)                             // for each record, so that a stalled download holds none
+		if err != nil {
+			return err
+		}
+		matches := s.matches(r)
+		endTurn()
+		if !matches {
+			return s.err()
 		}
 		line, err = recordjson.Append(line[:0], r)
 		if err == nil {
@@ -162,8 +153,8 @@ func (c *call) export(q recordQuery, w http.ResponseWriter) error {
 		}
 		return err
 	}
-	for _, r := range ranges {
-		if err := c.fetcher(t, q.Committed).Each(c, r, write); err != nil && line != nil {
+	for _, r := range s.ranges {
+		if err := s.fetch.Each(c, r, write); err != nil && line != nil {
 			return response.SetWriteDeadline(time.Unix(1, 0)) // breaks the download, which must not look complete
 		} else if err != nil {
 			return err

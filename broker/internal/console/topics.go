@@ -15,7 +15,7 @@ type topicName struct {
 
 type topicSummary struct {
 	Name              string `json:"name"`
-	Internal          bool   `json:"internal"`
+	Internal          bool   `json:"internal" doc:"The brokers keep their own state in it."`
 	PartitionCount    int    `json:"partition_count"`
 	ReplicationFactor int    `json:"replication_factor"`
 	UnderReplicated   int    `json:"under_replicated"`
@@ -87,7 +87,7 @@ func (c *call) topicMetadata(name string) (t kmsg.MetadataResponseTopic, err err
 }
 
 func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
-	t := topic{topicSummary: topicSummary{Name: textOf(m.Topic), Internal: m.IsInternal, PartitionCount: len(m.Partitions)}}
+	t := topic{topicSummary: topicSummary{Name: textOf(m.Topic), Internal: m.IsInternal || isManaged(textOf(m.Topic)), PartitionCount: len(m.Partitions)}}
 	for _, mp := range m.Partitions {
 		p := partition{Index: mp.Partition, Leader: mp.Leader, LeaderEpoch: mp.LeaderEpoch, HighWatermark: -1}
 		if log, known := all.log(t.Name, p.Index); known {
@@ -151,6 +151,9 @@ func (c *call) createTopic(q topicCreation) (empty, error) {
 }
 
 func (c *call) deleteTopic(q topicName) (empty, error) {
+	if err := refuseManaged(q.Topic); err != nil {
+		return empty{}, err
+	}
 	deleted, err := c.admin.DeleteTopic(c, q.Topic)
 	return empty{}, explain(err, deleted.ErrMessage)
 }
@@ -161,11 +164,17 @@ type partitionCount struct {
 }
 
 func (c *call) growTopic(q partitionCount) (empty, error) {
+	if err := refuseManaged(q.Topic); err != nil {
+		return empty{}, err
+	}
 	results, err := c.admin.UpdatePartitions(c, int(q.Count), q.Topic)
 	return empty{}, cmp.Or(err, explain(results[q.Topic].Err, results[q.Topic].ErrMessage))
 }
 
 func (c *call) deleteRecords(q topicName) (empty, error) {
+	if err := refuseManaged(q.Topic); err != nil {
+		return empty{}, err
+	}
 	ends, err := c.admin.ListEndOffsets(c, q.Topic)
 	err = cmp.Or(err, ends.Error())
 	if err != nil {

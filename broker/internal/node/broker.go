@@ -11,7 +11,6 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/console"
 	"sluice/broker/internal/node/advertise"
 	"sluice/broker/internal/node/coordhost"
 	"sluice/broker/internal/node/feature"
@@ -47,6 +46,7 @@ type role struct {
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
+	recording    recording
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -131,7 +131,7 @@ func (n *Node) openCoordinators() {
 	node := coordhost.Node{Settings: n.settings, Replicas: n.replicas, Image: n.controller.Image, Clock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log}
 	forGroups := node
 	forGroups.Clock = sessionClock{n.clock, node.Clock}
-	n.groups = coordhost.NewGroups(forGroups)
+	n.groups = coordhost.NewGroups(forGroups, n.recordRebalance)
 	n.producerIDs = &txnflow.ProducerIDs{NodeID: n.nodeID(), Image: node.Image, Channel: n.channel, Log: n.log, Unused: n.options.Test.NextProducerID}
 	markers := &txnflow.MarkerWriter{
 		NodeID: n.nodeID(), Peers: n.newPeers("transaction-markers"), Replicas: replicaTable{n.replicas},
@@ -169,6 +169,7 @@ func (n *Node) openShares(node coordhost.Node) {
 }
 
 func (r *role) closeCoordinators() error {
+	r.recording.stop() // it reads them
 	r.shares.Close()
 	r.shareStates.Close()
 	r.transactions.Close()
@@ -216,18 +217,9 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	}
 	n.clients.server.Serve()
 	n.shares.Go(n.shareOffsets.Queues.Sweep)
+	n.recordHistory(node)
 	if n.tiered != nil { // only now can it send requests to this broker
 		n.tiered.Start()
 	}
 	return nil
-}
-
-// consoleReport returns nil if the console is off, so that the broker serves no other node's either.
-func (n *Node) consoleReport() func(query []byte) ([]byte, error) {
-	if n.options.ConsoleLevel() == console.Off {
-		return nil
-	}
-	return console.Reporter{
-		Image: n.controller.Image, Replicas: n.replicas, Activity: &n.activity, Connections: n.clients.server.Snapshot,
-	}.Report
 }

@@ -46,8 +46,29 @@ func (c *Client) List(ctx context.Context) ([]Description, error) {
 	if err != nil {
 		return nil, refusal("list groups", err, nil)
 	}
+	return c.describeAll(ctx, groups.Groups())
+}
+
+// ListOn is List for the queues that one broker coordinates, in no particular order.
+func (c *Client) ListOn(ctx context.Context, broker int32) ([]Description, error) {
+	listed, err := (&kmsg.ListGroupsRequest{TypesFilter: []string{"share"}}).RequestWith(ctx, c.kafka.Broker(int(broker)))
+	if err == nil {
+		err = kerr.ErrorForCode(listed.ErrorCode)
+	}
+	if err != nil {
+		return nil, refusal("list groups", err, nil)
+	}
+	var names []string
+	for _, g := range listed.Groups {
+		names = append(names, g.Group)
+	}
+	return c.describeAll(ctx, names)
+}
+
+// describeAll leaves out the share groups that are not queues, or that the caller may not see.
+func (c *Client) describeAll(ctx context.Context, names []string) ([]Description, error) {
 	all := []Description{}
-	for _, name := range groups.Groups() {
+	for _, name := range names {
 		d, err := c.Describe(ctx, name)
 		switch {
 		case ctx.Err() != nil:

@@ -211,8 +211,7 @@ func (r *redrive) restore(ctx context.Context, letter *kgo.Record) (*kgo.Record,
 			return nil, err
 		}
 	}
-	out.Headers = slices.DeleteFunc(slices.Clone(out.Headers), func(h kgo.RecordHeader) bool { return h.Key == queuewire.RedriveHeader })
-	out.Headers = append(out.Headers, kgo.RecordHeader{Key: queuewire.RedriveHeader, Value: queuewire.RedriveMark(r.queue, topic, out.Key, out.Value)})
+	Address(out, r.queue)
 	return out, nil
 }
 

@@ -26,7 +26,7 @@ async function navigate(settings, session) {
   app.replaceChildren(h('div.shell', {}, sidebar(routes, route, settings, session), main))
   if (!isFirst) main.focus()
   scrollTo(0, 0)
-  if (!route) return page.render(() => pageHeader('Page not found', backLink('/', 'Live view')))
+  if (!route) return page.render(() => pageHeader('Page not found', backLink('/', 'Overview')))
   try {
     const module = await import(`./pages/${route.module}.js`)
     if (!page.signal.aborted) await module.default(page)

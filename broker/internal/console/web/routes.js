@@ -13,7 +13,7 @@
 
 /** @type {Route[]} */
 export const ROUTES = [
-  { path: '/', module: 'live', title: 'Live view', icon: 'live' },
+  { path: '/', module: 'live', title: 'Overview', icon: 'live' },
   { path: '/tour', module: 'tour', title: 'Guided tour', icon: 'play', needs: 'tour' },
   { path: '/topics', module: 'topics', title: 'Topics', section: 'Data', icon: 'topic' },
   { path: '/topic', module: 'topic', title: 'Topic', parent: '/topics' },

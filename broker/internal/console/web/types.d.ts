@@ -8,28 +8,38 @@ export type Routes = {
   'DELETE /console/queue/records': Empty
   'DELETE /console/records': Empty
   'DELETE /console/topic': Empty
+  'DELETE /console/transaction': Empty
+  'DELETE /console/transaction/hanging': Empty
   'DELETE /console/user': Empty
   'DELETE /faults': Empty
   'DELETE /faults/{id}': Empty
   'DELETE /snapshots/{name}': Empty
   'GET /clock': ClockStatus
   'GET /console/acls': AclList
+  'GET /console/charts': Charts
   'GET /console/clients': ClientList
   'GET /console/cluster': Cluster
   'GET /console/configs': Config[]
   'GET /console/group': Group
+  'GET /console/group/diagnosis': Diagnosis
   'GET /console/groups': GroupList
   'GET /console/live': Frame
+  'GET /console/overview': Overview
   'GET /console/queue': QueueStatus
+  'GET /console/queue/letter': Original
   'GET /console/queue/records': QueuedRecord[]
   'GET /console/queues': QueueStatus[]
+  'GET /console/queues/list': QueueList
   'GET /console/quotas': Quota[]
   'GET /console/record': KafkaRecord
   'GET /console/records/export': unknown
   'GET /console/settings': Settings
   'GET /console/topic': Topic
+  'GET /console/topic/dependents': Dependents
   'GET /console/topics': TopicList
   'GET /console/transactions': Transaction[]
+  'GET /console/transactions/hanging': HangingTransaction[]
+  'GET /console/transactions/list': TransactionList
   'GET /console/users': Credential[]
   'GET /demo/steps/{step}': DeliveryList
   'GET /faults': FaultList
@@ -38,6 +48,7 @@ export type Routes = {
   'GET /trace': Event
   'POST /clock/advance': ClockStatus
   'POST /console/acl': Empty
+  'POST /console/group/offsets/preview': OffsetMove[]
   'POST /console/queue': Empty
   'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/redrive': Progress
@@ -103,6 +114,21 @@ export type BrokerStatus = {
   state: string
 }
 
+export type Cause = {
+  advice: string
+  code: string
+  problem: string
+}
+
+export type Charts = {
+  end_ms: number
+  incomplete: boolean
+  series: Record<string, number[]>
+  since_ms: number
+  step_ms: number
+  unreachable: number[]
+}
+
 export type Client = {
   bytes_in: number
   bytes_out: number
@@ -130,6 +156,8 @@ export type Cluster = {
   brokers: Broker[]
   id: string
   quorum: Quorum | null
+  quorum_pending: boolean
+  reassignments: Reassignment[]
 }
 
 export type Config = {
@@ -155,6 +183,26 @@ export type Delivery = {
 
 export type DeliveryList = {
   deliveries: Delivery[]
+}
+
+export type DependentGroup = {
+  lag: string
+  members: number
+  name: string
+}
+
+export type Dependents = {
+  dead_letters: string[]
+  groups: DependentGroup[]
+  queues: string[]
+  unreachable: number[]
+}
+
+export type Diagnosis = {
+  catch_up_ms: number
+  causes: Cause[]
+  consumed: number
+  produced: number
 }
 
 export type Empty = {
@@ -184,6 +232,13 @@ export type Event = {
 
 export type FaultList = {
   faults: Status[]
+}
+
+export type Finding = {
+  change: string
+  code: string
+  problem: string
+  severity: string
 }
 
 export type Frame = {
@@ -229,17 +284,27 @@ export type GroupSummary = {
   type: string
 }
 
+export type HangingTransaction = {
+  last_write_ms: number
+  partition: number
+  producer_id: string
+  start_offset: string
+  topic: string
+}
+
 export type Header = {
   key: string
   value: Payload | null
 }
 
 export type KafkaRecord = {
+  columns?: string[]
   headers: Header[]
   key: Payload | null
   offset: string
   partition: number
   timestamp_ms: string
+  transaction?: string
   value: Payload | null
 }
 
@@ -264,6 +329,32 @@ export type NodeStatus = {
   starting?: boolean
 }
 
+export type OffsetMove = {
+  from: string
+  lag: string
+  new_lag: string
+  partition: number
+  to: string
+  topic: string
+}
+
+export type Original = {
+  headers: Header[]
+  key: Payload | null
+  partition: number
+  topic: string
+  value: Payload | null
+}
+
+export type Overview = {
+  behind: GroupSummary[]
+  lag: string
+  offline: number
+  problems: Finding[]
+  under_replicated: number
+  unreachable: number[]
+}
+
 export type Partition = {
   bytes: number
   high_watermark: string
@@ -276,13 +367,23 @@ export type Partition = {
 
 export type Payload = {
   base64: string
+  format?: string
+  label?: string
+  problem?: string
+  schema_id?: number
   size?: number
+  text?: string
 }
 
 export type Progress = {
   moved: number
   remaining: number
   skipped: number
+}
+
+export type QueueList = {
+  queues: QueueStatus[]
+  unreachable: number[]
 }
 
 export type QueueStatus = {
@@ -305,6 +406,8 @@ export type QueueStatus = {
 
 export type QueuedRecord = {
   blocked_by?: string
+  cause?: string
+  columns?: string[]
   deliveries: number
   due_ms: number
   headers: Header[]
@@ -314,6 +417,7 @@ export type QueuedRecord = {
   state: string
   timestamp_ms: string
   topic: string
+  transaction?: string
   value: Payload | null
 }
 
@@ -347,6 +451,16 @@ export type Range = {
   start: string
 }
 
+export type Reassignment = {
+  adding: number[]
+  bytes: number
+  copied_bytes: number
+  partition: number
+  removing: number[]
+  replicas: number[]
+  topic: string
+}
+
 export type Receipt = {
   appended: number
   elapsed_ms: number
@@ -358,6 +472,7 @@ export type Receipt = {
 export type RecordPage = {
   covered: Range[]
   left: Range[]
+  problem?: string
   records: KafkaRecord[]
 }
 
@@ -370,6 +485,7 @@ export type ReplicaState = {
 export type Settings = {
   access: string
   controls: boolean
+  managed_topics: string[]
   tour: boolean
   version: string
 }
@@ -460,4 +576,9 @@ export type Transaction = {
   start_ms: number
   state: string
   timeout_ms: number
+}
+
+export type TransactionList = {
+  transactions: Transaction[]
+  unreachable: number[]
 }

@@ -17,6 +17,7 @@ type Groups struct {
 	*coordinator.Runtime[*group.Machine]
 	leadership *leadership
 	log        *zap.Logger
+	rebalanced func(group.Rebalance)
 	topics     atomic.Pointer[group.Topics] // set before the first partition is loaded
 
 	regexJobs  sync.WaitGroup
@@ -28,7 +29,8 @@ type Groups struct {
 }
 
 // NewGroups returns a group coordinator with no partitions loaded.
-func NewGroups(n Node) *Groups {
+// It calls rebalanced, which must not block, at the start of each rebalance.
+func NewGroups(n Node, rebalanced func(group.Rebalance)) *Groups {
 	machineConfig := func() *group.Config {
 		b := n.Settings.Broker()
 		return &group.Config{
@@ -44,7 +46,7 @@ func NewGroups(n Node) *Groups {
 		n.Log.Warn("ignoring entries of group.consumer.assignors: Java classes cannot be loaded",
 			zap.Strings("ignored", unknown), zap.Strings("effective", names))
 	}
-	g := &Groups{log: n.Log, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
+	g := &Groups{log: n.Log, rebalanced: rebalanced, regexTurns: make(chan struct{}, maxRegexJobs), rebalances: map[string]int64{}}
 	env := group.Environment{
 		Topics: g.topics.Load,
 		Streams: func(id string) group.StreamsConfig {

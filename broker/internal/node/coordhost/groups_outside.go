@@ -33,6 +33,7 @@ func (g *Groups) reportRebalance(r group.Rebalance) {
 	g.mu.Lock()
 	g.rebalances[r.Type]++
 	g.mu.Unlock()
+	g.rebalanced(r)
 
 	fields := []zap.Field{
 		zap.String("group", r.Group), zap.String("type", r.Type), zap.String("cause", r.Cause),

@@ -22,9 +22,14 @@ type topicPartition struct {
 	index int32
 }
 
-func (n *Node) lags(yield func(metrics.Lag) bool) {
-	var commits []group.Committed
+// Commits returns the committed offsets of the groups that this broker coordinates.
+func (n *Node) Commits() (commits []group.Committed) {
 	walk(n, group.Topic, n.Groups, func(m *group.Machine) { commits = slices.AppendSeq(commits, m.Commits()) })
+	return commits
+}
+
+func (n *Node) lags(yield func(metrics.Lag) bool) {
+	commits := n.Commits()
 	ends := n.highWatermarks(commits)
 	for _, c := range commits {
 		end, known := ends[topicPartition{c.Topic, c.Partition}]

@@ -4,7 +4,7 @@
 /** @typedef {Leaf | Leaf[] | (Leaf | Leaf[])[]} Content */
 /** @typedef {Record<string, string | number | boolean | undefined | ((event: any) => unknown)>} Attributes */
 
-const HANDLERS = /** @type {const} */ (['onclick', 'oninput', 'onchange', 'onsubmit'])
+const HANDLERS = /** @type {const} */ (['onclick', 'oninput', 'onchange', 'onsubmit', 'onpointermove', 'onpointerleave'])
 
 /**
  * @param {string} selector a tag name with optional classes, such as "div.card"
@@ -20,6 +20,14 @@ export function h(selector, attributes = {}, ...children) {
     else if (value !== false && value !== undefined) element.setAttribute(name, value === true ? '' : String(value))
   }
   for (const node of toNodes(children)) element.append(node)
+  return element
+}
+
+/** @param {string} tag @param {Record<string, string>} attributes @param {Element[]} children */
+export function svg(tag, attributes, ...children) {
+  const element = document.createElementNS('http://www.w3.org/2000/svg', tag)
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value)
+  element.append(...children)
   return element
 }
 
@@ -50,6 +58,8 @@ function update(old, fresh) {
   } else if (old instanceof HTMLElement && fresh instanceof HTMLElement &&
       old.tagName === fresh.tagName && old.dataset.key === fresh.dataset.key) {
     if (old instanceof HTMLCanvasElement) return // setting its size would clear it
+    // What the user has typed stays, unless the page itself has changed the value.
+    if (old instanceof HTMLInputElement && fresh instanceof HTMLInputElement && old.defaultValue !== fresh.defaultValue) old.value = fresh.value
     for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name)
     for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value)
     for (const name of HANDLERS) Object.assign(old, { [name]: fresh[name] })

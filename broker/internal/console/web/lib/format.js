@@ -1,16 +1,20 @@
 // Formats values for display. 64-bit integers arrive as strings and never become a Number here.
 
 const integers = new Intl.NumberFormat('en')
-const compacts = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 })
+const tenths = new Intl.NumberFormat('en', { maximumFractionDigits: 1 })
+const fractions = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 })
 
 /** A negative value is unknown. @param {string | number | bigint} n */
 export const integer = (n) => BigInt(n) < 0n ? '–' : integers.format(BigInt(n))
 
-/** @param {number} n */
-export const compact = (n) => compacts.format(n)
+/** A measurement, with two digits or all of its whole part. @param {number} n */
+export const decimal = (n) => n < 10 ? fractions.format(n) : integers.format(Math.round(n))
 
-/** @param {number} n @param {string} noun */
-export const plural = (n, noun) => `${integer(n)} ${noun}${n === 1 ? '' : 's'}`
+/** @param {string | number | bigint} n @param {string} noun */
+export const plural = (n, noun) => `${integer(n)} ${noun}${BigInt(n) === 1n ? '' : 's'}`
+
+/** Makes a sentence of a clause. One that starts with a config's name keeps its case. @param {string} clause */
+export const sentence = (clause) => `${/^\S*\./.test(clause) ? clause : clause.charAt(0).toUpperCase() + clause.slice(1)}.`
 
 /** @template T @param {T[]} items @param {(item: T) => string | number | bigint} value */
 export const sum = (items, value) => items.reduce((total, item) => total + BigInt(value(item)), 0n)
@@ -22,14 +26,14 @@ export const totalLag = (groups) => sum(groups.filter((g) => BigInt(g.lag) > 0n)
 export function bytes(n) {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
   const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, n)) / 10))
-  return `${Number((n / 1024 ** power).toFixed(1))} ${units[power]}`
+  return `${power === 0 ? decimal(n) : tenths.format(n / 1024 ** power)} ${units[power]}`
 }
 
 /** @param {number} ms */
 export function duration(ms) {
   const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 })
   const [unit, size] = units.find(([, size]) => ms >= size) ?? ['ms', 1]
-  return `${Number((Math.max(0, ms) / size).toFixed(1))} ${unit}`
+  return `${size === 1 ? decimal(Math.max(0, ms)) : tenths.format(ms / size)} ${unit}`
 }
 
 /** Local time, as 2026-01-31 14:05:09.123. @param {string | number} ms */

@@ -2,20 +2,36 @@
 
 import { messageOf, queryString } from './api.js'
 import { h, patch } from './dom.js'
-import { card, emptyState, notice } from '../ui/widgets.js'
+import { card, emptyState, loading, notice } from '../ui/widgets.js'
 
 /** @import { Content } from './dom.js' */
 /** @import { Settings } from '../types.js' */
+/**
+ * What a poll has loaded. After an error the last data stays.
+ * @template T
+ * @typedef {{ data?: T, problem: string, waitingSince?: number }} Polled
+ */
+/**
+ * @template T
+ * @typedef {object} Source
+ * @property {() => Promise<T>} load
+ * @property {(data: T) => void} [rendered]
+ * @property {number} [intervalMs]
+ * @property {boolean} [steady] keeps the interval however long a load takes
+ */
 
-/** A slower load stretches the interval in proportion, which bounds a page's cost on a large cluster. */
-const CHEAP_LOAD_MS = 40
+/** The pause after a slow load is a multiple of its time, which bounds a page's cost on a large cluster. */
+const PAUSE_PER_LOAD = 8
 const MAX_STRETCH = 5
+/** A load that takes longer shows its progress. */
+const SLOW_LOAD_MS = 1000
 
 export class Page {
   /** @type {() => Content} */
   #render = () => []
-  #wake = () => {}
-  #stale = false
+  /** Each ends the pause of a poll. @type {Set<() => void>} */
+  #sleepers = new Set()
+  #reloads = 0
 
   /** @param {HTMLElement} root @param {Settings} settings @param {AbortSignal} signal ends with the page */
   constructor(root, settings, signal) {
@@ -27,7 +43,7 @@ export class Page {
     /** @type {Record<string, string | undefined>} */
     this.params = Object.fromEntries(url.searchParams)
     this.writable = settings.access === 'write'
-    document.addEventListener('visibilitychange', () => this.#wake(), { signal })
+    document.addEventListener('visibilitychange', () => this.reload(), { signal })
   }
 
   /** Changes URL parameters without leaving the page. @param {Record<string, string | undefined>} changes */
@@ -44,8 +60,9 @@ export class Page {
 
   /** Loads the data again without waiting for the interval. */
   reload() {
-    this.#stale = true
-    this.#wake()
+    this.#reloads++
+    for (const wake of this.#sleepers) wake()
+    this.#sleepers.clear()
   }
 
   /** @param {() => Content} render */
@@ -55,38 +72,56 @@ export class Page {
   }
 
   /**
-   * Renders data and refreshes it while the tab is visible. After an error the last data stays.
+   * Renders the page's main data, and refreshes it while the tab is visible.
    * @template T
-   * @param {object} view
-   * @param {(data?: T) => Node} view.header
-   * @param {() => Promise<T>} view.load
-   * @param {(data: T) => Content} view.body
-   * @param {(data: T) => void} [view.rendered]
-   * @param {number} [view.intervalMs]
+   * @param {Source<T> & { header: (data?: T) => Node, body: (data: T) => Content }} view
    */
-  async show({ header, load, body, rendered, intervalMs = 2000 }) {
-    /** @type {T | undefined} */
-    let data
-    let problem = ''
-    const placeholder = () => problem ? card(emptyState('alert', 'Cannot show this page', problem)) : h('div.loading')
-    this.render(() => [
-      header(data),
-      data !== undefined && problem !== '' && notice('bad', `Not up to date. ${problem}`),
-      data === undefined ? placeholder() : h('div.stack', {}, body(data)),
-    ])
+  show({ header, body, ...source }) {
+    const polled = this.poll(source)
+    this.render(() => {
+      const { data, problem, waitingSince } = polled
+      const placeholder = () => problem ? card(emptyState('alert', 'Cannot show this page', problem)) : loading(waitingSince)
+      return [
+        header(data),
+        data !== undefined && waitingSince !== undefined && h('progress.refreshing', { 'aria-label': 'Refreshing' }),
+        data !== undefined && problem !== '' && notice('bad', `Not up to date. ${problem}`),
+        data === undefined ? placeholder() : h('div.stack', {}, body(data)),
+      ]
+    })
+  }
+
+  /**
+   * Keeps data fresh and redraws the page with it. Each poll runs by itself, so a slow part of a page
+   * does not hold up the others.
+   * @template T @param {Source<T>} source @returns {Polled<T>}
+   */
+  poll(source) {
+    /** @type {Polled<T>} */
+    const polled = { problem: '' }
+    this.#repeat(source, polled)
+    return polled
+  }
+
+  /** @template T @param {Source<T>} source @param {Polled<T>} polled */
+  async #repeat({ load, rendered, intervalMs = 2000, steady }, polled) {
     while (!this.signal.aborted) {
-      const start = performance.now()
-      this.#stale = false
+      const [start, reloads] = [performance.now(), this.#reloads]
+      const progress = setInterval(() => {
+        polled.waitingSince = start
+        this.redraw()
+      }, SLOW_LOAD_MS)
       try {
-        data = await load()
-        problem = ''
+        polled.data = await load()
+        polled.problem = ''
       } catch (error) {
-        problem = messageOf(error)
+        polled.problem = messageOf(error)
       }
-      const stretch = Math.max(1, Math.min(MAX_STRETCH, (performance.now() - start) / CHEAP_LOAD_MS))
+      clearInterval(progress)
+      polled.waitingSince = undefined
+      const stretched = Math.min(MAX_STRETCH * intervalMs, PAUSE_PER_LOAD * (performance.now() - start))
       this.redraw()
-      if (data !== undefined && !problem && !this.signal.aborted) rendered?.(data)
-      if (!this.#stale) await this.#pause(stretch * intervalMs)
+      if (polled.data !== undefined && !polled.problem && !this.signal.aborted) rendered?.(polled.data)
+      if (reloads === this.#reloads) await this.#pause(steady ? intervalMs : Math.max(intervalMs, stretched))
     }
   }
 
@@ -94,8 +129,9 @@ export class Page {
   async #pause(ms) {
     do {
       await new Promise((resolve) => {
-        this.#wake = () => resolve(undefined)
-        if (!document.hidden) setTimeout(resolve, ms)
+        const wake = () => resolve(this.#sleepers.delete(wake))
+        this.#sleepers.add(wake)
+        if (!document.hidden) setTimeout(wake, ms)
       })
     } while (document.hidden)
   }

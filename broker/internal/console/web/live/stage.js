@@ -2,7 +2,7 @@
 // The painter draws on top, and finds its positions by the data-anchor attributes.
 
 import { h } from '../lib/dom.js'
-import { compact, integer, plural, timestamp } from '../lib/format.js'
+import { decimal, integer, plural, timestamp, totalLag } from '../lib/format.js'
 import { brokerState, nodeButtons } from '../ui/nodes.js'
 import { badge, card, cardBar, emptyState, link, muted, row, stateBadge } from '../ui/widgets.js'
 import { partitionName, rate } from './model.js'
@@ -13,13 +13,17 @@ import { partitionName, rate } from './model.js'
 
 const MAX_ROWS = 32
 const MAX_PRODUCERS = 8
+/** Topics in which a group has this lag are drawn first. Every busy group has some. */
+const NOTABLE_LAG = 100n
 /** How long the latest event stays below the picture. */
 const NEWS_MS = 8000
 
 /** @param {Page} page @param {Sample} sample */
 export function stage(page, sample) {
   const { brokers, groups, flows } = sample.frame
-  const topics = sample.frame.topics.toSorted((a, b) => b.partition_count - a.partition_count)
+  /** @param {Topic} topic */
+  const lags = ({ name }) => Number(groups.some((g) => totalLag(g.offsets.filter((o) => o.topic === name)) >= NOTABLE_LAG))
+  const topics = sample.frame.topics.toSorted((a, b) => lags(b) - lags(a) || b.partition_count - a.partition_count)
   /** Ordering clients as their topics keeps wires from crossing. @param {string | undefined} topic */
   const position = (topic) => topics.findIndex((t) => t.name === topic)
   const ordered = flows.toSorted((a, b) => position(a.topic) - position(b.topic) || a.client_id.localeCompare(b.client_id))
@@ -53,14 +57,14 @@ const throttleBadge = ({ frame }, clients) => frame.throttles.some((t) => client
 /** @param {Sample} sample @param {string} id */
 const producerCard = (sample, id) => h('div.actor', { 'data-anchor': `producer ${id}` },
   h('strong', { title: id }, id || 'No client ID'),
-  muted(`${compact(rate(sample, 'produce', id))} records/s`),
+  muted(`${decimal(rate(sample, 'produce', id))} records/s`),
   throttleBadge(sample, [id]))
 
 /** @param {Sample} sample @param {Group} group */
 const groupCard = (sample, { name, type, state, members, lag }) => h('div.actor', { 'data-anchor': `group ${name}` },
   h('strong', {}, link('group', name)),
   muted(`${type} · ${plural(members.length, 'member')}`),
-  row(badge('violet', `lag ${Number(lag) < 0 ? '–' : compact(Number(lag))}`), state !== 'Stable' && stateBadge(state)),
+  row(badge('violet', `lag ${integer(lag)}`), state !== 'Stable' && stateBadge(state)),
   throttleBadge(sample, members.map((m) => m.client_id)))
 
 /** @param {Page} page @param {Sample} sample @param {BrokerStatus} broker */

@@ -1,15 +1,18 @@
-// One group: its offsets, members and configs.
+// One group: why it is behind, and its offsets, members and configs.
 
 import { api } from '../lib/api.js'
-import { duration, integer, partitions } from '../lib/format.js'
+import { decimal, duration, integer, partitions } from '../lib/format.js'
+import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { OFFSET_INPUT, TIME_INPUT, optionalNumber } from '../ui/form.js'
-import { list, numeric } from '../ui/table.js'
-import { backLink, button, currentTab, emptyState, link, offsetLink, pageHeader, stateBadge, stats, tabs } from '../ui/widgets.js'
+import { OFFSET_INPUT, TIME_INPUT, optionalNumber, parseOffset } from '../ui/form.js'
+import { list, numeric, table } from '../ui/table.js'
+import {
+  backLink, button, card, currentTab, emptyState, findings, href, link, notice, offsetLink, pageHeader, stateBadge, stats, tabs,
+} from '../ui/widgets.js'
 
 /** @import { Page } from '../lib/page.js' */
-/** @import { Group } from '../types.js' */
+/** @import { Diagnosis, Group, OffsetMove } from '../types.js' */
 
 const TABS = { offsets: 'Offsets', members: 'Members', configs: 'Configs' }
 
@@ -19,6 +22,8 @@ export default function (page) {
   const tab = currentTab(page, TABS)
   const query = { group: name }
   const resource = /** @type {const} */ ({ kind: 'group', name })
+  const diagnosis = page.poll({ load: () => api('GET /console/group/diagnosis', { query }) })
+  const past = history(page, 'group', name)
   return page.show({
     load: async () => ({
       group: await api('GET /console/group', { query }),
@@ -38,17 +43,43 @@ export default function (page) {
       stats({
         State: stateBadge(group.state),
         Lag: integer(group.lag),
-        Members: group.members.length,
+        Produced: perSecond(diagnosis.data?.produced),
+        Consumed: perSecond(diagnosis.data?.consumed),
+        Members: integer(group.members.length),
         Type: group.type,
         Assignor: group.assignor || '–',
         Coordinator: `Broker ${group.coordinator}`,
       }),
+      diagnosis.data && !diagnosis.problem && explanation(group, diagnosis.data),
+      past.render('lag'),
       tabs(page, TABS),
       tab === 'offsets' && offsetList(page, group),
       tab === 'members' && memberList(page, group),
       configs && configList(page, resource, configs),
     ],
   })
+}
+
+/** @param {number} [rate] */
+const perSecond = (rate = -1) => rate < 0 ? '–' : `${decimal(rate)}/s`
+
+/** Where to act on a cause, by its code. @type {Map<string, [label: string, href: string]>} */
+const NEXT_PAGES = new Map([
+  ['open-transaction', ['Transactions', href('/transactions')]],
+  ['throttled', ['Quotas', href('/quotas')]],
+  ['no-leader', ['Brokers', href('/brokers')]],
+])
+
+/** @param {Group} group @param {Diagnosis} diagnosis */
+function explanation({ lag }, { causes, produced }) {
+  if (causes.length > 0) {
+    return findings('Why the group is behind', causes.map(({ code, problem, advice }) =>
+      ({ tone: code === 'catching-up' ? 'info' : 'warn', problem, advice, link: NEXT_PAGES.get(code) })))
+  }
+  if (lag === '-1') return false
+  return findings('Diagnosis', [lag === '0' || produced >= 0
+    ? { tone: 'good', problem: 'The group keeps up.', advice: 'Its lag is no more than what arrives between two commits.' }
+    : { tone: 'info', problem: 'Measuring the group’s progress.', advice: 'That takes about 15 s after a rebalance or a start of its coordinator.' }])
 }
 
 /** @param {Page} page @param {Group} group */
@@ -87,9 +118,11 @@ const memberList = (page, { members }) => list(page, members, {
 })
 
 /** @param {Page} page @param {Group} group */
-const reset = (page, { name, offsets }) => ask(page, {
+const reset = (page, { name, offsets, members }) => ask(page, {
   title: `Reset the offsets of ${name}`,
-  text: 'Consumers will skip or repeat records. The group must have no members.',
+  text: 'Consumers will skip or repeat records. Nothing changes until you press Reset.',
+  details: members.length > 0 && notice('warn', 'Stop the group’s members first: a group with members cannot be reset.'),
+  wide: true,
   verb: 'Reset',
   danger: true,
   fields: ({ to }) => [
@@ -99,8 +132,29 @@ const reset = (page, { name, offsets }) => ask(page, {
     to === 'offset' && { name: 'at', ...OFFSET_INPUT, required: true, half: true },
     to === 'time' && { name: 'at', ...TIME_INPUT, required: true, half: true },
   ],
-  submit: ({ topic, partition, to, at }) => api('PUT /console/group/offsets', {
-    query: { group: name },
-    body: { topic, to, partition: optionalNumber(partition), at: to === 'time' ? String(Date.parse(at)) : at?.trim() },
-  }).then(() => `Reset the offsets in ${topic}.`),
+  preview: (values) => api('POST /console/group/offsets/preview', resetRequest(name, values)).then(movesTable),
+  submit: (values) => api('PUT /console/group/offsets', resetRequest(name, values)).then(() => `Reset the offsets in ${values.topic}.`),
 })
+
+/** @param {string} group @param {import('../ui/form.js').Values} values */
+const resetRequest = (group, { topic, partition, to, at }) => ({
+  query: { group },
+  body: { topic, to, partition: optionalNumber(partition), at: to === 'time' ? String(Date.parse(at)) : at && parseOffset(at) },
+})
+
+/** @param {OffsetMove[]} moves */
+const movesTable = (moves) => card(table('Preview', moves, [
+  { label: 'Partition', value: (m) => m.partition },
+  numeric('Offset', (m) => m.from),
+  numeric('New offset', (m) => m.to),
+  numeric('New lag', (m) => m.new_lag),
+  { label: 'Effect', value: effect },
+]))
+
+/** @param {OffsetMove} move */
+function effect({ lag, new_lag }) {
+  const repeated = BigInt(new_lag) - BigInt(lag)
+  if (lag === '-1' || new_lag === '-1') return ''
+  if (repeated === 0n) return 'None'
+  return repeated > 0n ? `Repeats ${integer(repeated)}` : `Skips ${integer(-repeated)}`
+}

@@ -1,44 +1,78 @@
-// The front page: an animated picture of the cluster.
+// The front page: the cluster's totals and problems, an animated picture of it, and its history.
 
+import { api } from '../lib/api.js'
 import { h } from '../lib/dom.js'
-import { compact, integer, sum, totalLag } from '../lib/format.js'
+import { bytes, decimal, integer, plural, sentence } from '../lib/format.js'
 import { SAMPLE_MS, feed } from '../live/feed.js'
-import { rate } from '../live/model.js'
 import { Painter } from '../live/painter.js'
 import { eventLog, stage } from '../live/stage.js'
+import { history } from '../ui/charts.js'
 import { onSubmit, parseNames } from '../ui/form.js'
 import { icon } from '../ui/icons.js'
-import { href, notice, pageHeader, stats } from '../ui/widgets.js'
+import { numeric, table } from '../ui/table.js'
+import { card, cardBar, findings, href, link, muted, notice, pageHeader, stateBadge, stats } from '../ui/widgets.js'
+
+/** @import { Finding, GroupSummary } from '../types.js' */
 
 /** @param {import('../lib/page.js').Page} page */
 export default function (page) {
   const watched = parseNames(page.params.topics)
   const painter = new Painter(page)
+  const overview = page.poll({ load: () => api('GET /console/overview') })
+  const past = history(page, 'cluster')
+  /** @param {string} series @param {(n: number) => string} format */
+  const perSecond = (series, format) => past.latest(series) < 0 ? '–' : `${format(past.latest(series))}/s`
   return page.show({
     intervalMs: SAMPLE_MS,
     load: feed(page, watched),
     rendered: (sample) => painter.paint(sample),
-    header: () => pageHeader('Live view', `Records moving through the ${watched.length > 0 ? 'chosen' : 'busiest'} topics.`,
+    header: () => pageHeader('Overview', `The whole cluster, and a live view of the ${watched.length > 0 ? 'chosen' : 'lagging and busiest'} topics.`,
       h('form', { onsubmit: onSubmit((values) => location.assign(href('/', values))) }, h('input', {
         type: 'search', name: 'topics', value: watched.join(', '), 'aria-label': 'Topics to watch', placeholder: 'Watch topics: a, b',
       })),
       page.settings.tour && h('a.button.primary', { href: href('/tour') }, icon('play'), 'Take the tour')),
     body(sample) {
-      const { brokers, groups, topics } = sample.frame
+      const { brokers, topics } = sample.frame
       const missing = watched.filter((name) => !topics.some((t) => t.name === name))
+      const totals = overview.problem ? undefined : overview.data
       return [
         missing.length > 0 && brokers.some((b) => b.state === 'up') && notice('warn', `Topic not found: ${missing.join(', ')}`),
         stats({
           'Brokers up': `${brokers.filter((b) => b.state === 'up').length} of ${brokers.length}`,
-          Produced: `${compact(rate(sample, 'append'))}/s`,
-          Consumed: `${compact(rate(sample, 'consume'))}/s`,
-          Lag: integer(totalLag(groups)),
-          'Under-replicated': integer(sum(topics, (t) => t.under_replicated)),
-          Offline: integer(sum(topics, (t) => t.offline)),
+          Produced: perSecond('records_in', decimal),
+          'Bytes in': perSecond('bytes_in', bytes),
+          'Bytes out': perSecond('bytes_out', bytes),
+          Lag: totals?.unreachable.length ? `≥ ${integer(totals.lag)}` : integer(totals?.lag ?? -1),
+          'Under-replicated': integer(totals?.under_replicated ?? -1),
+          Offline: integer(totals?.offline ?? -1),
+          Problems: integer(totals?.problems.length ?? -1),
         }),
+        totals && totals.problems.length > 0 && findings('Problems', totals.problems.map(describe)),
         stage(page, sample),
-        eventLog(sample),
+        past.render('records', 'bytes', 'latency'),
+        h('div.pair', {}, behind(totals?.behind), eventLog(sample)),
       ]
     },
   })
 }
+
+/** @param {Finding} finding @returns {import('../ui/widgets.js').Finding} */
+function describe({ severity, code, problem, change }) {
+  const isPartitions = code === 'no-leader' || code === 'out-of-sync'
+  return {
+    tone: severity === 'error' ? 'bad' : 'warn',
+    problem: sentence(problem),
+    advice: sentence(change),
+    link: isPartitions ? ['Topics', href('/topics', { sort: 'Health', desc: 1, internal: 1 })] : ['Brokers', href('/brokers')],
+  }
+}
+
+/** @param {GroupSummary[] | undefined} groups */
+const behind = (groups) => card(cardBar(h('h2', {}, 'Groups with the most lag')), groups?.length
+  ? table('Groups with the most lag', groups, [
+    { label: 'Group', cell: (g) => link('group', g.name), classes: 'fill' },
+    { label: 'State', cell: (g) => stateBadge(g.state) },
+    { label: 'Members', value: (g) => plural(g.members, 'member') },
+    numeric('Lag', (g) => g.lag),
+  ])
+  : h('div.events', {}, muted(groups ? 'No group is behind.' : 'Loading…')))

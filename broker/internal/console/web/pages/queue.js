@@ -1,16 +1,21 @@
 // One queue: its unfinished records, dead letters and configs.
 
 import { api } from '../lib/api.js'
-import { duration, integer, plural } from '../lib/format.js'
-import { recordColumns, recordsDisabled } from '../records/browser.js'
+import { h } from '../lib/dom.js'
+import { duration, integer, plural, sum } from '../lib/format.js'
 import { showRecord } from '../records/detail.js'
+import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from '../records/list.js'
+import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
+import { isLarge } from '../ui/deletion.js'
 import { ask, dangerButton } from '../ui/dialog.js'
-import { numeric, table } from '../ui/table.js'
-import { backLink, button, card, currentTab, emptyState, muted, notice, pageHeader, row, stateBadge, stats, tabs } from '../ui/widgets.js'
+import { numeric, opener, table } from '../ui/table.js'
+import {
+  backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
+} from '../ui/widgets.js'
 
-/** @import { Page } from '../lib/page.js' */
-/** @import { QueuedRecord } from '../types.js' */
+/** @import { Page, Polled } from '../lib/page.js' */
+/** @import { QueueStatus, QueuedRecord } from '../types.js' */
 
 const TABS = { pending: 'Pending', dead: 'Dead letters', configs: 'Configs' }
 
@@ -21,20 +26,13 @@ export default function (page) {
   const query = { queue: name }
   const resource = /** @type {const} */ ({ kind: 'group', name })
   const dead = tab === 'dead'
+  const past = history(page, 'queue', name)
+  const records = tab !== 'configs' && page.settings.access !== 'metadata' &&
+    page.poll({ load: () => api('GET /console/queue/records', { query: { ...query, dead, ...choiceQuery(page) } }) })
   return page.show({
-    load: () => Promise.all([
-      api('GET /console/queue', { query }),
-      tab !== 'configs' && page.settings.access !== 'metadata' && api('GET /console/queue/records', { query: { ...query, dead } }),
-      tab === 'configs' && api('GET /console/configs', { query: resource }),
-    ]),
-    header: (loaded) => pageHeader(name, backLink('/queues', 'Queues'), loaded && page.writable && [
-      dangerButton(page, 'Purge', `Discard the ${dead ? 'dead letters' : 'pending records'} of ${name}?`, 'They will not be delivered.',
-        () => api('DELETE /console/queue/records', { query: { ...query, dead } })),
-      dangerButton(page, 'Delete queue', `Delete ${name}?`, 'Topics created for it are deleted too, unless another group reads them.',
-        () => api('DELETE /console/queue', { query }).then(() => location.assign('#/queues'))),
-      loaded[0].dead_letter_topic && button('Redrive', () => redrive(page, name), 'primary'),
-    ]),
-    body: ([queue, records, configs]) => [
+    load: () => Promise.all([api('GET /console/queue', { query }), tab === 'configs' && api('GET /console/configs', { query: resource })]),
+    header: (loaded) => pageHeader(name, backLink('/queues', 'Queues'), loaded && page.writable && queueButtons(page, loaded[0], dead)),
+    body: ([queue, configs]) => [
       queue.problems.length > 0 && notice('warn', queue.problems.join('\n')),
       stats({
         Ready: integer(queue.ready),
@@ -46,10 +44,11 @@ export default function (page) {
         Dead: integer(queue.dead),
         ...unlessZero('Lock timeouts', queue.lock_timeouts),
         ...unlessZero('Lost', queue.lost),
-        Consumers: queue.consumers,
+        Consumers: integer(queue.consumers),
       }),
+      past.render('depth', 'age'),
       tabs(page, TABS),
-      configs ? configList(page, resource, configs) : card(records ? recordTable(page, records, dead) : recordsDisabled()),
+      configs ? configList(page, resource, configs) : records ? recordCard(page, records, dead) : card(recordsDisabled()),
     ],
   })
 }
@@ -57,33 +56,76 @@ export default function (page) {
 /** @param {string} label @param {string} count */
 const unlessZero = (label, count) => count === '0' ? {} : { [label]: integer(count) }
 
-/** @param {Page} page @param {QueuedRecord[]} records @param {boolean} dead */
-function recordTable(page, records, dead) {
-  if (records.length === 0) {
-    return dead
-      ? emptyState('queue', 'No dead letters', 'Records arrive here when they are rejected or run out of deliveries.')
-      : emptyState('queue', 'Nothing pending', 'No record is waiting or in flight.')
-  }
-  return table('Oldest records', records, [
-    {
-      label: 'State',
-      cell: (r) => row(
-        stateBadge(r.state),
-        r.due_ms > Date.now() && muted(duration(r.due_ms - Date.now())),
-        r.blocked_by && muted(`by offset ${r.blocked_by}`),
-      ),
-    },
-    numeric('Deliveries', (r) => r.deliveries),
-    ...recordColumns((/** @type {QueuedRecord} */ r) => showRecord(page, { topic: r.topic, partition: r.partition, offset: r.offset })),
-    ...dead && page.writable ? [{ label: '', cell: (/** @type {QueuedRecord} */ r) => letterButtons(page, r) }] : [],
-  ])
+/** @param {Page} page @param {QueueStatus} queue @param {boolean} dead whether Purge applies to the dead letters */
+function queueButtons(page, queue, dead) {
+  const { name, ready, in_flight, delayed, blocked } = queue
+  const query = { queue: name }
+  const [pending, letters] = [sum([ready, in_flight, delayed, blocked], (n) => n), queue.dead === '-1' ? 0n : BigInt(queue.dead)]
+  const purged = dead ? plural(letters, 'dead letter') : plural(pending, 'pending record')
+  /** @param {bigint} records */
+  const typed = (records) => isLarge(records) ? name : undefined
+  return [
+    dangerButton(page, 'Purge', `Discard ${purged} of ${name}?`, 'They will not be delivered.',
+      () => api('DELETE /console/queue/records', { query: { ...query, dead } }), typed(dead ? letters : pending)),
+    dangerButton(page, 'Delete queue', `Delete ${name}?`,
+      `It has ${plural(pending, 'pending record')}, ${plural(letters, 'dead letter')} and ${plural(queue.consumers, 'consumer')}. ` +
+      'Topics created for it are deleted too, unless another group reads them.',
+      () => api('DELETE /console/queue', { query }).then(() => location.assign('#/queues')), typed(pending + letters)),
+    queue.dead_letter_topic && button('Redrive', () => redrive(page, name), 'primary'),
+  ]
 }
+
+/** @param {Page} page @param {Polled<QueuedRecord[]>} records @param {boolean} dead */
+function recordCard(page, { data, problem, waitingSince }, dead) {
+  /** @param {Record<string, string>} changes */
+  function change(changes) {
+    page.set(changes)
+    page.reload()
+  }
+  /** @param {QueuedRecord} record */
+  const positionOf = ({ topic, partition, offset }) => ({ topic, partition, offset })
+  /** @param {QueuedRecord} record */
+  const open = (record) => showRecord(page, positionOf(record), { refresh: () => page.reload(), change, addColumn: (path) => change(withColumn(page, path)) })
+  const searching = Boolean(page.params.text || page.params.filter || page.params.key)
+  return card(
+    searchForm(page, [keyField(page), ...CHOICE_FIELDS], change),
+    cardBar(muted(searching ? 'Up to 50 matches among the oldest 1,000 records' : 'The oldest 50 records'),
+      h('div.push', {}, columnsButton(page, data?.map(positionOf) ?? [], change))),
+    problem && h('div.card-note', {}, notice('bad', problem)),
+    !problem && !data && loading(waitingSince),
+    !problem && data && (data.length > 0 ? recordTable(page, data, dead, open) : noRecords(dead, searching)))
+}
+
+/** @param {boolean} dead @param {boolean} searching */
+function noRecords(dead, searching) {
+  if (searching) return emptyState('search', 'No records', 'None of the oldest records matches the filters.')
+  return dead
+    ? emptyState('queue', 'No dead letters', 'Records arrive here when they are rejected or run out of deliveries.')
+    : emptyState('queue', 'Nothing pending', 'No record is waiting or in flight.')
+}
+
+/** @param {Page} page @param {QueuedRecord[]} records @param {boolean} dead @param {(record: QueuedRecord) => unknown} open */
+const recordTable = (page, records, dead, open) => table('Oldest records', records, [
+  dead
+    ? { label: 'Cause', cell: (r) => h('span', { title: r.cause }, r.cause || '–'), classes: 'cause' }
+    : {
+        label: 'State',
+        cell: (r) => row(
+          stateBadge(r.state),
+          r.due_ms > Date.now() && muted(duration(r.due_ms - Date.now())),
+          r.blocked_by && muted(`by offset ${integer(r.blocked_by)}`),
+        ),
+      },
+  numeric('Deliveries', (r) => r.deliveries),
+  ...recordColumns(page),
+  { ...opener('View', open), cell: (r) => row(button('View', () => open(r)), dead && page.writable && letterButtons(page, r)) },
+])
 
 /** @param {Page} page @param {QueuedRecord} letter */
 function letterButtons(page, { partition, offset }) {
   const query = { queue: page.params.name ?? '', partition, offset }
-  const which = `the dead letter at offset ${offset} of partition ${partition}`
-  return row(
+  const which = `the dead letter at offset ${integer(offset)} of partition ${partition}`
+  return [
     button('Retry', () => ask(page, {
       title: `Retry ${which}?`,
       text: 'It is produced to its original topic again, where its other consumers see it too.',
@@ -91,7 +133,7 @@ function letterButtons(page, { partition, offset }) {
       submit: () => api('POST /console/queue/letter/redrive', { query }).then(() => 'Moved 1 record.'),
     })),
     dangerButton(page, 'Discard', `Discard ${which}?`, 'It will not be delivered.', () => api('DELETE /console/queue/letter', { query })),
-  )
+  ]
 }
 
 /** @param {Page} page @param {string} queue */

@@ -4,8 +4,10 @@ import { api } from '../lib/api.js'
 import { bytes, integer } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
+import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
-import { ask, dangerButton } from '../ui/dialog.js'
+import { topicDeletion } from '../ui/deletion.js'
+import { ask } from '../ui/dialog.js'
 import { actions, list, numeric } from '../ui/table.js'
 import { addButton, backLink, badge, button, currentTab, offsetLink, pageHeader, row, stats, tabs } from '../ui/widgets.js'
 import { groupList } from './groups.js'
@@ -14,7 +16,7 @@ import { health } from './topics.js'
 /** @import { Page } from '../lib/page.js' */
 /** @import { Partition, Topic } from '../types.js' */
 
-const TABS = { records: 'Records', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
+const TABS = { records: 'Records', traffic: 'Traffic', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
 
 /** @param {Page} page */
 export default function (page) {
@@ -23,29 +25,36 @@ export default function (page) {
   const query = { topic: name }
   const resource = /** @type {const} */ ({ kind: 'topic', name })
   const records = tab === 'records' ? recordBrowser(page, name) : undefined
+  const past = tab === 'traffic' ? history(page, 'topic', name) : undefined
   return page.show({
     load: () => Promise.all([
       api('GET /console/topic', { query }),
       tab === 'groups' && api('GET /console/groups'),
       tab === 'configs' && api('GET /console/configs', { query: resource }),
     ]),
-    header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded && page.writable && [
-      dangerButton(page, 'Delete records', `Delete all records of ${name}?`, 'The topic stays. This cannot be undone.',
-        () => api('DELETE /console/records', { query }).then(() => records?.refresh())),
-      dangerButton(page, 'Delete topic', `Delete ${name}?`, 'Its records are deleted too. This cannot be undone.',
-        () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics'))),
-      addButton('Produce', () => produce(page, name, () => records?.refresh())),
-    ]),
+    header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded?.[0].internal && badge('neutral', 'Internal topic: read-only'),
+      loaded && page.writable && !loaded[0].internal && [
+        topicDeletion(page, loaded[0], {
+          verb: 'Delete records', title: `Delete all records of ${name}?`, text: 'The topic stays. This cannot be undone.',
+          submit: () => api('DELETE /console/records', { query }).then(() => records?.refresh()),
+        }),
+        topicDeletion(page, loaded[0], {
+          verb: 'Delete topic', title: `Delete ${name}?`, text: 'This cannot be undone.',
+          submit: () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics')),
+        }),
+        addButton('Produce', () => produce(page, name, () => records?.refresh())),
+      ]),
     body: ([topic, groups, configs]) => [
       stats({
         Records: integer(topic.records),
         Size: bytes(topic.bytes),
-        Partitions: topic.partition_count,
+        Partitions: integer(topic.partition_count),
         Replicas: topic.replication_factor,
         Health: health(topic),
       }),
       tabs(page, TABS),
       records?.render(topic),
+      past?.render('records', 'bytes'),
       tab === 'partitions' && partitionList(page, topic),
       groups && groupList(page, groups.groups.flatMap((g) =>
         g.topics.filter((t) => t.topic === name).map((t) => ({ ...g, lag: t.lag })))),
@@ -57,7 +66,7 @@ export default function (page) {
 /** @param {Page} page @param {Topic} topic */
 const partitionList = (page, topic) => list(page, topic.partitions, {
   noun: 'partitions',
-  tools: page.writable && button('Add partitions', () => grow(page, topic)),
+  tools: page.writable && !topic.internal && button('Add partitions', () => grow(page, topic)),
   columns: [
     { label: 'Partition', value: (p) => p.index },
     { label: 'Leader', value: (p) => p.leader, cell: (p) => p.leader < 0 ? badge('bad', 'none') : `Broker ${p.leader}` },

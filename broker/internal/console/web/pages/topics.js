@@ -10,45 +10,48 @@ import { addButton, badge, emptyState, link, pageHeader, stats, unreachableNotic
 /** @import { Page } from '../lib/page.js' */
 
 /** @param {Page} page */
-export default (page) => page.show({
-  header: () => pageHeader('Topics', 'Partitioned, replicated logs of records.',
-    page.writable && addButton('Create topic', () => create(page))),
-  load: () => Promise.all([api('GET /console/topics'), api('GET /console/groups')]),
-  body([{ topics, unreachable }, { groups }]) {
-    const shown = topics.filter((t) => page.params.internal || !t.internal)
-    const readers = Map.groupBy(groups.flatMap((g) => g.topics), (t) => t.topic)
-    /** @param {string} name */
-    const maxLag = (name) => (readers.get(name) ?? []).map((t) => BigInt(t.lag)).reduce((a, b) => a > b ? a : b, -1n)
-    return [
-      unreachableNotice(unreachable),
-      stats({
-        Topics: integer(shown.length),
-        Partitions: integer(sum(shown, (t) => t.partition_count)),
-        Records: integer(sum(shown, (t) => t.records)),
-        Size: bytes(Number(sum(shown, (t) => t.bytes))),
-      }),
-      list(page, shown, {
-        noun: 'topics',
-        tools: paramToggle(page, 'internal', 'Show internal'),
-        empty: emptyState('topic', 'No topics yet', 'Create one here or with any Kafka client.'),
-        columns: [
-          { label: 'Name', value: (t) => t.name, cell: (t) => link('topic', t.name), classes: 'fill' },
-          { label: 'Health', value: (t) => t.offline + t.under_replicated, cell: health },
-          numeric('Partitions', (t) => t.partition_count),
-          numeric('Replicas', (t) => t.replication_factor),
-          numeric('Records', (t) => t.records),
-          numeric('Max lag', (t) => maxLag(t.name)),
-          numeric('Size', (t) => t.bytes, bytes),
-        ],
-      }),
-    ]
-  },
-})
+export default function (page) {
+  const groups = page.poll({ load: () => api('GET /console/groups') })
+  return page.show({
+    header: () => pageHeader('Topics', 'Partitioned, replicated logs of records.',
+      page.writable && addButton('Create topic', () => create(page))),
+    load: () => api('GET /console/topics'),
+    body({ topics, unreachable }) {
+      const shown = topics.filter((t) => page.params.internal || !t.internal)
+      const readers = Map.groupBy((groups.data?.groups ?? []).flatMap((g) => g.topics), (t) => t.topic)
+      /** @param {string} name */
+      const maxLag = (name) => (readers.get(name) ?? []).map((t) => BigInt(t.lag)).reduce((a, b) => a > b ? a : b, -1n)
+      return [
+        unreachableNotice(unreachable),
+        stats({
+          Topics: integer(shown.length),
+          Partitions: integer(sum(shown, (t) => t.partition_count)),
+          Records: integer(sum(shown, (t) => t.records)),
+          Size: bytes(Number(sum(shown, (t) => t.bytes))),
+        }),
+        list(page, shown, {
+          noun: 'topics',
+          tools: paramToggle(page, 'internal', 'Show internal'),
+          empty: emptyState('topic', 'No topics yet', 'Create one here or with any Kafka client.'),
+          columns: [
+            { label: 'Name', value: (t) => t.name, cell: (t) => link('topic', t.name), classes: 'fill' },
+            { label: 'Health', value: (t) => t.offline + t.under_replicated, cell: health },
+            numeric('Partitions', (t) => t.partition_count),
+            numeric('Replicas', (t) => t.replication_factor),
+            numeric('Records', (t) => t.records),
+            numeric('Max lag', (t) => maxLag(t.name)),
+            numeric('Size', (t) => t.bytes, bytes),
+          ],
+        }),
+      ]
+    },
+  })
+}
 
 /** @param {import('../types.js').TopicSummary} topic */
 export function health({ offline, under_replicated }) {
-  if (offline > 0) return badge('bad', `${offline} offline`)
-  return under_replicated > 0 ? badge('warn', `${under_replicated} under-replicated`) : badge('good', 'healthy')
+  if (offline > 0) return badge('bad', `${integer(offline)} offline`)
+  return under_replicated > 0 ? badge('warn', `${integer(under_replicated)} under-replicated`) : badge('good', 'healthy')
 }
 
 /** @param {Page} page */

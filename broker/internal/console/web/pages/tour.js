@@ -8,7 +8,7 @@ import { Painter } from '../live/painter.js'
 import { eventLog, stage } from '../live/stage.js'
 import { attempt } from '../ui/dialog.js'
 import { table } from '../ui/table.js'
-import { badge, card, cardBar, href, muted, pageHeader, row } from '../ui/widgets.js'
+import { badge, card, cardBar, href, loading, muted, pageHeader, row } from '../ui/widgets.js'
 
 /** @import { Delivery, Topic } from '../types.js' */
 
@@ -40,13 +40,14 @@ export default async function (page) {
     h('nav.tabs.steps', { 'aria-label': 'Steps' }, LESSONS.map((l, i) =>
       h('a', { href: href('/tour', { step: l.id }), 'aria-current': l === lesson && 'step' }, `${i + 1}. ${l.label}`))))
 
-  page.render(() => [header(), h('div.loading')])
+  page.render(() => [header(), loading()])
   await attempt(page, restoreNodes)
   const { topic, groups } = await api('PUT /demo/steps/{step}', { path })
   const sample = feed(page, [topic], groups)
   return page.show({
     header,
     intervalMs: SAMPLE_MS,
+    steady: true, // the steps show states that last only seconds
     load: () => Promise.all([sample(), api('GET /demo/steps/{step}', { path })]),
     rendered: ([live]) => painter.paint(live),
     body: ([live, { deliveries }]) => [

@@ -3,7 +3,8 @@
 import { apiURL, messageOf, send } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { integer, timestamp } from '../lib/format.js'
-import { jsonView } from '../records/detail.js'
+import { parseJSON } from '../records/json.js'
+import { jsonTree } from '../records/tree.js'
 import { drawer } from '../ui/dialog.js'
 import { field, onSubmit, parseNames } from '../ui/form.js'
 import { opener, table } from '../ui/table.js'
@@ -109,4 +110,10 @@ function result(e) {
   return row(problems.length > 0 ? problems.map((text) => badge('bad', text)) : badge('good', 'ok'),
     Boolean(e.throttle_ms) && badge('warn', `throttled ${integer(e.throttle_ms ?? 0)} ms`),
     Boolean(e.fault) && badge('violet', `fault ${e.fault}`))
+}
+
+/** @param {string} json */
+function jsonView(json) {
+  const root = parseJSON(json)
+  return root && jsonTree(json, root)
 }

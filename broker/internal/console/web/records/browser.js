@@ -1,34 +1,18 @@
-// The Records tab of a topic. Its filters, and the open record, are in the URL.
+// The Records tab of a topic. Its filters, its columns and the open record are in the URL.
 
 import { apiURL } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { integer, plural, timestamp } from '../lib/format.js'
-import { OFFSET_INPUT, TIME_INPUT, field, onSubmit } from '../ui/form.js'
+import { OFFSET_INPUT, TIME_INPUT, parseOffset } from '../ui/form.js'
 import { icon } from '../ui/icons.js'
 import { opener, table } from '../ui/table.js'
-import { button, card, cardBar, emptyState, muted, notice, toggle } from '../ui/widgets.js'
-import { inline, showRecord } from './detail.js'
+import { button, card, cardBar, emptyState, muted, notice, row, toggle } from '../ui/widgets.js'
+import { showRecord } from './detail.js'
+import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
 import { Search } from './search.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { KafkaRecord, Topic } from '../types.js' */
-
-export const recordsDisabled = () => emptyState('shield', 'Record contents are off',
-  ['To show them, start the node with ', h('code', {}, 'sluice.console.access=read'), '.'])
-
-/**
- * @template {KafkaRecord} R
- * @param {(record: R) => unknown} open
- * @returns {import('../ui/table.js').Column<R>[]}
- */
-export const recordColumns = (open) => [
-  { label: 'Timestamp', value: (r) => timestamp(r.timestamp_ms), classes: 'mono.muted' },
-  { label: 'Partition', value: (r) => r.partition, classes: 'number' },
-  { label: 'Offset', value: (r) => r.offset, classes: 'number' },
-  { label: 'Key', cell: (r) => inline(r.key), classes: 'mono.narrow' },
-  { label: 'Value', cell: (r) => inline(r.value), classes: 'mono.fill' },
-  opener('View', open),
-]
 
 /**
  * @param {Page} page @param {string} topic
@@ -41,10 +25,10 @@ export function recordBrowser(page, topic) {
   let search
 
   function refresh() {
-    const { partition, from, at, text, committed, tail } = params
+    const { partition, from, at, committed, everywhere, tail } = params
     search?.cancel()
     if (page.signal.aborted) return
-    search = new Search({ topic, partition, text, committed, in: params.in, ...(!tail && { from, at }) }, () => page.redraw())
+    search = new Search({ topic, partition, committed, everywhere, ...choiceQuery(page), ...(!tail && { from, at }) }, () => page.redraw())
     if (tail) search.tail()
     else search.more()
   }
@@ -57,7 +41,7 @@ export function recordBrowser(page, topic) {
   async function open(record) {
     const [partition, offset] = record.split('-')
     page.set({ record })
-    await showRecord(page, { topic, partition, offset }, refresh)
+    await showRecord(page, { topic, partition, offset }, { refresh, change, addColumn: (path) => change(withColumn(page, path)) })
     page.set({ record: '' })
   }
 
@@ -68,12 +52,14 @@ export function recordBrowser(page, topic) {
     refresh,
     render: (described) => card(
       filters(page, described, change),
-      cardBar(status(search, Boolean(params.tail)), h('div.row.push', {},
+      cardBar(status(search, Boolean(params.tail)), keyScope(page, search, described, change), h('div.row.push', {},
+        columnsButton(page, search.records.map(({ partition, offset }) => ({ topic, partition, offset })), change),
         toggle([icon('live'), 'Live tail'], Boolean(params.tail), () => change({ tail: params.tail ? '' : '1' })),
-        h('a.button', { href: apiURL('/console/records/export', search.query), download: true }, icon('download'), 'Export'))),
-      search.problem && cardBar(notice('bad', search.problem)),
+        h('a.button', { href: apiURL('/console/records/export', { ...search.query, column: [] }), download: true }, icon('download'), 'Export'))),
+      search.problem && h('div.card-note', {}, notice('bad', search.problem)),
+      search.skips && h('div.card-note', {}, notice('warn', search.skips)),
       search.records.length > 0
-        ? table('Records', search.records, recordColumns((r) => open(`${r.partition}-${r.offset}`)))
+        ? table('Records', search.records, [...recordColumns(page), opener('View', (/** @type {KafkaRecord} */ r) => open(`${r.partition}-${r.offset}`))])
         : !search.running && !search.problem && emptyState('search', 'No records',
           described.records === '0' ? 'This topic is empty.' : 'Nothing read so far matches the filters.'),
       search.remaining > 0 && cardBar(h('button', { disabled: search.running, onclick: () => search.more() }, 'Load more'))),
@@ -81,24 +67,31 @@ export function recordBrowser(page, topic) {
 }
 
 /** @param {Page} page @param {Topic} topic @param {(changes: Record<string, string>) => void} change */
-function filters({ params }, topic, change) {
+function filters(page, topic, change) {
+  const { params } = page
   const from = params.tail ? '' : params.from
-  const onsubmit = onSubmit(({ offset = '', time, ...values }) =>
-    change({ ...values, at: values.from === 'time' ? String(Date.parse(time) || '') : offset.trim() }))
-  /** @param {Event} event */
-  const onchange = (event) => { if (event.target instanceof HTMLSelectElement) onsubmit(event) }
-  /** @type {(import('../ui/form.js').Field | false)[]} */
-  const fields = [
+  return searchForm(page, [
     !params.tail && { name: 'from', label: 'Start from', options: { '': 'Newest', oldest: 'Oldest', offset: 'Offset', time: 'Time' } },
     from === 'offset' && { name: 'offset', ...OFFSET_INPUT, value: params.at },
     from === 'time' && { name: 'time', ...TIME_INPUT, value: params.at && timestamp(params.at).slice(0, 19) },
     { name: 'partition', label: 'Partition', options: ['', ...topic.partitions.map((p) => String(p.index))] },
     { name: 'committed', label: 'Isolation', options: { '': 'Uncommitted', true: 'Committed' } },
-    { name: 'text', label: 'Contains', type: 'search', placeholder: 'Text to find' },
-    { name: 'in', label: 'In', options: { '': 'Anywhere', key: 'Key', value: 'Value', headers: 'Headers' } },
-  ]
-  return h('form.card-bar.row.filters', { onsubmit, onchange },
-    fields.map((f) => f && field({ value: params[f.name], ...f })), h('button', {}, icon('search'), 'Search'))
+    keyField(page),
+    ...CHOICE_FIELDS,
+  ], ({ offset = '', time, ...values }) =>
+    change({ ...values, at: values.from === 'time' ? String(Date.parse(time) || '') : parseOffset(offset) }))
+}
+
+/**
+ * Says which partitions a look-up by key has read, since a custom partitioner would use others.
+ * @param {Page} page @param {Search} search @param {Topic} topic @param {(changes: Record<string, string>) => void} change
+ */
+function keyScope({ params }, { partitions }, topic, change) {
+  if (!params.key || params.partition || partitions.length === 0 || partitions.length === topic.partition_count) return false
+  return row(
+    h('span.muted', { title: 'Where the Java client, librdkafka and Sarama put this key' },
+      `in partition${partitions.length > 1 ? 's' : ''} ${partitions.join(', ')}`),
+    button('Search all partitions', () => change({ everywhere: 'true' }), 'small'))
 }
 
 /** @param {Search} search @param {boolean} tailing */
@@ -108,7 +101,7 @@ function status(search, tailing) {
     ? `Following new records${skipped > 0 ? ` · ${integer(skipped)} skipped to keep up` : ''}`
     : `${plural(records.length, 'record')} · searched ${integer(total - remaining)} of ${plural(total, 'offset')}`
   return h('div.row', {}, muted(text), running && [
-    h('progress', { max: total || 1, value: total - remaining, 'aria-label': 'Search progress' }),
+    h('progress', { max: total || 1, value: total > 0 && total - remaining, 'aria-label': 'Search progress' }),
     button('Cancel', () => search.cancel(), 'small'),
   ])
 }

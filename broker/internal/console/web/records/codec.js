@@ -5,7 +5,12 @@
 const MAX_INDENT = 32
 
 /** @param {string} base64 */
-export const fromBase64 = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0))
+export function fromBase64(base64) {
+  const text = atob(base64)
+  const bytes = new Uint8Array(text.length)
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i) // Uint8Array.from is ten times slower
+  return bytes
+}
 
 /** @param {Uint8Array} bytes */
 export const toBase64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(''))
@@ -45,30 +50,15 @@ export function hexDump(bytes) {
   return lines.join('\n')
 }
 
-/** Reports whether text is a JSON object or array. @param {string} text */
-export function isJSON(text) {
-  try {
-    return JSON.parse(text) instanceof Object
-  } catch {
-    return false
-  }
-}
-
-/**
- * Splits valid JSON into tokens whose texts add up to the indented document.
- * @param {string} json
- * @returns {{ text: string, kind?: 'key' | 'string' | 'literal' }[]}
- */
+/** Indents valid JSON. @param {string} json */
 export function indentJSON(json) {
   let depth = 0
   const newline = (/** @type {number} */ level) => `\n${'  '.repeat(Math.min(level, MAX_INDENT))}`
   const tokens = json.match(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:]+/g) ?? []
-  return tokens.map((text, i) => {
-    if (text === '{' || text === '[') return { text: text + newline(++depth) }
-    if (text === '}' || text === ']') return { text: newline(--depth) + text }
-    if (text === ',') return { text: text + newline(depth) }
-    if (text === ':') return { text: ': ' }
-    if (text[0] === '"') return { text, kind: tokens[i + 1] === ':' ? 'key' : 'string' }
-    return { text, kind: 'literal' }
-  })
+  return tokens.map((text) => {
+    if (text === '{' || text === '[') return text + newline(++depth)
+    if (text === '}' || text === ']') return newline(--depth) + text
+    if (text === ',') return text + newline(depth)
+    return text === ':' ? ': ' : text
+  }).join('')
 }

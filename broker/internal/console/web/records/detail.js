@@ -1,81 +1,155 @@
-// Shows keys and values: as one line in a table, or whole in a drawer.
+// Shows a whole record in a drawer.
 
 import { api, messageOf } from '../lib/api.js'
-import { h, patch } from '../lib/dom.js'
-import { bytes, timestamp } from '../lib/format.js'
-import { drawer, toast } from '../ui/dialog.js'
-import { table } from '../ui/table.js'
-import { button, card, muted, row, stats, toggle } from '../ui/widgets.js'
-import { fromBase64, hexDump, indentJSON, isJSON, toHex, toText } from './codec.js'
-import { produce } from './produce.js'
+import { h } from '../lib/dom.js'
+import { bytes, integer, timestamp } from '../lib/format.js'
+import { copyButton, iconButton } from '../ui/copy.js'
+import { drawer } from '../ui/dialog.js'
+import { actions, table } from '../ui/table.js'
+import { badge, button, card, href, loading, muted, notice, row, stats, toggle } from '../ui/widgets.js'
+import { fromBase64, hexDump, toHex, toText } from './codec.js'
+import { parseJSON, pathOf, stepTo, unescaped } from './json.js'
+import { inline, transactionBadge } from './list.js'
+import { resend } from './produce.js'
+import { jsonTree } from './tree.js'
 
-/** @import { Payload } from '../types.js' */
+/** @import { Page } from '../lib/page.js' */
+/** @import { KafkaRecord, Payload } from '../types.js' */
+/** @import { Actions } from './tree.js' */
+/** @typedef {{ topic: string, partition: number | string, offset: string }} Position */
+/**
+ * The list from which a record was opened.
+ * @typedef {object} Origin
+ * @property {() => void} refresh
+ * @property {(changes: Record<string, string>) => void} change its URL parameters
+ * @property {(path: string) => void} addColumn
+ */
 
-/** Larger payloads are cut for display, and JSON with more tokens is not coloured. */
-const MAX_SHOWN_BYTES = 1 << 20
-const MAX_COLOURED_TOKENS = 20_000
+/** Laying out text takes time, so more than this needs a click. */
+const FIRST_CHARACTERS = 32 << 10
+const MAX_HEX_BYTES = 1 << 20
+const MAX_HEADERS = 1000
+/** A longer value would exceed the limit of a filter. */
+const MAX_FILTERED_LENGTH = 500
 
-/** @param {Payload | null} payload */
-export function inline(payload) {
-  if (!payload?.size) return h('i.muted', {}, payload ? 'empty' : 'null')
-  const data = fromBase64(payload.base64)
-  const truncated = data.length < payload.size
-  return [toText(data, truncated) ?? h('span.json-literal', {}, toHex(data)), truncated && '…']
+/** Resolves when the drawer has closed. @param {Page} page @param {Position} position @param {Origin} origin */
+export async function showRecord(page, position, origin) {
+  const content = h('div.stack', {}, loading())
+  const dialog = drawer(page, `Record in ${position.topic}`, content)
+  const closed = new Promise((resolve) => dialog.addEventListener('close', resolve))
+  /** Closes the drawer before it acts. @param {() => unknown} act */
+  const leave = (act) => () => {
+    dialog.close()
+    act()
+  }
+  try {
+    const record = await api('GET /console/record', { query: position })
+    const editable = page.writable && !page.settings.managed_topics.includes(position.topic)
+    content.replaceWith(h('div.stack', {},
+      recordView(record, origin, leave),
+      row(
+        editable && button('Edit and resend', leave(() => resend(page, position.topic, record, origin.refresh))),
+        Boolean(record.key?.size) && button('Find this key', leave(() => origin.change(keyParameters(record.key)))))))
+  } catch (error) {
+    content.replaceChildren(notice('bad', messageOf(error)))
+  }
+  await closed
 }
 
-/** @param {string} json */
-export function jsonView(json) {
-  const tokens = indentJSON(json)
-  return h('pre', { tabindex: 0 }, tokens.length > MAX_COLOURED_TOKENS
-    ? tokens.map((t) => t.text).join('')
-    : tokens.map(({ kind, text }) => kind ? h(`span.json-${kind}`, {}, text) : text))
+/** @param {Payload | null} key */
+function keyParameters(key) {
+  const data = fromBase64(key?.base64 ?? '')
+  const text = toText(data)
+  const isPlain = text !== undefined && !/[\r\n]/.test(text)
+  return { key: isPlain ? text : toHex(data), keys: isPlain ? '' : 'hex', text: '', filter: '', partition: '' }
 }
 
-/** @param {string} title @param {Payload | null} payload */
-function payloadView(title, payload) {
+/** @param {KafkaRecord} record @param {Origin} origin @param {(act: () => unknown) => () => void} leave */
+function recordView(record, origin, leave) {
+  /** @param {string} path @param {string} json */
+  const fieldButtons = (path, json) => [
+    json.length <= MAX_FILTERED_LENGTH && iconButton('filter', `Filter by ${path}`, leave(() => origin.change({ filter: `${path} == ${json}` }))),
+    iconButton('column', `Show ${path} as a column`, leave(() => origin.addColumn(path))),
+  ]
+  /** @param {string} root @returns {Actions} */
+  const under = (root) => (node, json) => fieldButtons(pathOf(root, node), json)
+  /** @param {import('../types.js').Header} header */
+  const headerButtons = ({ key, value }) => {
+    const data = fromBase64(value?.base64 ?? '')
+    const text = toText(data)
+    const path = `.headers${stepTo(key)}`
+    return h('span.tools', {}, copyButton('Copy', () => text ?? toHex(data)), text !== undefined && fieldButtons(path, JSON.stringify(value && text)))
+  }
+  return [
+    stats({
+      Partition: record.partition,
+      Offset: integer(record.offset),
+      Timestamp: timestamp(record.timestamp_ms),
+      ...record.transaction && { Transaction: transactionBadge(record.transaction) },
+    }),
+    payloadView('Key', record.key, under('.key')),
+    payloadView('Value', record.value, under('.value')),
+    record.headers.length > 0 && card(table('Headers', record.headers.slice(0, MAX_HEADERS), [
+      { label: 'Header', value: (header) => header.key, classes: 'mono' },
+      { label: 'Value', cell: (header) => inline(header.value), classes: 'mono.wrap' },
+      actions(headerButtons),
+    ])),
+  ]
+}
+
+/** @param {string} title @param {Payload | null} payload @param {Actions} treeActions */
+function payloadView(title, payload, treeActions) {
   if (!payload?.size) return row(h('h3', {}, title), inline(payload))
-  const data = fromBase64(payload.base64).subarray(0, MAX_SHOWN_BYTES)
-  const truncated = data.length < payload.size
-  const size = truncated ? `first ${bytes(data.length)} of ${bytes(payload.size)}` : bytes(payload.size)
-  const text = toText(data, truncated)
-  /** @type {Record<string, () => Node>} */
+  const data = fromBase64(payload.base64)
+  const text = payload.text ?? toText(data)
+  const root = text === undefined ? undefined : parseJSON(text)
+  const hasTree = text !== undefined && root && (root.children || payload.format)
+  /** Each view with the text that its copy button copies. @type {Record<string, [() => Node, () => string]>} */
   const views = {
-    ...(text && isJSON(text) && { JSON: () => jsonView(text) }),
-    Text: () => h('pre', { tabindex: 0 }, text ?? new TextDecoder().decode(data)),
-    Hex: () => h('pre.hex', { tabindex: 0 }, hexDump(data)),
-    ...(data.length === 8 && !text && { Int64: () => h('pre', {}, String(new DataView(data.buffer).getBigInt64(0))) }),
+    ...hasTree && { JSON: [() => jsonTree(text, root, treeActions), () => unescaped(text)] },
+    Text: [() => textView(text ?? new TextDecoder().decode(data)), () => text ?? new TextDecoder().decode(data)],
+    Hex: [() => hexView(data), () => toHex(data)],
+    ...data.length === 8 && text === undefined && { Int64: [() => textView(int64(data)), () => int64(data)] },
   }
   const section = h('section.payload', { 'aria-label': title })
   /** @param {string} chosen */
-  function draw(chosen) {
-    const choices = Object.keys(views).map((name) => toggle(name, name === chosen, () => draw(name), 'small'))
-    patch(section, row(h('h3', {}, title), muted(size), h('div.row.push', {}, choices)), views[chosen]())
+  const draw = (chosen) => {
+    const choose = (/** @type {string} */ name) => {
+      draw(name)
+      section.querySelector('[aria-pressed="true"]')?.closest('button')?.focus()
+    }
+    const [view, copied] = views[chosen]
+    section.replaceChildren(
+      row(h('h3', {}, title), muted(bytes(data.length)), formatBadge(payload),
+        h('div.row.push', {}, Object.keys(views).map((name) => toggle(name, name === chosen, () => choose(name), 'small')),
+          copyButton(`Copy ${title.toLowerCase()}`, copied))),
+      ...payload.problem ? [notice('warn', `Not decoded: ${payload.problem}`)] : [],
+      view())
   }
-  draw(text ? Object.keys(views)[0] : 'Hex')
+  draw(text === undefined ? 'Hex' : Object.keys(views)[0])
   return section
 }
 
-/**
- * Resolves when the drawer has closed.
- * @param {import('../lib/page.js').Page} page
- * @param {{ topic: string, partition: number | string, offset: string }} position
- * @param {() => void} [resent]
- */
-export async function showRecord(page, position, resent = () => {}) {
-  const record = await api('GET /console/record', { query: position }).catch((error) => toast('bad', messageOf(error)))
-  if (!record) return
-  /** @type {HTMLDialogElement} */
-  const dialog = drawer(page, `Record in ${position.topic}`,
-    stats({ Partition: record.partition, Offset: record.offset, Timestamp: timestamp(record.timestamp_ms) }),
-    payloadView('Key', record.key),
-    payloadView('Value', record.value),
-    record.headers.length > 0 && card(table('Headers', record.headers, [
-      { label: 'Header', value: (header) => header.key, classes: 'mono' },
-      { label: 'Value', cell: (header) => inline(header.value), classes: 'mono.wrap' },
-    ])),
-    page.writable && row(button('Edit and resend', () => {
-      dialog.close()
-      produce(page, position.topic, resent, record)
-    })))
-  await new Promise((resolve) => dialog.addEventListener('close', resolve))
+/** @param {Payload} payload */
+const formatBadge = ({ format, schema_id }) => schema_id
+  ? h('a', { href: href('/schema', { id: schema_id }) }, badge('info', `${format || 'Schema'} · ID ${schema_id}`))
+  : format && badge('info', format)
+
+/** @param {Uint8Array} data */
+const int64 = (data) => String(new DataView(data.buffer).getBigInt64(0))
+
+/** @param {string} start @param {false | (() => string)} whole @param {string} [classes] */
+function folded(start, whole, classes = '') {
+  const element = h(`pre.${classes}`, { tabindex: 0 }, start)
+  if (whole) element.append('…\n', button('Show all', () => element.replaceChildren(whole()), 'small'))
+  return element
+}
+
+/** @param {string} text */
+const textView = (text) => folded(text.slice(0, FIRST_CHARACTERS), text.length > FIRST_CHARACTERS && (() => text))
+
+/** @param {Uint8Array} data */
+function hexView(data) {
+  const first = FIRST_CHARACTERS / 4
+  return folded(hexDump(data.subarray(0, first)), data.length > first && (() => hexDump(data.subarray(0, MAX_HEX_BYTES))), 'hex')
 }

@@ -18,6 +18,8 @@ export class Search {
   records = []
   running = false
   problem = ''
+  /** Why the filter has passed over records, if it has. */
+  skips = ''
   /** Offsets that the tail passed over because records arrived faster than it shows them. */
   skipped = 0
   /** @type {Range[] | undefined} */
@@ -34,6 +36,7 @@ export class Search {
 
   get total() { return size(this.#covered ?? []) }
   get remaining() { return size(this.#left ?? []) }
+  get partitions() { return this.#covered?.map((r) => r.partition) ?? [] }
 
   cancel() { this.#abort.abort() }
 
@@ -79,7 +82,9 @@ export class Search {
   }
 
   /** @param {{ within?: Range[], after?: Range[] }} body @param {AbortSignal} signal */
-  #read(body, signal) {
-    return api('POST /console/records/search', { query: this.query, body, signal })
+  async #read(body, signal) {
+    const page = await api('POST /console/records/search', { query: this.query, body, signal })
+    this.skips ||= page.problem ?? ''
+    return page
   }
 }

@@ -52,16 +52,28 @@ export function drawer(page, title, ...content) {
  * @param {object} options
  * @param {string} options.title
  * @param {string} [options.text]
+ * @param {Content} [options.details] below the text
  * @param {(values: Values) => (Field | false)[]} [options.fields] called again after each change
+ * @param {(values: Values) => Promise<Content>} [options.preview] of the effect; called again after each change
+ * @param {string} [options.typed] a name that the user must type to confirm
+ * @param {boolean} [options.wide]
  * @param {string} options.verb the label of the submit button
  * @param {boolean} [options.danger]
  * @param {(values: Values) => Promise<unknown>} options.submit a string result is shown as a toast
  */
-export function ask(page, { title, text, fields = () => [], verb, danger, submit }) {
-  const [inputs, problem] = [h('div.fields'), h('div')]
-  const confirm = h(danger ? 'button.primary.danger' : 'button.primary', {}, verb)
+export function ask(page, { title, text, details, fields = () => [], preview, typed, wide, verb, danger, submit }) {
+  const [inputs, effect, problem] = [h('div.fields'), h('div'), h('div')]
+  const confirm = h(danger ? 'button.primary.danger' : 'button.primary', { disabled: typed !== undefined }, verb)
+  const confirmation = typed !== undefined && { name: 'typed', label: `Type ${typed} to confirm` }
   /** @param {Values} values */
-  const drawFields = (values) => patch(inputs, fields(values).map((f) => f && field(f, 'dialog')))
+  const drawFields = (values) => patch(inputs, [...fields(values), confirmation].map((f) => f && field(f, 'dialog')))
+  let previews = 0
+  async function drawPreview() {
+    previews++
+    const own = previews
+    const content = form.checkValidity() && await preview?.(valuesOf(form)).catch((error) => notice('warn', messageOf(error)))
+    if (own === previews) patch(effect, content) // an earlier response may arrive later
+  }
   const onsubmit = onSubmit(async (values) => {
     confirm.toggleAttribute('disabled', true)
     try {
@@ -75,18 +87,27 @@ export function ask(page, { title, text, fields = () => [], verb, danger, submit
     }
     confirm.toggleAttribute('disabled', false)
   })
+  function onchange() {
+    drawFields(valuesOf(form))
+    if (preview) drawPreview()
+  }
+  function oninput() {
+    if (typed !== undefined) confirm.toggleAttribute('disabled', valuesOf(form).typed !== typed)
+    if (preview) drawPreview()
+  }
   drawFields({})
+  const form = /** @type {HTMLFormElement} */ (h('form.stack', { onsubmit, onchange, oninput },
+    h('h2', {}, title), text && h('p.muted', {}, text), details, inputs, effect, problem,
+    h('div.row.buttons', {}, button('Cancel', () => dialog.close(), 'push'), confirm)))
   /** @type {HTMLDialogElement} */
-  const dialog = open(page, 'dialog', title,
-    h('form.stack', { onsubmit, onchange: (event) => drawFields(valuesOf(event.currentTarget)) },
-      h('h2', {}, title), text && h('p.muted', {}, text), inputs, problem,
-      row(button('Cancel', () => dialog.close(), 'push'), confirm)))
+  const dialog = open(page, wide ? 'dialog.wide' : 'dialog', title, form)
+  if (preview) drawPreview()
 }
 
 /**
  * A button for a destructive action, which asks first. It is absent on a read-only console.
  * @param {Page} page @param {string} verb @param {string} title @param {string} text
- * @param {() => Promise<unknown>} submit
+ * @param {() => Promise<unknown>} submit @param {string} [typed] a name that the user must type
  */
-export const dangerButton = (page, verb, title, text, submit) =>
-  page.writable && button(verb, () => ask(page, { title, text, verb, danger: true, submit }), 'danger')
+export const dangerButton = (page, verb, title, text, submit, typed) =>
+  page.writable && button(verb, () => ask(page, { title, text, verb, danger: true, submit, typed }), 'danger')

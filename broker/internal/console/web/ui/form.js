@@ -18,18 +18,36 @@ import { h } from '../lib/dom.js'
  * @property {string} [pattern]
  * @property {string} [title] says what the pattern wants
  * @property {boolean} [required]
+ * @property {boolean} [checked] of a checkbox, whose value is "on" or absent
+ * @property {string} [class] of the control
+ * @property {string} [heading] starts a section of a dialog
  * @property {boolean} [half] of a dialog's width
  */
 /** @typedef {Record<string, string>} Values */
 
 /** The attributes of an offset. A number input would round one above 2^53. */
-export const OFFSET_INPUT = { label: 'Offset', pattern: '\\s*\\d+\\s*', title: 'An offset: digits only' }
+export const OFFSET_INPUT = { label: 'Offset', pattern: '\\s*\\d[\\d,]*\\s*', title: 'An offset: digits only' }
+
+/** Accepts an offset as the pages show it. @param {string} text */
+export const parseOffset = (text) => text.replace(/[\s,]/g, '')
+
+const UNIT_MS = new Map(Object.entries({ ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000, d: 86_400_000 }))
+
+/** The attributes of a duration. */
+export const DURATION_INPUT = { pattern: '\\s*\\d+(\\.\\d+)?\\s*(ms|s|m|min|h|d)\\s*', title: 'A number and a unit, such as 500ms, 90s, 15m, 2h or 4d' }
+
+/** Returns milliseconds. @param {string | undefined} text that matches DURATION_INPUT */
+export const optionalDuration = (text) =>
+  text ? Math.round(parseFloat(text) * (UNIT_MS.get(text.replace(/[\d.\s]/g, '')) ?? 1)) : undefined
+
+/** Returns the lines that are not blank. @param {string} [text] */
+export const parseLines = (text = '') => text.split('\n').map((line) => line.trim()).filter(Boolean)
 
 /** The attributes of a time. Without a step, it would have no seconds. */
 export const TIME_INPUT = { label: 'Local time', type: 'datetime-local', step: 1 }
 
 /** @param {Field} field @param {string} [form] keeps IDs unique when two forms are open */
-export function field({ label, value, options, half, ...rest }, form = 'page') {
+export function field({ label, value, options, half, heading, ...rest }, form = 'page') {
   const attributes = { id: `${form}-${rest.name}`, autocomplete: 'off', spellcheck: 'false', ...rest }
   let control
   if (options) {
@@ -38,7 +56,8 @@ export function field({ label, value, options, half, ...rest }, form = 'page') {
   } else {
     control = rest.rows ? h('textarea', attributes, value) : h('input', { ...attributes, value })
   }
-  return h(half ? 'div.field.half' : 'div.field', { 'data-key': label }, h('label', { for: attributes.id }, label), control)
+  const element = h(half ? 'div.field.half' : 'div.field', { 'data-key': label }, h('label', { for: attributes.id }, label), control)
+  return heading ? [h('h3', {}, heading), element] : element
 }
 
 /** @param {HTMLFormElement} form @returns {Values} */

@@ -1,13 +1,20 @@
 // Line icons on a 24-unit grid.
 
+import { svg } from '../lib/dom.js'
+
 const PATHS = {
   alert: 'M12 4 2.5 20h19zM12 10v4m0 3v.1',
   broker: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1',
+  check: 'm5 13 4 4L19 7',
   client: 'M4 5h16v11H4zM9 20h6m-3-4v4',
   close: 'm6 6 12 12M18 6 6 18',
+  column: 'M4 5h16v14H4zM10 5v14M15 5v14',
+  copy: 'M9 9h11v11H9zM15 9V4H4v11h5',
   download: 'M12 4v11m-4-4 4 4 4-4M5 20h14',
   fault: 'M13 3 5 14h6l-1 7 9-11h-7z',
+  filter: 'M4 5h16l-6 8v6l-4-2v-4z',
   group: 'M6 8a3 3 0 1 0 6 0 3 3 0 0 0-6 0M3 20c0-7 12-7 12 0M16 5c3 1 3 5 0 6m2 4c2 1 3 3 3 5',
+  info: 'M3 12a9 9 0 1 0 18 0 9 9 0 0 0-18 0m9-1v5m0-8v.1',
   live: 'M3 12h4l3-7 4 14 3-7h4',
   menu: 'M4 7h16M4 12h16M4 17h16',
   play: 'M7 5v14l12-7z',
@@ -26,12 +33,5 @@ const PATHS = {
 /** @typedef {keyof typeof PATHS} IconName */
 
 /** @param {IconName} name */
-export function icon(name) {
-  const [svg, path] = ['svg', 'path'].map((tag) => document.createElementNS('http://www.w3.org/2000/svg', tag))
-  svg.setAttribute('viewBox', '0 0 24 24')
-  svg.setAttribute('class', 'icon')
-  svg.setAttribute('aria-hidden', 'true')
-  path.setAttribute('d', PATHS[name])
-  svg.append(path)
-  return svg
-}
+export const icon = (name) =>
+  svg('svg', { viewBox: '0 0 24 24', class: 'icon', 'aria-hidden': 'true' }, svg('path', { d: PATHS[name] }))

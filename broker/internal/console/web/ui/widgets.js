@@ -2,6 +2,7 @@
 
 import { queryString } from '../lib/api.js'
 import { h } from '../lib/dom.js'
+import { integer } from '../lib/format.js'
 import { icon } from './icons.js'
 
 /** @import { Query } from '../lib/api.js' */
@@ -18,7 +19,7 @@ export const link = (kind, name) => h('a', { href: href(`/${kind}`, { name }), t
 /** @param {string} topic @param {number} partition @param {string} offset */
 export const offsetLink = (topic, partition, offset) => offset.startsWith('-')
   ? '–'
-  : h('a', { href: href('/topic', { name: topic, partition, from: 'offset', at: offset }) }, offset)
+  : h('a', { href: href('/topic', { name: topic, partition, from: 'offset', at: offset }) }, integer(offset))
 
 /** @param {Content[]} content */
 export const row = (...content) => h('div.row', {}, ...content)
@@ -65,6 +66,18 @@ export const unreachableNotice = (brokers) => brokers.length > 0 &&
 /** @param {IconName} symbol @param {string} title @param {Content} hint */
 export const emptyState = (symbol, title, hint) =>
   h('div.empty', {}, icon(symbol), h('h2', {}, title), h('p.muted', {}, hint))
+
+/** Stands in for data. @param {number} [since] when a slow load began, by performance.now */
+export const loading = (since) => h('div.loading', {}, h('progress', { 'aria-label': 'Loading' }),
+  muted(since === undefined ? 'Loading…' : `Waiting for the cluster for ${Math.round((performance.now() - since) / 1000)} s…`))
+
+/** @typedef {{ tone: Tone, problem: string, advice: string, link?: [label: string, href: string] }} Finding */
+
+/** Problems, each with its next step. @param {string} label @param {Finding[]} all */
+export const findings = (label, all) => h('ul.card.findings', { 'aria-label': label }, all.map(({ tone, problem, advice, link: to }) =>
+  h(`li.${tone}`, {}, icon(tone === 'good' ? 'check' : tone === 'info' ? 'info' : 'alert'),
+    h('div', {}, h('strong', {}, problem), h('p.muted', {}, advice)),
+    to && h('a', { href: to[1] }, `${to[0]} →`))))
 
 /** @param {string} title @param {Content} subtitle @param {Content[]} actions */
 export const pageHeader = (title, subtitle, ...actions) =>

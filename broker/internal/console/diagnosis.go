@@ -1,0 +1,88 @@
+package console
+
+import (
+	"slices"
+	"time"
+
+	"sluice/broker/internal/console/history"
+	"sluice/internal/client/groups"
+)
+
+const (
+	// trendPeriod is the longest period over which a group's rates are measured.
+	trendPeriod = time.Minute
+	// rebalancePeriod is how long a rebalance counts as recent.
+	rebalancePeriod = 5 * time.Minute
+)
+
+type diagnosis struct {
+	Causes    []groups.Cause `json:"causes"`
+	Produced  float64        `json:"produced" doc:"Records per second, or -1 until the group has been stable for 10 s."`
+	Consumed  float64        `json:"consumed" doc:"Likewise."`
+	CatchUpMs int64          `json:"catch_up_ms" doc:"0 unless the group is behind and gaining."`
+}
+
+func (c *call) diagnoseGroup(q groupName) (diagnosis, error) {
+	g, err := c.findGroup(q.Group)
+	if err != nil {
+		return diagnosis{}, err
+	}
+	// Quotas belong to the cluster, so only a user who may describe that learns of throttling.
+	seesClients, err := c.mayDescribeCluster()
+	if err != nil {
+		return diagnosis{}, err
+	}
+	topics := c.describableTopics([]*groups.Group{g})
+	all, _ := c.reports(reportQuery{Topics: topics, Activity: seesClients && len(topics) > 0})
+	g.SetLag(all.logs(topics))
+	evidence := c.evidence(g, topics, all)
+	addTrend(&evidence, g, c.groupPast(g, topics, gridUntilNow(1, int(trendPeriod/history.Interval))))
+
+	d := g.Diagnose(evidence)
+	shown := diagnosis{Causes: d.Causes, Produced: groups.Unknown, Consumed: groups.Unknown, CatchUpMs: d.CatchUp.Milliseconds()}
+	if d.Rates != nil {
+		shown.Produced = d.Rates.Produced
+		shown.Consumed = d.Rates.Consumed
+	}
+	return shown, nil
+}
+
+// evidence returns the present state of the group's partitions in topics, and of its clients.
+func (c *call) evidence(g *groups.Group, topics []string, all reports) groups.Evidence {
+	e := groups.Evidence{LastStable: map[groups.Place]int64{}, Leaderless: map[groups.Place]bool{}}
+	for _, p := range g.Partitions {
+		t, exists := c.node.Image.Topic(p.Topic)
+		if !exists || p.Partition < 0 || int(p.Partition) >= len(t.Partitions) || !slices.Contains(topics, p.Topic) {
+			continue
+		}
+		leader := int32(t.Partitions[p.Partition].Leader)
+		e.Leaderless[p.Place()] = leader < 0
+		if log := all[leader].Logs[p.Topic][p.Partition]; log.Unstable > 0 {
+			e.LastStable[p.Place()] = log.HighWatermark - log.Unstable
+		}
+	}
+	for _, r := range all {
+		for _, t := range r.Throttles {
+			e.Throttled = append(e.Throttled, t.ClientID)
+		}
+	}
+	return e
+}
+
+// addTrend adds the recent rebalances, and the group's oldest position since the last of them: rates
+// from before a rebalance say little about the present members.
+func addTrend(e *groups.Evidence, g *groups.Group, p past) {
+	var stableSince time.Time
+	for _, r := range p.results[g.Coordinator.NodeID].Rebalances {
+		stableSince = time.UnixMilli(r.TimeMs)
+		if ago := time.Since(stableSince); ago < rebalancePeriod {
+			e.Rebalances = append(e.Rebalances, groups.Rebalance{Ago: ago, Cause: r.Cause})
+		}
+	}
+	for i := 0; i < p.Count && len(e.Earlier) == 0; i++ {
+		if at := p.At(i).Time(); at.After(stableSince) {
+			e.Earlier = p.positions(g, i)
+			e.Period = time.Since(at)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"hash/fnv"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/console/readable"
+	"sluice/internal/recordfilter"
+)
+
+const (
+	maxColumns = 12
+	// maxExpensiveRecords is the number of records on which a request's expressions may exhaust their
+	// budget. One huge record should not end a search, but an expression that is always slow should.
+	maxExpensiveRecords = 10
+)
+
+// recordChoice selects records by their content, and the columns to show of them.
+type recordChoice struct {
+	Text    string   `query:"text" json:"-" doc:"A substring to find, ignoring case."`
+	In      string   `query:"in" json:"-" doc:"key, value or headers; by default all three."`
+	Key     string   `query:"key" json:"-" doc:"The exact key."`
+	KeyHex  string   `query:"key_hex" json:"-" doc:"The exact key, in hexadecimal."`
+	Filter  string   `query:"filter" json:"-" doc:"A jq expression on key, value, headers, partition, offset and timestamp."`
+	Columns []string `query:"column" json:"-" doc:"Such expressions, whose values become the records' columns."`
+}
+
+// matcher applies a recordChoice to the records of one request, on one goroutine.
+type matcher struct {
+	ctx     context.Context
+	decoder readable.Decoder
+	text    []byte // in lower case
+	in      string
+	key     []byte // nil for any key
+	filter  *recordfilter.Expression
+	columns []*recordfilter.Expression
+
+	problem   string // the first failure of the filter on a record, which was skipped
+	expensive int    // evaluations that have exhausted their budget
+}
+
+func newMatcher(ctx context.Context, q recordChoice, decoder readable.Decoder) (m *matcher, err error) {
+	m = &matcher{ctx: ctx, decoder: decoder, text: bytes.ToLower([]byte(q.Text)), in: q.In}
+	switch {
+	case !slices.Contains([]string{"", "key", "value", "headers"}, q.In):
+		return nil, badRequest("in must be key, value or headers")
+	case len(q.Columns) > maxColumns:
+		return nil, badRequest("a list has at most %d columns", maxColumns)
+	case q.Key != "":
+		m.key = []byte(q.Key)
+	case q.KeyHex != "":
+		m.key, err = hex.DecodeString(strings.ReplaceAll(q.KeyHex, " ", ""))
+	}
+	if err != nil {
+		return nil, badRequest("The key needs pairs of the digits 0–9 and a–f.")
+	}
+	if q.Filter != "" {
+		m.filter, err = recordfilter.Compile(q.Filter)
+	}
+	if err != nil {
+		return nil, badRequest("Filter: %w", err)
+	}
+	for _, text := range q.Columns {
+		column, err := recordfilter.Compile(text)
+		if err != nil {
+			return nil, badRequest("Column %.100s: %w", text, err)
+		}
+		m.columns = append(m.columns, column)
+	}
+	return m, nil
+}
+
+// selects reports whether the matcher can reject a record.
+func (m *matcher) selects() bool { return m.key != nil || len(m.text) > 0 || m.filter != nil }
+
+// evaluates reports whether the matcher runs any expression.
+func (m *matcher) evaluates() bool { return m.filter != nil || len(m.columns) > 0 }
+
+// err returns why the results so far must be discarded, or nil.
+func (m *matcher) err() error {
+	if m.expensive > maxExpensiveRecords {
+		return badRequest("Stopped because %w.", recordfilter.ErrTooExpensive)
+	}
+	return m.ctx.Err()
+}
+
+// matches tries the cheap conditions first.
+func (m *matcher) matches(r *kgo.Record) bool {
+	if m.key != nil && !bytes.Equal(r.Key, m.key) {
+		return false
+	}
+	if len(m.text) == 0 && m.filter == nil {
+		return true
+	}
+	shown := m.decoder.View(r).Shown
+	return (len(m.text) == 0 || m.contains(shown)) && (m.filter == nil || m.passes(shown))
+}
+
+func (m *matcher) contains(r *kgo.Record) bool {
+	has := func(part string, b []byte) bool {
+		return (m.in == "" || m.in == part) &&
+			(bytes.Contains(bytes.ToLower(b), m.text) || bytes.Contains(bytes.ToLower(readable.Unescaped(b)), m.text))
+	}
+	inHeader := func(h kgo.RecordHeader) bool { return has("headers", []byte(h.Key)) || has("headers", h.Value) }
+	return has("key", r.Key) || has("value", r.Value) || slices.ContainsFunc(r.Headers, inHeader)
+}
+
+func (m *matcher) passes(r *kgo.Record) bool {
+	if m.expensive > maxExpensiveRecords {
+		return false
+	}
+	passes, err := m.filter.Match(m.ctx, r)
+	m.count(err)
+	if err != nil && m.problem == "" {
+		m.problem = fmt.Sprintf("Skipped the records on which the filter fails, such as offset %d of partition %d: %.200v", r.Offset, r.Partition, err)
+	}
+	return passes
+}
+
+func (m *matcher) count(err error) {
+	if errors.Is(err, recordfilter.ErrTooExpensive) {
+		m.expensive++
+	}
+}
+
+// preview returns a record as a row of a list. A column on which its expression fails is empty.
+func (m *matcher) preview(r *kgo.Record) kafkaRecord {
+	view := m.decoder.View(r)
+	row := preview(view)
+	for _, column := range m.columns {
+		if m.expensive > maxExpensiveRecords {
+			break
+		}
+		text, err := column.Text(m.ctx, view.Shown)
+		m.count(err)
+		row.Columns = append(row.Columns, shorten([]byte(text)))
+	}
+	return row
+}
+
+// partitionsOfKey returns where the default partitioners put a key: Java's (murmur2), librdkafka's
+// (CRC-32) and Sarama's (FNV-1a).
+func partitionsOfKey(key []byte, partitions int) []int32 {
+	fnv1a := func(b []byte) uint32 {
+		h := fnv.New32a()
+		_, _ = h.Write(b) // never fails
+		return h.Sum32()
+	}
+	return []int32{
+		int32(kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: key}, partitions)),
+		int32(crc32.ChecksumIEEE(key) % uint32(partitions)),
+		int32(kgo.SaramaCompatHasher(fnv1a)(key, partitions)),
+	}
+}

@@ -1,0 +1,89 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client/groups"
+	"sluice/internal/client/health"
+)
+
+// maxBehind is the number of groups that the overview lists.
+const maxBehind = 5
+
+// overview sums up the topics and groups that the user may describe.
+type overview struct {
+	UnderReplicated int              `json:"under_replicated"`
+	Offline         int              `json:"offline"`
+	Lag             int64            `json:"lag,string" doc:"Of all groups whose lag is known."`
+	Behind          []groupSummary   `json:"behind" doc:"The groups with the most lag."`
+	Problems        []health.Finding `json:"problems"`
+	Unreachable     []int32          `json:"unreachable"`
+}
+
+func (c *call) overview(empty) (o overview, err error) {
+	var list groupList
+	var listing sync.WaitGroup
+	listing.Go(func() { list = c.summarizeGroups(c.everyGroup(true)) })
+	facts, err := c.healthFacts()
+	listing.Wait()
+	if err != nil {
+		return o, err
+	}
+	o.Problems = health.Check(facts)
+	for _, m := range facts.Topics {
+		t := newTopic(m, nil)
+		o.UnderReplicated += t.UnderReplicated
+		o.Offline += t.Offline
+	}
+	o.Unreachable = list.Unreachable
+	for _, g := range list.Groups {
+		if g.Lag > 0 {
+			o.Lag = groups.AddLag(o.Lag, g.Lag)
+			o.Behind = append(o.Behind, g)
+		}
+	}
+	slices.SortStableFunc(o.Behind, func(a, b groupSummary) int { return cmp.Compare(b.Lag, a.Lag) })
+	o.Behind = o.Behind[:min(len(o.Behind), maxBehind)]
+	return o, nil
+}
+
+// healthFacts gathers what the user may see. It asks for the user's rights first, which keeps
+// denied requests out of the audit log.
+func (c *call) healthFacts() (facts health.Cluster, err error) {
+	may, err := c.clusterRights()
+	if err != nil {
+		return facts, err
+	}
+	facts.Topics, err = c.metadata()
+	if err != nil {
+		return facts, err
+	}
+	facts.HasController = true
+	if may(kmsg.ACLOperationDescribe) {
+		q, pending := c.quorum()
+		facts.HasController = q != nil || pending
+		for b := range c.node.Image.Brokers() {
+			if b.Fenced {
+				facts.Fenced = append(facts.Fenced, int32(b.ID))
+			}
+		}
+	}
+	reading := health.Reading{Configs: may(kmsg.ACLOperationDescribeConfigs), Directories: may(kmsg.ACLOperationDescribe)}
+	read, _ := question[health.Broker]{
+		key: c.userKey("health", reading), optional: true,
+		ask: func(ctx context.Context, id int32) (health.Broker, error) {
+			return health.ReadBroker(ctx, c.client.Broker(int(id)), id, reading)
+		},
+	}.askAll(c)
+	for _, id := range c.brokers {
+		b := read[id]
+		b.ID = id
+		facts.Brokers = append(facts.Brokers, b)
+	}
+	return facts, nil
+}
