@@ -3,6 +3,7 @@ package connect
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,7 @@ The file is ` + "contexts.properties" + ` in the sluice subdirectory of your con
   prod.sasl-mechanism=SCRAM-SHA-512
   prod.sasl-user=alice
   prod.sasl-password-file=prod-password
+  prod.schema-registry=https://schemas.example.com
 
 Keys: ` + wrapKeys() + `.
 Paths are relative to the file's directory. The current context applies unless --context,
@@ -42,9 +44,11 @@ $SLUICE_CONTEXT, -b or $SLUICE_BOOTSTRAP selects a cluster.`,
 }
 
 func wrapKeys() string {
-	keys := ContextKeys()
-	half := len(keys) / 2
-	return strings.Join(keys[:half], ", ") + ",\n" + strings.Join(keys[half:], ", ")
+	var lines []string
+	for keys := range slices.Chunk(ContextKeys(), 4) {
+		lines = append(lines, strings.Join(keys, ", "))
+	}
+	return strings.Join(lines, ",\n")
 }
 
 // listedContext is a row of `sluice context list`.

@@ -42,6 +42,14 @@ var contextKeys = map[string]func(t *Target, value string) error{
 	"sasl-delegation-token": func(t *Target, v string) error { return parseBool(&t.Security.DelegationToken, v) },
 	"sasl-user":             func(t *Target, v string) error { t.Security.User = v; return nil },
 	"sasl-password-file":    func(t *Target, v string) error { t.Security.PasswordFile = v; return nil },
+
+	"schema-registry":               func(t *Target, v string) error { t.Registry.URL = v; return nil },
+	"schema-registry-user":          func(t *Target, v string) error { t.Registry.User = v; return nil },
+	"schema-registry-password-file": func(t *Target, v string) error { t.Registry.PasswordFile = v; return nil },
+	"schema-registry-token-file":    func(t *Target, v string) error { t.Registry.TokenFile = v; return nil },
+	"schema-registry-ca":            func(t *Target, v string) error { t.Registry.CA = v; return nil },
+	"schema-registry-cert":          func(t *Target, v string) error { t.Registry.Cert = v; return nil },
+	"schema-registry-key":           func(t *Target, v string) error { t.Registry.Key = v; return nil },
 }
 
 // ContextKeys are the keys of a context, sorted.
@@ -131,7 +139,10 @@ func (c Contexts) Target(name string) (Target, error) {
 	if len(t.Seeds) == 0 {
 		return t, fmt.Errorf("%s: %s.bootstrap-server is empty: want HOST:PORT", c.Path, name)
 	}
-	for _, path := range []*string{&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile, &t.Security.TokenFile} {
+	for _, path := range []*string{
+		&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile, &t.Security.TokenFile,
+		&t.Registry.CA, &t.Registry.Cert, &t.Registry.Key, &t.Registry.PasswordFile, &t.Registry.TokenFile,
+	} {
 		if *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(filepath.Dir(c.Path), *path)
 		}

@@ -79,6 +79,15 @@ type Target struct {
 	Security Security
 	// Source tells the user where the address came from.
 	Source string
+	// Registry is set only by a context.
+	Registry Registry
+}
+
+// Registry is a schema registry and how to connect to it. It shares no setting with the brokers.
+type Registry struct {
+	URL                           string
+	User, PasswordFile, TokenFile string
+	CA, Cert, Key                 string // files
 }
 
 // Security holds the TLS and SASL settings. The zero value is plaintext without a login.
