@@ -78,6 +78,7 @@ func runScripts(t *testing.T, dir string, nodes int) {
 			})
 			e.Setenv("SLUICE_BOOTSTRAP", b.Address())
 			e.Setenv("SLUICE_CONTEXTS", e.Cd+"/contexts.properties")
+			e.Setenv("SLUICE_SCHEMA_REGISTRY_URL", b.SchemaRegistryURL()) // if the script has turned it on
 			e.Setenv("ADMIN", b.AdminAddress())
 			e.Setenv("HOME", e.WorkDir)
 			return nil

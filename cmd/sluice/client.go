@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/queue"
 	"sluice/cmd/sluice/internal/cli/quota"
 	"sluice/cmd/sluice/internal/cli/record"
+	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/cmd/sluice/internal/cli/topic"
 	"sluice/cmd/sluice/internal/cli/transaction"
 	"sluice/cmd/sluice/internal/cli/user"
@@ -34,6 +35,7 @@ func newClientCommands() []*cobra.Command {
 		group.NewCommand(),
 		transaction.NewCommand(),
 		queue.NewCommand(),
+		schema.NewCommand(),
 		config.NewCommand(),
 		quota.NewCommand(),
 		user.NewCommand(),

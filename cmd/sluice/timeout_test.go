@@ -36,6 +36,7 @@ var timeoutArguments = map[string]string{
 	"transaction describe": "id", "transaction abort": "id",
 	"queue create": "q", "queue describe": "q", "queue peek": "q", "queue work": "q -- sluice",
 	"queue purge": "q", "queue redrive": "q", "queue delete": "q",
+	"schema get": "s", "schema register": "s -t avro " + anyFile, "schema check": "s -t avro " + anyFile, "schema delete": "s",
 	"config get": "topic t", "config set": "topic t retention.ms=1", "config delete": "topic t retention.ms",
 	"quota set": "--user u producer_byte_rate=1", "quota delete": "--user u",
 	"user create": "u --password-file " + anyFile, "user set-password": "u --password-file " + anyFile, "user delete": "u",
@@ -118,6 +119,9 @@ func TestEveryCommandHonoursTimeout(t *testing.T) {
 	for _, cmd := range onlineCommands(newRootCommand()) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "sluice ")
 		peers := map[string]string{"a silent broker": "-b " + silent.Addr().String(), "a stalling broker": "-b " + b.Address()}
+		if cmd.Parent().Name() == "schema" {
+			peers = map[string]string{"a silent registry": "--schema-registry http://" + silent.Addr().String()}
+		}
 		if cmd.Flags().Lookup("admin") != nil {
 			peers["a silent admin port"] = "--admin " + silent.Addr().String()
 		}

@@ -30,7 +30,9 @@ type header struct {
 }
 
 // Append adds a record as one line.
-func Append(to []byte, r *kgo.Record) ([]byte, error) {
+func Append(to []byte, r *kgo.Record) ([]byte, error) { return appendLine(to, new(lineOf(r))) }
+
+func lineOf(r *kgo.Record) Line {
 	j := Line{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, Timestamp: r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00")}
 	j.TimestampType = map[int8]string{0: "CreateTime", 1: "LogAppendTime"}[r.Attrs.TimestampType()]
 	j.Key, j.KeyBase64 = textOrBytes(r.Key)
@@ -40,7 +42,11 @@ func Append(to []byte, r *kgo.Record) ([]byte, error) {
 		out.Value, out.ValueBase64 = valueOrBytes(h.Value)
 		j.Headers = append(j.Headers, out)
 	}
-	line, err := json.Marshal(&j)
+	return j
+}
+
+func appendLine(to []byte, j any) ([]byte, error) {
+	line, err := json.Marshal(j)
 	if err != nil {
 		return to, err
 	}

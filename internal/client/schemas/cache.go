@@ -38,7 +38,8 @@ func (c *cache) get(ref wire.Ref) (entry, bool) {
 	defer c.mu.Unlock()
 	e, found := c.recent[ref]
 	if !found {
-		if e, found = c.old[ref]; found {
+		e, found = c.old[ref]
+		if found {
 			c.putLocked(ref, e)
 		}
 	}

@@ -124,7 +124,8 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	if ref.HasGUID {
 		decoded.GUID = wire.FormatGUID(ref.GUID)
 	}
-	if decoded.JSON, err = e.schema.Decode(payload); err != nil {
+	decoded.JSON, err = e.schema.Decode(payload)
+	if err != nil {
 		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema with %s: %w", ref, err)}
 	}
 	if decoded.Type == schema.Protobuf {

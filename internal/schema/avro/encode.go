@@ -90,7 +90,8 @@ func (e *encoder) integer(n *node, v *jsontree.Value) error {
 	case v.Kind == jsontree.String && n.logical.layout != "":
 		number, err = n.logical.parseTime(v)
 	case v.Kind == jsontree.Number:
-		if number, err = strconv.ParseInt(v.Text, 10, n.bits()); err != nil {
+		number, err = strconv.ParseInt(v.Text, 10, n.bits())
+		if err != nil {
 			err = fmt.Errorf("expected a whole number of %d bits, got %s", n.bits(), v.Describe())
 		}
 	default:
@@ -117,7 +118,8 @@ func (e *encoder) float(n *node, v *jsontree.Value) error {
 	number, special := specialFloat(v)
 	if !special {
 		var err error
-		if number, err = strconv.ParseFloat(v.Text, n.bits()); err != nil || v.Kind != jsontree.Number {
+		number, err = strconv.ParseFloat(v.Text, n.bits())
+		if err != nil || v.Kind != jsontree.Number {
 			return mismatch(n, v)
 		}
 	}

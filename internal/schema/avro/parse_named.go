@@ -130,10 +130,12 @@ func (p *parser) parseField(v *jsontree.Value, space string) (*field, error) {
 	if v.Get("type") == nil {
 		return nil, p.errorf(v, `field %s has no "type"`, schema.Abbreviate(f.name))
 	}
-	if f.typ, err = p.parseType(v.Get("type"), space); err != nil {
+	f.typ, err = p.parseType(v.Get("type"), space)
+	if err != nil {
 		return nil, err
 	}
-	if f.aliases, err = p.parseAliases(v); err != nil {
+	f.aliases, err = p.parseAliases(v)
+	if err != nil {
 		return nil, err
 	}
 	if order := v.Get("order"); order != nil {

@@ -200,7 +200,8 @@ func (p *parser) resolveFrom(root *node) {
 		n := reached[i]
 		n.ref = p.resolve(n, "$ref")
 		reach(n.ref)
-		if n.dynamicRef = p.resolveDynamic(n); n.dynamicRef != nil {
+		n.dynamicRef = p.resolveDynamic(n)
+		if n.dynamicRef != nil {
 			reach(n.dynamicRef.target)
 		}
 		reach(p.children[n]...)

@@ -102,7 +102,8 @@ func (b *builder) items(depth int, closing byte) ([]Value, error) {
 		var key string
 		var err error
 		if closing == '}' {
-			if key, err = b.quoted(); err != nil {
+			key, err = b.quoted()
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -111,7 +111,8 @@ func (c *compiler) compile(path, text string, texts *Schema) (*compiledFile, err
 	c.files[path] = nil
 	if descriptor, ok := decodeDescriptor(text); ok {
 		var err error
-		if text, err = c.descriptorText(descriptor); err != nil {
+		text, err = c.descriptorText(descriptor)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -134,7 +135,8 @@ func (c *compiler) compile(path, text string, texts *Schema) (*compiledFile, err
 		return nil, positioned(err)
 	}
 	dropUninterpretedOptions(file.described.ProtoReflect())
-	if file.runtime, err = protodesc.NewFile(withoutRepeatedNumbers(file.described), c.registry); err != nil {
+	file.runtime, err = protodesc.NewFile(withoutRepeatedNumbers(file.described), c.registry)
+	if err != nil {
 		return nil, explain(parsed, err)
 	}
 	file.linked = linked

@@ -14,8 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/client/queue"
 	"sluice/internal/recordjson"
 )
@@ -150,20 +152,46 @@ func newPeek() *cobra.Command {
 	}
 	dead := cmd.Flags().Bool("dead", false, "show the dead letters instead")
 	limit := cmd.Flags().IntP("max", "n", 10, fmt.Sprintf("show up to `N` records, at most %d", queue.MaxPeek))
-	text := func(w io.Writer, rows []peeked) error { return writePeeked(w, rows, *dead) }
-	return operation[[]peeked]{text: text, run: func(ctx context.Context, c *queue.Client, name string) ([]peeked, error) {
-		peek := c.Peek
-		if *dead {
-			peek = c.PeekDead
+	var decoding schema.DecodeFlags
+	var decoder *schema.Decoder
+	operation[[]peeked]{
+		prepare: func(cluster *connect.Flags) (err error) {
+			decoder, err = decoding.Open(cmd, cluster)
+			return err
+		},
+		run: func(ctx context.Context, c *queue.Client, name string) ([]peeked, error) {
+			peek := c.Peek
+			if *dead {
+				peek = c.PeekDead
+			}
+			messages, err := peek(ctx, name, *limit)
+			if err != nil {
+				return nil, err
+			}
+			return peekedRows(ctx, messages, decoder)
+		},
+		text:       func(w io.Writer, rows []peeked) error { return writePeeked(w, rows, *dead) },
+		incomplete: func([]peeked) error { return decoder.Err() },
+	}.bind(cmd)
+	decoding.Add(cmd)
+	return cmd
+}
+
+func peekedRows(ctx context.Context, messages []queue.Message, decoder *schema.Decoder) ([]peeked, error) {
+	rows := []peeked{}
+	for _, m := range messages {
+		decoded, err := decoder.DecodeOrWarn(ctx, m.Record)
+		if err != nil {
+			return nil, err
 		}
-		messages, err := peek(ctx, name, *limit)
-		rows := []peeked{}
-		for _, m := range messages {
-			line, failure := recordjson.Append(nil, m.Record)
-			rows, err = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.BlockedBy, m.Cause, line, m}), cmp.Or(err, failure)
+		m.Record = decoded.Record
+		line, err := recordjson.AppendDecoded(nil, decoded)
+		if err != nil {
+			return nil, err
 		}
-		return rows, err
-	}}.bind(cmd)
+		rows = append(rows, peeked{m.State, m.Deliveries, m.Due.UTC(), m.BlockedBy, m.Cause, line, m})
+	}
+	return rows, nil
 }
 
 func writePeeked(w io.Writer, rows []peeked, dead bool) error {

@@ -35,6 +35,8 @@ type operation[R any] struct {
 	text func(io.Writer, R) error
 	// incomplete, if set, returns an error for a result that is printed nevertheless.
 	incomplete func(R) error
+	// prepare, if set, runs before the command connects.
+	prepare func(*connect.Flags) error
 }
 
 // bind completes a command. Unless it sets Args, its argument is the name of a queue.
@@ -45,6 +47,11 @@ func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
 		cmd.Args = exit.Args(cobra.ExactArgs(1))
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if o.prepare != nil {
+			if err := o.prepare(&flags); err != nil {
+				return err
+			}
+		}
 		c, err := flags.Open(cmd.Context())
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/client/queue"
 	"sluice/internal/client/queue/command"
 )
@@ -22,6 +23,9 @@ var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a she
 is renewed while the command runs. Exit code 0 accepts the job, %d sends it to the dead letters, and any other end retries it.
 
 The first SIGINT or SIGTERM lets the running commands finish. A second one kills them, and their jobs are retried.
+
+With --decode, the command gets JSON for a key or value that names a registered schema. A job that cannot be decoded is
+retried like one that has failed. If the registry fails, the worker stops.
 
   SLUICE_JOB_QUEUE, _TOPIC, _PARTITION, _OFFSET, _TIMESTAMP_MS
   SLUICE_JOB_DELIVERY     1 for the first attempt
@@ -51,6 +55,8 @@ func newWork() *cobra.Command {
 	cmd.Flags().IntVar(&options.Concurrency, "concurrency", 1, fmt.Sprintf("run up to `N` commands at a time, at most %d", queue.MaxConcurrency))
 	cmd.Flags().IntVarP(&options.Max, "max", "n", 0, "stop after `N` deliveries")
 	flags.Add(cmd)
+	var decoding schema.DecodeFlags
+	decoding.Add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if options.Concurrency < 1 || options.Concurrency > queue.MaxConcurrency {
 			return exit.Usagef("--concurrency must be from 1 to %d", queue.MaxConcurrency)
@@ -62,18 +68,22 @@ func newWork() *cobra.Command {
 		if err := program.Check(); err != nil {
 			return exit.With(exit.Usage, err)
 		}
+		decoder, err := decoding.Open(cmd, &flags)
+		if err != nil {
+			return err
+		}
 		c, err := flags.Open(cmd.Context())
 		if err != nil {
 			return err
 		}
 		defer c.Close()
 		options.StartTimeout = c.Timeout()
-		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, program))
+		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, program, decoder))
 	}
 	return cmd
 }
 
-func work(ctx context.Context, c *queue.Client, name string, options queue.WorkOptions, program command.Command) error {
+func work(ctx context.Context, c *queue.Client, name string, options queue.WorkOptions, program command.Command, decoder *schema.Decoder) error {
 	log := program.Stderr
 	running, kill := context.WithCancel(ctx)
 	defer kill()
@@ -100,7 +110,17 @@ func work(ctx context.Context, c *queue.Client, name string, options queue.WorkO
 		}
 	}()
 
-	options.Handle = func(job queue.Job) (queue.Outcome, error) { return program.Run(running, job) }
+	options.Handle = func(job queue.Job) (queue.Outcome, error) {
+		decoded, fault, err := decoder.Decode(running, job.Record)
+		switch {
+		case err != nil:
+			return queue.Outcome{}, err
+		case fault != nil:
+			return queue.Outcome{Verdict: queue.Retry, Reason: fault.Error()}, nil //nolint:nilerr // the job fails, not the worker
+		}
+		job.Record = decoded.Record
+		return program.Run(running, job)
+	}
 	options.Done = func(job queue.Job, outcome queue.Outcome, lost error) { writeOutcome(log, job, outcome, lost) }
 	options.Warn = func(err error) { fmt.Fprintln(log, output.Clean(err.Error()+"; retrying")) }
 	err := c.Work(fetching, name, options)

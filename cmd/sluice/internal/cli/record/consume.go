@@ -22,7 +22,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/recordjson"
+	"sluice/cmd/sluice/internal/cli/schema"
 )
 
 // consumeFlags holds the flags of consume.
@@ -34,7 +34,9 @@ type consumeFlags struct {
 	group      string
 	shareGroup string
 	layout     string
+	filter     string
 	committed  bool
+	decoding   schema.DecodeFlags
 	format     output.Format
 }
 
@@ -62,12 +64,20 @@ A new share group starts at the end, unless its config share.auto.offset.reset s
 
 Each value is printed on one line. -o json prints one JSON object per record. --format takes a
 layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
-%h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.`,
+%h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.
+
+--decode prints a key or value that names a registered schema as JSON, and any other as it is. If the
+schema is unknown or the data does not match it, the command prints the bytes, says why, and exits 1
+at the end. If the registry fails, the command stops before that record.
+
+--filter takes a jq expression on {key, value, headers, partition, offset, timestamp}, as the console
+does. --max counts the printed records, and a group also commits those that are filtered out.`,
 		Example: `  sluice consume orders
   sluice consume orders --from beginning --until-end
   sluice consume orders --from 15m --format '%p %o %k %v\n'
   sluice consume orders --from -10 --until-end --partition 0 -o json
-  sluice consume orders --group readers --from beginning --max 100`,
+  sluice consume orders --group readers --from beginning --max 100
+  sluice consume orders --until-end --decode --filter '.value.total > 100 and .headers.region == "eu"'`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: complete.Topics(&f),
 		RunE:              func(cmd *cobra.Command, topics []string) error { return consume(cmd, &f, o, topics) },
@@ -81,8 +91,10 @@ layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms,
 	flags.StringVar(&o.shareGroup, "share-group", "", "read as a member of this share `GROUP`, and accept what is printed")
 	flags.StringVarP(&o.layout, "format", "f", "", "print each record with `LAYOUT`")
 	flags.BoolVar(&o.committed, "read-committed", false, "skip records of aborted and open transactions")
+	flags.StringVar(&o.filter, "filter", "", "print only the records for which the jq `EXPRESSION` is true")
 	o.format.AddFlag(cmd)
 	f.Add(cmd)
+	o.decoding.Add(cmd)
 	return cmd
 }
 
@@ -106,27 +118,14 @@ func (o consumeFlags) check(position connect.Position) error {
 	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
 		return exit.Usagef("--share-group excludes --group, --partition, --until-end, --from and --read-committed; " +
 			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
+	case o.shareGroup != "" && o.filter != "":
+		return exit.Usagef("--filter cannot be combined with --share-group, which would accept records unseen")
 	case o.group != "" && len(o.partitions) > 0:
 		return exit.Usagef("--partition cannot be combined with --group: the group assigns partitions")
 	case o.group != "" && !position.IsBeginning() && !position.IsEnd():
 		return exit.Usagef("with --group, --from is beginning or end; `sluice group reset` moves a group elsewhere")
 	}
 	return nil
-}
-
-// printer returns the record formatter.
-func (o consumeFlags) printer() (func(to []byte, r *kgo.Record) ([]byte, error), error) {
-	if o.format == output.JSON {
-		return recordjson.Append, nil
-	}
-	if o.layout == "" {
-		return func(to []byte, r *kgo.Record) ([]byte, error) { return append(append(to, r.Value...), '\n'), nil }, nil
-	}
-	formatter, err := kgo.NewRecordFormatter(o.layout)
-	if err != nil {
-		return nil, exit.Usagef("--format: %w", err)
-	}
-	return func(to []byte, r *kgo.Record) ([]byte, error) { return formatter.AppendRecord(to, r), nil }, nil
 }
 
 func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []string) error {
@@ -137,7 +136,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if err := o.check(position); err != nil {
 		return err
 	}
-	format, err := o.printer()
+	p, err := newPrinter(cmd, f, o)
 	if err != nil {
 		return err
 	}
@@ -145,7 +144,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // a write error lets the consumer leave its group
 	if o.shareGroup != "" {
-		return consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, format)
+		return errors.Join(consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, p), p.decoder.Err())
 	}
 	remaining := &remaining{}
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxWait(time.Second)}
@@ -176,13 +175,13 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if err != nil {
 		return err
 	}
-	err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, format)
+	err = consumeLoop(ctx, cmd, c, o, remaining, topicsRead, p)
 	if err != nil {
 		if gone := topicsRead.gone(ctx, c); gone != nil { // a deleted topic is the root cause
 			return gone
 		}
 	}
-	return adviseOnGroupType(ctx, c, o.group, err)
+	return errors.Join(adviseOnGroupType(ctx, c, o.group, err), p.decoder.Err())
 }
 
 // openConsumer connects, finds out where the partitions start and end, and starts to fetch.
@@ -246,7 +245,7 @@ const pollTime = 200 * time.Millisecond
 const warnAfter = 3 * time.Second
 
 // consumeLoop prints records until there is a reason to stop.
-func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o consumeFlags, remaining *remaining, topicsRead *identity, format func([]byte, *kgo.Record) ([]byte, error)) error {
+func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o consumeFlags, remaining *remaining, topicsRead *identity, p *printer) error {
 	out, shown := cmd.OutOrStdout(), newProgress(cmd.ErrOrStderr(), cmd.OutOrStdout())
 	defer shown.clear()
 	var printed int64
@@ -254,6 +253,10 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 	lastHeard, warned := time.Now(), false
 	end := &endWatch{client: c, remaining: remaining, topics: topicsRead.names(), group: o.group, committed: o.committed}
 	end.progressed()
+	pollLimit := o.max
+	if o.filter != "" {
+		pollLimit = 0 // the filter may drop any number of records, and the loop itself stops at --max
+	}
 	var incomplete error
 	for incomplete == nil && !remaining.done() && (o.max == 0 || printed < o.max) {
 		if ctx.Err() != nil {
@@ -263,7 +266,7 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			break
 		}
 		polling, cancel := context.WithTimeout(ctx, pollTime)
-		fetches := c.PollRecords(polling, pollMax(o.max, printed))
+		fetches := c.PollRecords(polling, pollMax(pollLimit, printed))
 		cancel()
 		// The intact records before a corrupt batch arrive with its error. Print them first.
 		incomplete = fetchError(c, fetches)
@@ -288,23 +291,29 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 			if wanted := remaining.read(r); !wanted || o.max > 0 && printed == o.max {
 				continue
 			}
+			if !r.Attrs.IsControl() {
+				var added bool
+				var err error
+				buffer, added, err = p.append(ctx, buffer, r)
+				if err != nil {
+					incomplete = err // the records before this one are still printed and committed
+					break
+				}
+				if added {
+					printed++
+					shown.add(1, recordBytes(r.Key, r.Value))
+				}
+			}
 			marks = append(marks, r) // transaction markers too, or the group would keep a lag of one
-			if r.Attrs.IsControl() {
-				continue
+			if len(buffer) > maxBufferedOutput {
+				if _, err := out.Write(buffer); err != nil {
+					return writeError(err)
+				}
+				buffer = buffer[:0]
 			}
-			var err error
-			buffer, err = format(buffer, r)
-			if err != nil {
-				return err
-			}
-			printed++
-			shown.add(1, recordBytes(r.Key, r.Value))
 		}
 		if _, err := out.Write(buffer); err != nil {
-			if errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) {
-				return nil // the reader, such as head, has exited
-			}
-			return fmt.Errorf("cannot print the records: %w", err)
+			return writeError(err)
 		}
 		c.MarkCommitRecords(marks...)
 		c.AllowRebalance()
@@ -315,6 +324,18 @@ func consumeLoop(ctx context.Context, cmd *cobra.Command, c *connect.Client, o c
 		}
 	}
 	return errors.Join(incomplete, commitPrinted(ctx, c, o.group))
+}
+
+// maxBufferedOutput is the size at which output is written within a poll. Decoded records can be far
+// larger than the fetch that brought them.
+const maxBufferedOutput = 4 << 20
+
+// writeError explains a failed write of records. It is nil if the reader, such as head, has exited.
+func writeError(err error) error {
+	if errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) {
+		return nil
+	}
+	return fmt.Errorf("cannot print the records: %w", err)
 }
 
 // commitPrinted commits the offsets of the printed records, if there is a group.

@@ -19,7 +19,7 @@ import (
 const maxShareRecords = 500
 
 // consumeShared prints records as a member of a share group, and accepts those it has printed.
-func consumeShared(ctx context.Context, out io.Writer, f *connect.Flags, o consumeFlags, topics []string, format func([]byte, *kgo.Record) ([]byte, error)) error {
+func consumeShared(ctx context.Context, out io.Writer, f *connect.Flags, o consumeFlags, topics []string, p *printer) error {
 	if err := checkShared(ctx, f, o.shareGroup, topics); err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func consumeShared(ctx context.Context, out io.Writer, f *connect.Flags, o consu
 	defer c.Close()
 	for printed := int64(0); err == nil && ctx.Err() == nil && (o.max == 0 || printed < o.max); {
 		fetches := c.PollRecords(ctx, pollMax(o.max, printed))
-		err = cmp.Or(printAndAcknowledge(out, fetches.Records(), format), fetchError(c, fetches))
+		err = cmp.Or(printAndAcknowledge(ctx, out, fetches.Records(), p), fetchError(c, fetches))
 		printed += int64(fetches.NumRecords())
 	}
 	if errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) {
@@ -93,10 +93,10 @@ func adviseOnGroupType(ctx context.Context, c *connect.Client, group string, err
 }
 
 // printAndAcknowledge accepts each record once it is written, and releases the rest after an error.
-func printAndAcknowledge(out io.Writer, records []*kgo.Record, format func([]byte, *kgo.Record) ([]byte, error)) (err error) {
+func printAndAcknowledge(ctx context.Context, out io.Writer, records []*kgo.Record, p *printer) (err error) {
 	var line []byte
 	for i, r := range records {
-		line, err = format(line[:0], r)
+		line, _, err = p.append(ctx, line[:0], r)
 		if err == nil {
 			_, err = out.Write(line)
 		}

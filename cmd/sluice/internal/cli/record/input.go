@@ -62,6 +62,9 @@ type inputOptions struct {
 	separator     string // between key and value of a line; empty: lines are values
 	tombstones    bool   // an empty value is null
 	raw           bool   // do not decode the input as text
+
+	// keyIsJSON and valueIsJSON are set for a part that will be encoded with a schema.
+	keyIsJSON, valueIsJSON bool
 }
 
 func (o inputOptions) check() error {
@@ -120,7 +123,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 
 // skips reports whether line is blank and cannot be a record of this input form.
 func (o inputOptions) skips(line []byte) bool {
-	return len(bytes.TrimSpace(line)) == 0 && (o.json || !bytes.Contains(line, []byte(o.separator)))
+	return len(bytes.TrimSpace(line)) == 0 && (o.json || !bytes.Contains(line, []byte(o.separator)) || o.valueIsJSON && !o.tombstones)
 }
 
 // splitLine is bufio.ScanLines, but a carriage return before the newline belongs to the record.
@@ -149,7 +152,7 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 		default:
 			return nil, fmt.Errorf("not a record in JSON: %w", err)
 		}
-		return j.record(o.keepPartition)
+		return j.record(o)
 	}
 	record := &kgo.Record{Partition: -1}
 	value := line

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/schemas"
 	"sluice/internal/recordjson"
 	"sluice/internal/strictjson"
 )
@@ -19,10 +20,14 @@ import (
 // people write by hand.
 type jsonInput struct {
 	recordjson.Line
-	Key       jsonText     `json:"key"`
-	Value     jsonText     `json:"value"`
-	Timestamp jsonText     `json:"timestamp"`
-	Headers   inputHeaders `json:"headers"`
+	Key       json.RawMessage `json:"key"`
+	Value     json.RawMessage `json:"value"`
+	Timestamp jsonText        `json:"timestamp"`
+	Headers   inputHeaders    `json:"headers"`
+
+	// `consume --decode` prints these. They are ignored, since another registry has other ids.
+	KeySchema   *schemas.Origin `json:"keySchema"`
+	ValueSchema *schemas.Origin `json:"valueSchema"`
 }
 
 // jsonText is the content of a JSON string, nil for null, or the source text of any other value.
@@ -74,14 +79,14 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 }
 
 // record converts the line. It ignores topic and offset, which describe the record's origin.
-func (j *jsonInput) record(keepPartition bool) (*kgo.Record, error) {
+func (j *jsonInput) record(o inputOptions) (*kgo.Record, error) {
 	r := &kgo.Record{Partition: -1}
 	var err error
-	r.Key, err = bytesOf("key", j.Key, j.KeyBase64)
+	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.keyIsJSON)
 	if err != nil {
 		return nil, err
 	}
-	r.Value, err = bytesOf("value", j.Value, j.ValueBase64)
+	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.valueIsJSON)
 	if err != nil {
 		return nil, err
 	}
@@ -98,13 +103,27 @@ func (j *jsonInput) record(keepPartition bool) (*kgo.Record, error) {
 			return nil, err
 		}
 	}
-	if keepPartition && j.Partition != nil {
+	if o.keepPartition && j.Partition != nil {
 		if *j.Partition < 0 {
 			return nil, fmt.Errorf("partition %d: want 0 or more", *j.Partition)
 		}
 		r.Partition = *j.Partition
 	}
 	return r, nil
+}
+
+// partOf returns the bytes of a key or value. With isJSON, a string keeps its quotes.
+func partOf(field string, source json.RawMessage, decoded []byte, isJSON bool) ([]byte, error) {
+	var text jsonText
+	if source != nil {
+		if err := text.UnmarshalJSON(source); err != nil {
+			return nil, err
+		}
+	}
+	if isJSON && text != nil {
+		text = jsonText(source)
+	}
+	return bytesOf(field, text, decoded)
 }
 
 func bytesOf(field string, text jsonText, decoded []byte) ([]byte, error) {

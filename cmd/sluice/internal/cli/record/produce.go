@@ -21,6 +21,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client/schemas"
 )
 
 // producing are the flags that produce and perf produce share.
@@ -67,6 +69,7 @@ func NewProduceCommand() *cobra.Command {
 	var f connect.Flags
 	var p producing
 	var in inputOptions
+	var encoding schema.EncodeFlags
 	var format output.Format
 	var form, key string
 	var headers []string
@@ -87,11 +90,14 @@ valueBase64), headers and timestamp are used; topic and offset are ignored; part
 3339 or milliseconds since 1970.
 
 --format parses the input with a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d
-timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is matched literally.`,
+timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is matched literally.
+
+` + schema.EncodeHelp,
 		Example: `  sluice produce greetings hello
   sluice produce orders --key 42 --header source=shop '{"total":12}'
   sluice produce orders --key-separator : < orders.txt
   sluice produce orders --format '%k\t%v\n' < orders.tsv
+  sluice produce orders --value-schema latest '{"id":42,"total":12.5}'
   sluice consume orders --until-end -o json | sluice produce copies --input json --compression zstd`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: firstTopic(&f),
@@ -116,6 +122,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 			if err != nil {
 				return err
 			}
+			in.keyIsJSON, in.valueIsJSON = encoding.Encodes(schemas.Key), encoding.Encodes(schemas.Value)
 			var r io.Reader = cmd.InOrStdin()
 			values := args[1:]
 			if len(values) > 0 {
@@ -133,8 +140,12 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 			if len(values) > 0 {
 				next = in.values(values)
 			}
+			encoder, err := encoding.Open(cmd.Context(), &f, args[0])
+			if err != nil {
+				return err
+			}
 			keyed := cmd.Flags().Changed("key")
-			prepare := func(record *kgo.Record) {
+			prepare := func(record *kgo.Record) error {
 				record.Topic = args[0]
 				if keyed && record.Key == nil {
 					record.Key = []byte(key)
@@ -143,6 +154,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 					record.Partition = partition
 				}
 				record.Headers = append(record.Headers, every...)
+				return encoder.Encode(record)
 			}
 			partitioner := newChosenPartitioner()
 			var largest atomic.Int32
@@ -177,6 +189,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 	p.add(cmd)
 	format.AddFlag(cmd)
 	f.Add(cmd)
+	encoding.Add(cmd)
 	return cmd
 }
 
@@ -208,7 +221,7 @@ var errStopped = errors.New("stopped by a signal before the input had ended")
 
 // send produces all records and waits for their acknowledgements. It stops at the first failure or
 // signal, and reports how many records were acknowledged.
-func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(*kgo.Record), format *output.Format, topic string) error {
+func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(*kgo.Record) error, format *output.Format, topic string) error {
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
 	stalled := newStall(c.Timeout(), func() {
@@ -225,7 +238,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 	acknowledged := 0
 	producer := c.Producer()
 	var inputErr error
-	for {
+	for number := 1; ; number++ {
 		record, err := next()
 		if reading.Err() != nil { // the record may be truncated
 			if ctx.Err() == nil {
@@ -239,7 +252,10 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 			}
 			break
 		}
-		prepare(record)
+		if err := prepare(record); err != nil {
+			inputErr = fmt.Errorf("record %d: %w", number, err)
+			break
+		}
 		stalled.sent()
 		producer.Produce(ctx, record, func(r *kgo.Record, err error) {
 			stalled.answered()

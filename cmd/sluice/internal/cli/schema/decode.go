@@ -1,0 +1,99 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/schemas"
+	"sluice/internal/recordjson"
+)
+
+// maxWarnings bounds the undecodable keys and values that a command describes.
+const maxWarnings = 10
+
+// DecodeFlags are --decode and the flags of the registry.
+type DecodeFlags struct {
+	registry Flags
+	parts    string
+}
+
+// Add defines the flags on a command.
+func (f *DecodeFlags) Add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.parts, "decode", "", "turn Avro, Protobuf and JSON Schema data into JSON; `PART` is key, value or both")
+	cmd.Flags().Lookup("decode").NoOptDefVal = "both"
+	f.registry.Add(cmd)
+}
+
+// Decoder decodes the records of one command. It is safe for concurrent use.
+type Decoder struct {
+	parts    []schemas.Part // empty without --decode
+	registry *Registry
+	codec    *schemas.Codec
+	warnings io.Writer
+	faults   atomic.Int64 // the keys and values that DecodeOrWarn has left as they were
+}
+
+// Open returns a decoder. Without --decode it leaves every record as it is.
+func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags) (*Decoder, error) {
+	parts, known := map[string][]schemas.Part{
+		"": nil, "key": {schemas.Key}, "value": {schemas.Value}, "both": {schemas.Key, schemas.Value},
+	}[f.parts]
+	switch {
+	case !known:
+		return nil, exit.Usagef("--decode=%s: want key, value or both", f.parts)
+	case parts == nil && f.registry != Flags{}:
+		return nil, exit.Usagef("the --schema-registry flags need --decode")
+	case parts == nil:
+		return &Decoder{}, nil
+	}
+	registry, err := f.registry.Open(cluster)
+	if err != nil {
+		return nil, err
+	}
+	return &Decoder{parts: parts, registry: registry, codec: schemas.NewCodec(registry.Client), warnings: cmd.ErrOrStderr()}, nil
+}
+
+// Decode returns a record with JSON in the place of each part that names a schema. A part that
+// cannot be decoded stays as it is, and fault says why. err is a failure of the registry.
+func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson.Decoded, fault, err error) {
+	decoded.Record = r
+	for _, part := range d.parts {
+		result, err := d.codec.Decode(ctx, r, part)
+		switch {
+		case errors.Is(err, schemas.ErrNotFramed):
+		case errors.As(err, new(*schemas.RecordError)):
+			fault = fmt.Errorf("cannot decode the %s: %w", part, err)
+		case err != nil:
+			return decoded, nil, d.registry.Explain(err)
+		default:
+			decoded.Replace(part, result)
+		}
+	}
+	return decoded, fault, nil
+}
+
+// DecodeOrWarn is Decode for a command that prints records: it reports a fault and goes on.
+func (d *Decoder) DecodeOrWarn(ctx context.Context, r *kgo.Record) (recordjson.Decoded, error) {
+	decoded, fault, err := d.Decode(ctx, r)
+	if fault != nil && d.faults.Add(1) <= maxWarnings {
+		fmt.Fprintln(d.warnings, output.Clean(fmt.Sprintf("sluice: %s-%d offset %d: %v", r.Topic, r.Partition, r.Offset, fault))) //nolint:errcheck // a warning
+	}
+	return decoded, err
+}
+
+// Err returns an error if DecodeOrWarn has met a fault.
+func (d *Decoder) Err() error {
+	if faults := d.faults.Load(); faults > 0 {
+		return fmt.Errorf("could not decode %s", output.Count(int(faults), "record"))
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package schema
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/schemas"
+	"sluice/internal/schema"
+	"sluice/internal/schema/format"
+	"sluice/internal/textfile"
+)
+
+const fileHelp = `FILE is - for the standard input. Its type follows from its name: .avsc is Avro, .proto is Protobuf,
+and .json is JSON Schema unless it holds an Avro record, enum or fixed.
+
+Each schema that FILE imports must be registered, and named by a --reference. NAME is the full name of
+an Avro type, the path of a Protobuf import, or the target of a $ref. The well-known Protobuf imports
+need none.`
+
+// fileFlags say how to read a schema file.
+type fileFlags struct {
+	typeName   string
+	references []string
+}
+
+func (f *fileFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&f.typeName, "type", "t", "", "the file's `TYPE`: avro, protobuf or json")
+	cmd.Flags().StringArrayVarP(&f.references, "reference", "r", nil, "an imported schema, as `NAME=SUBJECT[@VERSION]`; may be given several times")
+	_ = cmd.RegisterFlagCompletionFunc("type", cobra.FixedCompletions([]string{"avro", "protobuf", "json"}, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+}
+
+// read returns the schema in a file. Only the registry judges its text, since that may accept more
+// than this program can parse.
+func (f *fileFlags) read(ctx context.Context, cmd *cobra.Command, c *schemas.Client, path string) (schemas.Definition, error) {
+	var d schemas.Definition
+	var text []byte
+	var err error
+	if path == "-" {
+		text, err = textfile.ReadAll(cmd.InOrStdin(), schema.MaxSourceBytes)
+	} else {
+		text, err = textfile.ReadFile(path, schema.MaxSourceBytes)
+	}
+	switch {
+	case err != nil:
+		return d, fmt.Errorf("cannot read the schema: %w", err)
+	case !utf8.Valid(text): // the request's JSON would replace those bytes
+		return d, fmt.Errorf("%s is not valid UTF-8: save it as UTF-8", path)
+	case strings.TrimSpace(string(text)) == "":
+		return d, errors.New("the schema is empty")
+	}
+	d.Text = string(text)
+	d.Type, err = f.typeOf(path, text)
+	if err != nil {
+		return d, err
+	}
+	d.References, err = f.resolveReferences(ctx, c)
+	return d, err
+}
+
+func (f *fileFlags) typeOf(path string, text []byte) (schema.Type, error) {
+	if f.typeName != "" {
+		named := schema.Type(strings.ToUpper(f.typeName))
+		if !slices.Contains(format.Types(), named) {
+			return "", exit.Usagef("--type %s: want avro, protobuf or json", f.typeName)
+		}
+		return named, nil
+	}
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".avsc", ".avro":
+		return schema.Avro, nil
+	case ".proto":
+		return schema.Protobuf, nil
+	case ".json", ".jsonschema":
+		var top struct{ Type string }
+		if json.Unmarshal(text, &top) == nil && slices.Contains([]string{"record", "enum", "fixed"}, top.Type) {
+			return schema.Avro, nil
+		}
+		return schema.JSON, nil
+	}
+	return "", exit.Usagef("cannot tell the schema's type from the name %q: give --type avro, protobuf or json", path)
+}
+
+// resolveReferences replaces "latest" with a number, which not every registry does itself.
+func (f *fileFlags) resolveReferences(ctx context.Context, c *schemas.Client) ([]schemas.Reference, error) {
+	var references []schemas.Reference
+	for _, text := range f.references {
+		name, target, _ := strings.Cut(text, "=")
+		subject, version := cutVersion(target)
+		if name == "" || subject == "" {
+			return nil, exit.Usagef("--reference %s: want NAME=SUBJECT or NAME=SUBJECT@VERSION", text)
+		}
+		imported, err := c.Version(ctx, subject, version)
+		if err != nil {
+			return nil, fmt.Errorf("--reference %s: %w", name, err)
+		}
+		references = append(references, schemas.Reference{Name: name, Subject: subject, Version: imported.Version})
+	}
+	return references, nil
+}

@@ -1,0 +1,179 @@
+package schema
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/schemas"
+)
+
+const (
+	defaultURL       = "http://localhost:8081"
+	urlVariable      = "SLUICE_SCHEMA_REGISTRY_URL"
+	passwordVariable = "SLUICE_SCHEMA_REGISTRY_PASSWORD"
+	tokenVariable    = "SLUICE_SCHEMA_REGISTRY_TOKEN"
+)
+
+// Flags are the flags that say how to reach a registry.
+type Flags struct{ given connect.Registry }
+
+// Add defines the flags on a command.
+func (f *Flags) Add(cmd *cobra.Command) {
+	flags := pflag.NewFlagSet("registry", pflag.ContinueOnError)
+	flags.SortFlags = false
+	cmd.Flags().SortFlags = false
+	flags.StringVar(&f.given.URL, "schema-registry", "", "the schema registry's `URL` (default $"+urlVariable+", else the context's, else "+defaultURL+")")
+	flags.StringVar(&f.given.User, "schema-registry-user", "", "log in to the registry as `USER`")
+	flags.StringVar(&f.given.PasswordFile, "schema-registry-password-file", "", "that user's password is the first line of `FILE` (default $"+passwordVariable+")")
+	flags.StringVar(&f.given.TokenFile, "schema-registry-token-file", "", "log in to the registry with the bearer token in `FILE` (default $"+tokenVariable+")")
+	flags.StringVar(&f.given.CA, "schema-registry-ca", "", "for the registry, trust the certificates in `FILE` (PEM) instead of the system's")
+	flags.StringVar(&f.given.Cert, "schema-registry-cert", "", "client certificate `FILE` (PEM) for the registry")
+	flags.StringVar(&f.given.Key, "schema-registry-key", "", "private key `FILE` (PEM) for --schema-registry-cert")
+	flags.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{connect.Annotation: {"true"}} })
+	cmd.Flags().AddFlagSet(flags)
+}
+
+// target selects the registry from --schema-registry, a context that the user has named, the
+// environment, the current context or the default, in this order. A context's login applies only to
+// its own URL.
+func (f *Flags) target(cluster *connect.Flags) (registry connect.Registry, source string, err error) {
+	name := cmp.Or(cluster.Context, os.Getenv("SLUICE_CONTEXT"))
+	saved, err := savedRegistry(name, cluster)
+	if err != nil {
+		return registry, "", err
+	}
+	switch environment := os.Getenv(urlVariable); {
+	case f.given.URL != "":
+		registry.URL, source = f.given.URL, "--schema-registry"
+	case saved.URL != "" && (name != "" || environment == ""):
+		registry.URL, source = saved.URL, "the context"
+	case environment != "":
+		registry.URL, source = environment, "$"+urlVariable
+	default:
+		registry.URL, source = defaultURL, connect.DefaultSource
+	}
+	if registry.URL == cmp.Or(saved.URL, defaultURL) {
+		registry, registry.URL = saved, registry.URL
+	}
+	if f.given.User != "" || f.given.TokenFile != "" {
+		registry.User, registry.TokenFile = f.given.User, f.given.TokenFile
+	}
+	registry.PasswordFile = cmp.Or(f.given.PasswordFile, registry.PasswordFile)
+	registry.CA = cmp.Or(f.given.CA, registry.CA)
+	registry.Cert = cmp.Or(f.given.Cert, registry.Cert)
+	registry.Key = cmp.Or(f.given.Key, registry.Key)
+	return registry, source, nil
+}
+
+// savedRegistry returns the registry of the named context or, unless the user has chosen other
+// brokers, of the current one.
+func savedRegistry(name string, cluster *connect.Flags) (connect.Registry, error) {
+	if name == "" && (len(cluster.Bootstrap) > 0 || os.Getenv("SLUICE_BOOTSTRAP") != "") {
+		return connect.Registry{}, nil
+	}
+	contexts, err := connect.ReadContexts()
+	if name = cmp.Or(name, contexts.Current); err != nil || name == "" {
+		return connect.Registry{}, err
+	}
+	target, err := contexts.Target(name)
+	return target.Registry, err
+}
+
+// securityOf returns the registry's settings in the form that has the readers of credential files.
+func securityOf(registry connect.Registry) (connect.Security, error) {
+	s := connect.Security{
+		TLS: true, CA: registry.CA, Cert: registry.Cert, Key: registry.Key,
+		User: registry.User, PasswordFile: registry.PasswordFile, Password: os.Getenv(passwordVariable),
+		TokenFile: registry.TokenFile, Token: strings.TrimSpace(os.Getenv(tokenVariable)),
+	}
+	switch {
+	case (s.Cert == "") != (s.Key == ""):
+		return s, exit.Usagef("give both --schema-registry-cert and --schema-registry-key")
+	case s.CA+s.Cert != "" && !strings.HasPrefix(strings.ToLower(registry.URL), "https:"):
+		return s, exit.Usagef("certificates for the schema registry need a URL with https")
+	case s.User != "" && s.TokenFile != "":
+		return s, exit.Usagef("give either --schema-registry-user or --schema-registry-token-file")
+	case s.User != "" && s.PasswordFile+s.Password == "":
+		return s, exit.Usagef("--schema-registry-user needs a password: give --schema-registry-password-file FILE, or set $%s", passwordVariable)
+	case s.User != "":
+		s.Mechanism = "PLAIN"
+	case s.TokenFile+s.Token != "":
+		s.Mechanism = "OAUTHBEARER"
+	}
+	return s, nil
+}
+
+// Registry is a client of the registry that the flags select.
+type Registry struct {
+	*schemas.Client
+	place string // the URL without a password, and where it came from
+}
+
+// Open returns a client, and sends no request. Of the cluster's flags it uses the context and the
+// timeout, but never the login: a registry is often another team's or another vendor's server.
+func (f *Flags) Open(cluster *connect.Flags) (*Registry, error) {
+	registry, source, err := f.target(cluster)
+	if err != nil {
+		return nil, err
+	}
+	security, err := securityOf(registry)
+	if err != nil {
+		return nil, err
+	}
+	tlsConfig, err := security.TLSConfig()
+	if err != nil {
+		return nil, err
+	}
+	if security.Mechanism == "PLAIN" && security.PasswordFile != "" { // read once, as it may be a pipe
+		security.Password, err = connect.ReadPasswordFile(security.PasswordFile)
+		if err != nil {
+			return nil, err
+		}
+		security.PasswordFile = ""
+	}
+	sender := &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}}
+	client, err := schemas.New(schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize})
+	if err != nil {
+		return nil, exit.Usagef("the schema registry from %s: %w", source, err)
+	}
+	address, _ := url.Parse(registry.URL) // New has checked it
+	return &Registry{client, fmt.Sprintf("%s (from %s)", address.Redacted(), source)}, nil
+}
+
+// Explain gives an error of the client its advice and exit code, and makes its text safe for a
+// terminal. nil stays nil.
+func (r *Registry) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	code, text := exit.Failed, err.Error()
+	failure, isRequest := errors.AsType[*schemas.Error](err)
+	unsent, isUnsent := errors.AsType[*url.Error](err)
+	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		text = fmt.Sprintf("cannot trust the schema registry at %s: %v; --schema-registry-ca names its authority", r.place, unsent.Err)
+	case isUnsent:
+		code = exit.Unreachable
+		text = fmt.Sprintf("cannot reach the schema registry at %s: %v\n`sluice serve --schema-registry HOST:PORT` runs one", r.place, unsent.Err)
+	case !isRequest:
+		code = exit.Code(err)
+	case schemas.IsNotFound(err):
+		code = exit.NotFound
+	case failure.Status == http.StatusUnauthorized:
+		text += "; log in with --schema-registry-user or --schema-registry-token-file"
+	case failure.Code == 0:
+		text += "; the registry's address is " + r.place
+	}
+	return exit.With(code, errors.New(cleanLines(text)))
+}
