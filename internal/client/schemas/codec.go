@@ -124,6 +124,9 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	if ref.HasGUID {
 		decoded.GUID = wire.FormatGUID(ref.GUID)
 	}
+	if decoded.Type == schema.Protobuf {
+		payload = withIndexes(e.schema, payload)
+	}
 	decoded.JSON, err = e.schema.Decode(payload)
 	if err != nil {
 		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema with %s: %w", ref, err)}
@@ -132,6 +135,18 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 		decoded.Message, err = e.schema.RecordName(payload)
 	}
 	return decoded, err
+}
+
+// withIndexes repairs a payload of the KafkaJS registry client, which writes the first message of a
+// Protobuf schema without its indexes. No message begins with byte 0, as the usual indexes do.
+func withIndexes(s schema.Schema, payload []byte) []byte {
+	if len(payload) > 0 && payload[0] == 0 || s.Validate(payload) == nil {
+		return payload
+	}
+	if repaired := append(wire.AppendIndexes(nil, []int{0}), payload...); s.Validate(repaired) == nil {
+		return repaired
+	}
+	return payload
 }
 
 func (c *Codec) lookUp(ctx context.Context, ref wire.Ref) (entry, error) {

@@ -58,6 +58,7 @@ const guid = "00000000-0000-0000-0000-000000000007"
 var canned = map[string]string{
 	"GET /schemas/ids/1":             `{"schema":"[\"null\",\"E\"]","references":[{"name":"E","subject":"a/b","version":2}]}`,
 	"GET /subjects/a%2Fb/versions/2": `{"schema":"{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}"}`,
+	"GET /schemas/ids/4":             `{"schemaType":"PROTOBUF","schema":"message A { optional int32 n = 1; }"}`,
 	"GET /schemas/ids/2":             `{"schema":"nonsense"}`,
 	"GET /schemas/guids/" + guid:     `{"schemaType":"PROTOBUF","schema":"syntax = \"proto3\"; message A {} message B { int32 n = 1; }"}`,
 }
@@ -76,6 +77,7 @@ func TestDecode(t *testing.T) {
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x02")}, fault: "does not match the schema with id 1"},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x02")}, fault: "the schema with id 2 is unusable: line 1"},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x03")}, fault: "the registry has no schema with id 3"},
+		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x04\x08\x05")}, want: Decoded{[]byte(`{"n":5}`), Origin{ID: 4, Type: "PROTOBUF", Message: "A"}}},
 		{record: kgo.Record{Value: []byte("plain")}},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x00\x00\x00\x2a")}},
 		{record: kgo.Record{Headers: byGUID}},

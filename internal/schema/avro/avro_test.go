@@ -129,6 +129,7 @@ func TestReads(t *testing.T) {
 		{"{'type':'fixed','name':'a.F','size':1}", "{'type':'fixed','name':'b.F','size':1}", nil},
 		{record("{'name':'b','aliases':['a'],'type':'int'}"), record("{'name':'a','type':'int'}"), nil},
 		{"{'type':'enum','name':'E','symbols':['A'],'default':'A'}", "{'type':'enum','name':'E','symbols':['A','B']}", nil},
+		{record("{'name':'b','aliases':['a'],'type':'int'}"), record("{'name':'a','type':'int'},{'name':'b','type':'int'}"), []string{"NAME_MISMATCH b: the field and its aliases in the new schema match both b and a in the old schema"}},
 		{list("int"), list("long"), []string{"TYPE_MISMATCH item: the type int in the new schema cannot read the type long in the old schema"}},
 		{record("{'name':'a','type':'int'}"), record(""), []string{"READER_FIELD_MISSING_DEFAULT_VALUE a: the field has no default in the new schema and is missing from the old schema"}},
 		{"{'type':'enum','name':'E','symbols':['A']}", "{'type':'enum','name':'E','symbols':['C','B']}", []string{"MISSING_ENUM_SYMBOLS top level: enum E in the new schema has no default and lacks B, C, which the old schema has"}},
@@ -215,6 +216,7 @@ func TestValidateRefusesDamage(t *testing.T) {
 	for _, c := range []struct{ schema, payload, want string }{
 		{"'int'", "0200", "bytes left: 1"},
 		{"'int'", "8080808010", "too large"},
+		{"'int'", "808080808000", "too large"},
 		{"'boolean'", "02", "0 or 1"},
 		{"'string'", "02ff", "UTF-8"},
 		{"'string'", "01", "negative"},

@@ -125,19 +125,27 @@ func (c comparer) compareSymbols(reader, writer *node) {
 	}
 }
 
-// compareField compares a field of the reader with each field of the writer that it would read.
+// compareField compares a field of the reader with the writer's field of its name or alias.
 func (c comparer) compareField(f *field, writer *node) {
 	if !c.Spend(len(f.aliases)) {
 		return
 	}
-	found := false
+	var written *field
 	for _, name := range append([]string{f.name}, f.aliases...) {
-		if position, ok := writer.positions[name]; ok {
-			found = true
-			c.compare(f.typ, writer.fields[position].typ)
+		position, found := writer.positions[name]
+		if !found {
+			continue
 		}
+		if written != nil && written != writer.fields[position] {
+			c.ReportInfo("NAME_MISMATCH", f.name, "the field and its aliases in {reader} match both %s and %s in {writer}", written.name, name)
+			return
+		}
+		written = writer.fields[position]
 	}
-	if !found && f.defaultValue == nil {
+	switch {
+	case written != nil:
+		c.compare(f.typ, written.typ)
+	case f.defaultValue == nil:
 		c.ReportInfo("READER_FIELD_MISSING_DEFAULT_VALUE", f.name, "the field has no default in {reader} and is missing from {writer}")
 	}
 }

@@ -15,6 +15,7 @@ import (
 var (
 	errTruncated = errors.New("the payload ends before the value does")
 	errVarint    = errors.New("the number is too large for its type")
+	errBlockSize = errors.New("the size of a block does not match its contents")
 	errNotUTF8   = errors.New("the string is not valid UTF-8")
 )
 
@@ -109,6 +110,16 @@ func (d *decoder) varint() (int64, error) {
 	return number, nil
 }
 
+// varint32 reads an int, which may not be padded beyond five bytes.
+func (d *decoder) varint32() (int64, error) {
+	before := len(d.rest)
+	number, err := d.varint()
+	if before-len(d.rest) > binary.MaxVarintLen32 || number != int64(int32(number)) {
+		return 0, errVarint
+	}
+	return number, err
+}
+
 func (d *decoder) take(size int64) ([]byte, error) {
 	if size < 0 {
 		return nil, fmt.Errorf("the length is negative (%d)", size)
@@ -123,7 +134,7 @@ func (d *decoder) take(size int64) ([]byte, error) {
 
 // choice reads the index of one of count symbols or branches.
 func (d *decoder) choice(n *node, count int) (int, error) {
-	index, err := d.varint()
+	index, err := d.varint32()
 	if err == nil && (index < 0 || index >= int64(count)) {
 		err = fmt.Errorf("the index is %d, but the %s has %d choices", index, n.kind, count)
 	}
@@ -143,15 +154,15 @@ func (d *decoder) boolean() error {
 }
 
 func (d *decoder) integer(n *node) error {
-	number, err := d.varint()
-	if err != nil {
+	var number int64
+	var err error
+	if n.kind == kindInt {
+		number, err = d.varint32()
+	} else {
+		number, err = d.varint()
+	}
+	if err != nil || !d.printing {
 		return err
-	}
-	if n.kind == kindInt && number != int64(int32(number)) {
-		return errVarint
-	}
-	if !d.printing {
-		return nil
 	}
 	if n.logical.layout != "" {
 		if text, ok := n.logical.formatTime(number); ok {
@@ -310,7 +321,7 @@ func (d *decoder) collection(n *node, depth int) error {
 		}
 		// A reader that skips the block trusts its size, and would see other data.
 		if left >= 0 && left != len(d.rest) {
-			return errors.New("the size of a block does not match its contents")
+			return errBlockSize
 		}
 	}
 }
@@ -329,7 +340,7 @@ func (d *decoder) blockHeader() (count int64, left int, err error) {
 	case count == math.MinInt64:
 		return 0, 0, errVarint
 	case size < 0 || size > int64(len(d.rest)):
-		return 0, 0, errTruncated
+		return 0, 0, errBlockSize
 	}
 	return -count, len(d.rest) - int(size), nil
 }

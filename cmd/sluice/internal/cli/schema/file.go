@@ -57,7 +57,8 @@ func (f *fileFlags) read(ctx context.Context, cmd *cobra.Command, c *schemas.Cli
 	case strings.TrimSpace(string(text)) == "":
 		return d, errors.New("the schema is empty")
 	}
-	d.Text = string(text)
+	// A lone CR does not end a comment, which would then hide the rest of the file.
+	d.Text = strings.ReplaceAll(string(text), "\r", "\n")
 	d.Type, err = f.typeOf(path, text)
 	if err != nil {
 		return d, err
