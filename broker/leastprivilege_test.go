@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -37,13 +38,18 @@ type leastPrivilege struct {
 	dirs    [4]string
 	cl      *kgo.Client
 	adm     *kadm.Client
+	extra   map[string]string // settings of every node
 }
 
 // withLeastPrivilege runs test, then checks that no node was denied anything or charged to a quota.
 func withLeastPrivilege(t *testing.T, test func(*leastPrivilege)) {
+	withLeastPrivilegeAnd(t, nil, test)
+}
+
+func withLeastPrivilegeAnd(t *testing.T, extra map[string]string, test func(*leastPrivilege)) {
 	synctest.Test(t, func(t *testing.T) {
 		core, logs := observer.New(zap.ErrorLevel)
-		c := &leastPrivilege{T: t, network: new(memnet.Network), log: zap.New(core)}
+		c := &leastPrivilege{T: t, network: new(memnet.Network), log: zap.New(core), extra: extra}
 		c.start(0)
 		grant := acl.Binding{
 			Type: acl.Cluster, Pattern: acl.Literal, Name: acl.ClusterName,
@@ -98,6 +104,7 @@ func (c *leastPrivilege) start(id int) {
 		"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", "share.coordinator.state.topic.num.partitions": "3",
 		"errors.deadletterqueue.auto.create.topics.enable": "true", "log.message.timestamp.type": "LogAppendTime",
 	}
+	maps.Copy(settings, c.extra)
 	if id == 0 {
 		settings["process.roles"], settings["listeners"] = "controller", "CONTROLLER://localhost:1000"
 	}

@@ -258,6 +258,9 @@ func TestTiered_TurningItOff(t *testing.T) {
 				l.Errorf("%s: %v", invalid, err)
 			}
 		}
+		if _, err := l.adm.DeleteTopic(l.ctx, "__remote_log_metadata"); !errors.Is(err, kerr.PolicyViolation) {
+			l.Errorf("deleting the metadata topic: %v", err)
+		}
 		l.ok(l.alter("remote.log.copy.disable=true local.retention.ms=-2"))
 		l.write(30)
 		l.idle()

@@ -35,7 +35,7 @@ type Stats struct {
 }
 
 type counts struct {
-	uploads, uploadedBytes, uploadErrors, deletions, deleteErrors atomic.Int64
+	uploads, uploadedBytes, uploadErrors, deletions, deleteErrors, createErrors atomic.Int64
 }
 
 // Stats returns the present counts.

@@ -273,7 +273,12 @@ func (s *Service) catalogLoaded() {
 }
 
 func (s *Service) createTopic() {
-	_ = s.o.CreateTopic(s.ctx) // it logs the cause, and Tick tries again
+	ctx, cancel := s.withTimeout(s.ctx)
+	defer cancel()
+	err := s.o.CreateTopic(ctx)
+	if err != nil && s.ctx.Err() == nil && s.counts.createErrors.Add(1)%logEveryFailures == 1 {
+		s.o.Log.Warn("failed to create "+catalog.Topic+"; will retry", zap.Error(err))
+	}
 }
 
 // reviewAll reviews the partitions that are tiered or have remote segments, and forgets the others.

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -47,6 +49,9 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 				answered["id "+string(w.id[:])] = true
 				rejected = m.checkDeletionByID(w.id, idents, &out)
 			}
+			if rejected == nil && *out.Topic == remoteLogMetadataTopic {
+				rejected = m.checkNoneTiered()
+			}
 			if rejected == nil {
 				t, _ := m.next.topics.get(*out.Topic)
 				rejected = quota.charge(len(t.Partitions))
@@ -63,6 +68,19 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 		}
 		return Result{Records: records, Response: resp}, nil
 	}
+}
+
+// remoteLogMetadataTopic lists the remote segments of all tiered topics.
+const remoteLogMetadataTopic = "__remote_log_metadata"
+
+// checkNoneTiered rejects the deletion of remoteLogMetadataTopic while it is needed. Kafka allows it.
+func (m *Machine) checkNoneTiered() *Error {
+	for key, configs := range m.next.configs.all() {
+		if r := key.resource(); r.Type == TopicResource && strings.EqualFold(strings.TrimSpace(configs["remote.storage.enable"]), "true") {
+			return reject(kerr.PolicyViolation, "The remote records of topic %s could not be read without %s.", r.Name, remoteLogMetadataTopic)
+		}
+	}
+	return nil
 }
 
 // A deletion is one topic of a DeleteTopics request.

@@ -8,9 +8,6 @@ import (
 	"sluice/protocol/logrecord"
 )
 
-// remoteLogMetadataTopic outlives a reset, because its records say which remote objects to delete.
-const remoteLogMetadataTopic = "__remote_log_metadata"
-
 // Reset deletes all topics, including internal ones, and all dynamic configs, ACLs, credentials,
 // quotas and tokens. It keeps nodes, features and the producer id counter, so that no id is reused.
 // It is specific to Sluice and has no response.
@@ -18,7 +15,7 @@ func Reset() Op {
 	return func(m *Machine, _ int64) (Result, error) {
 		var records []logrecord.ClusterRecord
 		for _, t := range m.next.topics.all() {
-			if t.Name != remoteLogMetadataTopic {
+			if t.Name != remoteLogMetadataTopic { // its records say which remote objects to delete
 				records = append(records, &logrecord.RemoveTopicRecord{TopicID: t.ID}) // also deletes its configs
 			}
 		}

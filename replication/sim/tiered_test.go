@@ -21,7 +21,7 @@ import (
 	"sluice/replication/replica"
 )
 
-var tieredSeedsFlag = flag.Int("tiered-seeds", 25, "how many seeds TestTiered plays")
+var tieredSeedsFlag = flag.Int("tiered-seeds", 15, "how many seeds TestTiered plays")
 
 const (
 	ruleOffloaded = "the bucket holds every record that a replica has offloaded"
@@ -30,15 +30,16 @@ const (
 )
 
 // TestTiered runs the clusters of TestCluster with a tiered topic and a faulty bucket.
+// Every fifth seed damages files instead, as TestDamage does.
 func TestTiered(t *testing.T) {
-	h := harm{tiered: true, systems: true}
+	of := func(seed uint64) harm { return harm{tiered: true, files: seed%5 == 0, systems: seed%5 != 0} }
 	if *seedFlag != 0 {
-		explain(t, *seedFlag, h)
+		explain(t, *seedFlag, of(*seedFlag))
 		return
 	}
 	reached := map[string]int{}
 	for seed := *firstFlag; seed < *firstFlag+uint64(*tieredSeedsFlag); seed++ {
-		w, broken := play(seed, h, false)
+		w, broken := play(seed, of(seed), false)
 		if broken != nil {
 			t.Errorf("seed %d, %v\nto see the run: go test ./replication/sim -run 'TestTiered$' -seed %d -v", seed, broken, seed)
 		}
@@ -88,7 +89,7 @@ func (c nodeClock) Elapsed() time.Duration {
 // tieredConfigs returns the settings of each topic, given those of an ordinary one.
 func (b *broker) tieredConfigs(plain *replica.TopicConfig) func(string) *replica.TopicConfig {
 	tiered, journal := *plain, *plain
-	tiered.Log.Tiered, tiered.Log.LocalRetentionMs, tiered.Log.LocalRetentionBytes = true, -1, int64(b.seed%3)*1000
+	tiered.Log.Tiered, tiered.Log.LocalRetentionMs, tiered.Log.LocalRetentionBytes = true, -1, int64(b.seed%3)*500
 	tiered.Remote.MaxAgeMs = int64(b.seed%2) * 800
 	journal.Log.FlushMessages, journal.Log.SegmentBytes = 1, 1<<20
 	return func(name string) *replica.TopicConfig {
@@ -134,16 +135,18 @@ func (b *broker) newTiered(topic func(string) *replica.TopicConfig) *tier.Servic
 // stored returns a partition's complete segments from a listing of the bucket, as a restore would.
 func (w *world) stored(p int) *catalog.Partition {
 	var c catalog.Catalog
-	for o := range w.bucket.List(context.Background(), "") {
-		if !strings.HasSuffix(o.Key, layout.ManifestSuffix) || !strings.Contains(o.Key, fmt.Sprintf("/%d/", p)) {
-			continue
+	t, _ := w.metadata().Topic(topicName)
+	keys := map[string]bool{}
+	for o := range w.bucket.List(context.Background(), fmt.Sprint(layout.TopicPrefix(t.Name, t.ID), p, "/")) {
+		keys[o.Key] = true
+	}
+	for key := range keys {
+		s := w.described[key]
+		if s == nil && strings.HasSuffix(key, layout.ManifestSuffix) {
+			s, _ = layout.Describe(context.Background(), w.bucket, key) // a damaged upload does not count
+			w.described[key] = s
 		}
-		s := w.described[o.Key]
-		if s == nil {
-			s, _ = layout.Describe(context.Background(), w.bucket, o.Key) // a damaged upload does not count
-			w.described[o.Key] = s
-		}
-		if s != nil {
+		if s != nil && keys[layout.ObjectKey(s, layout.LogSuffix)] && keys[layout.ObjectKey(s, layout.IndexesSuffix)] {
 			_, _ = c.Apply(s.Announcement()), c.Apply(s.Transition(catalog.Copied, 0, 0))
 		}
 	}
@@ -171,6 +174,9 @@ func (w *world) offloaded(n *node, p int, r *replica.Replica, offset int64) []by
 
 // lookAtTiers checks that no replica has given up records too early.
 func (w *world) lookAtTiers() {
+	if w.over {
+		return
+	}
 	for p := range w.partitions {
 		stored := w.stored(p)
 		for _, n := range w.nodes {

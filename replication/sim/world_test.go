@@ -190,9 +190,11 @@ func (w *world) boot() {
 func (w *world) live() {
 	if w.harm.tiered {
 		w.startBucket()
-		w.every(100, w.lookAtTiers)
 	}
 	w.boot()
+	if w.harm.tiered {
+		w.every(100, w.lookAtTiers)
+	}
 	w.links.loss, w.links.twice = w.loss, w.twice
 	for id := range w.producers {
 		w.startProducer(id + 1)

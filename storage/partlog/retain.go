@@ -206,6 +206,13 @@ func (l *Log) discardOldestLocked(s *segment.Segment) error {
 		}
 		return err
 	}
+	if l.config.Load().Tiered {
+		// Until the deletion is durable, this snapshot may be all that remains of the offloaded records.
+		if err := l.syncDirLocked(); err != nil {
+			l.outdated = true
+			return err
+		}
+	}
 	// Open removes a snapshot that is left below the log start offset.
 	if err := l.discardSnapshotLocked(s.BaseOffset()); err != nil && !vfs.Passing(err) {
 		l.outdated = true

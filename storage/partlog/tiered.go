@@ -137,11 +137,14 @@ func (l *Log) offloadLocked(c *Config, highWatermark int64, full bool) (deleted 
 		return 0, nil
 	}
 	// The deleted records can no longer rebuild the producer state and the leader epochs, so those
-	// must be durable first. The recovery point vouches for the epochs.
-	base := segments[n].BaseOffset()
-	err = l.snapshots.Sync([]int64{base})
+	// must be durable first, wherever a crash stops the deletion. The recovery point vouches for the epochs.
+	var bases []int64
+	for _, s := range segments[1 : n+1] {
+		bases = append(bases, s.BaseOffset())
+	}
+	err = l.snapshots.Sync(bases)
 	if err == nil {
-		err = l.saveStartsLocked(starts{l.logStart.Load(), max(base, l.start.Load())})
+		err = l.saveStartsLocked(starts{l.logStart.Load(), max(segments[n].BaseOffset(), l.start.Load())})
 	}
 	if vfs.Passing(err) && !vfs.SyncFailed(err) {
 		return 0, nil // the next call tries again
@@ -221,7 +224,7 @@ func (l *Log) StartAfter(h Head) error {
 	if err := producers.Load(h.Producers, h.EndOffset, l.nowMs, l.expirationMs.Load()); err != nil {
 		return err
 	}
-	l.noteTruncationLocked(h.StartOffset)
+	l.noteTruncationLocked(h.EndOffset)
 	l.truncations.Add(1)
 	defer l.truncations.Add(1)
 	if err := l.startAfterLocked(h, &producers); err != nil {

@@ -11,11 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/backend"
+	"sluice/internal/kafkaerr"
 	"sluice/internal/objstore"
 	"sluice/internal/tier"
 	"sluice/internal/tier/catalog"
@@ -41,18 +44,29 @@ func (n *Node) openTiered(ctx context.Context) error {
 	if closer, ok := store.(io.Closer); ok {
 		n.closers = append(n.closers, closer.Close)
 	}
-	creator := autocreate.Creator{
-		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
-		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
-	}
 	n.tiered = tier.New(tier.Options{
 		NodeID: n.nodeID(), ClusterID: n.clusterID, Store: store, Replicas: n.replicas, Image: n.controller.Image,
 		Config: n.settings.Tiered, Topic: n.settings.ReplicaTopic, Request: n.newBrokers("tiered-storage").Request,
-		CreateTopic: func(ctx context.Context) error { return creator.CreateInternal(ctx, catalog.Topic) },
-		KeepObjects: n.options.Test.KeepObjects, Clock: n.clock, Random: cryptorand.Reader, Log: n.log.Named("tiered"),
+		CreateTopic: n.createRemoteLogMetadata, KeepObjects: n.options.Test.KeepObjects, Clock: n.clock, Random: cryptorand.Reader, Log: n.log.Named("tiered"),
 	})
 	n.closers = append(n.closers, n.closeTiered)
 	return n.checkStoreOwner(ctx, store)
+}
+
+func (n *Node) createRemoteLogMetadata(ctx context.Context) error {
+	creator := autocreate.Creator{Config: n.settings.Broker, Controller: clusterController{n.controller}, Uptime: n.clients.handlers.Uptime}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = append(request.Topics, creator.NewTopic(catalog.Topic))
+	response, err := n.channel.Request(ctx, request)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.(*kmsg.CreateTopicsResponse).Topics {
+		if t.ErrorCode != kerr.TopicAlreadyExists.Code {
+			err = kafkaerr.FromResponse(t.ErrorCode, t.ErrorMessage)
+		}
+	}
+	return err
 }
 
 func (n *Node) checkStoreOwner(ctx context.Context, store objstore.Store) (err error) {

@@ -82,7 +82,7 @@ func (r *logReader) fill(offset int64) error {
 	defer slice.Close()
 	r.end = slice.LogEndOffset
 	r.aborted = nil
-	if r.query.Isolation == partition.ReadCommitted && r.replica.HasAborted(offset) {
+	if r.query.Isolation == partition.ReadCommitted && (slice.Remote() != nil || r.replica.HasAborted(offset)) {
 		r.aborted, err = abortedIn(r.replica, &slice, offset)
 		if err != nil {
 			return err

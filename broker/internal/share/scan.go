@@ -62,7 +62,7 @@ func (x batchIndex) narrow(s *partlog.Slice, first, last int64) {
 // scan reads batch headers up to the last wanted offset and marks the batches to skip.
 func (p *sharePartition) scan(s *partlog.Slice, wanted delivery.Range, committed bool) (x batchIndex, err error) {
 	var aborted abortedTransactions
-	if committed && p.replica.HasAborted(wanted.First) {
+	if committed && (s.Remote() != nil || p.replica.HasAborted(wanted.First)) {
 		aborted, err = abortedIn(p.replica, s, wanted.First)
 		if err != nil {
 			return x, err

@@ -1,7 +1,6 @@
 package layout
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -104,12 +103,14 @@ func (x *Index) parse(object []byte, ranges indexRanges) (State, error) {
 		return State{}, damagedf("%v", err)
 	}
 	var producers producer.Table
-	if err := producers.Load(snapshot, x.Segment.EndOffset, 0, math.MaxInt64); err != nil {
-		return State{}, damagedf("%v", err)
+	if len(snapshot) > 0 { // without one, StableTo stays 0: any transaction may be open
+		if err := producers.Load(snapshot, x.Segment.EndOffset, 0, math.MaxInt64); err != nil {
+			return State{}, damagedf("%v", err)
+		}
+		x.StableTo = producers.LastStableOffset(x.Segment.EndOffset)
 	}
-	x.StableTo = producers.LastStableOffset(x.Segment.EndOffset)
 	history, err := parseHistory(epochs)
-	return State{History: history, Producers: bytes.Clone(snapshot)}, err
+	return State{History: history, Producers: producers.Append(nil)}, err
 }
 
 // blocksOf divides a segment at entries of its offset index.

@@ -1,7 +1,8 @@
 // Package layout reads and writes remote segments in the layout of Aiven's tiered storage plugin, and
 // marks a store as one cluster's. docs/reference/formats/tiered.md describes the objects.
 //
-// A segment's manifest is written last and deleted first, so a segment that has one is complete.
+// A segment's manifest is written last and deleted first, so a segment that has one is complete, unless a
+// request of an abandoned upload arrived late.
 // Every error of a stored object is an *ObjectError. The functions are safe for concurrent use.
 package layout
 

@@ -87,6 +87,7 @@ type entry struct {
 func (r *Reader) get(t replica.Tiered, it item, bytes int64, d download) (content, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	bytes = r.charge(bytes)
 	e := r.entries[it]
 	if e != nil && e.err != nil && r.o.Clock.Elapsed()-e.failedAt >= retryAfter {
 		r.evictLocked(e)
@@ -119,12 +120,19 @@ func (r *Reader) prefetch(it item, bytes int64, d download) (content, bool) {
 	if e := r.entries[it]; e != nil {
 		return e.content, true
 	}
+	bytes = max(bytes, smallBytes)
 	// Prefetched blocks must not evict each other before they are read.
-	if !r.admitsLocked(bytes, 2) || r.unreadBytes+r.pendingBytes+bytes > r.o.Limits().CacheBytes/2 {
+	if bytes > r.charge(bytes) || !r.admitsLocked(bytes, 2) || r.unreadBytes+r.pendingBytes+bytes > r.o.Limits().CacheBytes/2 {
 		return content{}, false
 	}
 	r.startLocked(it, bytes, d)
 	return content{}, true
+}
+
+// charge returns what an item counts for. A huge batch counts for less than it holds: otherwise it and
+// its index would evict each other, and it could never be read.
+func (r *Reader) charge(bytes int64) int64 {
+	return max(min(bytes, r.o.Limits().CacheBytes/4), smallBytes)
 }
 
 // admitsLocked reports whether another download fits into a fraction of the limits. Downloads take at
@@ -185,7 +193,7 @@ func (r *Reader) finish(e *entry, c content, bytes int64, err error) []*signal {
 	r.changed = newSignal()
 	r.pending--
 	r.pendingBytes -= e.bytes
-	*e = entry{item: e.item, wanted: e.wanted, content: c, bytes: max(bytes, smallBytes)}
+	*e = entry{item: e.item, wanted: e.wanted, content: c, bytes: r.charge(bytes)}
 	e.use = r.recent.PushFront(e)
 	r.stats.CachedBytes += e.bytes
 	if !e.wanted {
@@ -198,7 +206,6 @@ func (r *Reader) finish(e *entry, c content, bytes int64, err error) []*signal {
 	} else {
 		r.stats.DownloadedBytes += bytes
 	}
-	// The newest entry stays even if it alone exceeds the limit, or its batch could never be read.
 	for limit := r.o.Limits().CacheBytes; r.stats.CachedBytes+r.pendingBytes > limit && r.recent.Len() > 1; {
 		r.evictLocked(r.recent.Back().Value.(*entry))
 	}
