@@ -399,6 +399,7 @@ bench-queues: build ## the queue benchmarks that match BENCH
 full-schemas: build ## the schema registry's model, its history under kills, and real clients
 	go test -count=1 ./broker/internal/registry/catalog -run TestModel -rapid.checks 5000 -rapid.steps 60
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestSchemasUnderFaults -v -args -rounds 12
+	$(COMPAT) go test -count=1 -timeout 30m ./schemas
 
 .PHONY: bench-schemas
 bench-schemas: build ## the schema registry's benchmarks that match BENCH

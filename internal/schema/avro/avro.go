@@ -3,7 +3,8 @@
 //
 // Decode prints Avro's JSON encoding, made readable in two ways: a union of null and one other type
 // has no wrapper object, and a decimal, date, time, timestamp or UUID appears as such. Encode accepts
-// that form and the specification's.
+// that form and the specification's. Both are our own so that their work has a budget (see
+// docs/develop/decisions/0018-schema-payloads-have-a-budget.md).
 package avro
 
 import (

@@ -3,7 +3,8 @@
 // annotation and is not checked.
 //
 // The validator is our own because it runs on the broker's produce path. A schema of a few lines can
-// make validation exponential, and no library lets its caller bound the work.
+// make validation exponential, and the usual library cannot be stopped (see
+// docs/develop/decisions/0018-schema-payloads-have-a-budget.md).
 package jsonschema
 
 import (
