@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/groups"
+	"sluice/internal/clock"
 )
 
 // describedGroup is the output of `sluice group describe` for one group.
@@ -23,6 +26,15 @@ type describedGroup struct {
 	TotalLag    int64            `json:"totalLag"`
 	Members     []groupMember    `json:"members"`
 	Partitions  []groupPartition `json:"partitions"`
+	Diagnosis   groupDiagnosis   `json:"diagnosis"`
+}
+
+// groupDiagnosis has rates and an estimate only after --observe.
+type groupDiagnosis struct {
+	Causes            []groups.Cause `json:"causes"`
+	ProducedPerSecond *float64       `json:"producedPerSecond,omitempty"`
+	ConsumedPerSecond *float64       `json:"consumedPerSecond,omitempty"`
+	CatchUpMs         int64          `json:"catchUpMs,omitempty"`
 }
 
 type groupMember struct {
@@ -47,16 +59,28 @@ type groupPartition struct {
 func newDescribeCommand() *cobra.Command {
 	var f connect.Flags
 	var format output.Format
+	var period time.Duration
 	cmd := &cobra.Command{
 		Use:   "describe GROUP...",
 		Short: "Show members, committed offsets and lag of groups",
 		Long: `Show members, committed offsets and lag of groups. LAG is how many records are between the committed offset and the end
-of the partition. For a share group, COMMITTED is the first unfinished offset, and LAG leaves out finished records.`,
+of the partition. For a share group, COMMITTED is the first unfinished offset, and LAG leaves out finished records.
+
+If a group is behind, the command says why. With --observe it looks twice, and can then also find stuck
+partitions, compare the group's rate with the producers' and estimate the time to catch up.`,
 		Example: `  sluice group describe readers
+  sluice group describe readers --observe 15s
   sluice group describe readers -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: complete.Groups(&f),
 		RunE: func(cmd *cobra.Command, ids []string) error {
+			if period != 0 && period < groups.MinPeriod {
+				return exit.Usagef("--observe %s: want at least %s, because consumers commit only every few seconds", period, groups.MinPeriod)
+			}
+			earlier, err := observe(cmd, &f, ids, period)
+			if err != nil {
+				return err
+			}
 			c, ctx, done, err := connect.ForCommand(cmd, &f)
 			if err != nil {
 				return err
@@ -65,7 +89,7 @@ of the partition. For a share group, COMMITTED is the first unfinished offset, a
 			described := []describedGroup{}
 			var errs []error
 			for _, group := range ids {
-				d, err := describeGroup(ctx, c, group)
+				d, err := describeGroup(ctx, c, group, earlier[group])
 				if err != nil {
 					errs = append(errs, err)
 					continue
@@ -85,12 +109,57 @@ of the partition. For a share group, COMMITTED is the first unfinished offset, a
 			}), errors.Join(errs...))
 		},
 	}
+	cmd.Flags().DurationVar(&period, "observe", 0, "watch the groups for `DURATION`, to measure their progress")
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
 }
 
-func describeGroup(ctx context.Context, c *connect.Client, id string) (describedGroup, error) {
+// sighting is an earlier description of a group, with its lag.
+type sighting struct {
+	group *groups.Group
+	at    time.Time
+}
+
+// observe describes the groups and then waits for the period, if there is one. It leaves a group's
+// error for the second description to report.
+func observe(cmd *cobra.Command, f *connect.Flags, ids []string, period time.Duration) (map[string]*sighting, error) {
+	seen := map[string]*sighting{}
+	if period == 0 {
+		return seen, nil
+	}
+	c, ctx, done, err := connect.ForCommand(cmd, f)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	for _, id := range ids {
+		if g, err := findGroup(ctx, c, id); err == nil {
+			g.ReadLag(ctx, c.Client)
+			seen[id] = &sighting{g, time.Now()}
+		}
+	}
+	if len(seen) == 0 {
+		return seen, nil
+	}
+	return seen, clock.Sleep(cmd.Context(), clock.System(), period)
+}
+
+func diagnose(ctx context.Context, c *connect.Client, g *groups.Group, earlier *sighting) groupDiagnosis {
+	evidence := g.ReadEvidence(ctx, c.Client)
+	if earlier != nil {
+		evidence.CompareWith(earlier.group, time.Since(earlier.at))
+	}
+	d := g.Diagnose(evidence)
+	shown := groupDiagnosis{Causes: append([]groups.Cause{}, d.Causes...), CatchUpMs: d.CatchUp.Milliseconds()}
+	if d.Rates != nil {
+		shown.ProducedPerSecond = &d.Rates.Produced
+		shown.ConsumedPerSecond = &d.Rates.Consumed
+	}
+	return shown
+}
+
+func describeGroup(ctx context.Context, c *connect.Client, id string, earlier *sighting) (describedGroup, error) {
 	g, err := findGroup(ctx, c, id)
 	if err != nil {
 		return describedGroup{}, err
@@ -98,7 +167,7 @@ func describeGroup(ctx context.Context, c *connect.Client, id string) (described
 	g.ReadLag(ctx, c.Client)
 	d := describedGroup{
 		Group: id, State: g.State, Protocol: g.Assignor, Coordinator: g.Coordinator.NodeID, TotalLag: max(g.Lag(), 0),
-		Members: []groupMember{}, Partitions: []groupPartition{},
+		Members: []groupMember{}, Partitions: []groupPartition{}, Diagnosis: diagnose(ctx, c, g, earlier),
 	}
 	for _, m := range g.Members {
 		d.Members = append(d.Members, groupMember{m.ID, m.InstanceID, m.ClientID, m.Host, m.Assigned()})
@@ -136,5 +205,11 @@ func (d describedGroup) write(w io.Writer) error {
 	for _, p := range d.Partitions {
 		table.Row(p.Topic, p.Partition, output.OrNone(p.Committed), output.OrNone(p.End), output.OrNone(p.Lag), p.ClientID, p.Error)
 	}
-	return table.Write(w)
+	if err := table.Write(w); err != nil {
+		return err
+	}
+	for _, cause := range d.Diagnosis.Causes {
+		fmt.Fprintf(w, "\n%s\n  %s\n", output.Clean(cause.Problem), output.Clean(cause.Advice))
+	}
+	return nil
 }
