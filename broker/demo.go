@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -15,17 +16,21 @@ type Demo struct {
 	clients *demo.Demo
 }
 
-// StartDemo is StartCluster for a Demo. It implies c.Dev and c.Ephemeral.
+// StartDemo is StartCluster for a Demo. It implies c.Dev, c.Ephemeral and a schema registry, by
+// default on free ports.
 func StartDemo(ctx context.Context, c Config) (*Demo, error) {
 	overrides := demo.BrokerConfigs()
 	maps.Copy(overrides, c.Overrides)
 	c.Dev, c.Ephemeral, c.Overrides, c.demo = true, true, overrides, demo.New()
+	if c.Overrides["sluice.schema.registry.address"] == "" {
+		c.SchemaRegistry = cmp.Or(c.SchemaRegistry, "localhost:0")
+	}
 	cluster, err := StartCluster(ctx, c, 3)
 	if err != nil {
 		return nil, err
 	}
 	d := &Demo{cluster, c.demo}
-	if err := d.clients.Start(ctx, cluster.Addresses(), c.dial()); err != nil {
+	if err := d.clients.Start(ctx, cluster.Addresses(), cluster.Nodes()[0].SchemaRegistryURL(), c.dial()); err != nil {
 		return nil, errors.Join(err, d.Stop(ctx))
 	}
 	return d, nil

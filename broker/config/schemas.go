@@ -16,6 +16,11 @@ func (b *Broker) SchemaRegistryListenerName() string {
 	return b.values.text("sluice.schema.registry.listener.name")
 }
 
+// ConsoleSchemaRegistry returns sluice.console.schema.registry.url and its user.info.
+func (b *Broker) ConsoleSchemaRegistry() (url, userInfo string) {
+	return b.values.text("sluice.console.schema.registry.url"), b.values.get("sluice.console.schema.registry.user.info", Password).text
+}
+
 // SchemaValidation says how the broker checks a topic's records against the schema registry.
 type SchemaValidation struct{ Key, Value SchemaRule }
 

@@ -9,6 +9,10 @@ var schemaBrokerRows = []Row{
 		Doc: "The HOST:PORT on which a broker serves the schema registry; if unset, it does not."},
 	{Name: "sluice.schema.registry.listener.name", Type: String, NoDefault: true, Internal: true,
 		Doc: "The listener whose certificate and logins the schema registry uses; if unset, the first client listener that authenticates."},
+	{Name: "sluice.console.schema.registry.url", Type: String, NoDefault: true, Internal: true,
+		Doc: "The http or https URL of an external schema registry for the console; if unset, it uses the node's own."},
+	{Name: "sluice.console.schema.registry.user.info", Type: Password, NoDefault: true, Internal: true,
+		Doc: "The USER:PASSWORD with which the console logs in to that registry."},
 }
 
 var schemaTopicRows = append(schemaRuleRows("key"), schemaRuleRows("value")...)

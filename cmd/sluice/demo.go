@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
 )
+
+// demoRegistryPort is the usual port of a schema registry.
+const demoRegistryPort = 8081
 
 func newDemoCommand() *cobra.Command {
 	f := serveFlags{profile: "dev", ephemeral: true, nodes: 3, logFormat: "console"}
@@ -27,6 +31,9 @@ can connect too. Nothing is written to disk.`,
 				return exit.Usagef("the demo needs the console: give --admin a HOST:PORT")
 			}
 			f.adminSet = cmd.Flag("admin").Changed
+			if !cmd.Flag("schema-registry").Changed && !portsAreFree(demoRegistryPort, f.nodes) {
+				f.registry = "localhost:0"
+			}
 			return runDemo(cmd.Context(), f, cmd.OutOrStdout())
 		},
 	}
@@ -34,8 +41,22 @@ can connect too. Nothing is written to disk.`,
 	flags.SortFlags = false
 	flags.StringVar(&f.listen, "listen", "localhost:9092", "serve clients on `HOST:PORT` and the next two ports")
 	flags.StringVar(&f.admin, "admin", "localhost:9644", "serve the console on `HOST:PORT` and the next two ports")
+	flags.StringVar(&f.registry, "schema-registry", fmt.Sprint("localhost:", demoRegistryPort),
+		"serve the schema registry on `HOST:PORT` and the next two ports; by default on free ones if those are taken")
 	flags.StringVar(&f.logLevel, "log-level", "error", "log `LEVEL`: debug, info, warn or error")
 	return cmd
+}
+
+// portsAreFree reports whether count consecutive ports can be bound on localhost.
+func portsAreFree(first, count int) bool {
+	for port := first; port < first+count; port++ {
+		listener, err := net.Listen("tcp", fmt.Sprint("localhost:", port))
+		if err != nil {
+			return false
+		}
+		_ = listener.Close() // nothing has connected
+	}
+	return true
 }
 
 func runDemo(ctx context.Context, f serveFlags, out io.Writer) error {
@@ -57,8 +78,8 @@ func runDemo(ctx context.Context, f serveFlags, out io.Writer) error {
 		}
 		return err
 	}
-	fmt.Fprintf(out, "Console      http://%[1]s/\nGuided tour  http://%[1]s/#/tour\nKafka        %[2]s\n\nPress Ctrl-C to stop.\n",
-		demo.Nodes()[0].AdminAddress(), demo.Addresses()[0])
+	fmt.Fprintf(out, "Console      http://%[1]s/\nGuided tour  http://%[1]s/#/tour\nKafka        %[2]s\nSchemas      %[3]s\n\nPress Ctrl-C to stop.\n",
+		demo.Nodes()[0].AdminAddress(), demo.Addresses()[0], demo.Nodes()[0].SchemaRegistryURL())
 	select {
 	case <-interrupted.Done():
 	case <-demo.Failed():

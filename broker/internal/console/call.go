@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/console/readable"
 	"sluice/broker/internal/peer/localclient"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/web/guard"
@@ -25,6 +26,9 @@ type call struct {
 	client  *kgo.Client
 	admin   *kadm.Client
 	home    *kgo.Broker // this node or, on a controller, any broker
+
+	registry      *Registry        // nil if there is none
+	schemaDecoder readable.Decoder // set by the first call of decoder that needs it
 
 	*shared
 	// patient makes questions wait for every broker. It must not change while one is asked.
@@ -53,6 +57,10 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	}
 	if len(call.brokers) == 0 {
 		return errors.New("no broker is running")
+	}
+	call.registry, err = c.Registry(caller)
+	if err != nil {
+		return err
 	}
 	connected, disconnect := context.WithCancel(context.WithoutCancel(ctx))
 	defer func() {

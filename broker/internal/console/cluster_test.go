@@ -49,6 +49,9 @@ func withCluster(t *testing.T, settings map[string]string, test func(cluster)) {
 			overrides["process.roles"], overrides["listeners"] = "controller", "CONTROLLER://localhost:1000"
 		}
 		maps.Copy(overrides, settings)
+		if id == 0 {
+			delete(overrides, "sluice.schema.registry.address")
+		}
 		configs[id] = broker.Config{Dev: true, Overrides: overrides, ClusterID: "MkU3OEVBNTcwNTJENDM2Qg"}
 	}
 	withNodes(t, configs, test)

@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
 	"sluice/replication/metadata"
 )
@@ -44,6 +45,8 @@ type Console struct {
 	Version string
 	// Node returns a running node. It is called for each request.
 	Node func() (Node, error)
+	// Registry returns the schema registry for a request's caller, or nil if there is none.
+	Registry func(guard.Caller) (*Registry, error)
 	// Controls and Tour report whether the test controls and the guided tour are available.
 	Controls, Tour bool
 
@@ -77,8 +80,18 @@ type settings struct {
 	Tour     bool   `json:"tour"`
 	// ManagedTopics lets a page leave out the actions that the routes would refuse.
 	ManagedTopics []string `json:"managed_topics"`
+	Registry      string   `json:"registry" doc:"built-in, external, or empty if there is none."`
 }
 
-func (c Console) settings(context.Context, route.Empty) (settings, error) {
-	return settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour, ManagedTopics: managedTopics()}, nil
+func (c Console) settings(ctx context.Context, _ route.Empty) (settings, error) {
+	s := settings{Version: c.Version, Access: c.Level, Controls: c.Controls, Tour: c.Tour, ManagedTopics: managedTopics()}
+	registry, err := c.Registry(guard.CallerOf(ctx))
+	switch {
+	case registry == nil:
+	case registry.External:
+		s.Registry = "external"
+	default:
+		s.Registry = "built-in"
+	}
+	return s, err
 }

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/internal/web"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/queue"
+	"sluice/internal/client/schemas"
 )
 
 // statusOfError lists the Kafka errors that withStatus does not classify by rule.
@@ -28,6 +29,12 @@ var statusOfError = map[int16]int{
 
 // withStatus gives a Kafka error the matching HTTP status.
 func withStatus(err error) error {
+	if errors.As(err, new(*schemas.IncompatibleError)) {
+		return web.Errorf(http.StatusConflict, "%w", err)
+	}
+	if failed, ok := errors.AsType[*schemas.Error](err); ok {
+		return withRegistryStatus(err, failed)
+	}
 	kafka, ok := errors.AsType[*kerr.Error](err)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(*kgo.ErrFirstReadEOF)):

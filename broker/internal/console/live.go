@@ -121,10 +121,10 @@ func (c *call) liveTopics(q liveQuery, readers []*groups.Group) ([]kmsg.Metadata
 			records[flow.Topic] += int64(flow.Records)
 		}
 	}
-	lags := map[string]int64{}
+	lags := map[string]int64{} // plus one, so that a topic with readers precedes one without
 	for _, g := range c.summarizeGroups(readers, nil).Groups {
 		for _, t := range g.Topics {
-			lags[t.Topic] = max(lags[t.Topic], t.Lag)
+			lags[t.Topic] = max(lags[t.Topic], t.Lag+1)
 		}
 	}
 	slices.SortStableFunc(topics, func(left, right kmsg.MetadataResponseTopic) int {

@@ -44,7 +44,7 @@ type matcher struct {
 	filter  *recordfilter.Expression
 	columns []*recordfilter.Expression
 
-	problem   string // the first failure of the filter on a record, which was skipped
+	problem   string // the first reason why a record may have been missed
 	expensive int    // evaluations that have exhausted their budget
 }
 
@@ -101,8 +101,11 @@ func (m *matcher) matches(r *kgo.Record) bool {
 	if len(m.text) == 0 && m.filter == nil {
 		return true
 	}
-	shown := m.decoder.View(r).Shown
-	return (len(m.text) == 0 || m.contains(shown)) && (m.filter == nil || m.passes(shown))
+	view := m.decoder.View(r)
+	if d := view.Value; d != nil && d.Err != nil && !d.Doubtful && m.problem == "" {
+		m.problem = fmt.Sprintf("Searched the bytes of values that could not be decoded, such as offset %d of partition %d: %.200v", r.Offset, r.Partition, d.Err)
+	}
+	return (len(m.text) == 0 || m.contains(view.Shown)) && (m.filter == nil || m.passes(view.Shown))
 }
 
 func (m *matcher) contains(r *kgo.Record) bool {

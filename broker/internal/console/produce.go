@@ -1,12 +1,14 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client/queue"
+	"sluice/internal/client/schemas"
 )
 
 type production struct {
@@ -14,6 +16,8 @@ type production struct {
 	Partition *int32 `json:"partition,omitempty" doc:"By default the key decides, as in the Java client."`
 	Queue     string `json:"queue,omitempty" doc:"Of the queues on the topic, only this one takes the record, as after a redrive."`
 	recordContent
+	KeySchema   *schemaChoice `json:"key_schema,omitempty"`
+	ValueSchema *schemaChoice `json:"value_schema,omitempty"`
 }
 
 func (c *call) produce(q production) (kafkaRecord, error) {
@@ -31,7 +35,10 @@ func (c *call) produce(q production) (kafkaRecord, error) {
 	for _, h := range q.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value.bytes()})
 	}
-	if q.Queue != "" {
+	if err := cmp.Or(c.encode(r, schemas.Key, q.KeySchema), c.encode(r, schemas.Value, q.ValueSchema)); err != nil {
+		return kafkaRecord{}, err
+	}
+	if q.Queue != "" { // after encoding, because the mark covers the bytes
 		queue.Address(r, q.Queue)
 	}
 	options := []kgo.Opt{

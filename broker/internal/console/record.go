@@ -25,6 +25,7 @@ type payload struct {
 	Label    string `json:"label,omitempty" doc:"In a preview, the kind of change event."`
 	Format   string `json:"format,omitempty" doc:"From which the bytes were decoded."`
 	SchemaID int32  `json:"schema_id,omitempty"`
+	Message  string `json:"message,omitempty" doc:"The Protobuf message."`
 	Problem  string `json:"problem,omitempty" doc:"Why they could not be decoded."`
 }
 
@@ -42,6 +43,7 @@ func (p *payload) setDecoded(d *readable.Decoded) {
 	}
 	p.Format = d.Format
 	p.SchemaID = d.SchemaID
+	p.Message = d.Message
 	if d.Err != nil {
 		p.Problem = shorten([]byte(d.Err.Error()))
 	}
@@ -50,7 +52,9 @@ func (p *payload) setDecoded(d *readable.Decoded) {
 // previewPayload adds a text where the start of the bytes would tell little.
 func previewPayload(raw, shown []byte, d *readable.Decoded) *payload {
 	p := newPayload(raw, previewBytes)
-	p.setDecoded(d)
+	if d != nil && !d.Doubtful {
+		p.setDecoded(d)
+	}
 	gist := readable.Summarize(shown)
 	if unescaped := readable.Unescaped(gist.Text); unescaped != nil {
 		gist.Text = unescaped
@@ -129,9 +133,6 @@ func wholeRecord(v readable.View) kafkaRecord {
 	}
 	return newRecord(v.Raw, content)
 }
-
-// decoder returns how to read a topic's records, or nil if they are shown as they are.
-func (c *call) decoder(topic string) readable.Decoder { return readable.Internal(topic) }
 
 type recordPosition struct {
 	topicName

@@ -86,6 +86,11 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/queue/letter/redrive", destroys, "Redrive one dead letter", (*call).redriveLetter),
 		callRoute(c, "DELETE /console/queue/letter", destroys, "Discard one dead letter", (*call).purgeLetter),
 
+		callRoute(c, "GET /console/schemas", describes, "List subjects", (*call).listSubjects),
+		callRoute(c, "GET /console/subject", describes, "Describe two versions of a subject", (*call).describeSubject),
+		callRoute(c, "POST /console/subject", writes, "Register a schema", (*call).registerSchema).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "GET /console/schema", describes, "Describe a schema by its ID", (*call).describeSchema),
+
 		callRoute(c, "GET /console/acls", describes, "List ACLs", (*call).listACLs),
 		callRoute(c, "POST /console/acl", writes, "Create an ACL", (*call).createACL),
 		callRoute(c, "DELETE /console/acl", writes, "Delete an ACL", (*call).deleteACL),

@@ -84,7 +84,7 @@ type recordPage struct {
 	Records []kafkaRecord `json:"records"`
 	Covered []scan.Range  `json:"covered" doc:"The offsets that the request selected."`
 	Left    []scan.Range  `json:"left" doc:"Those not yet searched."`
-	Problem string        `json:"problem,omitempty" doc:"Why the filter has skipped records."`
+	Problem string        `json:"problem,omitempty" doc:"Why the search may have missed records."`
 }
 
 func (c *call) searchRecords(q recordSearch) (page recordPage, err error) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client/schemas"
 )
 
 // BrokerConfigs make failures visible within seconds, and keep the in-memory logs small.
@@ -50,9 +53,15 @@ func New() *Demo {
 	return d
 }
 
-// Start creates the sample topics and starts their traffic. ctx bounds only the start, and a
+// Start creates the sample topics and schemas, and starts their traffic. ctx bounds only the start, and a
 // nil dial means TCP.
-func (d *Demo) Start(ctx context.Context, brokers []string, dial func(context.Context, string, string) (net.Conn, error)) (err error) {
+func (d *Demo) Start(ctx context.Context, brokers []string, registryURL string, dial func(context.Context, string, string) (net.Conn, error)) error {
+	registry, err := schemas.New(schemas.Options{
+		URL: registryURL, HTTP: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}},
+	})
+	if err != nil {
+		return err
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.connect = []kgo.Opt{kgo.SeedBrokers(brokers...), kgo.Dialer(dial)}
@@ -66,7 +75,7 @@ func (d *Demo) Start(ctx context.Context, brokers []string, dial func(context.Co
 			return err
 		}
 	}
-	return d.startTrafficLocked(ctx)
+	return d.startTrafficLocked(ctx, registry)
 }
 
 // Stop closes all clients.

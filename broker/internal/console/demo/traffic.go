@@ -11,14 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client/queue"
+	"sluice/internal/client/schemas"
 )
 
 // A stream is the sample traffic of one topic of an imaginary shop.
 type stream struct {
 	topic
 	producer  string
-	perSecond float64 // on average
-	value     func(customer string) string
+	perSecond float64                      // on average
+	value     func(customer string) string // as JSON
+	schemas   []schemas.Definition         // the versions of the values' schema, if they have one
 }
 
 var streams = []stream{
@@ -48,6 +50,21 @@ var streams = []stream{
 			return fmt.Sprintf(`{"to":"%s@%s","template":%q}`, customer, domain, oneOf("receipt", "shipped", "welcome"))
 		},
 	},
+	{
+		topic:    topic{"shipments", 1, []group{{name: "tracking", members: 1}}},
+		producer: "warehouse", perSecond: 2, schemas: shipmentSchemas,
+		value: func(customer string) string {
+			return fmt.Sprintf(`{"customer":%q,"status":%q,"weight_grams":%d,"carrier":%q}`,
+				customer, oneOf("PACKED", "SHIPPED", "DELIVERED"), 100+rand.N(4000), oneOf("post", "courier"))
+		},
+	},
+	{
+		topic:    topic{name: "stock", partitions: 1},
+		producer: "inventory", perSecond: 0.1, schemas: stockSchemas,
+		value: func(string) string {
+			return fmt.Sprintf(`{"item":%q,"quantity":%d,"warehouses":[%q]}`, oneOf("kettle", "lamp", "notebook", "umbrella"), 1+rand.N(500), oneOf("north", "south"))
+		},
+	},
 }
 
 // undeliverable marks the emails that end up as dead letters.
@@ -58,12 +75,13 @@ const wavePeriod = 20 * time.Second
 
 func oneOf(choices ...string) string { return choices[rand.N(len(choices))] }
 
-func (d *Demo) startTrafficLocked(ctx context.Context) error {
+func (d *Demo) startTrafficLocked(ctx context.Context, registry *schemas.Client) error {
 	for _, s := range streams {
 		if _, err := d.createLocked(ctx, s.topic); err != nil {
 			return err
 		}
-		if g := s.groups[0]; g.share {
+		if len(s.groups) > 0 && s.groups[0].share {
+			g := s.groups[0]
 			spec := queue.Spec{Name: g.name, Topic: s.name, MaxDeliveries: 2, Backoff: 3 * time.Second}
 			if _, err := queue.NewClient(d.admin).Create(ctx, spec); err != nil {
 				return fmt.Errorf("creating queue %s: %w", g.name, err)
@@ -76,7 +94,11 @@ func (d *Demo) startTrafficLocked(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		d.running.Go(func() { d.produce(producer, s) })
+		encode, err := newEncoder(ctx, registry, s)
+		if err != nil {
+			return err
+		}
+		d.running.Go(func() { d.produce(producer, s, encode) })
 	}
 	return nil
 }
@@ -88,11 +110,15 @@ func deliver(_ string, r *kgo.Record) kgo.AckStatus {
 	return kgo.AckAccept
 }
 
-func (d *Demo) produce(producer *kgo.Client, s stream) {
+func (d *Demo) produce(producer *kgo.Client, s stream, encode encoder) {
 	for elapsed, gap := time.Duration(0), time.Duration(0); d.pause(gap); elapsed += gap {
 		customer := fmt.Sprintf("customer-%d", 100+rand.N(60))
+		value, err := encode([]byte(s.value(customer)))
+		if err != nil { // newEncoder has tried a sample
+			return
+		}
 		producer.Produce(d.ctx, &kgo.Record{
-			Topic: s.name, Key: []byte(customer), Value: []byte(s.value(customer)),
+			Topic: s.name, Key: []byte(customer), Value: value,
 			Headers: []kgo.RecordHeader{{Key: "region", Value: []byte(oneOf("eu", "us", "apac"))}},
 		}, nil)
 		wave := 1 + 0.7*math.Sin(2*math.Pi*elapsed.Seconds()/wavePeriod.Seconds())

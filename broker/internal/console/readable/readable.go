@@ -13,8 +13,11 @@ import (
 type Decoded struct {
 	Format   string // such as "Avro"
 	SchemaID int32  // in a registry; 0 if there is none
+	Message  string // of a Protobuf schema
 	JSON     []byte // nil if Err is set
 	Err      error
+	// Doubtful means that Err may only show that the bytes are in no known format after all.
+	Doubtful bool
 }
 
 // A Decoder returns nil for a key or a value that is not in its format. To support another format,

@@ -21,6 +21,8 @@ export const ROUTES = [
   { path: '/group', module: 'group', title: 'Group', parent: '/groups' },
   { path: '/queues', module: 'queues', title: 'Queues', section: 'Data', icon: 'queue' },
   { path: '/queue', module: 'queue', title: 'Queue', parent: '/queues' },
+  { path: '/schemas', module: 'schemas', title: 'Schemas', section: 'Data', icon: 'schema' },
+  { path: '/schema', module: 'schema', title: 'Schema', parent: '/schemas' },
   { path: '/transactions', module: 'transactions', title: 'Transactions', section: 'Data', icon: 'transaction' },
   { path: '/brokers', module: 'brokers', title: 'Brokers', section: 'Cluster', icon: 'broker' },
   { path: '/broker', module: 'broker', title: 'Broker', parent: '/brokers' },

@@ -33,7 +33,10 @@ export type Routes = {
   'GET /console/quotas': Quota[]
   'GET /console/record': KafkaRecord
   'GET /console/records/export': unknown
+  'GET /console/schema': SchemaVersion
+  'GET /console/schemas': SchemaVersion[]
   'GET /console/settings': Settings
+  'GET /console/subject': Subject
   'GET /console/topic': Topic
   'GET /console/topic/dependents': Dependents
   'GET /console/topics': TopicList
@@ -54,6 +57,7 @@ export type Routes = {
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
   'POST /console/records/search': RecordPage
+  'POST /console/subject': SchemaVersion
   'POST /console/topic': Empty
   'POST /demo/send': Receipt
   'POST /faults': Status
@@ -369,6 +373,7 @@ export type Payload = {
   base64: string
   format?: string
   label?: string
+  message?: string
   problem?: string
   schema_id?: number
   size?: number
@@ -482,10 +487,26 @@ export type ReplicaState = {
   in_sync: boolean
 }
 
+export type SchemaReference = {
+  name: string
+  subject: string
+  version: number
+}
+
+export type SchemaVersion = {
+  id: number
+  references: SchemaReference[]
+  subject: string
+  text: string
+  type: string
+  version: number
+}
+
 export type Settings = {
   access: string
   controls: boolean
   managed_topics: string[]
+  registry: string
   tour: boolean
   version: string
 }
@@ -522,6 +543,13 @@ export type Status = {
 export type Step = {
   groups: string[]
   topic: string
+}
+
+export type Subject = {
+  against: SchemaVersion | null
+  compatibility: string
+  shown: SchemaVersion
+  versions: number[]
 }
 
 export type Throttle = {

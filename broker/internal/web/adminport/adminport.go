@@ -65,6 +65,9 @@ func (p *Port) Open(first *node.Node) error {
 		return nil
 	}
 	o := p.slot.Options()
+	if err := checkExternalRegistry(o.Static.ConsoleSchemaRegistry()); err != nil {
+		return err
+	}
 	// The guard comes first, because an error in its configuration must not leave the port bound.
 	g, err := guard.New(o.Static, guard.Options{
 		Address:  p.options.Address,

@@ -8,7 +8,7 @@ func (p *Port) newConsole() console.Console {
 	o := p.slot.Options()
 	return console.Console{
 		Level: o.ConsoleLevel(), Version: o.Version,
-		Node: p.consoleNode, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
+		Node: p.consoleNode, Registry: p.consoleRegistry, Controls: p.controls.Enabled() == nil, Tour: p.options.Demo != nil,
 	}
 }
 

@@ -5,13 +5,14 @@ import { h } from '../lib/dom.js'
 import { duration, integer, plural, sum } from '../lib/format.js'
 import { showRecord } from '../records/detail.js'
 import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from '../records/list.js'
+import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { isLarge } from '../ui/deletion.js'
 import { ask, dangerButton } from '../ui/dialog.js'
 import { numeric, opener, table } from '../ui/table.js'
 import {
-  backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
+  addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
 } from '../ui/widgets.js'
 
 /** @import { Page, Polled } from '../lib/page.js' */
@@ -71,7 +72,8 @@ function queueButtons(page, queue, dead) {
       `It has ${plural(pending, 'pending record')}, ${plural(letters, 'dead letter')} and ${plural(queue.consumers, 'consumer')}. ` +
       'Topics created for it are deleted too, unless another group reads them.',
       () => api('DELETE /console/queue', { query }).then(() => location.assign('#/queues')), typed(pending + letters)),
-    queue.dead_letter_topic && button('Redrive', () => redrive(page, name), 'primary'),
+    queue.dead_letter_topic && button('Redrive', () => redrive(page, name)),
+    queue.topics.length > 0 && addButton('Produce', () => produce(page, queue.topics[0], () => page.reload())),
   ]
 }
 

@@ -4,7 +4,7 @@ import { api, messageOf } from '../lib/api.js'
 import { integer } from '../lib/format.js'
 import { ask, toast } from '../ui/dialog.js'
 import { optionalNumber, parsePairs } from '../ui/form.js'
-import { fromBase64, fromHex, toBase64, toHex, toText } from './codec.js'
+import { fromBase64, fromHex, indentJSON, toBase64, toHex, toText } from './codec.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { Header, KafkaRecord, Payload } from '../types.js' */
@@ -15,14 +15,19 @@ import { fromBase64, fromHex, toBase64, toHex, toText } from './codec.js'
  * @property {{ queue: string, partition: number, offset: string }} [letter] the dead letter whose original this is
  */
 
+/** @typedef {{ format: string, text: string, schema?: string, message?: string }} Editable */
+
 const FORMATS = { text: 'Text', hex: 'Hex', null: 'Null' }
 
 /**
  * Chooses a form that survives editing: a textarea would drop carriage returns.
- * @param {Payload | null} payload
+ * @param {Payload | null} payload @returns {Editable}
  */
 function editable(payload) {
   if (!payload) return { format: 'null', text: '' }
+  if (payload.format && payload.text) {
+    return { format: 'schema', text: indentJSON(payload.text), schema: String(payload.schema_id ?? ''), message: payload.message }
+  }
   const data = fromBase64(payload.base64)
   const text = toText(data)
   return text && !text.includes('\r') ? { format: 'text', text } : { format: 'hex', text: toHex(data) }
@@ -62,30 +67,60 @@ export async function resend(page, topic, record, produced) {
     (error) => toast('bad', messageOf(error)))
 }
 
+/**
+ * Returns the empty form of a key or a value. It uses the topic's subject if there is one.
+ * @param {Page} page @param {string} subject @returns {Promise<Editable>}
+ */
+async function blank(page, subject) {
+  const exists = page.settings.registry && await api('GET /console/subject', { query: { subject } }).then(() => true, () => false)
+  return { format: exists ? 'schema' : 'text', text: '' }
+}
+
+/**
+ * Returns a key or a value of the form, and its schema. An unedited one keeps its bytes.
+ * @param {'key' | 'value'} part @param {import('../ui/form.js').Values} values @param {Editable} initial @param {Payload | null} [original]
+ */
+function submitted(part, values, initial, original) {
+  const [format, text, schema] = [values[`${part}Format`], values[part], values[`${part}Schema`]?.trim()]
+  if (part === 'key' && !text && format !== 'hex') return { payload: null }
+  if (format !== 'schema') return { payload: encode(format, text) }
+  const sameSchema = schema === initial.schema
+  if (original && sameSchema && text === initial.text) return { payload: { base64: original.base64 } }
+  const choice = /^\d+$/.test(schema) ? { id: Number(schema) } : { subject: schema }
+  return { payload: encode('text', text), schema: { ...choice, message: sameSchema ? initial.message : undefined } }
+}
+
 /** @param {Page} page @param {string} topic @param {() => void} produced @param {Draft} [draft] */
-export function produce(page, topic, produced, { original, letter } = {}) {
-  const blank = { format: 'text', text: '' }
-  const [key, value] = original ? [editable(original.key), editable(original.value)] : [blank, blank]
+export async function produce(page, topic, produced, { original, letter } = {}) {
+  const [key, value] = original
+    ? [editable(original.key), editable(original.value)]
+    : await Promise.all([blank(page, `${topic}-key`), blank(page, `${topic}-value`)])
+  const formats = page.settings.registry ? { ...FORMATS, schema: 'JSON, encoded with a schema' } : FORMATS
   ask(page, {
     title: original ? 'Edit and resend' : 'Produce a record',
     text: letter && `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.`,
     verb: 'Produce',
     fields: ({ keyFormat = key.format, valueFormat = value.format }) => [
-      keyFormat !== 'null' && { name: 'key', label: 'Key', rows: 1, value: key.text, placeholder: keyFormat === 'text' ? 'No key' : '' },
+      keyFormat !== 'null' && { name: 'key', label: 'Key', rows: 1, value: key.text, placeholder: keyFormat === 'hex' ? '' : 'No key' },
       valueFormat !== 'null' && { name: 'value', label: 'Value', rows: 7, value: value.text },
       { name: 'headers', label: 'Headers', rows: 2, placeholder: 'key=value, one per line', value: original?.headers.map(headerLine).join('\n') },
-      { name: 'keyFormat', label: 'Key format', options: FORMATS, value: key.format, half: true },
-      { name: 'valueFormat', label: 'Value format', options: FORMATS, value: value.format, half: true },
+      { name: 'keyFormat', label: 'Key format', options: formats, value: key.format, half: true },
+      { name: 'valueFormat', label: 'Value format', options: formats, value: value.format, half: true },
+      keyFormat === 'schema' && { name: 'keySchema', label: 'Key subject or schema ID', value: key.schema, placeholder: `${topic}-key` },
+      valueFormat === 'schema' && { name: 'valueSchema', label: 'Value subject or schema ID', value: value.schema, placeholder: `${topic}-value` },
       { name: 'topic', label: 'Topic', value: topic, required: true, half: true },
       { name: 'partition', label: 'Partition', type: 'number', placeholder: 'By key', value: String(original?.partition ?? ''), half: true },
       letter !== undefined && { name: 'discard', label: 'Discard the dead letter', type: 'checkbox', checked: true },
     ],
     async submit(values) {
+      const [newKey, newValue] = [submitted('key', values, key, original?.key), submitted('value', values, value, original?.value)]
       const body = {
         partition: optionalNumber(values.partition),
         queue: values.topic === topic ? letter?.queue : undefined,
-        key: values.keyFormat === 'text' && !values.key ? null : encode(values.keyFormat, values.key),
-        value: encode(values.valueFormat, values.value),
+        key: newKey.payload,
+        key_schema: newKey.schema,
+        value: newValue.payload,
+        value_schema: newValue.schema,
         headers: parseHeaders(values.headers, original?.headers ?? []),
       }
       const { partition, offset } = await api('POST /console/record', { query: { topic: values.topic }, body })

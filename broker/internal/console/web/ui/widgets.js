@@ -13,7 +13,7 @@ import { icon } from './icons.js'
 /** @param {string} path @param {Query} [query] */
 export const href = (path, query = {}) => `#${path}${queryString(query)}`
 
-/** @param {'topic' | 'group' | 'queue'} kind @param {string} name */
+/** @param {'topic' | 'group' | 'queue' | 'schema'} kind @param {string} name */
 export const link = (kind, name) => h('a', { href: href(`/${kind}`, { name }), title: name }, name)
 
 /** @param {string} topic @param {number} partition @param {string} offset */
