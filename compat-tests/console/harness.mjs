@@ -35,7 +35,8 @@ export function background(...args) {
 /** Starts `sluice demo` or `sluice serve` on free ports. */
 export async function start(...args) {
   const listen = args.some((a) => a.startsWith('listeners=')) ? [] : ['--listen', '127.0.0.1:0']
-  const server = background(...args, ...listen, '--admin', '127.0.0.1:0')
+  const registry = args[0] === 'demo' ? ['--schema-registry', '127.0.0.1:0'] : []
+  const server = background(...args, ...listen, ...registry, '--admin', '127.0.0.1:0')
   const [url] = await until(() => {
     assert.equal(server.child.exitCode, null, server.output())
     return server.output().match(/http:\/\/127\.0\.0\.1:\d+/)
@@ -115,6 +116,7 @@ export const PAGES = {
   topics: ['/topics', 'page-views'],
   records: ['/topic?name=orders', '"item"'],
   record: ['/topic?name=orders&record=0-0', 'Edit and resend'],
+  traffic: ['/topic?name=orders&tab=traffic', 'Produced'],
   partitions: ['/topic?name=orders&tab=partitions', 'Leader epoch'],
   readers: ['/topic?name=orders&tab=groups', 'billing'],
   configs: ['/topic?name=orders&tab=configs', 'retention.bytes'],
@@ -123,6 +125,9 @@ export const PAGES = {
   members: ['/group?name=billing&tab=members', 'billing-2'],
   queues: ['/queues', 'mailer'],
   queue: ['/queue?name=mailer', 'In flight'],
+  schemas: ['/schemas', 'stock-value'],
+  schema: ['/schema?name=shipments-value', 'lines added'],
+  decoded: ['/topic?name=shipments&record=0-0', 'Avro · ID'],
   transactions: ['/transactions', 'No open transactions'],
   brokers: ['/brokers', 'Metadata quorum'],
   broker: ['/broker?name=2', 'advertised.listeners'],

@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { integer, timestamp, totalLag } from '../../broker/internal/console/web/lib/format.js'
+import { diff } from '../../broker/internal/console/web/lib/diff.js'
+import { bytes, decimal, duration, integer, timestamp, totalLag } from '../../broker/internal/console/web/lib/format.js'
 import { advance, rate } from '../../broker/internal/console/web/live/model.js'
 import { fromHex, indentJSON, toText } from '../../broker/internal/console/web/records/codec.js'
-
-const indent = (json) => indentJSON(json).map((t) => t.text).join('')
+import { fieldsOf, parseJSON, pathOf, unescaped } from '../../broker/internal/console/web/records/json.js'
 
 test('JSON is indented as JSON.stringify would, but keeps its numbers', () => {
   const value = { 'a":': ['x\\', {}, [], null, { b: '{,}' }], c: -1.5 }
-  assert.equal(indent(JSON.stringify(value)), JSON.stringify(value, null, 2))
-  assert.equal(indent('[9223372036854775807,1.0]'), '[\n  9223372036854775807,\n  1.0\n]')
-  assert.ok(indent('['.repeat(5000) + ']'.repeat(5000)).length < 1e6)
+  assert.equal(indentJSON(JSON.stringify(value)), JSON.stringify(value, null, 2))
+  assert.equal(indentJSON('[9223372036854775807,1.0]'), '[\n  9223372036854775807,\n  1.0\n]')
+  assert.ok(indentJSON('['.repeat(5000) + ']'.repeat(5000)).length < 1e6)
 })
 
 test('bytes are text only if they are printable UTF-8', () => {
@@ -45,4 +45,28 @@ test('frames yield rates and events', () => {
 
 test('a total leaves out unknown lags', () => {
   assert.equal(totalLag([{ lag: '2' }, { lag: '-1' }, { lag: '3' }]), 5n)
+})
+
+test('numbers have one format', () => {
+  assert.deepEqual([decimal(4840.2), decimal(0.256), bytes(1023), bytes(1000 << 10), duration(0.42), duration(1200 * 86_400_000)],
+    ['4,840', '0.26', '1,023 B', '1,000 KiB', '0.42 ms', '1,200 d'])
+})
+
+test('the tree of JSON points into its text', () => {
+  const text = ' {"": [1.0, {"a b": "\\u00eb]"}], "schema": {}, "x": {"y": 9007199254740993}} '
+  const root = parseJSON(text)
+  const leaf = root.children[0].children[1].children[0]
+  assert.deepEqual([pathOf('.value', leaf), unescaped(text.slice(leaf.start, leaf.end))], ['.value[""][1]["a b"]', '"ë]"'])
+  assert.deepEqual(fieldsOf(root, 9).map((n) => text.slice(n.start, n.end).slice(0, 16)), ['[1.0, {"a b": "\\', '{}', '9007199254740993'])
+  assert.equal(parseJSON('{"a":'), undefined)
+  assert.equal(parseJSON('['.repeat(100_000) + ']'.repeat(100_000)).end, 200_000)
+})
+
+test('a difference holds both texts, and as few changes as possible', () => {
+  const texts = Array.from({ length: 64 }, (_, i) => [...(i * 37).toString(3)].slice(0, i % 8))
+  for (const [before, after] of texts.flatMap((a) => texts.map((b) => [a, b]))) {
+    const without = (kind) => diff(before, after).filter((line) => line.kind !== kind).map((line) => line.text)
+    assert.deepEqual([without('added'), without('removed')], [before, after])
+  }
+  assert.equal(diff([...'xabcy'], [...'zacbw']).filter((line) => line.kind === 'same').length, 2)
 })

@@ -2,14 +2,11 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { withSluice } from './fixture.mjs'
 import { until } from './harness.mjs'
+import { fill } from './samples.mjs'
 
 const test = withSluice('serve', '--nodes', '3', '--ephemeral')
 const START = Date.parse('2020-01-01T00:00Z')
 
-async function fill(sluice, topic, partitions, records) {
-  await sluice.api('POST', `/console/topic?topic=${topic}`, { partitions, configs: { 'retention.ms': '-1' } })
-  await sluice.cli(['produce', topic, '--input', 'json', '-z', 'zstd'], records.map((r) => JSON.stringify(r)).join('\n'))
-}
 const numbered = (length) => Array.from({ length }, (_, i) =>
   ({ key: `k${i}`, value: `v${i}`, headers: { id: `h${i}` }, timestamp: new Date(START + i * 60_000).toISOString() }))
 const shows = (tab, values) => until(async () => String(await tab.column(5)) === String(values))
@@ -60,7 +57,7 @@ test('a search can be cancelled and resumed', async (tab, sluice) => {
   await tab.sees('50 records')
   await tab.page.route(/records\/search/, () => {}) // holds the request
   await tab.press('Load more')
-  await tab.page.getByRole('progressbar').waitFor()
+  await tab.page.getByRole('progressbar', { name: 'Search progress' }).waitFor()
   await tab.press('Cancel')
   await tab.page.unrouteAll()
   await tab.press('Load more')

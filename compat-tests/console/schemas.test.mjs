@@ -1,0 +1,54 @@
+// The Schemas page, and records in Avro and Protobuf.
+
+import assert from 'node:assert/strict'
+import { withSluice } from './fixture.mjs'
+import { until } from './harness.mjs'
+
+const test = withSluice('demo')
+const person = (...fields) => JSON.stringify({ type: 'record', name: 'Person', fields: [{ name: 'name', type: 'string' }, ...fields] })
+
+test('versions are registered and compared', async (tab) => {
+  await tab.go('/schemas')
+  await tab.submit('Register schema', { Subject: 'people-value', Schema: person() })
+  await tab.sees('1 of 1')
+  await assert.rejects(tab.submit('New version', { Schema: person({ name: 'age', type: 'long' }) }), /age/)
+  await tab.press('Cancel')
+  await tab.submit('New version', { Schema: person({ name: 'age', type: 'long', default: 0 }) })
+  await tab.sees('2 of 2')
+  assert.match((await tab.page.locator('ins').allTextContents()).join(''), /"name": "age"/)
+  assert.equal(await tab.page.locator('del').count(), 0)
+  await tab.fill({ Show: 'Version 1' })
+  await tab.sees('1 of 2')
+  await tab.fill({ 'Changes since': 'Version 2' })
+  await tab.sees('5 lines removed')
+})
+
+test('schema records are produced, filtered and resent, in a queue too', async (tab, demo) => {
+  await demo.api('POST', '/console/queue?queue=people')
+  await tab.go('/queue?name=people')
+  await assert.rejects(tab.submit('Produce', { Value: '{"name": 1}' }), /Cannot encode the value/)
+  await tab.press('Cancel')
+  await tab.submit('Produce', { Value: '{"name": "Zoë", "age": 9007199254740993}' })
+  await tab.press('View', tab.row('Zoë'))
+  await tab.sees('"age": 9007199254740993')
+  await tab.submit('Edit and resend', { Value: '{"name": "Al", "age": 7}' })
+  await tab.row('"Al"').waitFor()
+  await tab.fill({ 'Filter (jq)': '.value.age < 10' })
+  await tab.press('Search')
+  await until(async () => String(await tab.column(7)) === '{"name":"Al","age":7}')
+  const raw = await demo.cli(['consume', 'people', '--until-end', '--format', '%v{hex}\\n'])
+  assert.match(raw.split('\n')[1], /^00[\da-f]{8}04416c0e$/)
+
+  await tab.go('/topic?name=people&text=zo%C3%AB')
+  await tab.press('View', tab.row('Zoë'))
+  await tab.page.getByRole('link', { name: /^Avro · ID/ }).click()
+  await tab.sees('"name": "Person"')
+})
+
+test('the demo has Protobuf records, and an unedited copy keeps its bytes', async (tab, demo) => {
+  await tab.go('/topic?name=stock&record=0-0')
+  await tab.sees('Protobuf · ID')
+  await tab.submit('Edit and resend', { Key: 'copy' })
+  const lines = (await demo.cli(['consume', 'stock', '--until-end', '--format', '%k %v{hex}\\n'])).split('\n')
+  assert.ok(lines.includes(lines[0].replace(/^\S+/, 'copy')), lines.join('\n'))
+})
