@@ -60,6 +60,17 @@ func TestTiered_UncleanElection(t *testing.T) {
 	})
 }
 
+func TestTiered_ACopyThatVanishedIsUploadedAgain(t *testing.T) {
+	inTierLab(t, 1, onDisk(t), "local.retention.ms=-2", func(l *tierLab) {
+		l.write(50)
+		l.eventually("the uploads", func() bool { return l.offset(-5) > 40 })
+		l.ok(errors.Join(l.StopNode(l.ctx, 1), os.Remove(l.objects(".log")[1]), l.StartNode(l.ctx, 1)))
+		l.ok(l.alter("local.retention.ms=1000"))
+		l.awaitOffloaded()
+		l.wantValues(0)
+	})
+}
+
 func randomRecord(size int) *kgo.Record {
 	r := &kgo.Record{Value: make([]byte, size)}
 	_, _ = rand.Read(r.Value)

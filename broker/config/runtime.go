@@ -57,6 +57,11 @@ func (b *Broker) fitMemory() {
 	if unset("socket.request.max.bytes") {
 		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), memory/4))
 	}
+	if unset("sluice.tiered.cache.bytes") {
+		remote := *b.remote // an earlier snapshot shares it
+		remote.CacheBytes = min(remote.CacheBytes, memory/8)
+		b.remote = &remote
+	}
 	if unset("log.cleaner.dedupe.buffer.size") {
 		b.LogCleanerDedupeBufferSize = min(b.LogCleanerDedupeBufferSize, memory/8)
 	}

@@ -21,13 +21,16 @@ type tracked struct {
 	// disabled is the last time that tiering was turned off, or nil.
 	disabled atomic.Pointer[disabling]
 
-	mu               sync.Mutex
-	arrivals         policy.Arrivals
-	uploading        uuid.UUID // set before the segment is announced, and cleared after the attempt
-	uploads, deletes attempts
-	dueSinceMs       int64  // since when an upload has been due without one succeeding; 0 if none is due
-	status           Status // as of the last review
-	leads            bool   // likewise
+	mu        sync.Mutex
+	arrivals  policy.Arrivals
+	uploading uuid.UUID // set before the segment is announced, and cleared after the attempt
+	// found says for the copies of local records whether this broker has found them in its store. Those
+	// that it has yet to look for have no entry.
+	found                    map[uuid.UUID]bool
+	uploads, deletes, checks attempts
+	dueSinceMs               int64  // since when an upload has been due without one succeeding; 0 if none is due
+	status                   Status // as of the last review
+	leads                    bool   // likewise
 }
 
 // disabling is the moment at which a broker saw tiering turned off.
@@ -64,6 +67,7 @@ type situation struct {
 	leads, orphaned bool
 	// paused is why nothing may be uploaded or offloaded now, or nil.
 	paused error
+	copies copies
 	loaded bool // the catalog is complete
 }
 
@@ -100,7 +104,10 @@ func (s *Service) observe(p *tracked) (v situation) {
 	v.HighWatermark = r.HighWatermark()
 	v.LastStableOffset = r.LastStableOffset()
 	v.Lineage = reader.LineageOf(t, v.Remote)
-	v.CopiedEnd = v.CopiedTo(v.LocalLogStartOffset)
+	p.mu.Lock()
+	v.copies = p.copiesLocked(v.Lineage, v.LocalLogStartOffset)
+	p.mu.Unlock()
+	v.CopiedEnd = v.copies.end
 	v.Parts, v.paused = t.Log.PartsFrom(v.CopiedEnd)
 	v.leads = v.leads && t.Leads() // or the offsets may be from either side of a truncation
 	switch {
@@ -134,7 +141,11 @@ func (s *Service) review(p *tracked) {
 	p.recordLocked(&v, upload)
 	upload = upload && v.paused == nil && now >= p.uploads.retryAt
 	mayDelete := now >= p.deletes.retryAt
+	check := v.Log.Tiered && len(v.copies.unconfirmed) > 0 && now >= p.checks.retryAt
 	p.mu.Unlock()
+	if check {
+		s.submit(&s.checks, p)
+	}
 	if upload {
 		s.submit(&s.copies, p)
 	}
@@ -146,7 +157,7 @@ func (s *Service) review(p *tracked) {
 // act lets the replica offload what has a copy and, on the leader, applies total retention and rolls. It
 // reports whether the log has changed.
 func (v *situation) act() (changed bool) {
-	if last, found := v.WholeAt(v.CopiedEnd - 1); found {
+	if last := v.copies.last; last != nil {
 		v.replica.Log.SetCopied(last.EndOffset, last.LastEpoch())
 	}
 	if !v.leads {

@@ -35,15 +35,17 @@ type Stats struct {
 }
 
 type counts struct {
-	uploads, uploadedBytes, uploadErrors, deletions, deleteErrors, createErrors atomic.Int64
+	uploads, uploadedBytes, uploadErrors, deletions, deleteErrors, checkErrors, createErrors atomic.Int64
 }
 
 // Stats returns the present counts.
 func (s *Service) Stats() Stats {
 	c := &s.counts
+	reads := s.reader.Stats()
+	reads.Errors += c.checkErrors.Load()
 	return Stats{
 		Uploads: c.uploads.Load(), UploadedBytes: c.uploadedBytes.Load(), UploadErrors: c.uploadErrors.Load(),
-		Deletions: c.deletions.Load(), DeleteErrors: c.deleteErrors.Load(), Reads: s.reader.Stats(),
+		Deletions: c.deletions.Load(), DeleteErrors: c.deleteErrors.Load(), Reads: reads,
 	}
 }
 
@@ -55,7 +57,7 @@ func (s *Service) Partitions() (all []Status) {
 	for _, p := range partitions {
 		p.mu.Lock()
 		if status := p.status; p.leads {
-			status.Err = cmp.Or(status.Err, p.uploads.err, p.deletes.err)
+			status.Err = cmp.Or(status.Err, p.uploads.err, p.deletes.err, p.checks.err)
 			all = append(all, status)
 		}
 		p.mu.Unlock()
@@ -79,6 +81,9 @@ func (p *tracked) recordLocked(v *situation, due bool) {
 	} else {
 		p.dueSinceMs = 0
 		p.uploads.err = nil
+	}
+	if len(v.copies.unconfirmed) == 0 {
+		p.checks = attempts{}
 	}
 	for _, c := range v.Remote.Segments {
 		p.status.Topic = c.Topic

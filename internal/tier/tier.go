@@ -3,8 +3,8 @@
 // leads. Package policy decides, package reader serves reads.
 //
 // Tick reviews the partitions periodically. A review does only local work, and queues the rest for
-// two pools, one that uploads and one that deletes, so a store that hangs stops neither reviews nor
-// reads. A partition has at most one task in each pool, and a task takes its own view when it starts.
+// three pools, which upload, delete and look for copies, so a store that hangs stops neither reviews
+// nor reads. A partition has at most one task in each pool, and a task takes its own view when it starts.
 // Tasks block only in calls to the store and to brokers, which lets the simulator drive them.
 //
 // A Service is safe for concurrent use. Service.mu is never held with a partition's lock, and neither
@@ -92,6 +92,7 @@ type Service struct {
 	partitions map[catalog.Key]*tracked
 	copies     pool
 	deletions  pool
+	checks     pool
 	// The times on Options.Clock from which Tick reviews, refreshes the catalog and creates its topic.
 	reviewAt, refreshAt, createAt time.Duration
 	refreshedAt                   time.Duration // when the last refresh began
@@ -105,6 +106,7 @@ func New(o Options) *Service {
 	s.journal.service = s
 	s.copies = pool{task: s.upload, threads: func(c Config) int { return c.CopyThreads }}
 	s.deletions = pool{task: s.purge, threads: func(c Config) int { return c.DeleteThreads }}
+	s.checks = pool{task: s.confirm, threads: func(c Config) int { return c.Threads }}
 	s.reader = reader.New(s.ctx, reader.Options{
 		Store: o.Store, Catalog: s.journal.lookup, Refresh: s.refreshSoon, Limits: func() reader.Limits { return o.Config().Limits },
 		Clock: o.Clock, Go: s.spawn, Log: o.Log,
@@ -294,7 +296,7 @@ func (s *Service) reviewAll() {
 		}
 	}
 	maps.DeleteFunc(s.partitions, func(k catalog.Key, p *tracked) bool {
-		return !keys[k] && !s.copies.holds(p) && !s.deletions.holds(p)
+		return !keys[k] && !s.copies.holds(p) && !s.deletions.holds(p) && !s.checks.holds(p)
 	})
 	var all []*tracked
 	for _, k := range slices.SortedFunc(maps.Keys(keys), catalog.Key.Compare) {
@@ -372,5 +374,5 @@ func (s *Service) catchUp(ctx context.Context) error {
 func (s *Service) busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.copies.workers+s.deletions.workers > 0
+	return s.copies.workers+s.deletions.workers+s.checks.workers > 0
 }

@@ -85,6 +85,7 @@ func (s *Service) copyNext(p *tracked) (*catalog.Segment, error) {
 		s.discard(segment)
 		return nil, errAbandoned
 	}
+	p.setFound(segment, true)
 	return segment, nil
 }
 

@@ -81,13 +81,10 @@ func (d *directory) beginAudit(fsys vfs.FS, tp logdir.TopicPartition, held bool,
 // that has no record of what it offloaded comes from Kafka, and is taken as it is.
 func (a *audit) missingHead(tiered bool) *partlog.Gap {
 	gap := partlog.MissingHead(a.fs, a.dir, a.checkpoints.logStartOffset)
-	if gap == nil {
-		return nil
+	if gap == nil || !tiered {
+		return gap
 	}
-	switch offloadedTo, known := partlog.OffloadedTo(a.fs, a.dir); {
-	case known:
-		return partlog.MissingHead(a.fs, a.dir, max(a.checkpoints.logStartOffset, offloadedTo))
-	case tiered:
+	if _, known := partlog.OffloadedTo(a.fs, a.dir); !known {
 		return nil
 	}
 	return gap

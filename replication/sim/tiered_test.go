@@ -65,7 +65,7 @@ func TestTiered_SeedIsARun(t *testing.T) {
 func TestTiered_Harm(t *testing.T) {
 	for rule, sabotage := range map[string]func(*world, string){
 		ruleOffloaded: func(w *world, key string) {
-			w.after(200, func() { _ = w.bucket.Delete(context.Background(), key) })
+			w.after(2000, func() { _ = w.bucket.Delete(context.Background(), key) })
 		},
 		ruleNoLeak: func(w *world, key string) { _ = w.bucket.Create(context.Background(), key+".copy", nil) },
 	} {

@@ -2,8 +2,10 @@ package partlog
 
 import (
 	"errors"
+	"io/fs"
 	"math"
 	"path"
+	"slices"
 	"strings"
 
 	"sluice/protocol/record"
@@ -20,16 +22,25 @@ type Gap struct {
 
 // MissingHead returns the offsets before the first segment in dir that both the checkpointed log
 // start offset and the leader epoch checkpoint still cover, or nil. After an unclean stop both can
-// lag behind retention. Call it before Open, which removes the traces of retention.
+// lag behind retention. Call it before Open, which removes the traces of retention. Segments
+// that a tiered log has recorded as offloaded are not missing.
 func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil // Open reports it
 	}
+	offloadedTo := int64(0)
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == TieredFile }) {
+		offloadedTo, _ = OffloadedTo(fsys, dir)
+		logStartOffset = max(logStartOffset, offloadedTo)
+	}
 	for _, entry := range entries { // sorted by offset
 		base, suffix, ok := segment.ParseFileName(entry.Name())
 		if !ok || !strings.HasPrefix(suffix, segment.LogSuffix) {
 			continue
+		}
+		if base < offloadedTo && strings.HasSuffix(suffix, segment.DeletedSuffix) {
+			continue // it does not explain the absence of a later one
 		}
 		if base <= logStartOffset || suffix != segment.LogSuffix {
 			return nil // complete, or interrupted in a deletion or compaction

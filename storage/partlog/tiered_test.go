@@ -85,6 +85,17 @@ func TestTiered_ATruncationIntoTheRemotePartStartsAgain(t *testing.T) {
 	}
 }
 
+func TestTiered_ALostSegmentIsNotTakenForAnOffloadedOne(t *testing.T) {
+	fsys := vfs.NewMem()
+	offload(t, tieredLog(t, fsys), 4, 1, 4) // the deleted files are still there
+	if err := fsys.Remove("/t-0/00000000000000000004.log"); err != nil {
+		t.Fatal(err)
+	}
+	if gap := MissingHead(fsys, "/t-0", 0); gap == nil || gap.From != 4 || gap.To != 6 {
+		t.Fatalf("%+v", gap)
+	}
+}
+
 // TestTiered_PowerFailureAtEveryStep interrupts an offload, and the start after a remote part.
 func TestTiered_PowerFailureAtEveryStep(t *testing.T) {
 	export, err := tieredLog(t, vfs.NewMem()).Export(4)
@@ -111,8 +122,7 @@ func TestTiered_PowerFailureAtEveryStep(t *testing.T) {
 			left = steps
 			done = change(l) == nil && left > 0
 			crashed := mem.CrashClone(vfs.CrashConfig{Rand: rand.New(rand.NewPCG(uint64(steps), 1))})
-			offloaded, _ := OffloadedTo(crashed, "/t-0")
-			if gap := MissingHead(crashed, "/t-0", offloaded); gap != nil {
+			if gap := MissingHead(crashed, "/t-0", 0); gap != nil {
 				t.Fatalf("%s, step %d: %+v looks lost", name, steps, gap)
 			}
 			if l := mustOpen(t, Options{FS: crashed, Dir: "/t-0", Config: tieredConfig(), NowMs: 2000}); l.LogEndOffset() > 2 {

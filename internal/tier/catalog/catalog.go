@@ -50,6 +50,7 @@ type entry struct {
 	topic     string // shared by the segments, to save memory
 	current   map[uuid.UUID]*Segment
 	added     []*Segment // since published, as they were announced
+	announced uint32     // the Order of the last segment
 	retiredTo int64
 	dirty     bool
 }
@@ -84,6 +85,8 @@ func (c *Catalog) add(s *Segment) {
 	if e.current[s.ID] != nil {
 		return
 	}
+	e.announced++
+	s.Order = e.announced
 	s.Topic = e.topic
 	e.current[s.ID] = s
 	e.added = append(e.added, s)

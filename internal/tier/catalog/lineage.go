@@ -58,7 +58,7 @@ func (l Lineage) ValidTo(s *Segment) int64 {
 	return end
 }
 
-// At returns the finished copy that holds an offset and reaches furthest.
+// At returns the newest finished copy that holds an offset. It may have been made to replace a lost one.
 func (l Lineage) At(offset int64) (Span, bool) { return l.find(offset, false) }
 
 // WholeAt is At for the copies that belong to this log up to their end.
@@ -70,10 +70,10 @@ func (l Lineage) find(offset int64, whole bool) (best Span, found bool) {
 	after := sort.Search(len(all), func(i int) bool { return all[i].StartOffset > offset })
 	for i := after - 1; i >= 0 && offset-all[i].StartOffset < l.Remote.widest; i-- {
 		s := all[i]
-		if s.State != Copied || s.EndOffset <= best.To {
+		if s.State != Copied || s.EndOffset <= offset || best.Segment != nil && s.Order < best.Order {
 			continue
 		}
-		if to := l.ValidTo(s); to > best.To && (!whole || to == s.EndOffset) {
+		if to := l.ValidTo(s); to > offset && (!whole || to == s.EndOffset) {
 			best.Segment = s
 			best.To = to
 		}
@@ -123,12 +123,12 @@ func (l Lineage) nextHeld(missing, limit int64) int64 {
 	return limit
 }
 
-// EndingAt returns the finished copy whose last offset and leader epoch are those given, or nil.
-func (p *Partition) EndingAt(lastOffset int64, lastEpoch record.LeaderEpoch) *Segment {
-	for i := len(p.Segments) - 1; i >= 0; i-- {
-		if s := p.Segments[i]; s.State == Copied && s.EndOffset-1 == lastOffset && s.LastEpoch() == lastEpoch {
-			return s
+// EndingAt returns the newest finished copy whose last offset and leader epoch are those given, or nil.
+func (p *Partition) EndingAt(lastOffset int64, lastEpoch record.LeaderEpoch) (newest *Segment) {
+	for _, s := range p.Segments {
+		if s.State == Copied && s.EndOffset-1 == lastOffset && s.LastEpoch() == lastEpoch && (newest == nil || s.Order > newest.Order) {
+			newest = s
 		}
 	}
-	return nil
+	return newest
 }

@@ -70,6 +70,8 @@ type Segment struct {
 	BrokerID       int32
 	HasAborted     bool // it may have a transaction index
 
+	// Order rises with each segment that is announced for the partition. The catalog sets it.
+	Order uint32
 	State State
 	// Abandoned means that the segment went from Copying to Deleting, so its upload may still be running.
 	Abandoned bool

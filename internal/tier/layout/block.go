@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"sluice/internal/objstore"
+	"sluice/internal/tier/catalog"
 	"sluice/protocol/record"
 )
 
@@ -76,4 +77,15 @@ func (b *Block) Batches(from, to int) []byte {
 		return b.batches[b.starts[from]:]
 	}
 	return b.batches[b.starts[from]:b.starts[to]]
+}
+
+// Probe checks that a segment can be read, without downloading its records: its manifest and indexes
+// are valid, and its last byte is there.
+func Probe(ctx context.Context, store objstore.Store, s *catalog.Segment) error {
+	x, _, err := Load(ctx, store, s)
+	if err != nil || s.Bytes == 0 {
+		return err
+	}
+	_, err = x.log.read(ctx, store, int64(s.Bytes)-1, int64(s.Bytes))
+	return objectError(store, x.log.key, err)
 }
