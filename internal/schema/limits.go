@@ -16,6 +16,12 @@ const (
 	// A short name in the text stands for the
 	// full one, so without this limit a small schema could expand to gigabytes.
 	MaxNameBytes = 512
+	// MaxDeclarations bounds the types, fields, values, options and ranges of a Protobuf schema and its
+	// imports. MaxExtensionRanges bounds those ranges, and MaxMessageFields the declarations in one
+	// message. The compiler's work is quadratic in the last two.
+	MaxDeclarations    = 50_000
+	MaxExtensionRanges = 200
+	MaxMessageFields   = 10_000
 	// MaxSubschemas bounds the subschemas of a JSON Schema and its imports.
 	MaxSubschemas = 100_000
 	// MaxPatternInstructions bounds the compiled size of all regular expressions of a JSON Schema.

@@ -50,6 +50,7 @@ type node struct {
 
 	// Named types.
 	name     name
+	fullName string // name as text
 	aliases  []name
 	doc      *jsontree.Value // a string, or nil
 	imported bool            // defined by a reference, so canonical text only names it
@@ -86,7 +87,7 @@ func (n name) String() string {
 // label returns what a union calls the type: its full name, or else its kind.
 func (n *node) label() string {
 	if n.kind.isNamed() {
-		return n.name.String()
+		return n.fullName
 	}
 	return n.kind.String()
 }
@@ -94,7 +95,7 @@ func (n *node) label() string {
 // String describes the type in a message.
 func (n *node) String() string {
 	if n.kind.isNamed() {
-		return n.kind.String() + " " + schema.Abbreviate(n.name.String())
+		return n.kind.String() + " " + schema.Abbreviate(n.fullName)
 	}
 	return n.kind.String()
 }
@@ -108,9 +109,8 @@ func (n *node) isOptional() bool {
 
 // Schema is a parsed Avro schema.
 type Schema struct {
-	root       *node
-	recordName string // the root's label, kept because the broker asks for it with every record
-	canonical  string
+	root      *node
+	canonical string
 }
 
 // Type implements schema.Schema.
@@ -130,5 +130,5 @@ func (s *Schema) RecordName([]byte) (string, error) {
 	if s.root.kind != kindRecord {
 		return "", fmt.Errorf("the schema's type is %s, and only a record has a record name", s.root)
 	}
-	return s.recordName, nil
+	return s.root.fullName, nil
 }

@@ -27,7 +27,7 @@ func Parse(source schema.Source) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{root: root, recordName: root.label(), canonical: printSchema(root, style{})}
+	s := &Schema{root: root, canonical: printSchema(root, style{})}
 	// Printing moves each definition to its first use, which can nest the text too deep to read back.
 	if len(p.earlyUses) > 0 {
 		if _, err := jsontree.ParseSchema(s.canonical); err != nil {
@@ -118,7 +118,7 @@ func (p *parser) lookUp(v *jsontree.Value, space string) *node {
 	if n := p.named[qualify(v.Text, "")]; n != nil {
 		return n
 	}
-	n := &node{kind: kindUndefined, name: full}
+	n := &node{kind: kindUndefined, name: full, fullName: full.String()}
 	p.named[full] = n
 	p.earlyUses = append(p.earlyUses, earlyUse{v, n})
 	return n

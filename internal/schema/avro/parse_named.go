@@ -26,7 +26,7 @@ func (p *parser) define(v *jsontree.Value, space string, k kind) (*node, error) 
 		return nil, p.errorf(v, "%s is defined twice", schema.Abbreviate(full.String()))
 	}
 	*n = node{
-		kind: k, name: full, doc: optionalString(v, "doc"), imported: p.importing,
+		kind: k, name: full, fullName: full.String(), doc: optionalString(v, "doc"), imported: p.importing,
 		properties: otherAttributes(v, typeAttributes), positions: map[string]int{},
 	}
 	aliases, err := p.parseAliases(v)

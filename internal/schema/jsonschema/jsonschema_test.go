@@ -47,8 +47,9 @@ func TestParseErrors(t *testing.T) {
 		"{'multipleOf':0}":                "greater than 0",
 		"{'pattern':'('}":                 "not a regular expression",
 
-		"{'pattern':'" + strings.Repeat("a{1000}", 300) + "'}":           "patterns are larger",
-		strings.Repeat("{'not':", 300) + "{}" + strings.Repeat("}", 300): "nested deeper",
+		"{'pattern':'(?i)" + strings.Repeat("[B-\U0001E942]", 200) + "'}": "patterns are larger",
+		"{'pattern':'" + strings.Repeat("a{1000}", 300) + "'}":            "patterns are larger",
+		strings.Repeat("{'not':", 300) + "{}" + strings.Repeat("}", 300):  "nested deeper",
 	} {
 		if _, err := Parse(schema.Source{Text: quote(text)}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.80s: got %v, want %q", text, err, want)
@@ -175,6 +176,9 @@ func TestAComparisonSeesChangesInImports(t *testing.T) {
 }
 
 func TestAComparisonHasABudget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("uses up the whole budget, which is slow under the race detector")
+	}
 	constants := func(first int) *Schema {
 		var parts []string
 		for i := range 1500 {

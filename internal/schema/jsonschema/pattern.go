@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"strings"
+	"unicode/utf8"
 
 	"sluice/internal/schema"
 )
@@ -21,12 +22,10 @@ type pattern struct {
 // compilePattern takes the pattern's size from the instructions that are left for its schema.
 func compilePattern(text string, left *schema.Budget) (*pattern, error) {
 	errTooLarge := schema.Exceeded("the schema's patterns are larger than %d instructions", schema.MaxPatternInstructions)
-	// Each Unicode class expands to hundreds of ranges, before there is a program to measure.
-	const classCost = 100
-	if !left.Spend(len(text) + classCost*strings.Count(strings.ToLower(text), `\p`)) {
+	translated := translateEscapes(text)
+	if !left.Spend(parsingCost(translated)) {
 		return nil, errTooLarge
 	}
-	translated := translateEscapes(text)
 	tree, err := syntax.Parse(translated, syntax.Perl)
 	if fault, ok := errors.AsType[*syntax.Error](err); ok {
 		switch fault.Code {
@@ -44,6 +43,21 @@ func compilePattern(text string, left *schema.Budget) (*pattern, error) {
 	}
 	p.compiled, err = regexp.Compile(translated)
 	return p, err
+}
+
+// parsingCost estimates, in instructions, the work that comes before there is a program to measure.
+// A Unicode class expands to hundreds of ranges, and under the flag (?i) the parser visits every
+// character of a range.
+func parsingCost(text string) int {
+	const classCost, wideRangeCost = 100, 2000
+	cost := len(text) + classCost*strings.Count(strings.ToLower(text), `\p`)
+	isWide := strings.Contains(text, `\x{`) || utf8.RuneCountInString(text) < len(text)
+	for _, group := range strings.Split(text, "(?")[1:] {
+		if isWide && strings.HasPrefix(strings.TrimLeft(group, "msU"), "i") {
+			return cost + wideRangeCost*min(strings.Count(text, "-"), schema.MaxPatternInstructions)
+		}
+	}
+	return cost
 }
 
 // instructions estimates the size of the program, with counted repetitions written out.

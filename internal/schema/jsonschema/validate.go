@@ -154,7 +154,9 @@ func (v *validator) checkReferences(n *node, value *jsontree.Value, seen evaluat
 	}
 	target := n.dynamicRef.target
 	if anchor := n.dynamicRef.anchor; anchor != "" {
-		v.spend(len(v.scope))
+		if !v.spend(len(v.scope) * (1 + min(len(anchor)/bytesPerStep, schema.BaseSteps))) {
+			return v.exceeded
+		}
 		if i := slices.IndexFunc(v.scope, func(r *resource) bool { return r.dynamicAnchors[anchor] != nil }); i >= 0 {
 			target = v.scope[i].dynamicAnchors[anchor]
 		}

@@ -118,8 +118,10 @@ func (v *validator) checkObject(n *node, object *jsontree.Value, seen evaluated)
 			return err
 		}
 	}
-	v.spend(len(n.dependencies))
 	for _, d := range n.dependencies {
+		if !v.spend(1 + len(d.property)/bytesPerStep) {
+			return v.exceeded
+		}
 		if !has[d.property] {
 			continue
 		}
@@ -147,7 +149,7 @@ func (v *validator) propertiesOf(object *jsontree.Value) map[string]bool {
 func (v *validator) checkPresent(required []string, has map[string]bool) error {
 	for _, name := range required {
 		switch {
-		case !v.spend(1):
+		case !v.spend(1 + len(name)/bytesPerStep):
 			return v.exceeded
 		case has[name]:
 		case v.trials > 0:

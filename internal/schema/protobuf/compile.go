@@ -30,6 +30,7 @@ type compiler struct {
 	files    map[string]*compiledFile // by path; nil while the file's imports are being compiled
 	symbols  *linker.Symbols
 	registry *protoregistry.Files // the runtime descriptors of files
+	size     size                 // of the texts parsed so far
 }
 
 type compiledFile struct {
@@ -116,7 +117,7 @@ func (c *compiler) compile(path, text string, texts *Schema) (*compiledFile, err
 			return nil, err
 		}
 	}
-	parsed, err := parseText(path, text)
+	parsed, err := c.parseText(path, text)
 	if err != nil {
 		return nil, err
 	}

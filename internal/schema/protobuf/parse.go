@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bufbuild/protocompile/ast"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
@@ -23,7 +22,10 @@ import (
 var errEditions = errors.New(`editions are not supported; use syntax = "proto2" or "proto3"`)
 
 // parseText parses a .proto file without resolving its names.
-func parseText(path, text string) (parser.Result, error) {
+func (c *compiler) parseText(path, text string) (parser.Result, error) {
+	if err := checkNesting(text); err != nil {
+		return nil, err
+	}
 	tree, err := parser.Parse(path, strings.NewReader(text), reporter.NewHandler(nil))
 	if err != nil {
 		return nil, positioned(err)
@@ -31,15 +33,15 @@ func parseText(path, text string) (parser.Result, error) {
 	if tree.Edition != nil {
 		return nil, positioned(reporter.Error(tree.NodeInfo(tree.Edition), errEditions))
 	}
-	if deep := tooDeep(tree, 0); deep != nil {
-		return nil, positioned(reporter.Error(tree.NodeInfo(deep), schema.Exceeded("the schema is nested deeper than %d levels", schema.MaxNesting)))
+	if err := c.size.add(tree, tree); err != nil {
+		return nil, err
 	}
 	parsed, err := parser.ResultFromAST(tree, false, reporter.NewHandler(nil))
 	if err != nil {
 		return nil, positioned(err)
 	}
 	file := parsed.FileDescriptorProto()
-	if err := checkNameLengths(len(file.GetPackage()), file.GetMessageType(), file.GetEnumType()); err != nil {
+	if err := checkFullNames(file); err != nil {
 		return nil, err
 	}
 	// The text does not show the entry type of a map<,>, and serializers that work from the text do
@@ -50,50 +52,6 @@ func parseText(path, text string) (parser.Result, error) {
 		message.NestedType = append(slices.DeleteFunc(message.NestedType, isEntry), entries...)
 	})
 	return parsed, nil
-}
-
-// tooDeep returns a node that exceeds the limit on nesting, or nil.
-func tooDeep(node ast.Node, depth int) ast.Node {
-	switch node.(type) {
-	case *ast.MessageNode, *ast.GroupNode, *ast.MessageLiteralNode, *ast.ArrayLiteralNode:
-		depth++
-	case *ast.OptionNameNode:
-		depth += len(node.(ast.CompositeNode).Children()) / 2
-	}
-	if depth > schema.MaxNesting {
-		return node
-	}
-	if parent, ok := node.(ast.CompositeNode); ok {
-		for _, child := range parent.Children() {
-			if deep := tooDeep(child, depth); deep != nil {
-				return deep
-			}
-		}
-	}
-	return nil
-}
-
-func checkNameLengths(scopeBytes int, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) error {
-	check := func(name string) error {
-		if scopeBytes+1+len(name) > schema.MaxNameBytes {
-			return schema.Exceeded("the full name of %s is longer than %d bytes", schema.Abbreviate(name), schema.MaxNameBytes)
-		}
-		return nil
-	}
-	for _, enum := range enums {
-		if err := check(enum.GetName()); err != nil {
-			return err
-		}
-	}
-	for _, message := range messages {
-		if err := check(message.GetName()); err != nil {
-			return err
-		}
-		if err := checkNameLengths(scopeBytes+1+len(message.GetName()), message.GetNestedType(), message.GetEnumType()); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // decodeDescriptor returns the bytes of a text that is base64. No .proto file is, since each
@@ -113,7 +71,7 @@ func (c *compiler) descriptorText(data []byte) (string, error) {
 	if file.GetSyntax() == "editions" {
 		return "", errEditions
 	}
-	if err := checkNameLengths(len(file.GetPackage()), file.GetMessageType(), file.GetEnumType()); err != nil {
+	if err := checkFullNames(file); err != nil {
 		return "", err
 	}
 	// Custom options are unknown fields until they are decoded with the extensions of the imports,

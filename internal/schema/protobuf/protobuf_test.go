@@ -21,7 +21,7 @@ func mustParse(t testing.TB, text string, imports ...schema.Import) *Schema {
 	t.Helper()
 	s, err := Parse(schema.Source{Text: text, Imports: imports})
 	if err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("%.200s: %v", text, err)
 	}
 	return s
 }
@@ -183,6 +183,7 @@ func TestAcceptsWhatConfluentAccepts(t *testing.T) {
 		`import "nowhere.proto"; message M {}`,
 		`import "validate/validate.proto"; message M { string a = 1 [(validate.rules).string.min_len = 1]; }`,
 		`message M { int32 a = 1; string b = 1; }`,
+		strings.ReplaceAll("message M {} /* @ */ // @ \n option (a) = '\"\\'@';", "@", strings.Repeat("{", 300)),
 	} {
 		if got, err := mustParse(t, proto3+text).Encode([]byte("{}"), ""); err != nil || len(got) != 1 {
 			t.Errorf("%s: Encode = %x, %v", text, got, err)
@@ -202,8 +203,11 @@ func TestParseErrors(t *testing.T) {
 		proto3 + "message M {} message M {}":   "already defined",
 		proto3 + `import "a";`:                 `"a" imports itself`,
 
-		"option (a) = " + strings.Repeat("{a:", 300) + "1" + strings.Repeat("}", 300) + ";": "nested deeper",
-		"message " + strings.Repeat("M", 600) + " {}":                                       "longer than 512",
+		"option (a) = " + strings.Repeat("{a:", 300) + "1" + strings.Repeat("}", 300) + ";":     "nested deeper",
+		"message M { extensions 1" + strings.Repeat(", 1", 200) + "; }":                         "200 extension ranges",
+		"message M {" + strings.Repeat("A a=1;", 10_001) + "}":                                  "more than 10000 declarations",
+		"package " + strings.Repeat("p", 300) + "; service " + strings.Repeat("S", 300) + " {}": "longer than 512",
+		"message " + strings.Repeat("M", 600) + " {}":                                           "longer than 512",
 	} {
 		if _, err := Parse(schema.Source{Text: text, Imports: loop}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.80s: got %v, want %q", text, err, want)
@@ -314,8 +318,8 @@ func TestDeepAndExpandingPayloadsAreRefused(t *testing.T) {
 	if err := mustParse(t, payloads).Validate(append([]byte{0}, deep...)); !errors.Is(err, schema.ErrTooComplex) {
 		t.Errorf("deep: got %v", err)
 	}
-	wide := mustParse(t, proto3+"message M { repeated M m = 1; int32 "+strings.Repeat("a", 100_000)+" = 2; }")
-	if _, err := wide.Decode([]byte("\x00" + strings.Repeat("\x0a\x00", 10_000))); !errors.Is(err, schema.ErrTooComplex) {
+	wide := mustParse(t, proto3+"message M { repeated M m = 1; int32 "+strings.Repeat("a", 500)+" = 2; }")
+	if _, err := wide.Decode([]byte("\x00" + strings.Repeat("\x0a\x00", 150_000))); !errors.Is(err, schema.ErrTooComplex) {
 		t.Errorf("expanding: got %v", err)
 	}
 }
