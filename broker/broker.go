@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/testctl"
 	"sluice/broker/internal/web/adminport"
+	"sluice/internal/setup"
 	"sluice/replication/metadata"
 )
 
@@ -38,6 +39,14 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 
 // startAll runs the nodes of one cluster. log is for the events that concern them all.
 func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broker, error) {
+	var file *setup.File
+	if path := configs[0].Init; path != "" {
+		var err error
+		file, err = setup.Read(path)
+		if err != nil {
+			return nil, err
+		}
+	}
 	specs := make([]host.Spec, len(configs))
 	for i, c := range configs {
 		static, err := c.load()
@@ -45,6 +54,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 			return nil, err
 		}
 		specs[i] = c.spec(static)
+		specs[i].Setup = file
 	}
 	h := host.New(specs)
 	impl, err := testctl.Attach(h, log)
@@ -105,7 +115,7 @@ var ErrResetRefused = testctl.ErrResetRefused
 // transactions and producer state), dynamic configs, ACLs, credentials and quotas, and returns when
 // they are gone. Node ids, the cluster id and features stay. Clients stay connected; requests in
 // flight fail as they do when a topic is deleted. Reset also removes injected faults, and heals and
-// starts the nodes that Controls has isolated, slowed or stopped.
+// starts the nodes that Controls has isolated, slowed or stopped. It then applies Config.Init again.
 //
 // Reset requires Config.Dev. The admin port's access rule does not apply: the caller owns the broker.
 func (b *Broker) Reset(ctx context.Context) error { return b.controls.impl.Reset(ctx, b.slot) }

@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/acl"
+	"sluice/cmd/sluice/internal/cli/apply"
 	"sluice/cmd/sluice/internal/cli/cluster"
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -40,6 +41,8 @@ func newClientCommands() []*cobra.Command {
 		quota.NewCommand(),
 		user.NewCommand(),
 		acl.NewCommand(),
+		apply.NewApplyCommand(),
+		apply.NewExportCommand(),
 		cluster.NewCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),

@@ -9,6 +9,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/metrics"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/setup"
 )
 
 // references are the pages of docs/ that are computed from the program's tables.
@@ -20,6 +21,7 @@ var references = []struct {
 	{"config", "Print every config, with type, default and meaning", config.WriteMarkdown},
 	{"profiles", "Print how the dev profile differs from Kafka's defaults", config.WriteProfiles},
 	{"metrics", "Print every metric, with unit and meaning", metrics.WriteDoc},
+	{"setup", "Print the JSON Schema of set-up files", setup.WriteJSONSchema},
 }
 
 func newDocsCommand() *cobra.Command {

@@ -43,6 +43,7 @@ type serveFlags struct {
 	sqs       string
 	tiered    string
 	registry  string
+	init      string
 	set       []string
 	users     []string
 	logLevel  string
@@ -110,6 +111,8 @@ the environment over the file, and the file over the profile.`,
 	flags.Lookup("schema-registry").DefValue = ""
 	flags.StringVar(&f.tiered, "tiered-storage", os.Getenv("SLUICE_TIERED_STORAGE"), "keep the older records of tiered topics at `URL`: s3://BUCKET/PREFIX or file:///DIR\n($SLUICE_TIERED_STORAGE)")
 	flags.Lookup("tiered-storage").DefValue = ""
+	flags.StringVar(&f.init, "init", os.Getenv("SLUICE_INIT"), "create the topics, queues, schemas, users and records of this set-up `FILE` before reporting\nready, and after each reset ($SLUICE_INIT)")
+	flags.Lookup("init").DefValue = ""
 	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")
 	flags.StringVar(&f.logLevel, "log-level", "info", "log `LEVEL`: debug, info, warn or error")
@@ -268,6 +271,7 @@ func (f serveFlags) brokerConfig(log *zap.Logger) (broker.Config, error) {
 		SQS:            f.sqs,
 		TieredStorage:  f.tiered,
 		SchemaRegistry: f.registry,
+		Init:           f.init,
 		ClusterID:      f.clusterID,
 		Version:        programVersion(),
 		Log:            log,

@@ -37,6 +37,7 @@ var timeoutArguments = map[string]string{
 	"queue create": "q", "queue describe": "q", "queue peek": "q", "queue work": "q -- sluice",
 	"queue purge": "q", "queue redrive": "q", "queue delete": "q",
 	"schema get": "s", "schema register": "s -t avro " + anyFile, "schema check": "s -t avro " + anyFile, "schema delete": "s",
+	"apply":      "../../internal/setup/testdata/topics.yaml",
 	"config get": "topic t", "config set": "topic t retention.ms=1", "config delete": "topic t retention.ms",
 	"quota set": "--user u producer_byte_rate=1", "quota delete": "--user u",
 	"user create": "u --password-file " + anyFile, "user set-password": "u --password-file " + anyFile, "user delete": "u",

@@ -335,7 +335,7 @@ var edges = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/control": {
 		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/timespan", "internal/strictjson",
+		"cmd/sluice/internal/cli/output", "internal/timespan", "internal/strictjson",
 	},
 	"cmd/sluice/internal/cli/doctor": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
@@ -363,7 +363,7 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/queue": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"cmd/sluice/internal/cli/timespan", "internal/client/queue", "internal/client/queue/command",
+		"internal/timespan", "internal/client/queue", "internal/client/queue/command",
 		"internal/clock", "internal/recordjson",
 	},
 	"cmd/sluice/internal/cli/quota": {
@@ -374,8 +374,8 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
 	}, // admin: completes names of topics
-	"cmd/sluice/internal/cli/reset":    {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
-	"cmd/sluice/internal/cli/timespan": {},
+	"cmd/sluice/internal/cli/reset": {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
+	"internal/timespan":             {},
 	"cmd/sluice/internal/cli/topic": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
 		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/client/offsets",

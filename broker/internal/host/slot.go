@@ -120,6 +120,9 @@ func (s *Slot) start(ctx context.Context) error {
 	} else {
 		o.Listen, o.Bound = s.listenAgain, func(*node.Node) error { return nil }
 	}
+	if s.first.Load() != nil || s != s.host.slots[0] {
+		o.Setup = nil // one node applies it, and a restart by the test controls keeps what a test has changed
+	}
 	s.host.Instruments.Adapt(s, &o)
 	n, err := node.Start(ctx, o)
 	if err != nil {

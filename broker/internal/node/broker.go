@@ -46,7 +46,9 @@ type role struct {
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
-	recording    recording
+	// holdingClients means that applyFirstSetup, not serveClients, starts to accept connections.
+	holdingClients bool
+	recording      recording
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -215,7 +217,10 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	if err := n.clients.listen(); err != nil {
 		return err
 	}
-	n.clients.server.Serve()
+	n.holdingClients = n.mayHoldClients()
+	if !n.holdingClients {
+		n.clients.server.Serve()
+	}
 	n.shares.Go(n.shareOffsets.Queues.Sweep)
 	n.recordHistory(node)
 	if n.tiered != nil { // only now can it send requests to this broker

@@ -16,6 +16,7 @@ import (
 	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/ssl"
 	"sluice/internal/clock"
+	"sluice/internal/setup"
 	"sluice/replication/fetcher"
 	"sluice/storage/vfs"
 )
@@ -31,6 +32,8 @@ type Options struct {
 	PublishedPort, ForwardedPort int
 	Log                          *zap.Logger
 	LogLevel                     *zap.AtomicLevel
+	// Setup is applied before the node reports that it is ready. It may be nil.
+	Setup *setup.File
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.
 	ClusterSize int
 

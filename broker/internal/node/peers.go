@@ -91,7 +91,7 @@ func (n *Node) newLocalClients() *localclient.Brokers {
 }
 
 func (n *Node) brokerInProcess(id int32) noderpc.Sender {
-	for _, node := range n.options.Neighbours() {
+	for _, node := range append([]*Node{n}, n.options.Neighbours()...) { // n is no neighbour until it has started
 		if node.ID() == id && node.Serving() == nil && node.role != nil {
 			return node.clients.handlers.send
 		}

@@ -19,6 +19,9 @@ func (n *Node) Ready() error {
 	if err := n.Serving(); err != nil || n.role == nil {
 		return err
 	}
+	if n.settingUp.Load() {
+		return errors.New("the broker is applying its set-up file")
+	}
 	for _, d := range n.replicas.Directories() {
 		switch {
 		case d.Offline != nil:

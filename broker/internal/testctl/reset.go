@@ -15,8 +15,8 @@ import (
 // ErrResetRefused is returned by Reset outside the dev profile.
 var ErrResetRefused = errors.New("reset is for the dev profile, and this broker runs with Kafka's defaults; delete topics by name")
 
-// Reset empties the cluster through the node of a slot. Unlike the other controls, it works whenever
-// the dev profile is selected.
+// Reset empties the cluster through the node of a slot, and applies the set-up file again. Unlike the
+// other controls, it works whenever the dev profile is selected.
 func (c *Controls) Reset(ctx context.Context, s *host.Slot) error {
 	if !s.Options().Dev {
 		return ErrResetRefused
@@ -60,6 +60,9 @@ func (c *Controls) empty(ctx context.Context, s *host.Slot) error {
 			return fmt.Errorf("node %d: %w", n.ID(), err)
 		}
 		n.ForgetDeletedTopics()
+	}
+	if err := own.ApplySetup(ctx, s.Options().Setup); err != nil {
+		return err
 	}
 	s.Options().Log.Info("reset", zap.Int("topics", topics), zap.Duration("took", time.Since(began)))
 	return nil

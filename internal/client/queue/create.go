@@ -86,18 +86,23 @@ func (s *Spec) check() error {
 
 func (s *Spec) startsAtEnd() bool { return s.Topic != "" && !s.FromBeginning }
 
+const (
+	kafkaLockKey       = "share.record.lock.duration.ms"
+	kafkaDeliveriesKey = "share.delivery.count.limit"
+)
+
 // lockKey and deliveriesKey prefer Kafka's configs, which a Kafka leader applies too, as long as the
 // value is within Kafka's default bounds.
 func (s *Spec) lockKey() string {
 	if s.Lock >= 15*time.Second && s.Lock <= time.Minute {
-		return "share.record.lock.duration.ms"
+		return kafkaLockKey
 	}
 	return queuewire.LockMs
 }
 
 func (s *Spec) deliveriesKey() string {
 	if s.MaxDeliveries >= 2 && s.MaxDeliveries <= 10 {
-		return "share.delivery.count.limit"
+		return kafkaDeliveriesKey
 	}
 	return queuewire.MaxDeliveries
 }
@@ -131,11 +136,14 @@ func (s *Spec) groupConfigs() map[string]string {
 	return configs
 }
 
+func (s *Spec) parts() Created {
+	return Created{Name: s.Name, Topic: cmp.Or(s.Topic, s.Name), DeadLetterTopic: s.groupConfigs()[deadLetterTopicKey]}
+}
+
 // Create sets up the topic, the dead-letter topic and the group. It uses topics that already exist.
 // After a failure it removes what it has made, except a topic that already holds records.
 func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
-	configs := s.groupConfigs()
-	q := Created{Name: s.Name, Topic: cmp.Or(s.Topic, s.Name), DeadLetterTopic: configs[deadLetterTopicKey]}
+	configs, q := s.groupConfigs(), s.parts()
 	if err := s.check(); err != nil {
 		return q, err
 	}
@@ -268,7 +276,8 @@ func (c *Client) deadLetterPrefix(ctx context.Context) string {
 	return configs["errors.deadletterqueue.topic.name.prefix"]
 }
 
-func (c *creation) createSource(ctx context.Context, s *Spec, topic string) error {
+// sourceConfigs returns the configs of a topic that Create makes.
+func (s *Spec) sourceConfigs() map[string]*string {
 	configs := map[string]*string{"message.timestamp.type": new("LogAppendTime"), cleanupPolicyKey: new("delete")}
 	if s.Topic == "" {
 		configs[queuewire.Owner] = &s.Name
@@ -281,6 +290,11 @@ func (c *creation) createSource(ctx context.Context, s *Spec, topic string) erro
 	for key, value := range s.TopicConfigs {
 		configs[key] = &value
 	}
+	return configs
+}
+
+func (c *creation) createSource(ctx context.Context, s *Spec, topic string) error {
+	configs := s.sourceConfigs()
 	if _, missing := c.layout(ctx, topic); missing != nil && configs[retentionKey] == nil {
 		if err := c.keepUnfinished(ctx, s, topic, configs); err != nil {
 			return err

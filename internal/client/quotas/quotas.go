@@ -91,6 +91,17 @@ func Keys(ctx context.Context, cl *kgo.Client, entity Entity) ([]string, error) 
 
 // Alter sets and removes an entity's quotas atomically. Removing one that is not set does nothing.
 func Alter(ctx context.Context, cl *kgo.Client, entity Entity, set map[string]float64, remove []string) error {
+	return alter(ctx, kadm.NewClient(cl).AlterClientQuotas, entity, set, remove)
+}
+
+// Validate returns the error that Alter would, and changes nothing.
+func Validate(ctx context.Context, cl *kgo.Client, entity Entity, set map[string]float64) error {
+	return alter(ctx, kadm.NewClient(cl).ValidateAlterClientQuotas, entity, set, nil)
+}
+
+type alterFunc func(context.Context, []kadm.AlterClientQuotaEntry) (kadm.AlteredClientQuotas, error)
+
+func alter(ctx context.Context, send alterFunc, entity Entity, set map[string]float64, remove []string) error {
 	var entry kadm.AlterClientQuotaEntry
 	for t, name := range entity {
 		entry.Entity = append(entry.Entity, kadm.ClientQuotaEntityComponent{Type: t, Name: name})
@@ -102,7 +113,7 @@ func Alter(ctx context.Context, cl *kgo.Client, entity Entity, set map[string]fl
 		entry.Ops = append(entry.Ops, kadm.AlterClientQuotaOp{Key: key, Remove: true})
 	}
 	attempt := "alter the quotas of " + entity.String()
-	results, err := kadm.NewClient(cl).AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{entry})
+	results, err := send(ctx, []kadm.AlterClientQuotaEntry{entry})
 	err = client.Failed(attempt, err, "")
 	for _, r := range results {
 		err = cmp.Or(err, client.Failed(attempt, r.Err, r.ErrMessage))

@@ -5,9 +5,8 @@ import "fmt"
 // Limits of the registry. Package format has those of a schema's text.
 const (
 	MaxSubjectBytes = 1024
-	// MaxImports and MaxImportBytes limit the direct and indirect references of one schema.
-	MaxImports     = 1000
-	MaxImportBytes = 16 << 20
+	// MaxImports limits the direct and indirect references of one schema.
+	MaxImports = 1000
 	// MaxBytes limits the estimated memory of a catalog. A full one accepts only deletions.
 	MaxBytes = 512 << 20
 )

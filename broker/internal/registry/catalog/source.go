@@ -56,8 +56,8 @@ func (m *importer) visit(subject string, d *Definition) error {
 		}
 		m.named[r.Name] = v
 		m.bytes += len(v.Text)
-		if len(m.named) > MaxImports || m.bytes > MaxImportBytes {
-			return fmt.Errorf("its direct and indirect references exceed %d schemas or %d MiB", MaxImports, MaxImportBytes>>20)
+		if len(m.named) > MaxImports || m.bytes > schema.MaxSourceBytes {
+			return fmt.Errorf("its direct and indirect references exceed %d schemas or %d MiB", MaxImports, schema.MaxSourceBytes>>20)
 		}
 		if err := m.visit(v.Subject, &v.Definition); err != nil {
 			return err

@@ -74,33 +74,15 @@ func newRemoveCommand() *cobra.Command {
 
 // bindings returns the ACLs that the command line spells out.
 func (ch *change) bindings(principal, operations string) ([]acl.Binding, error) {
-	p, err := parsePrincipal(principal)
-	if err != nil {
-		return nil, err
+	grant := acls.Grant{
+		Principal: principal, Operations: strings.Split(operations, ","), Resources: ch.Resources(),
+		Hosts: ch.hosts, Prefixed: ch.prefixed, Deny: ch.deny,
 	}
-	actions, err := parseActions(operations, ch.Resources())
-	if err != nil {
-		return nil, err
+	if len(grant.Resources) == 0 {
+		return nil, errNoResource
 	}
-	var bindings []acl.Binding
-	for _, a := range actions {
-		b := acl.Binding{Type: a.Type, Pattern: acl.Literal, Name: a.Name, Principal: p.String(), Operation: a.Operation, Permission: acl.Allow}
-		if ch.prefixed && a.Type != acl.Cluster {
-			b.Pattern = acl.Prefixed
-		}
-		if ch.deny {
-			b.Permission = acl.Deny
-		}
-		for _, host := range ch.hosts {
-			b.Host, err = parseHost(host)
-			if err != nil {
-				return nil, err
-			}
-			bindings = append(bindings, b)
-		}
-	}
-	slices.SortFunc(bindings, acl.Binding.Compare)
-	return slices.Compact(bindings), nil
+	bindings, err := grant.Bindings()
+	return bindings, usage(err)
 }
 
 func (ch *change) add(cmd *cobra.Command, args []string) error {

@@ -2,16 +2,17 @@ package connect
 
 import (
 	"context"
-	"fmt"
+
+	"sluice/internal/recordjson"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // MaxHeaders limits the headers of a record that a command reads from its input.
-const MaxHeaders = 100_000
+const MaxHeaders = recordjson.MaxHeaders
 
 // ErrTooManyHeaders is the error for a record that exceeds MaxHeaders.
-var ErrTooManyHeaders = fmt.Errorf("the record has more than %d headers", MaxHeaders)
+var ErrTooManyHeaders = recordjson.ErrTooManyHeaders
 
 // maxBufferedHeaders limits the headers of unacknowledged records. kgo limits their bytes, but an
 // empty header has none and still takes memory.

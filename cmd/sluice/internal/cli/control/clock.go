@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/broker"
-	"sluice/cmd/sluice/internal/cli/timespan"
+	"sluice/internal/timespan"
 )
 
 func newClockCommand() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/cli/timespan"
+	"sluice/internal/timespan"
 )
 
 type nodeList struct {

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/timespan"
 	"sluice/internal/client/queue"
 	"sluice/internal/clock"
+	"sluice/internal/timespan"
 )
 
 type created struct {
@@ -112,16 +111,9 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 }
 
 func setDuration(d *time.Duration) func(string) error {
-	return func(text string) error {
-		ms, err := timespan.ParseMs(text)
-		if err != nil || ms > math.MaxInt64/int64(time.Millisecond) {
-			return errors.New("want a duration such as 500ms, 30s or 4d")
-		}
-		if ms == 0 && strings.ContainsAny(text, "123456789") { // 0 would turn the feature off
-			return errors.New("want 0 or at least 1ms")
-		}
-		*d = time.Duration(ms) * time.Millisecond
-		return nil
+	return func(text string) (err error) {
+		*d, err = timespan.ParseSetting(text)
+		return err
 	}
 }
 

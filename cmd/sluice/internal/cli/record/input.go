@@ -8,12 +8,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/internal/strictjson"
+	"sluice/internal/recordjson"
 	"sluice/internal/textfile"
 )
 
@@ -139,20 +138,7 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 
 func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.json {
-		if !utf8.Valid(line) { // encoding/json would put U+FFFD there
-			return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
-		}
-		var j jsonInput
-		switch err := strictjson.Unmarshal(line, &j); {
-		case err == nil:
-		case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
-			return nil, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
-		case errors.Is(err, strictjson.ErrIncomplete):
-			return nil, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
-		default:
-			return nil, fmt.Errorf("not a record in JSON: %w", err)
-		}
-		return j.record(o)
+		return recordjson.Parse(line, recordjson.InputOptions{KeepPartition: o.keepPartition, KeyIsJSON: o.keyIsJSON, ValueIsJSON: o.valueIsJSON})
 	}
 	record := &kgo.Record{Partition: -1}
 	value := line

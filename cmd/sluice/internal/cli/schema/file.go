@@ -2,10 +2,8 @@ package schema
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -75,17 +73,8 @@ func (f *fileFlags) typeOf(path string, text []byte) (schema.Type, error) {
 		}
 		return named, nil
 	}
-	switch strings.ToLower(filepath.Ext(path)) {
-	case ".avsc", ".avro":
-		return schema.Avro, nil
-	case ".proto":
-		return schema.Protobuf, nil
-	case ".json", ".jsonschema":
-		var top struct{ Type string }
-		if json.Unmarshal(text, &top) == nil && slices.Contains([]string{"record", "enum", "fixed"}, top.Type) {
-			return schema.Avro, nil
-		}
-		return schema.JSON, nil
+	if named := schemas.TypeOfFile(path, text); named != "" {
+		return named, nil
 	}
 	return "", exit.Usagef("cannot tell the schema's type from the name %q: give --type avro, protobuf or json", path)
 }

@@ -1,25 +1,57 @@
-package record
+package recordjson
 
 import (
+	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client/schemas"
-	"sluice/internal/recordjson"
 	"sluice/internal/strictjson"
 )
 
-// jsonInput is a line of `produce --input json`: a recordjson.Line that also accepts the forms that
+// MaxHeaders limits the headers of a record that a user gives as input.
+const MaxHeaders = 100_000
+
+// ErrTooManyHeaders is the error for a record that exceeds MaxHeaders.
+var ErrTooManyHeaders = fmt.Errorf("the record has more than %d headers", MaxHeaders)
+
+// InputOptions say how to read a line.
+type InputOptions struct {
+	KeepPartition bool // otherwise, and for a line without one, the record's partition is -1
+	// KeyIsJSON and ValueIsJSON are set for a part that will be encoded with a schema.
+	KeyIsJSON, ValueIsJSON bool
+}
+
+// Parse reads one line.
+func Parse(line []byte, o InputOptions) (*kgo.Record, error) {
+	if !utf8.Valid(line) { // encoding/json would put U+FFFD there
+		return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
+	}
+	var j jsonInput
+	switch err := strictjson.Unmarshal(line, &j); {
+	case err == nil:
+		return j.record(o)
+	case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
+		return nil, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
+	case errors.Is(err, strictjson.ErrIncomplete):
+		return nil, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
+	default:
+		return nil, fmt.Errorf("not a record in JSON: %w", err)
+	}
+}
+
+// jsonInput is a Line that also accepts the forms that
 // people write by hand.
 type jsonInput struct {
-	recordjson.Line
+	Line
 	Key       json.RawMessage `json:"key"`
 	Value     json.RawMessage `json:"value"`
 	Timestamp jsonText        `json:"timestamp"`
@@ -58,7 +90,7 @@ type inputHeader struct {
 type inputHeaders []inputHeader
 
 // headerLimits applies to the only field of a line that decodes to one Go value per element.
-var headerLimits = strictjson.Limits{Length: connect.MaxHeaders}
+var headerLimits = strictjson.Limits{Length: MaxHeaders}
 
 func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 	if err := headerLimits.Check(source); err != nil {
@@ -72,21 +104,21 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 	} else if err := strictjson.Unmarshal(source, (*[]inputHeader)(h)); err != nil {
 		return fmt.Errorf("headers: %w", err)
 	}
-	if len(*h) > connect.MaxHeaders { // the objects of a repeated field add up
-		return connect.ErrTooManyHeaders
+	if len(*h) > MaxHeaders { // the objects of a repeated field add up
+		return ErrTooManyHeaders
 	}
 	return nil
 }
 
 // record converts the line. It ignores topic and offset, which describe the record's origin.
-func (j *jsonInput) record(o inputOptions) (*kgo.Record, error) {
+func (j *jsonInput) record(o InputOptions) (*kgo.Record, error) {
 	r := &kgo.Record{Partition: -1}
 	var err error
-	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.keyIsJSON)
+	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.KeyIsJSON)
 	if err != nil {
 		return nil, err
 	}
-	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.valueIsJSON)
+	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.ValueIsJSON)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +135,7 @@ func (j *jsonInput) record(o inputOptions) (*kgo.Record, error) {
 			return nil, err
 		}
 	}
-	if o.keepPartition && j.Partition != nil {
+	if o.KeepPartition && j.Partition != nil {
 		if *j.Partition < 0 {
 			return nil, fmt.Errorf("partition %d: want 0 or more", *j.Partition)
 		}

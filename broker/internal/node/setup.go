@@ -1,0 +1,106 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/security/audit"
+	"sluice/internal/acl"
+	"sluice/internal/client/provision"
+	"sluice/internal/client/schemas"
+	"sluice/internal/clock"
+	"sluice/internal/setup"
+	"sluice/replication/metadata"
+)
+
+const (
+	setupClientID = "sluice-init"
+	setupTimeout  = time.Minute // for one entry of the file
+	// brokerGrace is how long the first application waits for the other voters to become brokers. They
+	// may never do so: they may be down, or be controllers only.
+	brokerGrace = 15 * time.Second
+)
+
+// mayHoldClients reports whether clients wait in the accept queue until the set-up file is applied, so
+// that not even one that ignores readiness can create a topic first. Other nodes could not wait there.
+func (n *Node) mayHoldClients() bool {
+	return n.options.Setup != nil && !kraft.HasPeers(n.static) && len(slices.Collect(n.controller.Image().Brokers())) == 1
+}
+
+// applyFirstSetup runs between the start of the services and the report of readiness.
+func (n *Node) applyFirstSetup(ctx context.Context) error {
+	if n.options.Setup == nil {
+		return nil
+	}
+	if n.role == nil {
+		return errors.New("a set-up file is given to a node without the broker role: give it to one of the brokers")
+	}
+	n.awaitBrokers(ctx)
+	if err := n.ApplySetup(ctx, n.options.Setup); err != nil {
+		return err
+	}
+	if n.holdingClients {
+		n.clients.server.Serve()
+	}
+	return nil
+}
+
+// awaitBrokers lets the nodes that start together all get a share of the new topics.
+func (n *Node) awaitBrokers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
+	defer cancel()
+	voters, _ := kraft.Members(n.static)
+	for n.static.IsController {
+		live := slices.DeleteFunc(slices.Collect(n.controller.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
+		if len(live) >= len(voters) || clock.Sleep(ctx, clock.System(), 20*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// ApplySetup applies a set-up file, which may be nil. The operator wrote it, so it runs as a super user.
+func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
+	if f == nil {
+		return nil
+	}
+	user := localclient.User{Name: "ANONYMOUS", Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+	for _, p := range slices.Backward(n.static.ACLPolicy().SuperUsers) {
+		if p == acl.UserNamed(p.Name) {
+			user.Name = p.Name
+		}
+	}
+	kafka, err := n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(setupClientID), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	cluster := provision.Cluster{Kafka: kafka, Timeout: setupTimeout}
+	if n.registry != nil {
+		actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, ClientID: setupClientID}
+		cluster.Registry, err = schemas.New(schemas.Options{URL: "http://localhost", HTTP: &http.Client{Transport: n.registry.Transport(actor)}})
+		if err != nil {
+			return err
+		}
+	}
+	plan, err := cluster.Plan(ctx, f, provision.Options{Environ: n.options.Environ, SetPasswords: true})
+	if errors.Is(err, provision.ErrNoRegistry) {
+		return fmt.Errorf("%w: add --schema-registry HOST:PORT, or set SLUICE_SCHEMA_REGISTRY", err)
+	}
+	if err != nil {
+		return err
+	}
+	for _, note := range plan.Notes {
+		n.log.Warn("the cluster differs from the set-up file", zap.String("difference", note))
+	}
+	return plan.Apply(ctx, func(s provision.Step) { n.log.Info("applied the set-up file", zap.Stringer("change", s)) })
+}

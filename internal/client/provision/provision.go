@@ -1,0 +1,173 @@
+// Package provision makes a cluster match a set-up file, and describes a cluster as one.
+//
+// Applying has two phases. Plan only reads, and has the cluster validate each change that it can, so
+// that a mistake anywhere in the file changes nothing. Apply then runs the steps. No step deletes
+// anything, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+//
+// The package keeps no state between calls. A Plan is not safe for concurrent use.
+package provision
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/queue"
+	"sluice/internal/client/schemas"
+	"sluice/internal/clock"
+	"sluice/internal/setup"
+)
+
+const retryBackoff = 50 * time.Millisecond
+
+// Cluster is where a file is applied.
+type Cluster struct {
+	Kafka    *kgo.Client
+	Registry *schemas.Client // nil if there is none
+	// Timeout limits the work on one entry of the file, or on one batch of records.
+	Timeout time.Duration
+}
+
+// Options adjust a plan.
+type Options struct {
+	Environ []string // has the passwords, in the form of os.Environ
+	// SetPasswords also sets the passwords of existing users. A cluster does not reveal enough to tell
+	// whether they have changed.
+	SetPasswords bool
+}
+
+// Step is one change.
+type Step struct {
+	Action string `json:"action"` // create, update, register or seed
+	Kind   string `json:"kind"`   // such as topic
+	Name   string `json:"name"`
+	Detail string `json:"detail,omitempty"`
+
+	place setup.Place
+	run   func(context.Context) error
+}
+
+func (s Step) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("%s %s %s: %s", s.Action, s.Kind, s.Name, s.Detail), ": ")
+}
+
+// Plan lists what a cluster lacks.
+type Plan struct {
+	Steps []Step `json:"steps"`
+	// Notes name the differences that no step can remove.
+	Notes []string `json:"notes"`
+}
+
+// planner builds one plan.
+type planner struct {
+	Cluster
+	Options
+	plan     Plan
+	admin    *kadm.Client
+	queues   *queue.Client
+	subjects map[string][]*version // the file's schemas that have been planned, in order
+}
+
+// Plan compares the cluster with a file. Errors name the line of the entry.
+func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, error) {
+	p := &planner{
+		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}},
+		admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
+	}
+	// Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come
+	// last, because they could hold back the user who applies the file.
+	var work []func() error
+	work = planEach(ctx, p, work, f.Schemas, p.schema)
+	work = planEach(ctx, p, work, f.Topics, p.topic)
+	work = planEach(ctx, p, work, f.Queues, p.queue)
+	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
+	work = planEach(ctx, p, work, f.Queues, p.queueSeeds)
+	work = planEach(ctx, p, work, f.Users, p.user)
+	work = planEach(ctx, p, work, f.Quotas, p.quota)
+	work = planEach(ctx, p, work, f.ACLs, p.acl)
+	for _, plan := range work {
+		if err := plan(); err != nil {
+			return nil, err
+		}
+	}
+	return &p.plan, nil
+}
+
+// planEach appends the planning of each entry to work.
+func planEach[E interface{ Wrap(error) error }](ctx context.Context, p *planner, work []func() error, entries []E, plan func(context.Context, E) error) []func() error {
+	for _, e := range entries {
+		work = append(work, func() error {
+			steps, notes := len(p.plan.Steps), len(p.plan.Notes)
+			return e.Wrap(p.retry(ctx, func(ctx context.Context) error {
+				p.plan.Steps, p.plan.Notes = p.plan.Steps[:steps], p.plan.Notes[:notes] // without a failed attempt's
+				return plan(ctx, e)
+			}))
+		})
+	}
+	return work
+}
+
+// add adds a step that needs no more than one timeout.
+func (p *planner) add(place setup.Place, s Step, run func(context.Context) error) {
+	s.place = place
+	s.run = func(ctx context.Context) error { return p.retry(ctx, run) }
+	p.plan.Steps = append(p.plan.Steps, s)
+}
+
+func (p *planner) note(place setup.Place, format string, args ...any) {
+	p.plan.Notes = append(p.plan.Notes, place.Wrap(fmt.Errorf(format, args...)).Error())
+}
+
+// Apply runs the steps in order, and calls done after each.
+func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
+	for _, s := range p.Steps {
+		if err := s.run(ctx); err != nil {
+			return s.place.Wrap(err)
+		}
+		done(s)
+	}
+	return nil
+}
+
+// retry repeats an idempotent operation while metadata propagates or a leader moves, within the timeout.
+func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	for {
+		err := operation(ctx)
+		if !kerr.IsRetriable(err) || clock.Sleep(ctx, clock.System(), retryBackoff) != nil {
+			return err
+		}
+	}
+}
+
+func ignore(err, harmless error) error {
+	if errors.Is(err, harmless) {
+		return nil
+	}
+	return err
+}
+
+// pairs returns a map as "a=1, b=2".
+func pairs[V any](m map[string]V) string {
+	var texts []string
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		texts = append(texts, fmt.Sprintf("%s=%v", key, m[key]))
+	}
+	return strings.Join(texts, ", ")
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

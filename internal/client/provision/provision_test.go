@@ -1,0 +1,330 @@
+package provision_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"sluice/broker"
+	"sluice/broker/config"
+	"sluice/broker/memnet"
+	"sluice/internal/client/provision"
+	"sluice/internal/client/queue"
+	"sluice/internal/client/schemas"
+	"sluice/internal/clock"
+	"sluice/internal/setup"
+)
+
+const shop = "../../setup/testdata/shop.yaml"
+
+var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSWORD_BOB=b"}
+
+// world is a cluster with ACLs, in virtual time, and the clients of its super user.
+type world struct {
+	*testing.T
+	provision.Cluster
+	brokers *broker.Cluster
+	network *memnet.Network
+}
+
+func configOf(network *memnet.Network, init string) broker.Config {
+	return broker.Config{
+		Dev: true, Ephemeral: true, Network: network, SchemaRegistry: "localhost:0", Init: init, Environment: environ,
+		Users: []broker.User{{Name: "admin", Password: "admin"}},
+		Overrides: map[string]string{
+			"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin;User:ANONYMOUS",
+			"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
+		},
+	}
+}
+
+func start(t *testing.T, nodes int, init string) *world {
+	w := &world{T: t, network: new(memnet.Network)}
+	var err error
+	w.brokers, err = broker.StartCluster(t.Context(), configOf(w.network, init), nodes)
+	w.must(err)
+	t.Cleanup(func() { w.must(w.brokers.Stop(context.Background())) })
+	w.Cluster = provision.Cluster{Kafka: w.client(), Timeout: 10 * time.Second}
+	w.Registry, err = schemas.New(schemas.Options{
+		URL:  strings.Replace(w.brokers.Nodes()[0].SchemaRegistryURL(), "//", "//admin:admin@", 1),
+		HTTP: &http.Client{Transport: &http.Transport{DialContext: w.network.DialContext, DisableKeepAlives: true}},
+	})
+	w.must(err)
+	return w
+}
+
+func (w *world) must(results ...any) {
+	w.Helper()
+	if err := results[len(results)-1]; err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *world) equal(got, want string) {
+	w.Helper()
+	if diff := cmp.Diff(strings.TrimSpace(want), strings.TrimSpace(got)); diff != "" {
+		w.Fatalf("(-want +got):\n%s\ngot:\n%s", diff, got)
+	}
+}
+
+func (w *world) client(options ...kgo.Opt) *kgo.Client {
+	if len(options) == 0 {
+		options = append(options, kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism()))
+	}
+	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(w.brokers.Addresses()...), kgo.Dialer(w.network.DialContext), kgo.MetadataMinAge(10*time.Millisecond))...)
+	w.must(err)
+	w.Cleanup(cl.Close)
+	return cl
+}
+
+// plan takes the text of a file, or the path of one.
+func (w *world) plan(file string) (*provision.Plan, error) {
+	f, err := setup.ReadFrom(strings.NewReader(file), "f")
+	if file == shop {
+		f, err = setup.Read(file)
+	}
+	w.must(err)
+	w.must(clock.Sleep(w.Context(), clock.System(), time.Second)) // every broker learns of the last change
+	return w.Plan(w.Context(), f, provision.Options{Environ: environ})
+}
+
+func (w *world) apply(file string) string {
+	w.Helper()
+	plan, err := w.plan(file)
+	w.must(err)
+	lines := plan.Notes
+	w.must(plan.Apply(w.Context(), func(s provision.Step) { lines = append(lines, s.String()) }))
+	return strings.Join(lines, "\n")
+}
+
+func (w *world) export() string {
+	w.must(clock.Sleep(w.Context(), clock.System(), time.Second))
+	f, omitted, err := w.Export(w.Context())
+	w.must(errors.Join(append(omitted, err)...))
+	f.Schemas, err = w.ExportSchemas(w.Context())
+	w.must(err)
+	var text strings.Builder
+	w.must(f.Write(&text))
+	return text.String()
+}
+
+// records returns a topic's records as "PARTITION KEY VALUE", sorted, with those of a schema decoded.
+func (w *world) records(topic string) (lines []string) {
+	ends, err := kadm.NewClient(w.Kafka).ListEndOffsets(w.Context(), topic)
+	w.must(errors.Join(err, ends.Error()))
+	total := 0
+	ends.Each(func(o kadm.ListedOffset) { total += int(o.Offset) })
+	consumer, codec := w.client(), schemas.NewCodec(w.Registry)
+	consumer.AddConsumeTopics(topic)
+	for len(lines) < total {
+		for r := range consumer.PollFetches(w.Context()).RecordsAll() {
+			for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+				if decoded, err := codec.Decode(w.Context(), r, part); err == nil {
+					part.Replace(r, decoded.JSON)
+				}
+			}
+			lines = append(lines, fmt.Sprintf("%d %s %s", r.Partition, r.Key, r.Value))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+func TestApply_IsIdempotentAndExportsItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 3, "")
+		w.equal(w.apply(shop), `
+register schema shop.Money
+update subject orders-value: compatibility FULL
+register schema orders-value: order.avsc
+register schema orders-key
+create topic orders: 3 partitions, cleanup.policy=compact,delete, confluent.value.schema.validation=True, min.cleanable.dirty.ratio=0.10, retention.ms=3600000
+create topic events
+create queue jobs
+create queue audit
+seed topic orders: 3 records
+seed topic events: 5 records
+seed topic jobs: 1 record
+create user alice
+create user bob
+update quota user "alice", default client-id: producer_byte_rate=1048576
+create acl User:alice: ALLOW READ on TOPIC orders, ALLOW WRITE on TOPIC orders, ALLOW READ on GROUP billing
+create acl User:*: DENY DELETE on TOPIC dlq.`)
+		w.equal(w.apply(shop), "")
+		w.equal(strings.Join(w.records("orders"), "\n"), `
+0 "zoë" 
+1 "zoë" {"id":1,"total":{"cents":1250}}
+2 "max" {"id":2,"total":{"cents":990}}`)
+		audit, err := queue.NewClient(w.Kafka).Describe(t.Context(), "audit")
+		w.must(err)
+		w.equal(fmt.Sprint(audit.Ready+audit.Unscanned), "5")
+		w.must(w.client(kgo.SASL(scram.Auth{User: "bob", Pass: "bob-secret"}.AsSha512Mechanism())).Ping(t.Context()))
+
+		exported := w.export()
+		w.equal(w.apply(exported), "")
+		other := start(t, 3, "")
+		other.apply(exported)
+		w.equal(other.export(), exported)
+		want, err := os.ReadFile("testdata/exported.yaml")
+		w.must(err)
+		w.equal(exported, string(want))
+	})
+}
+
+func TestApply_UpdatesAndDeletesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 1, shop)
+		w.equal(w.apply(`
+topics:
+  - {name: orders, partitions: 2, replicas: 2, configs: {retention.ms: 7200000}}
+  - {name: events, partitions: 4, values: [1, 2, 3, 4, 5, 6, 7]}
+queues: [{name: jobs, fifo: true, backoff: 2s, partitions: 3}]
+users: [{name: bob, password-env: PASSWORD_BOB}]
+schemas: [{subject: orders-key, schema: '["string","long"]'}]`), `
+f:3: topic orders keeps its 3 partitions, because a topic cannot shrink
+f:3: topic orders keeps its 1 replica; `+"`sluice cluster reassign start orders --replicas 2`"+` changes that
+register schema orders-key
+update topic orders: retention.ms=7200000
+update topic events: add 3 partitions
+update queue jobs: sluice.share.retry.backoff.ms=2000
+update topic jobs: add 1 partition
+update user bob: the password for SCRAM-SHA-256`)
+		w.equal(fmt.Sprint(len(w.records("events"))), "5")
+	})
+}
+
+func TestPlan_FindsMistakesBeforeAnyChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 1, shop)
+		for file, want := range map[string]string{
+			"topics: [{name: 'a b'}]":                                                                  "ASCII alphanumerics",
+			"topics: [{name: a, replicas: 2}]":                                                         "INVALID_REPLICATION_FACTOR",
+			"topics: [{name: a, configs: {retention: 1}}]":                                             "Unknown topic config name: retention",
+			"topics: [{name: orders, configs: {retention.ms: 1h}}]":                                    "retention.ms",
+			"topics: [{name: a, records: [{partition: 1}]}]":                                           "has 1 partition",
+			"topics: [{name: a, values: [v], configs: {cleanup.policy: compact}}]":                     "needs a key",
+			"queues: [{name: q, lock: 1ms}]":                                                           "lock.duration.ms",
+			"queues: [{name: q, dead-letter-topic: dlq.jobs}]":                                         "belongs to queue jobs",
+			"queues: [{name: q, topic-configs: {a: b}}]":                                               "Unknown topic config name: a",
+			"users: [{name: u, password-env: UNSET}]":                                                  "the variable UNSET is empty",
+			"quotas: [{ip: 127.0.0.1, producer_byte_rate: 1}]":                                         "producer_byte_rate",
+			"schemas: [{subject: s, schema: nothing}]":                                                 "not a valid AVRO schema",
+			`schemas: [{subject: orders-key, schema: '"int"'}]`:                                        "breaks the compatibility BACKWARD",
+			`schemas: [{subject: s, schema: '"long"'}, {subject: s, schema: '"int"'}]`:                 "breaks the compatibility BACKWARD",
+			`schemas: [{subject: s, schema: '"A"', references: [{name: A, subject: a}]}]`:              "must be registered, or declared above",
+			`{schemas: [{subject: a-value, schema: '"int"'}], topics: [{name: a, values: [1, text]}]}`: "does not match the schema of a-value",
+		} {
+			if _, err := w.plan(file); err == nil || !strings.HasPrefix(err.Error(), "f:1: ") || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want %s", file, err, want)
+			}
+		}
+	})
+}
+
+// manySeeds fills about ten batches in each of two partitions.
+func manySeeds() (file string, records int) {
+	records = 1200
+	return "topics: [{name: t, partitions: 2, values: [" + strings.Repeat(strings.Repeat("x", 1000)+",", records) + "]}]", records
+}
+
+func TestSeeds_AreWrittenOnceByConcurrentRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 3, "")
+		file, records := manySeeds()
+		var runs sync.WaitGroup
+		for range 3 {
+			runs.Go(func() { w.apply(file) })
+		}
+		runs.Wait()
+		w.equal(fmt.Sprint(len(w.records("t"))), fmt.Sprint(records))
+	})
+}
+
+// interrupter cancels a context when it has seen a number of Produce responses.
+type interrupter struct {
+	left   int
+	cancel func()
+}
+
+func (i *interrupter) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if key == kmsg.Produce.Int16() {
+		i.left--
+		if i.left == 0 {
+			i.cancel()
+		}
+	}
+}
+
+func TestSeeds_ResumeOnlyWhatIsTheirOwn(t *testing.T) {
+	for _, foreign := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := start(t, 1, "")
+			file, records := manySeeds()
+			interrupted, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			w.Kafka = w.client(kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism()), kgo.WithHooks(&interrupter{3, cancel}))
+			plan, err := w.plan(file)
+			w.must(err)
+			if plan.Apply(interrupted, func(provision.Step) {}) == nil {
+				t.Fatal("the run was not interrupted")
+			}
+			if foreign {
+				w.must(w.client().ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+				w.equal(w.apply(file), "")
+				return
+			}
+			w.equal(w.apply(file), "seed topic t: 1200 records")
+			w.equal(fmt.Sprint(len(w.records("t"))), fmt.Sprint(records))
+		})
+	}
+}
+
+func TestInit_IsAppliedAgainAfterAReset(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			w := start(t, nodes, shop)
+			want := w.export() + fmt.Sprint(w.records("orders"))
+			w.apply("topics: [{name: extra}]")
+			w.must(w.brokers.Nodes()[nodes-1].Reset(t.Context()))
+			w.Kafka = w.client()
+			w.equal(w.export()+fmt.Sprint(w.records("orders")), want)
+			if !strings.Contains(want, fmt.Sprint("replicas: ", nodes)) {
+				t.Errorf("the topics do not use all %d nodes:\n%s", nodes, want)
+			}
+		})
+	}
+}
+
+func TestInit_AMistakeStopsTheStart(t *testing.T) {
+	for text, want := range map[string]string{
+		"topics: [{name: a, replicas: 2}]":         "setup.yaml:1: cannot create topic a",
+		`schemas: [{subject: s, schema: '"int"'}]`: "add --schema-registry",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := configOf(new(memnet.Network), filepath.Join(t.TempDir(), "setup.yaml"))
+			c.SchemaRegistry = ""
+			if err := os.WriteFile(c.Init, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := broker.Start(t.Context(), c); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %s", err, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,174 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/internal/client/schemas"
+	"sluice/internal/schema"
+	"sluice/internal/schema/format"
+	"sluice/internal/setup"
+)
+
+// ErrNoRegistry is the error for a file with schemas and a Cluster without a registry.
+var ErrNoRegistry = errors.New("schemas need a schema registry")
+
+// A version is a schema that the file declares or refers to.
+type version struct {
+	source schema.Source
+	parsed schema.Schema // nil if the file only refers to it
+	// registered has a Version of 0 until the plan has found the schema or its step has registered it.
+	registered schemas.Version
+	level      string // that the file has given the subject so far, or ""
+}
+
+func (p *planner) schema(ctx context.Context, s setup.Schema) error {
+	if p.Registry == nil {
+		return ErrNoRegistry
+	}
+	v := &version{source: schema.Source{Type: s.Loaded.Type, Text: s.Loaded.Text}, level: s.Compatibility}
+	imported, err := p.resolveImports(ctx, s, &v.source)
+	if err != nil {
+		return err
+	}
+	v.parsed, err = format.Parse(v.source)
+	if err != nil {
+		return fmt.Errorf("%s is not a valid %s schema: %w", cmp.Or(s.File, "this"), s.Loaded.Type, err)
+	}
+	// definition is complete once the imports are registered.
+	definition := func() schemas.Definition {
+		d := s.Loaded
+		for i, r := range s.References {
+			d.References = append(d.References, schemas.Reference{Name: r.Name, Subject: r.Subject, Version: imported[i].registered.Version})
+		}
+		return d
+	}
+	current, err := p.compatibility(ctx, s, v)
+	if err != nil {
+		return err
+	}
+	askable := !slices.ContainsFunc(imported, func(i *version) bool { return i.registered.Version == 0 })
+	if askable {
+		v.registered, err = p.Registry.LookUp(ctx, s.Subject, definition())
+		if schemas.IsNotFound(err) {
+			v.registered, err = schemas.Version{}, nil
+		}
+	}
+	if err == nil && v.registered.Version == 0 {
+		err = p.checkEvolution(ctx, s.Subject, v, cmp.Or(v.level, current))
+		p.add(s.Place, Step{Action: "register", Kind: "schema", Name: s.Subject, Detail: s.File}, func(ctx context.Context) (err error) {
+			v.registered, err = p.Registry.Register(ctx, s.Subject, definition(), false)
+			return err
+		})
+	}
+	if err == nil {
+		p.subjects[s.Subject] = append(p.subjects[s.Subject], v)
+	}
+	return err
+}
+
+// resolveImports adds the texts that a schema refers to, directly or not, to its source.
+func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *schema.Source) (imported []*version, _ error) {
+	for _, r := range s.References {
+		v := p.latest(r.Subject)
+		if v == nil || r.Version > 0 {
+			v = &version{}
+			var err error
+			v.registered, err = p.Registry.Version(ctx, r.Subject, cmp.Or(int(r.Version), schemas.Latest))
+			if err == nil {
+				v.source, err = p.Registry.Source(ctx, v.registered)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("the reference %s must be registered, or declared above without a version: %w", r.Name, err)
+			}
+		}
+		for _, i := range append(slices.Clip(v.source.Imports), schema.Import{Name: r.Name, Text: v.source.Text}) {
+			if !slices.ContainsFunc(source.Imports, func(known schema.Import) bool { return known.Name == i.Name }) {
+				source.Imports = append(source.Imports, i)
+			}
+		}
+		imported = append(imported, v)
+	}
+	return imported, nil
+}
+
+// latest returns the last schema that the file has declared for a subject, or nil.
+func (p *planner) latest(subject string) *version {
+	if declared := p.subjects[subject]; len(declared) > 0 {
+		return declared[len(declared)-1]
+	}
+	return nil
+}
+
+// compatibility plans the subject's level, and returns the one that it has now.
+func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version) (string, error) {
+	current, err := p.Registry.Compatibility(ctx, s.Subject)
+	if earlier := p.latest(s.Subject); earlier != nil && earlier.level != "" {
+		v.level = earlier.level
+		return current.Level, err
+	}
+	if err == nil && v.level != "" && (current.Inherited || current.Level != v.level) {
+		p.add(s.Place, Step{Action: "update", Kind: "subject", Name: s.Subject, Detail: "compatibility " + v.level},
+			func(ctx context.Context) error { return p.Registry.SetCompatibility(ctx, s.Subject, v.level) })
+	}
+	return current.Level, err
+}
+
+// checkEvolution predicts the registry's verdict. The registry cannot be asked, because the level, the
+// imports and the previous version may exist only in the plan.
+func (p *planner) checkEvolution(ctx context.Context, subject string, v *version, level string) error {
+	if level == "NONE" {
+		return nil
+	}
+	var earlier []schema.Schema
+	stored, err := p.Registry.Versions(ctx, subject)
+	if err != nil && !schemas.IsNotFound(err) {
+		return err
+	}
+	for _, old := range stored {
+		source, err := p.Registry.Source(ctx, old)
+		if err != nil {
+			return err
+		}
+		if parsed, err := format.Parse(source); err == nil { // else only that registry can judge
+			earlier = append(earlier, parsed)
+		}
+	}
+	for _, old := range p.subjects[subject] {
+		if old.registered.Version == 0 {
+			earlier = append(earlier, old.parsed)
+		}
+	}
+	if !strings.HasSuffix(level, "_TRANSITIVE") {
+		earlier = earlier[max(0, len(earlier)-1):]
+	}
+	for _, old := range earlier {
+		if reason := conflict(v.parsed, old, level); reason != "" {
+			return fmt.Errorf("the schema breaks the compatibility %s of subject %s: %s", level, subject, reason)
+		}
+	}
+	return nil
+}
+
+// conflict returns the first reason for an incompatibility, or "". It is lenient, since the registry's
+// policy may be, and leaves a comparison that fails to the registry.
+func conflict(next, old schema.Schema, level string) string {
+	if next.Type() != old.Type() {
+		return fmt.Sprintf("an earlier version is %s", old.Type())
+	}
+	var backward, forward []schema.Difference
+	if !strings.HasPrefix(level, "FORWARD") {
+		backward, _ = next.Reads(old, schema.Rules{Lenient: true})
+	}
+	if !strings.HasPrefix(level, "BACKWARD") {
+		forward, _ = old.Reads(next, schema.Rules{Lenient: true, ReaderIsOld: true})
+	}
+	if differences := slices.Concat(backward, forward); len(differences) > 0 {
+		return differences[0].Description
+	}
+	return ""
+}

@@ -1,0 +1,99 @@
+package provision
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/internal/acl"
+	"sluice/internal/client/acls"
+	"sluice/internal/client/quotas"
+	"sluice/internal/client/users"
+	"sluice/internal/scram"
+	"sluice/internal/setup"
+)
+
+var allMechanisms = setup.List{"SCRAM-SHA-256", "SCRAM-SHA-512"}
+
+func (p *planner) user(ctx context.Context, u setup.User) error {
+	existing, err := users.List(ctx, p.Kafka, u.Name)
+	if err != nil {
+		return err
+	}
+	wanted := u.Mechanisms
+	if len(wanted) == 0 {
+		wanted = allMechanisms
+	}
+	var pending []users.Credential
+	var names []string
+	for _, name := range wanted {
+		credential := users.Credential{User: u.Name, Iterations: scram.MinIterations}
+		credential.Mechanism, _ = users.Mechanism(name) // the file allows no other
+		i := slices.IndexFunc(existing, func(c users.Credential) bool { return c.Mechanism == credential.Mechanism })
+		if i >= 0 {
+			credential = existing[i]
+		}
+		if i < 0 || p.SetPasswords {
+			pending, names = append(pending, credential), append(names, name)
+		}
+	}
+	if len(pending) == 0 {
+		return nil
+	}
+	password, err := u.Password(p.Environ)
+	step := Step{Action: "create", Kind: "user", Name: u.Name}
+	if len(existing) > 0 {
+		step.Action, step.Detail = "update", "the password for "+strings.Join(names, " and ")
+	}
+	p.add(u.Place, step, func(ctx context.Context) error {
+		for _, credential := range pending {
+			if err := users.Set(ctx, p.Kafka, credential, password); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+func (p *planner) acl(ctx context.Context, a setup.ACL) error {
+	filter := acl.Everything()
+	filter.Principal = &a.Bindings[0].Principal
+	existing, err := acls.Describe(ctx, p.Kafka, filter)
+	if err != nil {
+		return err
+	}
+	missing := slices.DeleteFunc(slices.Clone(a.Bindings), func(b acl.Binding) bool { return slices.Contains(existing, b) })
+	if len(missing) == 0 {
+		return nil
+	}
+	var rights []string
+	for _, b := range missing {
+		rights = append(rights, b.Permission.String()+" "+b.Operation.On(b.Type, b.Name).String())
+	}
+	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: *filter.Principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context) error {
+		_, err := acls.Create(ctx, p.Kafka, missing)
+		return err
+	})
+	return nil
+}
+
+func (p *planner) quota(ctx context.Context, q setup.Quota) error {
+	wanted := q.Entry()
+	existing, err := quotas.Describe(ctx, p.Kafka, quotas.Filter{Entity: wanted.Entity, Strict: true})
+	for _, entry := range existing {
+		maps.DeleteFunc(wanted.Quotas, func(key string, limit float64) bool { return entry.Quotas[key] == limit })
+	}
+	if err != nil || len(wanted.Quotas) == 0 {
+		return err
+	}
+	limits := map[string]string{}
+	for key, limit := range wanted.Quotas {
+		limits[key] = strconv.FormatFloat(limit, 'f', -1, 64)
+	}
+	p.add(q.Place, Step{Action: "update", Kind: "quota", Name: wanted.Entity.String(), Detail: pairs(limits)},
+		func(ctx context.Context) error { return quotas.Alter(ctx, p.Kafka, wanted.Entity, wanted.Quotas, nil) })
+	return quotas.Validate(ctx, p.Kafka, wanted.Entity, wanted.Quotas)
+}

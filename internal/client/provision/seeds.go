@@ -1,0 +1,275 @@
+package provision
+
+// A topic is seeded once, even if a run is interrupted or several run at the same time, and without a
+// marker that would outlive it. The records are written as an idempotent producer whose ID is a hash of
+// the topic's ID and the records. Brokers then drop the batches that another run has written, and the
+// producer's sequence numbers show whether a topic holds only the beginning of these very records.
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+	"sluice/internal/client/schemas"
+	"sluice/internal/clock"
+	"sluice/internal/schema/wire"
+	"sluice/internal/setup"
+	"sluice/protocol/record"
+)
+
+// seedBatchBytes is the size at which a batch is full. It must not depend on the cluster, since runs
+// recognize each other's batches.
+const seedBatchBytes = 64 << 10
+
+// A seeding writes the first records of one topic.
+type seeding struct {
+	*planner
+	topic      string
+	partitions int // that the file declares, or 0
+	records    []seed
+	digest     []byte // of the records
+}
+
+// A seed is a record whose key and value may await the ID of their schema.
+type seed struct {
+	setup.Record
+	key, value payload
+}
+
+type payload struct {
+	schema *version // nil if data is complete
+	data   []byte
+}
+
+func (p payload) bytes() []byte {
+	if p.schema == nil {
+		return p.data
+	}
+	return append(wire.Ref{ID: p.schema.registered.ID}.Append(nil), p.data...)
+}
+
+func (p *planner) queueSeeds(ctx context.Context, q setup.Queue) error {
+	return p.topicSeeds(ctx, ownTopic(q))
+}
+
+func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
+	if len(t.Loaded) == 0 {
+		return nil
+	}
+	s, err := p.encodeSeeds(t)
+	if err != nil {
+		return err
+	}
+	existing, err := p.describeTopic(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	partitions := t.Partitions
+	if existing == nil {
+		partitions, err = p.createTopic(ctx, t, true)
+	} else {
+		partitions = max(partitions, int32(len(existing.Partitions)))
+		var wanted bool
+		_, wanted, err = s.progress(ctx, existing)
+		if !wanted {
+			return err
+		}
+	}
+	if err == nil {
+		err = s.check(t, partitions)
+	}
+	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: count(len(s.records), "record"), place: t.Place, run: s.run})
+	return err
+}
+
+func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
+	s := &seeding{planner: p, topic: t.Name, partitions: int(t.Partitions)}
+	h := sha256.New()
+	for _, r := range t.Loaded {
+		key, keyErr := p.encode(schemas.Key.Subject(t.Name), r.Key)
+		value, valueErr := p.encode(schemas.Value.Subject(t.Name), r.Value)
+		if err := cmp.Or(keyErr, valueErr); err != nil {
+			return nil, r.Wrap(err)
+		}
+		s.records = append(s.records, seed{r, key, value})
+		fmt.Fprintf(h, "%d %d %d %v\n%s%s", r.Partition, len(key.data), len(value.data), r.Headers, key.data, value.data)
+	}
+	s.digest = h.Sum(nil)
+	return s, nil
+}
+
+// encode applies the schema that the file declares for a subject. Data that names a schema already, as
+// from an export of records, stays as it is.
+func (p *planner) encode(subject string, data []byte) (payload, error) {
+	v := p.latest(subject)
+	if _, _, unframed := wire.Split(data, nil); v == nil || data == nil || unframed == nil {
+		return payload{data: data}, nil
+	}
+	encoded, err := v.parsed.Encode(data, "")
+	if err != nil {
+		return payload{}, fmt.Errorf("the record does not match the schema of %s: %w", subject, err)
+	}
+	return payload{v, encoded}, nil
+}
+
+// check finds the records that the topic, as it is declared, would refuse. partitions is negative if unknown.
+func (s *seeding) check(t setup.Topic, partitions int32) error {
+	compacted := slices.Contains(strings.FieldsFunc(t.Configs["cleanup.policy"], func(r rune) bool { return r == ',' || r == ' ' }), "compact")
+	for _, r := range s.records {
+		switch {
+		case partitions > 0 && r.Partition >= partitions:
+			return r.Wrap(fmt.Errorf("the record names partition %d, but topic %s has %s", r.Partition, t.Name, count(int(partitions), "partition")))
+		case compacted && r.Key == nil:
+			return r.Wrap(fmt.Errorf("the record needs a key, because topic %s is compacted", t.Name))
+		}
+	}
+	return nil
+}
+
+// producer returns an ID far above those that a cluster allocates.
+func (s *seeding) producer(t *kmsg.MetadataResponseTopic) record.ProducerID {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %x", t.TopicID, len(t.Partitions), s.digest))
+	return record.ProducerID(1<<62 | binary.BigEndian.Uint64(sum[:])>>3)
+}
+
+// progress returns how many records each partition has. wanted means that some are missing, and that
+// the topic has never had any others.
+func (s *seeding) progress(ctx context.Context, t *kmsg.MetadataResponseTopic) (written map[int32]int64, wanted bool, _ error) {
+	ends, err := s.admin.ListEndOffsets(ctx, s.topic)
+	if err := cmp.Or(err, ends.Error()); err != nil {
+		return nil, false, client.Failed("list the offsets of topic "+s.topic, err, "")
+	}
+	written = map[int32]int64{}
+	var total int64
+	var nonEmpty kadm.TopicsSet
+	for partition, end := range ends[s.topic] {
+		written[partition] = end.Offset
+		total += end.Offset
+		if end.Offset > 0 {
+			nonEmpty.Add(s.topic, partition)
+		}
+	}
+	if total == 0 || total >= int64(len(s.records)) {
+		return written, total == 0, nil
+	}
+	described, _ := s.admin.DescribeProducers(ctx, nonEmpty) // without an answer, the records count as others'
+	for partition := range nonEmpty[s.topic] {
+		ours, known := described[s.topic].Partitions[partition].ActiveProducers[int64(s.producer(t))]
+		if !known || int64(ours.LastSequence)+1 != written[partition] {
+			return written, false, nil
+		}
+	}
+	return written, true, nil
+}
+
+func (s *seeding) run(ctx context.Context) error {
+	var t *kmsg.MetadataResponseTopic
+	var written map[int32]int64
+	var wanted bool
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
+		t, err = s.describeSeeded(ctx)
+		if err == nil {
+			written, wanted, err = s.progress(ctx, t)
+		}
+		return err
+	})
+	if !wanted {
+		return err
+	}
+	for partition, records := range s.byPartition(len(t.Partitions)) {
+		for sequence := int(written[int32(partition)]); sequence < len(records); {
+			batch, err := buildBatch(s.producer(t), sequence, records[sequence:])
+			if err == nil {
+				err = s.retry(ctx, func(ctx context.Context) error { return s.produce(ctx, t.TopicID, int32(partition), batch) })
+			}
+			if err != nil {
+				return records[sequence].Wrap(err)
+			}
+			sequence += int(batch.Count())
+		}
+	}
+	return nil
+}
+
+// describeSeeded returns a retriable error until the broker knows the topic that an earlier step has made.
+func (s *seeding) describeSeeded(ctx context.Context) (*kmsg.MetadataResponseTopic, error) {
+	t, err := s.describeTopic(ctx, s.topic)
+	if err == nil && (t == nil || len(t.Partitions) < s.partitions) {
+		err = client.Failed("describe topic "+s.topic, kerr.UnknownTopicOrPartition, "")
+	}
+	return t, err
+}
+
+// byPartition places keys as Kafka's Java client does, and deals out the records without one.
+func (s *seeding) byPartition(partitions int) [][]seed {
+	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(s.topic)
+	lists := make([][]seed, partitions)
+	for i, r := range s.records {
+		partition := i
+		switch {
+		case r.Partition >= 0:
+			partition = int(r.Partition)
+		case r.Key != nil:
+			partition = byKey.Partition(&kgo.Record{Key: r.key.bytes()}, partitions)
+		}
+		lists[partition%partitions] = append(lists[partition%partitions], r)
+	}
+	return lists
+}
+
+// buildBatch returns a batch of at least the first record.
+func buildBatch(producer record.ProducerID, sequence int, records []seed) (record.Batch, error) {
+	builder := record.NewBuilder(record.BuilderOptions{ProducerID: producer, BaseSequence: int32(sequence), LeaderEpoch: record.NoLeaderEpoch})
+	now, size := time.UnixMilli(clock.System().NowMs()), 0
+	for i, r := range records {
+		next := record.Record{TimestampMs: cmp.Or(r.Timestamp, now).UnixMilli(), Key: r.key.bytes(), Value: r.value.bytes()}
+		size += len(next.Key) + len(next.Value) + 16
+		for _, h := range r.Headers {
+			next.Headers = append(next.Headers, record.Header(h))
+			size += len(h.Key) + len(h.Value) + 4
+		}
+		if i > 0 && size > seedBatchBytes {
+			break
+		}
+		builder.Add(next)
+	}
+	return builder.Build()
+}
+
+func (s *seeding) produce(ctx context.Context, topicID [16]byte, partition int32, batch record.Batch) error {
+	t, err := s.describeSeeded(ctx)
+	if err != nil {
+		return err
+	}
+	attempt, leader := "seed topic "+s.topic, t.Partitions[partition].Leader
+	if leader < 0 {
+		return client.Failed(attempt, kerr.LeaderNotAvailable, "")
+	}
+	request := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: int32(s.Timeout.Milliseconds()), Topics: []kmsg.ProduceRequestTopic{{
+		Topic: s.topic, TopicID: topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}},
+	}}}
+	response, err := request.RequestWith(ctx, s.Kafka.Broker(int(leader)))
+	if err != nil {
+		return client.Failed(attempt, err, "")
+	}
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return errors.New("the Produce response lacks the partition")
+	}
+	result := response.Topics[0].Partitions[0]
+	if result.ErrorCode == kerr.OutOfOrderSequenceNumber.Code || result.ErrorCode == kerr.DuplicateSequenceNumber.Code {
+		return nil // another run is further ahead than the broker remembers batches
+	}
+	return client.Refused(attempt, result.ErrorCode, result.ErrorMessage)
+}

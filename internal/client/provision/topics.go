@@ -1,0 +1,217 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+	"sluice/internal/client/queue"
+	"sluice/internal/setup"
+)
+
+// describeTopic returns nil for a topic that does not exist. It bypasses the client's cache, which would
+// not show what a step has just changed.
+func (c Cluster) describeTopic(ctx context.Context, name string) (*kmsg.MetadataResponseTopic, error) {
+	response, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, client.Failed("describe topic "+name, err, "")
+	}
+	if len(response.Topics) != 1 {
+		return nil, errors.New("the Metadata response lacks the topic")
+	}
+	t := &response.Topics[0]
+	if t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code { // creating it explains the latter
+		return nil, nil
+	}
+	if t.ErrorCode == 0 && len(t.Partitions) == 0 {
+		t.ErrorCode = kerr.LeaderNotAvailable.Code
+	}
+	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	return t, client.Refused("describe topic "+name, t.ErrorCode, nil)
+}
+
+// topicConfigs returns the configs that are set on a topic itself.
+func (c Cluster) topicConfigs(ctx context.Context, name string) (map[string]string, error) {
+	described, err := kadm.NewClient(c.Kafka).DescribeTopicConfigs(ctx, name)
+	configs, message := map[string]string{}, ""
+	for _, resource := range described {
+		err, message = cmp.Or(err, resource.Err), resource.ErrMessage
+		for _, e := range resource.Configs {
+			if e.Source == kmsg.ConfigSourceDynamicTopicConfig && e.Value != nil {
+				configs[e.Key] = *e.Value
+			}
+		}
+	}
+	return configs, client.Failed("describe the configs of topic "+name, err, message)
+}
+
+func (p *planner) topic(ctx context.Context, t setup.Topic) error {
+	existing, err := p.describeTopic(ctx, t.Name)
+	switch {
+	case err != nil:
+		return err
+	case existing != nil:
+		return p.updateTopic(ctx, t, existing)
+	}
+	if _, err := p.createTopic(ctx, t, true); err != nil {
+		return err
+	}
+	p.add(t.Place, Step{Action: "create", Kind: "topic", Name: t.Name, Detail: describeNew(t)}, func(ctx context.Context) error {
+		_, err := p.createTopic(ctx, t, false)
+		if !errors.Is(err, kerr.TopicAlreadyExists) {
+			return err
+		}
+		// A client has had it created since the plan, or another run has.
+		again, err := p.Cluster.Plan(ctx, &setup.File{Topics: []setup.Topic{{Place: t.Place, Name: t.Name, Layout: t.Layout, Configs: t.Configs}}}, p.Options)
+		if err != nil {
+			return err
+		}
+		return again.Apply(ctx, func(Step) {})
+	})
+	return nil
+}
+
+func describeNew(t setup.Topic) string {
+	var parts []string
+	if t.Partitions > 0 {
+		parts = append(parts, count(int(t.Partitions), "partition"))
+	}
+	if t.Replicas > 0 {
+		parts = append(parts, count(int(t.Replicas), "replica"))
+	}
+	if len(t.Configs) > 0 {
+		parts = append(parts, pairs(t.Configs))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// createTopic returns the number of partitions, or -1 from an old broker.
+func (p *planner) createTopic(ctx context.Context, t setup.Topic, validateOnly bool) (int32, error) {
+	configs := map[string]*string{}
+	for key, value := range t.Configs {
+		configs[key] = &value
+	}
+	create := p.admin.CreateTopics
+	if validateOnly {
+		create = p.admin.ValidateCreateTopics
+	}
+	created, err := create(ctx, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1), configs, t.Name)
+	result := created[t.Name]
+	if validateOnly && errors.Is(result.Err, kerr.TopicAlreadyExists) { // the broker that described it was behind
+		result.Err = kerr.UnknownTopicOrPartition
+	}
+	return result.NumPartitions, client.Failed("create topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
+}
+
+func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg.MetadataResponseTopic) error {
+	switch have := len(existing.Partitions); {
+	case int(t.Partitions) > have:
+		if err := p.growTopic(ctx, t, p.admin.ValidateUpdatePartitions); err != nil {
+			return err
+		}
+		p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: "add " + count(int(t.Partitions)-have, "partition")},
+			func(ctx context.Context) error { return p.growTopic(ctx, t, p.admin.UpdatePartitions) })
+	case t.Partitions > 0 && int(t.Partitions) < have:
+		p.note(t.Place, "topic %s keeps its %d partitions, because a topic cannot shrink", t.Name, have)
+	}
+	if have := len(existing.Partitions[0].Replicas); t.Replicas > 0 && int(t.Replicas) != have {
+		p.note(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, count(have, "replica"), t.Replicas)
+	}
+	if len(t.Configs) == 0 {
+		return nil
+	}
+	current, err := p.topicConfigs(ctx, t.Name)
+	pending := maps.Clone(t.Configs)
+	maps.DeleteFunc(pending, func(key, value string) bool {
+		have, set := current[key]
+		return set && sameValue(have, value)
+	})
+	if err != nil || len(pending) == 0 {
+		return err
+	}
+	p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: pairs(pending)},
+		func(ctx context.Context) error { return setConfigs(ctx, t.Name, pending, p.admin.AlterTopicConfigs) })
+	return setConfigs(ctx, t.Name, pending, p.admin.ValidateAlterTopicConfigs)
+}
+
+// growTopic takes a topic that has meanwhile reached the size for a success.
+func (p *planner) growTopic(ctx context.Context, t setup.Topic, update func(context.Context, int, ...string) (kadm.CreatePartitionsResponses, error)) error {
+	updated, err := update(ctx, int(t.Partitions), t.Name)
+	result := updated[t.Name]
+	if errors.Is(result.Err, kerr.InvalidPartitions) && strings.Contains(result.ErrMessage, "already has") {
+		return nil
+	}
+	return client.Failed("add partitions to topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
+}
+
+func setConfigs(ctx context.Context, topic string, configs map[string]string, alter func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error)) error {
+	var changes []kadm.AlterConfig
+	for _, key := range slices.Sorted(maps.Keys(configs)) {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: new(configs[key])})
+	}
+	altered, err := alter(ctx, changes, topic)
+	var message string
+	for _, result := range altered {
+		err, message = cmp.Or(err, result.Err), result.ErrMessage
+	}
+	return client.Failed("configure topic "+topic, err, message)
+}
+
+// ownTopic returns the topic that a queue without a shared one makes.
+func ownTopic(q setup.Queue) setup.Topic {
+	return setup.Topic{Place: q.Place, Name: q.Name, Layout: q.Layout, Seeds: q.Seeds, Configs: q.TopicConfigs}
+}
+
+func (p *planner) queue(ctx context.Context, q setup.Queue) error {
+	spec := q.Spec()
+	pending, exists, err := p.queues.Pending(ctx, spec)
+	if err != nil {
+		return err
+	}
+	switch {
+	case !exists:
+		p.add(q.Place, Step{Action: "create", Kind: "queue", Name: q.Name}, func(ctx context.Context) error {
+			_, err := p.queues.Create(ctx, spec)
+			if errors.Is(err, queue.ErrExists) { // by another run, or else as another kind of group
+				if _, notQueue := p.queues.Describe(ctx, q.Name); notQueue == nil {
+					return nil
+				}
+			}
+			return err
+		})
+	case len(pending) > 0:
+		p.add(q.Place, Step{Action: "update", Kind: "queue", Name: q.Name, Detail: pairs(pending)},
+			func(ctx context.Context) error { return p.queues.Update(ctx, q.Name, pending) })
+	}
+	if q.Topic != "" {
+		return nil
+	}
+	topic, err := p.describeTopic(ctx, q.Name)
+	switch {
+	case err != nil:
+		return err
+	case topic != nil:
+		return p.updateTopic(ctx, ownTopic(q), topic)
+	}
+	_, err = p.createTopic(ctx, ownTopic(q), true)
+	return err
+}
+
+// sameValue allows for the canonical form in which a broker describes a config.
+func sameValue(described, declared string) bool {
+	a, errA := strconv.ParseFloat(described, 64)
+	b, errB := strconv.ParseFloat(declared, 64)
+	if errA == nil && errB == nil && strings.ContainsAny(described, ".E") { // integers may exceed a float's precision
+		return a == b
+	}
+	return strings.EqualFold(strings.ReplaceAll(described, " ", ""), strings.ReplaceAll(declared, " ", ""))
+}

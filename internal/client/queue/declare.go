@@ -1,0 +1,99 @@
+package queue
+
+// Queues as declarations: what differs from a Spec, and the Spec of an existing queue.
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sluice/internal/queue/queuewire"
+)
+
+// Pending returns the group configs that a queue lacks to match a Spec, once the broker has confirmed
+// that it would accept them. exists is false if Create has not completed the queue.
+func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string, exists bool, err error) {
+	if err := s.check(); err != nil {
+		return nil, false, err
+	}
+	current, err := c.settings(ctx, s.Name)
+	if err == nil {
+		var topics []string
+		topics, err = c.topics(ctx, s.Name)
+		exists = len(topics) > 0
+	}
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return nil, false, err
+	}
+	configs = s.groupConfigs()
+	if exists {
+		maps.DeleteFunc(configs, func(key, value string) bool { return current[key] == value })
+		// The topic of the dead letters is Create's to make, so a queue keeps the one that it has.
+		delete(configs, deadLetterTopicKey)
+	} else if err := c.checkDeadLetters(ctx, s.parts()); err != nil {
+		return nil, false, err
+	}
+	if len(configs) == 0 {
+		return nil, exists, nil
+	}
+	request := alterGroupRequest(s.Name, nil, configs)
+	request.ValidateOnly = true
+	return configs, exists, c.sendAlterGroup(ctx, request)
+}
+
+// Update sets group configs of a queue, and keeps the others.
+func (c *Client) Update(ctx context.Context, name string, configs map[string]string) error {
+	return c.alterGroup(ctx, name, nil, configs)
+}
+
+// SpecOf returns a Spec that gives a queue the same group configs. It has no settings of topics.
+func SpecOf(d Description) Spec {
+	duration := func(keys ...string) (found time.Duration) {
+		for _, key := range keys {
+			if ms, err := strconv.ParseInt(d.Configs[key], 10, 40); err == nil && ms > 0 {
+				found = time.Duration(ms) * time.Millisecond
+			}
+		}
+		return found
+	}
+	list := func(key string) []string {
+		return strings.FieldsFunc(d.Configs[key], func(r rune) bool { return r == ',' })
+	}
+	s := Spec{
+		Name: d.Name, FIFO: d.Configs[queuewire.KeyOrder] == "true" && d.Configs[queuewire.DedupHeader] != "",
+		Delay: duration(queuewire.DelayMs), Backoff: duration(queuewire.BackoffMs), TTL: duration(queuewire.TTLMs),
+		Lock: duration(kafkaLockKey, queuewire.LockMs), Bind: list(queuewire.FilterKey), BindHeaders: list(queuewire.FilterHeaders),
+		NoDeadLetters: d.DeadLetterTopic == "",
+	}
+	if s.Backoff > 0 {
+		s.MaxBackoff = duration(queuewire.BackoffMaxMs)
+	}
+	s.AnyHeader = d.Configs[queuewire.FilterMatch] == "any" && len(s.BindHeaders) > 0
+	for _, key := range []string{kafkaDeliveriesKey, queuewire.MaxDeliveries} {
+		if n, err := strconv.Atoi(d.Configs[key]); err == nil {
+			s.MaxDeliveries = n
+		}
+	}
+	if d.DeadLetterTopic != defaultDeadLetterTopic(d.Name) {
+		s.DeadLetterTopic = d.DeadLetterTopic
+	}
+	if len(d.Topics) > 0 && !slices.Contains(d.Topics, d.Name) {
+		s.Topic = d.Topics[0]
+	}
+	implied := s.groupConfigs()
+	s.Configs = maps.Clone(d.Configs)
+	maps.DeleteFunc(s.Configs, func(key, value string) bool { return implied[key] == value })
+	return s
+}
+
+// AdoptTopicConfigs sets the fields of a Spec that give the queue's own topic these configs.
+func (s *Spec) AdoptTopicConfigs(configs map[string]string) {
+	s.DeleteOnAck = configs[queuewire.DeleteOnAck] == "true"
+	implied := s.sourceConfigs()
+	s.TopicConfigs = maps.Clone(configs)
+	maps.DeleteFunc(s.TopicConfigs, func(key, value string) bool { return implied[key] != nil && *implied[key] == value })
+}

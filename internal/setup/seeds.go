@@ -1,0 +1,74 @@
+package setup
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/schemas"
+	"sluice/internal/recordjson"
+	"sluice/internal/textfile"
+)
+
+// bytesPerRecord estimates the memory of a record apart from its text.
+const bytesPerRecord = 256
+
+func (c *checker) seeds(topic string, s *Seeds) {
+	o := recordjson.InputOptions{KeepPartition: true, KeyIsJSON: c.subjects[schemas.Key.Subject(topic)], ValueIsJSON: c.subjects[schemas.Value.Subject(topic)]}
+	for _, i := range c.items(s.Records) {
+		if i.json[0] != '{' && s.Records.file == "" {
+			c.problems.add(i.Place, "a record needs keys, such as key and value; for plain values, write values instead of records")
+			continue
+		}
+		s.Loaded = c.appendRecord(s.Loaded, i.Place, i.json, o)
+	}
+	for _, i := range c.items(s.Values) {
+		if s.Values.file != "" { // each line is a value as it stands, JSON or not
+			s.Loaded = append(s.Loaded, Record{i.Place, &kgo.Record{Partition: -1, Value: i.json}})
+			continue
+		}
+		s.Loaded = c.appendRecord(s.Loaded, i.Place, slices.Concat([]byte(`{"value":`), i.json, []byte("}")), o)
+	}
+}
+
+func (c *checker) appendRecord(to []Record, p Place, line []byte, o recordjson.InputOptions) []Record {
+	r, err := recordjson.Parse(line, o)
+	switch {
+	case err == nil:
+		return append(to, Record{p, r})
+	case strings.Contains(err.Error(), "unknown field"):
+		c.problems.add(p, "%v; a record has key, value, headers, partition and timestamp. For plain values, write values instead of records", err)
+	default:
+		c.problems.add(p, "%v", err)
+	}
+	return to
+}
+
+// items returns a list's items, or a file's lines that are not blank.
+func (c *checker) items(v Items) (items []item) {
+	items = v.inline
+	if v.file != "" {
+		path := v.place.Resolve(v.file)
+		text, err := textfile.ReadFile(path, maxSeedBytes)
+		if err != nil {
+			c.problems.add(v.place, "cannot read the records: %v", err)
+		}
+		number := 0
+		for line := range bytes.Lines(text) {
+			number++
+			if len(bytes.TrimSpace(line)) > 0 && len(items) <= maxSeedBytes/bytesPerRecord {
+				items = append(items, item{Place{path, number}, bytes.TrimSuffix(line, []byte("\n"))})
+			}
+		}
+	}
+	for _, i := range items {
+		c.seedBytes += bytesPerRecord + len(i.json)
+	}
+	if len(items) > 0 && c.seedBytes > maxSeedBytes {
+		c.problems.add(v.place, "the records exceed %d MiB of memory: load them with sluice produce instead", maxSeedBytes>>20)
+		return nil
+	}
+	return items
+}
