@@ -60,14 +60,9 @@ func (w world) reportStart(id int) {
 		w.broker.Stop()
 		began := time.Now()
 		w.broker.Launch()
-		for {
-			if _, err := w.registry.SchemaByID(w.Context(), id); err == nil {
-				return time.Since(began).Seconds()
-			} else if time.Since(began) > time.Minute {
-				w.Fatal(err)
-			}
-			<-time.After(time.Millisecond)
-		}
+		w.broker.WaitReady()
+		w.must(w.registry.SchemaByID(w.Context(), id))
+		return time.Since(began).Seconds()
 	}), "start-s")
 	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "resident-MiB")
 }

@@ -13,8 +13,8 @@ var edges = map[string][]string{
 		"broker/internal/node/datadir", "broker/internal/node/feature", "broker/internal/node/listener",
 		"broker/internal/security/authn", "broker/internal/testctl", "broker/internal/testctl/fault",
 		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web/adminport",
-		"broker/memnet", "internal/clock", "protocol/uuid", "replication/metadata", "storage/checkpoint",
-		"storage/vfs",
+		"broker/memnet", "internal/clock", "internal/setup", "protocol/uuid", "replication/metadata",
+		"storage/checkpoint", "storage/vfs",
 	},
 	"broker/internal/host":           {"broker/config", "broker/internal/node", "broker/internal/node/datadir", "internal/memory", "storage/vfs"},
 	"broker/internal/node":           {"..."},
@@ -34,7 +34,7 @@ var edges = map[string][]string{
 	"broker/internal/node/feature": {"replication/metadata"},
 	"broker/internal/node/inspect": {
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn",
-		"broker/internal/backend", "broker/metrics", "internal/clock", "replication/controller",
+		"broker/internal/backend", "broker/metrics", "internal/clock", "internal/tier", "replication/controller",
 		"replication/fetcher", "replication/metadata", "replication/replica", "storage/producer", "storage/vfs",
 	},
 	"broker/internal/node/kraft": {
@@ -52,8 +52,9 @@ var edges = map[string][]string{
 		"broker/ssl", "storage/vfs",
 	},
 	"broker/internal/node/liveconfig": {
-		"broker/config", "broker/internal/backend", "broker/internal/node/datadir", "replication/fetcher",
-		"replication/metadata", "replication/pull", "replication/replica", "storage/compact", "storage/partlog",
+		"broker/config", "broker/internal/backend", "broker/internal/node/datadir", "internal/tier",
+		"internal/tier/reader", "replication/fetcher", "replication/metadata", "replication/pull",
+		"replication/replica", "storage/compact", "storage/partlog",
 	},
 	"broker/memnet": {},
 
@@ -72,7 +73,7 @@ var edges = map[string][]string{
 		"storage/producer",
 	},
 	"broker/config": {
-		"internal/acl", "internal/assert", "internal/properties", "internal/queue/queuewire",
+		"internal/acl", "internal/assert", "internal/objstore", "internal/properties", "internal/queue/queuewire",
 		"internal/queue/route", "internal/schema/wire", "internal/textfile", "replication/metadata",
 	}, // metadata: the ConfigValidator interface and its plain structs
 	"broker/delayed":           {"internal/assert", "internal/clock"},
@@ -80,7 +81,7 @@ var edges = map[string][]string{
 	"broker/internal/activity": {},
 	"broker/internal/autocreate": {
 		"broker/config", "broker/coordinator/group", "broker/coordinator/txn", "broker/delayed",
-		"broker/internal/backend", "replication/metadata", "replication/partition",
+		"broker/internal/backend", "internal/tier/catalog", "replication/metadata", "replication/partition",
 	},
 	"broker/internal/backend": {
 		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
@@ -185,11 +186,21 @@ var edges = map[string][]string{
 	"internal/schema/wire":       {},
 
 	// Tiered storage
-	"internal/objstore":     {"storage/vfs"},
+	"internal/objstore": {"storage/vfs"},
+	"internal/tier": {
+		"internal/clock", "internal/objstore", "internal/rate", "internal/tier/catalog", "internal/tier/layout",
+		"internal/tier/policy", "internal/tier/reader", "protocol/logrecord", "protocol/record", "protocol/uuid",
+		"replication/metadata", "replication/replica", "storage/partlog",
+	},
 	"internal/tier/catalog": {"protocol/logrecord", "protocol/record", "protocol/uuid", "storage/epoch"},
 	"internal/tier/layout": {
 		"internal/objstore", "internal/tier/catalog", "protocol/compress", "protocol/record", "protocol/uuid",
 		"storage/checkpoint", "storage/producer", "storage/segment",
+	},
+	"internal/tier/policy": {"internal/tier/catalog", "protocol/uuid", "storage/partlog"},
+	"internal/tier/reader": {
+		"internal/clock", "internal/objstore", "internal/rate", "internal/tier/catalog", "internal/tier/layout",
+		"protocol/record", "protocol/uuid", "replication/partition", "replication/replica", "storage/partlog",
 	},
 
 	// Security
@@ -214,21 +225,30 @@ var edges = map[string][]string{
 	// HTTP, console and test controls
 	"broker/admin": {"broker/internal/web"},
 	"broker/internal/console": {
-		"broker/internal/activity", "broker/internal/console/scan", "broker/internal/peer/localclient",
+		"broker/coordinator/group", "broker/internal/activity", "broker/internal/console/history",
+		"broker/internal/console/readable", "broker/internal/console/scan", "broker/internal/peer/localclient",
 		"broker/internal/peer/noderpc", "broker/internal/web", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "internal/acl", "internal/client", "internal/client/acls",
-		"internal/client/batches", "internal/client/groups", "internal/client/offsets", "internal/client/queue",
-		"internal/client/quotas", "internal/client/users", "internal/recordjson", "internal/scram",
-		"replication/metadata", "replication/replica",
+		"broker/internal/web/route", "broker/metrics", "broker/server", "internal/acl", "internal/client",
+		"internal/client/acls", "internal/client/batches", "internal/client/groups", "internal/client/health",
+		"internal/client/offsets", "internal/client/queue", "internal/client/quotas", "internal/client/schemas",
+		"internal/client/transactions", "internal/client/users", "internal/recordfilter", "internal/recordjson",
+		"internal/schema", "internal/schema/wire", "internal/scram", "replication/metadata",
+		"replication/replica",
 	},
-	"broker/internal/console/demo": {"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue"},
-	"broker/internal/console/scan": {},
+	"broker/internal/console/demo": {
+		"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue",
+		"internal/client/schemas", "internal/schema",
+	},
+	"broker/internal/console/history":  {},
+	"broker/internal/console/readable": {"internal/client/schemas", "internal/schema", "protocol/logrecord", "protocol/uuid"},
+	"broker/internal/console/scan":     {},
 	"broker/internal/testctl": {
 		"broker/internal/backend", "broker/internal/host", "broker/internal/node", "broker/internal/node/datadir",
 		"broker/internal/node/kraft", "broker/internal/testctl/fault", "broker/internal/testctl/links",
 		"broker/internal/testctl/snapshot", "broker/internal/testctl/trace", "broker/internal/web",
 		"broker/internal/web/guard", "broker/internal/web/route", "broker/internal/wire/codec", "internal/clock",
-		"replication/fetcher", "replication/metadata", "replication/replica", "replication/transport",
+		"internal/tier/catalog", "replication/fetcher", "replication/metadata", "replication/replica",
+		"replication/transport",
 	},
 	"broker/internal/testctl/fault":    {"broker/internal/testctl/target"},
 	"broker/internal/testctl/links":    {},
@@ -241,8 +261,9 @@ var edges = map[string][]string{
 	"broker/internal/web": {"internal/strictjson"},
 	"broker/internal/web/adminport": {
 		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
-		"broker/internal/host", "broker/internal/node", "broker/internal/testctl", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "replication/metadata", "storage/vfs",
+		"broker/internal/host", "broker/internal/node", "broker/internal/security/audit",
+		"broker/internal/testctl", "broker/internal/web/guard", "broker/internal/web/route", "broker/server",
+		"internal/acl", "internal/client/schemas", "replication/metadata", "storage/vfs",
 	},
 	"broker/internal/web/guard": {
 		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
@@ -271,8 +292,9 @@ var edges = map[string][]string{
 	"replication/pull":      {"internal/assert", "protocol/record", "protocol/uuid", "replication/partition"}, // partition: fetch result and log position types
 	"replication/quorum":    {"internal/assert", "protocol/record", "protocol/uuid"},
 	"replication/replica": {
-		"internal/assert", "internal/clock", "internal/rate", "protocol/...", "replication/internal/...",
-		"replication/internal/scrub", "replication/metadata", "replication/partition", "storage/...",
+		"internal/assert", "internal/clock", "internal/rate", "internal/tier/policy", "protocol/...",
+		"replication/internal/...", "replication/internal/scrub", "replication/metadata", "replication/partition",
+		"storage/...",
 	},
 	"replication/sim":       {},
 	"replication/transport": {"protocol/frame"},
@@ -319,6 +341,11 @@ var edges = map[string][]string{
 		"internal/acl", "internal/client", "internal/client/acls",
 	},
 	"cmd/sluice/internal/cli/adminport": {"broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/apply": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/schema", "internal/client/provision", "internal/client/schemas",
+		"internal/setup",
+	},
 	"cmd/sluice/internal/cli/cluster": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/client/partitions",
@@ -331,20 +358,21 @@ var edges = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/connect": {
 		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/client",
-		"internal/client/offsets", "internal/oauth", "internal/properties", "internal/textfile",
+		"internal/client/offsets", "internal/oauth", "internal/properties", "internal/recordjson",
+		"internal/textfile",
 	},
 	"cmd/sluice/internal/cli/control": {
 		"broker", "cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "internal/timespan", "internal/strictjson",
+		"cmd/sluice/internal/cli/output", "internal/strictjson", "internal/timespan",
 	},
 	"cmd/sluice/internal/cli/doctor": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/oauth",
+		"internal/client/health", "internal/oauth",
 	},
 	"cmd/sluice/internal/cli/exit": {},
 	"cmd/sluice/internal/cli/group": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "internal/client/groups", "internal/client/offsets",
+		"cmd/sluice/internal/cli/output", "internal/client/groups", "internal/client/offsets", "internal/clock",
 	},
 	"cmd/sluice/internal/cli/kafkatool": {
 		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
@@ -363,8 +391,8 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/output": {"cmd/sluice/internal/cli/exit"},
 	"cmd/sluice/internal/cli/queue": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/timespan", "internal/client/queue", "internal/client/queue/command",
-		"internal/clock", "internal/recordjson",
+		"cmd/sluice/internal/cli/schema", "internal/client/queue", "internal/client/queue/command",
+		"internal/clock", "internal/recordjson", "internal/timespan",
 	},
 	"cmd/sluice/internal/cli/quota": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
@@ -372,10 +400,15 @@ var edges = map[string][]string{
 	},
 	"cmd/sluice/internal/cli/record": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "internal/recordjson", "internal/strictjson", "internal/textfile",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/schema", "internal/client/schemas",
+		"internal/recordfilter", "internal/recordjson", "internal/textfile",
 	}, // admin: completes names of topics
 	"cmd/sluice/internal/cli/reset": {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
-	"internal/timespan":             {},
+	"cmd/sluice/internal/cli/schema": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/client/schemas", "internal/recordjson", "internal/schema", "internal/schema/format",
+		"internal/schema/wire", "internal/textfile",
+	},
 	"cmd/sluice/internal/cli/topic": {
 		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/config", "cmd/sluice/internal/cli/connect",
 		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "internal/client/offsets",
@@ -399,17 +432,25 @@ var edges = map[string][]string{
 		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
 		"storage/partlog", "storage/segment", "storage/vfs",
 	},
-	"examples/queue/go":             {},
-	"internal/client":               {},
-	"internal/client/acls":          {"internal/acl", "internal/client"},
-	"internal/client/batches":       {"protocol/compress"},
-	"internal/client/groups":        {"internal/client", "internal/client/offsets", "internal/clock"},
-	"internal/client/offsets":       {"internal/client", "internal/clock"},
-	"internal/client/partitions":    {"internal/client"},
+	"examples/queue/go":          {},
+	"internal/client":            {},
+	"internal/client/acls":       {"internal/acl", "internal/client"},
+	"internal/client/batches":    {"protocol/compress"},
+	"internal/client/groups":     {"internal/client", "internal/client/offsets", "internal/clock"},
+	"internal/client/health":     {"internal/client"},
+	"internal/client/offsets":    {"internal/client", "internal/clock"},
+	"internal/client/partitions": {"internal/client"},
+	"internal/client/provision": {
+		"internal/acl", "internal/client", "internal/client/acls", "internal/client/queue",
+		"internal/client/quotas", "internal/client/schemas", "internal/client/users", "internal/clock",
+		"internal/queue/queuewire", "internal/schema", "internal/schema/format", "internal/schema/wire",
+		"internal/scram", "internal/setup", "protocol/record",
+	},
 	"internal/client/queue":         {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
 	"internal/client/queue/command": {"internal/client/queue"},
 	"internal/client/quotas":        {"internal/client"},
 	"internal/client/reassign":      {"internal/client", "internal/clock"},
+	"internal/client/schemas":       {"internal/schema", "internal/schema/format", "internal/schema/wire"},
 	"internal/client/transactions":  {"internal/client", "internal/clock"},
 	"internal/client/users":         {"internal/client", "internal/scram"},
 
@@ -433,17 +474,26 @@ var edges = map[string][]string{
 	"internal/queue/route":     {"protocol/record"},
 	"internal/rate":            {},
 	"internal/recordfilter":    {},
-	"internal/recordjson":      {},
+	"internal/recordjson":      {"internal/client/schemas", "internal/strictjson"},
 	"internal/scram":           {},
-	"internal/strictjson":      {},
-	"internal/textfile":        {},
+	"internal/setup": {
+		"internal/acl", "internal/client/acls", "internal/client/queue", "internal/client/quotas",
+		"internal/client/schemas", "internal/recordjson", "internal/schema", "internal/textfile",
+		"internal/timespan",
+	},
+	"internal/strictjson": {},
+	"internal/textfile":   {},
+	"internal/timespan":   {},
 }
 
 // modules lists the third-party modules that each package's non-test files may import.
 var modules = map[string][]string{
 	// Embedding and wiring
-	"broker":                          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"broker/internal/node":            {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"broker/internal/node": {
+		"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo",
+		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
+	},
 	"broker/internal/node/coordhost":  {"github.com/twmb/franz-go/pkg/kerr", "go.uber.org/zap"},
 	"broker/internal/node/datadir":    {"go.uber.org/zap"},
 	"broker/internal/node/feature":    {"github.com/twmb/franz-go/pkg/kmsg"},
@@ -455,7 +505,7 @@ var modules = map[string][]string{
 	// Requests
 	"broker/api": {
 		"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr",
-		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
+		"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap", "golang.org/x/sync/errgroup",
 	},
 	"broker/config":                    {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/autocreate":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
@@ -516,7 +566,9 @@ var modules = map[string][]string{
 
 	// Tiered storage
 	"internal/objstore":     {"github.com/minio/minio-go/v7"},
+	"internal/tier":         {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"internal/tier/catalog": {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/tier/reader":  {"go.uber.org/zap"},
 
 	// Security
 	"broker/internal/security/audit": {"go.uber.org/zap"},
@@ -541,6 +593,7 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"broker/internal/console/readable": {"github.com/go-json-experiment/json", "github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/console/scan":     {"github.com/twmb/franz-go/pkg/kgo"},
 	"broker/internal/testctl":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/testctl/snapshot": {"golang.org/x/sync/errgroup"},
@@ -583,6 +636,7 @@ var modules = map[string][]string{
 	"cmd/sluice/dump":                   {"github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/acl":       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/apply":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/internal/cli/cluster": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
@@ -610,6 +664,7 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/cli/quota":  {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/record": {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
 	"cmd/sluice/internal/cli/reset":  {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/schema": {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kgo"},
 	"cmd/sluice/internal/cli/topic": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
@@ -626,8 +681,13 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"internal/client/health":  {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/offsets": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/partitions": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
+	},
+	"internal/client/provision": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
@@ -640,6 +700,7 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"internal/client/schemas": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/sr"},
 	"internal/client/transactions": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
@@ -660,6 +721,7 @@ var modules = map[string][]string{
 	"internal/queue/queuewire": {"github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/recordfilter":    {"github.com/go-json-experiment/json/jsontext", "github.com/itchyny/gojq", "github.com/twmb/franz-go/pkg/kgo"},
 	"internal/recordjson":      {"github.com/twmb/franz-go/pkg/kgo"},
+	"internal/setup":           {"github.com/twmb/franz-go/pkg/kgo", "go.yaml.in/yaml/v3"},
 }
 
 // pure lists the deterministic packages: no I/O, goroutines, clocks, locks or randomness.
@@ -672,6 +734,8 @@ var pure = []string{
 	"replication/quorum", "replication/metadata", "replication/partition", "replication/pull", "replication/internal/recovery",
 	"broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/streams", "broker/coordinator/internal/timerheap",
+	"internal/tier/catalog",
+	"internal/tier/policy",
 }
 
 // wallClock lists the packages that may read the clock. All others take the time as an argument.
@@ -709,4 +773,5 @@ var wallClock = []string{
 	"cmd/sluice/internal/cli/kafkatool",
 	"cmd/sluice/internal/cli/topic",
 	"cmd/sluice/internal/cli/transaction",
+	"internal/client/schemas",
 }
