@@ -54,22 +54,25 @@ func decodeFile(path string, text []byte) (*File, error) {
 		return nil, err
 	}
 	f, d := &File{}, decoder{path: path}
-	if root != nil {
-		d.decode(root, reflect.ValueOf(f).Elem(), field{name: "the file"})
-	}
+	d.decode(root, reflect.ValueOf(f).Elem(), field{name: "the file"})
 	return f, errors.Join(d.problems...)
 }
 
-// parseYAML returns the only document, or nil if there is none.
+// parseYAML returns the only document.
 func parseYAML(path string, text []byte) (root *yaml.Node, _ error) {
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if !utf8.Valid(line) {
 			return nil, Place{path, i + 1}.Wrap(errors.New("the line is not UTF-8: save the file as UTF-8"))
 		}
+		if misplacedSpace.Match(line) {
+			return nil, Place{path, i + 1}.Wrap(errors.New("the line has a no-break space, as web pages have: replace it with a space"))
+		}
 	}
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
 		switch err := documents.Decode(&document); {
+		case errors.Is(err, io.EOF) && root == nil: // as a failed export leaves it
+			return nil, fmt.Errorf("%s is empty; a file that declares nothing has the text {}", path)
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
@@ -82,6 +85,9 @@ func parseYAML(path string, text []byte) (root *yaml.Node, _ error) {
 		}
 	}
 }
+
+// misplacedSpace matches a no-break space in a line's indentation or after its key.
+var misplacedSpace = regexp.MustCompile(`^[ -]*([\w.-]+:)?\x{A0}`)
 
 var yamlError = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
 

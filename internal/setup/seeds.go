@@ -2,6 +2,7 @@ package setup
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -17,7 +18,11 @@ const bytesPerRecord = 256
 
 func (c *checker) seeds(topic string, s *Seeds) {
 	o := recordjson.InputOptions{KeepPartition: true, KeyIsJSON: c.subjects[schemas.Key.Subject(topic)], ValueIsJSON: c.subjects[schemas.Value.Subject(topic)]}
+	before := len(c.problems)
 	for _, i := range c.items(s.Records) {
+		if s.Records.file != "" && len(c.problems) > before { // a file in another format fails on every line
+			break
+		}
 		if i.json[0] != '{' && s.Records.file == "" {
 			c.problems.add(i.Place, "a record needs keys, such as key and value; for plain values, write values instead of records")
 			continue
@@ -52,6 +57,9 @@ func (c *checker) items(v Items) (items []item) {
 	if v.file != "" {
 		path := v.place.Resolve(v.file)
 		text, err := textfile.ReadFile(path, maxSeedBytes)
+		if err == nil && len(bytes.TrimSpace(text)) == 0 {
+			err = fmt.Errorf("%s is empty", path)
+		}
 		if err != nil {
 			c.problems.add(v.place, "cannot read the records: %v", err)
 		}
