@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
 )
@@ -176,6 +177,22 @@ func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
 			l.wantValues(0)
 			l.ok(errors.Join(l.StopNode(l.ctx, 1), l.StartNode(l.ctx, 1)))
 			l.eventually("the catalog", func() bool { return l.offset(-5) >= 0 })
+		}
+	})
+}
+
+func TestTiered_OldClientsReadRemoteRecords(t *testing.T) {
+	inTierLab(t, 1, nil, "", func(l *tierLab) {
+		l.write(30)
+		l.awaitOffloaded()
+		cl := l.client(kgo.ConsumeTopics("t"), kgo.MaxVersions(kversion.V0_10_0()))
+		for next := 0; next < l.written; {
+			fetches := cl.PollFetches(l.ctx)
+			l.ok(fetches.Err())
+			for r := range fetches.RecordsAll() {
+				l.want("value", string(r.Value), strconv.Itoa(next))
+				next++
+			}
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
@@ -141,9 +140,12 @@ func (r scrubbed) Copies() func(offset int64, maxBytes int, waitMs int64) ([]byt
 			return nil, errNoCopy
 		}
 		slice, err := r.set.remote.Read(t, partition.ReadQuery{Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, WaitMs: waitMs}, copiedTo)
+		if err != nil {
+			return nil, err
+		}
 		defer slice.Close()
 		if slice.Remote() == nil {
-			return nil, cmp.Or(err, errNoCopy)
+			return nil, errNoCopy
 		}
 		return slice.Remote().Content, nil
 	}

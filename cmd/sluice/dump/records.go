@@ -27,6 +27,8 @@ func decoderFor(topic string) decoder {
 		return txnRecord
 	case "__share_group_state":
 		return shareRecord
+	case "__remote_log_metadata":
+		return remoteRecord
 	}
 	return plainRecord
 }
@@ -62,6 +64,14 @@ func controlRecord(p *printer, r record.Record) (string, error) {
 		return fmt.Sprintf("control type=%d %s", c.ControlType(), text), nil
 	}
 	return "control " + structure(c), nil
+}
+
+func remoteRecord(p *printer, r record.Record) (string, error) {
+	parsed, err := logrecord.ParseRemote(r.Value)
+	if err != nil {
+		return orPlain(p, r, "", err)
+	}
+	return structure(parsed), nil
 }
 
 func clusterRecord(p *printer, r record.Record) (string, error) {
