@@ -12,7 +12,8 @@ job = json.loads(sys.argv[2])
 
 async def shown_records():
     kafka = {"bootstrap.servers": job["bootstrap"], "auto.offset.reset": "earliest"}
-    app = KaskadeConsumer(job["topic"], kafka, {"url": job["registry"]}, {}, {}, Deserialization.BYTES, Deserialization.REGISTRY)
+    registry = {"url": job["registry"]}
+    app = KaskadeConsumer(job["topic"], kafka, registry, {}, {}, Deserialization.BYTES, Deserialization.REGISTRY)
     async with app.run_test() as pilot:
         table = app.query_one(ListRecords)
         while len(table.records) < job["records"]:

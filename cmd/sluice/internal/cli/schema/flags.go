@@ -64,7 +64,8 @@ func (f *Flags) target(cluster *connect.Flags) (registry connect.Registry, sourc
 		registry.URL, source = defaultURL, connect.DefaultSource
 	}
 	if registry.URL == cmp.Or(saved.URL, defaultURL) {
-		registry, registry.URL = saved, registry.URL
+		saved.URL = registry.URL
+		registry = saved
 	}
 	if f.given.User != "" || f.given.TokenFile != "" {
 		registry.User, registry.TokenFile = f.given.User, f.given.TokenFile
