@@ -309,10 +309,11 @@ func TestTiered_BoundsTheAgeBeforeUpload(t *testing.T) {
 }
 
 func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
-	inTierLab(t, 1, nil, "", func(l *tierLab) {
+	inTierLab(t, 1, onDisk(t), "", func(l *tierLab) {
 		l.write(30)
 		l.awaitOffloaded()
-		l.ok(os.Rename(l.bucket, l.bucket+".away"))
+		l.ok(os.Rename(l.bucket, l.bucket+".away")) // as if unmounted; a restart must not start again in its place
+		l.ok(errors.Join(l.StopNode(l.ctx, 1), l.StartNode(l.ctx, 1)))
 		l.write(30)
 		l.idle()
 		l.want("the local log start", l.offset(-4), "30")

@@ -91,6 +91,13 @@ func (j *journal) lookup(k catalog.Key) (p *catalog.Partition, loaded bool) {
 	return s.partitions[k], s.loaded
 }
 
+// complete reports whether the topic exists and all of it has been read.
+func (j *journal) complete() bool {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return len(j.shards) > 0 && !slices.ContainsFunc(j.shards, func(s *shard) bool { return !s.loaded })
+}
+
 // keys returns a new set of the partitions that have segments.
 func (j *journal) keys() map[catalog.Key]bool {
 	j.mu.RLock()

@@ -18,7 +18,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +27,6 @@ import (
 	"sluice/internal/objstore"
 	"sluice/internal/rate"
 	"sluice/internal/tier/catalog"
-	"sluice/internal/tier/layout"
 	"sluice/internal/tier/reader"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -78,7 +76,6 @@ type Service struct {
 	journal journal
 	pacer   rate.Pacer
 	wake    chan struct{} // capacity 1; makes Run tick
-	owned   atomic.Bool   // the store has named this cluster as its owner
 	counts  counts
 
 	// running counts the background work. closing orders its Add before Close's Wait.
@@ -318,22 +315,6 @@ func (s *Service) trackLocked(k catalog.Key) *tracked {
 // withTimeout bounds a request to the store or to a broker.
 func (s *Service) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Duration(s.o.Config().TimeoutMs)*time.Millisecond)
-}
-
-// CheckOwner returns nil if this cluster may write to the store, and a *layout.ForeignError if another
-// owns it. It claims a store without an owner, but only once: a marker that vanishes means that the
-// store was emptied or unmounted.
-func (s *Service) CheckOwner(ctx context.Context) error {
-	ctx, cancel := s.withTimeout(ctx)
-	defer cancel()
-	if s.owned.Load() {
-		return layout.CheckOwner(ctx, s.o.Store, s.o.ClusterID)
-	}
-	if err := layout.Claim(ctx, s.o.Store, s.o.ClusterID); err != nil {
-		return err
-	}
-	s.owned.Store(true)
-	return nil
 }
 
 // Store returns the object store.

@@ -56,11 +56,14 @@ type role struct {
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
 	n.openPartitions()
-	if err := n.openTiered(ctx); err != nil {
+	if err := n.openTiered(); err != nil {
 		return err
 	}
 	endpoints := advertise.BrokerEndpoints(n.static, n.advertised())
 	if err := n.registration.Register(ctx, n.static, endpoints, n.clusterID, cryptorand.Reader); err != nil {
+		return err
+	}
+	if err := n.checkStoreOwner(ctx); err != nil {
 		return err
 	}
 	n.authorizer.Load(n.currentACLs)

@@ -31,8 +31,8 @@ import (
 const ownerTimeout = 5 * time.Second
 
 // openTiered creates the tiered storage service, if a store is configured. It precedes the first
-// metadata delta. Only a store of another cluster stops the start: an outage must not.
-func (n *Node) openTiered(ctx context.Context) error {
+// metadata delta.
+func (n *Node) openTiered() error {
 	location := n.static.Remote().Store
 	if location == nil {
 		return nil
@@ -50,7 +50,7 @@ func (n *Node) openTiered(ctx context.Context) error {
 		CreateTopic: n.createRemoteLogMetadata, KeepObjects: n.options.Test.KeepObjects, Clock: n.clock, Random: cryptorand.Reader, Log: n.log.Named("tiered"),
 	})
 	n.closers = append(n.closers, n.closeTiered)
-	return n.checkStoreOwner(ctx, store)
+	return nil
 }
 
 func (n *Node) createRemoteLogMetadata(ctx context.Context) error {
@@ -69,11 +69,16 @@ func (n *Node) createRemoteLogMetadata(ctx context.Context) error {
 	return err
 }
 
-func (n *Node) checkStoreOwner(ctx context.Context, store objstore.Store) (err error) {
+// checkStoreOwner needs the current metadata. Only a store of another cluster stops the start: an outage
+// must not.
+func (n *Node) checkStoreOwner(ctx context.Context) (err error) {
+	if n.tiered == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	if n.options.Ephemeral { // each run is a new cluster, which claims the store only with its first upload
-		err = layout.CheckOwner(ctx, store, n.clusterID)
+		err = layout.CheckOwner(ctx, n.tiered.Store(), n.clusterID)
 	} else {
 		err = n.tiered.CheckOwner(ctx)
 	}
