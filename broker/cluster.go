@@ -189,6 +189,9 @@ func nodeDir(dir string, i int) string {
 
 // nextAddress adds i to the port of address, unless the port is missing or 0.
 func nextAddress(address string, i int) string {
+	if first, rest, isList := strings.Cut(address, ","); isList {
+		return nextAddress(first, i) + "," + nextAddress(strings.TrimSpace(rest), i)
+	}
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return address

@@ -86,6 +86,17 @@ func monitoringRoutes(o Options) *http.ServeMux {
 		}
 		plain(w, http.StatusOK, "ready")
 	})
+	// Redpanda's route. Its status is 200 throughout; 503 here also serves checks that ignore the body.
+	mux.HandleFunc("GET /v1/status/ready", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "no-store")
+		status := "ready"
+		if o.Ready != nil && o.Ready() != nil {
+			status = "booting"
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprintf(w, `{"status":%q}`, status)
+	})
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(version)

@@ -9,7 +9,8 @@ package api
 // the topic id.
 //
 // As in Kafka, topics succeed or fail independently, validate_only changes nothing, and new topics
-// have leaders when the response arrives.
+// have leaders when the response arrives. Unlike Kafka, sluice.cap.replication.factor lowers a
+// replication factor that exceeds the number of brokers.
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,7 @@ import (
 )
 
 func (h *Handlers) createTopics(c *Context, request *kmsg.CreateTopicsRequest) Reply {
+	request = h.topicCreator().CapReplicas(request, c.ClientID)
 	return h.change(c, request, int64(request.TimeoutMillis), metadata.CreateTopicsWithin(request, c.mutationQuota(6)))
 }
 

@@ -34,6 +34,10 @@ type Broker struct {
 	ConsoleAccess     string // empty if unset
 	EphemeralMaxBytes int64
 
+	CapReplicationFactor bool
+	ConsoleBrowsersOnly  bool
+	ZooKeeperBrokers     int // 0 without ZooKeeper settings
+
 	ScrubIntervalMs     int64
 	ScrubBytesPerSecond int64
 

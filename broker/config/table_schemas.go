@@ -6,7 +6,7 @@ import "sluice/internal/schema/wire"
 
 var schemaBrokerRows = []Row{
 	{Name: "sluice.schema.registry.address", Type: String, NoDefault: true, Internal: true,
-		Doc: "The HOST:PORT on which a broker serves the schema registry; if unset, it does not."},
+		Doc: "The HOST:PORT on which a broker serves the schema registry, or several separated by commas; if unset, it does not."},
 	{Name: "sluice.schema.registry.listener.name", Type: String, NoDefault: true, Internal: true,
 		Doc: "The listener whose certificate and logins the schema registry uses; if unset, the first client listener that authenticates."},
 	{Name: "sluice.console.schema.registry.url", Type: String, NoDefault: true, Internal: true,

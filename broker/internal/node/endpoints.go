@@ -24,7 +24,7 @@ func (n *Node) bindEndpoint(e endpoint, address string) (net.Listener, error) {
 	if !n.static.IsBroker {
 		return nil, fmt.Errorf("%s is set on a node without the broker role: set it on the brokers", e.config)
 	}
-	listener, err := n.options.Listen(address)
+	listener, err := n.listenAll(address)
 	switch {
 	case server.IsAddressInUse(err):
 		return nil, fmt.Errorf("the %s address %s is in use by another program: stop that one, or choose another address with %s HOST:PORT", e.name, address, e.flag)

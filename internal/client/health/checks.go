@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
+	"sluice/internal/zookeeper"
 )
 
 // check is a row of the table.
@@ -23,6 +24,8 @@ func checks() []check {
 	return []check{
 		{run: checkNodes},
 		{run: checkDirectories},
+		{configs: []string{zookeeper.BrokersConfig}, run: checkZooKeeper},
+		{configs: []string{capConfig}, run: checkCap},
 		replicaCount{
 			config: "offsets.topic.replication.factor", topic: "__consumer_offsets", severity: Error, code: "offsets-replication",
 			effect: "__consumer_offsets cannot be created, and consumer groups do not work",
@@ -100,10 +103,14 @@ func (r replicaCount) run(c Cluster, f *findings) {
 	if r.minISRConfig != "" {
 		also = fmt.Sprintf(" (and %s no higher)", r.minISRConfig)
 	}
+	orCap := ""
+	if len(c.Brokers) == 1 {
+		orCap = "; for development, Sluice also has " + capConfig + "=true"
+	}
 	for _, b := range c.Brokers {
-		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) { // 0 if unknown
+		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) && !b.capsReplicas() { // 0 if unknown
 			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect),
-				fmt.Sprintf("set %s=%d%s, or start more brokers", r.config, len(c.Brokers), also))
+				fmt.Sprintf("set %s=%d%s, or start more brokers%s", r.config, len(c.Brokers), also, orCap))
 			return // the same config on other brokers is the same finding
 		}
 	}

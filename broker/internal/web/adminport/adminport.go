@@ -83,9 +83,10 @@ func (p *Port) Open(first *node.Node) error {
 	}
 	p.api = route.New(Dialect, g, p.Routes())
 	p.server = admin.New(admin.Options{
-		Middleware: g.Browsers, MaxConnections: vfs.FilesOfAdmin(), API: p.api,
+		Middleware:     func(next http.Handler) http.Handler { return g.Browsers(p.hideConsole(next)) },
+		MaxConnections: vfs.FilesOfAdmin(), API: p.api,
 		Listener: listener, Metrics: http.HandlerFunc(p.serveMetrics), Log: o.Log,
-		Ready:     func() error { return p.slot.Node().Ready() },
+		Ready:     p.ready,
 		TLS:       first.TLS().Admin(o.Static, g.Listener()),
 		Version:   admin.Version{Version: o.Version, Kafka: kafkaRelease},
 		Responded: func(status int) { p.slot.Node().Metrics().HTTPResponded("admin", status) },

@@ -1,0 +1,56 @@
+package broker_test
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+)
+
+// The settings that `redpanda start` relies on: a registry on two ports, and Redpanda's probes.
+func TestRedpandaPorts(t *testing.T) {
+	network := new(memnet.Network)
+	b, err := broker.Start(t.Context(), broker.Config{
+		Dev: true, Ephemeral: true, Network: network, Admin: "localhost:9644", SchemaRegistry: "localhost:8081,localhost:18081",
+		Overrides: map[string]string{"sluice.console.browsers.only": "true"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := b.Stop(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	client := &http.Client{Transport: &http.Transport{DialContext: network.DialContext, DisableKeepAlives: true}}
+	for _, test := range []struct {
+		url, agent string
+		status     int
+		body       string
+	}{
+		{"8081/subjects", "", http.StatusOK, "[]"},
+		{"18081/subjects", "", http.StatusOK, "[]"},
+		{"9644/v1/status/ready", "", http.StatusOK, `{"status":"ready"}`},
+		{"9644/", "curl", http.StatusNotFound, "browser"},
+		{"9644/", "Gecko", http.StatusOK, "<html"},
+	} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost:"+test.url, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		request.Header.Set("User-Agent", test.agent)
+		response, err := client.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		if err != nil || response.StatusCode != test.status || !strings.Contains(string(body), test.body) {
+			t.Errorf("%+v: got %d %q (%v)", test, response.StatusCode, body, err)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package health
+
+import (
+	"fmt"
+	"strconv"
+
+	"sluice/internal/zookeeper"
+)
+
+// capConfig lowers the replication factor of new topics to the number of brokers.
+const capConfig = "sluice.cap.replication.factor"
+
+// maxSiblingID separates broker ids that count a file's services from generated ones, such as 1001.
+const maxSiblingID = 9
+
+// checkZooKeeper finds a ZooKeeper-style node whose settings suggest that it has siblings.
+func checkZooKeeper(c Cluster, f *findings) {
+	if len(c.Brokers) != 1 {
+		return
+	}
+	b := c.Brokers[0]
+	switch expected, _ := strconv.Atoi(b.Configs[zookeeper.BrokersConfig]); { // 0 for any other node
+	case expected > 1:
+		f.add(Error, "zookeeper-cluster", zookeeper.Alone(expected), zookeeper.JoinOrCap)
+	case expected == 1 && b.ID > 1 && b.ID <= maxSiblingID:
+		f.add(Warning, "zookeeper-cluster",
+			fmt.Sprintf("the broker id %d suggests other brokers, but ZooKeeper is not used, so each node is a cluster of its own", b.ID),
+			"if there are others, "+zookeeper.Join)
+	}
+}
+
+// checkCap reports that topics may have fewer replicas than their creators believe.
+func checkCap(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		if b.capsReplicas() {
+			f.add(Warning, "replication-capped",
+				fmt.Sprintf("%s is on, so a new topic gets no more replicas than there are brokers (%d), whatever its creator asks for", capConfig, len(c.Brokers)),
+				"remove the setting before the data matters")
+			return
+		}
+	}
+}
+
+func (b Broker) capsReplicas() bool { return b.Configs[capConfig] == "true" }
