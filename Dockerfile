@@ -22,12 +22,14 @@ COPY --from=base /root-of-image /
 COPY --from=build /root-of-image /
 COPY --from=build --chown=1000:0 /root-of-image/var/lib/kafka /var/lib/kafka
 COPY --from=build --chown=1000:0 /root-of-image/mnt/shared /mnt/shared
+COPY --from=build --chown=1000:0 /root-of-image/var/lib/redpanda /var/lib/redpanda
 USER 1000:0
 ENV container=oci
-EXPOSE 9092 9644
+EXPOSE 8081 9092 9644
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
 STOPSIGNAL SIGTERM
 # The retries give recovery over a minute. A start period would delay the first check on Docker 25
 # and later, unless it came with --start-interval, which older builders reject.
 HEALTHCHECK --interval=2s --timeout=5s --retries=15 CMD ["sluice", "wait", "--quiet", "--timeout", "3s", "--admin", "localhost:9644"]
+ENTRYPOINT ["/entrypoint.sh"]
 CMD ["/etc/kafka/docker/run"]

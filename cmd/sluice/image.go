@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -32,8 +33,18 @@ func addImageFlag(flags *pflag.FlagSet, enabled *bool) {
 	flags.Lookup("image").Hidden = true
 }
 
+// addImageArgumentsFlag defines the flag that kafka-server-start passes for a file that needs it.
+func addImageArgumentsFlag(flags *pflag.FlagSet, enabled *bool) {
+	flags.BoolVar(enabled, "image-arguments", false, "with --image, apply those conventions to --config and --set too")
+	flags.Lookup("image-arguments").Hidden = true
+}
+
 func readImageSettings(ctx context.Context) (imageenv.Settings, error) {
-	return imageenv.Translate(imageenv.Container{Environ: os.Environ(), FS: os.DirFS("/"), Shell: func(command string) (string, error) {
+	return imageenv.Translate(thisContainer(ctx))
+}
+
+func thisContainer(ctx context.Context) imageenv.Container {
+	return imageenv.Container{Environ: os.Environ(), FS: os.DirFS("/"), Shell: func(command string) (string, error) {
 		ctx, cancel := context.WithTimeout(ctx, imageCommandTimeout)
 		defer cancel()
 		shell := exec.CommandContext(ctx, "bash", "-c", command)
@@ -41,17 +52,32 @@ func readImageSettings(ctx context.Context) (imageenv.Settings, error) {
 		shell.WaitDelay = time.Second
 		output, err := shell.Output()
 		return string(output), err
-	}})
+	}}
 }
 
 // configure returns the broker's configuration. With --image it adds the container's settings, and
 // formats the log directories where the broker would not do so itself.
 func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Config, image imageenv.Settings, err error) {
+	if f.redpanda != nil {
+		c, err = f.configureRedpanda(log)
+		return c, image, err
+	}
 	if !f.image {
 		c, err = f.brokerConfig(log)
 		return c, image, err
 	}
-	image, err = readImageSettings(ctx)
+	container := thisContainer(ctx)
+	if f.imageArguments {
+		var fileErr error
+		container.ConfigFile, fileErr = filepath.Abs(f.config)
+		container.Overrides, err = parseSettings(f.set)
+		if err := errors.Join(fileErr, err); err != nil {
+			return c, image, err
+		}
+		f.config = container.ConfigFile
+		f.set = nil // they come back in image.Environ
+	}
+	image, err = imageenv.Translate(container)
 	if err != nil {
 		return c, image, err
 	}
@@ -64,6 +90,9 @@ func (f serveFlags) configure(ctx context.Context, log *zap.Logger) (c broker.Co
 		return c, image, err
 	}
 	c.Environment = image.Environ
+	if f.config == image.ConfigFile {
+		c.Properties = image.Properties
+	}
 	c.ClusterID = cmp.Or(c.ClusterID, image.ClusterID)
 	if c.Ephemeral && len(image.SCRAM) > 0 {
 		log.Warn("container settings", zap.String("problem", "with --ephemeral, the configured users get no SCRAM credentials"))

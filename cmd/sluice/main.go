@@ -19,6 +19,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
 	"sluice/cmd/sluice/internal/cli/reset"
+	"sluice/cmd/sluice/internal/cli/rpk"
 )
 
 // version is set when a release is built.
@@ -28,6 +29,10 @@ func main() {
 	cobra.EnableCommandSorting = false // list commands in order of typical use
 	process := kafkatool.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Environ: os.Environ(), Start: time.Now(), Sluice: execute}
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
+		os.Exit(code)
+	}
+	redpanda := rpk.Process{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
+	if code, isRPK := rpk.Run(context.Background(), os.Args, redpanda); isRPK {
 		os.Exit(code)
 	}
 	if err := execute(os.Args[1:]...); err != nil {

@@ -22,6 +22,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/redpanda"
 	"sluice/internal/memory"
 	"sluice/internal/properties"
 )
@@ -53,10 +54,15 @@ type serveFlags struct {
 	withStdin bool
 	image     bool
 	adminSet  bool // --admin was given
+
+	imageArguments bool
+	redpanda       *redpanda.Settings // set by `redpanda start`
 }
 
-func newServeCommand() *cobra.Command {
-	var f serveFlags
+func newServeCommand() *cobra.Command { return newServeCommandWith(serveFlags{}) }
+
+// newServeCommandWith starts from the fields of f that no flag sets.
+func newServeCommandWith(f serveFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve [FILE]",
 		Short: "Run the broker (the default command)",
@@ -121,6 +127,7 @@ the environment over the file, and the file over the profile.`,
 	flags.BoolVar(&f.kafkaLog, "kafka-log-lines", false, "when ready, print Apache Kafka's startup log lines, for tools that wait for them")
 	flags.BoolVar(&f.withStdin, "stop-with-stdin", false, "stop when standard input closes, such as when the parent process exits")
 	addImageFlag(flags, &f.image)
+	addImageArgumentsFlag(flags, &f.imageArguments)
 	return cmd
 }
 
@@ -157,6 +164,9 @@ func serve(ctx context.Context, f serveFlags) error {
 		return err
 	}
 	finishImageStart(asked, b.Nodes()[0], image, log)
+	if f.redpanda != nil {
+		finishRedpandaStart(asked, b.Nodes()[0], f.redpanda, log)
+	}
 	tell := func(state string) {
 		if err := notifySupervisor(state); err != nil {
 			log.Warn("failed to notify the supervisor", zap.Error(err))

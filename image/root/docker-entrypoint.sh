@@ -1,6 +1,6 @@
 #!/bin/bash
-# The commands of Debezium's image. This image has no entry point, so each is also a link to this
-# script: `docker run IMAGE watch-topic -a orders`.
+# The commands of Debezium's image. This script is not the entry point here, so each is also a link
+# to it: `docker run IMAGE watch-topic -a orders`.
 set -e
 [ "${0##*/}" = docker-entrypoint.sh ] || set -- "${0##*/}" "$@"
 command=${1:-start}

@@ -73,13 +73,20 @@ func (t *translation) debeziumConfigFile() string {
 	if role != "broker" && role != "controller" {
 		role = "server"
 	}
-	if name := "/kafka/config/kraft/" + role + ".properties"; t.vars["CLUSTER_ID"] != "" && t.exists(name) {
+	name := "/kafka/config/kraft/" + role + ".properties"
+	values, _ := t.readProperties(name) // the caller reads it again
+	if t.vars["CLUSTER_ID"] != "" && t.exists(name) && !isUneditedSample(values) {
 		return name
 	}
 	return debeziumConfigFile
 }
 
-func (t *translation) readConfigFile() error {
+func (t *translation) readConfigFile() (err error) {
+	if t.container.ConfigFile != "" {
+		t.ConfigFile = t.container.ConfigFile
+		t.file, err = t.readProperties(t.ConfigFile)
+		return err
+	}
 	for _, name := range configFiles {
 		if path.Dir(name) == bitnamiConfigDir {
 			name = path.Join(t.bitnamiConfigDir(), path.Base(name))
@@ -91,7 +98,7 @@ func (t *translation) readConfigFile() error {
 			return err
 		}
 		// At Apache's path even an empty file selects Kafka's defaults.
-		if len(values) > 0 || values != nil && name == apacheConfigFile {
+		if len(values) > 0 && !isUneditedSample(values) || values != nil && name == apacheConfigFile {
 			t.ConfigFile = name
 			t.file = values
 			break

@@ -20,12 +20,17 @@ type Container struct {
 	Environ []string                             // "NAME=value" pairs
 	FS      fs.FS                                // the root file system
 	Shell   func(command string) (string, error) // runs a *_COMMAND variable and returns its output
+
+	// The arguments of kafka-server-start, if it Adapts them.
+	ConfigFile string            // an absolute path; it replaces the search for a mounted file
+	Overrides  map[string]string // they count as variables, and win over those
 }
 
 // Settings is the result of a translation.
 type Settings struct {
-	Environ            []string // the input, with one plain KAFKA_* variable for each config
-	ConfigFile         string   // a mounted server.properties, if there is one
+	Environ            []string          // the input, with one plain KAFKA_* variable for each config
+	ConfigFile         string            // a mounted server.properties, if there is one
+	Properties         map[string]string // the settings of ConfigFile that apply
 	ClusterID          string
 	InitialControllers string   // the first voters of a dynamic quorum
 	Standalone         bool     // the node is the only voter of a new dynamic quorum
@@ -53,6 +58,11 @@ func Translate(c Container) (Settings, error) {
 		name, value, _ := strings.Cut(variable, "=")
 		t.vars[name] = value
 	}
+	for key, value := range c.Overrides {
+		name := variableName(key)
+		t.vars[name] = value
+		delete(t.vars, strings.Replace(name, "KAFKA_", "KAFKA_CFG_", 1))
+	}
 	for _, step := range []func() error{
 		t.rejectInitScripts, t.readFileVariables, t.runCommands, t.readConfigFile, t.collectConfigs,
 		t.configureNode, t.configureListeners, t.configureTLS, t.configureSASL, t.configureStorage,
@@ -62,6 +72,7 @@ func Translate(c Container) (Settings, error) {
 			return Settings{}, err
 		}
 	}
+	t.Properties = t.file
 	t.Environ = slices.DeleteFunc(slices.Clone(c.Environ), func(v string) bool { return strings.HasPrefix(v, "KAFKA_") })
 	if options := t.vars["KAFKA_OPTS"]; options != "" { // it may name a JAAS file
 		t.Environ = append(t.Environ, "KAFKA_OPTS="+options)

@@ -109,7 +109,18 @@ func TestTranslate(t *testing.T) {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer",
 			want: pairs{"authorizer.class.name": config.StandardAuthorizer}, warning: "ACLs stored in ZooKeeper",
 		},
-		"ZooKeeper cluster": {env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3", warning: "needs a cluster"},
+		"ZooKeeper cluster": {
+			env: "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3", want: pairs{"sluice.zookeeper.brokers": "3"}, warning: "needs a cluster",
+		},
+		"ZooKeeper cluster, capped": {
+			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_DEFAULT_REPLICATION_FACTOR=3 KAFKA_SLUICE_CAP_REPLICATION_FACTOR=true",
+			want: pairs{"sluice.zookeeper.brokers": "1"}, warning: "runs alone",
+		},
+		"ZooKeeper file": {
+			files:   pairs{"/opt/kafka/config/server.properties": "zookeeper.connect=z\ntransaction.state.log.replication.factor=3"},
+			want:    pairs{"offsets.topic.replication.factor": "1", "transaction.state.log.replication.factor": "", "sluice.zookeeper.brokers": "1"},
+			warning: "runs alone",
+		},
 		"ZooKeeper cluster, advice followed": {
 			env:  "KAFKA_ZOOKEEPER_CONNECT=z KAFKA_BROKER_ID=2 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:1 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:8",
 			want: pairs{"listeners": "PLAINTEXT://0.0.0.0:1,CONTROLLER://:8"},

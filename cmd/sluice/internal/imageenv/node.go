@@ -7,10 +7,18 @@ import (
 	"strings"
 
 	"sluice/broker/config"
+	"sluice/internal/zookeeper"
 )
 
 // zooKeeperAuthorizers are Kafka's predecessors of StandardAuthorizer, which takes the same configs.
 var zooKeeperAuthorizers = []string{"kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"}
+
+// singleBrokerConfigs are the dev profile's settings without which groups and transactions on a
+// single broker hang or wait.
+var singleBrokerConfigs = []string{
+	"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+	"share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr", "group.initial.rebalance.delay.ms",
+}
 
 // configureNode sets the node's id and roles. A ZooKeeper broker becomes its own controller.
 func (t *translation) configureNode() error {
@@ -19,24 +27,45 @@ func (t *translation) configureNode() error {
 	}
 	t.setDefault("node.id", "1")
 	t.ZooKeeper = t.get("zookeeper.connect") != ""
-	maps.DeleteFunc(t.configs, func(key, _ string) bool { return strings.HasPrefix(key, "zookeeper.") })
+	for _, source := range []map[string]string{t.configs, t.file} {
+		maps.DeleteFunc(source, func(key, _ string) bool { return strings.HasPrefix(key, "zookeeper.") })
+	}
 	if !t.ZooKeeper || t.hasQuorum() {
 		return nil
 	}
 	t.setDefault("sluice.dynamic.advertised.listeners", "true")
-	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, start every node with an empty volume and " +
-		"KAFKA_CONTROLLER_QUORUM_VOTERS=1@HOST1:29093,2@HOST2:29093,3@HOST3:29093 (broker ids and host names). " +
-		"Where they are set, add CONTROLLER://:29093 to KAFKA_LISTENERS and CONTROLLER:PLAINTEXT to KAFKA_LISTENER_SECURITY_PROTOCOL_MAP")
+	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, %s", zookeeper.Join)
 	if class := t.get("authorizer.class.name"); slices.Contains(zooKeeperAuthorizers, class) {
 		t.configs["authorizer.class.name"] = config.StandardAuthorizer
 		t.warnf("StandardAuthorizer replaces %s: ACLs stored in ZooKeeper do not apply", class)
 	}
-	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor"} {
-		if replicas, _ := strconv.Atoi(t.get(key)); replicas > 1 { // the broker reports a malformed value
-			t.warnf("%s=%d needs a cluster: this node cannot create such topics alone", key, replicas)
+	if t.ConfigFile != "" { // a file turns the dev profile off
+		for _, key := range singleBrokerConfigs {
+			t.setDefault(key, config.DevProfile()[key])
 		}
 	}
+	t.setDefault(zookeeper.BrokersConfig, strconv.Itoa(t.expectedBrokers()))
 	return nil
+}
+
+// expectedBrokers returns how many brokers the settings need for groups and new topics, and warns
+// of each replication factor above one.
+func (t *translation) expectedBrokers() int {
+	brokers := 1
+	if strings.EqualFold(t.get("sluice.cap.replication.factor"), "true") {
+		return brokers
+	}
+	const transactions = "transaction.state.log.replication.factor"
+	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", transactions} {
+		replicas, _ := strconv.Atoi(t.get(key)) // the broker reports a malformed value
+		if replicas > 1 {
+			t.warnf("%s=%d needs a cluster: this node cannot create such topics alone", key, replicas)
+		}
+		if key != transactions { // single brokers that use no transactions often have Kafka's default
+			brokers = max(brokers, replicas)
+		}
+	}
+	return brokers
 }
 
 func (t *translation) hasQuorum() bool {

@@ -144,14 +144,23 @@ func (t *translation) addCredentials(mechanism string, accounts ...account) erro
 		if a.password == "" || !slices.Contains(scramMechanisms, mechanism) {
 			continue
 		}
-		// The syntax of --add-scram has no escapes, so the password is passed salted.
-		salt := []byte(rand.Text())
-		salted, err := scram.Named(mechanism).SaltPassword(a.password, salt, scram.MinIterations)
+		credential, err := SCRAMCredential(mechanism, a.user, a.password)
 		if err != nil {
-			return fmt.Errorf("SASL user %q: %w", a.user, err)
+			return err
 		}
-		encode := base64.StdEncoding.EncodeToString
-		t.SCRAM = append(t.SCRAM, fmt.Sprintf(`%s=[name="%s",salt=%s,saltedpassword=%s]`, mechanism, a.user, encode(salt), encode(salted)))
+		t.SCRAM = append(t.SCRAM, credential)
 	}
 	return nil
+}
+
+// SCRAMCredential returns a credential in the syntax of --add-scram. That has no escapes, so the
+// password is passed salted.
+func SCRAMCredential(mechanism, user, password string) (string, error) {
+	salt := []byte(rand.Text())
+	salted, err := scram.Named(mechanism).SaltPassword(password, salt, scram.MinIterations)
+	if err != nil {
+		return "", fmt.Errorf("SASL user %q: %w", user, err)
+	}
+	encode := base64.StdEncoding.EncodeToString
+	return fmt.Sprintf(`%s=[name="%s",salt=%s,saltedpassword=%s]`, mechanism, user, encode(salt), encode(salted)), nil
 }

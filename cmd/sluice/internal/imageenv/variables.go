@@ -54,6 +54,7 @@ func (t *translation) collectConfigs() error {
 		}
 	}
 	t.configs = config.FromEnv(environ)
+	t.adaptSample()
 	if t.configs["broker.id"] == "-1" { // asks ZooKeeper to generate an id
 		delete(t.configs, "broker.id")
 	}

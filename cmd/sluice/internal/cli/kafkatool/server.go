@@ -3,6 +3,8 @@ package kafkatool
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -24,8 +26,18 @@ func serverStart(_ context.Context, in *invocation) error {
 		return err
 	}
 	args := []string{"serve", "--kafka-log-lines", "--config", in.flags.Arg(0)}
+	file, err := filepath.Abs(in.flags.Arg(0))
+	if err != nil {
+		return err
+	}
+	container := imageenv.Container{Environ: in.Environ, FS: os.DirFS("/"), ConfigFile: file, Overrides: map[string]string{}}
 	for _, override := range *overrides {
 		args = append(args, "--set", override)
+		key, value, _ := strings.Cut(override, "=")
+		container.Overrides[key] = value
+	}
+	if imageenv.Adapts(container) {
+		args = append(args, "--image", "--image-arguments")
 	}
 	return in.runSluice(args)
 }

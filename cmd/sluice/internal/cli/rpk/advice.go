@@ -1,0 +1,59 @@
+package rpk
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// equivalents maps rpk's other commands to what to use instead. The longest match counts.
+var equivalents = map[string]string{
+	"acl":                  "use `sluice acl`",
+	"acl user":             "use `sluice user`, or a set-up file (SLUICE_INIT)",
+	"cluster":              "use `sluice cluster`",
+	"cluster config":       "use `sluice config`, or --set of `redpanda start`",
+	"cluster logdirs":      "use `kafka-log-dirs`",
+	"cluster partitions":   "use `sluice cluster reassign`",
+	"cluster quotas":       "use `sluice quota`",
+	"cluster self-test":    "use `sluice perf`",
+	"cluster txn":          "use `sluice transaction`",
+	"config":               "use --set of `redpanda start`",
+	"container":            "use `sluice serve --nodes N`",
+	"debug":                "use `sluice doctor`",
+	"group":                "use `sluice group`",
+	"group seek":           "use `sluice group reset`",
+	"profile":              "use `sluice context`",
+	"redpanda":             "use `sluice serve`",
+	"redpanda admin":       "use `sluice cluster`",
+	"redpanda config":      "use --set of `redpanda start`",
+	"redpanda mode":        "set SLUICE_PROFILE to dev or kafka",
+	"redpanda stop":        "send SIGTERM to the broker's process",
+	"registry":             "use `sluice schema`",
+	"security":             "use `sluice acl`",
+	"security user":        "use `sluice user`, or a set-up file (SLUICE_INIT)",
+	"topic":                "use `sluice topic`",
+	"topic alter-config":   "use `sluice config set`",
+	"topic add-partitions": "use `sluice topic alter`",
+	"topic consume":        "use `sluice consume`",
+	"topic delete":         "use `sluice topic delete`",
+	"topic describe":       "use `sluice topic describe`",
+	"topic produce":        "use `sluice produce`",
+	"topic trim-prefix":    "use `sluice topic purge`",
+	"version":              "use `sluice version`",
+}
+
+// advice returns the error for an unsupported command. It repeats no argument, because those may
+// hold a password.
+func advice(args []string) string {
+	words, _ := splitCommand(args)
+	if slices.Contains(args, "--version") {
+		words = []string{"version"}
+	}
+	for n := len(words); n > 0; n-- {
+		name := strings.Join(words[:n], " ")
+		if instead, ok := equivalents[name]; ok {
+			return fmt.Sprintf("this is Sluice, which lacks this command of `rpk %s`: %s", name, instead)
+		}
+	}
+	return "this is Sluice, whose rpk has only " + supported + ": `sluice --help` lists Sluice's own commands"
+}

@@ -1,0 +1,153 @@
+package rpk
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+)
+
+const timeout = 10 * time.Second // for a whole command, unless it watches
+
+// option is a connection setting. It comes from its flag, from -X KEY=VALUE, from the variable
+// RPK_KEY or from its older variable, in this order.
+type option struct{ key, flag, variable string }
+
+var options = []option{
+	{"brokers", "brokers", "REDPANDA_BROKERS"},
+	{"admin.hosts", "api-urls", "REDPANDA_API_ADMIN_ADDRS"},
+	{"user", "user", "REDPANDA_SASL_USERNAME"},
+	{"pass", "password", "REDPANDA_SASL_PASSWORD"},
+	{"sasl.mechanism", "sasl-mechanism", "REDPANDA_SASL_MECHANISM"},
+	{"tls.enabled", "tls-enabled", ""},
+	{"tls.ca", "tls-truststore", "REDPANDA_TLS_TRUSTSTORE"},
+	{"tls.cert", "tls-cert", "REDPANDA_TLS_CERT"},
+	{"tls.key", "tls-key", "REDPANDA_TLS_KEY"},
+	{"tls.insecure_skip_verify", "", ""},
+}
+
+// wording turns the flags in the advice of package connect into rpk's.
+var wording = strings.NewReplacer(
+	"raise --timeout", "try again", "--tls-ca", "--tls-truststore", "the --tls flags", "the tls options",
+	"--tls-cert", "--tls-cert", "--tls-key", "--tls-key", "--tls", "--tls-enabled", "--sasl-user", "--user",
+)
+
+// connection holds the value of each option by key.
+type connection map[string]string
+
+// parse adds the connection flags to the command's own, and parses all of them.
+func (in *invocation) parse() (connection, error) {
+	pairs := in.flags.StringArrayP("config-opt", "X", nil, "a connection setting, `KEY=VALUE`")
+	in.flags.BoolP("verbose", "v", false, "no effect")
+	for _, o := range options {
+		if o.flag != "" {
+			in.flags.String(o.flag, "", "the same as -X "+o.key)
+		}
+	}
+	in.flags.Lookup("tls-enabled").NoOptDefVal = "true"
+	if err := in.flags.Parse(in.args); err != nil {
+		return nil, fmt.Errorf("%w (this is Sluice's version of rpk; --help lists the supported flags)", err)
+	}
+	c := connection{}
+	for _, pair := range *pairs {
+		key, value, _ := strings.Cut(pair, "=")
+		known := slices.ContainsFunc(options, func(o option) bool { return o.key == key })
+		// No supported command uses the registry or a prompt.
+		if !known && !strings.HasPrefix(key, "registry.") && !strings.HasPrefix(key, "globals.") {
+			return nil, fmt.Errorf("-X %s is not supported", key)
+		}
+		c[key] = value
+	}
+	for _, o := range options {
+		flag, _ := in.flags.GetString(o.flag) // empty for an option without a flag
+		variable := "RPK_" + strings.ToUpper(strings.ReplaceAll(o.key, ".", "_"))
+		c[o.key] = cmp.Or(flag, c[o.key], in.Getenv(variable), in.Getenv(o.variable))
+	}
+	return c, nil
+}
+
+func (c connection) isOn(key string) (bool, error) {
+	on, err := strconv.ParseBool(cmp.Or(c[key], "false"))
+	if err != nil {
+		return false, fmt.Errorf("-X %s: want true or false", key)
+	}
+	return on, nil
+}
+
+// splitHosts parses a list of [SCHEME://]HOST[:PORT].
+func splitHosts(list, defaultPort string) (addresses []string) {
+	for _, address := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' }) {
+		if _, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
+			address = rest
+		}
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			address = net.JoinHostPort(strings.Trim(address, "[]"), defaultPort)
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses
+}
+
+// adminAddress returns the admin port. As in rpk, it defaults to the host of the first broker.
+func (in *invocation) adminAddress(c connection) string {
+	const port = "9644"
+	if hosts := splitHosts(c["admin.hosts"], port); len(hosts) > 0 {
+		if strings.HasPrefix(c["admin.hosts"], "https://") {
+			return "https://" + hosts[0]
+		}
+		return hosts[0]
+	}
+	if brokers := splitHosts(c["brokers"], port); len(brokers) > 0 {
+		host, _, _ := net.SplitHostPort(brokers[0]) // empty if malformed, which the request reports
+		return net.JoinHostPort(host, port)
+	}
+	_, local := in.Local()
+	return cmp.Or(local, "127.0.0.1:"+port)
+}
+
+// request sends one request to the cluster.
+func (in *invocation) request(ctx context.Context, c connection, request kmsg.Request) (kmsg.Response, error) {
+	tls, tlsErr := c.isOn("tls.enabled")
+	insecure, insecureErr := c.isOn("tls.insecure_skip_verify")
+	if err := cmp.Or(tlsErr, insecureErr); err != nil {
+		return nil, err
+	}
+	local, _ := in.Local()
+	target := connect.Target{
+		Seeds: splitHosts(cmp.Or(c["brokers"], local, "127.0.0.1"), "9092"), Source: "-X brokers",
+		Security: connect.Security{
+			TLS: tls || insecure || c["tls.ca"] != "" || c["tls.cert"] != "", Insecure: insecure,
+			CA: c["tls.ca"], Cert: c["tls.cert"], Key: c["tls.key"], User: c["user"], Password: c["pass"],
+		},
+	}
+	if c["user"] != "" {
+		target.Security.Mechanism = strings.ToUpper(cmp.Or(c["sasl.mechanism"], "SCRAM-SHA-256"))
+	}
+	client, err := target.Client(timeout)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	client.Wording = wording
+	ctx, cancel := client.Bound(ctx)
+	defer cancel()
+	// Any broker serves these requests. A single seed gets them directly, because the address that
+	// it advertises may be one for another network.
+	var to kmsg.Requestor = client
+	if seeds := client.SeedBrokers(); len(seeds) == 1 {
+		to = seeds[0]
+	}
+	response, err := to.Request(ctx, request)
+	if err != nil {
+		return nil, client.Explain(err)
+	}
+	return response, nil
+}

@@ -1,0 +1,135 @@
+// Package rpk lets the binary stand in for Redpanda's rpk in health checks and init steps. It
+// reproduces the text that such steps search for. Every other command names its Sluice equivalent.
+package rpk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/pflag"
+)
+
+// Process is the environment that rpk runs in.
+type Process struct {
+	Out, Err io.Writer
+	Getenv   func(name string) string
+	// Local returns the addresses of the broker that `redpanda start` has started here, or "".
+	Local func() (kafka, admin string)
+	// Start runs `redpanda start` until the broker stops.
+	Start func(ctx context.Context, args []string) error
+}
+
+// commands maps each supported command to its implementation.
+var commands = map[string]func(context.Context, *invocation) error{
+	"redpanda start":   start,
+	"start":            start,
+	"cluster health":   clusterHealth,
+	"cluster info":     clusterInfo,
+	"cluster metadata": clusterInfo,
+	"cluster status":   clusterInfo,
+	"topic create":     topicCreate,
+	"topic list":       topicList,
+	"topic ls":         topicList,
+}
+
+const supported = "redpanda start, cluster health, cluster info, topic create and topic list"
+
+// Run runs rpk if argv[0] (a link to the binary) or argv[1] (`sluice rpk`) is rpk or redpanda. It
+// reports false otherwise.
+func Run(ctx context.Context, argv []string, p Process) (exitCode int, isRPK bool) {
+	args, isRPK := arguments(argv)
+	if !isRPK {
+		return 0, false
+	}
+	words, rest := splitCommand(args)
+	run, ok := commands[strings.Join(words, " ")]
+	if !ok {
+		fmt.Fprintln(p.Err, "rpk:", advice(args))
+		return 1, true
+	}
+	in := &invocation{Process: p, args: rest, flags: pflag.NewFlagSet("rpk "+strings.Join(words, " "), pflag.ContinueOnError)}
+	in.flags.SetOutput(p.Err)
+	if err := run(ctx, in); err != nil && !errors.Is(err, pflag.ErrHelp) {
+		fmt.Fprintf(p.Err, "%s: %v\n", in.flags.Name(), err)
+		return 1, true
+	}
+	return 0, true
+}
+
+// arguments returns rpk's arguments. The command may share an argument with what follows it, as in
+// "redpanda start --smp 1".
+func arguments(argv []string) (args []string, isRPK bool) {
+	for i, arg := range argv[:min(2, len(argv))] {
+		words := strings.Fields(arg)
+		if i == 0 {
+			words = []string{strings.TrimSuffix(filepath.Base(arg), ".exe")}
+		}
+		if len(words) == 0 || words[0] != "rpk" && words[0] != "redpanda" {
+			continue
+		}
+		args = argv[i+1:]
+		if len(words) == 1 && len(args) > 0 {
+			words = append(words, strings.Fields(args[0])...)
+			args = args[1:]
+		}
+		if words[0] == "rpk" {
+			words = words[1:]
+		}
+		return slices.Concat(words, args), true
+	}
+	return nil, false
+}
+
+// splitCommand separates the first one or two words, which name a command, from the rest. Flags
+// with a value may come before those words.
+func splitCommand(args []string) (words, rest []string) {
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case len(words) == 2, len(words) == 1 && words[0] == "start":
+			return words, append(rest, args[i:]...)
+		case !strings.HasPrefix(arg, "-"):
+			words = append(words, arg)
+		case strings.Contains(arg, "=") || arg == "-v" || arg == "--verbose" || i+1 == len(args):
+			rest = append(rest, arg)
+		default:
+			rest = append(rest, arg, args[i+1])
+			i++
+		}
+	}
+	return words, rest
+}
+
+// invocation is one run of a command.
+type invocation struct {
+	Process
+	args  []string
+	flags *pflag.FlagSet
+}
+
+func start(ctx context.Context, in *invocation) error {
+	if slices.Contains(in.args, "--help") || slices.Contains(in.args, "-h") {
+		_, err := fmt.Fprintln(in.Out, "Runs one Sluice broker with Redpanda's flags and files. docs/start/redpanda.md lists them.")
+		return err
+	}
+	return in.Start(ctx, in.args)
+}
+
+// printTable aligns columns as rpk does, because scripts search for patterns such as "Healthy: +true".
+func (in *invocation) printTable(rows ...string) error {
+	const minWidth, padding = 6, 2
+	table := tabwriter.NewWriter(in.Out, minWidth, 0, padding, ' ', 0)
+	for _, row := range rows {
+		fmt.Fprintln(table, row)
+	}
+	return table.Flush()
+}
+
+func (in *invocation) printHeading(title string) {
+	fmt.Fprintf(in.Out, "%s\n%s\n", title, strings.Repeat("=", len(title)))
+}
