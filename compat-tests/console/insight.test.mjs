@@ -66,7 +66,7 @@ test('a stuck partition is diagnosed as on the command line, and charted', async
     await tab.go('/topic?name=payments&tab=traffic')
     await tab.page.getByRole('img', { name: /^Records, with a peak of [1-9]/ }).waitFor()
     await tab.go('/')
-    await tab.page.getByRole('img', { name: /^Request latency, with a peak of [\d.]+ m?s/ }).waitFor()
+    await tab.page.getByRole('img', { name: /^Request latency, p99, with a peak of [\d.]+ m?s/ }).waitFor()
   } finally {
     await member.disconnect()
   }

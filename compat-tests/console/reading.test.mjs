@@ -76,7 +76,7 @@ test('change events and internal records are summarized', async (tab, sluice) =>
   await tab.row(/delete orders{"id":1004/).waitFor()
   await sluice.cli(['consume', 'cdc', '--group', 'reader', '--from', 'beginning', '--max', '5'])
   await tab.go('/topic?name=__consumer_offsets')
-  await tab.press('View', tab.row(/"OffsetCommit","group":"reader"/))
+  await tab.press('View', tab.row(/OffsetCommitreader cdc-0/))
   await tab.sees('"offset": 5')
   assert.equal(await tab.page.getByRole('button', { name: /Delete|Produce|resend/ }).count(), 0)
 })

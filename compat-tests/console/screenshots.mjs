@@ -17,8 +17,8 @@ const SCENES = {
   ...PAGES,
   transactions: ['/transactions', 'transfers-writer'],
   columns: [`/topic?${query({
-    name: 'payments', filter: '.value.total > 100 and .value.status == "paid"', columns: '.value.customer.name\n.value.customer.city\n.value.total\n.headers.region',
-  })}`, '大阪'],
+    name: 'payments', filter: '.value.total > 100 and .value.status == "paid"', columns: '.value.customer.name\n.value.total\n.value.items | length\n.headers.region',
+  })}`, 'Zoë'],
   tree: ['/topic?name=payments&record=0-1', 'Edit and resend'],
   changes: ['/topic?name=shop.public.orders', 'update orders'],
   outcomes: ['/topic?name=transfers', 'aborted'],

@@ -3,9 +3,7 @@ package recordfilter
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math/big"
-	"slices"
 	"strings"
 
 	"github.com/itchyny/gojq"
@@ -53,9 +51,6 @@ func functions() map[string]cost {
 	}
 	return table
 }
-
-// Functions returns the sorted names of the functions that an expression may call.
-func Functions() []string { return slices.Sorted(maps.Keys(functions())) }
 
 // The functions that meter inserts. An expression cannot call them itself.
 const (

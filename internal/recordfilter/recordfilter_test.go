@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -140,6 +143,17 @@ func TestExpensiveExpressionsAreStopped(t *testing.T) {
 		if _, err := compile(t, expression).Match(t.Context(), order); err == nil {
 			t.Errorf("%.60s succeeded", expression)
 		}
+	}
+}
+
+func TestManualListsEveryFunction(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/guides/console.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "`" + strings.Join(slices.Sorted(maps.Keys(functions())), "`, `") + "`."
+	if !strings.Contains(strings.Join(strings.Fields(string(manual)), " "), want) {
+		t.Errorf("the manual lacks the list %s", want)
 	}
 }
 

@@ -152,10 +152,9 @@ func (p past) charts() charts {
 		case history.QueueAgeMs:
 			out.Series[string(m)] = scaled(p.combine(m, func(a, b int64) int64 { return max(a, b) }), 1)
 		case history.ProduceDurations:
-			out.Series["produce_p50_ms"] = p.quantiles(m, 0.5)
-			out.Series["produce_p99_ms"] = p.quantiles(m, 0.99)
+			out.Series["produce_p99_ms"] = p.percentile99(m)
 		case history.CommitDurations:
-			out.Series["commit_p99_ms"] = p.quantiles(m, 0.99)
+			out.Series["commit_p99_ms"] = p.percentile99(m)
 		default:
 		}
 	}
@@ -184,13 +183,13 @@ func (p past) combine(m history.Metric, reduce func(a, b int64) int64) []int64 {
 	return total
 }
 
-// quantiles interpolates within a bucket of a histogram, as Prometheus does. The results are in ms.
-func (p past) quantiles(m history.Metric, quantile float64) []float64 {
+// percentile99 interpolates within a bucket of a histogram, as Prometheus does. Its unit is ms.
+func (p past) percentile99(m history.Metric) []float64 {
 	const buckets = 32 // more than a histogram has
 	totals := p.combine(m, history.Add)
 	out := scaled(p.Unknowns(), 1)
 	for i, total := range totals {
-		rank := quantile * float64(total)
+		rank := 0.99 * float64(total)
 		for bucket := 0; total > 0 && bucket < buckets; bucket++ {
 			requests := float64(max(0, p.value(history.Key{Metric: m, Index: int32(bucket)}, i)))
 			if requests >= rank {

@@ -22,7 +22,7 @@ type payload struct {
 	Size   int    `json:"size,omitempty" doc:"The whole length; a preview holds less."`
 
 	Text     string `json:"text,omitempty" doc:"What to show instead of the bytes: the decoded JSON or, in a preview, its gist."`
-	Label    string `json:"label,omitempty" doc:"In a preview, the kind of change event."`
+	Label    string `json:"label,omitempty" doc:"In a preview, the kind of change event or internal record."`
 	Format   string `json:"format,omitempty" doc:"From which the bytes were decoded."`
 	SchemaID int32  `json:"schema_id,omitempty"`
 	Message  string `json:"message,omitempty" doc:"The Protobuf message."`
@@ -56,6 +56,9 @@ func previewPayload(raw, shown []byte, d *readable.Decoded) *payload {
 		p.setDecoded(d)
 	}
 	gist := readable.Summarize(shown)
+	if d != nil && d.Gist != nil {
+		gist = *d.Gist
+	}
 	if unescaped := readable.Unescaped(gist.Text); unescaped != nil {
 		gist.Text = unescaped
 	}

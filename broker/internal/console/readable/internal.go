@@ -1,6 +1,8 @@
 package readable
 
 import (
+	"cmp"
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -36,6 +38,15 @@ type internalKey struct {
 	Partition       *int32 `json:"partition,omitempty"`
 }
 
+// summary returns the key as in "billing orders-2".
+func (k internalKey) summary() *Summary {
+	subject := k.Item
+	if k.Partition != nil {
+		subject = fmt.Sprintf("%s-%d", cmp.Or(k.Topic, k.TopicID), *k.Partition)
+	}
+	return &Summary{Label: k.Type, Text: []byte(strings.TrimSpace(cmp.Or(k.Group, k.TransactionalID) + " " + subject))}
+}
+
 // internalDecoder leaves records of unknown types, and the values of tombstones, as they are.
 func internalDecoder(parse func(key, value []byte) (internalKey, any, error)) Decoder {
 	encode := func(v any) *Decoded {
@@ -44,15 +55,18 @@ func internalDecoder(parse func(key, value []byte) (internalKey, any, error)) De
 	}
 	return func(r *kgo.Record) (key, value *Decoded) {
 		parsedKey, parsedValue, err := parse(r.Key, r.Value)
-		switch {
-		case parsedKey.Type == "":
+		if parsedKey.Type == "" {
 			return nil, nil
-		case r.Value == nil:
-			return encode(parsedKey), nil
-		case err != nil:
-			return encode(parsedKey), &Decoded{Format: "Kafka", Err: err}
 		}
-		return encode(parsedKey), encode(plain(reflect.ValueOf(parsedValue)))
+		key = encode(parsedKey)
+		key.Gist = parsedKey.summary()
+		switch {
+		case r.Value == nil:
+			return key, nil
+		case err != nil:
+			return key, &Decoded{Format: "Kafka", Err: err}
+		}
+		return key, encode(plain(reflect.ValueOf(parsedValue)))
 	}
 }
 

@@ -16,6 +16,7 @@ type Decoded struct {
 	Message  string // of a Protobuf schema
 	JSON     []byte // nil if Err is set
 	Err      error
+	Gist     *Summary // for a list; nil if it is that of JSON
 	// Doubtful means that Err may only show that the bytes are in no known format after all.
 	Doubtful bool
 }

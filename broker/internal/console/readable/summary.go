@@ -11,7 +11,7 @@ import (
 
 // Summary is the part of a key or a value that tells its record from the others.
 type Summary struct {
-	Label string // of a change event, such as "update orders"
+	Label string // the kind of record, such as "update orders"
 	Text  []byte
 }
 

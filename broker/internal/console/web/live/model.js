@@ -1,6 +1,6 @@
 // Derives rates, movements and events from successive frames. It does not touch the DOM.
 
-import { plural } from '../lib/format.js'
+import { duration, plural } from '../lib/format.js'
 
 /** @import { Frame, Group, Partition } from '../types.js' */
 /** @typedef {{ timeMs: number, tone: import('../ui/widgets.js').Tone, text: string }} ClusterEvent */
@@ -84,7 +84,7 @@ function* eventsBetween(before, now) {
   for (const [name, p] of partitionsOf(now)) yield* partitionEvents(name, partitions.get(name) ?? p, p)
   for (const g of now.groups) yield* groupEvents(before.groups.find((old) => old.name === g.name) ?? g, g)
   for (const [client, ms] of new Map(now.throttles.map((t) => [t.client_id, t.ms]))) {
-    if (!before.throttles.some((t) => t.client_id === client)) yield ['warn', `${client} is throttled for ${ms} ms`]
+    if (!before.throttles.some((t) => t.client_id === client)) yield ['warn', `${client} is throttled for ${duration(ms)}`]
   }
 }
 

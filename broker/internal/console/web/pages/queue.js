@@ -91,7 +91,7 @@ function recordCard(page, { data, problem, waitingSince }, dead) {
   const searching = Boolean(page.params.text || page.params.filter || page.params.key)
   return card(
     searchForm(page, [keyField(page), ...CHOICE_FIELDS], change),
-    cardBar(muted(searching ? 'Up to 50 matches among the oldest 1,000 records' : 'The oldest 50 records'),
+    cardBar(muted(searching ? 'Up to 50 matches among the oldest 1,000 records' : 'Oldest first, up to 50 records'),
       h('div.push', {}, columnsButton(page, data?.map(positionOf) ?? [], change))),
     problem && h('div.card-note', {}, notice('bad', problem)),
     !problem && !data && loading(waitingSince),
@@ -109,7 +109,7 @@ function noRecords(dead, searching) {
 /** @param {Page} page @param {QueuedRecord[]} records @param {boolean} dead @param {(record: QueuedRecord) => unknown} open */
 const recordTable = (page, records, dead, open) => table('Oldest records', records, [
   dead
-    ? { label: 'Cause', cell: (r) => h('span', { title: r.cause }, r.cause || '–'), classes: 'cause' }
+    ? { label: 'Cause', value: (r) => r.cause ?? '', classes: 'cause' }
     : {
         label: 'State',
         cell: (r) => row(

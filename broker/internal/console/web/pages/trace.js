@@ -2,7 +2,7 @@
 
 import { apiURL, messageOf, send } from '../lib/api.js'
 import { h } from '../lib/dom.js'
-import { integer, timestamp } from '../lib/format.js'
+import { duration, integer, timestamp } from '../lib/format.js'
 import { parseJSON } from '../records/json.js'
 import { jsonTree } from '../records/tree.js'
 import { drawer } from '../ui/dialog.js'
@@ -100,7 +100,7 @@ const entryTable = (page, entries) => table('Requests', entries, [
   { label: 'Client ID', value: (e) => e.client_id ?? '', classes: 'narrow' },
   { label: 'Resources', value: (e) => [...e.groups ?? [], ...e.topics ?? []].join(', '), classes: 'fill' },
   { label: 'Result', cell: result },
-  { label: 'Duration', value: (e) => `${(e.duration_us / 1000).toFixed(1)} ms`, classes: 'number' },
+  { label: 'Duration', value: (e) => duration(e.duration_us / 1000), classes: 'number' },
   opener('Details', (e) => drawer(page, `${e.api} v${e.version}`, jsonView(e.source))),
 ])
 
@@ -108,7 +108,7 @@ const entryTable = (page, entries) => table('Requests', entries, [
 function result(e) {
   const problems = e.outcome === 'closed' ? ['connection closed'] : e.errors ?? []
   return row(problems.length > 0 ? problems.map((text) => badge('bad', text)) : badge('good', 'ok'),
-    Boolean(e.throttle_ms) && badge('warn', `throttled ${integer(e.throttle_ms ?? 0)} ms`),
+    Boolean(e.throttle_ms) && badge('warn', `throttled ${duration(e.throttle_ms ?? 0)}`),
     Boolean(e.fault) && badge('violet', `fault ${e.fault}`))
 }
 

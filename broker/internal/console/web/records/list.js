@@ -99,6 +99,7 @@ export const keyField = ({ params }) =>
 
 /**
  * A form whose fields show the URL's parameters. It submits itself when a select changes.
+ * The last field and the button wrap together.
  * @param {Page} page @param {(Field | false)[]} fields @param {(values: Record<string, string>) => void} submit
  */
 export function searchForm({ params }, fields, submit) {
@@ -106,8 +107,9 @@ export function searchForm({ params }, fields, submit) {
   const onsubmit = onSubmit((values) => submit(values.key === (params.key ?? '') ? values : { ...values, keys: '', everywhere: '' }))
   /** @param {Event} event */
   const onchange = (event) => { if (event.target instanceof HTMLSelectElement) onsubmit(event) }
+  const drawn = fields.map((f) => f && field({ value: params[f.name] ?? '', ...f }))
   return h('form.card-bar.row.filters', { onsubmit, onchange },
-    fields.map((f) => f && field({ value: params[f.name] ?? '', ...f })), h('button', {}, icon('search'), 'Search'))
+    drawn.slice(0, -1), h('div.last', {}, drawn.at(-1), h('button', {}, icon('search'), 'Search')))
 }
 
 /**

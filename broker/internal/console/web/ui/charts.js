@@ -42,11 +42,7 @@ const CHARTS = {
     ceiling: roundUpIn([2 ** 30, 2 ** 20, 2 ** 10]),
     lines: [['bytes_in', 'In', 'info'], ['bytes_out', 'Out', 'violet']],
   },
-  latency: {
-    title: 'Request latency',
-    format: duration,
-    lines: [['produce_p50_ms', 'Produce p50', 'good'], ['produce_p99_ms', 'p99', 'info'], ['commit_p99_ms', 'Commit p99', 'violet']],
-  },
+  latency: { title: 'Request latency, p99', format: duration, lines: [['produce_p99_ms', 'Produce', 'info'], ['commit_p99_ms', 'Offset commit', 'violet']] },
   lag: { title: 'Lag', format: decimal, lines: [['lag', 'Records', 'violet']] },
   depth: { title: 'Depth', format: decimal, lines: [['queue_depth', 'Unfinished', 'info']] },
   age: { title: 'Age', format: duration, ceiling: roundUpIn([86_400_000, 3_600_000, 60_000]), lines: [['queue_age_ms', 'Oldest record', 'warn']] },
@@ -135,7 +131,7 @@ function figure({ title, format, ceiling = roundUp, lines }, data, hovered, hove
         ...series.flatMap(({ tone, values }) => paths(values, top, tone)),
         svg('path', { class: 'cursor', d: hovered === undefined ? '' : `M${WIDTH * hovered / Math.max(1, last)} 0V${HEIGHT}` })),
       data && peak < 0 && muted('No data yet')),
-    h('div.axis.times', { 'aria-hidden': 'true' }, data && [0, Math.round(last / 2), last].map((i) => h('span', {}, timeOf(data, i).slice(0, 5)))))
+    h('div.axis.times', { 'aria-hidden': 'true' }, data && [0, Math.round(last / 2), last].map((i) => h('span', {}, timeOf(data, i)))))
 }
 
 /** Returns a line and the area below it, with gaps for unknown values. @param {number[]} values @param {number} top @param {Tone} tone */

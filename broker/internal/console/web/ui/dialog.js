@@ -62,7 +62,7 @@ export function drawer(page, title, ...content) {
  * @param {(values: Values) => Promise<unknown>} options.submit a string result is shown as a toast
  */
 export function ask(page, { title, text, details, fields = () => [], preview, typed, wide, verb, danger, submit }) {
-  const [inputs, effect, problem] = [h('div.fields'), h('div'), h('div')]
+  const [inputs, effect, problem] = [h('div.fields'), h('div.slot'), h('div.slot')]
   const confirm = h(danger ? 'button.primary.danger' : 'button.primary', { disabled: typed !== undefined }, verb)
   const confirmation = typed !== undefined && { name: 'typed', label: `Type ${typed} to confirm` }
   /** @param {Values} values */
@@ -82,8 +82,9 @@ export function ask(page, { title, text, details, fields = () => [], preview, ty
       if (typeof result === 'string') toast('good', result)
       page.reload()
     } catch (error) {
-      if (dialog.open) patch(problem, notice('bad', messageOf(error)))
-      else toast('bad', messageOf(error))
+      if (!dialog.open) toast('bad', messageOf(error))
+      patch(problem, notice('bad', messageOf(error)))
+      problem.scrollIntoView({ block: 'center' }) // a long form hides it
     }
     confirm.toggleAttribute('disabled', false)
   })
