@@ -324,24 +324,28 @@ charts: ## draw the charts of docs/reference/performance.md from its tables; nee
 
 # ---- the console
 
-.PHONY: console-install console-test console-types console-screenshots perf-console
+.PHONY: console-install console-smoke console-test console-types console-screenshots perf-console
 console-install: ## install the browser tests' npm packages and, if missing, Chromium (root)
 	command -v "$${CHROMIUM:-chromium}" > /dev/null || { $(APT_INSTALL) chromium fonts-inter; }
 	cd compat-tests/console && npm install --no-package-lock --no-audit --no-fund --loglevel error
 
-console-test: build console-install ## test the console and the guided tour in Chromium
+console-smoke: build console-install ## load every page of the console in Chromium, and search a topic
+	$(COMPAT) node --test --test-reporter=spec console/smoke.test.mjs
+
+console-test: build console-install ## test the console and the guided tour in Chromium, also behind nginx
+	$(MAKE) system-packages SYSTEM_PACKAGES=nginx:nginx
 	$(COMPAT) node --test --test-concurrency=2 --test-reporter=spec console/*.test.mjs
 
 console-types: ## regenerate the front end's types from the routes of /api/v1
 	UPDATE_CONSOLE_TYPES=1 go test -count=1 ./broker -run TestConsoleTypes
 
-SCREENSHOTS := live-light tour-dark record-light queue-dark
+SCREENSHOTS := live-light tour-dark columns-light stuck-light queue-dark schema-dark
 console-screenshots: build console-install ## retake the pictures in docs/guides/console.md
-	$(COMPAT) node console/screenshots.mjs ../docs/images $(SCREENSHOTS)
+	$(COMPAT) node console/screenshots.mjs ../docs/images $(SCREENSHOTS:%=^%)
 	pngquant --force --nofs --strip --ext .png $(SCREENSHOTS:%=docs/images/%.png)
 
-perf-console: build console-install ## measure page loads with 5,000 topics, and the CPU cost of an open console
-	$(COMPAT) node console/measure.mjs
+perf-console: build console-install ## measure page loads with 5,000 topics, a filter over 1,000,000 records, and the console's CPU cost
+	$(COMPAT) node console/measure.mjs $(PARTS)
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
