@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/internal/client/health"
 )
 
 // tierLab is a lab whose topic "t" has one tiered partition with tiny segments.
@@ -105,10 +106,15 @@ func (l *tierLab) offset(timestampMs int64) int64 {
 	request := kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
 		Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestampMs}},
 	}}}
-	response, err := request.RequestWith(l.ctx, l.cl)
-	l.ok(err)
-	l.ok(kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode))
-	return response.Topics[0].Partitions[0].Offset
+	var result kmsg.ListOffsetsResponseTopicPartition
+	l.eventually("a leader's response", func() bool { // after an election, some brokers name the old leader
+		response, err := request.RequestWith(l.ctx, l.cl)
+		l.ok(err)
+		result = response.Topics[0].Partitions[0]
+		return !kerr.IsRetriable(kerr.ErrorForCode(result.ErrorCode))
+	})
+	l.ok(kerr.ErrorForCode(result.ErrorCode))
+	return result.Offset
 }
 
 // awaitOffloaded waits until the leader has no local record.
@@ -322,6 +328,14 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 		} {
 			if l.metric(series) <= 0 {
 				l.Errorf("%s is %v", series, l.metric(series))
+			}
+		}
+		keys := []string{"sluice.tiered.lag.bytes", "sluice.tiered.stalled.ms"}
+		b, err := health.ReadBroker(l.ctx, l.cl.Broker(1), 1, health.Reading{Configs: true})
+		l.ok(err)
+		for _, key := range keys {
+			if n, _ := strconv.Atoi(b.Configs[key]); n <= 0 {
+				l.Errorf("the health checks see %s=%q", key, b.Configs[key])
 			}
 		}
 		l.want("a remote fetch", kerr.ErrorForCode(l.fetch(0).ErrorCode), kerr.KafkaStorageError.Error())

@@ -1,6 +1,9 @@
 package config
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+)
 
 // Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and
 // are returned only to a request that names them.
@@ -9,6 +12,10 @@ const (
 	InstanceIDKey = "sluice.instance.id"
 	// AdminAddressKey is the HOST:PORT of the admin port, or empty if it is off.
 	AdminAddressKey = "sluice.admin.address"
+	// TieredLagBytesKey is the size of the closed segments that this broker has yet to upload.
+	TieredLagBytesKey = "sluice.tiered.lag.bytes"
+	// TieredStalledMsKey is the longest time for which one of its uploads has been due without success.
+	TieredStalledMsKey = "sluice.tiered.stalled.ms"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -20,6 +27,7 @@ type Runtime struct {
 	MemoryBytes  int64 // available to this node; 0 if unknown
 	InstanceID   string
 	AdminAddress func() string
+	TieredLag    func() (bytes, stalledMs int64)
 }
 
 // WithRuntime returns a snapshot that, like those derived from it, takes r into account.
@@ -77,6 +85,14 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	}
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)
+	}
+	if r.TieredLag != nil && slices.Contains(wanted, TieredLagBytesKey) {
+		bytes, _ := r.TieredLag()
+		add(TieredLagBytesKey, strconv.FormatInt(bytes, 10))
+	}
+	if r.TieredLag != nil && slices.Contains(wanted, TieredStalledMsKey) {
+		_, stalledMs := r.TieredLag()
+		add(TieredStalledMsKey, strconv.FormatInt(stalledMs, 10))
 	}
 	return entries
 }

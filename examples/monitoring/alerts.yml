@@ -113,6 +113,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} truncated committed records. Its log names the saved copies."
 
+      - alert: SluiceTieredUploadStalled
+        expr: sluice_tiered_upload_stalled_seconds >= 600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload {{ $labels.topic }}-{{ $labels.partition }}, so its disk keeps the records."
+
+      - alert: SluiceTieredReadsFailing
+        expr: increase(sluice_tiered_errors_total{operation="read"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read from tiered storage. See its log."
+
       - alert: SluiceCompactionStopped
         expr: sluice_cleaner_uncleanable_partitions > 0
         for: 10m

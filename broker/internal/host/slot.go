@@ -67,6 +67,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 	spec.AdminAddress = s.AdminAddress
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
+		TieredLag: s.tieredLag,
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -83,6 +84,19 @@ func (s *Slot) SetAdmin(a Admin) { s.admin = a }
 
 // AdminAddress returns the HOST:PORT of the admin port, or "" if it is off.
 func (s *Slot) AdminAddress() string { return s.admin.Address() }
+
+// tieredLag sums up the uploads that the node has yet to make.
+func (s *Slot) tieredLag() (bytes, stalledMs int64) {
+	n := s.started.Load()
+	if n == nil || n.Tiered() == nil {
+		return 0, 0
+	}
+	for _, p := range n.Tiered().Partitions() {
+		bytes += p.LagBytes
+		stalledMs = max(stalledMs, p.StalledMs)
+	}
+	return bytes, stalledMs
+}
 
 // ID is the node's id in the cluster.
 func (s *Slot) ID() int32 { return s.spec.Static.NodeID }

@@ -178,3 +178,20 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceGroupStalled",cluster="bad"}', value: 1}]
+  # The good cluster's uploads are slow, but each finishes.
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_tiered_upload_stalled_seconds{cluster="ok"}', values: 120+0x30}
+      - {series: 'sluice_tiered_upload_stalled_seconds{cluster="bad"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceTieredUploadStalled",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_tiered_errors_total{cluster="ok",operation="read"}', values: 0+0x27 1+0x2}
+      - {series: 'sluice_tiered_errors_total{cluster="bad",operation="read"}', values: 0+1x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceTieredReadsFailing",cluster="bad"}', value: 1}]

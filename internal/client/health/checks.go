@@ -23,6 +23,7 @@ type check struct {
 func checks() []check {
 	return []check{
 		{run: checkNodes},
+		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
 		{run: checkDirectories},
 		{configs: []string{zookeeper.BrokersConfig}, run: checkZooKeeper},
 		{configs: []string{capConfig}, run: checkCap},

@@ -1,0 +1,31 @@
+package health
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+)
+
+// The facts about its uploads that a broker reports as configs.
+const (
+	tieredLagBytes  = "sluice.tiered.lag.bytes"
+	tieredStalledMs = "sluice.tiered.stalled.ms"
+)
+
+// maxStall leaves time for a large segment on a slow link. The example alert has the same limit.
+const maxStall = 10 * time.Minute
+
+// checkUploads finds brokers whose disks fill up because they cannot upload to tiered storage.
+func checkUploads(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		stalledMs, _ := strconv.ParseInt(b.Configs[tieredStalledMs], 10, 64) // 0 if unknown
+		if stalledMs < maxStall.Milliseconds() {
+			continue
+		}
+		bytes, _ := strconv.ParseFloat(b.Configs[tieredLagBytes], 64)
+		f.add(Warning, "upload-stalled",
+			fmt.Sprintf("an upload of broker %d to tiered storage has been due for %d minutes, and %.1f MiB wait on its disks",
+				b.ID, stalledMs/time.Minute.Milliseconds(), bytes/(1<<20)),
+			"find the store's error in the broker's log, and check the URL, credentials and free space of the bucket")
+	}
+}
