@@ -21,6 +21,7 @@ func check(inv inventory) (*report, error) {
 	r := &report{Findings: []finding{}, seen: map[[2]string]bool{}}
 	r.checkFeatures(inv.features)
 	r.checkQuorum(inv)
+	r.checkTiered(inv)
 	for _, n := range inv.nodes {
 		r.checkNode(n)
 	}
@@ -62,8 +63,8 @@ func (r *report) checkQuorum(inv inventory) {
 func (r *report) checkTopic(t topic, defaults *config.Broker) {
 	name := "topic " + t.Topic
 	for key, value := range t.overrides {
-		if key == "remote.storage.enable" && isTrue(value) {
-			r.add(blocker, name, key, "Sluice cannot read tiered segments: copy the records to a local topic, or disable tiering and lose the remote ones")
+		if key == tieredTopicKey && isTrue(value) {
+			r.add(warning, name, key, "not checked: the objects in the bucket; read the oldest records through the first replaced broker")
 		} else if err := defaults.Validator().ValidateTopicConfigs(map[string]string{key: value}); err != nil {
 			r.add(warning, name, key, "change or delete this override: "+err.Error())
 		} else if reason := config.IgnoredTopicConfig(key); reason != "" {

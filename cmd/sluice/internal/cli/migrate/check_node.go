@@ -59,8 +59,6 @@ func (r *report) checkSetting(resource, key, value string) {
 		r.add(blocker, resource, key, "Sluice cannot run the Java plugin "+value+": replace it with built-in logins, ACLs or quotas")
 	case is("metric.reporters"), is("kafka.metrics.reporters"):
 		r.add(warning, resource, key, "Sluice runs no reporters and has no JMX: scrape /metrics on the admin port")
-	case is("remote.log.storage.system.enable") && isTrue(value):
-		r.add(warning, resource, key, "Sluice has no tiered storage: enable it on no topic during the migration")
 	case is("zookeeper.metadata.migration.enable") && isTrue(value):
 		r.add(blocker, resource, key, "finalize the migration from ZooKeeper first")
 	case is("sasl.enabled.mechanisms"):

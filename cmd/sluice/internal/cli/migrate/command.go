@@ -37,7 +37,8 @@ plugins, Kerberos, and rejected or ignored configs. The command changes nothing,
 if it finds a blocker.
 
 Run it as a super user: Kafka hides the topics that a principal may not describe. Brokers do not
-report the configs of dedicated controllers; pass those files with --config.`,
+report the configs of dedicated controllers or of a tiered storage plugin; pass those files with
+--config.`,
 		Example: `  sluice migrate check -b kafka1:9092
   sluice migrate check -b kafka1:9092 --config controller.properties -o json`,
 		Args: exit.Args(cobra.NoArgs),
