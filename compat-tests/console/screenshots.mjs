@@ -42,12 +42,13 @@ try {
   for (const [variant, options] of Object.entries(VARIANTS)) {
     const tab = await openTab(browser, demo, { reducedMotion: 'no-preference', ...options })
     for (const [name, [path, text, button]] of Object.entries(SCENES).filter(([name]) => `${name}-${variant}`.match(pattern))) {
+      await tab.page.setViewportSize({ width: tab.page.viewportSize().width, height: name === 'live' ? 1186 : 900 }) // down to the charts
       await tab.go(path)
       await tab.sees(text)
       if (button) await tab.press(button).then(() => tab.page.locator('dialog').waitFor())
       if (name === 'tour') await tab.sees('share · 3 members').then(() => tab.press('Send 12 jobs'))
       await delay(name === 'live' || name === 'tour' ? 3000 : 500) // for rates, charts and previews
-      await tab.page.screenshot({ path: `${directory}/${name}-${variant}.png`, fullPage: name === 'live' })
+      await tab.page.screenshot({ path: `${directory}/${name}-${variant}.png` })
     }
     await tab.close()
   }

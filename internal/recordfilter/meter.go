@@ -52,7 +52,12 @@ func (m *meterer) query(q *gojq.Query) {
 func (m *meterer) operator(q *gojq.Query) {
 	switch q.Op {
 	case gojq.OpPipe, gojq.OpComma, gojq.OpAlt, gojq.OpAnd, gojq.OpOr:
-	case gojq.OpEq, gojq.OpNe, gojq.OpGt, gojq.OpLt, gojq.OpGe, gojq.OpLe, gojq.OpAdd:
+	case gojq.OpEq, gojq.OpNe, gojq.OpGt, gojq.OpLt, gojq.OpGe, gojq.OpLe:
+		// The usual case is free: a comparison with a literal reads no more than the literal's length.
+		if !isLiteral(q.Right, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse) {
+			*q = *paidOperation(q.Left, q.Op, q.Right)
+		}
+	case gojq.OpAdd:
 		*q = *paidOperation(q.Left, q.Op, q.Right)
 	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod: // on other types they repeat, split or pair
 		q.Left = pipe(q.Left, call(operandFunction))
@@ -193,9 +198,7 @@ func (m *meterer) function(t *gojq.Term) {
 // a step for each of its instructions. The pattern must be a literal: gojq keeps every pattern that
 // it has compiled.
 func (m *meterer) patternWeight(args []*gojq.Query) int64 {
-	notLiteral := func(q *gojq.Query) bool {
-		return q.Term == nil || q.Term.Type != gojq.TermTypeString || len(q.Term.SuffixList) > 0
-	}
+	notLiteral := func(q *gojq.Query) bool { return !isLiteral(q, gojq.TermTypeString) }
 	if len(args) == 0 || slices.ContainsFunc(args, notLiteral) {
 		m.err = cmp.Or(m.err, errors.New(`test needs a pattern and optional flags in quotes, as in test("^a"; "i")`))
 		return 0
@@ -227,6 +230,10 @@ func instructions(re *syntax.Regexp) int64 {
 		n *= int64(max(1, re.Min, re.Max))
 	}
 	return n
+}
+
+func isLiteral(q *gojq.Query, types ...gojq.TermType) bool {
+	return q.Term != nil && slices.Contains(types, q.Term.Type) && len(q.Term.SuffixList) == 0
 }
 
 // queryOf returns a query of a copy of t, so that t can be replaced.

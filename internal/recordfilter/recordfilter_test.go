@@ -172,7 +172,7 @@ func TestSameResultsAsPlainJQ(t *testing.T) {
 		".value[]?.b?", ".key", "1", `"x"`, "null", "length", "keys", "tostring", "not", `has("a")`, "[..]", ".[]?", ".value.b[0]", "(1, 2)",
 	}
 	forms := []string{
-		"(%s) | (%s)", "(%s), (%s)", "(%s) + (%s)", "(%s) == (%s)", "(%s) < (%s)", "(%s) and (%s)", "(%s) // (%s)", "[%s] | contains([%s])",
+		"(%s) | (%s)", "(%s), (%s)", "(%s) + (%s)", "(%s) == (%s)", "(%s) < (%s)", "(%s) == 1 or (%s) > \"a\"", "(%s) and (%s)", "(%s) // (%s)", "[%s] | contains([%s])",
 		"(%s) as $x | [$x, (%s)]", "try (%s) catch (1 | %s)", "{a: (%s), b: (%s)}", "select(%s) | (%s)", "if %s then %s else 0 end", "[%s] | IN(%s)",
 	}
 	var expression func(t *rapid.T, depth int) string

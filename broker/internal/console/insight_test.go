@@ -115,6 +115,23 @@ func TestChartsAndDiagnoses(t *testing.T) {
 	})
 }
 
+func TestThrottlingIsDiagnosed(t *testing.T) {
+	withNodes(t, single, func(c cluster) {
+		c.expect(0, "POST topic?topic=t", 200)
+		c.send(c.kafka(kgo.ProducerBatchCompression(kgo.NoCompression())), "t", strings.Repeat("x", 100_000))
+		limit := kadm.AlterClientQuotaEntry{
+			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("app")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1000}},
+		}
+		_, err := kadm.NewClient(c.kafka()).AlterClientQuotas(c.Context(), []kadm.AlterClientQuotaEntry{limit})
+		c.must(err)
+		c.commit("g", "t", 0)
+		c.expect(0, "GET group/diagnosis?group=g", 200, "!throttled") // an open page starts the recording
+		c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.ClientID("app"))
+		pass(5)
+		c.expect(0, "GET group/diagnosis?group=g", 200, `"code":"throttled"`)
+	})
+}
+
 func TestInsightsRespectACLs(t *testing.T) {
 	withCluster(t, secured, func(c cluster) {
 		admin, alice := c.as("admin"), c.as("alice")

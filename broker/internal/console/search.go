@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"context"
 	"mime"
 	"net/http"
 	"slices"
@@ -63,13 +62,7 @@ func (c *call) newSearch(q recordQuery) (s search, err error) {
 	if q.Committed {
 		visible = committedRecords
 	}
-	fetch := c.fetcher(s.topic, visible)
-	s.fetch = func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
-		if err := s.err(); err != nil {
-			return nil, 0, err
-		}
-		return fetch(ctx, r)
-	}
+	s.fetch = c.fetcher(s.topic, visible)
 	s.ranges, err = c.ranges(q, s.topic, s.key)
 	return s, err
 }

@@ -19,9 +19,9 @@ func TestDiagnose(t *testing.T) {
 		e.LastStable = map[Place]int64{place: stable}
 		return e
 	}
-	rebalances := func(secondsAgo ...time.Duration) (e Evidence) {
+	rebalances := func(secondsAgo ...int) (e Evidence) {
 		for _, s := range secondsAgo {
-			e.Rebalances = append(e.Rebalances, Rebalance{s * time.Second, "session timed out"})
+			e.Rebalances = append(e.Rebalances, Rebalance{time.Duration(s) * time.Second, "session timed out"})
 		}
 		return e
 	}

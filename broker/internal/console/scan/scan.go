@@ -8,6 +8,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -23,14 +24,24 @@ type Range struct {
 // return records beyond the range. If next is r.Start, nothing more can be read.
 type Fetch func(ctx context.Context, r Range) (records []*kgo.Record, next int64, err error)
 
-// Each visits the records of a range in offset order.
+// Each visits the records of a range in offset order. While it visits those of one fetch, another
+// goroutine makes the next, so f must not share state with visit.
 func (f Fetch) Each(ctx context.Context, r Range, visit func(*kgo.Record) error) error {
-	for r.Start < r.End {
-		records, next, err := f(ctx, r)
-		if err != nil || next <= r.Start {
-			return err
+	if r.Start >= r.End {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	defer cancel()
+	records, next, err := f(ctx, r)
+	for err == nil && next > r.Start {
+		current := records
+		r.Start = next
+		if r.Start < r.End {
+			fetching.Go(func() { records, next, err = f(ctx, r) })
 		}
-		for _, record := range records {
+		for _, record := range current {
 			if record.Offset >= r.End {
 				break
 			}
@@ -38,9 +49,9 @@ func (f Fetch) Each(ctx context.Context, r Range, visit func(*kgo.Record) error)
 				return err
 			}
 		}
-		r.Start = next
+		fetching.Wait()
 	}
-	return nil
+	return err
 }
 
 // Scan describes the pages to read.

@@ -2,7 +2,7 @@
 
 import { apiURL, messageOf, send } from '../lib/api.js'
 import { h } from '../lib/dom.js'
-import { duration, integer, timestamp } from '../lib/format.js'
+import { duration, timestamp } from '../lib/format.js'
 import { parseJSON } from '../records/json.js'
 import { jsonTree } from '../records/tree.js'
 import { drawer } from '../ui/dialog.js'
