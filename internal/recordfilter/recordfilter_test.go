@@ -108,7 +108,7 @@ func TestExpensiveExpressionsAreStopped(t *testing.T) {
 	text := `"` + strings.Repeat("a", 1<<20) + `"`
 	list := "[" + strings.Repeat("1,", 50_000) + "2]"
 	doubled := ".value" + strings.Repeat(" | [., .]", 60)
-	for _, test := range []struct{ expression, value string }{
+	tests := []struct{ expression, value string }{
 		{".value" + strings.Repeat(" | . + .", 60), text},
 		{doubled + " | tojson", "1"},
 		{doubled + " | . == .", "1"},
@@ -126,7 +126,11 @@ func TestExpensiveExpressionsAreStopped(t *testing.T) {
 		{`.value as $v | [$v | split(` + strings.Repeat(`"",`, 500) + `"")]`, text[:1<<16] + `"`},
 		{"[" + strings.Repeat("(1,2) | ", 60) + "1]", "1"},
 		{`.value`, strings.Repeat("[", 5000) + strings.Repeat("]", 5000)},
-	} {
+	}
+	if testing.Short() {
+		tests = tests[:2]
+	}
+	for _, test := range tests {
 		e, r := compile(t, test.expression), &kgo.Record{Value: []byte(test.value)}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

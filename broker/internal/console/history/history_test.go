@@ -60,6 +60,9 @@ func TestTrafficIsTheIncreaseOverTopics(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("fills the store, on one goroutine")
+	}
 	var store Store
 	for tick := range Tick(13) {
 		store.Record(100+tick, func(yield func(Key, int64) bool) {
