@@ -82,6 +82,16 @@ func begin(t *testing.T, l sluicetest.Layout) *trial {
 // end lets the writers finish, and judges what is there, and what the clients were told.
 func (n *trial) end(t *testing.T) {
 	t.Helper()
+	n.endClients(t)
+	for _, p := range n.Nodes {
+		p.Stop()
+	}
+	n.compareReplicas(t)
+}
+
+// endClients is the part of end that leaves the nodes running.
+func (n *trial) endClients(t *testing.T) {
+	t.Helper()
 	n.stopWriting()
 	n.writing.Wait()
 	n.awaitSync(t)
@@ -92,10 +102,6 @@ func (n *trial) end(t *testing.T) {
 	if problems := n.found(); len(problems) > 0 {
 		t.Fatalf("in the end:\n%s", strings.Join(problems, "\n"))
 	}
-	for _, p := range n.Nodes {
-		p.Stop()
-	}
-	n.compareReplicas(t)
 }
 
 // awaitProgress waits until every writer has had a record acknowledged in every partition since the call.
