@@ -163,7 +163,7 @@ func (l *tierLab) idle() {
 
 func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
 	inTierLab(t, 1, onDisk(t), "", func(l *tierLab) {
-		l.want("offsets -5 and -6 of an empty log", []int64{l.offset(-5), l.offset(-6)}, "[-1 0]")
+		l.want("offsets -5 and -6 of an empty log", []int64{l.offset(-5), l.offset(-6)}, "[-1 -1]")
 		began := time.Now()
 		for i := range 60 {
 			at := began.Add(time.Duration(i%50-60) * time.Millisecond)
@@ -172,8 +172,8 @@ func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
 		}
 		l.awaitOffloaded()
 		l.ok(l.alter("local.retention.ms=3600000"))
-		for range 2 {
-			l.want("offsets -2, -4, -5 and -6", []int64{l.offset(-2), l.offset(-4), l.offset(-5), l.offset(-6)}, "[0 60 59 60]")
+		for _, pending := range []string{"-1", "60"} {
+			l.want("offsets -2, -4, -5 and -6", []int64{l.offset(-2), l.offset(-4), l.offset(-5), l.offset(-6)}, "[0 60 59 "+pending+"]")
 			l.want("offsets by time", []int64{l.offset(0), l.offset(began.UnixMilli() - 23), l.offset(-3), l.offset(began.UnixMilli() + 1e6)}, "[0 37 49 -1]")
 			if p := l.fetch(41); p.ErrorCode != 0 || len(p.RecordBatches) == 0 || p.LogStartOffset != 0 {
 				l.Fatalf("a fetch without a wait: %+v", p)

@@ -266,7 +266,11 @@ func (r *Replica) ListOffset(q partition.OffsetQuery) (partition.TimestampOffset
 	case earliestLocalTimestamp:
 		return r.offsetWithEpoch(r.log().LocalLogStartOffset()), nil
 	case latestTieredTimestamp, pendingUploadTimestamp:
-		return r.listTiered(q.TimestampMs), nil
+		// As in Kafka, a client gets no offset that it could not fetch.
+		if found := r.listTiered(q.TimestampMs); found.Offset < upTo || q.Isolation == partition.ReadLogEnd {
+			return found, nil
+		}
+		return nothingFound, unknown
 	}
 	if q.TimestampMs < 0 && q.TimestampMs != maxTimestamp {
 		return nothingFound, nil
