@@ -349,7 +349,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, a f
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas tiered eos frameworks monitoring packaging secured vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -410,6 +410,14 @@ full-schemas: build ## the schema registry's model, its history under kills, and
 .PHONY: bench-schemas
 bench-schemas: build ## the schema registry's benchmarks that match BENCH
 	$(COMPAT) go test -timeout 30m ./registry -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
+
+full-tiered: build ## tiered storage with an S3 server, also under faults, and beside Kafka's
+	$(COMPAT) go test -count=1 -timeout 30m ./tiered
+	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestTieredUnderFaults -v -args -rounds 12
+
+.PHONY: bench-tiered
+bench-tiered: build ## the tiered storage benchmarks that match BENCH; BENCH_ARGS='-history MIB -segments N' scales them
+	$(COMPAT) go test -timeout 120m ./tiered -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x -args $(BENCH_ARGS)
 
 full-eos: ## exactly-once processing and transactions under faults
 	$(MAKE) proof-streams proof-transactions ROUNDS=2 DURATION=40s

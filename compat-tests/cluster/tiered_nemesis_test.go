@@ -1,0 +1,137 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+// TestTieredUnderFaults is TestNemesis for a topic that offloads to an S3 server within seconds, and
+// harms that server too. Readers keep starting again from offset 0. In the end, the deletion of the
+// topic must leave none of its objects, not even those of interrupted uploads.
+func TestTieredUnderFaults(t *testing.T) {
+	*seed = cmp.Or(*seed, uint64(time.Now().UnixNano()))
+	t.Logf("-rounds %d -seed %d", *rounds, *seed)
+	s3 := sluicetest.StartS3(t)
+	n := &nemesis{random: rand.New(rand.NewPCG(*seed, 0))}
+	n.trial = begin(t, sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, 3), Properties: append(slices.Clone(impatient),
+		"sluice.tiered.storage="+s3.URL("nemesis"), "rlmm.config.remote.log.metadata.topic.num.partitions=2",
+		"remote.log.manager.task.interval.ms=200", "remote.log.manager.task.retry.backoff.max.ms=1000",
+		"log.retention.check.interval.ms=200", "log.initial.task.delay.ms=0")})
+	t.Cleanup(func() { n.keepData(t) })
+	admin := kadm.NewClient(n.client)
+	altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
+		{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.bytes", Value: new("1")}, {Name: "internal.segment.bytes", Value: new("30000")},
+	}, topic)
+	if err != nil || altered[0].Err != nil {
+		t.Fatal(err, altered)
+	}
+	n.also(func(_, ctx context.Context) {
+		for ctx.Err() == nil {
+			briefly, cancel := context.WithTimeout(ctx, 5*time.Second)
+			n.follow(briefly, openReader(t, n.Bootstrap()))
+			cancel()
+		}
+	})
+
+	kinds := [][]harm{bucketHarms(s3), harms}
+	for round := range *rounds {
+		n.harms = kinds[round%len(kinds)]
+		t.Logf("round %d: %s", round+1, n.harm(t))
+		n.awaitProgress(t)
+	}
+	n.awaitOffload(t)
+	n.endClients(t)
+	t.Logf("%d records acknowledged, %d objects", n.total(), len(topicObjects(t, s3)))
+	for _, p := range n.Nodes {
+		p.Stop()
+		if out, code := sluicetest.Run(t, nil, "dump", "--verify", p.DataDir); code != 0 {
+			t.Errorf("%s: dump --verify: exit code %d\n%s", p.Address, code, out)
+		}
+	}
+
+	n.Launch()
+	n.WaitReady()
+	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	sluicetest.Eventually(t, 3*progressLimit, func(context.Context) error {
+		if left := topicObjects(t, s3); len(left) > 0 {
+			return fmt.Errorf("the deleted topic still has %d objects, such as %s", len(left), left[0])
+		}
+		return nil
+	})
+}
+
+func bucketHarms(s3 *sluicetest.S3) []harm {
+	return []harm{
+		{"kill the bucket and a leader", func(n *nemesis, t *testing.T) {
+			s3.Kill()
+			n.kill(t, n.leader(t))
+			s3.Launch()
+		}},
+		{"pause the bucket, kill a leader", func(n *nemesis, t *testing.T) {
+			s3.Pause()
+			n.wait(500, 5000) // its requests take effect late
+			n.kill(t, n.leader(t))
+			n.wait(0, 2000)
+			s3.Resume()
+		}},
+		{"delete a leader's replica", func(n *nemesis, t *testing.T) {
+			n.awaitSync(t)
+			n.awaitOffload(t)
+			victim := n.leader(t)[0]
+			victim.Kill()
+			for partition := range partitions {
+				if err := os.RemoveAll(filepath.Join(victim.DataDir, fmt.Sprintf("%s-%d", topic, partition))); err != nil {
+					t.Fatal(err)
+				}
+			}
+			victim.Launch()
+			victim.WaitReady()
+			n.awaitSync(t)
+		}},
+	}
+}
+
+// awaitOffload waits until the leaders have deleted their local copies of all present records.
+func (n *trial) awaitOffload(t *testing.T) {
+	t.Helper()
+	admin := kadm.NewClient(n.client)
+	var ends kadm.ListedOffsets
+	sluicetest.Eventually(t, progressLimit, func(ctx context.Context) (err error) {
+		ends, err = admin.ListEndOffsets(ctx, topic)
+		return errors.Join(err, ends.Error())
+	})
+	sluicetest.Eventually(t, 2*progressLimit, func(ctx context.Context) error {
+		starts, err := admin.ListLocalLogStartOffsets(ctx, topic)
+		for partition, end := range ends[topic] {
+			if start := starts[topic][partition]; start.Offset < end.Offset {
+				return fmt.Errorf("partition %d is local from %d, not %d: %w", partition, start.Offset, end.Offset, errors.Join(err, start.Err))
+			}
+		}
+		return err
+	})
+}
+
+func topicObjects(t *testing.T, s3 *sluicetest.S3) (keys []string) {
+	t.Helper()
+	for o, err := range sluicetest.OpenStore(t, s3.URL("nemesis")).List(t.Context(), topic+"-") {
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys = append(keys, o.Key)
+	}
+	return keys
+}
