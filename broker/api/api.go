@@ -14,6 +14,7 @@
 package api
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,6 +100,9 @@ type Deps struct {
 	Activity *activity.Monitor
 	// ConsoleReport describes this broker to a console. If nil, the broker serves no console.
 	ConsoleReport func(query []byte) ([]byte, error)
+
+	// Restore serves noderpc.Restore. May be nil.
+	Restore func(ctx context.Context, payload []byte) error
 
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration

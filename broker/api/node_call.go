@@ -57,6 +57,8 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return h.callJobs(c, call.Payload)
 	case noderpc.AppendAt:
 		return h.callAppendAt(c, call.Payload)
+	case noderpc.Restore:
+		return h.callRestore(c, call.Payload)
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}
@@ -154,6 +156,13 @@ func (h *Handlers) callQueue(c *Context, payload []byte) Reply {
 		result.ErrorCode, result.ErrorMessage = c.detailedError(err)
 		return c.callResponse(json.Marshal(result))
 	})
+}
+
+func (h *Handlers) callRestore(c *Context, payload []byte) Reply {
+	if h.Restore == nil {
+		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
+	}
+	return c.async(func() kmsg.Response { return c.callResponse(nil, h.Restore(c, payload)) })
 }
 
 func (h *Handlers) callReport(c *Context, query []byte) Reply {

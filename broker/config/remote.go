@@ -40,6 +40,14 @@ type Remote struct {
 	unusable string // why the configured plugin gives no Store
 }
 
+// TieredPreviousOwner returns sluice.tiered.previous.owner.
+func (b *Broker) TieredPreviousOwner() string { return b.values.text("sluice.tiered.previous.owner") }
+
+// StateUploadIntervalMs returns sluice.tiered.state.interval.ms.
+func (b *Broker) StateUploadIntervalMs() int64 {
+	return b.values.int64("sluice.tiered.state.interval.ms")
+}
+
 // Remote returns the settings for tiered storage. The result must not be modified.
 func (b *Broker) Remote() *Remote { return b.remote }
 

@@ -112,6 +112,7 @@ const (
 	tieredUploadedBytes
 	tieredDownloadedBytes
 	tieredCacheBytes
+	tieredStateAge
 	tieredLocalStart
 	tieredSegments
 	tieredBytes
@@ -313,6 +314,8 @@ var table = [rowCount]Row{
 		"Bytes downloaded from tiered storage into the cache.", "kafka.server:type=BrokerTopicMetrics,name=RemoteFetchBytesPerSec"},
 	tieredCacheBytes: {"sluice_tiered_cache_bytes", Gauge, "bytes", nil,
 		"Memory that the cache of tiered storage holds.", ""},
+	tieredStateAge: {"sluice_tiered_state_age_seconds", Gauge, "seconds", nil,
+		"Time since tiered storage was known to have the cluster's current state, on the broker that uploads it; 0 on the others.", ""},
 	tieredLocalStart: {"sluice_tiered_local_log_start_offset", Gauge, "offset", []string{"partition", "topic"},
 		"The first offset on the leader's disk.", ""},
 	tieredSegments: {"sluice_tiered_remote_segments", Gauge, "segments", []string{"partition", "topic"},

@@ -9,6 +9,7 @@ type Tiered struct {
 	Deletions, DeleteErrors                int64
 	Downloads, DownloadedBytes, ReadErrors int64
 	CachedBytes                            int64
+	StateAgeMs                             int64
 	Partitions                             []TieredPartition
 }
 
@@ -32,6 +33,7 @@ func (t Tiered) collect(emit page) {
 	emit.send(tieredUploadedBytes, float64(t.UploadedBytes))
 	emit.send(tieredDownloadedBytes, float64(t.DownloadedBytes))
 	emit.send(tieredCacheBytes, float64(t.CachedBytes))
+	emit.send(tieredStateAge, float64(t.StateAgeMs)/1000)
 	for _, p := range t.Partitions {
 		index := fmt.Sprint(p.Partition)
 		emit.send(tieredLocalStart, float64(p.LocalLogStartOffset), index, p.Topic)

@@ -13,9 +13,23 @@ import (
 	"sluice/internal/tier/catalog"
 )
 
-// NewTopic returns the CreateTopics entry with which Create would create a topic.
+// NewTopic returns the CreateTopics entry for a topic that the broker needs itself.
 func (c Creator) NewTopic(name string) kmsg.CreateTopicsRequestTopic {
-	return newTopic(name, scaled(c.Config(), c.expectedBrokers()))
+	b := scaled(c.Config(), c.expectedBrokers())
+	if name == backend.SchemasTopic {
+		return schemasTopic(b)
+	}
+	return newTopic(name, b)
+}
+
+func schemasTopic(b *config.Broker) kmsg.CreateTopicsRequestTopic {
+	replicas := b.OffsetsTopicReplicationFactor
+	return kmsg.CreateTopicsRequestTopic{Topic: backend.SchemasTopic, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
+		{Name: "cleanup.policy", Value: new("compact")},
+		{Name: "flush.messages", Value: new("1")}, // a power failure must not free an ID that records already carry
+		{Name: "min.insync.replicas", Value: new(strconv.Itoa(int(replicas+1) / 2))},
+		{Name: "unclean.leader.election.enable", Value: new("false")},
+	}}
 }
 
 // newTopic returns the CreateTopics entry for a topic. An internal topic gets its coordinator's
@@ -30,11 +44,7 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 	}
 	switch {
 	case name == backend.SchemasTopic && b.SchemaRegistryAddress() != "": // also if a client asks for it first
-		t.NumPartitions, t.ReplicationFactor = 1, b.OffsetsTopicReplicationFactor
-		set("cleanup.policy", "compact")
-		set("flush.messages", "1") // a power failure must not free an ID that records already carry
-		set("min.insync.replicas", strconv.Itoa(int(t.ReplicationFactor+1)/2))
-		set("unclean.leader.election.enable", "false")
+		return schemasTopic(b)
 	case name == group.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.OffsetsTopicNumPartitions, b.OffsetsTopicReplicationFactor
 		set("compression.type", "producer")

@@ -16,7 +16,9 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/registry/validate"
+	"sluice/broker/internal/restore"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/shareadmin"
@@ -42,6 +44,8 @@ type role struct {
 	shares       *share.Leader
 	shareOffsets *shareadmin.Offsets
 	schemas      *validate.Validator
+	schemaLog    store.Log
+	restore      *restore.Service // nil without tiered storage
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -84,10 +88,17 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 		}
 	}
 	n.openSchemas()
+	n.openRestore()
 	if err := n.openRegistry(); err != nil {
 		return err
 	}
-	return n.serveClients(quorum)
+	if err := n.serveClients(quorum); err != nil {
+		return err
+	}
+	if n.restore != nil {
+		n.running.Go(func() { n.restore.Run(background) })
+	}
+	return nil
 }
 
 // openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
@@ -215,7 +226,7 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	}
 	state := node.Metrics()
 	state.Share = n.shares.Metrics
-	state.Tiered = inspect.TieredMetrics(n.tiered)
+	state.Tiered = n.tieredMetrics()
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {
 		return err

@@ -175,6 +175,7 @@ func (n *Node) sharedDeps() api.Deps {
 		Metrics:     n.metrics,
 		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
 		Features:  feature.Served(),
+		Restore:   n.serveRestore,
 		Trace:     n.options.Test.Trace,
 		LogLevels: liveconfig.NewLogLevels(n.options.LogLevel),
 	}

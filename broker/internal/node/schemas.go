@@ -16,7 +16,7 @@ import (
 // openSchemas creates the broker's access to the schemas. It reads nothing until the registry or a
 // topic's validation asks, so every broker can have it.
 func (n *Node) openSchemas() {
-	log := &store.Partition{
+	n.schemaLog = &store.Partition{
 		Image: func() *metadata.Image { return n.controller.Image() }, Config: n.settings.Broker,
 		NewTopic: func(name string) kmsg.CreateTopicsRequestTopic {
 			creator := autocreate.Creator{Config: n.settings.Broker, Controller: clusterController{n.controller}, Uptime: n.clients.handlers.Uptime}
@@ -24,7 +24,7 @@ func (n *Node) openSchemas() {
 		},
 		Controller: n.channel, Reads: n.newBrokers("schema-reads"), Writes: n.newBrokers("schema-writes"),
 	}
-	n.schemas = &validate.Validator{Store: store.New(log, n.clock.NowMs, n.log), Schemas: new(parsecache.Cache)}
+	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: new(parsecache.Cache)}
 	n.closers = append(n.closers, func() error {
 		n.schemas.Store.Close()
 		return nil

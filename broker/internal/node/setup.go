@@ -68,17 +68,25 @@ func (n *Node) awaitBrokers(ctx context.Context) {
 	}
 }
 
+// superUser returns the user as which the node works for its operator: the first of super.users.
+// almighty is false if ACLs apply to it, because there is none.
+func (n *Node) superUser() (user localclient.User, almighty bool) {
+	user = localclient.User{Name: "ANONYMOUS", Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+	for _, p := range n.static.ACLPolicy().SuperUsers {
+		if p == acl.UserNamed(p.Name) {
+			user.Name = p.Name
+			return user, true
+		}
+	}
+	return user, n.authorizer == nil
+}
+
 // ApplySetup applies a set-up file, which may be nil. The operator wrote it, so it runs as a super user.
 func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
 	if f == nil {
 		return nil
 	}
-	user := localclient.User{Name: "ANONYMOUS", Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1})}
-	for _, p := range slices.Backward(n.static.ACLPolicy().SuperUsers) {
-		if p == acl.UserNamed(p.Name) {
-			user.Name = p.Name
-		}
-	}
+	user, _ := n.superUser()
 	kafka, err := n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(setupClientID), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		return err

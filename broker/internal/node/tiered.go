@@ -77,6 +77,7 @@ func (n *Node) checkStoreOwner(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
+	n.takeOverStore(ctx)
 	if n.options.Ephemeral { // each run is a new cluster, which claims the store only with its first upload
 		err = layout.CheckOwner(ctx, n.tiered.Store(), n.clusterID)
 	} else {

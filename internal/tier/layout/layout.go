@@ -78,7 +78,7 @@ type ForeignError struct{ URL, Owner, ClusterID string }
 
 func (e *ForeignError) Error() string {
 	return fmt.Sprintf("%s says that the tiered storage belongs to cluster %q, and this is cluster %s: "+
-		"choose another prefix or, if that cluster is gone for good, delete this object", e.URL, e.Owner, e.ClusterID)
+		"choose another prefix or, if that cluster is gone for good, take the storage over with sluice.tiered.previous.owner=%[2]s", e.URL, e.Owner, e.ClusterID)
 }
 
 // Owner returns the id of the cluster that owns the store. Without one, the error wraps
@@ -95,6 +95,23 @@ func CheckOwner(ctx context.Context, store objstore.Store, clusterID string) err
 		return &ForeignError{URL: store.URL(OwnerKey), Owner: owner, ClusterID: clusterID}
 	}
 	return err
+}
+
+// TakeOver makes a cluster the owner of a store that belongs to previous, which can then neither upload
+// nor delete. Any other store stays as it is.
+func TakeOver(ctx context.Context, store objstore.Store, previous, clusterID string) error {
+	owner, err := Owner(ctx, store)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return nil
+	}
+	if err != nil || owner != previous {
+		return err
+	}
+	// Unlike a replacement, these steps are safe for brokers that start together on a directory.
+	if err := store.Delete(ctx, OwnerKey); err != nil {
+		return objectError(store, OwnerKey, err)
+	}
+	return Claim(ctx, store, clusterID)
 }
 
 // Claim is CheckOwner, but first makes the cluster the owner of a store that has none.

@@ -45,6 +45,9 @@ const (
 	// AppendAt appends a batch and waits for its commit, if the leader epoch and the log end offset are
 	// those that the caller expects. Another end offset is OFFSET_OUT_OF_RANGE. The payloads are JSON.
 	AppendAt Method = 6
+	// Restore is one step of a restore from tiered storage. Package restore defines the request, which is
+	// JSON. The response is empty.
+	Restore Method = 7
 )
 
 const (
@@ -67,6 +70,7 @@ var methods = map[Method]struct {
 	Jobs:   {"Jobs", maxQueryBytes, false},
 
 	AppendAt: {"AppendAt", maxPayloadBytes, false},
+	Restore:  {"Restore", maxPayloadBytes, true},
 }
 
 func (m Method) String() string {

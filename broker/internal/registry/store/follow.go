@@ -48,11 +48,36 @@ func (s *Store) follow(ctx context.Context, from *view, head Head) (*view, error
 	if from.head == head || head.End == 0 {
 		return &view{catalog: from.catalog, head: head, lastEpoch: from.lastEpoch}, nil
 	}
-	r := replay{store: s, editor: from.catalog.Edit(), next: from.head.End, lastEpoch: from.lastEpoch, gapless: from.head.End > 0}
-	// A new leader is asked once even at the same end, because its log may have other records there.
+	editor, skipped := from.catalog.Edit(), 0
+	r := replay{next: from.head.End, lastEpoch: from.lastEpoch, gapless: from.head.End > 0, apply: func(rec record.Record) {
+		s.pending.Load().observe(rec.Headers)
+		err := editor.Apply(catalog.Record{Key: rec.Key, Value: rec.Value}, rec.TimestampMs)
+		if err != nil && skipped < maxSkipWarnings {
+			skipped++
+			s.logger.Warn("skipped a record of the schemas topic", zap.Int64("offset", rec.Offset), zap.Error(err))
+		}
+	}}
+	if err := r.readTo(ctx, s.log, head); err != nil {
+		return nil, err
+	}
+	head.End = r.next
+	return &view{catalog: editor.Done(), head: head, lastEpoch: r.lastEpoch}, nil
+}
+
+// A replay passes the records of a range of the log to apply.
+type replay struct {
+	apply     func(record.Record)
+	next      int64              // the offset after everything applied
+	lastEpoch record.LeaderEpoch // of the last batch applied
+	gapless   bool               // it continues a catalog, so a missing offset is errGap
+}
+
+// readTo reads to at least head.End. It asks once even at that end, because a new leader's log may have
+// other records there.
+func (r *replay) readTo(ctx context.Context, log Log, head Head) error {
 	for asked := false; !asked || r.next < head.End; asked = true {
 		before := r.next
-		batches, err := s.log.Read(ctx, head, r.next, r.lastEpoch)
+		batches, err := log.Read(ctx, head, r.next, r.lastEpoch)
 		if err == nil {
 			err = r.batches(batches)
 		}
@@ -60,21 +85,10 @@ func (s *Store) follow(ctx context.Context, from *view, head Head) (*view, error
 			err = r.skipTo(head.End)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	head.End = r.next
-	return &view{catalog: r.editor.Done(), head: head, lastEpoch: r.lastEpoch}, nil
-}
-
-// A replay applies the batches of one round.
-type replay struct {
-	store     *Store
-	editor    catalog.Editor
-	next      int64              // the offset after everything applied
-	lastEpoch record.LeaderEpoch // of the last batch applied
-	gapless   bool               // it continues a catalog, so a missing offset is errGap
-	skipped   int                // the records that the catalog has refused
+	return nil
 }
 
 func (r *replay) batches(data []byte) error {
@@ -123,16 +137,4 @@ func (r *replay) skipTo(offset int64) error {
 	}
 	r.next = max(r.next, offset)
 	return nil
-}
-
-func (r *replay) apply(rec record.Record) {
-	r.store.pending.Load().observe(rec.Headers)
-	err := r.editor.Apply(catalog.Record{Key: rec.Key, Value: rec.Value}, rec.TimestampMs)
-	if err == nil {
-		return
-	}
-	r.skipped++
-	if r.skipped <= maxSkipWarnings {
-		r.store.logger.Warn("skipped a record of the schemas topic", zap.Int64("offset", rec.Offset), zap.Error(err))
-	}
 }

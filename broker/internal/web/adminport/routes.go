@@ -23,6 +23,7 @@ var Dialect = route.Dialect{Title: "Sluice admin API", Prefix: "/api/v1", Conten
 // Routes is the table of routes under /api/v1.
 func (p *Port) Routes() []route.Route {
 	routes := slices.Concat(p.controls.Routes(), p.newConsole().Routes())
+	routes = append(routes, p.restoreRoute())
 	if p.options.Demo != nil {
 		routes = append(routes, p.options.Demo.Routes()...)
 	}

@@ -1,0 +1,82 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/node/inspect"
+	"sluice/broker/internal/restore"
+	"sluice/broker/metrics"
+	"sluice/internal/clock"
+	"sluice/internal/tier/backup"
+	"sluice/internal/tier/layout"
+	"sluice/replication/replica"
+)
+
+const restoreClientID = "sluice-backup"
+
+// openRestore follows openTiered and openSchemas.
+func (n *Node) openRestore() {
+	if n.tiered == nil {
+		return
+	}
+	n.restore = restore.New(restore.Options{
+		NodeID: n.nodeID(), Tiered: n.tiered, Config: n.settings.Broker, Image: n.controller.Image,
+		Controller: n.channel, Brokers: n.newBrokers("restore"), Schemas: n.schemaLog, CreateCatalog: n.createRemoteLogMetadata,
+		Client: func(ctx context.Context) (*kgo.Client, error) {
+			user, almighty := n.superUser()
+			if !almighty { // the lists of groups would silently be empty
+				return nil, errors.New("backups need a user in this broker's super.users")
+			}
+			return n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(restoreClientID))
+		},
+		Clock: n.clock, Log: n.log.Named("tiered"),
+	})
+}
+
+// takeOverStore applies sluice.tiered.previous.owner. It retries until ctx ends, because brokers that
+// start together get in each other's way. The check of the owner that follows reports a failure.
+func (n *Node) takeOverStore(ctx context.Context) {
+	for previous := n.static.TieredPreviousOwner(); previous != ""; {
+		err := layout.TakeOver(ctx, n.tiered.Store(), previous, n.clusterID)
+		if err == nil || errors.As(err, new(*layout.ForeignError)) || clock.Sleep(ctx, clock.System(), 100*time.Millisecond) != nil {
+			return
+		}
+	}
+}
+
+// tieredMetrics returns nil without tiered storage.
+func (n *Node) tieredMetrics() func() metrics.Tiered {
+	collect := inspect.TieredMetrics(n.tiered)
+	if collect == nil {
+		return nil
+	}
+	return func() metrics.Tiered {
+		m := collect()
+		m.StateAgeMs = n.restore.StateAge().Milliseconds()
+		return m
+	}
+}
+
+// serveRestore runs a step of a restore for any node.
+func (n *Node) serveRestore(ctx context.Context, payload []byte) error {
+	var replicas *replica.Set
+	if n.Started() && n.role != nil {
+		replicas = n.replicas
+	}
+	return restore.Serve(ctx, clusterController{n.controller}, replicas, payload)
+}
+
+// Restore rebuilds topics, or the whole cluster, from tiered storage.
+func (n *Node) Restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+	if err := n.Serving(); err != nil {
+		return nil, err
+	}
+	if n.role == nil || n.restore == nil {
+		return nil, errors.New("this node has no tiered storage: ask a broker that was started with --tiered-storage")
+	}
+	return n.restore.Restore(ctx, request, progress)
+}

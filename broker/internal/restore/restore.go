@@ -1,0 +1,187 @@
+// Package restore uploads a cluster's state to its tiered storage, and rebuilds topics or the whole
+// cluster from there (docs/operate/restore.md).
+//
+// A restore copies no record. It creates a topic with the ID that its objects have, registers them, and
+// lets each replica continue after them. Every step only adds, and is skipped if it has been done, so an
+// interrupted restore is completed by running it again.
+//
+// A Service is safe for concurrent use. A broker runs one restore at a time.
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/registry/store"
+	"sluice/internal/clock"
+	"sluice/internal/tier"
+	"sluice/internal/tier/backup"
+	"sluice/internal/tier/catalog"
+	"sluice/protocol/uuid"
+	"sluice/replication/metadata"
+)
+
+const (
+	stepTimeout  = time.Minute // covers the election of a leader or a controller
+	retryBackoff = 50 * time.Millisecond
+)
+
+// Options are the dependencies of a Service.
+type Options struct {
+	NodeID     metadata.BrokerID
+	Tiered     *tier.Service
+	Config     func() *config.Broker
+	Image      func() *metadata.Image
+	Controller backend.Channel
+	Brokers    backend.Peers // reaches this broker too
+	Schemas    store.Log
+	// Client returns a client with every right, which the caller closes.
+	Client func(context.Context) (*kgo.Client, error)
+	// CreateCatalog creates catalog.Topic, unless it exists.
+	CreateCatalog func(context.Context) error
+	Clock         clock.Clock
+	Log           *zap.Logger
+}
+
+// Service is one broker's part in backups and restores.
+type Service struct {
+	Options
+	restoring    chan struct{} // holds a token during a restore or an upload, which must not record half of one
+	uploaded     uploaded      // the token guards it
+	uploadedAtMs atomic.Int64  // when the store last had this cluster's current state; 0 unless this broker uploads
+}
+
+// New returns a Service. Run makes it upload.
+func New(o Options) *Service { return &Service{Options: o, restoring: make(chan struct{}, 1)} }
+
+// generation returns the ID under which this cluster's states are stored, or zero if it has none yet.
+func generation(image *metadata.Image) uuid.UUID {
+	if t, exists := image.Topic(catalog.Topic); exists {
+		return t.ID
+	}
+	return uuid.UUID{}
+}
+
+// Restore brings back what the store has and the cluster lacks. progress is called on one goroutine.
+func (s *Service) Restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+	select {
+	case s.restoring <- struct{}{}:
+		defer func() { <-s.restoring }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	progress("reading " + s.Tiered.Store().URL(""))
+	survey, err := backup.Take(ctx, s.Tiered.Store(), generation(s.Image()), request.Selection)
+	if err != nil {
+		return nil, err
+	}
+	r := &run{Service: s, survey: survey, report: survey.Report(s.Clock.NowMs()), progress: progress}
+	r.compareWithCluster()
+	if request.DryRun {
+		return r.report, nil
+	}
+	if err := s.Tiered.CheckOwner(ctx); err != nil {
+		return nil, err
+	}
+	r.kafka, err = s.Client(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer r.kafka.Close()
+	s.Log.Info("restoring from tiered storage", zap.Any("state", survey.Source), zap.Strings("topics", request.Topics))
+	return r.report, r.all(ctx)
+}
+
+// A run is one restore.
+type run struct {
+	*Service
+	survey   *backup.Survey
+	report   *backup.Report
+	progress func(string)
+	kafka    *kgo.Client
+}
+
+func (r *run) fail(format string, args ...any) {
+	r.report.Failures = append(r.report.Failures, fmt.Sprintf(format, args...))
+}
+
+// compareWithCluster drops the topics whose names are taken, and fits the others to the brokers.
+func (r *run) compareWithCluster() {
+	image := r.Image()
+	brokers := int16(len(activeBrokers(image)))
+	var reduced []string
+	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
+		existing, exists := image.Topic(t.Name)
+		if exists && existing.ID != t.ID {
+			r.fail("topic %s exists with another ID: delete it, and restore again", t.Name)
+		}
+		if !exists && t.Replicas > brokers {
+			t.Replicas = brokers
+			reduced = append(reduced, t.Name)
+		}
+		return exists && existing.ID != t.ID
+	})
+	if len(reduced) > 0 {
+		r.report.Losses = append(r.report.Losses, fmt.Sprintf("%d topics get only %d replicas, because no more brokers are running", len(reduced), brokers))
+	}
+}
+
+func activeBrokers(image *metadata.Image) []*metadata.Broker {
+	return slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool { return b.Fenced || b.InControlledShutdown })
+}
+
+// all restores in this order:
+//  1. Users, ACLs, quotas and the next producer ID, so that no topic is ever open to the wrong users.
+//  2. The schemas, which a topic's validation needs.
+//  3. The topics, and then their groups.
+//  4. The configs that delete a queue's finished records. With one of two groups back, they would delete
+//     what the other has yet to read.
+func (r *run) all(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{r.createCatalog, r.security, r.schemas, r.topics, r.groups, r.deferredConfigs} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if !r.survey.Selection.Whole() || r.survey.Source == nil || len(r.report.Failures) > 0 {
+		return nil
+	}
+	// The mark makes a later restore use this cluster's own state, so there must be one.
+	if err := retry(ctx, r.upload); err != nil {
+		return fmt.Errorf("the cluster is restored, but its state could not be uploaded: %w", err)
+	}
+	return backup.MarkRestored(ctx, r.Tiered.Store(), generation(r.Image()), r.survey.Source.Key)
+}
+
+func (r *run) createCatalog(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
+		if generation(r.Image()) != (uuid.UUID{}) {
+			return nil
+		}
+		return errors.Join(fmt.Errorf("%s does not exist yet", catalog.Topic), r.CreateCatalog(ctx))
+	})
+}
+
+// refusal is an error that another attempt would meet too.
+type refusal struct{ error }
+
+// retry repeats an idempotent step until it succeeds, is refused or times out. Most steps wait for
+// metadata to reach some broker, which shows in many different errors.
+func retry(ctx context.Context, step func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	for {
+		err := step(ctx)
+		if _, refused := errors.AsType[refusal](err); err == nil || refused || clock.Sleep(ctx, clock.System(), retryBackoff) != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package backup
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/logrecord"
+)
+
+// Request asks a broker for a restore.
+type Request struct {
+	Selection
+	DryRun bool `json:"dryRun,omitempty" doc:"Only report."`
+}
+
+// Event is a part of the broker's response. The last one has the report.
+type Event struct {
+	Progress string  `json:"progress,omitempty"`
+	Report   *Report `json:"report,omitempty"`
+}
+
+// Report says what a restore brings back, and what it cannot.
+type Report struct {
+	ClusterID string        `json:"clusterId,omitempty" doc:"Of the cluster that uploaded the state."`
+	State     *Entry        `json:"state,omitempty"`
+	Others    []Entry       `json:"otherStates,omitempty" doc:"The newest state of each other cluster that has used the store."`
+	Topics    []TopicReport `json:"topics"`
+	Users     int           `json:"users"`
+	ACLs      int           `json:"acls"`
+	Quotas    int           `json:"quotas"`
+	Groups    int           `json:"groups"`
+	Schemas   int           `json:"schemaRecords"`
+	Losses    []string      `json:"losses"`
+	// Failures are the parts that this cluster has not taken. Another run can bring them back.
+	Failures []string `json:"failures,omitempty"`
+}
+
+// TopicReport describes one topic.
+type TopicReport struct {
+	Name       string    `json:"name"`
+	Partitions int32     `json:"partitions"`
+	Tiered     bool      `json:"tiered"`
+	Offsets    int64     `json:"offsets" doc:"The offsets that are brought back, over all partitions."`
+	Bytes      int64     `json:"bytes"`
+	Newest     time.Time `json:"newest,omitzero" doc:"The timestamp of the newest record. Those after it had not been uploaded."`
+}
+
+// Report describes the survey. nowMs decides what retention will delete.
+func (s *Survey) Report(nowMs int64) *Report {
+	r := &Report{ClusterID: s.State.ClusterID, State: s.Source, Others: s.Others, Topics: []TopicReport{}, Losses: append([]string{}, s.Losses...), Schemas: len(s.Schemas)}
+	var untiered []string
+	for _, t := range s.Topics {
+		r.addTopic(t, nowMs)
+		if !t.Tiered() {
+			untiered = append(untiered, t.Name)
+		}
+	}
+	if len(untiered) > 0 {
+		r.Losses = append(r.Losses, "the records of the topics that were not tiered: "+strings.Join(untiered, ", "))
+	}
+	for _, g := range s.Groups() {
+		r.Groups++
+		if g.Lowered > 0 {
+			r.Losses = append(r.Losses, fmt.Sprintf("group %s was ahead of the restored records in %d partitions, and continues at their end", g.Name, g.Lowered))
+		}
+	}
+	users, quotas := map[string]bool{}, map[string]bool{}
+	for _, record := range s.Records() {
+		switch record := record.(type) {
+		case *logrecord.UserScramCredentialRecord:
+			users[record.Name] = true
+		case *logrecord.ClientQuotaRecord:
+			quotas[entityName(record.Entity)] = true
+		case *logrecord.AccessControlEntryRecord:
+			r.ACLs++
+		}
+	}
+	r.Users, r.Quotas = len(users), len(quotas)
+	return r
+}
+
+func entityName(entity []logrecord.QuotaEntity) string {
+	text, _ := json.Marshal(entity) // cannot fail for these types
+	return string(text)
+}
+
+func (r *Report) addTopic(t *Recoverable, nowMs int64) {
+	topic := TopicReport{Name: t.Name, Partitions: t.Partitions, Tiered: t.Tiered()}
+	retentionMs, _ := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
+	var newestMs int64
+	expired := false
+	for _, h := range t.Heads {
+		topic.Offsets += h.EndOffset - h.StartOffset - h.Missing
+		topic.Bytes += h.Bytes
+		newestMs = max(newestMs, h.NewestMs)
+		expired = expired || retentionMs > 0 && h.OldestMs < nowMs-retentionMs
+	}
+	if newestMs > 0 {
+		topic.Newest = time.UnixMilli(newestMs).UTC()
+	}
+	if expired {
+		r.Losses = append(r.Losses, fmt.Sprintf("topic %s has segments older than its retention.ms, which the cluster deletes once they are restored", t.Name))
+	}
+	r.Topics = append(r.Topics, topic)
+}
+
+// Records returns the metadata records to restore. Without the whole cluster, those are the configs of
+// the topics' groups, which is what makes a queue. A record from a later Sluice is left out.
+func (s *Survey) Records() (records []logrecord.ClusterRecord) {
+	groups := map[string]bool{}
+	for _, g := range s.Groups() {
+		groups[g.Name] = true
+	}
+	for _, encoded := range s.State.Records {
+		record, err := logrecord.ParseCluster(encoded)
+		config, isConfig := record.(*logrecord.ConfigRecord)
+		if err == nil && (s.Selection.Whole() || isConfig && config.ResourceType == int8(kmsg.ConfigResourceTypeGroupConfig) && groups[config.ResourceName]) {
+			records = append(records, record)
+		}
+	}
+	return records
+}
+
+// Position is a group with its offsets in the restored topics.
+type Position struct {
+	Group
+	Lowered int // how many of the offsets were beyond the end
+}
+
+// Groups returns the groups that read the restored topics. An offset beyond a partition's end is
+// lowered to it, or the group would skip the records that take the place of the lost ones.
+func (s *Survey) Groups() (positions []Position) {
+	topics := map[string]*Recoverable{}
+	for _, t := range s.Topics {
+		topics[t.Name] = t
+	}
+	for _, old := range s.State.Topics { // the offsets of a topic that was then created again mean nothing
+		if t := topics[old.Name]; t != nil && t.ID != old.ID {
+			delete(topics, old.Name)
+		}
+	}
+	for _, g := range s.State.Groups {
+		p := Position{Group: g}
+		p.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), func(o Offset) bool { return topics[o.Topic] == nil || o.Partition >= topics[o.Topic].Partitions })
+		for i, o := range p.Offsets {
+			h := cmp.Or(topics[o.Topic].Heads[o.Partition], &Head{})
+			p.Offsets[i].Offset = min(max(o.Offset, h.StartOffset), h.EndOffset)
+			if o.Offset > h.EndOffset {
+				p.Lowered++
+			}
+		}
+		if len(p.Offsets) > 0 {
+			positions = append(positions, p)
+		}
+	}
+	return positions
+}

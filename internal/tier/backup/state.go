@@ -1,0 +1,226 @@
+// Package backup is what an object store holds for the recovery of a cluster: copies of the cluster's
+// state beside the remote segments, and the survey that tells what can be rebuilt from both
+// (docs/operate/restore.md). It needs no broker. The functions are safe for concurrent use.
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/internal/objstore"
+	"sluice/protocol/uuid"
+)
+
+// The objects are PREFIX/sluice-state/GENERATION/TIME.KIND. A generation is the ID of the cluster's
+// __remote_log_metadata. Unlike the cluster ID, it is new after the loss of all disks, so an empty
+// successor can never overwrite or prune the states that it is about to be restored from.
+const (
+	keyPrefix     = "sluice-state/"
+	stateSuffix   = ".state.json.gz"
+	schemasSuffix = ".schemas.json.gz"
+	restoredName  = "restored"
+	timeLayout    = "20060102T150405.000Z"
+
+	formatVersion = 1
+	// Kept is how many states of a generation stay in the store.
+	Kept = 24
+	// maxObjectBytes limits a state, compressed or not.
+	maxObjectBytes = 1 << 30
+)
+
+// State is a cluster's state at one moment, without its records.
+type State struct {
+	Version   int     `json:"version"`
+	ClusterID string  `json:"clusterId"`
+	TakenMs   int64   `json:"takenMs"`
+	Topics    []Topic `json:"topics"`
+	// Records are metadata records: SCRAM credentials, ACLs, quotas, and the configs that belong to no
+	// topic and no single broker.
+	Records        [][]byte `json:"records"`
+	NextProducerID int64    `json:"nextProducerId"`
+	Groups         []Group  `json:"groups"`
+	// Schemas is the key of the object with the live records of _schemas, or "".
+	Schemas string `json:"schemas,omitempty"`
+	// Omitted says what the cluster had and the state lacks.
+	Omitted []string `json:"omitted,omitempty"`
+}
+
+// Topic describes a topic.
+type Topic struct {
+	Name        string            `json:"name"`
+	ID          uuid.UUID         `json:"id"`
+	Partitions  int32             `json:"partitions"`
+	Replicas    int16             `json:"replicas"`
+	LeaderEpoch int32             `json:"leaderEpoch"` // the highest of its partitions
+	Configs     map[string]string `json:"configs,omitempty"`
+}
+
+// Group holds a group's committed offsets or, for a share group, its start offsets.
+type Group struct {
+	Name    string   `json:"name"`
+	Share   bool     `json:"share,omitempty"`
+	Offsets []Offset `json:"offsets"`
+}
+
+// Offset is a group's position in a partition.
+type Offset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Metadata  string `json:"metadata,omitempty"`
+}
+
+// SchemaRecord is a record of _schemas.
+type SchemaRecord struct {
+	Key   []byte `json:"key"`
+	Value []byte `json:"value"`
+}
+
+// Entry names a stored state.
+type Entry struct {
+	Key        string    `json:"key"`
+	Generation uuid.UUID `json:"-"`
+	Taken      time.Time `json:"taken"`
+}
+
+func prefixOf(generation uuid.UUID) string { return keyPrefix + generation.String() + "/" }
+
+func keyOf(generation uuid.UUID, takenMs int64, suffix string) string {
+	return prefixOf(generation) + time.UnixMilli(takenMs).UTC().Format(timeLayout) + suffix
+}
+
+// PutState stores a state.
+func PutState(ctx context.Context, store objstore.Store, generation uuid.UUID, s State) error {
+	s.Version = formatVersion
+	return put(ctx, store, keyOf(generation, s.TakenMs, stateSuffix), s)
+}
+
+// PutSchemas stores the schemas, which rarely change, apart from the states that refer to them.
+func PutSchemas(ctx context.Context, store objstore.Store, generation uuid.UUID, takenMs int64, records []SchemaRecord) (key string, err error) {
+	key = keyOf(generation, takenMs, schemasSuffix)
+	return key, put(ctx, store, key, records)
+}
+
+// ReadState returns a stored state.
+func ReadState(ctx context.Context, store objstore.Store, key string) (*State, error) {
+	var s State
+	if err := get(ctx, store, key, &s); err != nil {
+		return nil, err
+	}
+	if s.Version != formatVersion {
+		return nil, fmt.Errorf("%s has format version %d, which needs a later Sluice", store.URL(key), s.Version)
+	}
+	return &s, nil
+}
+
+// ReadSchemas returns what PutSchemas has stored.
+func ReadSchemas(ctx context.Context, store objstore.Store, key string) (records []SchemaRecord, err error) {
+	err = get(ctx, store, key, &records)
+	return records, err
+}
+
+func put(ctx context.Context, store objstore.Store, key string, v any) error {
+	var content bytes.Buffer
+	compressor := gzip.NewWriter(&content)
+	err := errors.Join(json.NewEncoder(compressor).Encode(v), compressor.Close())
+	if err == nil {
+		err = objstore.PutBytes(ctx, store, key, content.Bytes())
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", store.URL(key), err)
+	}
+	return nil
+}
+
+// ErrDamaged is wrapped by the error of an object that is missing, or is not what its name says.
+var ErrDamaged = errors.New("missing or damaged")
+
+// get reads to the end before it decodes, because only there does gzip check its checksum.
+func get(ctx context.Context, store objstore.Store, key string, into any) error {
+	content, err := objstore.ReadAll(ctx, store, key, maxObjectBytes)
+	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+		return fmt.Errorf("%s: %w", store.URL(key), err)
+	}
+	var text io.Reader
+	if err == nil {
+		text, err = gzip.NewReader(bytes.NewReader(content))
+	}
+	if err == nil {
+		content, err = io.ReadAll(io.LimitReader(text, maxObjectBytes))
+	}
+	if err == nil {
+		err = json.Unmarshal(content, into)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is %w: %w", store.URL(key), ErrDamaged, err)
+	}
+	return nil
+}
+
+// list returns the objects of one kind below a prefix, the newest first.
+func list(ctx context.Context, store objstore.Store, prefix, suffix string) (entries []Entry, _ error) {
+	for o, err := range store.List(ctx, prefix) {
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", store.URL(prefix), err)
+		}
+		id, name, _ := strings.Cut(strings.TrimPrefix(o.Key, keyPrefix), "/")
+		generation, idErr := uuid.Parse(id)
+		taken, timeErr := time.Parse(timeLayout+suffix, name)
+		if idErr == nil && timeErr == nil {
+			entries = append(entries, Entry{o.Key, generation, taken})
+		}
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(b.Taken.Compare(a.Taken), cmp.Compare(a.Key, b.Key)) })
+	return entries, nil
+}
+
+// Prune deletes a generation's states beyond the newest Kept, and the schemas that only those can need.
+func Prune(ctx context.Context, store objstore.Store, generation uuid.UUID) error {
+	states, err := list(ctx, store, prefixOf(generation), stateSuffix)
+	if err != nil || len(states) <= Kept {
+		return err
+	}
+	oldest, err := ReadState(ctx, store, states[Kept-1].Key)
+	if err != nil && !errors.Is(err, ErrDamaged) {
+		return err
+	}
+	schemas, err := list(ctx, store, prefixOf(generation), schemasSuffix)
+	if err != nil {
+		return err
+	}
+	doomed := states[Kept:]
+	for _, e := range schemas {
+		if oldest != nil && e.Key < oldest.Schemas { // later states refer to the same or to later ones
+			doomed = append(doomed, e)
+		}
+	}
+	for _, e := range doomed {
+		if err := store.Delete(ctx, e.Key); err != nil {
+			return fmt.Errorf("delete %s: %w", store.URL(e.Key), err)
+		}
+	}
+	return nil
+}
+
+// MarkRestored notes that a generation has been restored whole. A later restore then no longer prefers
+// the states of its predecessors, which would bring back users and ACLs that have since been removed.
+func MarkRestored(ctx context.Context, store objstore.Store, generation uuid.UUID, from string) error {
+	return objstore.PutBytes(ctx, store, prefixOf(generation)+restoredName, []byte(from+"\n"))
+}
+
+func isRestored(ctx context.Context, store objstore.Store, generation uuid.UUID) (bool, error) {
+	_, err := objstore.ReadAll(ctx, store, prefixOf(generation)+restoredName, maxObjectBytes)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,110 @@
+package metadata
+
+// The operations that rebuild a cluster from a backup. Each only adds, and may be repeated.
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/protocol/logrecord"
+	"sluice/protocol/uuid"
+)
+
+// RestoreTopic creates a topic with the ID that it had, unless it exists with that ID. Its partitions
+// begin at a leader epoch, and those listed as offline without a leader.
+func RestoreTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, leaderEpoch int32, offline []int32) Op {
+	return func(m *Machine, nowMs int64) (Result, error) {
+		if t, exists := m.next.topicIDs.get(keyOf(id)); exists {
+			if t.Name != in.Topic {
+				return Result{}, reject(kerr.TopicAlreadyExists, "Topic '%s' has the ID %s.", t.Name, id)
+			}
+			return Result{}, nil
+		}
+		created, err := CreateTopics(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{in}})(m, nowMs)
+		if err != nil {
+			return Result{}, err
+		}
+		if out := created.Response.(*kmsg.CreateTopicsResponse).Topics[0]; out.ErrorCode != 0 {
+			return Result{}, &Error{out.ErrorCode, *cmp.Or(out.ErrorMessage, new(""))}
+		}
+		for _, r := range created.Records {
+			switch r := r.(type) {
+			case *logrecord.TopicRecord:
+				r.TopicID = id
+			case *logrecord.PartitionRecord:
+				r.TopicID, r.LeaderEpoch = id, leaderEpoch
+				if slices.Contains(offline, r.PartitionID) {
+					r.Leader = int32(NoBroker)
+				}
+			}
+		}
+		return Result{Records: created.Records}, nil
+	}
+}
+
+// SetOnline takes a partition's leader away and keeps its ISR, or elects the first active member of
+// that ISR again. In between, an ordinary election may come first.
+func SetOnline(topic uuid.UUID, index int32, online bool) Op {
+	return func(m *Machine, _ int64) (Result, error) {
+		t, exists := m.next.topicIDs.get(keyOf(topic))
+		if !exists || index < 0 || int(index) >= len(t.Partitions) {
+			return Result{}, reject(kerr.UnknownTopicOrPartition, "The partition does not exist.")
+		}
+		p := &t.Partitions[index]
+		if online == (p.Leader != NoBroker) {
+			return Result{}, nil
+		}
+		change := logrecord.NewPartitionChangeRecord()
+		change.TopicID, change.PartitionID, change.Leader = topic, index, int32(NoBroker)
+		if online {
+			i := slices.IndexFunc(p.Replicas, func(id BrokerID) bool { return slices.Contains(p.ISR, id) && m.next.active(id) })
+			if i < 0 {
+				return Result{}, reject(kerr.EligibleLeadersNotAvailable, "No broker of the ISR is active.")
+			}
+			change.Leader = int32(p.Replicas[i])
+		}
+		return Result{Records: []logrecord.ClusterRecord{change}}, nil
+	}
+}
+
+// RestoreRecords adds the SCRAM credentials, ACLs, quotas and configs that the cluster lacks, and raises
+// the next producer ID. What the cluster has set itself stays. The records must differ from each other.
+func RestoreRecords(records []logrecord.ClusterRecord) Op {
+	return func(m *Machine, _ int64) (Result, error) {
+		if len(records) > maxRecordsPerOp {
+			return Result{}, errTooLarge
+		}
+		present := &Image{state: m.next}
+		return Result{Records: slices.DeleteFunc(slices.Clone(records), func(r logrecord.ClusterRecord) bool { return !present.lacks(r) }), Splittable: true}, nil
+	}
+}
+
+func (i *Image) lacks(r logrecord.ClusterRecord) bool {
+	switch r := r.(type) {
+	case *logrecord.UserScramCredentialRecord:
+		return i.ScramCredential(r.Name, r.Mechanism) == nil
+	case *logrecord.AccessControlEntryRecord:
+		_, known := i.ACL(r.ID)
+		return !known && !i.ACLIndex().Contains(ACLOf(r))
+	case *logrecord.ClientQuotaRecord:
+		quota, _ := i.security.quotas.get(quotaKey(r.Entity))
+		return !r.Remove && (quota == nil || !hasKey(quota.Values, r.QuotaKey))
+	case *logrecord.ConfigRecord:
+		resource := ConfigResource{Type: ResourceType(r.ResourceType), Name: r.ResourceName}
+		if _, exists := i.Topic(r.ResourceName); resource.Type == TopicResource && !exists {
+			return false
+		}
+		return r.Value != nil && !hasKey(i.Configs(resource), r.Name)
+	case *logrecord.ProducerIDsRecord:
+		return r.NextProducerID > i.nextProducerID
+	}
+	return false
+}
+
+func hasKey[V any](m map[string]V, key string) bool {
+	_, has := m[key]
+	return has
+}
