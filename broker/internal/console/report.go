@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/server"
 	"sluice/internal/client/offsets"
+	"sluice/internal/tier"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
@@ -48,6 +49,15 @@ type logState struct {
 	Bytes         int64 `json:"bytes,omitempty"`
 	// Unstable is the number of offsets from the last stable offset to the high watermark.
 	Unstable int64 `json:"unstable,omitempty"`
+	// Remote is set by the leader of a tiered partition.
+	Remote *remoteLog `json:"remote,omitempty"`
+}
+
+type remoteLog struct {
+	Bytes      int64 `json:"bytes"`
+	LocalStart int64 `json:"local_start,string" doc:"The first offset on the leader's disk."`
+	LagBytes   int64 `json:"lag_bytes" doc:"Of the closed segments that have no copy yet."`
+	StalledMs  int64 `json:"stalled_ms" doc:"How long an upload has been due without success."`
 }
 
 // Reporter responds to the consoles' queries on one broker.
@@ -57,6 +67,7 @@ type Reporter struct {
 	Activity    *activity.Monitor
 	Connections func() []server.ConnSnapshot
 	History     *history.Store
+	Tiered      *tier.Service // nil without tiered storage
 }
 
 // Report serves noderpc.Report.
@@ -76,6 +87,7 @@ func (r Reporter) Report(query []byte) ([]byte, error) {
 			out.Logs[name] = r.logs(t)
 		}
 	}
+	r.addRemote(out.Logs)
 	if q.Activity {
 		out.Flows, out.Throttles = r.Activity.Read()
 		out.Flows = slices.DeleteFunc(out.Flows, func(f activity.Flow) bool { return len(q.Topics) > 0 && out.Logs[f.Topic] == nil })
@@ -98,10 +110,26 @@ func (r Reporter) logs(t *metadata.Topic) map[int32]logState {
 	for i := range int32(len(t.Partitions)) {
 		if log, err := r.Replicas.Get(t.Name, i); err == nil {
 			high := log.HighWatermark() // first, so that a write in between does not look like a transaction
-			logs[i] = logState{log.LogStartOffset(), high, log.LogEndOffset(), log.SizeBytes(), max(0, high-log.LastStableOffset())}
+			logs[i] = logState{
+				Start: log.LogStartOffset(), HighWatermark: high, End: log.LogEndOffset(), Bytes: log.SizeBytes(),
+				Unstable: max(0, high-log.LastStableOffset()),
+			}
 		}
 	}
 	return logs
+}
+
+// addRemote completes the logs that are tiered and that this broker leads.
+func (r Reporter) addRemote(logs map[string]map[int32]logState) {
+	if r.Tiered == nil || len(logs) == 0 {
+		return
+	}
+	for _, p := range r.Tiered.Partitions() {
+		if log, wanted := logs[p.Topic][p.Partition]; wanted {
+			log.Remote = &remoteLog{Bytes: p.RemoteBytes, LocalStart: p.LocalLogStartOffset, LagBytes: p.LagBytes, StalledMs: p.StalledMs}
+			logs[p.Topic][p.Partition] = log
+		}
+	}
 }
 
 // reports holds the report of each broker that responded.

@@ -37,6 +37,7 @@ type partition struct {
 	HighWatermark int64          `json:"high_watermark,string" doc:"-1 if no replica is reachable."`
 	Bytes         int64          `json:"bytes"`
 	Replicas      []replicaState `json:"replicas"`
+	Remote        *remoteLog     `json:"remote,omitempty" doc:"The part in tiered storage, if the topic is tiered and the leader is reachable."`
 }
 
 type replicaState struct {
@@ -97,6 +98,7 @@ func newTopic(m kmsg.MetadataResponseTopic, all reports) topic {
 			t.Records += max(0, log.HighWatermark-log.Start)
 			t.Bytes += log.Bytes
 		}
+		p.Remote = all[mp.Leader].Logs[t.Name][p.Index].Remote
 		for _, broker := range mp.Replicas {
 			r := replicaState{Broker: broker, InSync: slices.Contains(mp.ISR, broker), End: -1}
 			if log, known := all[broker].Logs[t.Name][p.Index]; known {

@@ -365,6 +365,7 @@ export type Partition = {
   index: number
   leader: number
   leader_epoch: number
+  remote?: RemoteLog
   replicas: ReplicaState[]
   start: string
 }
@@ -479,6 +480,13 @@ export type RecordPage = {
   left: Range[]
   problem?: string
   records: KafkaRecord[]
+}
+
+export type RemoteLog = {
+  bytes: number
+  lag_bytes: number
+  local_start: string
+  stalled_ms: number
 }
 
 export type ReplicaState = {

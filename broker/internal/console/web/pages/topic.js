@@ -1,7 +1,7 @@
 // One topic: its records, partitions, groups and configs.
 
 import { api } from '../lib/api.js'
-import { bytes, integer } from '../lib/format.js'
+import { bytes, duration, integer, sum } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
@@ -14,6 +14,7 @@ import { groupList } from './groups.js'
 import { health } from './topics.js'
 
 /** @import { Page } from '../lib/page.js' */
+/** @import { Column } from '../ui/table.js' */
 /** @import { Partition, Topic } from '../types.js' */
 
 const TABS = { records: 'Records', traffic: 'Traffic', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
@@ -48,6 +49,7 @@ export default function (page) {
       stats({
         Records: integer(topic.records),
         Size: bytes(topic.bytes),
+        ...isTiered(topic) && { 'Remote size': bytes(Number(sum(topic.partitions, (p) => p.remote?.bytes ?? 0))) },
         Partitions: integer(topic.partition_count),
         Replicas: topic.replication_factor,
         Health: health(topic),
@@ -78,9 +80,28 @@ const partitionList = (page, topic) => list(page, topic.partitions, {
     { label: 'Start offset', classes: 'number', cell: (p) => offsetLink(topic.name, p.index, p.start) },
     numeric('High watermark', (p) => p.high_watermark),
     numeric('Size', (p) => p.bytes, bytes),
+    ...isTiered(topic) ? remoteColumns() : [],
     actions((p) => page.settings.controls && p.replicas.length > 1 && button('Move leader', () => moveLeader(page, topic, p))),
   ],
 })
+
+/** @param {Topic} topic */
+const isTiered = (topic) => topic.partitions.some((p) => p.remote)
+
+/** An upload that has been due for less may just be large. */
+const SLOW_UPLOAD_MS = 60_000
+
+/** @returns {Column<Partition>[]} */
+const remoteColumns = () => [
+  numeric('Local from', (p) => p.remote?.local_start ?? -1),
+  numeric('Remote size', (p) => p.remote?.bytes ?? 0, bytes),
+  {
+    ...numeric('To upload', (p) => p.remote?.lag_bytes ?? 0),
+    cell: ({ remote }) => remote && (remote.stalled_ms < SLOW_UPLOAD_MS
+      ? bytes(remote.lag_bytes)
+      : badge('warn', `${bytes(remote.lag_bytes)}, due for ${duration(remote.stalled_ms)}`)),
+  },
+]
 
 /** @param {Page} page @param {Topic} topic */
 const grow = (page, { name, partition_count }) => ask(page, {
