@@ -32,6 +32,10 @@ func TestContainers(t *testing.T) {
 	t.Run("restricted", e.testRestricted)
 	t.Run("compose", e.testCompose)
 	t.Run("compose cluster", e.testComposeCluster)
+	t.Run("stack", e.testStack)
+	t.Run("restricted set-up", e.testRestrictedSetUp)
+	t.Run("redpanda", e.testRedpanda)
+	t.Run("kafka files", e.testKafkaFiles)
 	t.Run("tutorial", e.testTutorial)
 	t.Run("testcontainers", e.testTestcontainers)
 }

@@ -12,25 +12,25 @@ import (
 )
 
 // testTestcontainers runs one small program per library. The program starts the image with the
-// library's Kafka module, prints "bootstrap ADDRESS", and stops the container when its standard
-// input ends. The installations run outside the engine's namespaces, which have no network.
+// library's Kafka or Redpanda module, prints "bootstrap ADDRESS", and stops the container when its
+// standard input ends. The installations run outside the engine's namespaces, which have no network.
 func (e *engine) testTestcontainers(t *testing.T) {
 	t.Run("java", func(t *testing.T) {
 		classpath := sluicetest.InstallJava(t, "java/pom.xml", "out/java", "java/Start.java")
 		start := sluicetest.JavaWith([]string{"-Duser.home=" + t.TempDir()}, classpath, "Start")
-		e.testModes(t, append(start, image), "apache", "confluent", "zookeeper")
+		e.testModes(t, append(start, image), "apache", "confluent", "zookeeper", "redpanda")
 	})
 	t.Run("go", func(t *testing.T) {
 		sluicetest.Install(t, "Testcontainers for Go", "go", "go", "build", "-o", "../out/start-go", ".")
-		e.testStart(t, "out/start-go", versionedImage)
+		e.testModes(t, []string{"out/start-go", versionedImage}, "kraft", "redpanda")
 	})
 	t.Run("python", func(t *testing.T) {
 		python := sluicetest.InstallPython(t, "out/python", "testcontainers==4.15.0", "packaging==25.0") // It imports packaging without requiring it.
-		e.testModes(t, []string{python, "python/start.py", versionedImage}, "kraft", "zookeeper")
+		e.testModes(t, []string{python, "python/start.py", versionedImage}, "kraft", "zookeeper", "redpanda")
 	})
 	t.Run("node", func(t *testing.T) {
 		sluicetest.Install(t, "Testcontainers for Node", "node", "npm", "install", "--ignore-scripts", "--no-audit", "--no-fund")
-		e.testModes(t, []string{"node", "node/start.mjs", versionedImage}, "kraft", "zookeeper")
+		e.testModes(t, []string{"node", "node/start.mjs", versionedImage}, "kraft", "zookeeper", "redpanda")
 	})
 }
 

@@ -2,10 +2,10 @@
 
 import sys
 
-from testcontainers.community.kafka import KafkaContainer
+from testcontainers.community.kafka import KafkaContainer, RedpandaContainer
 
 image, mode = sys.argv[1:]
-container = KafkaContainer(image)
+container = RedpandaContainer(image) if mode == "redpanda" else KafkaContainer(image)
 if mode == "kraft":
     container.with_kraft()
 with container:

@@ -1,7 +1,6 @@
 package rpk
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -32,7 +31,7 @@ var equivalents = map[string]string{
 	"security":             "use `sluice acl`",
 	"security user":        "use `sluice user`, or a set-up file (SLUICE_INIT)",
 	"topic":                "use `sluice topic`",
-	"topic alter-config":   "use `sluice config set`",
+	"topic alter-config":   "use `sluice topic alter`",
 	"topic add-partitions": "use `sluice topic alter`",
 	"topic consume":        "use `sluice consume`",
 	"topic delete":         "use `sluice topic delete`",
@@ -50,9 +49,8 @@ func advice(args []string) string {
 		words = []string{"version"}
 	}
 	for n := len(words); n > 0; n-- {
-		name := strings.Join(words[:n], " ")
-		if instead, ok := equivalents[name]; ok {
-			return fmt.Sprintf("this is Sluice, which lacks this command of `rpk %s`: %s", name, instead)
+		if instead, ok := equivalents[strings.Join(words[:n], " ")]; ok {
+			return "this is Sluice, whose rpk lacks this command: " + instead
 		}
 	}
 	return "this is Sluice, whose rpk has only " + supported + ": `sluice --help` lists Sluice's own commands"
