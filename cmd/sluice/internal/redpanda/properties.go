@@ -115,6 +115,6 @@ func isOff(value any) bool {
 	case map[string]any:
 		return len(v) == 0 || v["enabled"] == false
 	default:
-		return v == nil || v == false || v == ""
+		return v == nil || v == false || v == "false" || v == ""
 	}
 }

@@ -76,6 +76,10 @@ func TestTranslate(t *testing.T) {
 			setUp: setUp{node: "redpanda: {kafka_api: [{address: a, port: 1}]}", args: "--set redpanda.kafka_api.port=5;--set;redpanda.kafka_api[1]={name: b, port: 6}"},
 			want:  pairs{"listeners": "PLAINTEXT://a:5,B://:6"},
 		},
+		"quoted values": {
+			setUp: setUp{env: withUser, node: `redpanda: {kafka_api: {port: "5"}, enable_sasl: "true", superusers: ["007"], audit_enabled: "false"}`},
+			want:  pairs{"listeners": "PLAINTEXT://:5", protocols: "PLAINTEXT:SASL_PLAINTEXT", "super.users": "User:007"},
+		},
 		"itself as the seed": {setUp: setUp{args: "--seeds rp,box:33145;--advertise-rpc-addr rp:33145"}},
 		"proxy":              {setUp: setUp{args: "--pandaproxy-addr 0.0.0.0:8082"}, warning: "no HTTP proxy"},
 		"unknown flag":       {setUp: setUp{args: "--colour blue"}, warning: "--colour"},

@@ -157,7 +157,12 @@ func (t *translation) take(path string, target any) error {
 	if value == nil {
 		return nil
 	}
-	text, err := yaml.Marshal(value)
+	var node yaml.Node
+	if err := node.Encode(value); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	unquote(&node)
+	text, err := yaml.Marshal(&node) // only a Decoder can reject unknown fields
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -167,6 +172,17 @@ func (t *translation) take(path string, target any) error {
 		return fmt.Errorf("%s has a value of the wrong type, or an unknown field%s", path, unknownField(err))
 	}
 	return nil
+}
+
+// unquote lets quoted numbers and booleans decode as such, as Redpanda does. They still decode as text.
+func unquote(node *yaml.Node) {
+	if _, err := strconv.Atoi(node.Value); err == nil || node.Value == "true" || node.Value == "false" {
+		node.Tag = ""
+		node.Style = 0
+	}
+	for _, child := range node.Content {
+		unquote(child)
+	}
 }
 
 // unknownField extracts a field's name from a decoding error, whose text may also quote a value.
