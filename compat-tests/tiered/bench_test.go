@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -22,7 +23,7 @@ import (
 )
 
 var (
-	historyMiB = flag.Int64("history", 2048, "the `MiB` of history that the benchmarks read")
+	historyMiB = flag.Int64("history", 1024, "the `MiB` of history that the benchmarks read")
 	segments   = flag.Int64("segments", 100_000, "the larger number of segments in BenchmarkManySegments")
 )
 
@@ -50,6 +51,7 @@ func distant(b *testing.B, s3 *sluicetest.S3) string {
 	must(b, err)
 	proxy := httputil.NewSingleHostReverseProxy(target) // keeps the Host header, which is signed
 	proxy.Transport = &http.Transport{MaxIdleConnsPerHost: 64}
+	proxy.ErrorLog = log.New(io.Discard, "", 0) // it would report each cancelled read-ahead
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		<-time.After(30 * time.Millisecond)
 		proxy.ServeHTTP(w, r)

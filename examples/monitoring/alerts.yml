@@ -119,6 +119,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot upload {{ $labels.topic }}-{{ $labels.partition }}, so its disk keeps the records."
 
+      # Keep the threshold above three times sluice.tiered.state.interval.ms.
+      - alert: SluiceTieredStateStale
+        expr: sluice_tiered_state_age_seconds > 1800
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot upload the cluster's state, so a restore would get an old one."
+
       - alert: SluiceTieredReadsFailing
         expr: increase(sluice_tiered_errors_total{operation="read"}[5m]) > 0
         for: 10m

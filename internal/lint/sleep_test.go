@@ -18,6 +18,7 @@ import (
 var allowedSleeps = map[string]int{
 	"compat-tests/cluster/nemesis_test.go":     1, // the random duration of an injected fault
 	"compat-tests/cluster/sqs_nemesis_test.go": 2, // the pace of the clients' requests and retries
+	"compat-tests/tiered/bench_test.go":        2, // the store's latency, and the length of a measurement
 	"internal/client/queue/work_test.go":       1, // the duration of a job, in queuetest's bubble
 }
 

@@ -195,3 +195,11 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceTieredReadsFailing",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_tiered_state_age_seconds{cluster="ok"}', values: 300+0x30}
+      - {series: 'sluice_tiered_state_age_seconds{cluster="bad"}', values: 300+60x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceTieredStateStale",cluster="bad"}', value: 1}]
