@@ -25,7 +25,7 @@ COPY --from=build --chown=1000:0 /root-of-image/mnt/shared /mnt/shared
 COPY --from=build --chown=1000:0 /root-of-image/var/lib/redpanda /var/lib/redpanda
 USER 1000:0
 ENV container=oci
-EXPOSE 8081 9092 9644
+EXPOSE 9092 9644
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
 STOPSIGNAL SIGTERM
 # The retries give recovery over a minute. A start period would delay the first check on Docker 25

@@ -186,11 +186,22 @@ var edges = map[string][]string{
 	"internal/schema/wire":       {},
 
 	// Tiered storage
+	"broker/internal/restore": {
+		"broker/config", "broker/internal/backend", "broker/internal/peer/noderpc",
+		"broker/internal/registry/store", "broker/internal/wire/codec", "internal/clock",
+		"internal/queue/queuewire", "internal/tier", "internal/tier/backup", "internal/tier/catalog",
+		"protocol/logrecord", "protocol/record", "protocol/uuid", "replication/metadata", "replication/replica",
+		"storage/partlog",
+	},
 	"internal/objstore": {"storage/vfs"},
 	"internal/tier": {
 		"internal/clock", "internal/objstore", "internal/rate", "internal/tier/catalog", "internal/tier/layout",
 		"internal/tier/policy", "internal/tier/reader", "protocol/logrecord", "protocol/record", "protocol/uuid",
 		"replication/metadata", "replication/replica", "storage/partlog",
+	},
+	"internal/tier/backup": {
+		"internal/objstore", "internal/tier/catalog", "internal/tier/layout", "protocol/logrecord",
+		"protocol/record", "protocol/uuid", "storage/partlog", "storage/producer",
 	},
 	"internal/tier/catalog": {"protocol/logrecord", "protocol/record", "protocol/uuid", "storage/epoch"},
 	"internal/tier/layout": {
@@ -232,7 +243,7 @@ var edges = map[string][]string{
 		"internal/client/acls", "internal/client/batches", "internal/client/groups", "internal/client/health",
 		"internal/client/offsets", "internal/client/queue", "internal/client/quotas", "internal/client/schemas",
 		"internal/client/transactions", "internal/client/users", "internal/recordfilter", "internal/recordjson",
-		"internal/schema", "internal/schema/wire", "internal/scram", "replication/metadata",
+		"internal/schema", "internal/schema/wire", "internal/scram", "internal/tier", "replication/metadata",
 		"replication/replica",
 	},
 	"broker/internal/console/demo": {
@@ -262,8 +273,9 @@ var edges = map[string][]string{
 	"broker/internal/web/adminport": {
 		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
 		"broker/internal/host", "broker/internal/node", "broker/internal/security/audit",
-		"broker/internal/testctl", "broker/internal/web/guard", "broker/internal/web/route", "broker/server",
-		"internal/acl", "internal/client/schemas", "replication/metadata", "storage/vfs",
+		"broker/internal/testctl", "broker/internal/web", "broker/internal/web/guard",
+		"broker/internal/web/route", "broker/server", "internal/acl", "internal/client/schemas",
+		"internal/tier/backup", "internal/zookeeper", "replication/metadata", "storage/vfs",
 	},
 	"broker/internal/web/guard": {
 		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
@@ -404,6 +416,14 @@ var edges = map[string][]string{
 		"internal/recordfilter", "internal/recordjson", "internal/textfile",
 	}, // admin: completes names of topics
 	"cmd/sluice/internal/cli/reset": {"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/restore": {
+		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"internal/clock", "internal/objstore", "internal/tier/backup", "protocol/uuid", "storage/vfs",
+	},
+	"cmd/sluice/internal/cli/rpk": {
+		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"internal/client",
+	},
 	"cmd/sluice/internal/cli/schema": {
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 		"internal/client/schemas", "internal/recordjson", "internal/schema", "internal/schema/format",
@@ -427,7 +447,8 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/voters",
 	},
-	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/scram", "internal/textfile"},
+	"cmd/sluice/internal/imageenv": {"broker/config", "internal/properties", "internal/scram", "internal/textfile", "internal/zookeeper"},
+	"cmd/sluice/internal/redpanda": {"broker/config", "cmd/sluice/internal/imageenv"},
 	"cmd/sluice/internal/salvage": {
 		"internal/batchscan", "protocol/record", "storage/checkpoint", "storage/epoch", "storage/logdir",
 		"storage/partlog", "storage/segment", "storage/vfs",
@@ -437,7 +458,7 @@ var edges = map[string][]string{
 	"internal/client/acls":       {"internal/acl", "internal/client"},
 	"internal/client/batches":    {"protocol/compress"},
 	"internal/client/groups":     {"internal/client", "internal/client/offsets", "internal/clock"},
-	"internal/client/health":     {"internal/client"},
+	"internal/client/health":     {"internal/client", "internal/zookeeper"},
 	"internal/client/offsets":    {"internal/client", "internal/clock"},
 	"internal/client/partitions": {"internal/client"},
 	"internal/client/provision": {
@@ -484,6 +505,7 @@ var edges = map[string][]string{
 	"internal/strictjson": {},
 	"internal/textfile":   {},
 	"internal/timespan":   {},
+	"internal/zookeeper":  {},
 }
 
 // modules lists the third-party modules that each package's non-test files may import.
@@ -565,8 +587,14 @@ var modules = map[string][]string{
 	},
 
 	// Tiered storage
+	"broker/internal/restore": {
+		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
+		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap",
+		"golang.org/x/sync/errgroup",
+	},
 	"internal/objstore":     {"github.com/minio/minio-go/v7"},
 	"internal/tier":         {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"internal/tier/backup":  {"github.com/twmb/franz-go/pkg/kmsg", "golang.org/x/sync/errgroup"},
 	"internal/tier/catalog": {"github.com/twmb/franz-go/pkg/kgo"},
 	"internal/tier/reader":  {"go.uber.org/zap"},
 
@@ -659,12 +687,14 @@ var modules = map[string][]string{
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"cmd/sluice/internal/cli/output": {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/queue":  {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
-	"cmd/sluice/internal/cli/quota":  {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/record": {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
-	"cmd/sluice/internal/cli/reset":  {"github.com/spf13/cobra"},
-	"cmd/sluice/internal/cli/schema": {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kgo"},
+	"cmd/sluice/internal/cli/output":  {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/queue":   {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
+	"cmd/sluice/internal/cli/quota":   {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/record":  {"github.com/spf13/cobra", "github.com/twmb/franz-go"},
+	"cmd/sluice/internal/cli/reset":   {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/restore": {"github.com/spf13/cobra"},
+	"cmd/sluice/internal/cli/rpk":     {"github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/cli/schema":  {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kgo"},
 	"cmd/sluice/internal/cli/topic": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
@@ -673,6 +703,7 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/cli/user":        {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/voters":      {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/wait":        {"github.com/spf13/cobra", "github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg"},
+	"cmd/sluice/internal/redpanda":        {"go.yaml.in/yaml/v3"},
 	"examples/queue/go":                   {"github.com/twmb/franz-go/pkg/kgo"},
 	"internal/client":                     {"github.com/twmb/franz-go/pkg/kerr"},
 	"internal/client/acls":                {"github.com/twmb/franz-go/pkg/kmsg"},
