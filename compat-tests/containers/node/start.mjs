@@ -5,7 +5,7 @@ import { RedpandaContainer } from '@testcontainers/redpanda'
 
 const [image, mode] = process.argv.slice(2)
 // Podman 4.3 reports the image's exposed ports as bindings, and the library waits for all of those.
-const kafka = () => new KafkaContainer(image).withExposedPorts(8081, 9092, 9644).withEnvironment({ SLUICE_SCHEMA_REGISTRY: '0.0.0.0:8081' })
+const kafka = () => new KafkaContainer(image).withExposedPorts(9092, 9644)
 const container = mode === 'redpanda' ? new RedpandaContainer(image) : kafka()
 if (mode === 'kraft') container.withKraft()
 const started = await container.start()
