@@ -193,7 +193,7 @@ func (w *world) ask(ctx context.Context, user string, request backup.Request, in
 			break
 		}
 	}
-	var event backup.Event
+	var event backup.RestoreEvent
 	_ = json.Unmarshal([]byte(last), &event)
 	return event.Report, last
 }

@@ -20,8 +20,8 @@ type Request struct {
 	DryRun bool `json:"dryRun,omitempty" doc:"Only report."`
 }
 
-// Event is a part of the broker's response. The last one has the report.
-type Event struct {
+// RestoreEvent is a part of the broker's response. The last one has the report.
+type RestoreEvent struct {
 	Progress string  `json:"progress,omitempty"`
 	Report   *Report `json:"report,omitempty"`
 }

@@ -68,6 +68,7 @@ export type Routes = {
   'POST /nodes/{id}/start': NodeList
   'POST /nodes/{id}/stop': NodeList
   'POST /rebalance': Empty
+  'POST /restore': RestoreEvent
   'POST /snapshots/{name}/restore': Empty
   'PUT /console/configs': Empty
   'PUT /console/group/offsets': Empty
@@ -210,6 +211,11 @@ export type Diagnosis = {
 }
 
 export type Empty = {
+}
+
+export type Entry = {
+  key: string
+  taken: string
 }
 
 export type Event = {
@@ -495,6 +501,25 @@ export type ReplicaState = {
   in_sync: boolean
 }
 
+export type Report = {
+  acls: number
+  clusterId?: string
+  failures?: string[]
+  groups: number
+  losses: string[]
+  otherStates?: Entry[]
+  quotas: number
+  schemaRecords: number
+  state?: Entry
+  topics: TopicReport[]
+  users: number
+}
+
+export type RestoreEvent = {
+  progress?: string
+  report?: Report
+}
+
 export type SchemaReference = {
   name: string
   subject: string
@@ -590,6 +615,15 @@ export type TopicList = {
 export type TopicPartition = {
   partition: number
   topic: string
+}
+
+export type TopicReport = {
+  bytes: number
+  name: string
+  newest?: string
+  offsets: number
+  partitions: number
+  tiered: boolean
 }
 
 export type TopicSummary = {

@@ -131,7 +131,7 @@ func (c *command) ask(cmd *cobra.Command) (*backup.Report, error) {
 			continue
 		}
 		var event struct {
-			backup.Event
+			backup.RestoreEvent
 			Error string
 		}
 		switch err := json.Unmarshal(data, &event); {
