@@ -32,7 +32,7 @@ func (e *NotHangingError) Error() string {
 
 // Abort aborts the open transaction of a transactional ID in all of its partitions, and fences its
 // producer. It returns the transaction as it was, once the markers are written. Without an open
-// transaction it fences nobody and returns ErrNotOpen. The caller needs WRITE on the ID.
+// transaction it fences no producer and returns ErrNotOpen. The caller needs WRITE on the ID.
 func Abort(ctx context.Context, cl *kgo.Client, id string) (Transaction, error) {
 	target, err := Describe(ctx, cl, id)
 	if err != nil {

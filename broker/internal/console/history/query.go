@@ -119,7 +119,7 @@ func (r Result) valueOf(s *series, m Metric, tick, step Tick) int64 {
 		return Unknown
 	}
 	now := s.at(tick)
-	if before := s.at(tick - step); m.Counts() && before > 0 && before <= now { // otherwise it began anew
+	if before := s.at(tick - step); m.Counts() && before > 0 && before <= now { // otherwise the counter was reset
 		return now - before
 	}
 	return now

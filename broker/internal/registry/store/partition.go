@@ -28,7 +28,7 @@ const (
 	// confluentGroup is the group in which Confluent's servers elect their writer.
 	confluentGroup = "schema-registry"
 
-	requestTimeout = 3 * time.Second // after which a request goes to whoever leads by then
+	requestTimeout = 3 * time.Second // after which a request goes to the current leader
 	fetchBytes     = 4 << 20
 	// The first versions with what Partition needs: OFFSET_NOT_AVAILABLE, and topic IDs.
 	listOffsetsVersion, fetchVersion = 5, 13

@@ -59,7 +59,7 @@ function versionCard(page, { versions, shown, against }) {
     page.set({ against: '', [target.name]: target.value })
     page.reload()
   }
-  // The keys make the selects anew, since one that the user has changed ignores its attributes.
+  // The keys recreate the selects, since one that the user has changed ignores its attributes.
   return card(
     h('form.card-bar.row.filters', { onchange, 'data-key': `${shown.version} ${compared?.version}` },
       field({ name: 'version', label: 'Show', options: labelled(versions), value: String(shown.version) }),
