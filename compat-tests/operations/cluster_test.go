@@ -29,6 +29,9 @@ func TestClusterGuide(t *testing.T) {
 	}
 	healthy()
 
+	g.run("Stop or restart a node 1", nodes...)
+	healthy()
+
 	g.run(join, four)
 	g.run("Add a node 1", four)
 	four.wantOutput("ls "+dataDir, "app-")

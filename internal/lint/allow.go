@@ -34,7 +34,8 @@ var edges = map[string][]string{
 	"broker/internal/node/feature": {"replication/metadata"},
 	"broker/internal/node/inspect": {
 		"broker/config", "broker/coordinator", "broker/coordinator/group", "broker/coordinator/txn",
-		"broker/internal/backend", "broker/metrics", "internal/clock", "internal/tier", "replication/controller",
+		"broker/internal/backend", "broker/internal/peer/localclient", "broker/metrics", "internal/client/quorum",
+		"internal/client/stopcheck", "internal/clock", "internal/tier", "replication/controller",
 		"replication/fetcher", "replication/metadata", "replication/replica", "storage/producer", "storage/vfs",
 	},
 	"broker/internal/node/kraft": {
@@ -272,10 +273,11 @@ var edges = map[string][]string{
 	"broker/internal/web": {"internal/strictjson"},
 	"broker/internal/web/adminport": {
 		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
-		"broker/internal/host", "broker/internal/node", "broker/internal/security/audit",
-		"broker/internal/testctl", "broker/internal/web", "broker/internal/web/guard",
-		"broker/internal/web/route", "broker/server", "internal/acl", "internal/client/schemas",
-		"internal/tier/backup", "internal/zookeeper", "replication/metadata", "storage/vfs",
+		"broker/internal/host", "broker/internal/node", "broker/internal/node/inspect",
+		"broker/internal/security/audit", "broker/internal/testctl", "broker/internal/web",
+		"broker/internal/web/guard", "broker/internal/web/route", "broker/server", "internal/acl",
+		"internal/client/schemas", "internal/client/stopcheck", "internal/tier/backup", "internal/zookeeper",
+		"replication/metadata", "storage/vfs",
 	},
 	"broker/internal/web/guard": {
 		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
@@ -358,10 +360,14 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/schema", "internal/client/provision", "internal/client/schemas",
 		"internal/setup",
 	},
+	"cmd/sluice/internal/cli/canstop": {
+		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
+		"cmd/sluice/internal/cli/voters", "internal/client/quorum", "internal/client/stopcheck",
+	},
 	"cmd/sluice/internal/cli/cluster": {
-		"cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
-		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/client/partitions",
-		"internal/client/reassign", "internal/strictjson", "internal/textfile",
+		"cmd/sluice/internal/cli/canstop", "cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect",
+		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters",
+		"internal/client/partitions", "internal/client/reassign", "internal/strictjson", "internal/textfile",
 	},
 	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
 	"cmd/sluice/internal/cli/config": {
@@ -442,7 +448,7 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
 		"internal/client/users", "internal/scram",
 	},
-	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit"},
+	"cmd/sluice/internal/cli/voters": {"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "internal/client", "internal/client/quorum"},
 	"cmd/sluice/internal/cli/wait": {
 		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
 		"cmd/sluice/internal/cli/voters",
@@ -469,9 +475,11 @@ var edges = map[string][]string{
 	},
 	"internal/client/queue":         {"internal/client", "internal/client/batches", "internal/clock", "internal/queue/queuewire"},
 	"internal/client/queue/command": {"internal/client/queue"},
+	"internal/client/quorum":        {"internal/client"},
 	"internal/client/quotas":        {"internal/client"},
 	"internal/client/reassign":      {"internal/client", "internal/clock"},
 	"internal/client/schemas":       {"internal/schema", "internal/schema/format", "internal/schema/wire"},
+	"internal/client/stopcheck":     {"internal/client", "internal/client/quorum"},
 	"internal/client/transactions":  {"internal/client", "internal/clock"},
 	"internal/client/users":         {"internal/client", "internal/scram"},
 
@@ -665,6 +673,7 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/cli/acl":       {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr"},
 	"cmd/sluice/internal/cli/adminport": {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/apply":     {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kerr"},
+	"cmd/sluice/internal/cli/canstop":   {"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kmsg"},
 	"cmd/sluice/internal/cli/cluster": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",
@@ -726,12 +735,14 @@ var modules = map[string][]string{
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
+	"internal/client/quorum": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/quotas": {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/reassign": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
 	},
-	"internal/client/schemas": {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/sr"},
+	"internal/client/schemas":   {"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/sr"},
+	"internal/client/stopcheck": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/client/transactions": {
 		"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg",
@@ -795,7 +806,8 @@ var wallClock = []string{
 	"cmd/sluice/internal/cli/record",
 	"cmd/sluice/internal/cli/reset",
 	"cmd/sluice/internal/cli/wait",
-	"cmd/sluice/internal/cli/voters",
+	"cmd/sluice/internal/cli/canstop",
+	"internal/client/quorum",
 	"internal/clock",
 	"replication/controller",
 	"replication/fetcher",

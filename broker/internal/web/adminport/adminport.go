@@ -52,11 +52,14 @@ type Port struct {
 	api    *route.API
 	// scrape caches the metrics handler of the node's latest run.
 	scrape atomic.Pointer[scrapeHandler]
+	// checkingStop has an element while /can-stop runs. The route needs no login, so its callers take
+	// turns, which bounds their load on the controller.
+	checkingStop chan struct{}
 }
 
 // New returns a port that is not open yet.
 func New(slot *host.Slot, controls *testctl.Controls, o Options) *Port {
-	return &Port{options: o, slot: slot, controls: controls}
+	return &Port{options: o, slot: slot, controls: controls, checkingStop: make(chan struct{}, 1)}
 }
 
 // Open implements host.Admin.

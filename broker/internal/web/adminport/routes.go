@@ -33,6 +33,9 @@ func (p *Port) Routes() []route.Route {
 // mountRoutes adds the routes outside /api/v1 to those that package admin serves itself.
 func (p *Port) mountRoutes(g guard.Guard) {
 	p.server.Handle("GET /instance", http.HandlerFunc(p.serveInstance)) // a random id: no cluster data
+	// These two name partitions, as the metrics do.
+	p.server.Handle("GET /can-stop", http.HandlerFunc(p.serveCanStop))
+	p.server.Handle("GET /in-sync", http.HandlerFunc(p.serveInSync))
 	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
 	g.MountSessions(p.server.Handle)
 	p.newConsole().Mount(p.server.Handle)

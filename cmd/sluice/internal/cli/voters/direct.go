@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 )
 
 // ControllerEndpoints is the endpoint type with which DescribeCluster lists controllers (KIP-919).
@@ -63,7 +64,7 @@ func (open Opener) findActive(ctx context.Context, target connect.Target, seed s
 	if _, err := c.Describe(ctx); err == nil {
 		return seed, nil // it leads, and its advertised address may be unreachable from here
 	}
-	if err := c.Refused("list the controllers", kerr.ErrorForCode(resp.ErrorCode), text(resp.ErrorMessage)); err != nil {
+	if err := c.Refused("list the controllers", kerr.ErrorForCode(resp.ErrorCode), client.Text(resp.ErrorMessage)); err != nil {
 		return "", err
 	}
 	for _, node := range resp.Brokers {

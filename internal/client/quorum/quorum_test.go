@@ -1,4 +1,4 @@
-package voters
+package quorum
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func TestWatch(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			calls := 0
-			_, lagging, err := watch(t.Context(), func(context.Context) (Quorum, error) {
+			_, lagging, err := Watch(t.Context(), func(context.Context) (Quorum, error) {
 				calls++
 				return test.views[min(calls, len(test.views))-1], nil
 			}, None)
@@ -54,7 +54,7 @@ func TestWatch_DescribeFails(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			calls := 0
-			_, lagging, err := watch(ctx, func(context.Context) (Quorum, error) {
+			_, lagging, err := Watch(ctx, func(context.Context) (Quorum, error) {
 				if calls++; calls == 1 {
 					return view(1, 100, 90), nil
 				}

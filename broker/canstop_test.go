@@ -1,0 +1,39 @@
+package broker_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestCanStop_Routes(t *testing.T) {
+	withLeastPrivilege(t, func(c *leastPrivilege) {
+		want := func(id int, path, text string) {
+			t.Helper()
+			synctest.Wait()
+			if got := c.get(id, path); !strings.Contains(got, text) {
+				t.Errorf("node %d, %s: got %q, want %q", id, path, got, text)
+			}
+		}
+		c.check(c.adm.CreateTopic(c.Context(), 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders"))
+		time.Sleep(time.Second)
+		want(1, "/can-stop", "node 1 can stop")
+		want(1, "/in-sync", "in sync")
+		want(0, "/can-stop", "it has too few voters")
+		want(0, "/can-stop?allow-unavoidable=true", "node 0 can stop")
+		want(1, "/can-stop?wait=1m", "the only parameter is")
+
+		c.check(nil, c.nodes[3].Stop(c.Context()))
+		want(1, "/can-stop?allow-unavoidable=true", "orders-0 needs 2 in sync and would have 1; down or behind: replica 3")
+
+		c.start(3)
+		time.Sleep(10 * time.Second)
+		want(3, "/in-sync", "in sync")
+		want(1, "/can-stop", "node 1 can stop")
+
+		c.check(nil, c.nodes[0].Stop(c.Context()))
+		want(1, "/can-stop?allow-unavoidable=true", "no active controller responded")
+		c.nodes[0] = c.nodes[1] // withLeastPrivilege ends by scraping every node
+	})
+}

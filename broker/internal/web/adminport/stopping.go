@@ -1,0 +1,68 @@
+package adminport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"sluice/broker/internal/node/inspect"
+	"sluice/internal/client/stopcheck"
+	"sluice/replication/metadata"
+)
+
+// stopCheckTimeout limits a request to /can-stop, with the time that it waits for its turn.
+const stopCheckTimeout = 15 * time.Second
+
+// serveCanStop responds 200 only if this node can be stopped now.
+func (p *Port) serveCanStop(w http.ResponseWriter, r *http.Request) {
+	parameters := r.URL.Query()
+	allow := parameters.Get("allow-unavoidable") == "true"
+	if allow && len(parameters) > 1 || !allow && len(parameters) > 0 {
+		http.Error(w, "the only parameter is allow-unavoidable=true", http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), stopCheckTimeout)
+	defer cancel()
+	v, err := p.checkStop(ctx, allow)
+	if err == nil && !v.Safe {
+		err = errors.New(v.String())
+	}
+	respondToProbe(w, v.String(), err)
+}
+
+func (p *Port) checkStop(ctx context.Context, allowUnavoidable bool) (stopcheck.Verdict, error) {
+	select {
+	case p.checkingStop <- struct{}{}:
+		defer func() { <-p.checkingStop }()
+	case <-ctx.Done():
+		return stopcheck.Verdict{}, errors.New("too many checks are in progress")
+	}
+	n := p.slot.Node()
+	if err := n.Serving(); err != nil {
+		return stopcheck.Verdict{}, err
+	}
+	cluster := inspect.Cluster{Config: n.Settings, Image: n.Image, Controller: n.Channel(), Brokers: n.LocalClients()}
+	return stopcheck.Check(ctx, cluster, stopcheck.Query{Nodes: []int32{n.ID()}, AllowUnavoidable: allowUnavoidable})
+}
+
+// serveInSync responds 200 once the node serves and has rejoined its ISRs.
+func (p *Port) serveInSync(w http.ResponseWriter, _ *http.Request) {
+	n := p.slot.Node()
+	err := n.Serving()
+	if err == nil {
+		err = inspect.InSync(n.Image(), metadata.BrokerID(n.ID()))
+	}
+	respondToProbe(w, "in sync", err)
+}
+
+func respondToProbe(w http.ResponseWriter, success string, failure error) {
+	w.Header().Set("Cache-Control", "no-store")
+	if failure != nil {
+		http.Error(w, failure.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, success)
+}

@@ -1,0 +1,126 @@
+package stopcheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+)
+
+const minISRKey = "min.insync.replicas"
+
+// ReadPartitions is Cluster.Partitions for a client of any Kafka cluster. The user needs Describe
+// on the cluster, and Describe and DescribeConfigs on every topic of the nodes.
+func ReadPartitions(ctx context.Context, c *kgo.Client, nodes []int32) ([]Partition, error) {
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c)
+	if err != nil {
+		return nil, client.Failed("list the partitions", err, "")
+	}
+	var partitions []Partition
+	visible := map[string]bool{}
+	for _, t := range metadata.Topics {
+		topic := client.Text(t.Topic)
+		if err := client.Refused("describe topic "+topic, t.ErrorCode, nil); err != nil {
+			return nil, err
+		}
+		visible[topic] = true
+		for _, p := range t.Partitions {
+			if slices.ContainsFunc(p.Replicas, Query{Nodes: nodes}.stops) {
+				partitions = append(partitions, Partition{Topic: topic, Partition: p.Partition, Replicas: p.Replicas, ISR: p.ISR})
+			}
+		}
+	}
+	for _, b := range metadata.Brokers {
+		if !slices.Contains(nodes, b.NodeID) {
+			continue
+		}
+		if err := refuseHiddenTopics(ctx, c, b.NodeID, visible); err != nil {
+			return nil, err
+		}
+	}
+	return partitions, readMinISRs(ctx, c, partitions)
+}
+
+// refuseHiddenTopics keeps missing ACLs from turning into a yes. Metadata silently omits the topics
+// that the user may not describe, whereas DescribeLogDirs lists all of a broker's.
+func refuseHiddenTopics(ctx context.Context, c *kgo.Client, broker int32, visible map[string]bool) error {
+	attempt := fmt.Sprintf("list the replicas of broker %d", broker)
+	resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, c.Broker(int(broker)))
+	if err != nil {
+		return client.Failed(attempt, err, "")
+	}
+	if err := client.Refused(attempt, resp.ErrorCode, nil); err != nil {
+		return err
+	}
+	var unlisted []kmsg.MetadataRequestTopic
+	for _, dir := range resp.Dirs {
+		for _, t := range dir.Topics {
+			if !visible[t.Topic] {
+				unlisted = append(unlisted, kmsg.MetadataRequestTopic{Topic: new(t.Topic)})
+			}
+		}
+	}
+	if len(unlisted) == 0 {
+		return nil
+	}
+	// A topic may also be unlisted because it has just been created or deleted.
+	named, err := (&kmsg.MetadataRequest{Topics: unlisted}).RequestWith(ctx, c)
+	if err != nil {
+		return client.Failed(attempt, err, "")
+	}
+	for _, t := range named.Topics {
+		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			return client.Refused("describe topic "+client.Text(t.Topic), t.ErrorCode, nil)
+		}
+	}
+	return nil
+}
+
+// readMinISRs sets MinISR in partitions, in which those of one topic are adjacent.
+func readMinISRs(ctx context.Context, c *kgo.Client, partitions []Partition) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for i, p := range partitions {
+		if i == 0 || p.Topic != partitions[i-1].Topic {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.Topic, ConfigNames: []string{minISRKey},
+			})
+		}
+	}
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
+		return client.Failed("read "+minISRKey, err, "")
+	}
+	minimums := map[string]int{}
+	for _, r := range resp.Resources {
+		if r.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+			minimums[r.ResourceName] = 0 // deleted meanwhile
+			continue
+		}
+		if err := client.Refused("read "+minISRKey+" of topic "+r.ResourceName, r.ErrorCode, r.ErrorMessage); err != nil {
+			return err
+		}
+		for _, entry := range r.Configs {
+			if n, err := strconv.Atoi(client.Text(entry.Value)); err == nil && entry.Name == minISRKey {
+				minimums[r.ResourceName] = n
+			}
+		}
+	}
+	for i, p := range partitions {
+		minimum, reported := minimums[p.Topic]
+		if !reported {
+			return client.Failed("read "+minISRKey+" of topic "+p.Topic, errors.New("the broker did not report it"), "")
+		}
+		partitions[i].MinISR = minimum
+	}
+	return nil
+}
