@@ -46,7 +46,7 @@ func newClientCommands() []*cobra.Command {
 		cluster.NewCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),
-		doctor.NewCommand(),
+		doctor.NewCommand(programVersion()),
 		wait.NewCommand(),
 		connect.NewContextCommand(),
 	}

@@ -275,10 +275,11 @@ var edges = map[string][]string{
 		"broker/admin", "broker/config", "broker/internal/console", "broker/internal/console/demo",
 		"broker/internal/host", "broker/internal/node", "broker/internal/node/inspect",
 		"broker/internal/security/audit", "broker/internal/testctl", "broker/internal/web",
-		"broker/internal/web/guard", "broker/internal/web/route", "broker/server", "internal/acl",
-		"internal/client/schemas", "internal/client/stopcheck", "internal/tier/backup", "internal/zookeeper",
-		"replication/metadata", "storage/vfs",
+		"broker/internal/web/diagnostics", "broker/internal/web/guard", "broker/internal/web/route",
+		"broker/server", "internal/acl", "internal/client/schemas", "internal/client/stopcheck",
+		"internal/tier/backup", "internal/zookeeper", "replication/metadata", "storage/vfs",
 	},
+	"broker/internal/web/diagnostics": {"broker/config", "replication/metadata"},
 	"broker/internal/web/guard": {
 		"broker/config", "broker/internal/security/audit", "broker/internal/security/authn",
 		"broker/internal/security/authz", "broker/internal/web", "broker/internal/web/login", "internal/acl",
@@ -384,8 +385,9 @@ var edges = map[string][]string{
 		"cmd/sluice/internal/cli/output", "internal/strictjson", "internal/timespan",
 	},
 	"cmd/sluice/internal/cli/doctor": {
-		"cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output",
-		"internal/client/health", "internal/oauth",
+		"cmd/sluice/internal/cli/adminport", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
+		"cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters", "internal/client/health",
+		"internal/oauth",
 	},
 	"cmd/sluice/internal/cli/exit": {},
 	"cmd/sluice/internal/cli/group": {

@@ -11,6 +11,7 @@ import (
 
 	"sluice/broker/internal/node"
 	"sluice/broker/internal/testctl"
+	"sluice/broker/internal/web/diagnostics"
 	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
 )
@@ -36,6 +37,7 @@ func (p *Port) mountRoutes(g guard.Guard) {
 	// These two name partitions, as the metrics do.
 	p.server.Handle("GET /can-stop", http.HandlerFunc(p.serveCanStop))
 	p.server.Handle("GET /in-sync", http.HandlerFunc(p.serveInSync))
+	p.server.Handle(diagnostics.Pattern, g.Require(guard.Read, p.diagnostics()))
 	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
 	g.MountSessions(p.server.Handle)
 	p.newConsole().Mount(p.server.Handle)

@@ -10,5 +10,5 @@ import (
 )
 
 func NewCommand() *cobra.Command {
-	return doctor.NewCommand()
+	return doctor.NewCommand("devel")
 }

@@ -69,7 +69,7 @@ func (f *Flags) Open(cmd *cobra.Command) (*Client, error) {
 	}
 	var failures []error
 	for _, seed := range target.Seeds {
-		c, err := f.adminPortOf(cmd.Context(), target, seed)
+		c, err := f.Of(cmd.Context(), target, seed)
 		if err == nil {
 			return c, nil
 		}
@@ -101,7 +101,8 @@ func (f *Flags) checkDefaults(ctx context.Context, target connect.Target, admin 
 	return nil
 }
 
-func (f *Flags) adminPortOf(ctx context.Context, target connect.Target, seed string) (*Client, error) {
+// Of returns a client of the verified admin port of the broker at seed.
+func (f *Flags) Of(ctx context.Context, target connect.Target, seed string) (*Client, error) {
 	target.Seeds = []string{seed}
 	facts, err := describeSeed(ctx, target, f.Timeout)
 	if exit.Code(err) == exit.Unreachable {

@@ -26,9 +26,10 @@ const stepTimeout = 5 * time.Second
 // maxConcurrentProbes limits the concurrent probes.
 const maxConcurrentProbes = 16
 
-// NewCommand is `sluice doctor`.
-func NewCommand() *cobra.Command {
+// NewCommand is `sluice doctor`. A bundle records version as that of this program.
+func NewCommand(version string) *cobra.Command {
 	var f connect.Flags
+	bundle := bundler{version: version, flags: &f}
 	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "doctor [HOST:PORT]",
@@ -40,14 +41,22 @@ for each advertised address. It also checks replication configs against the brok
 unwritable partitions, and compares the controller's clock (the only one that the protocol exposes)
 with this machine's. It changes nothing.
 
-The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no broker was reached.`,
+The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no broker was reached.
+
+--bundle writes one archive for a bug report instead: this diagnosis, the quorum, and each node's
+version, configs, metadata summary, metrics, goroutines and profiles. It holds no secrets and no
+records. With ACLs it needs Alter and DescribeConfigs on the cluster. It exits 0 if it wrote the file.`,
 		Example: `  sluice doctor
   sluice doctor kafka.example.com:9093 --tls-ca ca.pem
-  sluice doctor localhost:9092 -o json`,
+  sluice doctor localhost:9092 -o json
+  sluice doctor --bundle report.tar.gz`,
 		Args: exit.Args(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				f.Bootstrap = args
+			}
+			if err := bundle.check(cmd); err != nil {
+				return err
 			}
 			target, err := f.Target()
 			if err != nil {
@@ -56,6 +65,9 @@ The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no
 			r, err := examine(cmd.Context(), target, min(f.Timeout, stepTimeout))
 			if err != nil {
 				return err
+			}
+			if bundle.path != "" {
+				return bundle.save(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), target, r)
 			}
 			if err := format.Print(cmd.OutOrStdout(), r, r.write); err != nil {
 				return err
@@ -66,6 +78,7 @@ The exit code is 0 if nothing is wrong, 1 if something needs fixing, and 3 if no
 			return nil
 		},
 	}
+	bundle.addFlags(cmd)
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
