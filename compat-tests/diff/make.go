@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"time"
@@ -75,25 +76,38 @@ const warmUps = 600
 // coordinatorLimit is how long a broker may take to make and load the topics of its coordinators, on a busy machine.
 const coordinatorLimit = 4 * time.Minute
 
-// coordinators are the two kinds, each with a question that it refuses with a code of its own once it has loaded.
+// warmUpTopic is the ID of a topic that does not exist.
+var warmUpTopic = [16]byte{15: 2}
+
+// coordinators are the three kinds, each with a question that it refuses with a code of its own once it has loaded.
+// A topic left for the scenarios to create would appear on one broker before the other.
 var coordinators = []struct {
 	name    string
-	kind    int8 // in FindCoordinator
+	kind    int8   // in FindCoordinator
+	suffix  string // of the key in FindCoordinator
 	ask     func(key string) kmsg.Request
 	refuses func(kmsg.Response) bool
 }{
-	{"group", 0, func(group string) kmsg.Request {
+	{"group", 0, "", func(group string) kmsg.Request {
 		beat := kmsg.NewPtrHeartbeatRequest()
 		beat.Group, beat.MemberID = group, "nobody"
 		beat.SetVersion(4)
 		return beat
 	}, func(r kmsg.Response) bool { resp, ok := r.(*kmsg.HeartbeatResponse); return ok && resp.ErrorCode == 25 }},
-	{"transaction", 1, func(id string) kmsg.Request {
+	{"transaction", 1, "", func(id string) kmsg.Request {
 		end := kmsg.NewPtrEndTxnRequest()
 		end.TransactionalID = id
 		end.SetVersion(3)
 		return end
 	}, func(r kmsg.Response) bool { resp, ok := r.(*kmsg.EndTxnResponse); return ok && resp.ErrorCode == 49 }},
+	{"share", 2, ":" + base64.RawURLEncoding.EncodeToString(warmUpTopic[:]) + ":0", func(group string) kmsg.Request {
+		return &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{
+			TopicID: warmUpTopic, Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{}},
+		}}}
+	}, func(r kmsg.Response) bool {
+		resp, ok := r.(*kmsg.ReadShareGroupStateSummaryResponse)
+		return ok && len(resp.Topics) == 1 && resp.Topics[0].Partitions[0].ErrorCode == 3
+	}},
 }
 
 // waitForCoordinators waits until a broker answers everything that is asked of coordinators: each partition of their topics has one that has loaded.
@@ -109,9 +123,10 @@ func waitForCoordinators(address string) error {
 		for n := 0; n < warmUps; {
 			key := fmt.Sprintf("d-warm-up-%d", n)
 			find := kmsg.NewPtrFindCoordinatorRequest()
-			find.CoordinatorKey, find.CoordinatorType = key, coordinator.kind
-			find.SetVersion(2)
-			if found, ok := ask(find).(*kmsg.FindCoordinatorResponse); ok && found.ErrorCode == 0 && coordinator.refuses(ask(coordinator.ask(key))) {
+			find.CoordinatorKeys, find.CoordinatorType = []string{key + coordinator.suffix}, coordinator.kind
+			find.SetVersion(6)
+			if found, ok := ask(find).(*kmsg.FindCoordinatorResponse); ok && len(found.Coordinators) == 1 && found.Coordinators[0].ErrorCode == 0 &&
+				coordinator.refuses(ask(coordinator.ask(key))) {
 				n++
 				continue
 			}
