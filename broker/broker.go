@@ -40,12 +40,14 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 // startAll runs the nodes of one cluster. log is for the events that concern them all.
 func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broker, error) {
 	var file *setup.File
+	var applied chan struct{}
 	if path := configs[0].Init; path != "" {
 		var err error
 		file, err = setup.Read(path)
 		if err != nil {
 			return nil, err
 		}
+		applied = make(chan struct{})
 	}
 	specs := make([]host.Spec, len(configs))
 	for i, c := range configs {
@@ -54,7 +56,7 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 			return nil, err
 		}
 		specs[i] = c.spec(static)
-		specs[i].Setup = file
+		specs[i].Setup, specs[i].SetupDone = file, applied
 	}
 	h := host.New(specs)
 	impl, err := testctl.Attach(h, log)

@@ -101,6 +101,8 @@ type Deps struct {
 	// ConsoleReport describes this broker to a console. If nil, the broker serves no console.
 	ConsoleReport func(query []byte) ([]byte, error)
 
+	// SetupDone is closed once the set-up file is applied. It is nil if there is none.
+	SetupDone <-chan struct{}
 	// Restore serves noderpc.Restore. May be nil.
 	Restore func(ctx context.Context, payload []byte) error
 

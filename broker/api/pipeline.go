@@ -9,6 +9,7 @@ import (
 // reply passes back up, whether the handler returns it or completes it later. A concern that
 // applies to all APIs belongs here, as one stage.
 var stages = []stage{
+	{origins: originNetwork, onRequest: awaitSetup},
 	{origins: originNetwork, onRequest: beginTrace, onReply: endTrace},
 	{origins: originNetwork, onReply: logRequest},
 	{origins: originNetwork, onReply: countResponse},

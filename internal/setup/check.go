@@ -35,6 +35,7 @@ func (c *checker) file(f *File) {
 	for i := range f.Queues {
 		c.queue(&f.Queues[i])
 	}
+	c.collisions(f)
 	levels := map[string]string{}
 	for i := range f.Schemas {
 		s := &f.Schemas[i]
@@ -73,11 +74,31 @@ func (c *checker) unique(p Place, kind, name string) {
 	c.declared[[2]string{kind, name}] = p
 }
 
+// collisions finds the new topics that Kafka would refuse, but only once the first of a pair exists.
+func (c *checker) collisions(f *File) {
+	names := map[string]string{} // by their form in metrics
+	add := func(p Place, name string) {
+		key := strings.ReplaceAll(name, ".", "_")
+		names[key] = cmp.Or(names[key], name)
+		if names[key] != name {
+			c.problems.add(p, `the topic %s collides with %s, because Kafka treats "." and "_" alike`, name, names[key])
+		}
+	}
+	for _, t := range f.Topics {
+		add(t.Place, t.Name)
+	}
+	for _, q := range f.Queues {
+		if q.Topic == "" {
+			add(q.Place, q.Name)
+		}
+	}
+}
+
 func (c *checker) queue(q *Queue) {
 	c.unique(q.Place, "queue", q.Name)
 	c.seeds(q.Name, &q.Seeds)
 	if topic, shared := c.declared[[2]string{"topic", q.Name}]; shared && q.Topic == "" {
-		c.problems.add(q.Place, `a queue makes its own topic, but line %d declares it too: remove that, or add "topic: %s" here`, topic.Line, q.Name)
+		c.problems.add(q.Place, `a queue makes its own topic, but line %d declares it too: move its configs to topic-configs here, or add "topic: %s"`, topic.Line, q.Name)
 	}
 	ownsTopic := q.Layout != Layout{} || len(q.TopicConfigs) > 0 || len(q.Loaded) > 0
 	c.forbid(q.Place, q.Topic != "" && ownsTopic, "a queue with a shared topic cannot set its partitions, replicas, configs or records: declare them under topics")

@@ -6,6 +6,7 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -44,11 +45,16 @@ type Place struct {
 
 // Wrap prefixes an error, which may be nil, with the place.
 func (p Place) Wrap(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.As(err, new(placedError)) {
+		return err
 	}
-	return fmt.Errorf("%s:%d: %w", p.Path, p.Line, err)
+	return placedError{fmt.Errorf("%s:%d: %w", p.Path, p.Line, err)}
 }
+
+// A placedError begins with its place. The innermost place is the most precise, so it gets no second.
+type placedError struct{ error }
+
+func (e placedError) Unwrap() error { return e.error }
 
 // Topic declares a topic.
 type Topic struct {
@@ -151,7 +157,7 @@ type Reference struct {
 	Place   `yaml:"-"`
 	Name    string `yaml:"name" required:"true" doc:"The full name of an Avro type, the path of a Protobuf import, or the target of a $ref."`
 	Subject string `yaml:"subject" required:"true" doc:"The subject that holds it."`
-	Version int32  `yaml:"version,omitempty" min:"1" doc:"Its version in the registry. By default it is the last one above in this file, or else the latest."`
+	Version int32  `yaml:"version,omitempty" min:"1" doc:"Which of the subject's entries above it is, from 1. If there are none, its version in the registry. By default, the last."`
 }
 
 // User declares a SCRAM user.

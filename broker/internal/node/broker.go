@@ -50,9 +50,7 @@ type role struct {
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
-	// holdingClients means that applyFirstSetup, not serveClients, starts to accept connections.
-	holdingClients bool
-	recording      recording
+	recording    recording
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -210,6 +208,7 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	started := n.clock.Elapsed()
 	deps.Uptime = func() time.Duration { return n.clock.Elapsed() - started }
 	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
+	deps.SetupDone = n.options.SetupDone
 	deps.SchemaValidator = n.schemas
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
@@ -231,10 +230,7 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	if err := n.clients.listen(); err != nil {
 		return err
 	}
-	n.holdingClients = n.mayHoldClients()
-	if !n.holdingClients {
-		n.clients.server.Serve()
-	}
+	n.clients.server.Serve()
 	n.shares.Go(n.shareOffsets.Queues.Sweep)
 	n.recordHistory(node)
 	if n.tiered != nil { // only now can it send requests to this broker

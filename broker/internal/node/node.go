@@ -70,7 +70,6 @@ type Node struct {
 
 	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
-	settingUp  atomic.Bool                     // set while Start applies Options.Setup
 	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
 
 	cancel         context.CancelFunc // stops the goroutines in running
@@ -109,13 +108,11 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if err := n.openUnlessFailed(ctx); err != nil {
 		return nil, errors.Join(err, n.close())
 	}
-	n.settingUp.Store(o.Setup != nil)
 	n.hasStarted.Store(true)
 	n.ready.Store(true) // the local clients of the next steps reach only a broker that is serving
 	if err := n.applyFirstSetup(ctx); err != nil {
 		return nil, errors.Join(err, n.StopServing(ctx, false), n.close())
 	}
-	n.settingUp.Store(false)
 	if n.sqs != nil {
 		n.sqs.Serve()
 	}

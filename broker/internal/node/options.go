@@ -32,8 +32,10 @@ type Options struct {
 	PublishedPort, ForwardedPort int
 	Log                          *zap.Logger
 	LogLevel                     *zap.AtomicLevel
-	// Setup is applied before the node reports that it is ready. It may be nil.
-	Setup *setup.File
+	// Setup, which may be nil, is applied during the start. The node then closes SetupDone, which the
+	// nodes of its process share: until then they are not ready, and keep clients waiting.
+	Setup     *setup.File
+	SetupDone chan struct{} // nil without a file
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.
 	ClusterSize int
 

@@ -19,7 +19,7 @@ func (n *Node) Ready() error {
 	if err := n.Serving(); err != nil || n.role == nil {
 		return err
 	}
-	if n.settingUp.Load() {
+	if n.settingUp() {
 		return errors.New("the broker is applying its set-up file")
 	}
 	for _, d := range n.replicas.Directories() {

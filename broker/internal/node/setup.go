@@ -31,12 +31,6 @@ const (
 	brokerGrace = 15 * time.Second
 )
 
-// mayHoldClients reports whether clients wait in the accept queue until the set-up file is applied, so
-// that not even one that ignores readiness can create a topic first. Other nodes could not wait there.
-func (n *Node) mayHoldClients() bool {
-	return n.options.Setup != nil && !kraft.HasPeers(n.static) && len(slices.Collect(n.controller.Image().Brokers())) == 1
-}
-
 // applyFirstSetup runs between the start of the services and the report of readiness.
 func (n *Node) applyFirstSetup(ctx context.Context) error {
 	if n.options.Setup == nil {
@@ -49,10 +43,18 @@ func (n *Node) applyFirstSetup(ctx context.Context) error {
 	if err := n.ApplySetup(ctx, n.options.Setup); err != nil {
 		return err
 	}
-	if n.holdingClients {
-		n.clients.server.Serve()
-	}
+	close(n.options.SetupDone)
 	return nil
+}
+
+// settingUp reports whether this node, or another in its process, has yet to apply the set-up file.
+func (n *Node) settingUp() bool {
+	select {
+	case <-n.options.SetupDone:
+		return false
+	default:
+		return n.options.SetupDone != nil
+	}
 }
 
 // awaitBrokers lets the nodes that start together all get a share of the new topics.

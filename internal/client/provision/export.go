@@ -18,7 +18,6 @@ import (
 	"sluice/internal/client/acls"
 	"sluice/internal/client/queue"
 	"sluice/internal/client/quotas"
-	"sluice/internal/client/schemas"
 	"sluice/internal/client/users"
 	"sluice/internal/queue/queuewire"
 	"sluice/internal/setup"
@@ -172,51 +171,5 @@ func (c Cluster) exportQuotas(ctx context.Context, f *setup.File) error {
 		}
 		f.Quotas = append(f.Quotas, q)
 	}
-	return err
-}
-
-// ExportSchemas returns the latest version of each subject, after the versions that it refers to.
-func (c Cluster) ExportSchemas(ctx context.Context) ([]setup.Schema, error) {
-	latest, err := c.Registry.LatestVersions(ctx)
-	e := schemaExport{registry: c.Registry, last: map[string]int{}}
-	for _, v := range latest {
-		if err == nil && v.Version > 0 { // else the user may not read it
-			err = e.add(ctx, v, 0)
-		}
-	}
-	return e.entries, err
-}
-
-type schemaExport struct {
-	registry *schemas.Client
-	entries  []setup.Schema
-	last     map[string]int // the version of each subject's last entry, which is what a reference means
-}
-
-func (e *schemaExport) add(ctx context.Context, v schemas.Version, depth int) error {
-	const maxDepth = 1000
-	if e.last[v.Subject] == v.Version {
-		return nil
-	}
-	if depth > maxDepth {
-		return errors.New("the references of subject " + v.Subject + " form a cycle")
-	}
-	entry := setup.Schema{Subject: v.Subject, Type: strings.ToLower(string(v.Type)), Text: setup.Document(v.Text)}
-	for _, r := range v.References {
-		imported, err := e.registry.Version(ctx, r.Subject, r.Version)
-		if err == nil {
-			err = e.add(ctx, imported, depth+1)
-		}
-		if err != nil {
-			return err
-		}
-		entry.References = append(entry.References, setup.Reference{Name: r.Name, Subject: r.Subject})
-	}
-	level, err := e.registry.Compatibility(ctx, v.Subject)
-	if !level.Inherited {
-		entry.Compatibility = level.Level
-	}
-	e.last[v.Subject] = v.Version
-	e.entries = append(e.entries, entry)
 	return err
 }

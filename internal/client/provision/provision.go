@@ -46,7 +46,7 @@ type Options struct {
 
 // Step is one change.
 type Step struct {
-	Action string `json:"action"` // create, update, register or seed
+	Action string `json:"action"` // create, update, register or seed; after Apply, also skip
 	Kind   string `json:"kind"`   // such as topic
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
@@ -86,6 +86,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	// last, because they could hold back the user who applies the file.
 	var work []func() error
 	work = planEach(ctx, p, work, f.Schemas, p.schema)
+	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
 	work = planEach(ctx, p, work, f.Topics, p.topic)
 	work = planEach(ctx, p, work, f.Queues, p.queue)
 	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
@@ -129,7 +130,10 @@ func (p *planner) note(place setup.Place, format string, args ...any) {
 // Apply runs the steps in order, and calls done after each.
 func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
 	for _, s := range p.Steps {
-		if err := s.run(ctx); err != nil {
+		switch err := s.run(ctx); {
+		case errors.Is(err, errOvertaken):
+			s.Action, s.Detail = "skip", err.Error()
+		case err != nil:
 			return s.place.Wrap(err)
 		}
 		done(s)

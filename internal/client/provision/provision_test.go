@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -219,6 +220,7 @@ func TestPlan_FindsMistakesBeforeAnyChange(t *testing.T) {
 			"topics: [{name: orders, configs: {retention.ms: 1h}}]":                                    "retention.ms",
 			"topics: [{name: a, records: [{partition: 1}]}]":                                           "has 1 partition",
 			"topics: [{name: a, values: [v], configs: {cleanup.policy: compact}}]":                     "needs a key",
+			"topics: [{name: a, values: [v], configs: {confluent.value.schema.validation: true}}]":     "must declare the subject a-value",
 			"queues: [{name: q, lock: 1ms}]":                                                           "lock.duration.ms",
 			"queues: [{name: q, dead-letter-topic: dlq.jobs}]":                                         "belongs to queue jobs",
 			"queues: [{name: q, topic-configs: {a: b}}]":                                               "Unknown topic config name: a",
@@ -230,7 +232,7 @@ func TestPlan_FindsMistakesBeforeAnyChange(t *testing.T) {
 			`schemas: [{subject: s, schema: '"A"', references: [{name: A, subject: a}]}]`:              "must be registered, or declared above",
 			`{schemas: [{subject: a-value, schema: '"int"'}], topics: [{name: a, values: [1, text]}]}`: "does not match the schema of a-value",
 		} {
-			if _, err := w.plan(file); err == nil || !strings.HasPrefix(err.Error(), "f:1: ") || !strings.Contains(err.Error(), want) {
+			if _, err := w.plan(file); err == nil || strings.LastIndex(err.Error(), "f:1: ") != 0 || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %s", file, err, want)
 			}
 		}
@@ -309,6 +311,86 @@ func TestInit_IsAppliedAgainAfterAReset(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A client that ignores readiness sees a node's port open before the file is applied.
+func TestInit_KeepsEarlyClientsWaiting(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			c := configOf(new(memnet.Network), filepath.Join(t.TempDir(), "setup.yaml"))
+			c.Users = nil
+			c.Listen = "localhost:9092"
+			if err := os.WriteFile(c.Init, []byte("topics: [{name: orders, values: [seed]}]"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			early, err := kgo.NewClient(kgo.SeedBrokers(fmt.Sprint("localhost:", 9091+nodes)), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+				for { // until the port opens
+					conn, err := c.Network.DialContext(ctx, network, address)
+					if err == nil || clock.Sleep(ctx, clock.System(), time.Millisecond) != nil {
+						return conn, err
+					}
+				}
+			}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer early.Close()
+			sawTopic := make(chan bool, 1)
+			go func() {
+				response, err := new(kmsg.MetadataRequest).RequestWith(t.Context(), early)
+				sawTopic <- err == nil && len(response.Topics) > 0
+			}()
+			cluster, err := broker.StartCluster(t.Context(), c, nodes)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !<-sawTopic {
+				t.Errorf("with %d nodes, a client was served before the file was applied", nodes)
+			}
+			if err := cluster.Stop(context.Background()); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+func TestSeeds_AreSkippedIfAClientWritesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, 1, "")
+		w.apply("topics: [{name: a}]")
+		plan, err := w.plan("topics: [{name: a, values: [seed]}]")
+		w.must(err)
+		w.must(w.Kafka.ProduceSync(t.Context(), &kgo.Record{Topic: "a"}).FirstErr())
+		var done []string
+		w.must(plan.Apply(t.Context(), func(s provision.Step) { done = append(done, s.String()) }))
+		w.equal(strings.Join(done, "\n"), "skip topic a: another writer has put records there first")
+	})
+}
+
+func TestExport_KeepsTheOrderOfVersions(t *testing.T) {
+	const first = `{subject: cur, schema: {type: enum, name: Cur, symbols: [CHF]}}`
+	const file = `schemas:
+  - ` + first + `
+  - {subject: cur, schema: {type: enum, name: Cur, symbols: [CHF, EUR]}}
+  - {subject: cur, schema: {type: enum, name: Cur, symbols: [CHF, EUR, JPY]}}
+  - {subject: cur, schema: {type: enum, name: Cur, symbols: [CHF, EUR, JPY, USD]}}
+  - {subject: price, schema: [Cur], references: [{name: Cur, subject: cur, version: 2}]}`
+	synctest.Test(t, func(t *testing.T) {
+		source, target := start(t, 1, ""), start(t, 1, "")
+		source.apply(file)
+		exported := source.export()
+		source.equal(source.apply(exported), "")
+		target.apply(exported)
+		target.equal(target.export(), exported)
+		versions, err := target.Registry.Versions(t.Context(), "cur")
+		target.must(err)
+		price, err := target.Registry.Version(t.Context(), "price", schemas.Latest)
+		target.must(err)
+		if len(versions) != 3 || !strings.Contains(versions[2].Text, "USD") || price.References[0].Version != 1 {
+			t.Errorf("the copy has %+v and %+v", versions, price)
+		}
+		source.equal(source.apply("schemas: ["+first+"]"), "f:1: this schema is version 1 of subject cur, and version 4 stays the latest")
+	})
 }
 
 func TestInit_AMistakeStopsTheStart(t *testing.T) {

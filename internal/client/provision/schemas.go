@@ -19,6 +19,7 @@ var ErrNoRegistry = errors.New("schemas need a schema registry")
 
 // A version is a schema that the file declares or refers to.
 type version struct {
+	place  setup.Place // of its entry, if it has one
 	source schema.Source
 	parsed schema.Schema // nil if the file only refers to it
 	// registered has a Version of 0 until the plan has found the schema or its step has registered it.
@@ -30,7 +31,7 @@ func (p *planner) schema(ctx context.Context, s setup.Schema) error {
 	if p.Registry == nil {
 		return ErrNoRegistry
 	}
-	v := &version{source: schema.Source{Type: s.Loaded.Type, Text: s.Loaded.Text}, level: s.Compatibility}
+	v := &version{place: s.Place, source: schema.Source{Type: s.Loaded.Type, Text: s.Loaded.Text}, level: s.Compatibility}
 	imported, err := p.resolveImports(ctx, s, &v.source)
 	if err != nil {
 		return err
@@ -74,17 +75,9 @@ func (p *planner) schema(ctx context.Context, s setup.Schema) error {
 // resolveImports adds the texts that a schema refers to, directly or not, to its source.
 func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *schema.Source) (imported []*version, _ error) {
 	for _, r := range s.References {
-		v := p.latest(r.Subject)
-		if v == nil || r.Version > 0 {
-			v = &version{}
-			var err error
-			v.registered, err = p.Registry.Version(ctx, r.Subject, cmp.Or(int(r.Version), schemas.Latest))
-			if err == nil {
-				v.source, err = p.Registry.Source(ctx, v.registered)
-			}
-			if err != nil {
-				return nil, fmt.Errorf("the reference %s must be registered, or declared above without a version: %w", r.Name, err)
-			}
+		v, err := p.referent(ctx, r)
+		if err != nil {
+			return nil, err
 		}
 		for _, i := range append(slices.Clip(v.source.Imports), schema.Import{Name: r.Name, Text: v.source.Text}) {
 			if !slices.ContainsFunc(source.Imports, func(known schema.Import) bool { return known.Name == i.Name }) {
@@ -94,6 +87,42 @@ func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *sc
 		imported = append(imported, v)
 	}
 	return imported, nil
+}
+
+// referent finds the schema of a reference among the entries above or, if the subject has none, in the
+// registry.
+func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, error) {
+	if declared := p.subjects[r.Subject]; len(declared) > 0 {
+		position := cmp.Or(int(r.Version), len(declared))
+		if position > len(declared) {
+			return nil, fmt.Errorf("the reference %s names version %d, but the file declares only %s of subject %s above",
+				r.Name, position, count(len(declared), "version"), r.Subject)
+		}
+		return declared[position-1], nil
+	}
+	v := &version{}
+	var err error
+	v.registered, err = p.Registry.Version(ctx, r.Subject, cmp.Or(int(r.Version), schemas.Latest))
+	if err == nil {
+		v.source, err = p.Registry.Source(ctx, v.registered)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the reference %s must be registered, or declared above: %w", r.Name, err)
+	}
+	return v, nil
+}
+
+// noteOutdated warns if a subject's last entry is registered, but not as its latest version.
+func (p *planner) noteOutdated(ctx context.Context, s setup.Schema) error {
+	v := p.latest(s.Subject)
+	if v.place != s.Place || v.registered.Version == 0 {
+		return nil
+	}
+	latest, err := p.Registry.Version(ctx, s.Subject, schemas.Latest)
+	if err == nil && latest.Version > v.registered.Version {
+		p.note(s.Place, "this schema is version %d of subject %s, and version %d stays the latest", v.registered.Version, s.Subject, latest.Version)
+	}
+	return err
 }
 
 // latest returns the last schema that the file has declared for a subject, or nil.

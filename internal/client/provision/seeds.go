@@ -33,6 +33,9 @@ import (
 // recognize each other's batches.
 const seedBatchBytes = 64 << 10
 
+// errOvertaken ends a seeding whose topic was empty in the plan, and is so no longer.
+var errOvertaken = errors.New("another writer has put records there first")
+
 // A seeding writes the first records of one topic.
 type seeding struct {
 	*planner
@@ -58,6 +61,12 @@ func (p payload) bytes() []byte {
 		return p.data
 	}
 	return append(wire.Ref{ID: p.schema.registered.ID}.Append(nil), p.data...)
+}
+
+// lacksSchema reports whether a topic that validates the payload would refuse it.
+func (p payload) lacksSchema() bool {
+	_, _, unframed := wire.Split(p.data, nil)
+	return p.schema == nil && p.data != nil && unframed != nil
 }
 
 func (p *planner) queueSeeds(ctx context.Context, q setup.Queue) error {
@@ -133,9 +142,17 @@ func (s *seeding) check(t setup.Topic, partitions int32) error {
 			return r.Wrap(fmt.Errorf("the record names partition %d, but topic %s has %s", r.Partition, t.Name, count(int(partitions), "partition")))
 		case compacted && r.Key == nil:
 			return r.Wrap(fmt.Errorf("the record needs a key, because topic %s is compacted", t.Name))
+		case validates(t, "key") && r.key.lacksSchema():
+			return r.Wrap(fmt.Errorf("topic %s validates keys, so the file must declare the subject %s", t.Name, schemas.Key.Subject(t.Name)))
+		case validates(t, "value") && r.value.lacksSchema():
+			return r.Wrap(fmt.Errorf("topic %s validates values, so the file must declare the subject %s", t.Name, schemas.Value.Subject(t.Name)))
 		}
 	}
 	return nil
+}
+
+func validates(t setup.Topic, part string) bool {
+	return strings.EqualFold(t.Configs["confluent."+part+".schema.validation"], "true")
 }
 
 // producer returns an ID far above those that a cluster allocates.
@@ -186,7 +203,7 @@ func (s *seeding) run(ctx context.Context) error {
 		return err
 	})
 	if !wanted {
-		return err
+		return cmp.Or(err, errOvertaken)
 	}
 	for partition, records := range s.byPartition(len(t.Partitions)) {
 		for sequence := int(written[int32(partition)]); sequence < len(records); {
