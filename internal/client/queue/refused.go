@@ -25,6 +25,8 @@ func isRefusal(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidRecord)
 }
 
+var errBlocked = errors.New("`sluice queue purge --letter` deletes such a letter, so that the later ones can move")
+
 // compressor uses a fast codec, or a strong one while strongly is set.
 type compressor struct {
 	fast, strong kgo.Compressor
@@ -58,7 +60,7 @@ func (r *redrive) retryAlone(ctx context.Context) error {
 	// duplicate it. It is not part of a transaction, whose marker would count as a dead letter.
 	letter := r.lastLetter
 	if err := r.requeue(ctx, letter); err != nil {
-		return errors.Join(fmt.Errorf("the dead letter at offset %d: %w", letter.Offset, cause), err)
+		return errors.Join(fmt.Errorf("the dead letter at offset %d: %w", letter.Offset, cause), err, errBlocked)
 	}
 	r.records = nil
 	r.refused++

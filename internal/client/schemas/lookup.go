@@ -1,6 +1,9 @@
 package schemas
 
-import "context"
+import (
+	"context"
+	"net/http"
+)
 
 // LookUp returns the version under which a subject holds a schema.
 func (c *Client) LookUp(ctx context.Context, subject string, d Definition) (Version, error) {
@@ -10,4 +13,13 @@ func (c *Client) LookUp(ctx context.Context, subject string, d Definition) (Vers
 	}
 	found, err := c.api.LookupSchema(ctx, subject, request)
 	return versionOf(found), failed(err, "look up the schema under %s", subject)
+}
+
+// ClusterID returns the ID of the Kafka cluster that holds the registry's schemas.
+func (c *Client) ClusterID(ctx context.Context) (string, error) {
+	var described struct {
+		Scope struct{ Clusters map[string]string }
+	}
+	err := c.api.Do(ctx, http.MethodGet, "/v1/metadata/id", nil, &described)
+	return described.Scope.Clusters["kafka-cluster"], failed(err, "identify the registry")
 }

@@ -83,7 +83,7 @@ func NewApplyCommand() *cobra.Command {
 The command deletes nothing, writes a topic's first records only once, and changes nothing if the
 file has a mistake. It works with any Kafka cluster, except that queues need Sluice.
 "sluice docs setup" prints the file's JSON Schema.`,
-		Example: "  sluice apply setup.yaml --dry-run\n  sluice export -b old:9092 | sluice apply - -b new:9092",
+		Example: "  sluice apply setup.yaml --dry-run\n  sluice export --context old | sluice apply - --context new",
 		Args:    exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := read(cmd, args[0])
@@ -163,7 +163,10 @@ Each user gets the name of a variable in place of its password. Internal topics 
 					return err
 				}
 				file.Schemas, err = t.ExportSchemas(cmd.Context())
-				if errors.As(err, new(*url.Error)) && !cmd.Flag("schema-registry").Changed { // most clusters have none
+				switch {
+				case errors.Is(err, schema.ErrOtherCluster):
+					omitted, err = append(omitted, schema.ErrOtherCluster), nil
+				case errors.As(err, new(*url.Error)) && !cmd.Flag("schema-registry").Changed: // most clusters have none
 					omitted, err = append(omitted, errors.New("no schema registry responds; --schema-registry names one")), nil
 				}
 				if err != nil {

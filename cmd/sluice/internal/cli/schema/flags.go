@@ -77,6 +77,12 @@ func (f *Flags) target(cluster *connect.Flags) (registry connect.Registry, sourc
 	return registry, source, nil
 }
 
+// namesCluster reports whether the user has chosen brokers, directly or by a context.
+func namesCluster(cluster *connect.Flags) bool {
+	contexts, _ := connect.ReadContexts() // the command's own connection reports a bad file
+	return len(cluster.Bootstrap) > 0 || cluster.Context+contexts.Current+os.Getenv("SLUICE_BOOTSTRAP")+os.Getenv("SLUICE_CONTEXT") != ""
+}
+
 // savedRegistry returns the registry of the named context or, unless the user has chosen other
 // brokers, of the current one.
 func savedRegistry(name string, cluster *connect.Flags) (connect.Registry, error) {
@@ -144,7 +150,12 @@ func (f *Flags) Open(cluster *connect.Flags) (*Registry, error) {
 		security.PasswordFile = ""
 	}
 	sender := &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}}
-	client, err := schemas.New(schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize})
+	options := schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize}
+	client, err := schemas.New(options)
+	if err == nil && source == connect.DefaultSource && namesCluster(cluster) {
+		options.Authorize = checkPairing(client, cluster, security.Authorize)
+		client, err = schemas.New(options)
+	}
 	if err != nil {
 		return nil, exit.Usagef("the schema registry from %s: %w", source, err)
 	}
@@ -162,6 +173,8 @@ func (r *Registry) Explain(err error) error {
 	failure, isRequest := errors.AsType[*schemas.Error](err)
 	unsent, isUnsent := errors.AsType[*url.Error](err)
 	switch {
+	case errors.Is(err, ErrOtherCluster):
+		text = ErrOtherCluster.Error()
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		text = fmt.Sprintf("cannot trust the schema registry at %s: %v; --schema-registry-ca names its authority", r.place, unsent.Err)
 	case isUnsent:

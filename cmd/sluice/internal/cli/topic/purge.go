@@ -38,7 +38,8 @@ func newPurgeCommand() *cobra.Command {
 		Use:   "purge TOPIC[:PARTITION,...]...",
 		Short: "Delete the records of topics, and keep the topics",
 		Long: `Delete records by advancing each partition's start offset. Configs, ACLs and committed offsets remain,
-and new records continue the offsets. This cannot be undone and does not ask for confirmation.
+and new records continue the offsets. This cannot be undone and does not ask for confirmation. A position
+beyond the end stands for the end. A topic that is only compacted refuses, which --dry-run does not foresee.
 
 POSITION is:
 ` + connect.PositionHelp,
@@ -51,6 +52,9 @@ POSITION is:
 			position, positionErr := connect.ParsePosition(before, time.Now())
 			if err := errors.Join(selectionErr, positionErr); err != nil {
 				return err
+			}
+			if _, named := selection["_schemas"]; named {
+				return errors.New("_schemas holds the schema registry, and records could not be read without it: use `sluice schema delete`")
 			}
 			c, ctx, done, err := connect.ForCommand(cmd, &f)
 			if err != nil {

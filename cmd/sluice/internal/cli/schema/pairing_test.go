@@ -1,0 +1,35 @@
+package schema
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"sluice/broker"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/schemas"
+)
+
+func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {
+	t.Setenv("SLUICE_CONTEXTS", "")
+	var brokers [2]*broker.Broker
+	for i := range brokers {
+		b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", SchemaRegistry: "127.0.0.1:0"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = b.Stop(context.Background()) })
+		brokers[i] = b
+	}
+	for i, want := range []error{nil, ErrOtherCluster} {
+		options := schemas.Options{URL: brokers[0].SchemaRegistryURL()}
+		probe, _ := schemas.New(options)
+		options.Authorize = checkPairing(probe, &connect.Flags{Bootstrap: []string{brokers[i].Address()}, Timeout: time.Minute}, func(*http.Request) error { return nil })
+		client, _ := schemas.New(options)
+		if _, err := client.Subjects(t.Context()); !errors.Is(err, want) {
+			t.Errorf("broker %d: got %v, want %v", i, err, want)
+		}
+	}
+}
