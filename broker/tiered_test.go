@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/broker/config"
 	"sluice/internal/client/health"
 )
 
@@ -462,6 +463,26 @@ func TestTiered_TheScrubberRepairsFromTheBucket(t *testing.T) {
 			return slices.Equal(now, content)
 		})
 		l.wantValues(0)
+	})
+}
+
+func TestTiered_HealthChecksNameATopicThatCanBeRestored(t *testing.T) {
+	dir := t.TempDir()
+	inTierLab(t, 1, func(c *broker.Config) { c.Ephemeral, c.DataDir = false, dir }, "", func(l *tierLab) {
+		restorable := func() string {
+			l.idle()
+			b, err := health.ReadBroker(l.ctx, l.cl.Broker(1), 1, health.Reading{Configs: true})
+			l.ok(err)
+			return b.Configs[config.TieredRestorableKey]
+		}
+		l.write(30)
+		l.awaitOffloaded()
+		l.want("the topics before the loss", restorable(), "")
+		l.ok(errors.Join(l.StopNode(l.ctx, 1), os.RemoveAll(filepath.Join(dir, "t-0")), l.StartNode(l.ctx, 1)))
+		l.idle()
+		_, err := l.adm.ElectLeaders(l.ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
+		l.ok(err)
+		l.want("the topics after it", restorable(), "t")
 	})
 }
 

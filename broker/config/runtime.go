@@ -3,6 +3,7 @@ package config
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and
@@ -16,6 +17,9 @@ const (
 	TieredLagBytesKey = "sluice.tiered.lag.bytes"
 	// TieredStalledMsKey is the longest time for which one of its uploads has been due without success.
 	TieredStalledMsKey = "sluice.tiered.stalled.ms"
+	// TieredRestorableKey lists, with commas, the topics of which this broker leads a partition without
+	// records, although the store has some.
+	TieredRestorableKey = "sluice.tiered.restorable.topics"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -27,7 +31,13 @@ type Runtime struct {
 	MemoryBytes  int64 // available to this node; 0 if unknown
 	InstanceID   string
 	AdminAddress func() string
-	TieredLag    func() (bytes, stalledMs int64)
+	Tiered       func() TieredFacts
+}
+
+// TieredFacts holds the values of TieredLagBytesKey, TieredStalledMsKey and TieredRestorableKey.
+type TieredFacts struct {
+	LagBytes, StalledMs int64
+	Restorable          []string
 }
 
 // WithRuntime returns a snapshot that, like those derived from it, takes r into account.
@@ -86,13 +96,14 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)
 	}
-	if r.TieredLag != nil && slices.Contains(wanted, TieredLagBytesKey) {
-		bytes, _ := r.TieredLag()
-		add(TieredLagBytesKey, strconv.FormatInt(bytes, 10))
+	if r.Tiered != nil && slices.Contains(wanted, TieredLagBytesKey) {
+		add(TieredLagBytesKey, strconv.FormatInt(r.Tiered().LagBytes, 10))
 	}
-	if r.TieredLag != nil && slices.Contains(wanted, TieredStalledMsKey) {
-		_, stalledMs := r.TieredLag()
-		add(TieredStalledMsKey, strconv.FormatInt(stalledMs, 10))
+	if r.Tiered != nil && slices.Contains(wanted, TieredStalledMsKey) {
+		add(TieredStalledMsKey, strconv.FormatInt(r.Tiered().StalledMs, 10))
+	}
+	if r.Tiered != nil && slices.Contains(wanted, TieredRestorableKey) {
+		add(TieredRestorableKey, strings.Join(r.Tiered().Restorable, ","))
 	}
 	return entries
 }

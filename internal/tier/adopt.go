@@ -15,6 +15,9 @@ const adoptedPerBatch = 200
 // restore, which has found them in the store. The partition must be in this broker's metadata, or the
 // copies would be deleted as orphans. Retry it after an error.
 func (s *Service) Adopt(ctx context.Context, segments []*catalog.Segment) error {
+	if len(segments) == 0 {
+		return nil
+	}
 	key := segments[0].Key
 	image := s.o.Image()
 	r, err := s.journal.routeOf(image, key)

@@ -23,6 +23,9 @@ type Status struct {
 	WaitedMs int64
 	// StalledMs is how long an upload has been due without one succeeding.
 	StalledMs int64
+	// Restorable means that the log has no local record, and that the store has copies beyond its end:
+	// every replica has lost its files, and nothing has been written since.
+	Restorable bool
 	// Err is why the last upload or deletion failed, or why none can start; nil if all is well.
 	Err error
 }
@@ -90,6 +93,7 @@ func (p *tracked) recordLocked(v *situation, due bool) {
 		if c.State == catalog.Copied {
 			p.status.RemoteSegments++
 			p.status.RemoteBytes += int64(c.Bytes)
+			p.status.Restorable = p.status.Restorable || c.EndOffset > v.LogEndOffset && v.LocalLogStartOffset == v.LogEndOffset
 		}
 	}
 	for _, part := range v.Parts {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -67,7 +68,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 	spec.AdminAddress = s.AdminAddress
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
-		TieredLag: s.tieredLag,
+		Tiered: s.tieredFacts,
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -85,17 +86,21 @@ func (s *Slot) SetAdmin(a Admin) { s.admin = a }
 // AdminAddress returns the HOST:PORT of the admin port, or "" if it is off.
 func (s *Slot) AdminAddress() string { return s.admin.Address() }
 
-// tieredLag sums up the uploads that the node has yet to make.
-func (s *Slot) tieredLag() (bytes, stalledMs int64) {
+// tieredFacts sums up the tiered partitions that the node leads.
+func (s *Slot) tieredFacts() (facts config.TieredFacts) {
 	n := s.started.Load()
 	if n == nil || n.Tiered() == nil {
-		return 0, 0
+		return facts
 	}
 	for _, p := range n.Tiered().Partitions() {
-		bytes += p.LagBytes
-		stalledMs = max(stalledMs, p.StalledMs)
+		facts.LagBytes += p.LagBytes
+		facts.StalledMs = max(facts.StalledMs, p.StalledMs)
+		if p.Restorable {
+			facts.Restorable = append(facts.Restorable, p.Topic)
+		}
 	}
-	return bytes, stalledMs
+	facts.Restorable = slices.Compact(facts.Restorable) // the partitions are ordered by topic
+	return facts
 }
 
 // ID is the node's id in the cluster.

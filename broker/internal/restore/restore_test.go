@@ -246,7 +246,7 @@ quotas: [{user: alice, consumer_byte_rate: 1000000}]`)
 		report := w.restore()
 		w.equal(report.Losses, fmt.Sprint(preview.Losses))
 		w.equal(report.Losses, "[the records of the topics that were not tiered: dlq.jobs, plain "+
-			"group billing was ahead of the restored records in 1 partitions, and continues at their end]")
+			"group billing was ahead of the restored records of plain-0, and continues at their end]")
 		w.equal(report.Failures, "[]")
 		w.equal(w.export(), before)
 		w.equal(w.committed("orders", 0), "[0=a 1=b 2=c]")
@@ -328,9 +328,28 @@ func TestTransactions_WithoutAMarkerAreAborted(t *testing.T) {
 		w.loseDisks(3)
 		w.must(os.Remove(manifests[len(manifests)-1]))
 
-		w.contains(w.restore().Losses, "t-0: 1 transactions end after the last uploaded record")
+		w.contains(w.restore().Losses, "t-0: transactions that end after the last uploaded record")
 		w.produce("t", 0, "after")
 		w.equal(w.committed("t", 0), "[0=kept 6=after]")
+	})
+}
+
+func TestDeletedRecords_StayDeleted(t *testing.T) {
+	run(t, 3, func(w *world) {
+		w.apply("topics: [{name: t, partitions: 2, values: [a, b, c, d, e, f], configs: {" + tiered + "}}]")
+		w.settle()
+		var starts kadm.Offsets
+		starts.AddOffset("t", 0, 3, -1)
+		starts.AddOffset("t", 1, 2, -1)
+		w.must(w.admin.DeleteRecords(w.Context(), starts))
+		w.settle()
+		w.loseDisks(3)
+		for range 2 {
+			report := w.restore()
+			w.equal(fmt.Sprint(report.Failures, report.Topics[0].Ends), "[] [3 3]")
+		}
+		w.produce("t", 0, "next")
+		w.equal(append(w.committed("t", 0), w.committed("t", 1)...), "[3=next 2=f]")
 	})
 }
 

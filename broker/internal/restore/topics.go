@@ -53,6 +53,7 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable) error {
 	partitions := slices.Sorted(maps.Keys(t.Heads))
 	create := topicCall{Topic: t.Topic, Offline: partitions}
 	create.LeaderEpoch += epochMargin
+	create.StartOffsets = nil
 	create.Configs = maps.Clone(t.Configs)
 	maps.DeleteFunc(create.Configs, func(key, _ string) bool { return slices.Contains(deferredKeys, key) })
 	err := retry(ctx, func(ctx context.Context) error {
@@ -95,6 +96,8 @@ func (r *run) partition(ctx context.Context, h *backup.Head) error {
 	switch {
 	case err != nil:
 		return err
+	case end >= h.EndOffset && len(h.Segments) == 0: // there is no history to compare
+		return nil
 	case end >= h.EndOffset:
 		return r.confirm(ctx, h, p, end)
 	}

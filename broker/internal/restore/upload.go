@@ -104,8 +104,14 @@ func (s *Service) upload(ctx context.Context) error {
 	nowMs := s.Clock.NowMs()
 	image := s.Image()
 	own, state := generation(image), stateOf(image)
-	var err error
-	state.Groups, err = s.readGroups(ctx)
+	kafka, err := s.Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	admin := kadm.NewClient(kafka)
+	addStartOffsets(ctx, admin, state.Topics)
+	state.Groups, err = readGroups(ctx, admin)
 	if err != nil {
 		return fmt.Errorf("read the offsets of groups: %w", err)
 	}
@@ -168,13 +174,29 @@ func stateOf(image *metadata.Image) backup.State {
 	return state
 }
 
-func (s *Service) readGroups(ctx context.Context) (groups []backup.Group, _ error) {
-	kafka, err := s.Client(ctx)
-	if err != nil {
-		return nil, err
+// addStartOffsets skips a partition that does not respond: a restore then only brings back more of it.
+func addStartOffsets(ctx context.Context, admin *kadm.Client, topics []backup.Topic) {
+	tiered := map[string]*backup.Topic{}
+	for i, t := range topics {
+		if t.Tiered() {
+			tiered[t.Name] = &topics[i]
+			topics[i].StartOffsets = map[int32]int64{}
+		}
 	}
-	defer kafka.Close()
-	admin := kadm.NewClient(kafka)
+	if len(tiered) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
+	starts, _ := admin.ListStartOffsets(ctx, slices.Collect(maps.Keys(tiered))...)
+	starts.Each(func(o kadm.ListedOffset) {
+		if t := tiered[o.Topic]; t != nil && o.Err == nil && o.Offset > 0 {
+			t.StartOffsets[o.Partition] = o.Offset
+		}
+	})
+}
+
+func readGroups(ctx context.Context, admin *kadm.Client) (groups []backup.Group, _ error) {
 	listed, err := admin.ListGroups(ctx)
 	if err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ func checks() []check {
 	return []check{
 		{run: checkNodes},
 		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
+		{configs: []string{tieredRestorable}, run: checkRestorable},
 		{run: checkDirectories},
 		{configs: []string{zookeeper.BrokersConfig}, run: checkZooKeeper},
 		{configs: []string{capConfig}, run: checkCap},

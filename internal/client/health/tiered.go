@@ -2,18 +2,34 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
 // The facts about its uploads that a broker reports as configs.
 const (
-	tieredLagBytes  = "sluice.tiered.lag.bytes"
-	tieredStalledMs = "sluice.tiered.stalled.ms"
+	tieredLagBytes   = "sluice.tiered.lag.bytes"
+	tieredStalledMs  = "sluice.tiered.stalled.ms"
+	tieredRestorable = "sluice.tiered.restorable.topics"
 )
 
 // maxStall leaves time for a large segment on a slow link. The example alert has the same limit.
 const maxStall = 10 * time.Minute
+
+// checkRestorable finds the topics that have lost every replica of a partition, but not its remote records.
+func checkRestorable(c Cluster, f *findings) {
+	var topics []string
+	for _, b := range c.Brokers {
+		topics = append(topics, strings.FieldsFunc(b.Configs[tieredRestorable], func(r rune) bool { return r == ',' })...)
+	}
+	slices.Sort(topics)
+	for _, topic := range slices.Compact(topics) {
+		f.add(Error, "records-restorable", fmt.Sprintf("a partition of topic %s has lost its records, and tiered storage still has some", topic),
+			fmt.Sprintf("stop the topic's producers, since a write ends the chance, and run `sluice restore %s`", topic))
+	}
+}
 
 // checkUploads finds brokers whose disks fill up because they cannot upload to tiered storage.
 func checkUploads(c Cluster, f *findings) {

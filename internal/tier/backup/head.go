@@ -25,7 +25,7 @@ type Head struct {
 	// Head has an EndOffset of 0 if no segment is usable. Its producers are only those of Open: a new
 	// cluster's producers may have got the IDs of the others, and would be taken for their retries.
 	partlog.Head
-	Segments []*catalog.Segment // oldest first, including those of a history that an election replaced
+	Segments []*catalog.Segment // oldest first, including those of a history that an election replaced; none if the log is empty
 	// Open lists the transactions whose markers were not uploaded.
 	Open              []producer.State
 	HighestProducerID record.ProducerID
@@ -87,7 +87,7 @@ func (h *Head) measure() error {
 	lineage := catalog.Lineage{History: h.Epochs, LogEndOffset: h.EndOffset}
 	copies.Publish(func(_ catalog.Key, p *catalog.Partition) { lineage.Remote = p })
 	h.StartOffset, h.OldestMs = h.EndOffset, math.MaxInt64
-	for span := range lineage.Spans(0, h.EndOffset) {
+	for span := range lineage.Spans(h.Topic.StartOffsets[h.Index], h.EndOffset) {
 		switch {
 		case span.Segment != nil && h.StartOffset == h.EndOffset:
 			h.StartOffset = span.From
@@ -105,7 +105,7 @@ func (h *Head) measure() error {
 		}
 	}
 	if len(h.Open) > 0 {
-		h.lose("%d transactions end after the last uploaded record, and count as aborted although they may have been committed", len(h.Open))
+		h.lose("transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", len(h.Open))
 	}
 	return nil
 }

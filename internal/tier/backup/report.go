@@ -48,6 +48,7 @@ type TopicReport struct {
 	Partitions int32     `json:"partitions"`
 	Tiered     bool      `json:"tiered"`
 	Offsets    int64     `json:"offsets" doc:"The offsets that are brought back, over all partitions."`
+	Ends       []int64   `json:"endOffsets" doc:"Where each partition continues."`
 	Bytes      int64     `json:"bytes"`
 	Newest     time.Time `json:"newest,omitzero" doc:"The timestamp of the newest record. Those after it had not been uploaded."`
 }
@@ -67,8 +68,8 @@ func (s *Survey) Report(nowMs int64) *Report {
 	}
 	for _, g := range s.Groups() {
 		r.Groups++
-		if g.Lowered > 0 {
-			r.Losses = append(r.Losses, fmt.Sprintf("group %s was ahead of the restored records in %d partitions, and continues at their end", g.Name, g.Lowered))
+		if len(g.Lowered) > 0 {
+			r.Losses = append(r.Losses, fmt.Sprintf("group %s was ahead of the restored records of %s, and continues at their end", g.Name, strings.Join(g.Lowered, ", ")))
 		}
 	}
 	users, quotas := map[string]bool{}, map[string]bool{}
@@ -92,12 +93,13 @@ func entityName(entity []logrecord.QuotaEntity) string {
 }
 
 func (r *Report) addTopic(t *Recoverable, nowMs int64) {
-	topic := TopicReport{Name: t.Name, Partitions: t.Partitions, Tiered: t.Tiered()}
+	topic := TopicReport{Name: t.Name, Partitions: t.Partitions, Tiered: t.Tiered(), Ends: make([]int64, t.Partitions)}
 	retentionMs, _ := strconv.ParseInt(t.Configs["retention.ms"], 10, 64)
 	var newestMs int64
 	expired := false
 	for _, h := range t.Heads {
 		topic.Offsets += h.EndOffset - h.StartOffset - h.Missing
+		topic.Ends[h.Index] = h.EndOffset
 		topic.Bytes += h.Bytes
 		newestMs = max(newestMs, h.NewestMs)
 		expired = expired || retentionMs > 0 && h.OldestMs < nowMs-retentionMs
@@ -131,7 +133,7 @@ func (s *Survey) Records() (records []logrecord.ClusterRecord) {
 // Position is a group with its offsets in the restored topics.
 type Position struct {
 	Group
-	Lowered int // how many of the offsets were beyond the end
+	Lowered []string // the partitions in which its offset was beyond the end
 }
 
 // Groups returns the groups that read the restored topics. An offset beyond a partition's end is
@@ -153,7 +155,7 @@ func (s *Survey) Groups() (positions []Position) {
 			h := cmp.Or(topics[o.Topic].Heads[o.Partition], &Head{})
 			p.Offsets[i].Offset = min(max(o.Offset, h.StartOffset), h.EndOffset)
 			if o.Offset > h.EndOffset {
-				p.Lowered++
+				p.Lowered = append(p.Lowered, fmt.Sprintf("%s-%d", o.Topic, o.Partition))
 			}
 		}
 		if len(p.Offsets) > 0 {

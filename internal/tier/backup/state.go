@@ -62,6 +62,8 @@ type Topic struct {
 	Replicas    int16             `json:"replicas"`
 	LeaderEpoch int32             `json:"leaderEpoch"` // the highest of its partitions
 	Configs     map[string]string `json:"configs,omitempty"`
+	// StartOffsets has the log start offsets of a tiered topic, where they are known and above 0.
+	StartOffsets map[int32]int64 `json:"startOffsets,omitempty"`
 }
 
 // Group holds a group's committed offsets or, for a share group, its start offsets.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"sluice/internal/tier/catalog"
 	"sluice/internal/tier/layout"
 	"sluice/protocol/uuid"
+	"sluice/storage/partlog"
 )
 
 // Parallel is how many requests a survey or a restore makes at a time.
@@ -275,5 +277,17 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 		}
 		t.LeaderEpoch = max(t.LeaderEpoch, int32(h.Epochs[len(h.Epochs)-1].Epoch))
 	}
+	for _, t := range s.Topics {
+		t.addEmptyHeads()
+	}
 	return nil
+}
+
+// addEmptyHeads lets a partition whose records had all been deleted continue at its old offset.
+func (t *Recoverable) addEmptyHeads() {
+	for index, start := range t.StartOffsets {
+		if h := t.Heads[index]; index >= 0 && index < t.Partitions && (h == nil || h.EndOffset <= start) {
+			t.Heads[index] = &Head{Topic: t, Index: index, Head: partlog.Head{StartOffset: start, EndOffset: start}, OldestMs: math.MaxInt64}
+		}
+	}
 }

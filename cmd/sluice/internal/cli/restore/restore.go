@@ -12,6 +12,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -154,13 +155,13 @@ func write(w io.Writer, r *backup.Report, dryRun bool) error {
 	for _, other := range r.Others {
 		fmt.Fprintf(w, "Another cluster's state of %s: --state %s\n", other.Taken.Format(time.RFC3339), other.Key)
 	}
-	table := output.NewTable("TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "NEWEST RECORD")
+	table := output.NewTable("TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "NEWEST RECORD", "END OFFSETS")
 	for _, t := range r.Topics {
 		newest := "-"
 		if !t.Newest.IsZero() {
 			newest = t.Newest.Format(time.RFC3339)
 		}
-		table.Row(t.Name, t.Partitions, t.Offsets, output.Bytes(float64(t.Bytes)), newest)
+		table.Row(t.Name, t.Partitions, t.Offsets, output.Bytes(float64(t.Bytes)), newest, ends(t.Ends))
 	}
 	fmt.Fprintln(w)
 	if err := table.Write(w); err != nil {
@@ -174,6 +175,16 @@ func write(w io.Writer, r *backup.Report, dryRun bool) error {
 		fmt.Fprintln(w, "\nThis was a dry run: nothing has changed.")
 	}
 	return nil
+}
+
+// ends lists the first partitions' end offsets. The JSON output has all.
+func ends(offsets []int64) string {
+	const shown = 12
+	text := strings.Trim(fmt.Sprint(offsets[:min(len(offsets), shown)]), "[]")
+	if len(offsets) > shown {
+		return text + " ..."
+	}
+	return text
 }
 
 func list(w io.Writer, heading string, lines []string) {
