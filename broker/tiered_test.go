@@ -339,6 +339,9 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 				l.Errorf("the health checks see %s=%q", key, b.Configs[key])
 			}
 		}
+		if !strings.Contains(b.Configs[config.TieredErrorKey], "bucket") {
+			l.Errorf("the health checks see the error %q", b.Configs[config.TieredErrorKey])
+		}
 		l.want("a remote fetch", kerr.ErrorForCode(l.fetch(0).ErrorCode), kerr.KafkaStorageError.Error())
 		l.want("a local fetch", l.fetch(30).ErrorCode, "0")
 		l.ok(os.Rename(l.bucket+".away", l.bucket))

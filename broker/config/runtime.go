@@ -20,6 +20,8 @@ const (
 	// TieredRestorableKey lists, with commas, the topics of which this broker leads a partition without
 	// records, although the store has some.
 	TieredRestorableKey = "sluice.tiered.restorable.topics"
+	// TieredErrorKey is the error of a recent request to the store, or empty.
+	TieredErrorKey = "sluice.tiered.error"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -34,10 +36,11 @@ type Runtime struct {
 	Tiered       func() TieredFacts
 }
 
-// TieredFacts holds the values of TieredLagBytesKey, TieredStalledMsKey and TieredRestorableKey.
+// TieredFacts holds the values of the keys about tiered storage.
 type TieredFacts struct {
 	LagBytes, StalledMs int64
 	Restorable          []string
+	Error               string
 }
 
 // WithRuntime returns a snapshot that, like those derived from it, takes r into account.
@@ -96,14 +99,19 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)
 	}
-	if r.Tiered != nil && slices.Contains(wanted, TieredLagBytesKey) {
-		add(TieredLagBytesKey, strconv.FormatInt(r.Tiered().LagBytes, 10))
+	if r.Tiered == nil || !slices.ContainsFunc(wanted, func(key string) bool { return strings.HasPrefix(key, "sluice.tiered.") }) {
+		return entries
 	}
-	if r.Tiered != nil && slices.Contains(wanted, TieredStalledMsKey) {
-		add(TieredStalledMsKey, strconv.FormatInt(r.Tiered().StalledMs, 10))
-	}
-	if r.Tiered != nil && slices.Contains(wanted, TieredRestorableKey) {
-		add(TieredRestorableKey, strings.Join(r.Tiered().Restorable, ","))
+	facts := r.Tiered()
+	for _, fact := range [][2]string{
+		{TieredLagBytesKey, strconv.FormatInt(facts.LagBytes, 10)},
+		{TieredStalledMsKey, strconv.FormatInt(facts.StalledMs, 10)},
+		{TieredRestorableKey, strings.Join(facts.Restorable, ",")},
+		{TieredErrorKey, facts.Error},
+	} {
+		if slices.Contains(wanted, fact[0]) {
+			add(fact[0], fact[1])
+		}
 	}
 	return entries
 }

@@ -2,9 +2,11 @@ package tier
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"sluice/internal/tier/catalog"
 	"sluice/internal/tier/reader"
@@ -50,6 +52,23 @@ func (s *Service) Stats() Stats {
 		Uploads: c.uploads.Load(), UploadedBytes: c.uploadedBytes.Load(), UploadErrors: c.uploadErrors.Load(),
 		Deletions: c.deletions.Load(), DeleteErrors: c.deleteErrors.Load(), Reads: reads,
 	}
+}
+
+// readErrorMemory is how long a failed read counts as a present problem. Nothing shows that it has ended.
+const readErrorMemory = 5 * time.Minute
+
+// Problem returns the error of a recent read, or of an upload, deletion or check that is still being
+// retried. It is nil if all is well.
+func (s *Service) Problem() error {
+	if reads := s.reader.Stats(); reads.LastError != nil && s.o.Clock.Elapsed()-reads.LastErrorAt < readErrorMemory {
+		return reads.LastError
+	}
+	for _, p := range s.Partitions() {
+		if p.Err != nil && !errors.Is(p.Err, errNotLoaded) && !errors.Is(p.Err, errDoomed) {
+			return p.Err
+		}
+	}
+	return nil
 }
 
 // Partitions describes the tiered partitions that this broker leads, ordered by topic and partition.

@@ -100,6 +100,9 @@ func (s *Slot) tieredFacts() (facts config.TieredFacts) {
 		}
 	}
 	facts.Restorable = slices.Compact(facts.Restorable) // the partitions are ordered by topic
+	if err := n.Tiered().Problem(); err != nil {
+		facts.Error = err.Error()
+	}
 	return facts
 }
 

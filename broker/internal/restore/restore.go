@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -131,7 +132,7 @@ func (r *run) compareWithCluster() {
 		return exists && existing.ID != t.ID
 	})
 	if len(reduced) > 0 {
-		r.report.Losses = append(r.report.Losses, fmt.Sprintf("%d topics get only %d replicas, because no more brokers are running", len(reduced), brokers))
+		r.report.Losses = append(r.report.Losses, fmt.Sprintf("the replication factor falls to %d, because no more brokers are running, in: %s", brokers, strings.Join(reduced, ", ")))
 	}
 }
 
@@ -146,19 +147,31 @@ func activeBrokers(image *metadata.Image) []*metadata.Broker {
 //  4. The configs that delete a queue's finished records. With one of two groups back, they would delete
 //     what the other has yet to read.
 func (r *run) all(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{r.createCatalog, r.security, r.schemas, r.topics, r.groups, r.deferredConfigs} {
+	for _, step := range []func(context.Context) error{r.createCatalog, r.markBegun, r.security, r.schemas, r.topics, r.groups, r.deferredConfigs} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	if !r.survey.Selection.Whole() || r.survey.Source == nil || len(r.report.Failures) > 0 {
+	if !r.whole() || len(r.report.Failures) > 0 {
 		return nil
 	}
 	// The mark makes a later restore use this cluster's own state, so there must be one.
 	if err := retry(ctx, r.upload); err != nil {
 		return fmt.Errorf("the cluster is restored, but its state could not be uploaded: %w", err)
 	}
-	return backup.MarkRestored(ctx, r.Tiered.Store(), generation(r.Image()), r.survey.Source.Key)
+	return backup.Restored.Set(ctx, r.Tiered.Store(), generation(r.Image()), r.survey.Source.Key)
+}
+
+// whole reports whether the run brings back all of a stored state.
+func (r *run) whole() bool { return r.survey.Selection.Whole() && r.survey.Source != nil }
+
+// markBegun keeps a successor from taking this cluster's states for complete ones.
+func (r *run) markBegun(ctx context.Context) error {
+	own := generation(r.Image())
+	if !r.whole() || r.survey.Source.Generation == own {
+		return nil
+	}
+	return backup.Restoring.Set(ctx, r.Tiered.Store(), own, r.survey.Source.Key)
 }
 
 func (r *run) createCatalog(ctx context.Context) error {

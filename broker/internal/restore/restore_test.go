@@ -271,7 +271,7 @@ quotas: [{user: alice, consumer_byte_rate: 1000000}]`)
 		w.equal(w.restore().Failures, "[]")
 		w.equal(w.export(), changed)
 		w.loseDisks(1)
-		w.contains(w.restore().Losses, "get only 1 replicas")
+		w.contains(w.restore().Losses, "the replication factor falls to 1")
 		w.equal(w.committed("orders", 0), "[0=a 1=b 2=c 3=d]")
 	})
 }
@@ -368,7 +368,7 @@ func TestDamage_IsReported(t *testing.T) {
 		w.must(os.Truncate(w.objects("t-*/0/*.indexes")[3], 5))
 
 		report := w.restore()
-		for _, loss := range []string{"a state is skipped", ".log: no such object", "t-0: the last segment is skipped", "t-0: offsets 1 to 1 have no segment"} {
+		for _, loss := range []string{"a state is skipped", ".log: no such object", "t-0: the last segment is skipped", "t-0: offsets 1 to 1 have no segment", "t-0: new records reuse the offsets from 3"} {
 			w.contains(report.Losses, loss)
 		}
 		w.equal(report.Topics[0].Offsets, "2")
@@ -414,6 +414,36 @@ func TestInterruptedRestore_IsCompletedByAnother(t *testing.T) {
 		for partition := range int32(20) {
 			w.equal(w.committed("t", partition), "[0=v]")
 		}
+	})
+}
+
+func TestUnfinishedRestore_IsNotTheNextOnesSource(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.apply("topics: [{name: a, values: [v], configs: {" + tiered + "}}, {name: b, values: [v], configs: {" + tiered + "}}]")
+		w.settle()
+		w.loseDisks(1)
+		w.apply("topics: [{name: b}]")
+		w.contains(w.restore().Failures, "topic b exists with another ID")
+		w.settle()
+		w.loseDisks(1)
+		w.contains(w.restore().Losses, "a later cluster, whose restore did not finish")
+		w.equal(w.committed("b", 0), "[0=v]")
+	})
+}
+
+func TestMissingLastManifest_IsReported(t *testing.T) {
+	run(t, 1, func(w *world) {
+		w.apply("topics: [{name: t, values: [a], configs: {" + tiered + "}}]")
+		w.settle()
+		w.produce("t", 0, "b")
+		w.settle()
+		w.loseDisks(1)
+		manifest := w.objects("t-*/0/*.rsm-manifest")[1]
+		w.must(os.Rename(manifest, manifest+".away"))
+		w.contains(w.restore().Losses, "t-0: new records reuse the offsets from 1")
+		w.must(os.Rename(manifest+".away", manifest))
+		w.equal(w.restore().Losses, "[]")
+		w.equal(w.committed("t", 0), "[0=a 1=b]")
 	})
 }
 

@@ -23,6 +23,7 @@ type check struct {
 func checks() []check {
 	return []check{
 		{run: checkNodes},
+		{configs: []string{tieredError}, run: checkStore},
 		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
 		{configs: []string{tieredRestorable}, run: checkRestorable},
 		{run: checkDirectories},

@@ -21,6 +21,7 @@ func TestCheck(t *testing.T) {
 		"[offsets-replication]":                 {HasController: true, Brokers: two},
 		"[broker-fenced no-leader out-of-sync]": {HasController: true, Brokers: two, Fenced: []int32{3}, Topics: []kmsg.MetadataResponseTopic{offsets}},
 		"[records-restorable]":                  {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredRestorable: "t"}}, {Configs: map[string]string{tieredRestorable: "t"}}, {}}},
+		"[store-failing]":                       {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredError: "no such object"}}, {}}},
 		"[upload-stalled]":                      {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredStalledMs: "599999"}}, {Configs: map[string]string{tieredStalledMs: "600000"}}}},
 		"[disk-full directory-offline]":         {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {

@@ -8,15 +8,26 @@ import (
 	"time"
 )
 
-// The facts about its uploads that a broker reports as configs.
+// The facts about tiered storage that a broker reports as configs.
 const (
 	tieredLagBytes   = "sluice.tiered.lag.bytes"
 	tieredStalledMs  = "sluice.tiered.stalled.ms"
 	tieredRestorable = "sluice.tiered.restorable.topics"
+	tieredError      = "sluice.tiered.error"
 )
 
 // maxStall leaves time for a large segment on a slow link. The example alert has the same limit.
 const maxStall = 10 * time.Minute
+
+// checkStore finds brokers whose requests to tiered storage fail.
+func checkStore(c Cluster, f *findings) {
+	for _, b := range c.Brokers {
+		if cause := b.Configs[tieredError]; cause != "" {
+			f.add(Warning, "store-failing", fmt.Sprintf("a recent request of broker %d to tiered storage has failed: %s", b.ID, cause),
+				"check the store's URL and credentials; put a missing or damaged object back, or delete the records up to its end")
+		}
+	}
+}
 
 // checkRestorable finds the topics that have lost every replica of a partition, but not its remote records.
 func checkRestorable(c Cluster, f *findings) {

@@ -33,7 +33,8 @@ type Head struct {
 	OldestMs          int64 // the lowest MaxTimestampMs of a segment
 	NewestMs          int64
 
-	losses []string
+	losses   []string
+	unusable []string // as in Survey
 }
 
 func (h *Head) lose(format string, args ...any) {
@@ -55,6 +56,7 @@ func (h *Head) find(ctx context.Context, store objstore.Store) error {
 			return err
 		}
 		h.lose("the last segment is skipped: %v", err)
+		h.unusable = append(h.unusable, layout.ObjectKey(last, ""))
 		h.Segments = slices.DeleteFunc(h.Segments, func(c *catalog.Segment) bool { return c == last })
 	}
 	return nil
@@ -103,6 +105,9 @@ func (h *Head) measure() error {
 			h.Bytes += int64(span.Bytes)
 			h.OldestMs, h.NewestMs = min(h.OldestMs, span.MaxTimestampMs), max(h.NewestMs, span.MaxTimestampMs)
 		}
+	}
+	if at := slices.IndexFunc(h.Segments, func(c *catalog.Segment) bool { return c.EndOffset > h.EndOffset }); at >= 0 {
+		h.lose("the segment %s is left out, because a later leader has written other records at its offsets", layout.ObjectKey(h.Segments[at], ""))
 	}
 	if len(h.Open) > 0 {
 		h.lose("transactions that end after the last uploaded record count as aborted, although they may have been committed: %d", len(h.Open))

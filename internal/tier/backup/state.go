@@ -27,7 +27,6 @@ const (
 	keyPrefix     = "sluice-state/"
 	stateSuffix   = ".state.json.gz"
 	schemasSuffix = ".schemas.json.gz"
-	restoredName  = "restored"
 	timeLayout    = "20060102T150405.000Z"
 
 	formatVersion = 1
@@ -213,16 +212,33 @@ func Prune(ctx context.Context, store objstore.Store, generation uuid.UUID) erro
 	return nil
 }
 
-// MarkRestored notes that a generation has been restored whole. A later restore then no longer prefers
-// the states of its predecessors, which would bring back users and ACLs that have since been removed.
-func MarkRestored(ctx context.Context, store objstore.Store, generation uuid.UUID, from string) error {
-	return objstore.PutBytes(ctx, store, prefixOf(generation)+restoredName, []byte(from+"\n"))
+// A Mark is an object beside a generation's states that says how far a whole restore has come.
+type Mark string
+
+const (
+	// Restoring without Restored means that the generation's states may lack any part of the cluster.
+	Restoring Mark = "restoring"
+	// Restored makes a later restore stop preferring the states of the generation's predecessors, which
+	// would bring back users and ACLs that have since been removed.
+	Restored Mark = "restored"
+)
+
+// Set marks a generation. from is the key of the state that is restored.
+func (m Mark) Set(ctx context.Context, store objstore.Store, generation uuid.UUID, from string) error {
+	return objstore.PutBytes(ctx, store, prefixOf(generation)+string(m), []byte(from+"\n"))
 }
 
-func isRestored(ctx context.Context, store objstore.Store, generation uuid.UUID) (bool, error) {
-	_, err := objstore.ReadAll(ctx, store, prefixOf(generation)+restoredName, maxObjectBytes)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return false, nil
+// marked returns the generations that have the mark.
+func (m Mark) marked(ctx context.Context, store objstore.Store) (map[uuid.UUID]bool, error) {
+	generations := map[uuid.UUID]bool{}
+	for o, err := range store.List(ctx, keyPrefix) {
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", store.URL(keyPrefix), err)
+		}
+		id, name, _ := strings.Cut(strings.TrimPrefix(o.Key, keyPrefix), "/")
+		if generation, err := uuid.Parse(id); err == nil && name == string(m) {
+			generations[generation] = true
+		}
 	}
-	return err == nil, err
+	return generations, nil
 }

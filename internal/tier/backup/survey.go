@@ -39,6 +39,8 @@ type Survey struct {
 	Others []Entry
 	// Losses say what cannot be brought back, apart from the records that had not been uploaded.
 	Losses []string
+
+	unusable []string // the keys, without suffix, of the segments that lack an object or a valid manifest
 }
 
 // Recoverable is a topic with what the store has of its partitions.
@@ -105,20 +107,40 @@ func (s *Survey) tolerate(consequence string, err error) error {
 	return nil
 }
 
-// chooseState reads the newest state that is intact. A cluster that has not been restored prefers those
-// of its predecessors to its own.
+// candidates returns the states that a restore uses by default, the newest first. A cluster that has not
+// been restored prefers those of its predecessors to its own, and those of a cluster whose restore did
+// not finish come into question only if there are no others.
+func (s *Survey) candidates(ctx context.Context, store objstore.Store, own uuid.UUID, all []Entry) ([]Entry, error) {
+	begun, begunErr := Restoring.marked(ctx, store)
+	restored, restoredErr := Restored.marked(ctx, store)
+	if err := cmp.Or(begunErr, restoredErr); err != nil {
+		return nil, err
+	}
+	if restored[own] {
+		return slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation != own }), nil
+	}
+	others := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Generation == own })
+	whole := slices.DeleteFunc(slices.Clone(others), func(e Entry) bool { return begun[e.Generation] && !restored[e.Generation] })
+	switch {
+	case len(others) == 0:
+		return all, nil
+	case len(whole) == 0:
+		return others, nil
+	case whole[0] != others[0] && s.Selection.State == "":
+		s.lose("the changes in a later cluster, whose restore did not finish; --state %s selects its state", others[0].Key)
+	}
+	return whole, nil
+}
+
+// chooseState reads the newest state that is intact.
 func (s *Survey) chooseState(ctx context.Context, store objstore.Store, own uuid.UUID) error {
 	all, err := list(ctx, store, keyPrefix, stateSuffix)
 	if err != nil {
 		return err
 	}
-	restored, err := isRestored(ctx, store, own)
+	candidates, err := s.candidates(ctx, store, own, all)
 	if err != nil {
 		return err
-	}
-	candidates := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return (e.Generation == own) != restored })
-	if len(candidates) == 0 && !restored {
-		candidates = all
 	}
 	if s.Selection.State != "" {
 		candidates = slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.Key != s.Selection.State })
@@ -176,6 +198,11 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 	if err != nil {
 		return nil, err
 	}
+	for _, key := range slices.Sorted(maps.Keys(present)) {
+		if name, isLog := strings.CutSuffix(key, layout.LogSuffix); isLog && !present[name+layout.ManifestSuffix] {
+			s.unusable = append(s.unusable, name)
+		}
+	}
 	byTopic := map[uuid.UUID][]*catalog.Segment{}
 	for i, c := range described {
 		for _, suffix := range []string{layout.LogSuffix, layout.IndexesSuffix} {
@@ -185,6 +212,7 @@ func (s *Survey) describeSegments(ctx context.Context, store objstore.Store) (ma
 		}
 		if failures[i] != nil {
 			s.lose("a segment is skipped: %v", failures[i])
+			s.unusable = append(s.unusable, strings.TrimSuffix(manifests[i], layout.ManifestSuffix))
 		} else if s.Selection.includes(c.Topic) {
 			byTopic[c.TopicID] = append(byTopic[c.TopicID], c)
 		}
@@ -231,7 +259,7 @@ func (s *Survey) chooseTopics(segments map[uuid.UUID][]*catalog.Segment) {
 		case known != nil && known.ID == id && (known.Tiered() || !later):
 			continue
 		case !later && (known != nil || s.Selection.Whole()):
-			s.lose("the segments under %s are left alone: the state has no such topic, so it had been deleted", layout.TopicPrefix(last.Topic, id))
+			s.lose("the segments under %s are left alone: the state has no such topic, so it had been deleted or belongs to another state", layout.TopicPrefix(last.Topic, id))
 			continue
 		}
 		// The configs are unknown or outdated, and a default retention could delete what is restored.
@@ -269,6 +297,7 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 	}
 	for _, h := range heads {
 		s.Losses = append(s.Losses, h.losses...)
+		s.unusable = append(s.unusable, h.unusable...)
 		t := h.Topic
 		t.Partitions = max(t.Partitions, h.Index+1) // partitions may have been added since the state
 		if h.EndOffset == 0 {
@@ -280,7 +309,32 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 	for _, t := range s.Topics {
 		t.addEmptyHeads()
 	}
+	s.reportReusedOffsets()
 	return nil
+}
+
+// reportReusedOffsets names the partitions that end before an unusable segment. Unlike a gap, consumers
+// do not notice that, and the first write makes it final.
+func (s *Survey) reportReusedOffsets() {
+	topics := map[string]*Recoverable{}
+	for _, t := range s.Topics {
+		topics[layout.TopicPrefix(t.Name, t.ID)] = t
+	}
+	slices.Sort(s.unusable)
+	reported := map[string]bool{}
+	for _, name := range s.unusable {
+		prefix, index, start, ok := layout.ParseKey(name)
+		t := topics[prefix]
+		if !ok || t == nil || !t.Tiered() {
+			continue
+		}
+		partition, end := fmt.Sprintf("%s-%d", t.Name, index), cmp.Or(t.Heads[index], &Head{}).EndOffset
+		if start >= end && !reported[partition] {
+			reported[partition] = true
+			s.lose("%s: new records reuse the offsets from %d, because the segment %s is incomplete or damaged. "+
+				"If you have its objects, put them back and restore again before any write", partition, end, name)
+		}
+	}
 }
 
 // addEmptyHeads lets a partition whose records had all been deleted continue at its old offset.

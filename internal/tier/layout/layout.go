@@ -32,6 +32,13 @@ func ObjectKey(s *catalog.Segment, suffix string) string {
 	return fmt.Sprintf("%s%d/%020d-%s%s", TopicPrefix(s.Topic, s.TopicID), s.Index, s.StartOffset, s.ID, suffix)
 }
 
+// ParseKey returns the TopicPrefix, partition and start offset in an ObjectKey.
+func ParseKey(key string) (topicPrefix string, index int32, startOffset int64, ok bool) {
+	topic, rest, _ := strings.Cut(key, "/")
+	_, err := fmt.Sscanf(rest, "%d/%d-", &index, &startOffset)
+	return topic + "/", index, startOffset, err == nil
+}
+
 // ErrDamaged is the cause of an *ObjectError whose object has the wrong content.
 var ErrDamaged = errors.New("damaged")
 

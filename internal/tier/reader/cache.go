@@ -224,8 +224,10 @@ func (r *Reader) evictLocked(e *entry) {
 // failureLocked counts and logs a failed read. Clients get only an error code, so the log names the
 // object.
 func (r *Reader) failureLocked(err error) error {
+	now := r.o.Clock.Elapsed()
 	r.stats.Errors++
-	if now := r.o.Clock.Elapsed(); now >= r.logAt && r.ctx.Err() == nil {
+	r.stats.LastError, r.stats.LastErrorAt = err, now
+	if now >= r.logAt && r.ctx.Err() == nil {
 		r.logAt = now + logEvery
 		r.o.Log.Error("failed to read from tiered storage", zap.Error(err))
 	}

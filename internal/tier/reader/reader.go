@@ -54,6 +54,9 @@ type Options struct {
 type Stats struct {
 	Downloads, DownloadedBytes, Errors int64
 	CachedBytes                        int64
+	// LastError is that of the last failed read, or nil, and LastErrorAt its time on Options.Clock.
+	LastError   error
+	LastErrorAt time.Duration
 }
 
 // Reader implements replica.Remote.

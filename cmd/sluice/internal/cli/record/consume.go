@@ -380,7 +380,10 @@ func fetchError(c *connect.Client, fetches kgo.Fetches) error {
 // error value for a CRC mismatch, so that case is matched by its text.
 func adviseOnDamage(err error) error {
 	if errors.Is(err, kerr.CorruptMessage) || strings.Contains(err.Error(), "calculated crc") {
-		return fmt.Errorf("%w; the broker's log is damaged: see `sluice repair --help`", err)
+		return fmt.Errorf("%w; a stored batch is damaged: `sluice doctor` says if it is in tiered storage, and otherwise see `sluice repair --help`", err)
+	}
+	if errors.Is(err, kerr.KafkaStorageError) {
+		return fmt.Errorf("%w; `sluice doctor` says whether a disk or tiered storage has failed", err)
 	}
 	return err
 }
