@@ -705,7 +705,10 @@ var modules = map[string][]string{
 	"cmd/sluice/internal/cli/reset":   {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/restore": {"github.com/spf13/cobra"},
 	"cmd/sluice/internal/cli/rpk":     {"github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
-	"cmd/sluice/internal/cli/schema":  {"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kgo"},
+	"cmd/sluice/internal/cli/schema": {
+		"github.com/spf13/cobra", "github.com/spf13/pflag", "github.com/twmb/franz-go/pkg/kgo",
+		"github.com/twmb/franz-go/pkg/kmsg",
+	},
 	"cmd/sluice/internal/cli/topic": {
 		"github.com/spf13/cobra", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr",
 		"github.com/twmb/franz-go/pkg/kmsg",

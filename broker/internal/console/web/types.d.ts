@@ -619,6 +619,7 @@ export type TopicPartition = {
 
 export type TopicReport = {
   bytes: number
+  endOffsets: number[]
   name: string
   newest?: string
   offsets: number
