@@ -47,6 +47,16 @@ func Paths(dirs []string) []string {
 	return paths
 }
 
+// CordonedPaths is Paths for the cordoned directories. The directory of an in-memory node stands for
+// all of log.dirs.
+func CordonedPaths(cordoned, logDirs []string) []string {
+	paths := Paths(cordoned)
+	if !slices.ContainsFunc(logDirs, func(dir string) bool { return !slices.Contains(cordoned, dir) }) && len(cordoned) > 0 {
+		paths = append(paths, memoryDir)
+	}
+	return paths
+}
+
 func withMetadataDir(dirs []string, metadataDir string) []string {
 	if slices.Contains(dirs, metadataDir) {
 		return dirs

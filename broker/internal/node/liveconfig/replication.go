@@ -75,7 +75,7 @@ func (s *Settings) ReplicaBroker() *replica.BrokerConfig {
 		MoveWindows:                          b.AlterLogDirsQuotaWindowNum,
 		MoveWindowMs:                         int64(b.AlterLogDirsQuotaWindowSizeSeconds) * 1000,
 		MoveBytes:                            int(b.ReplicaFetchMaxBytes),
-		CordonedDirs:                         datadir.Paths(b.CordonedLogDirs),
+		CordonedDirs:                         datadir.CordonedPaths(b.CordonedLogDirs, b.LogDirs),
 		Cleaner: replica.CleanerConfig{
 			Enable:              b.LogCleanerEnable,
 			Threads:             b.LogCleanerThreads,
