@@ -42,7 +42,7 @@ var timeoutArguments = map[string]string{
 	"quota set": "--user u producer_byte_rate=1", "quota delete": "--user u",
 	"user create": "u --password-file " + anyFile, "user set-password": "u --password-file " + anyFile, "user delete": "u",
 	"acl allow": "User:u read --topic t", "acl deny": "User:u read --topic t", "acl remove": "User:u read --topic t", "acl check": "User:u read --topic t",
-	"cluster quorum add": "2@127.0.0.1:1", "cluster quorum remove": "2", "cluster unregister": "2",
+	"cluster quorum add": "2@127.0.0.1:1", "cluster quorum remove": "2", "cluster unregister": "2", "cluster drain": "2", "cluster can-stop": "2",
 	"cluster reassign start": "t", "cluster features upgrade": "group.version=1", "cluster features downgrade": "group.version=0",
 }
 

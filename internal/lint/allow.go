@@ -368,7 +368,8 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/cluster": {
 		"cmd/sluice/internal/cli/canstop", "cmd/sluice/internal/cli/complete", "cmd/sluice/internal/cli/connect",
 		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/voters",
-		"internal/client/partitions", "internal/client/reassign", "internal/strictjson", "internal/textfile",
+		"internal/balance", "internal/client/partitions", "internal/client/reassign", "internal/strictjson",
+		"internal/textfile",
 	},
 	"cmd/sluice/internal/cli/complete": {"cmd/sluice/internal/cli/connect"},
 	"cmd/sluice/internal/cli/config": {
@@ -397,11 +398,12 @@ var edges = map[string][]string{
 	"cmd/sluice/internal/cli/kafkatool": {
 		"broker/ssl", "cmd/sluice/internal/cli/acl", "cmd/sluice/internal/cli/connect",
 		"cmd/sluice/internal/cli/exit", "cmd/sluice/internal/cli/output", "cmd/sluice/internal/cli/quota",
-		"cmd/sluice/internal/cli/voters", "cmd/sluice/internal/imageenv", "internal/acl", "internal/client",
-		"internal/client/acls", "internal/client/groups", "internal/client/offsets", "internal/client/partitions",
-		"internal/client/quotas", "internal/client/reassign", "internal/client/transactions",
-		"internal/client/users", "internal/jaas", "internal/javaclass", "internal/javaopts", "internal/oauth",
-		"internal/properties", "internal/scram", "internal/strictjson", "internal/textfile", "protocol/uuid",
+		"cmd/sluice/internal/cli/voters", "cmd/sluice/internal/imageenv", "internal/acl", "internal/balance",
+		"internal/client", "internal/client/acls", "internal/client/groups", "internal/client/offsets",
+		"internal/client/partitions", "internal/client/quotas", "internal/client/reassign",
+		"internal/client/transactions", "internal/client/users", "internal/jaas", "internal/javaclass",
+		"internal/javaopts", "internal/oauth", "internal/properties", "internal/scram", "internal/strictjson",
+		"internal/textfile", "protocol/uuid",
 	},
 	"cmd/sluice/internal/cli/migrate": {
 		"broker", "broker/config", "cmd/sluice/internal/cli/connect", "cmd/sluice/internal/cli/exit",
@@ -479,7 +481,7 @@ var edges = map[string][]string{
 	"internal/client/queue/command": {"internal/client/queue"},
 	"internal/client/quorum":        {"internal/client"},
 	"internal/client/quotas":        {"internal/client"},
-	"internal/client/reassign":      {"internal/client", "internal/clock"},
+	"internal/client/reassign":      {"internal/balance", "internal/client", "internal/clock"},
 	"internal/client/schemas":       {"internal/schema", "internal/schema/format", "internal/schema/wire"},
 	"internal/client/stopcheck":     {"internal/client", "internal/client/quorum"},
 	"internal/client/transactions":  {"internal/client", "internal/clock"},
@@ -488,6 +490,7 @@ var edges = map[string][]string{
 	// Basics
 	"internal/acl":             {},
 	"internal/assert":          {},
+	"internal/balance":         {},
 	"internal/batchscan":       {"protocol/record"},
 	"internal/clock":           {},
 	"internal/jaas":            {"internal/textfile"},
@@ -756,6 +759,7 @@ var modules = map[string][]string{
 
 	// Basics
 	"internal/acl":             {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/balance":         {"github.com/twmb/franz-go/pkg/kmsg"},
 	"internal/kafkaerr":        {"github.com/twmb/franz-go/pkg/kerr"},
 	"internal/memory":          {"github.com/KimMachineGun/automemlimit"},
 	"internal/oauth":           {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/sasl", "golang.org/x/oauth2"},
@@ -783,6 +787,7 @@ var pure = []string{
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/streams", "broker/coordinator/internal/timerheap",
 	"internal/tier/catalog",
 	"internal/tier/policy",
+	"internal/balance",
 }
 
 // wallClock lists the packages that may read the clock. All others take the time as an argument.

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/internal/balance"
 )
 
 // AnyDir stands in a plan for a log directory that the broker chooses.
@@ -13,7 +15,7 @@ const AnyDir = "any"
 
 // Entry is one partition of a plan file. Pointers distinguish a missing or null value from 0.
 type Entry struct {
-	Placement
+	balance.Placement
 	Partition *int32   `json:"partition"`
 	Replicas  []*int32 `json:"replicas"`
 	LogDirs   []string `json:"log_dirs"`
@@ -21,7 +23,7 @@ type Entry struct {
 
 // ParsePlan checks the entries of a plan file. It returns their placements, and the moves of the
 // replicas for which they name a directory, both in the order of the file.
-func ParsePlan(entries []Entry) (plan []Placement, moves []Move, _ error) {
+func ParsePlan(entries []Entry) (plan []balance.Placement, moves []Move, _ error) {
 	seen := kadm.TopicsSet{}
 	for i, entry := range entries {
 		p, err := entry.target()
@@ -46,16 +48,16 @@ func ParsePlan(entries []Entry) (plan []Placement, moves []Move, _ error) {
 	return plan, moves, nil
 }
 
-func (e Entry) target() (Placement, error) {
+func (e Entry) target() (balance.Placement, error) {
 	switch {
 	case e.Topic == "":
-		return Placement{}, errors.New(`"topic" is missing`)
+		return balance.Placement{}, errors.New(`"topic" is missing`)
 	case e.Partition == nil:
-		return Placement{}, errors.New(`"partition" is missing`)
+		return balance.Placement{}, errors.New(`"partition" is missing`)
 	case slices.Contains(e.Replicas, nil):
-		return Placement{}, errors.New(`"replicas" contains null`)
+		return balance.Placement{}, errors.New(`"replicas" contains null`)
 	}
-	p := Placement{Topic: e.Topic, Partition: *e.Partition}
+	p := balance.Placement{Topic: e.Topic, Partition: *e.Partition}
 	for _, id := range e.Replicas {
 		p.Replicas = append(p.Replicas, *id)
 	}

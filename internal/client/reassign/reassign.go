@@ -1,6 +1,5 @@
-// Package reassign plans, lists and throttles the moves of replicas between brokers and between a
-// broker's log directories. Starting and cancelling a reassignment have no rules of their own, so
-// callers use kadm for those. The package has no state.
+// Package reassign lists, starts and throttles the moves of replicas between brokers and between a
+// broker's log directories, and reads a cluster for the planner, package balance. The package has no state.
 package reassign
 
 import (
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/balance"
 	"sluice/internal/client"
 )
 
@@ -37,7 +37,7 @@ func List(ctx context.Context, cl *kgo.Client) (kadm.ListPartitionReassignmentsR
 }
 
 // Topics returns the sorted topics of a plan.
-func Topics(plan []Placement) []string {
+func Topics(plan []balance.Placement) []string {
 	var topics []string
 	for _, p := range plan {
 		topics = append(topics, p.Topic)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/balance"
 	"sluice/internal/client"
 )
 
@@ -22,14 +23,16 @@ var (
 
 // Throttle limits the replication rate of each live broker that the plan involves. It lists all
 // replicas of the topics, which is safe because ISR members are never throttled.
-func Throttle(ctx context.Context, cl *kgo.Client, plan []Placement, bytesPerSecond int64) error {
+func Throttle(ctx context.Context, cl *kgo.Client, plan []balance.Placement, bytesPerSecond int64) error {
 	admin := kadm.NewClient(cl)
 	live, err := admin.ListBrokers(ctx)
 	if err != nil {
 		return client.Failed("list the brokers", err, "")
 	}
 	brokers := slices.DeleteFunc(live.NodeIDs(), func(id int32) bool {
-		return !slices.ContainsFunc(plan, func(p Placement) bool { return slices.Contains(p.Before, id) || slices.Contains(p.Replicas, id) })
+		return !slices.ContainsFunc(plan, func(p balance.Placement) bool {
+			return slices.Contains(p.Before, id) || slices.Contains(p.Replicas, id)
+		})
 	})
 	if err := refusedThrottle(admin.AlterTopicConfigs(ctx, set(throttledReplicas, "*"), Topics(plan)...)); err != nil {
 		return err

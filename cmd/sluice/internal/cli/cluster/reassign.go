@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
 )
 
@@ -31,8 +32,8 @@ func newReassignCommand() *cobra.Command {
 
 // reassignment is a plan in the JSON format of kafka-reassign-partitions.
 type reassignment struct {
-	Version    int                  `json:"version"` // always 1
-	Partitions []reassign.Placement `json:"partitions"`
+	Version    int                 `json:"version"` // always 1
+	Partitions []balance.Placement `json:"partitions"`
 }
 
 func newReassignStartCommand() *cobra.Command {
@@ -100,7 +101,7 @@ when the reassignment completes.`,
 					return err
 				}
 			}
-			plan.Partitions = slices.DeleteFunc(plan.Partitions, func(p reassign.Placement) bool { return slices.Equal(p.Replicas, p.Before) })
+			plan.Partitions = slices.DeleteFunc(plan.Partitions, func(p balance.Placement) bool { return slices.Equal(p.Replicas, p.Before) })
 			if !dryRun && len(plan.Partitions) > 0 {
 				if err := plan.start(ctx, c, throttle); err != nil {
 					return err
@@ -138,7 +139,7 @@ func selectPartitions(m kadm.Metadata, topics []string) (r reassignment, err err
 			return r, connect.TopicMissing(topic)
 		}
 		for _, p := range t.Partitions.Sorted() {
-			r.Partitions = append(r.Partitions, reassign.Placement{Topic: topic, Partition: p.Partition})
+			r.Partitions = append(r.Partitions, balance.Placement{Topic: topic, Partition: p.Partition})
 		}
 	}
 	return r, nil
@@ -187,7 +188,7 @@ func (r *reassignment) spread(m kadm.Metadata, named []int, replicas int) error 
 			return fmt.Errorf("%s, partition %d, would have %s on %s: name more brokers, or fewer replicas", p.Topic, p.Partition, output.Count(n, "replica"), output.Count(len(brokers), "broker"))
 		}
 	}
-	r.Partitions = reassign.Spread(r.Partitions, brokers, racks, replicas)
+	r.Partitions = balance.Spread(r.Partitions, brokers, racks, replicas)
 	return nil
 }
 

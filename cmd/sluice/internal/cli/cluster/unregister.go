@@ -22,7 +22,7 @@ func newUnregisterCommand() *cobra.Command {
 		Use:   "unregister ID",
 		Short: "Unregister a decommissioned broker or controller",
 		Long: `Unregister a decommissioned broker. While registered, it blocks feature upgrades that it does not
-support. Its replicas stay assigned to it, so move them first with "sluice cluster reassign". A
+support. Its replicas stay assigned to it, so move them first with "sluice cluster drain". A
 running broker cannot be unregistered; a restarted one registers again.
 
 With --controller, unregister a controller. Run "sluice cluster quorum remove" first.`,

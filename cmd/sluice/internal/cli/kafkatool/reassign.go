@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
 )
 
@@ -23,7 +24,7 @@ type reassignTool struct {
 	additional, ignoreRacks, keepThrottles, keepFactor bool
 
 	// withPlan sets these from planFile; plan is sorted.
-	plan  []reassign.Placement
+	plan  []balance.Placement
 	moves []reassign.Move
 }
 
@@ -65,7 +66,7 @@ func (t *reassignTool) withPlan(run func(context.Context, *connect.Client, reass
 		if len(t.plan) == 0 {
 			return fmt.Errorf("%s: %w", t.planFile, cmp.Or(err, errors.New(`"partitions" is missing or empty`)))
 		}
-		slices.SortFunc(t.plan, func(a, b reassign.Placement) int {
+		slices.SortFunc(t.plan, func(a, b balance.Placement) int {
 			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 		})
 		moving, err := reassign.List(ctx, c.Client)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
 )
 
@@ -31,7 +32,7 @@ func (t *reassignTool) generate(ctx context.Context, c *connect.Client) error {
 	if err := cmp.Or(brokersErr, racksErr, c.Explain(topicsErr)); err != nil {
 		return err
 	}
-	var current []reassign.Placement
+	var current []balance.Placement
 	for _, topic := range topics.Sorted() {
 		if topic.Err != nil {
 			return c.Refused("describe the topic "+topic.Topic, topic.Err, "")
@@ -40,14 +41,14 @@ func (t *reassignTool) generate(ctx context.Context, c *connect.Client) error {
 			if len(p.Replicas) > len(brokers) {
 				return fmt.Errorf("%s has %d replicas, but --broker-list has fewer brokers", partitionName(p.Topic, p.Partition), len(p.Replicas))
 			}
-			current = append(current, reassign.Placement{Topic: p.Topic, Partition: p.Partition, Before: p.Replicas})
+			current = append(current, balance.Placement{Topic: p.Topic, Partition: p.Partition, Before: p.Replicas})
 		}
 	}
 	if err := t.printCurrent(ctx, c, "Current partition replica assignment\n", current); err != nil {
 		return err
 	}
 	t.printf("Proposed partition reassignment configuration\n")
-	return t.printPlan(reassign.Spread(current, brokers.NodeIDs(), racks, 0), nil)
+	return t.printPlan(balance.Spread(current, brokers.NodeIDs(), racks, 0), nil)
 }
 
 func (t *reassignTool) racks(brokers kadm.BrokerDetails) (map[int32]string, error) {
@@ -64,7 +65,7 @@ func (t *reassignTool) racks(brokers kadm.BrokerDetails) (map[int32]string, erro
 }
 
 // printCurrent prints the plan that would restore the partitions' present replicas.
-func (t *reassignTool) printCurrent(ctx context.Context, c *connect.Client, title string, plan []reassign.Placement) error {
+func (t *reassignTool) printCurrent(ctx context.Context, c *connect.Client, title string, plan []balance.Placement) error {
 	current := slices.Clone(plan)
 	partitions := kadm.TopicsSet{}
 	for i, p := range current {
@@ -78,7 +79,7 @@ func (t *reassignTool) printCurrent(ctx context.Context, c *connect.Client, titl
 	return err
 }
 
-func (t *reassignTool) printPlan(plan []reassign.Placement, locations map[reassign.Replica]reassign.Location) error {
+func (t *reassignTool) printPlan(plan []balance.Placement, locations map[reassign.Replica]reassign.Location) error {
 	type entry struct {
 		Topic     string   `json:"topic"`
 		Partition int32    `json:"partition"`

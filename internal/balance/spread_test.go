@@ -1,4 +1,4 @@
-package reassign
+package balance
 
 import (
 	"fmt"

@@ -1,0 +1,47 @@
+package balance
+
+import (
+	"slices"
+	"strings"
+)
+
+// Policy says what a plan is for.
+type Policy struct {
+	// Drain limits the plan to emptying these brokers. Of the other fields, it heeds only MaxDiskPercent.
+	Drain []int32
+	// Hold, if set, is why the plan must not even out the load. Repairs go on.
+	Hold string
+
+	// TolerancePercent is by how much of the mean two brokers may differ in replicas, bytes or leaders.
+	TolerancePercent int
+	// SlackBytes is a difference in bytes that is always tolerated, because retention causes it.
+	SlackBytes int64
+	// MaxDiskPercent is the usage above which replicas leave a disk.
+	MaxDiskPercent int
+	// MaxDownPercent is the share of the brokers that may be down. One broker always may.
+	MaxDownPercent int
+	// Excluded lists the topics that stay where they are. An entry that ends in * is a prefix.
+	Excluded []string
+}
+
+// DefaultPolicy returns the defaults of the sluice.balance configs.
+func DefaultPolicy() Policy {
+	const defaultSegmentBytes = 1 << 30
+	return Policy{TolerancePercent: 10, SlackBytes: defaultSegmentBytes, MaxDiskPercent: 85, MaxDownPercent: 20}
+}
+
+// diskMarginPercent is how far below MaxDiskPercent a disk must stay when it gets a replica by
+// choice, so that the replica does not have to leave again as soon as it grows.
+const diskMarginPercent = 5
+
+func (p *Policy) excludes(topic string) bool {
+	return len(p.Drain) == 0 && slices.ContainsFunc(p.Excluded, func(entry string) bool {
+		prefix, isPrefix := strings.CutSuffix(entry, "*")
+		return topic == entry || isPrefix && strings.HasPrefix(topic, prefix)
+	})
+}
+
+// tolerance returns the largest accepted difference from one broker to another.
+func (p *Policy) tolerance(mean float64, atLeast int64) int64 {
+	return max(atLeast, int64(mean*float64(p.TolerancePercent)/100))
+}
