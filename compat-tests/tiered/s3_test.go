@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/sluicetest"
@@ -90,6 +92,18 @@ func (s *session) fill(topic string, from, to int64) {
 	must(s, failure.Err())
 }
 
+// readInOrder checks that a topic begins with n records from fill.
+func (s *session) readInOrder(topic string, n int) {
+	s.Helper()
+	var next int64
+	s.read(topic, n, func(r *kgo.Record) {
+		if r.Offset != next || !bytes.Equal(r.Value, valueAt(next)) {
+			s.Fatalf("offset %d is not the record %d", r.Offset, next)
+		}
+		next++
+	})
+}
+
 func TestS3_OffloadOutageAndDeletion(t *testing.T) {
 	const segmentBytes, half = 5 * mebibyte, 2000
 	s3 := sluicetest.StartS3(t)
@@ -108,13 +122,7 @@ func TestS3_OffloadOutageAndDeletion(t *testing.T) {
 	}
 	s3.Launch()
 	s.awaitOffset("t", 0, earliestLocal, 2*half-segmentBytes/valueBytes)
-	var next int64
-	s.read("t", 2*half, func(r *kgo.Record) {
-		if r.Offset != next || !bytes.Equal(r.Value, valueAt(next)) {
-			t.Fatalf("offset %d is not the record %d", r.Offset, next)
-		}
-		next++
-	})
+	s.readInOrder("t", 2*half)
 
 	store := sluicetest.OpenStore(t, s3.URL("p"))
 	if len(keys(t, store, "t-")) == 0 {
@@ -128,4 +136,35 @@ func TestS3_OffloadOutageAndDeletion(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestS3_RestoreAfterTheLossOfAllDisks(t *testing.T) {
+	const segmentBytes, records, committed = 5 * mebibyte, 1000, 600
+	s3 := sluicetest.StartS3(t)
+	old := startSluice(t, s3.URL("p"), "sluice.log.remote.upload.max.age.ms=1000", "sluice.tiered.state.interval.ms=1000")
+	old.create("t", 1, segmentBytes)
+	old.fill("t", 0, records)
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, committed, -1)
+	must(t, old.adm.CommitAllOffsets(t.Context(), "g", offsets))
+	old.awaitOffset("t", 0, latestTiered, records-1)
+	sluicetest.Until(t, patience, "a state with the group", func() bool {
+		report, _ := sluicetest.Run(t, os.Environ(), "restore", "--dry-run", "--from", s3.URL("p"))
+		return strings.Contains(report, "Also 1 group")
+	})
+	cluster, err := old.adm.BrokerMetadata(t.Context())
+	must(t, err)
+	old.Kill()
+
+	s := startSluice(t, s3.URL("p"), "sluice.tiered.previous.owner="+cluster.Cluster)
+	if report, code := sluicetest.Run(t, nil, "restore", "-b", s.Bootstrap()); code != 0 {
+		t.Fatalf("exit code %d:\n%s", code, report)
+	}
+	s.fill("t", records, records+1)
+	s.readInOrder("t", records+1)
+	restored, err := s.adm.FetchOffsets(t.Context(), "g")
+	must(t, err)
+	if at := restored["t"][0].At; at != committed {
+		t.Errorf("the group is at offset %d, want %d", at, committed)
+	}
 }

@@ -57,9 +57,9 @@ func connect(t testing.TB, to server) *session {
 	return s
 }
 
-func startSluice(t testing.TB, url string) *session {
+func startSluice(t testing.TB, url string, settings ...string) *session {
 	args := []string{"--tiered-storage", url}
-	for _, setting := range prompt {
+	for _, setting := range slices.Concat(prompt, settings) {
 		args = append(args, "--set", setting)
 	}
 	return connect(t, sluicetest.Start(t, args...))

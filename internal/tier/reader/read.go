@@ -101,11 +101,12 @@ func (at place) fit(q partition.ReadQuery, upTo int64) int {
 func (r *Reader) readAhead(l catalog.Lineage, at place, local int64) {
 	left, first := readAheadBlocks, at.number+1
 	for span := range l.Spans(at.span.From, local) {
-		if span.Segment == nil || left <= 0 {
+		if span.Segment == nil {
 			return
 		}
+		// An index takes two requests in turn, so it is fetched one segment before its blocks are due.
 		c, room := r.prefetch(item{span.ID, indexItem}, smallBytes, r.downloadIndex(span.Segment))
-		if !room {
+		if !room || left <= 0 {
 			return
 		}
 		x := c.index
