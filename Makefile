@@ -294,6 +294,17 @@ proof-soak: build ## churn topics, groups and connections for SOAK (1h); memory,
 proof-failover: build ## measure producer stalls over FAILOVERS (3) leader and controller kills, compared with Kafka
 	$(COMPAT) go test -count=1 -timeout 60m ./cluster -run TestFailover -v -args -failovers $(FAILOVERS)
 
+.PHONY: proof-vanish
+proof-vanish: build ## measure the failover from frozen and unreachable nodes, and what clients see of it (root)
+	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
+	$(COMPAT) go test -count=1 -timeout 10m -exec 'unshare --net' ./cluster -run TestVanish -v -args -vanish
+
+.PHONY: proof-steady
+proof-steady: build ## check that busy CPUs, stalled disks, one-way partitions and delay cause no flapping or loss (root)
+	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
+	$(COMPAT) go test -count=1 -timeout 20m -exec 'unshare --net --mount' ./cluster -run TestSteady -v -args -vanish
+	go test -count=1 ./replication/sim -run TestVanish -vanish-seeds 40
+
 DURATION ?= 10m
 .PHONY: proof-transactions
 proof-transactions: build ## run transactions under faults for DURATION (10m) and check their history
@@ -386,7 +397,7 @@ full-containers: build bin/golangci-lint ## the image built with Podman, the Com
 
 full-console: console-test ## the console in a browser
 
-full-cluster: compat-cluster compat-quorum diff-cluster proof-groups ## node roles, mixed quorum, groups under faults, three-node differential test and a rolling restart
+full-cluster: compat-cluster compat-quorum diff-cluster proof-groups proof-steady ## node roles, mixed quorum, groups under faults, no flapping, three-node differential test and a rolling restart
 	$(MAKE) proof-rolling proof-soak ROUNDS=1 SOAK=10s
 
 full-operations: compat-operations proof-migration ## the cluster and migration guides

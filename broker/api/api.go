@@ -103,6 +103,11 @@ type Deps struct {
 
 	// SetupDone is closed once the set-up file is applied. It is nil if there is none.
 	SetupDone <-chan struct{}
+
+	// Pulse serves noderpc.Pulse, and must not block. It is nil on a broker's listeners, and if fast
+	// failover is off.
+	Pulse func(payload []byte) ([]byte, error)
+
 	// Restore serves noderpc.Restore. May be nil.
 	Restore func(ctx context.Context, payload []byte) error
 

@@ -59,6 +59,8 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 		return h.callAppendAt(c, call.Payload)
 	case noderpc.Restore:
 		return h.callRestore(c, call.Payload)
+	case noderpc.Pulse:
+		return h.callPulse(c, call.Payload)
 	case noderpc.Report:
 		return h.callReport(c, call.Payload)
 	}
@@ -163,6 +165,13 @@ func (h *Handlers) callRestore(c *Context, payload []byte) Reply {
 		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
 	}
 	return c.async(func() kmsg.Response { return c.callResponse(nil, h.Restore(c, payload)) })
+}
+
+func (h *Handlers) callPulse(c *Context, payload []byte) Reply {
+	if h.Pulse == nil {
+		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
+	}
+	return Respond(c.callResponse(h.Pulse(payload)))
 }
 
 func (h *Handlers) callReport(c *Context, query []byte) Reply {

@@ -83,6 +83,7 @@ func build(l layers) (*Broker, []error) {
 	b.checkRules(problem)
 	b.checkAuthorizer(problem)
 	b.fillRemote(problem)
+	b.fillFailover(problem)
 	if len(problems) > 0 {
 		return nil, problems
 	}

@@ -38,6 +38,8 @@ type Broker struct {
 	ConsoleBrowsersOnly  bool
 	ZooKeeperBrokers     int // 0 without ZooKeeper settings
 
+	FailoverTimeoutMs int64 // 0: fast failover is off
+
 	ScrubIntervalMs     int64
 	ScrubBytesPerSecond int64
 

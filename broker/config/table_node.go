@@ -59,7 +59,7 @@ var nodeRows = []Row{
 	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "2000",
 		Doc: "Milliseconds between heartbeats of a broker to the active controller."},
 	{Name: "broker.session.timeout.ms", Type: Int, Default: "9000",
-		Doc: "Milliseconds without a heartbeat after which the controller fences a broker."},
+		Doc: "Milliseconds without a heartbeat after which the controller fences a broker. Setting it turns off the default of sluice.failover.timeout.ms."},
 	{Name: "max.request.partition.size.limit", Type: Int, Default: "2000", Valid: AtLeast(1),
 		Doc: "Maximum number of partitions per DescribeTopicPartitions response; a cursor pages through the rest."},
 	{Name: "telemetry.max.bytes", Type: Int, Default: "1048576", Valid: AtLeast(1),

@@ -21,6 +21,8 @@ var sluiceRows = []Row{
 		Doc: "Allows advertised.listeners as a per-broker dynamic config, as Kafka did with ZooKeeper. For a single broker: other nodes keep advertising its static addresses."},
 	{Name: "sluice.ephemeral.max.bytes", Type: Long, NoDefault: true, Valid: AtLeast(4 << 20), Internal: true,
 		Doc: "The bytes that an in-memory node (--ephemeral) stores before it behaves like a full disk; if unset, a quarter of the available memory."},
+	{Name: failoverTimeoutKey, Type: Int, NoDefault: true, Valid: Between(0, 3600000), Internal: true,
+		Doc: "Milliseconds after which a broker that is silent towards a majority of the voters is fenced; 0 turns that off. If unset, 2000, or 0 if broker.session.timeout.ms is set."},
 	{Name: "sluice.truncated.retention.ms", Type: Long, Default: "604800000", Valid: AtLeast(-1), Internal: true,
 		Doc: "How long a replica keeps the records that it truncated below its high watermark; -1 means no limit."},
 	{Name: "sluice.zookeeper.brokers", Type: Int, Default: "0", Valid: AtLeast(0), Internal: true,

@@ -16,6 +16,9 @@ type network struct {
 	ips   []string
 }
 
+// bridgeIP is the address of the test itself.
+const bridgeIP = "172.30.78.254"
+
 // newNetwork makes one in the network namespace of the test itself, which must therefore be an empty one: `unshare --net` makes it.
 func newNetwork(t *testing.T, count int) *network {
 	t.Helper()
@@ -31,7 +34,7 @@ func newNetwork(t *testing.T, count int) *network {
 	}
 	here("link", "set", "lo", "up")
 	here("link", "add", "bridge", "type", "bridge")
-	here("addr", "add", "172.30.78.254/24", "dev", "bridge")
+	here("addr", "add", bridgeIP+"/24", "dev", "bridge")
 	here("link", "set", "bridge", "up")
 	n := &network{}
 	for i := range count {

@@ -45,8 +45,9 @@ var edges = map[string][]string{
 	},
 	"broker/internal/node/lifecycle": {
 		"broker/config", "broker/internal/backend", "broker/internal/node/feature",
-		"broker/internal/peer/noderpc", "broker/internal/wire/codec", "protocol/record", "protocol/uuid",
-		"replication/metadata", "replication/transport", "storage/checkpoint", "storage/logdir",
+		"broker/internal/peer/noderpc", "broker/internal/wire/codec", "internal/liveness", "protocol/record",
+		"protocol/uuid", "replication/controller", "replication/metadata", "replication/transport",
+		"storage/checkpoint", "storage/logdir",
 	},
 	"broker/internal/node/listener": {
 		"broker/config", "broker/internal/node/kraft", "broker/internal/security/jvm", "broker/server",
@@ -498,6 +499,7 @@ var edges = map[string][]string{
 	"internal/javaopts":        {},
 	"internal/kafkaerr":        {},
 	"internal/lint":            {},
+	"internal/liveness":        {"replication/metadata"},
 	"internal/memory":          {},
 	"internal/oauth":           {"internal/textfile"},
 	"internal/oauth/oauthtest": {},
@@ -788,6 +790,7 @@ var pure = []string{
 	"internal/tier/catalog",
 	"internal/tier/policy",
 	"internal/balance",
+	"internal/liveness",
 }
 
 // wallClock lists the packages that may read the clock. All others take the time as an argument.

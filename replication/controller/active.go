@@ -13,7 +13,10 @@ import (
 type activity struct {
 	steps    []step
 	waiting  []waitingGroup
+	sinceMs  int64 // time of the activation
 	probedMs int64 // time of the last probe of silent brokers
+	// silenceDue makes the next tick ask the watcher. The activation and FenceSilent set it.
+	silenceDue bool
 	// timestampMs is that of the batch that was appended last.
 	timestampMs int64
 }
@@ -76,7 +79,7 @@ func (c *Controller) published(d *metadata.Delta, at *metadata.Savepoint) {
 func (c *Controller) activate() error {
 	nowMs := c.options.MonotonicMs()
 	c.logLeadership("this node is the active controller", zap.Int32("epoch", int32(c.core.Epoch())))
-	c.active = &activity{}
+	c.active = &activity{sinceMs: nowMs, silenceDue: c.options.Watcher != nil}
 	c.machine.Activate(nowMs)
 	ops := []metadata.Op{metadata.ActivationRecords(c.bootstrap)}
 	if len(c.options.Endpoints) > 0 {

@@ -79,6 +79,8 @@ type Controller struct {
 	lastAppend int64 // time of this node's last append as leader, in ms
 	// lostLeader has refused a connection as the quorum leader, and has not responded since.
 	lostLeader *quorum.NodeID
+	// watchedVoters are the voters that Options.Watcher was last given.
+	watchedVoters []transport.Node
 
 	queue   chan *task
 	calls   chan func() // network and snapshot callbacks for Run
@@ -294,6 +296,9 @@ func (c *Controller) untilTick() time.Duration {
 
 // nextTickMs returns when tick is next due, or math.MaxInt64.
 func (c *Controller) nextTickMs(nowMs int64) int64 {
+	if c.active != nil && c.active.silenceDue {
+		return nowMs
+	}
 	at := c.core.NextTickMs()
 	at = min(at, c.snapshots.nextMs)
 	if c.active != nil {
@@ -311,6 +316,11 @@ func (c *Controller) tick() error {
 	for c.active != nil && c.machine.NextDueMs() <= nowMs {
 		if err := c.runInternal(metadata.Due()); err != nil {
 			return fmt.Errorf("run scheduled operations: %w", err)
+		}
+	}
+	if c.active != nil && c.active.silenceDue {
+		if err := c.fenceSilent(nowMs); err != nil {
+			return fmt.Errorf("fence silent brokers: %w", err)
 		}
 	}
 	if c.active != nil && c.nextProbeMs() <= nowMs {

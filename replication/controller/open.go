@@ -128,7 +128,8 @@ func (c *Controller) open() error {
 func (c *Controller) quorumConfig() (quorum.Config, error) {
 	o := &c.options
 	config := quorum.Config{
-		ID: quorum.NodeID(o.Machine.NodeID), DirectoryID: o.DirectoryID, Listener: o.Listener, AutoJoin: o.AutoJoin, CompareCommitted: true,
+		ID: quorum.NodeID(o.Machine.NodeID), DirectoryID: o.DirectoryID, Listener: o.Listener, AutoJoin: o.AutoJoin,
+		CompareCommitted: true, FastFailover: o.Watcher != nil,
 		ElectionTimeoutMs: o.Timing.ElectionTimeoutMs, FetchTimeoutMs: o.Timing.FetchTimeoutMs, BackoffMaxMs: o.Timing.BackoffMaxMs,
 		RequestTimeoutMs: o.Timing.RequestTimeoutMs, RetryBackoffMs: o.Timing.RetryBackoffMs,
 		FetchMaxBytes: o.Timing.FetchMaxBytes, FetchSnapshotMaxBytes: o.Timing.FetchSnapshotMaxBytes, FetchMaxWaitMs: fetchMaxWaitMs,

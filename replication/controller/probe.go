@@ -14,8 +14,8 @@ import (
 // when a heartbeat is overdue, or when another process registers with its id, usually after a
 // restart. If all listeners refuse connections, it fences the broker.
 //
-// A paused process or packet loss causes no refusal, so the session timeout still applies. Fencing
-// too early costs leader elections but no data.
+// A paused process or packet loss causes no refusal, and is left to silence.go. Fencing too
+// early costs leader elections but no data.
 
 // probeIntervalMs is also the timeout of a probe.
 const probeIntervalMs = 500

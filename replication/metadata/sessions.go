@@ -91,6 +91,15 @@ type SilentBroker struct {
 	Endpoints     map[string]Endpoint // by listener name
 }
 
+// A Silence is the finding of several voters that a broker has stopped sending them pulses.
+type Silence struct {
+	ID    BrokerID
+	Epoch BrokerEpoch
+	// ForMs is how long the broker must have been gone. A sign of life within that time refutes it.
+	ForMs     int64
+	Witnesses []BrokerID
+}
+
 // Silent returns, by id, the unfenced brokers with no heartbeat for at least the given time.
 func (m *Machine) Silent(forMs, nowMs int64) []SilentBroker {
 	var silent []SilentBroker
@@ -121,7 +130,7 @@ func (m *Machine) unfencedRemote(id BrokerID) (*Broker, bool) {
 	return b, found && !b.Fenced && id != m.settings.NodeID
 }
 
-// FenceGone fences a broker whose probe failed, unless it has sent a heartbeat since. It has no
+// FenceGone fences a broker that was found to be gone, unless it has sent a heartbeat since. It has no
 // response.
 func FenceGone(gone SilentBroker) Op {
 	return func(m *Machine, _ int64) (Result, error) {

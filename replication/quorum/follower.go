@@ -12,7 +12,7 @@ import (
 // election; an observer keeps fetching.
 type follower struct {
 	deadline    int64
-	fetched     bool           // a fetch succeeded in this epoch
+	fetched     bool           // a fetch succeeded in this epoch, and the leader has not been lost since
 	left        bool           // the leader resigned; late responses do not extend deadline
 	voterMs     int64          // next check of this replica's entry in the voter set
 	reported    bool           // kraft.version 0: the leader acknowledged UpdateVoter
@@ -64,6 +64,7 @@ func (f *follower) fetch(c *Core) {
 	overdue := p != nil && p.requestID != 0 && c.nowMs >= p.retryMs
 	if overdue {
 		delete(c.peers, leader.id)
+		c.avoidLeader(leader, p.retryMs)
 	}
 	switch {
 	case !ok || p != nil && p.requestID == 0 && c.nowMs < p.retryMs:
@@ -134,6 +135,7 @@ func (c *Core) nextFetchMs() int64 {
 }
 
 func (f *follower) tick(c *Core) {
+	f.awaitTurn(c)
 	if c.nowMs >= f.deadline && c.electable() {
 		c.becomeProspective()
 		return

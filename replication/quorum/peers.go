@@ -32,7 +32,7 @@ func (c *Core) bootstrap() (all []destination) {
 	own, _ := EndpointOf(c.config.Endpoints, c.config.Listener)
 	leader, found := c.leaderDestination()
 	for i, address := range c.config.Bootstrap {
-		if address != own && !(found && address == leader.address) {
+		if address != own && !(found && address == leader.address) && !c.avoids(address) {
 			all = append(all, destination{NoNode - 1 - NodeID(i), address})
 		}
 	}
@@ -40,7 +40,7 @@ func (c *Core) bootstrap() (all []destination) {
 		return all
 	}
 	for _, id := range c.Voters().IDs() {
-		if to, ok := c.voterDestination(c.Voters(), id); ok && id != c.config.ID && !(found && id == leader.id) {
+		if to, ok := c.voterDestination(c.Voters(), id); ok && id != c.config.ID && !(found && id == leader.id) && !c.avoids(to.address) {
 			all = append(all, to)
 		}
 	}

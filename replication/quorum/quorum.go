@@ -39,6 +39,9 @@ type Config struct {
 	// CompareCommitted makes a follower fetch its last committed batch from each new leader first,
 	// for Ready.Compare. Epochs and offsets alone do not tell two histories apart.
 	CompareCommitted bool
+	// FastFailover avoids a split vote when the leader falls silent, and lets observers find its
+	// successor promptly. It starts no election before the fetch timeout.
+	FastFailover bool
 
 	ElectionTimeoutMs     int64               // randomized to [n, 2n)
 	FetchTimeoutMs        int64               // controller.quorum.fetch.timeout.ms
@@ -94,6 +97,7 @@ type Core struct {
 	committedAtStart int64
 
 	peers      map[NodeID]*peer
+	avoided    avoidance // set by avoidLeader; it expires, and outlives a change of role
 	requestID  uint64
 	ready      Ready
 	saved      savedState

@@ -15,6 +15,7 @@ type links struct {
 	loss, twice float64
 	rejected    map[link]bool // a firewall refuses the connections
 	punctual    bool          // no message is late
+	latencyMs   int64         // added to every message
 	// observe is called for each response that a node sends. May be nil.
 	observe func(by listenerKind, request kmsg.Request, responseBytes int)
 }
@@ -25,9 +26,9 @@ type link struct{ from, to int }
 // delay returns a message's latency. Some are late, and so arrive out of order.
 func (w *world) delay() int64 {
 	if !w.links.punctual && w.random.IntN(50) == 0 {
-		return w.between(0, 300)
+		return w.links.latencyMs + w.between(0, 300)
 	}
-	return w.between(0, 3)
+	return w.links.latencyMs + w.between(0, 3)
 }
 
 // send sends a node's message, which is delayed or lost. A crashed node sends nothing.

@@ -27,6 +27,7 @@ const (
 	requestTimeoutMs  = 500 // of requests between nodes
 	sessionTimeoutMs  = 2000
 	heartbeatMs       = 400
+	failoverTimeoutMs = 500
 	lagTimeMaxMs      = 800
 	retryMs           = 50 // of requests to the active controller
 )
@@ -56,6 +57,9 @@ type node struct {
 	dirs               logdir.Dirs
 	log                *zap.Logger
 	broker             *broker // nil without that role
+	pulses             *pulses // nil if the node takes no part in them
+	plain              bool    // it sends and takes no pulses, like Kafka
+	stalledMs          int64   // until then it waits for its disk, and only its pulses continue
 	inFlight           []inFlight
 	wounded            bool // it has lost unflushed data, and the cluster does not know yet
 }
@@ -74,7 +78,7 @@ func (n *node) turn(life int, what func()) {
 	if !n.up || n.life != life {
 		return
 	}
-	if wait := max(n.freeMs, n.frozenMs) - n.world.nowMs; wait > 0 {
+	if wait := max(n.freeMs, n.frozenMs, n.stalledMs) - n.world.nowMs; wait > 0 {
 		n.after(wait, func() { n.turn(life, what) })
 		return
 	}
@@ -190,7 +194,7 @@ func (n *node) format() {
 // start starts a new incarnation. If a disk fault prevents that, it retries later.
 func (n *node) start() {
 	n.up, n.stopping, n.life = true, false, n.life+1
-	n.slowMs, n.freeMs, n.frozenMs, n.wakeMs = 0, 0, 0, 0
+	n.slowMs, n.freeMs, n.frozenMs, n.stalledMs, n.wakeMs = 0, 0, 0, 0, 0
 	n.steadyAheadMs = n.between(-1_000_000, 1_000_000)
 	n.disk.SetClock(n.wallMs)
 	n.disk.ailed = n.disk.fault != [2]diskFault{}
@@ -213,7 +217,7 @@ func (n *node) open() error {
 	if n.tracing {
 		n.log = zap.New(tracer{n, zapcore.InfoLevel})
 	}
-	n.broker, n.controller, n.dirs = nil, nil, nil
+	n.broker, n.controller, n.dirs, n.pulses = nil, nil, nil, nil
 	n.fs = errorfs.Wrap(n.disk.Mem, n.inject)
 	if n.harm.disk != nil {
 		n.fs = n.harm.disk(n.fs)
@@ -241,6 +245,10 @@ func (n *node) open() error {
 	if n.measured {
 		o.Timing.FetchMaxBytes, o.Timing.MaxIdleIntervalMs, o.SegmentBytes = 1<<20, heartbeatMs/4, 1<<30
 		o.Snapshots = controller.SnapshotPolicy{MaxNewRecordBytes: 20 << 20, RetentionBytes: 100 << 20}
+	}
+	if n.system.pulses && !n.plain {
+		n.pulses = n.newPulses()
+		o.Watcher = n.pulses
 	}
 	if n.balance {
 		o.Machine.LeaderBalanceIntervalMs = 700

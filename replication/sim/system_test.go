@@ -16,12 +16,14 @@ type system struct {
 	fills bool
 	// acceptsGap begins a run with damaged files with a segment that all replicas lose.
 	acceptsGap bool
+	// pulses enables the fast failover from nodes that fall silent.
+	pulses bool
 }
 
 func drawSystem(seed uint64) system {
 	r := rand.New(rand.NewPCG(seed, 11))
 	linux, macOS, windows := vfs.Rules{}, vfs.Rules{FoldCase: true}, vfs.Rules{FoldCase: true, WindowsSharing: true}
-	return system{rules: []vfs.Rules{linux, linux, macOS, windows}[r.IntN(4)], fills: r.IntN(2) == 0, acceptsGap: r.IntN(2) == 0}
+	return system{rules: []vfs.Rules{linux, linux, macOS, windows}[r.IntN(4)], fills: r.IntN(2) == 0, acceptsGap: r.IntN(2) == 0, pulses: r.IntN(3) > 0}
 }
 
 // passingTopic names the topic that comes and goes. Where case is folded, its directories have the

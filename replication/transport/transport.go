@@ -157,6 +157,17 @@ func (c *Client) MaxVersion(node int32, key int16) (version int16, known bool) {
 	}
 }
 
+// Disconnect closes the connection to a node, if there is one. Its in-flight requests fail with an
+// *Unreachable that wraps reason, and the next request opens a new connection.
+func (c *Client) Disconnect(node int32, reason error) {
+	c.open.Lock()
+	existing := c.open.connections[node]
+	c.open.Unlock()
+	if existing != nil {
+		existing.abandon(reason)
+	}
+}
+
 // connection returns the connection to a node and counts the caller. It replaces a connection that
 // is broken, is about to expire or has an outdated address.
 func (c *Client) connection(to Node) (*connection, error) {

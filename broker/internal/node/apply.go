@@ -32,6 +32,7 @@ func (n *Node) apply(d *metadata.Delta) {
 	n.replicas.Apply(d)
 	n.applyTiered(d)
 	n.followReplicas(d)
+	n.peerClients.disconnectFenced(d)
 	n.deleted.Add(d.TopicsDeleted)
 	for _, t := range d.TopicsDeleted {
 		n.metrics.ForgetTopic(t.Name)

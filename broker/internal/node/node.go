@@ -62,6 +62,7 @@ type Node struct {
 	metrics          *metrics.Broker
 	activity         activity.Monitor // records only while a console shows its live view
 	localClients     *localclient.Brokers
+	peerClients      peerClients
 	sqs              *sqs.Server      // nil unless sluice.sqs.address is set
 	registryListener net.Listener     // nil unless sluice.schema.registry.address is set
 	registry         *registry.Server // serves registryListener

@@ -118,6 +118,10 @@ func (n *Node) openQuorum(background context.Context, metadataDir string) error 
 	if err := n.distrustLogsIfDiscarding(metadataDir); err != nil {
 		return err
 	}
+	pulses := n.newPulses()
+	if pulses != nil {
+		o.Watcher = pulses
+	}
 	n.controller, err = controller.Open(o)
 	if err != nil {
 		return err
@@ -133,11 +137,17 @@ func (n *Node) openQuorum(background context.Context, metadataDir string) error 
 	if n.static.IsController {
 		deps := n.sharedDeps()
 		deps.Kind, deps.Quorum = api.ControllerListener, clusterController{n.controller}
+		if pulses != nil {
+			deps.Pulse = pulses.Serve
+		}
 		handlers = api.New(deps)
 		n.channel.Local = handlers.Call
 	}
 	n.goRun(background, "the metadata log", n.controller.Run)
 	n.maintainCredentials(background)
+	if pulses != nil {
+		n.running.Go(func() { pulses.Run(background, n.controller) })
+	}
 	if n.peers.server != nil {
 		n.peers.handlers.Handlers = handlers
 		n.peers.server.Serve()

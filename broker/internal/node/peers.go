@@ -31,6 +31,7 @@ var _ backend.Peers = peers{}
 func (n *Node) newPeers(use string) peers {
 	client := transport.New(n.transportOptions(n.peerClientID(use), n.static.InterBrokerListenerName))
 	n.closers = append(n.closers, client.Close)
+	n.peerClients.add(client)
 	return peers{client: client, address: n.brokerAddress}
 }
 

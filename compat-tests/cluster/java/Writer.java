@@ -36,7 +36,10 @@ public class Writer {
         p.put("value.serializer", StringSerializer.class.getName());
         p.put("acks", "all");
         p.put("enable.idempotence", "true");
-        p.put("request.timeout.ms", "5000");
+        String timeoutMs = System.getenv().getOrDefault("REQUEST_TIMEOUT_MS", "5000");
+        if (!timeoutMs.equals("default")) {
+            p.put("request.timeout.ms", timeoutMs);
+        }
         p.put("delivery.timeout.ms", "2147483647");
         p.put("max.block.ms", "600000");
         p.put("reconnect.backoff.max.ms", "500");

@@ -32,9 +32,12 @@ login = {
     "security.protocol": "SASL_SSL", "ssl.ca.location": os.environ["SECURE_CA"], "ssl.endpoint.identification.algorithm": "none",
     "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": "app", "sasl.password": "secret",
 } if "SECURE_CA" in os.environ else {}
-producer = Producer(login | {
-    "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all", "message.timeout.ms": 0, "request.timeout.ms": 5000,
-    "socket.timeout.ms": 6000, "linger.ms": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.fast.interval.ms": 100, "log_level": 3,
+timeouts = {"request.timeout.ms": 5000, "socket.timeout.ms": 6000}
+if timeout_ms := os.environ.get("REQUEST_TIMEOUT_MS"):
+    timeouts = {} if timeout_ms == "default" else dict.fromkeys(timeouts, int(timeout_ms))
+producer = Producer(login | timeouts | {
+    "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all", "message.timeout.ms": 0,
+    "linger.ms": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.fast.interval.ms": 100, "log_level": 3,
 })
 numbers = [0] * partitions
 while not ending.is_set():

@@ -1,5 +1,5 @@
-// Package lifecycle keeps a node registered with the active controller (KIP-631, KIP-919) and
-// carries the node's requests to it.
+// Package lifecycle keeps a node registered with the active controller (KIP-631, KIP-919), carries
+// the node's requests to it, and sends the node's pulses to the voters.
 //
 // A broker calls Register, Unfence, Run and Leave, in that order. At most one heartbeat is in
 // flight, and no ordinary heartbeat follows a shutdown request, because it would unfence the broker

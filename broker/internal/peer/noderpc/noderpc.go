@@ -48,6 +48,9 @@ const (
 	// Restore is one step of a restore from tiered storage. Package restore defines the request, which is
 	// JSON. The response is empty.
 	Restore Method = 7
+	// Pulse tells a voter that the sender is running. Package liveness defines the payloads, which are
+	// JSON.
+	Pulse Method = 8
 )
 
 const (
@@ -55,6 +58,8 @@ const (
 	maxPayloadBytes = 99 << 20
 	// maxQueryBytes limits the JSON requests, which hold a list of topic names or 1 MiB of jobs.
 	maxQueryBytes = 4 << 20
+	// maxPulseBytes has room for the ids of all brokers that a voter watches.
+	maxPulseBytes = 64 << 10
 )
 
 // methods is the only list of methods. Every response is limited to maxPayloadBytes.
@@ -70,6 +75,7 @@ var methods = map[Method]struct {
 	Jobs:   {"Jobs", maxQueryBytes, false},
 
 	AppendAt: {"AppendAt", maxPayloadBytes, false},
+	Pulse:    {"Pulse", maxPulseBytes, true},
 	Restore:  {"Restore", maxPayloadBytes, true},
 }
 

@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"sluice/compat-tests/sluicetest"
+)
+
+// newStallableVolume mounts a file system that fsfreeze can stall, which tmpfs is not.
+func newStallableVolume(t *testing.T) string {
+	t.Helper()
+	sluicetest.Need(t, "mkfs.ext4", "e2fsprogs")
+	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	run(t, "truncate", "--size", "4G", image)
+	run(t, "mkfs.ext4", "-q", image)
+	run(t, "mount", "-o", "loop", image, dir)
+	t.Cleanup(func() { run(t, "umount", "--lazy", dir) })
+	return dir
+}
+
+// saturate starts eight busy processes for each processor.
+func saturate(t *testing.T) (undo func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var busy []*exec.Cmd
+	for range 8 * runtime.NumCPU() {
+		cmd := exec.CommandContext(ctx, "sh", "-c", "while :; do :; done")
+		if err := cmd.Start(); err != nil {
+			t.Error(err)
+			break
+		}
+		busy = append(busy, cmd)
+	}
+	return func() {
+		cancel()
+		for _, cmd := range busy {
+			_ = cmd.Wait() // it was killed
+		}
+	}
+}
+
+// leaderChanges returns the sum of the topic's leader epochs. Each broker leads one partition, so every
+// fencing raises it.
+func leaderChanges(t *testing.T, adm *kadm.Client) (sum int32) {
+	t.Helper()
+	metadata, err := adm.Metadata(t.Context(), topic)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range metadata.Topics[topic].Partitions {
+		sum += p.LeaderEpoch
+	}
+	return sum
+}
+
+// TestSteady disturbs a loaded cluster that has the default timeouts. Only a node that is really cut off
+// may be fenced, and only once. No acknowledged record may be lost.
+func TestSteady(t *testing.T) {
+	if !*vanish {
+		t.Skip("not asked for: make proof-steady")
+	}
+	network := newNetwork(t, 3)
+	hosts := network.hosts()
+	for i := range hosts {
+		hosts[i].Records = newStallableVolume(t)
+	}
+	n := begin(t, sluicetest.Layout{Hosts: hosts, Properties: replicated})
+	adm := kadm.NewClient(n.client)
+	stall := func(node int) func() {
+		run(t, "fsfreeze", "--freeze", hosts[node].Records)
+		return func() { run(t, "fsfreeze", "--unfreeze", hosts[node].Records) }
+	}
+	deafen := func(node, to int) func() {
+		network.deafen(t, node, to)
+		return func() { network.heal(t) }
+	}
+	for _, c := range []struct {
+		name     string
+		seconds  time.Duration
+		fencings int32
+		elects   bool // the active controller is replaced
+		disturb  func(active, other int) (undo func())
+	}{
+		{"saturated processors", 12, 0, false, func(_, _ int) func() { return saturate(t) }},
+		{"200 ms of delay each way", 12, 0, false, func(_, _ int) func() { return network.delay(t, 200*time.Millisecond) }},
+		{"a broker's disk stalls", 6, 0, false, func(_, other int) func() { return stall(other) }},
+		{"the active controller's disk stalls", 6, 0, true, func(active, _ int) func() { return stall(active) }},
+		{"a broker pauses for a second", 1, 0, false, func(_, other int) func() { return freeze(n.Nodes[other]) }},
+		{"a short one-way partition", 4, 0, false, func(active, other int) func() { return deafen(active, other) }},
+		{"a one-way partition beyond the session", 20, 1, false, func(active, other int) func() { return deafen(other, active) }},
+		{"a broker freezes", 5, 1, false, func(_, other int) func() { return freeze(n.Nodes[other]) }},
+		{"the active controller is cut off", 5, 1, true, func(active, _ int) func() { return network.unplug(t, active) }},
+	} {
+		active := settle(t, n.client)
+		before := leaderChanges(t, adm)
+		func() {
+			defer c.disturb(active, (active+1)%3)()
+			time.Sleep(c.seconds * time.Second)
+		}()
+		n.awaitProgress(t)
+		n.awaitSync(t)
+		fencings := leaderChanges(t, adm) - before
+		elected := settle(t, n.client) != active
+		t.Logf("%s: %d fencings; another active controller: %v", c.name, fencings, elected)
+		if fencings != c.fencings || elected != c.elects {
+			t.Errorf("%s: want %d and %v", c.name, c.fencings, c.elects)
+		}
+	}
+	n.end(t)
+}
