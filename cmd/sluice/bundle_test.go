@@ -90,7 +90,7 @@ func TestBundle_HasNoSecretsOrRecords(t *testing.T) {
 	}
 
 	// A user without rights gets only what needs no login.
-	files = unpack(t, run("", "alice", "doctor", "--bundle", "-", "--admin", b.AdminAddress()))
+	files = unpack(t, run("", "alice", "doctor", "--bundle", "-", "--admin-ports", b.AdminAddress()))
 	if files["admin-1/metrics.txt"] == "" || strings.Count(files["missing.txt"], "needs the ALTER permission") != 5 {
 		t.Errorf("alice got %q; missing.txt: %s", slices.Sorted(maps.Keys(files)), files["missing.txt"])
 	}

@@ -19,8 +19,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 )
 
-// offlineCommands contact no broker, so they need no --timeout.
-var offlineCommands = []string{"serve", "demo", "format", "random-uuid", "dump", "repair", "context", "docs", "version", "completion", "help"}
+// offlineCommands contact no broker, so they need no --timeout. The hooks of "kubernetes" run only in
+// a pod, and have fixed timeouts.
+var offlineCommands = []string{"serve", "demo", "format", "random-uuid", "dump", "repair", "context", "docs", "version", "completion", "help", "kubernetes"}
 
 const anyFile = "timeout_test.go"
 
@@ -139,6 +140,18 @@ func TestEveryCommandHonoursTimeout(t *testing.T) {
 		}
 	}
 	running.Wait()
+}
+
+func TestBundle_HonoursTimeout(t *testing.T) {
+	t.Parallel()
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	if err := runWithTimeout(t, "200ms", "doctor", "-b "+silent.Addr().String(), "--bundle - --admin-ports "+silent.Addr().String()); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestConsumeUntilEnd_HonoursTimeoutAtEachStepOfAGroup(t *testing.T) {

@@ -49,18 +49,18 @@ type bundler struct {
 
 func (b *bundler) addFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&b.path, "bundle", "", "write an archive for a bug report to the new `FILE` (.tar.gz), or to standard output if it is -")
-	cmd.Flags().StringSliceVar(&b.admins, "admin", nil, "with --bundle, also read these admin ports, `HOST:PORT`: of controllers, or of nodes that do not serve")
+	cmd.Flags().StringSliceVar(&b.admins, "admin-ports", nil, "with --bundle, also read these admin ports, `HOST:PORT`: of controllers, or of nodes that do not serve")
 	cmd.Flags().IntVar(&b.cpuSeconds, "cpu-seconds", 5, "with --bundle, profile each node's CPU for `N` seconds; 0 for no profile")
 }
 
 func (b *bundler) check(cmd *cobra.Command) error {
-	for _, name := range []string{"bundle", "admin", "cpu-seconds"} {
+	for _, name := range []string{"bundle", "admin-ports", "cpu-seconds"} {
 		if cmd.Flags().Changed(name) && b.path == "" {
 			return exit.Usagef("--%s: name the archive with --bundle FILE", name)
 		}
 	}
 	if slices.ContainsFunc(b.admins, func(address string) bool { return strings.Contains(address, "@") }) {
-		return exit.Usagef("--admin: want HOST:PORT; log in with the --sasl flags") // the archive would quote a password
+		return exit.Usagef("--admin-ports: want HOST:PORT; log in with the --sasl flags") // the archive would quote a password
 	}
 	if b.cpuSeconds < 0 || b.cpuSeconds > maxCPUSeconds {
 		return exit.Usagef("--cpu-seconds: want 0 to %d", maxCPUSeconds)
