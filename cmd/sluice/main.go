@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/control"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/cmd/sluice/internal/cli/kubernetes"
 	"sluice/cmd/sluice/internal/cli/reset"
 	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/cli/rpk"
@@ -87,7 +88,7 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 		root.AddCommand(cmd)
 	}
 	root.AddCommand(newClientCommands()...)
-	root.AddCommand(newDocsCommand(), newVersionCommand())
+	root.AddCommand(newDocsCommand(), newVersionCommand(), kubernetes.NewCommand())
 	addGenerated(root)
 	acceptKafkaSpellings(root)
 	root.SetUsageFunc(usage)

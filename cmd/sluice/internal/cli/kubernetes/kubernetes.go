@@ -1,0 +1,151 @@
+// Package kubernetes implements `sluice kubernetes`, the steps of the Helm chart that need the API
+// server (docs/operate/kubernetes.md). Each command runs in a pod, on one goroutine.
+package kubernetes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/canstop"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/stopcheck"
+)
+
+const (
+	retryPause = time.Second
+	// hookContext is the chart's context with the nodes' own login.
+	hookContext = "node"
+	hookTimeout = 10 * time.Second
+)
+
+func hookFlags() *connect.Flags { return &connect.Flags{Context: hookContext, Timeout: hookTimeout} }
+
+// NewCommand is `sluice kubernetes`. It is hidden, because only the chart calls it.
+func NewCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "kubernetes", Short: "Steps of the Helm chart", Hidden: true, Args: exit.Args(cobra.NoArgs)}
+	cmd.AddCommand(newPreStopCommand(),
+		newScaleCommand("drain-from ID", "Drain the brokers from this id on", func(ctx context.Context, log io.Writer, first int32) error {
+			return drainFrom(ctx, log, first)
+		}),
+		newScaleCommand("unregister-from ID", "Unregister the brokers from this id on, once they have stopped", unregisterFrom),
+		newLookupCommand("node-label NODE LABEL", "Print a label of a Kubernetes node", 2, nodeLabel),
+		newLookupCommand("load-balancer SERVICE", "Print the address of a Service's load balancer", 1, loadBalancer))
+	return cmd
+}
+
+// newLookupCommand returns a command that waits until a value exists, and prints it.
+func newLookupCommand(use, short string, arguments int, lookUp func(context.Context, *api, []string) (string, error)) *cobra.Command {
+	return &cobra.Command{
+		Use: use, Short: short, Args: exit.Args(cobra.ExactArgs(arguments)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, err := inCluster()
+			if err != nil {
+				return err
+			}
+			return retry(cmd.Context(), cmd.ErrOrStderr(), func() error {
+				value, err := lookUp(cmd.Context(), a, args)
+				if err == nil {
+					fmt.Fprintln(cmd.OutOrStdout(), value)
+				}
+				return err
+			})
+		},
+	}
+}
+
+func nodeLabel(ctx context.Context, a *api, args []string) (string, error) {
+	name, label := args[0], args[1]
+	node, err := a.get(ctx, "/api/v1/nodes/"+name)
+	if err == nil && node.Metadata.Labels[label] == "" {
+		err = fmt.Errorf("node %s has no label %s", name, label)
+	}
+	return node.Metadata.Labels[label], err
+}
+
+func loadBalancer(ctx context.Context, a *api, args []string) (string, error) {
+	service, err := a.get(ctx, a.path("", "services", args[0]))
+	if err != nil {
+		return "", err
+	}
+	ingress := service.Status.LoadBalancer.Ingress
+	if len(ingress) == 0 {
+		return "", fmt.Errorf("service %s has no load balancer yet", args[0])
+	}
+	return cmp.Or(ingress[0].Hostname, ingress[0].IP), nil
+}
+
+func newPreStopCommand() *cobra.Command {
+	var p preStop
+	var maxWait time.Duration
+	var broker string
+	cmd := &cobra.Command{
+		Use: "pre-stop", Short: "Wait until this pod's node can stop", Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			p.api, err = inCluster()
+			if err != nil {
+				return err
+			}
+			p.log = cmd.ErrOrStderr()
+			p.check = func(ctx context.Context) error { return checkNode(ctx, p.id) }
+			p.drain = func(ctx context.Context, first int32) error {
+				// The limit lets the hook notice an annotation, or that the StatefulSet has grown again.
+				return drainFrom(ctx, p.log, first, "--max-wait=1m")
+			}
+			p.serves = func(ctx context.Context) bool { return listens(context.WithoutCancel(ctx), broker) }
+			ctx, cancel := context.WithTimeout(cmd.Context(), maxWait)
+			defer cancel()
+			return p.run(ctx)
+		},
+	}
+	cmd.Flags().StringVar(&p.set, "statefulset", "", "the `NAME` of the StatefulSet and of its Lease")
+	cmd.Flags().Int32Var(&p.id, "id", 0, "the pod's ordinal")
+	cmd.Flags().Int32Var(&p.voters, "controllers", 0, "the number of controllers")
+	cmd.Flags().StringVar(&broker, "broker", "", "a listener of this pod's broker, `HOST:PORT`")
+	cmd.Flags().DurationVar(&maxWait, "max-wait", time.Hour, "give up after `TIME`")
+	return cmd
+}
+
+// checkNode allows unavoidable outages, because Kubernetes would stop the pod in the end anyway.
+func checkNode(ctx context.Context, id int32) error {
+	query := stopcheck.Query{Nodes: []int32{id}, AllowUnavoidable: true}
+	v, err := canstop.Check(ctx, hookFlags(), query)
+	if err == nil && !v.Safe {
+		return errors.New(v.String())
+	}
+	return err
+}
+
+func listens(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: hookTimeout}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return err == nil
+}
+
+// retry repeats attempt until it succeeds or ctx ends, and logs each new reason to wait.
+func retry(ctx context.Context, log io.Writer, attempt func() error) error {
+	for reported := ""; ; {
+		err := attempt()
+		if err == nil {
+			return nil
+		}
+		if err.Error() != reported {
+			reported = err.Error()
+			fmt.Fprintln(log, "waiting:", reported)
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryPause):
+		}
+	}
+}
