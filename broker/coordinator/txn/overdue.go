@@ -1,9 +1,16 @@
 package txn
 
+// minTimeoutMs is the grace for very short timeouts. Kafka looks for expired transactions only every
+// ten seconds, and tests of clients rely on committing a little after a timeout such as 100 ms.
+const minTimeoutMs = 1000
+
+// deadlineMs is the last moment at which an open transaction has not timed out.
+func (s *state) deadlineMs() int64 { return s.startMs + int64(max(s.timeoutMs, minTimeoutMs)) }
+
 // Overdue reports whether a transaction is past its timeout and still lacks markers.
 func (m *Machine) Overdue(nowMs int64) bool {
 	for _, t := range m.transactions {
-		if !t.status.idle() && t.startMs+int64(t.timeoutMs) < nowMs {
+		if !t.status.idle() && t.deadlineMs() < nowMs {
 			return true
 		}
 	}
