@@ -157,6 +157,18 @@ func TestQuota_ShareFetchAcquiresNothingWhileThrottled(t *testing.T) {
 	}
 }
 
+func TestQuota_KeysHaveKafkasOrder(t *testing.T) {
+	t.Parallel()
+	q := startWithQuota(t, quotaConfig(), "producer_byte_rate", 1)
+	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "request_percentage", Value: 1})
+	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "consumer_byte_rate", Value: 1})
+	described, err := q.adm.DescribeClientQuotas(t.Context(), false, nil)
+	q.must(err)
+	if got := fmt.Sprint(described[0].Values); got != "{consumer_byte_rate=1, request_percentage=1, producer_byte_rate=1}" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestQuota_RequestTime(t *testing.T) {
 	q := startWithQuota(t, quotaConfig(), "request_percentage", 1e-15)
 	for _, clientID := range []string{"slow", "other"} { // the client's ApiVersions uses up the quota

@@ -5,6 +5,7 @@ package api
 // Versions 0–1: 1 is flexible. A strict filter excludes entities that have other types too.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,12 +30,19 @@ func (h *Handlers) describeClientQuotas(c *Context, request *kmsg.DescribeClient
 		for _, part := range q.Entity {
 			entry.Entity = append(entry.Entity, kmsg.DescribeClientQuotasResponseEntryEntity{Type: part.EntityType, Name: part.EntityName})
 		}
-		for _, key := range slices.Sorted(maps.Keys(q.Values)) {
+		for _, key := range slices.SortedFunc(maps.Keys(q.Values), compareQuotaKeys) {
 			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: q.Values[key]})
 		}
 		response.Entries = append(response.Entries, entry)
 	}
 	return Respond(response)
+}
+
+// quotaKeyOrder is the order in which Kafka's hash map yields these three. Tests of clients assert it.
+var quotaKeyOrder = map[string]int{"consumer_byte_rate": -3, "request_percentage": -2, "producer_byte_rate": -1}
+
+func compareQuotaKeys(a, b string) int {
+	return cmp.Or(cmp.Compare(quotaKeyOrder[a], quotaKeyOrder[b]), cmp.Compare(a, b))
 }
 
 // quotaFilter holds a request's components by entity type.
