@@ -435,7 +435,7 @@ full-eos: ## exactly-once processing and transactions under faults
 
 full-frameworks: compat-frameworks ## Streams, Connect, MirrorMaker 2, Spring, Spark and consoles
 
-full-monitoring: build ## alert rules and dashboard queries, with promtool and Prometheus
+full-monitoring: build ## alert rules and dashboard queries, with promtool and Prometheus; client telemetry
 	$(MAKE) system-packages SYSTEM_PACKAGES=prometheus:prometheus
 	$(COMPAT) go test -count=1 ./monitoring
 

@@ -42,7 +42,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		return Respond(response)
 	}
 	for _, row := range h.table {
-		if row == nil {
+		if row == nil || isTelemetry(row.key) && !h.Telemetry.Subscribed() {
 			continue
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()

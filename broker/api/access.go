@@ -15,6 +15,10 @@ var accessRules = map[kmsg.Key]accessRule{
 	kmsg.SASLAuthenticate: public,
 	kmsg.DescribeCluster:  inHandler("none; DESCRIBE on the cluster for its authorized operations"),
 
+	// Client telemetry.
+	kmsg.GetTelemetrySubscriptions: public,
+	kmsg.PushTelemetry:             public,
+
 	// Records.
 	kmsg.Produce:              inHandler("WRITE on each topic, and on the transactional ID"),
 	kmsg.Fetch:                inHandler("READ on each topic; followers need CLUSTER_ACTION on the cluster instead"),

@@ -15,6 +15,7 @@ package api
 
 import (
 	"context"
+	"crypto/rand"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,7 @@ import (
 	"sluice/broker/internal/security/quota"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/shareadmin"
+	"sluice/broker/internal/telemetry"
 	"sluice/broker/internal/testctl/fault"
 	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/internal/txnflow"
@@ -101,6 +103,9 @@ type Deps struct {
 	// ConsoleReport describes this broker to a console. If nil, the broker serves no console.
 	ConsoleReport func(query []byte) ([]byte, error)
 
+	// Telemetry takes the metrics that clients push. If nil, New creates one.
+	Telemetry *telemetry.Service
+
 	// SetupDone is closed once the set-up file is applied. It is nil if there is none.
 	SetupDone <-chan struct{}
 
@@ -148,6 +153,10 @@ func New(deps Deps) *Handlers {
 	h := &Handlers{
 		Deps: deps, stages: stages, stopped: make(chan struct{}), creationLog: autocreate.NewLog(deps.Log),
 		table: indexRows(rows, deps.Kind), controllerTable: indexRows(rows, ControllerListener),
+	}
+	if h.Telemetry == nil {
+		image := func() *metadata.Image { return h.Controller.Image() }
+		h.Telemetry = telemetry.New(telemetry.Options{Image: image, Clock: h.Clock, Random: rand.Reader})
 	}
 	h.initTransactions()
 	return h

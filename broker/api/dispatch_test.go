@@ -214,7 +214,7 @@ func TestApiVersions_Features(t *testing.T) {
 func servedToClients() int {
 	n := 0
 	for _, row := range indexRows(rows, BrokerListener) {
-		if row != nil {
+		if row != nil && !isTelemetry(row.key) { // there is no subscription
 			n++
 		}
 	}

@@ -80,8 +80,8 @@ func (r *row) file() string {
 	return b.String() + ".go"
 }
 
-// kafka440 is what a broker of Apache Kafka 4.4.0 advertises on a client listener: key to lowest
-// and highest version.
+// kafka440 is what a broker of Apache Kafka 4.4.0 advertises on a client listener, with a plugin for
+// telemetry: key to lowest and highest version.
 var kafka440 = map[int16][2]int16{
 	0: {0, 13}, 1: {4, 18}, 2: {1, 11}, 3: {0, 13}, 8: {2, 10}, 9: {1, 10}, 10: {0, 6}, 11: {0, 9}, 12: {0, 4}, 13: {0, 5}, 14: {0, 5},
 	15: {0, 6}, 16: {0, 5}, 17: {0, 1}, 18: {0, 5}, 19: {2, 7}, 20: {1, 6}, 21: {0, 2}, 22: {0, 5}, 23: {2, 4}, 24: {0, 5}, 25: {0, 4},
@@ -90,7 +90,7 @@ var kafka440 = map[int16][2]int16{
 	48: {0, 1}, 49: {0, 1}, 50: {0, 0}, 51: {0, 0}, 55: {0, 2}, 57: {0, 2}, 60: {0, 2}, 61: {0, 0}, 64: {0, 0}, 65: {0, 0}, 66: {0, 2},
 	68: {0, 1}, 69: {0, 1}, 74: {0, 1}, 75: {0, 0}, 76: {1, 1}, 77: {1, 1}, 78: {1, 2}, 79: {1, 2}, 80: {0, 1}, 81: {0, 0}, 83: {0, 0},
 	84: {0, 0}, 85: {0, 1}, 86: {0, 0}, 87: {0, 1}, 88: {0, 1}, 89: {0, 1}, 90: {0, 1}, 91: {0, 0}, 92: {0, 0}, 93: {0, 0},
-	94: {0, 0},
+	94: {0, 0}, 71: {0, 0}, 72: {0, 0},
 }
 
 // kafka440Controllers is what it advertises on a controller listener.

@@ -82,6 +82,10 @@ var rows = []row{
 	route(kmsg.ExpireDelegationToken, 1, 2, (*Handlers).expireDelegationToken).on(BrokerListener | ControllerListener).enveloped(),
 	route(kmsg.DescribeDelegationToken, 1, 3, (*Handlers).describeDelegationToken).on(BrokerListener | ControllerListener),
 
+	// Client telemetry.
+	route(kmsg.GetTelemetrySubscriptions, 0, 0, (*Handlers).getTelemetrySubscriptions),
+	route(kmsg.PushTelemetry, 0, 0, (*Handlers).pushTelemetry),
+
 	// Quotas.
 	route(kmsg.DescribeClientQuotas, 0, 1, (*Handlers).describeClientQuotas),
 	route(kmsg.AlterClientQuotas, 0, 1, (*Handlers).alterClientQuotas).forwarded(alterClientQuotasFailed),

@@ -95,7 +95,6 @@ const (
 	noPurgatory       = "delayed requests are removed on completion"
 	controllerMetrics = "metrics of the controller are served to Prometheus on the admin port"
 	kerberos          = "Kerberos is not supported"
-	noClientMetrics   = "client metrics are not supported"
 	noOAuthAssertions = "OAuth assertions are not supported"
 	autotunedBuffer   = "the kernel autotunes the receive buffer"
 	systemBacklog     = "the operating system sets the listen backlog"

@@ -63,6 +63,5 @@ var nodeRows = []Row{
 	{Name: "max.request.partition.size.limit", Type: Int, Default: "2000", Valid: AtLeast(1),
 		Doc: "Maximum number of partitions per DescribeTopicPartitions response; a cursor pages through the rest."},
 	{Name: "telemetry.max.bytes", Type: Int, Default: "1048576", Valid: AtLeast(1),
-		Ignored: noClientMetrics,
-		Doc:     "Maximum payload size in bytes, after compression, of one push of client metrics."},
+		Doc: "Maximum size in bytes of one push of client metrics, compressed or not."},
 }

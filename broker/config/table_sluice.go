@@ -11,6 +11,8 @@ var sluiceRows = []Row{
 		Doc: "Host names under which a browser may use the admin port, besides localhost, IP addresses and the advertised hosts."},
 	{Name: "sluice.cap.replication.factor", Type: Boolean, Default: "false", Internal: true,
 		Doc: "For development: a new topic gets as many replicas as there are registered brokers if its creator asks for more. Set it on the controllers."},
+	{Name: "sluice.telemetry.otlp.url", Type: String, NoDefault: true, Valid: httpURL, Internal: true,
+		Doc: "The URL to which the broker forwards the metrics that clients push, such as http://collector:4318/v1/metrics; if unset, it does not."},
 	{Name: "sluice.console.access", Type: String, NoDefault: true, Valid: OneOf("off", "metadata", "read", "write"), Internal: true,
 		Doc: "What the console offers: nothing, metadata, also record contents (read), or also changes (write). If unset, write in the dev profile and metadata otherwise."},
 	{Name: "sluice.console.browsers.only", Type: Boolean, Default: "false", Internal: true,

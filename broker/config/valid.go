@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -203,6 +204,15 @@ var (
 			return nil
 		}
 		return invalid(r.Name, v.text, fmt.Sprintf("Invalid value `%s` for configuration %s. The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.", v.text, r.Name))
+	}}
+
+	// httpURL accepts the empty text too. It refuses a login, which DescribeConfigs would show.
+	httpURL Valid = validFunc{"an http or https URL", func(r *Row, v value) *Invalid {
+		u, err := url.Parse(v.text)
+		if v.text == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil {
+			return nil
+		}
+		return &Invalid{Key: r.Name, Message: r.Name + " must be an http or https URL without a user or password"}
 	}}
 
 	throttledReplica = regexp.MustCompile(`^([0-9]+:[0-9]+)?$`)

@@ -86,6 +86,17 @@ var flagSessions = map[string]flagSession{
 		"configs --alter --ip 127.0.0.2 --add-config connection_creation_rate=3",
 		"configs --describe --ip-defaults",
 	}},
+	"client-metrics": {1, []string{
+		"client-metrics --alter --name m --interval 5000 --metrics a,b --metrics c --match client_id=x.*" + withConfig,
+		"client-metrics --describe",
+		"client-metrics --alter --name m --interval=",
+		"client-metrics --describe --name m",
+		"client-metrics --list",
+		"!client-metrics --alter --name m --generate-name",
+		"!client-metrics --alter --name m --interval 1",
+		"client-metrics --delete --name m",
+		"client-metrics --describe --name m",
+	}},
 	"console": {1, []string{
 		"+topics --create --topic t",
 		"console-producer --topic t --reader-config DIR/reader --line-reader org.apache.kafka.tools.LineMessageReader --batch-size 100 --timeout 1 --sync" +

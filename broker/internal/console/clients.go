@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/broker/internal/telemetry"
 	"sluice/broker/server"
 )
 
@@ -61,8 +62,9 @@ func clientsOf(connections []server.ConnSnapshot) []client {
 }
 
 type clientList struct {
-	Clients     []client `json:"clients"`
-	Unreachable []int32  `json:"unreachable"`
+	Clients     []client         `json:"clients"`
+	Pushes      []telemetry.Push `json:"pushes" doc:"The last metrics of each client that matches a subscription."`
+	Unreachable []int32          `json:"unreachable"`
 }
 
 func (c *call) clients(empty) (clientList, error) {
@@ -70,11 +72,17 @@ func (c *call) clients(empty) (clientList, error) {
 		return clientList{}, err
 	}
 	all, unreachable := c.reports(reportQuery{Clients: true})
-	set := clientSet{}
+	set, latest := clientSet{}, map[string]telemetry.Push{}
 	for _, r := range all {
+		for _, push := range r.Pushes { // a client may have moved to another broker
+			if push.PushedMs > latest[push.Instance].PushedMs {
+				latest[push.Instance] = push
+			}
+		}
 		for _, client := range r.Clients {
 			set.add(client)
 		}
 	}
-	return clientList{set.sorted(), unreachable}, nil
+	pushes := slices.SortedFunc(maps.Values(latest), func(a, b telemetry.Push) int { return cmp.Compare(a.Instance, b.Instance) })
+	return clientList{set.sorted(), pushes, unreachable}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"sluice/broker/internal/activity"
 	"sluice/broker/internal/console/history"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/broker/internal/telemetry"
 	"sluice/broker/server"
 	"sluice/internal/client/offsets"
 	"sluice/internal/tier"
@@ -39,6 +40,7 @@ type report struct {
 	Flows     []activity.Flow               `json:"flows,omitempty"`
 	Throttles []activity.Throttle           `json:"throttles,omitempty"`
 	Clients   []client                      `json:"clients,omitempty"`
+	Pushes    []telemetry.Push              `json:"pushes,omitempty"`
 	History   history.Result                `json:"history,omitzero"`
 }
 
@@ -67,6 +69,7 @@ type Reporter struct {
 	Activity    *activity.Monitor
 	Connections func() []server.ConnSnapshot
 	History     *history.Store
+	Telemetry   *telemetry.Service
 	Tiered      *tier.Service // nil without tiered storage
 }
 
@@ -93,7 +96,7 @@ func (r Reporter) Report(query []byte) ([]byte, error) {
 		out.Flows = slices.DeleteFunc(out.Flows, func(f activity.Flow) bool { return len(q.Topics) > 0 && out.Logs[f.Topic] == nil })
 	}
 	if q.Clients {
-		out.Clients = clientsOf(r.Connections())
+		out.Clients, out.Pushes = clientsOf(r.Connections()), r.Telemetry.LastPushes()
 	}
 	if q.History != nil {
 		var err error

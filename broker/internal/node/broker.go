@@ -22,6 +22,7 @@ import (
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/shareadmin"
+	"sluice/broker/internal/telemetry"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
 	"sluice/internal/tier"
@@ -51,6 +52,7 @@ type role struct {
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
 	recording    recording
+	telemetry    *telemetry.Service
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -193,8 +195,10 @@ func (r *role) closeCoordinators() error {
 
 // serveClients creates the client handlers and starts accepting connections.
 func (n *Node) serveClients(quorum inspect.Quorum) error {
+	n.startTelemetry()
 	deps := n.sharedDeps()
 	deps.Channel = n.channel
+	deps.Telemetry = n.telemetry
 	deps.Faults = n.options.Test.Faults
 	deps.TopicPeers = n.newPeers("topic-propagation")
 	deps.Peers = n.newPeers("transaction-partitions")

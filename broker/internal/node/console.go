@@ -18,7 +18,7 @@ func (n *Node) consoleReport() func(query []byte) ([]byte, error) {
 	}
 	return console.Reporter{
 		Image: n.controller.Image, Replicas: n.replicas, Activity: &n.activity, Connections: n.clients.server.Snapshot,
-		History: &n.recording.history, Tiered: n.tiered,
+		History: &n.recording.history, Tiered: n.tiered, Telemetry: n.telemetry,
 	}.Report
 }
 

@@ -149,6 +149,7 @@ export type Client = {
 
 export type ClientList = {
   clients: Client[]
+  pushes: Push[]
   unreachable: number[]
 }
 
@@ -391,6 +392,16 @@ export type Progress = {
   moved: number
   remaining: number
   skipped: number
+}
+
+export type Push = {
+  client_id: string
+  figures: Record<string, number>
+  host: string
+  instance: string
+  principal: string
+  pushed_ms: number
+  software: string
 }
 
 export type QueueList = {

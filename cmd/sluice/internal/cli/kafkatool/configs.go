@@ -198,7 +198,7 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 		return errors.New("--alter needs --entity-name or --entity-default, and --add-config or --delete-config")
 	}
 	if kind, isResource := entityTypes[t.types[0]]; isResource {
-		err = t.alterResource(ctx, c, kind, added)
+		err = alterConfigs(ctx, c, kind.resource, t.names[0], added, t.remove)
 	} else if t.countScram(added) > 0 {
 		err = t.alterScram(ctx, c, added)
 	} else {
@@ -214,13 +214,13 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 	return err
 }
 
-func (t *configsTool) alterResource(ctx context.Context, c *connect.Client, kind entityType, added map[string]string) error {
+func alterConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, entity string, added map[string]string, removed []string) error {
 	type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind.resource, ResourceName: t.names[0]}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: entity}
 	for name, value := range added {
 		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}
-	for _, name := range t.remove {
+	for _, name := range removed {
 		resource.Configs = append(resource.Configs, change{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}

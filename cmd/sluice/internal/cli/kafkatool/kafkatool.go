@@ -29,6 +29,7 @@ var tools = map[string]tool{
 	"kafka-consumer-groups":        consumerGroups,
 	"kafka-share-groups":           shareGroups,
 	"kafka-configs":                configs,
+	"kafka-client-metrics":         clientMetrics,
 	"kafka-acls":                   aclsCommand,
 	"kafka-broker-api-versions":    brokerAPIVersions,
 	"kafka-cluster":                cluster,

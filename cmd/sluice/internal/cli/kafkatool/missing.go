@@ -13,7 +13,6 @@ var missingTools = map[string]string{
 	"connect-mirror-maker":            useKafka,
 	"connect-plugin-path":             useKafka,
 	"connect-standalone":              useKafka,
-	"kafka-client-metrics":            "use `kafka-configs --entity-type client-metrics`",
 	"kafka-consumer-perf-test":        "use `sluice perf consume`",
 	"kafka-delegation-tokens":         useKafka,
 	"kafka-dump-log":                  "use `sluice dump`",

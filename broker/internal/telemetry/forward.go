@@ -1,0 +1,133 @@
+package telemetry
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/internal/clock"
+)
+
+const (
+	// maxQueuedBytes limits what waits for the collector, and so the size of one request to it.
+	maxQueuedBytes = 8 << 20
+	forwardTimeout = 10 * time.Second
+	logEvery       = time.Minute
+)
+
+var errTooLong = errors.New("more metrics wait for the collector than the broker holds")
+
+// A Forwarder sends payloads to an OTLP/HTTP collector. It never delays a client, and does not retry:
+// what the collector does not take is dropped, and counted in the log.
+type Forwarder struct {
+	url    string
+	nodeID int32
+	client *http.Client
+	clock  clock.Clock
+	log    *zap.Logger
+	wake   chan struct{} // holds a token if queued may not be empty
+
+	mu      sync.Mutex
+	queued  []byte // joined payloads, which form one MetricsData
+	pushes  int    // in queued
+	dropped int    // pushes since the last log line
+	logAt   time.Duration
+}
+
+// NewForwarder returns a Forwarder. Run makes it send.
+func NewForwarder(url string, nodeID int32, client *http.Client, c clock.Clock, log *zap.Logger) *Forwarder {
+	return &Forwarder{url: url, nodeID: nodeID, client: client, clock: c, log: log, wake: make(chan struct{}, 1)}
+}
+
+// send queues a payload with the labels that KIP-714 recommends, since it does not name its sender.
+// A nil Forwarder drops it.
+func (f *Forwarder) send(c Client, payload []byte) {
+	if f == nil {
+		return
+	}
+	labels := c.selectors()
+	labels["principal"], labels["broker_id"] = c.Principal, strconv.Itoa(int(f.nodeID))
+	for key, value := range labels {
+		labels[key] = shorten(value)
+	}
+	labelled, err := withLabels(payload, labels, maxQueuedBytes)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.queued)+len(labelled) > maxQueuedBytes {
+		err = errTooLong
+	}
+	if err != nil {
+		f.dropLocked(1, err)
+		return
+	}
+	f.queued = append(f.queued, labelled...)
+	f.pushes++
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (f *Forwarder) dropLocked(pushes int, cause error) {
+	f.dropped += pushes
+	if now := f.clock.Elapsed(); now >= f.logAt {
+		f.log.Warn("dropped client metrics on their way to the collector", zap.Int("pushes", f.dropped), zap.Error(cause))
+		f.dropped, f.logAt = 0, now+logEvery
+	}
+}
+
+// Run sends until ctx ends.
+func (f *Forwarder) Run(ctx context.Context) {
+	defer f.client.CloseIdleConnections()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.wake:
+			f.flush(ctx)
+		}
+	}
+}
+
+func (f *Forwarder) flush(ctx context.Context) {
+	f.mu.Lock()
+	body, pushes := f.queued, f.pushes
+	f.queued, f.pushes = nil, 0
+	f.mu.Unlock()
+	if len(body) == 0 {
+		return
+	}
+	if err := f.post(ctx, body); err != nil && ctx.Err() == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.dropLocked(pushes, err)
+	}
+}
+
+func (f *Forwarder) post(ctx context.Context, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, f.url, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/x-protobuf")
+	response, err := f.client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()                      // only read
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // lets the connection be reused
+	if response.StatusCode/100 != 2 {
+		return fmt.Errorf("the collector responded with status %d", response.StatusCode)
+	}
+	return nil
+}

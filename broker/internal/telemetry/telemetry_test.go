@@ -1,0 +1,193 @@
+package telemetry_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker"
+	"sluice/broker/internal/telemetry"
+	"sluice/broker/internal/wire/apitest"
+	"sluice/broker/memnet"
+	"sluice/internal/clock"
+	"sluice/protocol/compress"
+)
+
+// world is a cluster in virtual time, with one raw connection.
+type world struct {
+	*testing.T
+	cluster *broker.Cluster
+	network *memnet.Network
+	conn    io.ReadWriter
+}
+
+func run(t *testing.T, nodes int, test func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{T: t, network: new(memnet.Network)}
+		var err error
+		w.cluster, err = broker.StartCluster(t.Context(), broker.Config{
+			Dev: true, Ephemeral: true, Network: w.network, Admin: "localhost:0", Overrides: map[string]string{"telemetry.max.bytes": "4000"},
+		}, nodes)
+		w.must(err)
+		defer func() { w.must(w.cluster.Stop(context.Background())) }()
+		conn, err := w.network.DialContext(t.Context(), "tcp", w.cluster.Addresses()[0])
+		w.must(err)
+		defer func() { w.must(conn.Close()) }()
+		w.conn = conn
+		test(w)
+	})
+}
+
+func (w *world) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *world) equal(what string, got, want any) {
+	w.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		w.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+func (w *world) wait(d time.Duration) { w.must(clock.Sleep(w.Context(), clock.System(), d)) }
+
+func (w *world) ask(request kmsg.Request) kmsg.Response {
+	response, err := apitest.Exchange(w.conn, request)
+	w.must(err)
+	return response
+}
+
+func (w *world) subscribe(name string, settings ...string) {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: name}
+	for _, setting := range settings {
+		key, value, _ := strings.Cut(setting, "=")
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
+	}
+	response := w.ask(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}})
+	w.must(kerr.ErrorForCode(response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode))
+	w.wait(100 * time.Millisecond) // for the brokers' metadata
+}
+
+func (w *world) get(instance [16]byte) *kmsg.GetTelemetrySubscriptionsResponse {
+	return w.ask(&kmsg.GetTelemetrySubscriptionsRequest{ClientInstanceID: instance}).(*kmsg.GetTelemetrySubscriptionsResponse)
+}
+
+func (w *world) push(offer *kmsg.GetTelemetrySubscriptionsResponse, request kmsg.PushTelemetryRequest) error {
+	request.ClientInstanceID = offer.ClientInstanceID
+	request.SubscriptionID += offer.SubscriptionID
+	return kerr.ErrorForCode(w.ask(&request).(*kmsg.PushTelemetryResponse).ErrorCode)
+}
+
+func (w *world) pushes() []telemetry.Push {
+	client := &http.Client{Transport: &http.Transport{DialContext: w.network.DialContext, DisableKeepAlives: true}}
+	request, err := http.NewRequestWithContext(w.Context(), http.MethodGet, "http://"+w.cluster.Nodes()[0].AdminAddress()+"/api/v1/console/clients", nil)
+	w.must(err)
+	response, err := client.Do(request)
+	w.must(err)
+	var list struct{ Pushes []telemetry.Push }
+	w.must(errors.Join(json.NewDecoder(response.Body).Decode(&list), response.Body.Close()))
+	return list.Pushes
+}
+
+func TestAPIs_AreAdvertisedOnlyWithASubscription(t *testing.T) {
+	run(t, 1, func(w *world) {
+		advertised := func() bool {
+			keys := w.ask(new(kmsg.ApiVersionsRequest)).(*kmsg.ApiVersionsResponse).ApiKeys
+			return slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.PushTelemetry.Int16() })
+		}
+		w.equal("without one", advertised(), false)
+		w.subscribe("s", "metrics=a")
+		w.equal("with one", advertised(), true)
+	})
+}
+
+func TestOffer_JoinsTheMatchingSubscriptions(t *testing.T) {
+	run(t, 1, func(w *world) {
+		first := w.get([16]byte{})
+		describe := func() string {
+			offer := w.get(first.ClientInstanceID)
+			return fmt.Sprint(offer.ErrorCode, offer.RequestedMetrics, offer.PushIntervalMillis)
+		}
+		w.equal("too early", w.get(first.ClientInstanceID).ErrorCode, kerr.ThrottlingQuotaExceeded.Code)
+		w.subscribe("slow", "metrics=b,a", "interval.ms=3600000")
+		w.subscribe("part", "metrics=c", "interval.ms=100", "match=client_instance_id=.")
+		w.equal("one match", describe(), "0 [a b] 300000")
+		w.subscribe("whole", "metrics=a,d", "interval.ms=200", "match=client_instance_id=.|.{22}")
+		w.equal("two matches", describe(), "0 [a b d] 200")
+		w.subscribe("all", "metrics=*")
+		w.equal("all metrics", describe(), "0 [*] 200")
+	})
+}
+
+func TestPush_HasKafkasErrors(t *testing.T) {
+	bomb, err := compress.Compress(nil, compress.Zstd, compress.DefaultLevel, make([]byte, 4001))
+	if err != nil {
+		t.Fatal(err)
+	}
+	type push = kmsg.PushTelemetryRequest
+	run(t, 1, func(w *world) {
+		w.subscribe("s", "metrics=*", "interval.ms=1000")
+		for _, c := range []struct {
+			request push
+			want    error
+			mayGet  bool
+		}{
+			{push{SubscriptionID: 1}, kerr.UnknownSubscriptionID, true},
+			{push{CompressionType: 5}, kerr.UnsupportedCompressionType, true},
+			{push{CompressionType: -1}, kerr.UnsupportedCompressionType, true},
+			{push{Metrics: bytes.Repeat([]byte{1}, 4001)}, kerr.TelemetryTooLarge, false},
+			{push{Metrics: bomb, CompressionType: int8(compress.Zstd)}, kerr.TelemetryTooLarge, false},
+			{push{Metrics: []byte("not a message")}, kerr.InvalidRecord, false},
+		} {
+			offer := w.get([16]byte{})
+			w.equal("a bad push", w.push(offer, c.request), c.want)
+			w.equal(fmt.Sprint("may ask again after ", c.want), w.get(offer.ClientInstanceID).ErrorCode == 0, c.mayGet)
+		}
+		w.equal("no instance", w.push(&kmsg.GetTelemetrySubscriptionsResponse{}, push{}), kerr.InvalidRequest)
+		offer := w.get([16]byte{})
+		w.equal("the first", w.push(offer, push{}), nil)
+		w.wait(999 * time.Millisecond)
+		w.equal("too early", w.push(offer, push{}), kerr.ThrottlingQuotaExceeded)
+		w.wait(time.Millisecond)
+		w.equal("in time", w.push(offer, push{}), nil)
+		w.equal("the last", w.push(offer, push{Terminating: true}), nil)
+		w.wait(time.Second)
+		w.equal("after the last", w.push(offer, push{}), kerr.InvalidRequest)
+	})
+}
+
+func TestConsole_ShowsARealClientUntilItCloses(t *testing.T) {
+	run(t, 3, func(w *world) {
+		w.subscribe("s", "metrics=*", "interval.ms=1000", "match=client_id=shop")
+		client, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.Addresses()...), kgo.Dialer(w.network.DialContext), kgo.ClientID("shop"), kgo.AllowAutoTopicCreation())
+		w.must(err)
+		defer client.Close()
+		for range 50 {
+			w.must(client.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+			w.wait(100 * time.Millisecond)
+		}
+		pushes := w.pushes()
+		if len(pushes) != 1 || pushes[0].ClientID != "shop" { // in virtual time, it has no latency to report
+			w.Fatalf("the console has %+v", pushes)
+		}
+		client.Close()
+		w.wait(2 * time.Minute)
+		w.equal("after the client's end", w.pushes(), "[]")
+	})
+}
