@@ -76,7 +76,7 @@ func TestSecure_BadStart(t *testing.T) {
 	}{
 		"no certificate": {nil, "listener SSL: no certificate: set ssl.keystore.location"},
 		"no such file":   {map[string]string{"ssl.keystore.location": "nowhere", "ssl.keystore.password": "x"}, "listener SSL: ssl.keystore.location: stat nowhere"},
-		"SASL":           {map[string]string{"listener.security.protocol.map": "SSL:SASL_PLAINTEXT"}, "GSSAPI, which is not supported"},
+		"SASL":           {map[string]string{"listener.security.protocol.map": "SSL:SASL_PLAINTEXT"}, "nobody can log in by GSSAPI"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			settings := map[string]string{"listeners": "SSL://localhost:9092", "security.inter.broker.protocol": "SSL"}

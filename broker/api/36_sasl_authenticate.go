@@ -5,9 +5,12 @@ package api
 // Versions 0–2: 1 returns the session's lifetime (KIP-368); 2 is flexible.
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"time"
+
+	"sluice/broker/internal/security/authn"
 )
 
 func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRequest) Reply {
@@ -16,6 +19,9 @@ func (h *Handlers) saslAuthenticate(c *Context, request *kmsg.SASLAuthenticateRe
 		return Respond(failed(request, kerr.IllegalSaslState.Code, new("SaslAuthenticate request received after successful authentication")))
 	}
 	challenge, err := c.stepLogin(session, request.SASLAuthBytes)
+	if authn.Retriable(err) {
+		return NoReply()
+	}
 	if err != nil {
 		return Respond(failed(request, kerr.SaslAuthenticationFailed.Code, new(session.Message(err))))
 	}

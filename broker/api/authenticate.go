@@ -1,6 +1,10 @@
 package api
 
 import (
+	"bytes"
+	"reflect"
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,8 +19,8 @@ type peer struct {
 	err       error          // why the certificate yields no principal
 }
 
-// authenticate sets the principal of a request. It closes the connection, before decoding the body,
-// if the client has no valid identity and the request is not part of a login.
+// authenticate sets the principal of a request. It closes the connection if the client has no valid
+// identity and the request is not part of a login.
 func authenticate(c *Context, in inbound) (Reply, bool) {
 	if c.handlers.SASL == nil {
 		return Reply{}, false
@@ -32,17 +36,60 @@ func authenticate(c *Context, in inbound) (Reply, bool) {
 		return Reply{}, false
 	}
 	if err := p.session.Admit(kmsg.Key(c.Key)); err != nil {
-		midLogin := !p.session.Authenticated()
-		c.failLogin(p.session, err)
-		if midLogin && kmsg.Key(c.Key) == kmsg.ApiVersions && c.row.min <= c.Version && c.Version <= c.row.max {
-			return Respond(failed(in.request, kerr.IllegalSaslState.Code, nil)), true
+		reply := NoReply()
+		if p.session.Exchanging() { // before failLogin, which releases the body
+			reply = illegalSaslState(c, in)
 		}
-		return NoReply(), true
+		c.failLogin(p.session, err)
+		return reply, true
 	}
 	if id := p.session.Identity(); id.User != "" {
 		c.Principal = Principal{Type: "User", Name: id.User, TokenAuthenticated: id.TokenAuthenticated}
 	}
 	return Reply{}, false
+}
+
+// illegalSaslState responds to a request that interrupts a login. Of such a client's requests, only
+// Metadata is decoded, so any other gets a response only if that has an error code at the top.
+func illegalSaslState(c *Context, in inbound) Reply {
+	code := kerr.IllegalSaslState.Code
+	if c.Version < c.row.min || c.Version > c.row.max {
+		return NoReply()
+	}
+	in.request.SetVersion(c.Version)
+	if request, ok := in.request.(*kmsg.MetadataRequest); ok {
+		if _, malformed := decodeBody(c, in); malformed {
+			return NoReply()
+		}
+		return Respond(failedMetadata(request, code))
+	}
+	if !hasTopLevelError(in.request) {
+		return NoReply()
+	}
+	return Respond(failed(in.request, code, nil))
+}
+
+// hasTopLevelError reports whether the response to a request, in its version, has an ErrorCode.
+func hasTopLevelError(request kmsg.Request) bool {
+	if kmsg.RequestForKey(request.Key()) == nil || !reflect.ValueOf(request.ResponseKind()).Elem().FieldByName("ErrorCode").IsValid() {
+		return false
+	}
+	return !bytes.Equal(failed(request, 0, nil).AppendTo(nil), failed(request, 1, nil).AppendTo(nil))
+}
+
+// failedMetadata returns a response without brokers, in which each requested topic has the error.
+func failedMetadata(request *kmsg.MetadataRequest, code int16) *kmsg.MetadataResponse {
+	response := kmsg.NewPtrMetadataResponse()
+	response.ErrorCode = code
+	for _, asked := range request.Topics {
+		topic := kmsg.NewMetadataResponseTopic()
+		topic.ErrorCode, topic.TopicID, topic.Topic = code, asked.TopicID, new("")
+		if asked.Topic != nil {
+			topic.Topic = new(strings.Clone(*asked.Topic)) // the response outlives the request's buffer
+		}
+		response.Topics = append(response.Topics, topic)
+	}
+	return response
 }
 
 func (c *Context) peer() *peer {
@@ -89,7 +136,7 @@ func (c *Context) stepLogin(session *authn.Session, token []byte) ([]byte, error
 func (c *Context) serveToken() server.Reply {
 	session := c.session()
 	challenge, err := c.stepLogin(session, c.Request.Body)
-	if err != nil {
+	if err != nil || session.Authenticated() && session.EndsSilently() {
 		return server.None()
 	}
 	if !session.Authenticated() {

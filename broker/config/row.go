@@ -94,7 +94,7 @@ const (
 	javaMetrics       = "metrics are served to Prometheus on the admin port"
 	noPurgatory       = "delayed requests are removed on completion"
 	controllerMetrics = "metrics of the controller are served to Prometheus on the admin port"
-	kerberos          = "Kerberos is not supported"
+	ticketsOnDemand   = "a node requests a Kerberos ticket when it needs one"
 	noOAuthAssertions = "OAuth assertions are not supported"
 	autotunedBuffer   = "the kernel autotunes the receive buffer"
 	systemBacklog     = "the operating system sets the listen backlog"

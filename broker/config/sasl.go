@@ -54,6 +54,20 @@ func (b *Broker) Mechanism(listener, mechanism string) MechanismSettings {
 	return s
 }
 
+// KerberosSettings are the settings of GSSAPI on one listener, apart from its JAAS.
+type KerberosSettings struct {
+	ServiceName string
+	Rules       []string // sasl.kerberos.principal.to.local.rules
+}
+
+// Kerberos returns the settings of GSSAPI on a listener.
+func (b *Broker) Kerberos(listener string) KerberosSettings {
+	return KerberosSettings{
+		ServiceName: b.ofMechanism(listener, "GSSAPI", "sasl.kerberos.service.name").text,
+		Rules:       b.ofMechanism(listener, "GSSAPI", "sasl.kerberos.principal.to.local.rules").list,
+	}
+}
+
 func mechanismPrefix(listener, mechanism string) string {
 	return listenerPrefix + strings.ToLower(listener+"."+mechanism+".")
 }

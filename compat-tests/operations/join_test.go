@@ -17,13 +17,13 @@ func TestJoinKafka(t *testing.T) {
 		const quorum = "controller.quorum.bootstrap.servers=kafka1:9093,kafka3:9093\n"
 		const brokerOnly = quorum + "process.roles=broker\nlisteners=PLAINTEXT://$HOST:9092"
 		kafka.configure(quorum + "process.roles=broker,controller\nlisteners=PLAINTEXT://$HOST:9092,CONTROLLER://$HOST:9093\n" +
-			"num.io.threads=2\nsasl.enabled.mechanisms=GSSAPI,PLAIN\nvendor.option=1")
+			"num.io.threads=2\nsasl.enabled.mechanisms=GSSAPI,DIGEST-MD5\nvendor.option=1")
 		broker.configure(brokerOnly)
 		controller.configure(quorum + "process.roles=controller\nlisteners=CONTROLLER://$HOST:9093")
 		kafka.formatWithKafka("--standalone")
 		kafka.systemctl("start kafka")
 		awaitInSync(nodes[:1])
-		kafka.wantOutput("! sluice migrate check", `(?s)Kerberos.*ignored +num.io.threads.*ignored +vendor.option.*blockers: 1,`)
+		kafka.wantOutput("! sluice migrate check", `(?s)DIGEST-MD5.*ignored +num.io.threads.*ignored +vendor.option.*blockers: 1,`)
 		for _, m := range []*machine{controller, broker} {
 			m.shell("sluice format --config " + configFile + " --cluster-id $CLUSTER_ID --no-initial-controllers")
 			m.systemctl("start sluice")

@@ -4,19 +4,20 @@ package javaclass
 
 import "slices"
 
-// Kafka's login modules, and its validator of unsigned tokens.
+// The login modules, and Kafka's validator of unsigned tokens.
 const (
 	securityPackage = "org.apache.kafka.common.security."
 	PlainModule     = securityPackage + "plain.PlainLoginModule"
 	ScramModule     = securityPackage + "scram.ScramLoginModule"
 	bearerPackage   = securityPackage + "oauthbearer."
 	BearerModule    = bearerPackage + "OAuthBearerLoginModule"
+	KerberosModule  = "com.sun.security.auth.module.Krb5LoginModule"
 
 	UnsecuredValidator = bearerPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
 )
 
 var stockClasses = []string{
-	PlainModule, ScramModule, BearerModule, UnsecuredValidator,
+	PlainModule, ScramModule, BearerModule, KerberosModule, UnsecuredValidator,
 	bearerPackage + "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
 	bearerPackage + "OAuthBearerValidatorCallbackHandler", bearerPackage + "secured.OAuthBearerValidatorCallbackHandler",
 	bearerPackage + "OAuthBearerLoginCallbackHandler", bearerPackage + "secured.OAuthBearerLoginCallbackHandler",
@@ -25,7 +26,6 @@ var stockClasses = []string{
 	securityPackage + "ssl.DefaultSslEngineFactory", securityPackage + "ssl.CommonNameLoggingSslEngineFactory",
 	securityPackage + "authenticator.DefaultKafkaPrincipalBuilder",
 	securityPackage + "plain.internals.PlainServerCallbackHandler",
-	"com.sun.security.auth.module.Krb5LoginModule",
 }
 
 // BuiltIn reports whether class is one of Kafka's own. Any other class could reject a client that

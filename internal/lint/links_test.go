@@ -11,6 +11,7 @@ import (
 
 var (
 	codeBlock    = regexp.MustCompile("(?s)```.*?```")
+	codeSpan     = regexp.MustCompile("`[^`\n]*`")
 	relativeLink = regexp.MustCompile(`\]\(([^):\s]+)\)`)
 	heading      = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
@@ -31,7 +32,7 @@ func TestLinks(t *testing.T) {
 			t.Fatalf("no page matches %s: %v", pattern, err)
 		}
 		for _, page := range pages {
-			for _, link := range relativeLink.FindAllStringSubmatch(prose(page), -1) {
+			for _, link := range relativeLink.FindAllStringSubmatch(codeSpan.ReplaceAllString(prose(page), ""), -1) {
 				file, anchor, _ := strings.Cut(link[1], "#")
 				target := page
 				if file != "" {

@@ -1,5 +1,6 @@
-// Package authn establishes who a client is: the server side of PLAIN, SCRAM and OAUTHBEARER, the
-// session state of a connection, TLS principals, JAAS, and this node's logins to other nodes.
+// Package authn establishes who a client is: the server side of PLAIN, SCRAM, OAUTHBEARER and
+// GSSAPI, the session state of a connection, TLS principals, JAAS, and this node's logins to other
+// nodes.
 //
 // Invariants: New fails on a setting that it cannot honour. A Session admits only the login APIs
 // until a mechanism has verified the client. No error or log line contains a password or a token.
@@ -24,13 +25,15 @@ import (
 	"sluice/broker/internal/security/authn/bearer"
 	"sluice/broker/internal/security/authn/certname"
 	"sluice/internal/clock"
+	"sluice/internal/kerberos"
 	"sluice/internal/scram"
 )
 
 const (
-	mechanismPlain  = "PLAIN"
-	mechanismBearer = "OAUTHBEARER"
-	supported       = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+	mechanismPlain    = "PLAIN"
+	mechanismBearer   = "OAUTHBEARER"
+	mechanismKerberos = kerberos.Mechanism
+	supported         = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI"
 )
 
 // Identity is who a client has logged in as.
@@ -43,13 +46,15 @@ type Identity struct {
 // Options are the dependencies of an Authenticator.
 type Options struct {
 	Config        *config.Broker
-	Environ       []string // KAFKA_OPTS may name a JAAS file
+	Environ       []string // KAFKA_OPTS may name a JAAS file; it or KRB5_CONFIG may name krb5.conf
 	Credentials   func() Credentials
 	Users         []StaticUser
 	MetadataNowMs func() int64 // the clock of the timestamps in delegation tokens
 	Clock         clock.Clock
 	Log           *zap.Logger
 	Audit         *audit.Log
+
+	replays *kerberos.ReplayCache // of all listeners; set by New
 }
 
 // Authenticator holds the authentication settings of a node.
@@ -108,6 +113,7 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 		a.audit = audit.New(o.Log, o.Clock)
 	}
 	c := o.Config
+	o.replays = new(kerberos.ReplayCache)
 	var err error
 	o.Credentials, err = o.withStaticUsers()
 	if err != nil {
@@ -195,8 +201,14 @@ func (o Options) newListener(ctx context.Context, name string) (*listener, error
 }
 
 func (o Options) newMechanism(ctx context.Context, listener, name string) (*mechanism, error) {
-	if name == "GSSAPI" { // Kafka's default, which many configurations extend
-		return nil, fmt.Errorf("%w by GSSAPI, which is not supported: use %s", errUnusable, supported)
+	if name == mechanismKerberos {
+		// GSSAPI is Kafka's default, which many configurations extend without setting it up. So no
+		// fault in its settings stops a listener that has another mechanism.
+		m, err := o.newKerberosMechanism(listener)
+		if err != nil {
+			return nil, fmt.Errorf("%w by GSSAPI: %w", errUnusable, err)
+		}
+		return m, nil
 	}
 	modules, err := o.loginModules(listener, name)
 	if err != nil {

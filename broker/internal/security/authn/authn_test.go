@@ -65,7 +65,7 @@ func logInPlain(s *Session, user, password string) error {
 
 func TestNew_FailsClosed(t *testing.T) {
 	for _, test := range [][2]string{
-		{"sasl.enabled.mechanisms=GSSAPI", "GSSAPI, which is not supported"},
+		{"sasl.enabled.mechanisms=GSSAPI", "nobody can log in by GSSAPI: set listener.name.s.gssapi.sasl.jaas.config="},
 		{"listener.name.s.sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "OAUTHBEARER needs sasl.oauthbearer.jwks"},
 		{"sasl.enabled.mechanisms=PLAIN,DIGEST-MD5", "DIGEST-MD5 is not supported"},
 		{"ssl.engine.factory.class=my.Engine", "cannot run Java"},

@@ -26,6 +26,9 @@ const maxLoginResponseBytes = 64 << 10
 
 // newLogin returns the client side of a mechanism, with the account in the listener's JAAS.
 func (o Options) newLogin(listener, mechanism string) (sasl.Mechanism, error) {
+	if mechanism == mechanismKerberos {
+		return o.newKerberosLogin(listener)
+	}
 	modules, err := o.loginModules(listener, mechanism)
 	if err != nil {
 		return nil, err
@@ -124,7 +127,7 @@ func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Me
 	if err := kerr.ErrorForCode(handshake.ErrorCode); err != nil {
 		return 0, err
 	}
-	for done := false; !done; {
+	for done := false; !done || len(token) > 0; { // in GSSAPI, the client sends the last token
 		var response kmsg.SASLAuthenticateResponse
 		if err := roundTrip(conn, &kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: token}, &response); err != nil {
 			return 0, err
@@ -132,11 +135,14 @@ func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Me
 		if err := kerr.ErrorForCode(response.ErrorCode); err != nil {
 			return 0, err
 		}
+		lifetime = millis(response.SessionLifetimeMillis)
+		if done {
+			break
+		}
 		done, token, err = session.Challenge(response.SASLAuthBytes)
 		if err != nil {
 			return 0, err
 		}
-		lifetime = millis(response.SessionLifetimeMillis)
 	}
 	return lifetime, nil
 }

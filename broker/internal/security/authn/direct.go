@@ -28,8 +28,8 @@ func (l Login) matches(credentials Credentials) bool {
 
 // Accepts reports which kinds of credentials a listener's mechanisms can check.
 func (a *Authenticator) Accepts(listener string) (passwords, tokens bool) {
-	for name := range a.mechanisms(listener) {
-		passwords, tokens = passwords || name != mechanismBearer, tokens || name == mechanismBearer
+	for _, m := range a.mechanisms(listener) {
+		passwords, tokens = passwords || m.checkPassword != nil, tokens || m.validator != nil
 	}
 	return passwords, tokens
 }

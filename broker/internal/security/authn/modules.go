@@ -39,7 +39,7 @@ func checkResolved(name, secret string) error {
 
 // loginModules checks that a mechanism is supported as configured, and returns its JAAS modules.
 func (o Options) loginModules(listener, mechanism string) (modules []jaas.Module, err error) {
-	if mechanism != mechanismPlain && mechanism != mechanismBearer && !scram.Named(mechanism).Valid() {
+	if mechanism != mechanismPlain && mechanism != mechanismBearer && mechanism != mechanismKerberos && !scram.Named(mechanism).Valid() {
 		return nil, fmt.Errorf("SASL mechanism %s is not supported: use %s", mechanism, supported)
 	}
 	settings := o.Config.Mechanism(listener, mechanism)

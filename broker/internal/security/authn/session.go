@@ -60,6 +60,13 @@ func (a *Authenticator) NewSession(listener string, remote netip.Addr) *Session 
 // Authenticated reports whether the latest login is complete.
 func (s *Session) Authenticated() bool { return s.state == authenticated }
 
+// Exchanging reports whether a handshake has been accepted, and its login has not ended.
+func (s *Session) Exchanging() bool { return s.state == exchanging && s.checkMechanism() == nil }
+
+// EndsSilently reports whether the mechanism has no last token from the server, not even an empty
+// one. It matters only for bare tokens, because each SaslAuthenticate request gets a response.
+func (s *Session) EndsSilently() bool { return s.mechanism.name == mechanismKerberos }
+
 // Identity returns the last successful login. Its User is empty before the first.
 func (s *Session) Identity() Identity { return s.identity }
 

@@ -37,6 +37,9 @@ func (g Guard) admitAnonymous(c *config.Broker, r *http.Request) error {
 	if methods := g.logins.Methods(); len(methods) > 0 {
 		return web.Errorf(http.StatusUnauthorized, "login required: present a %s", strings.Join(methods, " or a "))
 	}
+	if l := g.logins.Listener(); login.OnlyKerberos(c, l) {
+		return restricted("listener " + l.Name + " has only Kerberos logins, which this port cannot check")
+	}
 	if needsLogin {
 		return restricted("clients of this cluster log in, but this node has no listener that could check your login")
 	}

@@ -23,7 +23,8 @@ func RequiredBy(c *config.Broker, l config.Listener) bool {
 }
 
 // SelectListener returns the listener with the given name, if there is one. Without a name it returns
-// the first client listener that authenticates, and the inter-broker listener only if there is no other.
+// the first client listener that authenticates. It prefers one whose logins work over HTTP, and then
+// one that is not the inter-broker listener.
 func SelectListener(c *config.Broker, name string) (l config.Listener, ok bool) {
 	candidates := ClientListeners(c)
 	if name != "" {
@@ -34,6 +35,9 @@ func SelectListener(c *config.Broker, name string) (l config.Listener, ok bool) 
 	}
 	rank := func(l config.Listener) (rank int) {
 		if l.SecurityProtocol.UsesSASL() || clientAuth(c, l) != "none" {
+			rank += 4
+		}
+		if !OnlyKerberos(c, l) {
 			rank += 2
 		}
 		if l.Name != c.InterBrokerListenerName {
@@ -42,6 +46,11 @@ func SelectListener(c *config.Broker, name string) (l config.Listener, ok bool) 
 		return rank
 	}
 	return slices.MaxFunc(candidates, func(a, b config.Listener) int { return rank(a) - rank(b) }), true
+}
+
+// OnlyKerberos reports whether a listener's only mechanism is GSSAPI, which HTTP callers cannot use.
+func OnlyKerberos(c *config.Broker, l config.Listener) bool {
+	return l.SecurityProtocol.UsesSASL() && slices.Equal(c.SASL(l.Name).EnabledMechanisms, []string{"GSSAPI"})
 }
 
 // checkConnection requires of the HTTP connection what the listener requires of its own. It judges

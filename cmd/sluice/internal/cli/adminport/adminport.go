@@ -106,7 +106,10 @@ func (c *Client) refusal(request *http.Request, response *http.Response) error {
 	if json.Unmarshal([]byte(text), &problem) == nil {
 		text = cmp.Or(problem.Error, text)
 	}
-	if response.StatusCode == http.StatusUnauthorized && request.Header.Get("Authorization") == "" {
+	anonymous := response.StatusCode == http.StatusUnauthorized && request.Header.Get("Authorization") == ""
+	if anonymous && c.Security.Mechanism == "GSSAPI" {
+		text += " (the admin port has no Kerberos: use a password, an access token or a certificate)"
+	} else if anonymous {
 		text += " (see --sasl-user, --sasl-token-file and --tls-cert)"
 	}
 	err = fmt.Errorf("%s says: %s", c.Address, text)

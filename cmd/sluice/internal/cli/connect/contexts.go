@@ -40,6 +40,8 @@ var contextKeys = map[string]func(t *Target, value string) error{
 	"sasl-token-url":        func(t *Target, v string) error { t.Security.TokenURL = v; return nil },
 	"sasl-scope":            func(t *Target, v string) error { t.Security.Scope = v; return nil },
 	"sasl-delegation-token": func(t *Target, v string) error { return parseBool(&t.Security.DelegationToken, v) },
+	"sasl-keytab":           func(t *Target, v string) error { t.Security.Keytab = v; return nil },
+	"sasl-service":          func(t *Target, v string) error { t.Security.Service = v; return nil },
 	"sasl-user":             func(t *Target, v string) error { t.Security.User = v; return nil },
 	"sasl-password-file":    func(t *Target, v string) error { t.Security.PasswordFile = v; return nil },
 
@@ -140,7 +142,7 @@ func (c Contexts) Target(name string) (Target, error) {
 		return t, fmt.Errorf("%s: %s.bootstrap-server is empty: want HOST:PORT", c.Path, name)
 	}
 	for _, path := range []*string{
-		&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile, &t.Security.TokenFile,
+		&t.Security.CA, &t.Security.Cert, &t.Security.Key, &t.Security.PasswordFile, &t.Security.TokenFile, &t.Security.Keytab,
 		&t.Registry.CA, &t.Registry.Cert, &t.Registry.Key, &t.Registry.PasswordFile, &t.Registry.TokenFile,
 	} {
 		if *path != "" && !filepath.IsAbs(*path) {

@@ -63,6 +63,9 @@ func (c *Client) Explain(err error) error {
 			if errors.Is(err, oauth.ErrRefused) {
 				return c.advise("%s refused the access token: `sluice doctor` with the same flags examines it", where)
 			}
+			if c.Target.Security.Mechanism == mechanismKerberos {
+				return c.advise("%s refused the Kerberos ticket: its log gives the reason", where)
+			}
 			if password, _ := c.Target.Security.password(); password != strings.TrimSpace(password) {
 				return c.advise("%s refused the login of %s: the password starts or ends with white space, which counts as part of it", where, c.Target.Security.User)
 			}

@@ -45,6 +45,8 @@ type Flags struct {
 	SASLTokenURL        string
 	SASLScope           string
 	SASLDelegationToken bool
+	SASLKeytab          string
+	SASLService         string
 }
 
 // Add defines the flags on a command.
@@ -62,13 +64,15 @@ func (f *Flags) Add(cmd *cobra.Command) {
 	flags.StringVar(&f.TLSKey, "tls-key", "", "private key `FILE` (PEM) for --tls-cert")
 	flags.StringVar(&f.TLSName, "tls-server-name", "", "expect a certificate for `NAME` instead of the host's name")
 	flags.BoolVar(&f.TLSInsecure, "tls-insecure", false, "skip certificate verification; allows man-in-the-middle attacks")
-	flags.StringVar(&f.SASLMechanism, "sasl-mechanism", "", "SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER (default PLAIN with --sasl-user)")
+	flags.StringVar(&f.SASLMechanism, "sasl-mechanism", "", "SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (default PLAIN with --sasl-user)")
 	flags.StringVar(&f.SASLUser, "sasl-user", "", "log in as `USER`")
 	flags.StringVar(&f.SASLPasswordFile, "sasl-password-file", "", "the password is the first line of `FILE` (default $SLUICE_SASL_PASSWORD)")
 	flags.StringVar(&f.SASLTokenFile, "sasl-token-file", "", "log in by OAUTHBEARER with the access token in `FILE` (default $SLUICE_SASL_TOKEN)")
 	flags.StringVar(&f.SASLTokenURL, "sasl-token-url", "", "get access tokens from `URL`; the user and password are the client id and secret")
 	flags.StringVar(&f.SASLScope, "sasl-scope", "", "the `SCOPE` to request from --sasl-token-url")
 	flags.BoolVar(&f.SASLDelegationToken, "sasl-delegation-token", false, "the user and password are a delegation token's id and HMAC")
+	flags.StringVar(&f.SASLKeytab, "sasl-keytab", "", "log in by GSSAPI with the keys of --sasl-user in `FILE` (default: the ticket from kinit)")
+	flags.StringVar(&f.SASLService, "sasl-service", "", "the brokers' Kerberos service `NAME` (default kafka)")
 	flags.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{Annotation: {"true"}} })
 	cmd.Flags().AddFlagSet(flags)
 }
@@ -100,6 +104,8 @@ type Security struct {
 	PasswordFile, Password  string
 	TokenFile, Token        string // OAUTHBEARER with a given access token
 	TokenURL, Scope         string // OAUTHBEARER with the client credentials grant
+	Keytab, TicketCache     string // GSSAPI; without a keytab, the cache or else the default one
+	Service                 string // GSSAPI
 	DelegationToken         bool
 	passwordFromEnvironment bool
 }
@@ -163,6 +169,8 @@ func (f *Flags) overrideSecurity(s *Security) {
 	}
 	s.Scope = cmp.Or(f.SASLScope, s.Scope)
 	s.DelegationToken = f.SASLDelegationToken || s.DelegationToken
+	s.Keytab = cmp.Or(f.SASLKeytab, s.Keytab)
+	s.Service = cmp.Or(f.SASLService, s.Service)
 	s.Mechanism = cmp.Or(s.Mechanism, s.defaultMechanism())
 	if s.Mechanism == mechanismBearer {
 		s.Token = strings.TrimSpace(os.Getenv("SLUICE_SASL_TOKEN"))

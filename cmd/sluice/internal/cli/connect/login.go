@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/kerberos"
+	"sluice/internal/kerberos/krb5conf"
 	"sluice/internal/oauth"
 	"sluice/internal/textfile"
 )
@@ -22,6 +24,7 @@ const (
 	mechanismScram256 = "SCRAM-SHA-256"
 	mechanismScram512 = "SCRAM-SHA-512"
 	mechanismBearer   = "OAUTHBEARER"
+	mechanismKerberos = kerberos.Mechanism
 )
 
 // defaultMechanism returns the mechanism that the other settings imply, or "" for no login.
@@ -29,6 +32,8 @@ func (s Security) defaultMechanism() string {
 	switch {
 	case s.TokenFile != "" || s.TokenURL != "":
 		return mechanismBearer
+	case s.Keytab != "" || s.Service != "":
+		return mechanismKerberos
 	case s.DelegationToken:
 		return mechanismScram256
 	case s.User != "":
@@ -40,15 +45,24 @@ func (s Security) defaultMechanism() string {
 func (s Security) checkLogin() error {
 	isScram := s.Mechanism == mechanismScram256 || s.Mechanism == mechanismScram512
 	isBearer := s.Mechanism == mechanismBearer
+	isKerberos := s.Mechanism == mechanismKerberos
 	switch {
 	case s.Mechanism == "":
 		return nil
-	case !isScram && !isBearer && s.Mechanism != mechanismPlain:
-		return exit.Usagef("--sasl-mechanism %s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", s.Mechanism)
+	case !isScram && !isBearer && !isKerberos && s.Mechanism != mechanismPlain:
+		return exit.Usagef("--sasl-mechanism %s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", s.Mechanism)
 	case s.DelegationToken && !isScram:
 		return exit.Usagef("a delegation token needs SCRAM-SHA-256 or SCRAM-SHA-512, not %s", s.Mechanism)
 	case !isBearer && s.TokenFile+s.TokenURL != "":
 		return exit.Usagef("--sasl-token-file and --sasl-token-url need OAUTHBEARER, not %s", s.Mechanism)
+	case !isKerberos && s.Keytab+s.Service != "":
+		return exit.Usagef("--sasl-keytab and --sasl-service need GSSAPI, not %s", s.Mechanism)
+	case isKerberos && s.PasswordFile != "":
+		return exit.Usagef("GSSAPI takes no password: run kinit, or give --sasl-keytab FILE")
+	case isKerberos:
+		if s.Keytab != "" && s.User == "" {
+			return exit.Usagef("a keytab needs its principal: give --sasl-user NAME@REALM")
+		}
 	case s.TokenFile != "" && s.TokenURL != "":
 		return exit.Usagef("give either --sasl-token-file or --sasl-token-url")
 	case isBearer && s.TokenURL == "":
@@ -71,6 +85,8 @@ func (s Security) mechanism() (sasl.Mechanism, error) {
 	case mechanismBearer:
 		source, err := s.tokenSource()
 		return source.Mechanism(nil), err
+	case mechanismKerberos:
+		return s.kerberosClient()
 	}
 	password, err := s.password()
 	account := scram.Auth{User: s.User, Pass: password, IsToken: s.DelegationToken}
@@ -83,10 +99,18 @@ func (s Security) mechanism() (sasl.Mechanism, error) {
 	return account.AsSha512Mechanism(), err
 }
 
-// Authorize adds the login, if any, to a request for the admin port.
+func (s Security) kerberosClient() (sasl.Mechanism, error) {
+	config, err := krb5conf.Load(os.Environ())
+	if err != nil {
+		return nil, err
+	}
+	return kerberos.NewClient(config, kerberos.Login{Principal: s.User, Keytab: s.Keytab, TicketCache: s.TicketCache, Service: s.Service}, nil)
+}
+
+// Authorize adds the login, if any, to a request for the admin port. That port has no Kerberos.
 func (s Security) Authorize(request *http.Request) error {
 	switch s.Mechanism {
-	case "":
+	case "", mechanismKerberos:
 		return nil
 	case mechanismBearer:
 		token, err := s.AccessToken(request.Context())

@@ -117,6 +117,9 @@ func listenerTrouble(e *endpoint) (problem, change string) {
 			e.login.advice("correct the user, the password or the mechanism")
 	case noToken:
 		return fmt.Sprintf("cannot log in to %s (%s)", e.Address, e.Detail), "check --sasl-token-file, or --sasl-token-url with the client id, secret and scope"
+	case noTicket:
+		return fmt.Sprintf("cannot log in to %s (%s)", e.Address, e.Detail), "check the keytab or the ticket from kinit, the KDCs in krb5.conf, " +
+			"and that --sasl-service and this host name form the broker's principal"
 	case silent:
 		return e.Address + " accepts connections but does not respond in time", "check whether the broker is hung or overloaded, or raise --timeout"
 	case hangsUp:

@@ -88,6 +88,9 @@ func (f *loginFailure) advice(fallback string) string {
 		return fmt.Sprintf("the listener offers %q, not %s: change --sasl-mechanism (sasl.mechanism)", f.offered, s.Mechanism)
 	case s.Mechanism == "OAUTHBEARER":
 		return f.tokenAdvice()
+	case s.Mechanism == "GSSAPI":
+		return "the KDC issued a ticket, so check that the broker's keytab has the current AES key of the service (compare `kvno` with `klist -ke`), " +
+			"that the clocks agree, and that sasl.kerberos.principal.to.local.rules covers the principal; the broker's log gives the reason"
 	case s.DelegationToken:
 		return "check the token's id and base64 HMAC, that it has not expired, and that all nodes have the same delegation.token.secret.key"
 	case s.Mechanism == "PLAIN":

@@ -16,6 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client/health"
+	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 )
 
@@ -40,6 +41,7 @@ const (
 	wantsLogin      trouble = "wants a login"
 	refusedLogin    trouble = "login refused"
 	noToken         trouble = "no token"
+	noTicket        trouble = "no ticket"
 	fails           trouble = "fails"
 	otherCluster    trouble = "another cluster"
 	otherBroker     trouble = "another broker"
@@ -316,6 +318,8 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 		e.failed(refusedLogin, err).login = p.examineLogin(ctx, there, err)
 	case errors.Is(err, oauth.ErrNoToken):
 		e.failed(noToken, err)
+	case errors.Is(err, kerberos.ErrNoTicket):
+		e.failed(noTicket, err)
 	case errors.As(err, new(*kgo.ErrFirstReadEOF)), errors.Is(err, io.EOF):
 		e.failed(wantsLogin, err).login = p.examineLogin(ctx, there, err)
 	case timedOut(err):

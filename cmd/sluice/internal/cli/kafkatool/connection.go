@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 )
 
@@ -180,7 +181,8 @@ func retry(ctx context.Context, attempt func(context.Context) error) error {
 	for {
 		err := attempt(ctx)
 		code, refused := errors.AsType[*kerr.Error](err)
-		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) || exit.Code(err) == exit.Usage {
+		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) ||
+			errors.Is(err, kerberos.ErrNoTicket) || exit.Code(err) == exit.Usage {
 			return err
 		}
 		select {

@@ -19,6 +19,7 @@ import (
 	"sluice/internal/jaas"
 	"sluice/internal/javaclass"
 	"sluice/internal/javaopts"
+	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 )
 
@@ -59,7 +60,7 @@ func takeSASL(s settings, environ []string, enabled bool, login *connect.Securit
 		maps.DeleteFunc(s, func(key, _ string) bool { return strings.HasPrefix(key, "sasl.") })
 		return nil, nil
 	}
-	mechanism := s.take("sasl.mechanism", "GSSAPI")
+	mechanism := s.take("sasl.mechanism", kerberos.Mechanism)
 	options, err := loginOptions(s.take("sasl.jaas.config", ""), environ, mechanism)
 	switch {
 	case err != nil:
@@ -67,8 +68,10 @@ func takeSASL(s settings, environ []string, enabled bool, login *connect.Securit
 	case mechanism == "OAUTHBEARER":
 		source, err := takeTokenSource(s, options)
 		return []kgo.Opt{kgo.SASL(source.Mechanism(oauth.Extensions(options)))}, err
+	case mechanism == kerberos.Mechanism:
+		return nil, takeKerberos(s, options, login)
 	case !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}, mechanism):
-		return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", mechanism)
+		return nil, fmt.Errorf("sasl.mechanism=%s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", mechanism)
 	case options["username"] == "" || options["password"] == "":
 		return nil, errors.New("sasl.jaas.config, or the KafkaClient section of the JAAS file in KAFKA_OPTS, must have a username and a password")
 	}
@@ -77,6 +80,19 @@ func takeSASL(s settings, environ []string, enabled bool, login *connect.Securit
 	login.Password = options["password"]
 	login.DelegationToken = strings.EqualFold(options["tokenauth"], "true")
 	return nil, nil
+}
+
+func takeKerberos(s settings, options map[string]string, login *connect.Security) error {
+	l, err := kerberos.FromJAAS(options, s.take("sasl.kerberos.service.name", ""))
+	if err != nil {
+		return fmt.Errorf("sasl.mechanism is GSSAPI, which is the default: %w", err)
+	}
+	login.Mechanism = kerberos.Mechanism
+	login.User = l.Principal
+	login.Keytab = l.Keytab
+	login.TicketCache = l.TicketCache
+	login.Service = l.Service
+	return nil
 }
 
 func takeTokenSource(s settings, options map[string]string) (oauth.Source, error) {
@@ -110,7 +126,8 @@ func loginOptions(inline string, environ []string, mechanism string) (map[string
 	if len(modules) == 0 {
 		return nil, nil
 	}
-	own := cmp.Or(map[string]string{"PLAIN": javaclass.PlainModule, "OAUTHBEARER": javaclass.BearerModule}[mechanism], javaclass.ScramModule)
+	classes := map[string]string{"PLAIN": javaclass.PlainModule, "OAUTHBEARER": javaclass.BearerModule, kerberos.Mechanism: javaclass.KerberosModule}
+	own := cmp.Or(classes[mechanism], javaclass.ScramModule)
 	at := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == own })
 	return modules[max(at, 0)].Options, nil
 }

@@ -8,6 +8,8 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/javaclass"
+	"sluice/internal/kerberos"
+	"sluice/internal/kerberos/krbname"
 	"sluice/internal/scram"
 )
 
@@ -28,12 +30,15 @@ func (r *report) checkNode(n node) {
 		if strings.HasSuffix(key, "sasl.jaas.config") {
 			r.add(blocker, n.name, key, "Sluice reads JAAS only from static configs: move it to the properties file")
 		}
+		if strings.HasSuffix(key, krbname.Key) {
+			r.add(blocker, n.name, key, "Sluice reads these rules only from static configs: move them to the properties file")
+		}
 	}
 	loaded, warnings, err := config.Load(config.Sources{File: n.configs, Environ: os.Environ()})
 	if err != nil {
 		r.addRejected(n.name, err)
 	} else {
-		r.checkDefaultMechanisms(n.name, loaded)
+		r.checkKerberos(n.name, loaded)
 		if _, custom := loaded.ConsumerAssignors(); len(custom) > 0 {
 			r.add(warning, n.name, "group.consumer.assignors", "Sluice cannot run "+strings.Join(custom, ", ")+": use uniform or range")
 		}
@@ -66,25 +71,27 @@ func (r *report) checkSetting(resource, key, value string) {
 	}
 }
 
-// checkDefaultMechanisms finds the SASL listeners that use Kerberos because it is Kafka's default.
-func (r *report) checkDefaultMechanisms(resource string, b *config.Broker) {
+// checkKerberos examines the listeners with GSSAPI, which they may have only by Kafka's default.
+func (r *report) checkKerberos(resource string, b *config.Broker) {
 	for _, l := range b.Listeners {
-		if l.SecurityProtocol.UsesSASL() {
-			r.checkMechanisms(resource, "sasl.enabled.mechanisms", b.SASL(l.Name).EnabledMechanisms)
+		if !l.SecurityProtocol.UsesSASL() || !slices.Contains(b.SASL(l.Name).EnabledMechanisms, kerberos.Mechanism) {
+			continue
 		}
+		if _, err := krbname.Parse(b.Kerberos(l.Name).Rules); err != nil {
+			r.add(blocker, resource, krbname.Key, "Sluice would disable Kerberos: "+err.Error())
+		}
+		r.add(warning, resource, "sasl.enabled.mechanisms", "Kerberos is not checked: Sluice needs AES keys in the keytab and a KDC that serves TCP, "+
+			"and refuses tickets with RC4 or DES")
 	}
 }
 
 func (r *report) checkMechanisms(resource, key string, mechanisms []string) {
 	for _, name := range mechanisms {
 		name = strings.TrimSpace(name)
-		if name == "PLAIN" || name == "OAUTHBEARER" || scram.Named(name).Valid() {
+		if name == "PLAIN" || name == "OAUTHBEARER" || name == kerberos.Mechanism || scram.Named(name).Valid() {
 			continue
 		}
-		if name == "GSSAPI" {
-			name = "Kerberos (GSSAPI)"
-		}
-		r.add(blocker, resource, key, name+" is not supported: move its users to SCRAM, OAUTHBEARER, PLAIN or client certificates, then disable it")
+		r.add(blocker, resource, key, name+" is not supported: move its users to SCRAM, OAUTHBEARER, Kerberos, PLAIN or client certificates, then disable it")
 	}
 }
 

@@ -33,8 +33,8 @@ func newCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "List what would not carry over from a running Kafka cluster",
 		Long: `List what would not carry over from a running Kafka cluster: feature levels, tiered topics, Java
-plugins, Kerberos, and rejected or ignored configs. The command changes nothing, and exits with 1
-if it finds a blocker.
+plugins, SASL mechanisms, and rejected or ignored configs. The command changes nothing, and exits
+with 1 if it finds a blocker.
 
 Run it as a super user: Kafka hides the topics that a principal may not describe. Brokers do not
 report the configs of dedicated controllers or of a tiered storage plugin; pass those files with

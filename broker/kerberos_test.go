@@ -1,0 +1,157 @@
+package broker_test
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+	"sluice/internal/kerberos"
+	"sluice/internal/kerberos/kerberostest"
+	"sluice/internal/kerberos/krb5conf"
+)
+
+// startKerberosCluster starts three nodes that use only GSSAPI, by Kafka's defaults, on every listener.
+func startKerberosCluster(ctx context.Context, t *testing.T, realm *kerberostest.Realm, environ []string) *memnet.Network {
+	t.Helper()
+	c := &threeNodes{t: t, network: new(memnet.Network)}
+	var wait sync.WaitGroup
+	for i := range c.nodes {
+		host := fmt.Sprint("node", i+1)
+		jaas := kerberostest.JAAS("kafka/"+host, realm.Keytab(host, realm.Add("kafka/"+host)))
+		config := broker.Config{Dev: true, DataDir: t.TempDir(), Network: c.network, Environment: environ, Overrides: map[string]string{
+			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("BROKER://%s:9092,CONTROLLER://%[1]s:9093", host),
+			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",
+			"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "BROKER",
+			"listener.name.broker.gssapi.sasl.jaas.config": jaas, "listener.name.controller.gssapi.sasl.jaas.config": jaas,
+			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:alice",
+			"delegation.token.secret.key": "key", "min.insync.replicas": "3", "broker.heartbeat.interval.ms": "200",
+			"controller.quorum.election.timeout.ms": "300", "controller.quorum.fetch.timeout.ms": "600", "broker.session.timeout.ms": "2000",
+		}}
+		wait.Go(func() {
+			_, err := broker.Format(config, broker.Formatting{ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA"})
+			if err == nil {
+				c.nodes[i], err = broker.Start(ctx, config)
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wait.Wait()
+	t.Cleanup(func() {
+		for i := range c.nodes {
+			wait.Go(func() { c.stop(i) })
+		}
+		wait.Wait()
+	})
+	if t.Failed() {
+		t.FailNow()
+	}
+	return c.network
+}
+
+func TestKerberos_Cluster(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	realm := kerberostest.NewRealm(t)
+	kdc, _ := realm.StartKDC()
+	environ := []string{realm.Config(kdc)}
+	network := startKerberosCluster(ctx, t, realm, environ)
+	config, _ := krb5conf.Load(environ)
+	alice, err := kerberos.NewClient(config, kerberos.Login{Principal: "alice", Keytab: realm.Keytab("alice", realm.Add("alice"))}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := func(versions *kversion.Versions) *kgo.Client {
+		cl, err := kgo.NewClient(kgo.SeedBrokers("node1:9092"), kgo.SASL(alice), kgo.Dialer(network.DialContext), kgo.MaxVersions(versions))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		return cl
+	}
+	cl := client(kversion.Stable())
+	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
+		t.Fatal(err)
+	}
+	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if token, err := kadm.NewClient(cl).CreateDelegationToken(ctx, kadm.CreateDelegationToken{}); err != nil || token.Owner.Name != "alice" {
+		t.Errorf("delegation token of %v: %v", token.Owner, err)
+	}
+	bareTokens := kversion.Stable()
+	bareTokens.SetMaxKeyVersion(int16(kmsg.SASLHandshake), 0)
+	if err := client(bareTokens).Ping(ctx); err != nil {
+		t.Errorf("with bare tokens: %v", err)
+	}
+}
+
+func TestSASL_RequestInTheMiddleOfALogin(t *testing.T) {
+	network := new(memnet.Network)
+	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{
+		"listeners": "PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9094", "sasl.enabled.mechanisms": "OAUTHBEARER",
+		"connection.failed.authentication.delay.ms": "0",
+		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule " +
+			"required unsecuredLoginStringClaim_sub=node;",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Stop(context.Background())
+	// interrupt sends a request after a refused token, and returns its response or nil.
+	interrupt := func(request kmsg.Request) kmsg.Response {
+		conn, err := network.DialContext(t.Context(), "tcp", "localhost:9094")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		exchangeFrame(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "OAUTHBEARER"})
+		exchangeFrame(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("n,,\x01auth=Bearer x\x01\x01")})
+		response := exchangeFrame(conn, request)
+		if rest, _ := io.ReadAll(conn); len(rest) > 0 {
+			t.Errorf("%T: more follows the response", request)
+		}
+		return response
+	}
+	code := kerr.IllegalSaslState.Code
+	metadata, _ := interrupt(&kmsg.MetadataRequest{Version: 4, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}).(*kmsg.MetadataResponse)
+	if metadata == nil || len(metadata.Brokers) > 0 || metadata.ClusterID != nil || len(metadata.Topics) != 1 ||
+		metadata.Topics[0].ErrorCode != code || *metadata.Topics[0].Topic != "t" {
+		t.Errorf("Metadata: %+v", metadata)
+	}
+	if groups, _ := interrupt(&kmsg.ListGroupsRequest{}).(*kmsg.ListGroupsResponse); groups == nil || groups.ErrorCode != code {
+		t.Errorf("ListGroups: %+v", groups)
+	}
+	for _, request := range []kmsg.Request{&kmsg.FetchRequest{Version: 4}, &kmsg.ProduceRequest{Version: 3, Acks: 1}} {
+		if response := interrupt(request); response != nil { // it would look like a success
+			t.Errorf("%T: %+v", request, response)
+		}
+	}
+}
+
+// exchangeFrame returns the response to a request of a version that is not flexible, or nil.
+func exchangeFrame(conn net.Conn, request kmsg.Request) kmsg.Response {
+	conn.Write(new(kmsg.RequestFormatter).AppendRequest(nil, request, 0))
+	var header struct{ Length, CorrelationID int32 }
+	if binary.Read(conn, binary.BigEndian, &header) != nil {
+		return nil
+	}
+	body, _ := io.ReadAll(io.LimitReader(conn, int64(header.Length)-4))
+	response := request.ResponseKind()
+	response.ReadFrom(body)
+	return response
+}

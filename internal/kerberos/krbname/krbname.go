@@ -1,0 +1,136 @@
+// Package krbname maps a Kerberos principal to a user name, by
+// sasl.kerberos.principal.to.local.rules, which are Kafka's form of auth_to_local. Rules are
+// immutable.
+package krbname
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/internal/javaregexp"
+)
+
+// Key is the config that holds the rules.
+const Key = "sasl.kerberos.principal.to.local.rules"
+
+var (
+	ruleSyntax = regexp.MustCompile(`^RULE:\[(?<count>\d+):(?<format>[^\]]*)\](?<filtered>\((?<filter>[^)]*)\))?` +
+		`(?<replaces>s/(?<from>[^/]*)/(?<to>[^/]*)/(?<all>g)?)?/?(?<case>[LU])?$`)
+	parameter = regexp.MustCompile(`\$\d*`)
+)
+
+// Rules are tried in order; the first that applies to a principal decides.
+type Rules []rule
+
+type rule struct {
+	isDefault  bool
+	components int                 // of the principals that it applies to
+	format     string              // $0 is the realm, $1 and $2 are the components
+	filter     *javaregexp.Pattern // must match the formatted name; may be nil
+	replace    func(string) string // may be nil
+	letterCase string              // "L", "U" or ""
+}
+
+// Parse parses a list of DEFAULT and RULE:[n:format](filter)s/pattern/replacement/g/L.
+func Parse(texts []string) (Rules, error) {
+	var rules Rules
+	for i, text := range texts {
+		r, err := parseRule(text)
+		if err != nil {
+			return nil, fmt.Errorf("rule %d: %w", i+1, err)
+		}
+		rules = append(rules, r)
+	}
+	return rules, nil
+}
+
+func parseRule(text string) (r rule, err error) {
+	if text == "DEFAULT" {
+		return rule{isDefault: true}, nil
+	}
+	m := ruleSyntax.FindStringSubmatch(text)
+	if m == nil {
+		return r, fmt.Errorf("want DEFAULT or RULE:[n:format](filter)s/pattern/replacement/, without commas; found %.64q", text)
+	}
+	part := func(name string) string { return m[ruleSyntax.SubexpIndex(name)] }
+	r = rule{format: part("format"), letterCase: part("case")}
+	r.components, err = strconv.Atoi(part("count"))
+	if err != nil {
+		return r, err
+	}
+	for _, reference := range parameter.FindAllString(r.format, -1) {
+		if n, err := strconv.Atoi(reference[1:]); err != nil || n > r.components {
+			return r, fmt.Errorf("%s in the format: want $0 to $%d", reference, r.components)
+		}
+	}
+	if part("filtered") != "" {
+		r.filter, err = javaregexp.Compile(part("filter"))
+	}
+	if err == nil && part("replaces") != "" {
+		r.replace, err = parseSubstitution(part("from"), part("to"), part("all") != "")
+	}
+	return r, err
+}
+
+func parseSubstitution(from, to string, all bool) (func(string) string, error) {
+	pattern, err := javaregexp.Compile(from)
+	if err != nil {
+		return nil, err
+	}
+	switch replacement, err := pattern.Replacement(to); {
+	case err != nil:
+		return nil, err
+	case replacement.MissingGroup:
+		return nil, errors.New("the replacement refers to a group that the pattern does not have")
+	case all:
+		return replacement.All, nil
+	default:
+		return replacement.First, nil
+	}
+}
+
+// Map returns the non-empty user name of a principal. DEFAULT applies only to defaultRealm.
+func (rules Rules) Map(components []string, realm, defaultRealm string) (string, error) {
+	parameters := append([]string{realm}, components...)
+	// A separator within a part would let one principal pass a filter that is meant for another.
+	if len(components) == 0 || len(components) > 2 || slices.ContainsFunc(parameters, isNotSimple) {
+		return "", errors.New("the principal is neither NAME@REALM nor NAME/INSTANCE@REALM")
+	}
+	for i, r := range rules {
+		name, applies := r.apply(parameters, defaultRealm)
+		if !applies {
+			continue
+		}
+		if isNotSimple(name) {
+			return "", fmt.Errorf("rule %d of %s yields %.256q: want a name without / and @", i+1, Key, name)
+		}
+		return name, nil
+	}
+	return "", fmt.Errorf("no rule of %s applies to the principal; default_realm of krb5.conf is %q", Key, defaultRealm)
+}
+
+func isNotSimple(name string) bool { return name == "" || strings.ContainsAny(name, "/@") }
+
+func (r rule) apply(parameters []string, defaultRealm string) (name string, applies bool) {
+	if r.isDefault {
+		return parameters[1], parameters[0] == defaultRealm
+	}
+	if len(parameters)-1 != r.components {
+		return "", false
+	}
+	name = parameter.ReplaceAllStringFunc(r.format, func(reference string) string {
+		n, _ := strconv.Atoi(reference[1:]) // checked by parseRule
+		return parameters[n]
+	})
+	if r.filter != nil && !r.filter.Matches(name) {
+		return "", false
+	}
+	if r.replace != nil {
+		name = r.replace(name)
+	}
+	return javaregexp.ChangeCase(name, r.letterCase), true
+}
