@@ -360,7 +360,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, a f
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas tiered eos frameworks monitoring packaging secured vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas tiered eos frameworks monitoring packaging secured kerberos vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -444,6 +444,9 @@ full-packaging: ## install every Linux package and a release outside the checkou
 
 full-secured: ## the cluster fault test with SASL_SSL and ACLs
 	$(MAKE) proof-nemesis ROUNDS=6 SECURE=1
+
+full-kerberos: build ## Kerberos with MIT's KDC, four clients and Kafka, and Kafka's three Kerberos test classes
+	$(COMPAT) go test -count=1 -timeout 40m -v ./kerberos
 
 full-vulnerabilities: vulncheck ## govulncheck
 
