@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/broker"
 )
 
 func TestCanStop_Routes(t *testing.T) {
@@ -27,7 +29,16 @@ func TestCanStop_Routes(t *testing.T) {
 		c.check(nil, c.nodes[3].Stop(c.Context()))
 		want(1, "/can-stop?allow-unavoidable=true", "orders-0 needs 2 in sync and would have 1; down or behind: replica 3")
 
+		// A broker that is back counts only once it has caught up.
+		for _, leader := range c.nodes[1:3] {
+			c.check(leader.Controls().AddFault(broker.Fault{API: "Fetch", Topic: "orders", Error: "KAFKA_STORAGE_ERROR"}))
+		}
 		c.start(3)
+		want(3, "/in-sync", "outside the ISR of 1 of its partitions, such as orders-0")
+		want(1, "/can-stop", "down or behind: replica 3")
+		for _, leader := range c.nodes[1:3] {
+			leader.Controls().ClearFaults()
+		}
 		time.Sleep(10 * time.Second)
 		want(3, "/in-sync", "in sync")
 		want(1, "/can-stop", "node 1 can stop")
