@@ -360,7 +360,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, a f
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers console cluster operations queues schemas tiered eos frameworks monitoring packaging secured kerberos vulnerabilities suites)
+FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers kubernetes console cluster operations queues schemas tiered eos frameworks monitoring packaging secured kerberos vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
@@ -392,8 +392,12 @@ CONTAINER_PACKAGES := podman:podman crun:crun /usr/lib/podman/netavark:netavark 
   iptables:iptables debootstrap:debootstrap docker-compose:docker-compose
 full-containers: build bin/golangci-lint ## the image built with Podman, the Compose examples and tutorial, and Testcontainers for Java, Go, Python and Node
 	$(MAKE) system-packages SYSTEM_PACKAGES='$(CONTAINER_PACKAGES)'
-	$(COMPAT) go test -count=1 -timeout 40m -v ./containers
+	$(COMPAT) go test -count=1 -timeout 40m -v ./containers -skip TestChart
 	cd compat-tests/containers/go && ../../../bin/golangci-lint run ./...
+
+full-kubernetes: ## the Helm chart on a real Kubernetes: updates, drains and scaling under load; needs micromamba
+	$(MAKE) system-packages SYSTEM_PACKAGES='$(CONTAINER_PACKAGES) containerd:containerd runc:runc /usr/lib/cni/bridge:containernetworking-plugins dnsmasq:dnsmasq-base openssl:openssl'
+	$(COMPAT) go test -count=1 -timeout 60m -v ./containers -run TestChart
 
 full-console: console-test ## the console in a browser
 
