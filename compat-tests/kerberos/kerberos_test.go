@@ -189,7 +189,7 @@ func TestRefusals(t *testing.T) {
 			want  string
 		}{
 			{"valid", token, "accepted"},
-			{"replayed", token, "closed"},
+			{"replayed", token, refused},
 			{"for another service in the keytab", firstToken(t, address, r.franzGo("HTTP")), refused},
 			{"cut short", token[:100], refused},
 		} {

@@ -14,11 +14,13 @@ import (
 // Every test of Kafka's Kerberos classes that passes with Kafka must pass with Sluice. The classes
 // start their own KDC, Apache Directory, on localhost.
 func TestKafkasClasses(t *testing.T) {
-	const run = "../kafka-own/run"
+	run, err := filepath.Abs("../kafka-own/run")
+	check(t, err)
 	classes := []string{"SaslPlaintextConsumerTest", "SaslSslAdminIntegrationTest", "SaslSslConsumerTest"}
 	sluicetest.Install(t, "Kafka's tests", ".", run, "install")
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), run, "test", dir)
+	cmd.Dir = dir // the classes write to their working directory
 	for _, class := range classes {
 		cmd.Args = append(cmd.Args, "kafka.api."+class)
 	}

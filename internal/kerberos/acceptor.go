@@ -22,11 +22,6 @@ import (
 // maxTokenBytes is twice the largest token that Windows makes.
 const maxTokenBytes = 128 << 10
 
-// A RetriableError is a refusal that a new attempt with the same credentials may not meet.
-type RetriableError string
-
-func (e RetriableError) Error() string { return string(e) }
-
 // An Acceptor verifies the tickets for one service. It never contacts a KDC.
 type Acceptor struct {
 	Keytab  *Keytab // of the service
@@ -170,7 +165,7 @@ func (a *Acceptor) checkTicket(t messages.EncTicketPart, now time.Time) error {
 	case len(t.CName.NameString) == 0 || t.CName.NameString[0] == "WELLKNOWN":
 		return errors.New("the ticket is anonymous")
 	case t.Flags.At(flags.Invalid) != 0 || start.After(now.Add(skew)):
-		return RetriableError("the ticket is not valid yet")
+		return errors.New("the ticket is not valid yet")
 	case t.EndTime.Before(now.Add(-skew)):
 		return fmt.Errorf("the ticket expired at %s", t.EndTime.Format(time.RFC3339))
 	}

@@ -2,6 +2,7 @@ package kerberos
 
 import (
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"sync"
 	"time"
@@ -13,6 +14,9 @@ const (
 	maxLoginsPerPrincipal = 1 << 16
 	maxLogins             = 1 << 18
 )
+
+// ErrTooManyLogins refuses a valid login because the replay cache is full.
+var ErrTooManyLogins = errors.New("too many Kerberos logins in one minute")
 
 // A ReplayCache remembers each accepted authenticator for as long as its time is within the clock
 // skew. It never forgets one earlier: when it is full, it refuses. The zero value is ready to use.
@@ -37,10 +41,10 @@ func (c *ReplayCache) add(client string, ciphertext []byte, made, oldest time.Ti
 	maps.DeleteFunc(c.minutes, func(at int64, _ *minute) bool { return at < unixMinute(oldest)-1 })
 	m := c.minuteLocked(unixMinute(made))
 	if _, replayed := m.seen[digest]; replayed {
-		return RetriableError("the authenticator is a replay")
+		return errors.New("the authenticator is a replay")
 	}
 	if m.logins[client] >= maxLoginsPerPrincipal || len(m.seen) >= maxLogins {
-		return RetriableError("too many Kerberos logins in one minute")
+		return ErrTooManyLogins
 	}
 	m.seen[digest] = struct{}{}
 	m.logins[client]++

@@ -110,6 +110,6 @@ func (e *kerberosExchange) step(_ context.Context, token string) (challenge stri
 	return string(reply), done && err == nil, err
 }
 
-// Retriable reports whether a failed login should only close the connection, as in Kafka. Clients
-// then try again, whereas they give up after SASL_AUTHENTICATION_FAILED.
-func Retriable(err error) bool { return errors.As(err, new(kerberos.RetriableError)) }
+// Retriable reports whether a failed login should only close the connection. Clients then try
+// again, whereas they give up after SASL_AUTHENTICATION_FAILED.
+func Retriable(err error) bool { return errors.Is(err, kerberos.ErrTooManyLogins) }

@@ -111,7 +111,7 @@ func TestGSSAPI_ListenersShareTheReplayCache(t *testing.T) {
 	for _, listener := range []string{"S", "T"} {
 		s := a.NewSession(listener, netip.IPv6Loopback())
 		s.Begin("GSSAPI")
-		if _, err := s.Step(t.Context(), token); Retriable(err) != (listener == "T") {
+		if _, err := s.Step(t.Context(), token); (err != nil && strings.Contains(err.Error(), "replay")) != (listener == "T") {
 			t.Errorf("%s: %v", listener, err)
 		}
 	}
