@@ -2,6 +2,7 @@ package imageenv
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -181,6 +182,28 @@ func TestTranslate_MountedJAASFileReplacesPlainUsers(t *testing.T) {
 	s, err := translate(pairs{file: ""}, strings.Fields(bitnamiSASL)...)
 	if env := strings.Join(s.Environ, "\n"); err != nil || !strings.Contains(env, "login.config="+file) || strings.Contains(env, "user_a") {
 		t.Errorf("got %s, %v", env, err)
+	}
+}
+
+func TestTranslate_KeepsKerberosSettings(t *testing.T) {
+	kept := []string{
+		"KRB5_CONFIG=/krb5.conf", "KAFKA_OPTS=-Djava.security.krb5.conf=/krb5.conf", "KAFKA_SASL_KERBEROS_SERVICE_NAME=kafka",
+		"KAFKA_SASL_ENABLED_MECHANISMS=GSSAPI", "KAFKA_LISTENER_NAME_SASL_PLAINTEXT_GSSAPI_SASL_JAAS_CONFIG=module",
+	}
+	s, err := translate(nil, append(kept, "KAFKA_LISTENERS=PLAINTEXT://:1,SASL_PLAINTEXT://:2")...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := config.FromEnv(s.Environ)
+	for key, want := range (pairs{
+		"sasl.kerberos.service.name": "kafka", "sasl.enabled.mechanisms": "GSSAPI", "listener.name.sasl_plaintext.gssapi.sasl.jaas.config": "module",
+	}) {
+		if got[key] != want {
+			t.Errorf("%s is %q, want %q", key, got[key], want)
+		}
+	}
+	if !slices.Contains(s.Environ, kept[0]) || !slices.Contains(s.Environ, kept[1]) {
+		t.Errorf("krb5.conf is not named in %v", s.Environ)
 	}
 }
 
