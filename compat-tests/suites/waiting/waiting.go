@@ -28,7 +28,6 @@ const Decided = "decided"
 // Beyond are the things that tests wait for and that no API's absence shows.
 var Beyond = map[string]string{
 	Decided:     "deliberate difference",
-	"kerberos":  "needs Kerberos",
 	"observers": "depends on Kafka's internals",
 }
 
