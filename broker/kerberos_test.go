@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,12 +25,10 @@ import (
 // startKerberosCluster starts three nodes that use only GSSAPI, by Kafka's defaults, on every listener.
 func startKerberosCluster(ctx context.Context, t *testing.T, realm *kerberostest.Realm, environ []string) *memnet.Network {
 	t.Helper()
-	c := &threeNodes{t: t, network: new(memnet.Network)}
-	var wait sync.WaitGroup
-	for i := range c.nodes {
+	return startFormattedNodes(ctx, t, nil, func(i int) broker.Config {
 		host := fmt.Sprint("node", i+1)
 		jaas := kerberostest.JAAS("kafka/"+host, realm.Keytab(host, realm.Add("kafka/"+host)))
-		config := broker.Config{Dev: true, DataDir: t.TempDir(), Network: c.network, Environment: environ, Overrides: map[string]string{
+		return broker.Config{Dev: true, Environment: environ, Overrides: map[string]string{
 			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("BROKER://%s:9092,CONTROLLER://%[1]s:9093", host),
 			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",
 			"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "BROKER",
@@ -40,27 +37,7 @@ func startKerberosCluster(ctx context.Context, t *testing.T, realm *kerberostest
 			"delegation.token.secret.key": "key", "min.insync.replicas": "3", "broker.heartbeat.interval.ms": "200",
 			"controller.quorum.election.timeout.ms": "300", "controller.quorum.fetch.timeout.ms": "600", "broker.session.timeout.ms": "2000",
 		}}
-		wait.Go(func() {
-			_, err := broker.Format(config, broker.Formatting{ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA"})
-			if err == nil {
-				c.nodes[i], err = broker.Start(ctx, config)
-			}
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	wait.Wait()
-	t.Cleanup(func() {
-		for i := range c.nodes {
-			wait.Go(func() { c.stop(i) })
-		}
-		wait.Wait()
 	})
-	if t.Failed() {
-		t.FailNow()
-	}
-	return c.network
 }
 
 func TestKerberos_Cluster(t *testing.T) {

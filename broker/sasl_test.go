@@ -24,10 +24,9 @@ import (
 // startSASLCluster starts the three nodes that docs/operate/authentication.md describes.
 func startSASLCluster(ctx context.Context, t *testing.T, log *zap.Logger) *memnet.Network {
 	t.Helper()
-	c := &threeNodes{t: t, network: new(memnet.Network)}
-	var wait sync.WaitGroup
-	for i := range c.nodes {
-		config := broker.Config{Dev: true, DataDir: t.TempDir(), Network: c.network, Log: log, Overrides: map[string]string{
+	accounts := []string{"SCRAM-SHA-512=[name=node,password=a]", "SCRAM-SHA-512=[name=alice,password=secret]"}
+	return startFormattedNodes(ctx, t, accounts, func(i int) broker.Config {
+		return broker.Config{Dev: true, Log: log, Overrides: map[string]string{
 			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("BROKER://node%d:9092,CONTROLLER://node%[1]d:9093", i+1),
 			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",
 			"listener.security.protocol.map": "BROKER:SASL_SSL,CONTROLLER:SASL_SSL", "inter.broker.listener.name": "BROKER",
@@ -40,10 +39,19 @@ func startSASLCluster(ctx context.Context, t *testing.T, log *zap.Logger) *memne
 			"ssl.client.auth": "required", "min.insync.replicas": "3", "broker.heartbeat.interval.ms": "200",
 			"controller.quorum.election.timeout.ms": "300", "controller.quorum.fetch.timeout.ms": "600", "broker.session.timeout.ms": "2000",
 		}}
+	})
+}
+
+// startFormattedNodes formats three nodes with the given SCRAM accounts, and starts them.
+func startFormattedNodes(ctx context.Context, t *testing.T, accounts []string, configOf func(i int) broker.Config) *memnet.Network {
+	t.Helper()
+	c := &threeNodes{t: t, network: new(memnet.Network)}
+	var wait sync.WaitGroup
+	for i := range c.nodes {
+		config := configOf(i)
+		config.DataDir, config.Network = t.TempDir(), c.network
 		wait.Go(func() {
-			_, err := broker.Format(config, broker.Formatting{ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA", SCRAM: []string{
-				"SCRAM-SHA-512=[name=node,password=a]", "SCRAM-SHA-512=[name=alice,password=secret]",
-			}})
+			_, err := broker.Format(config, broker.Formatting{ClusterID: "Yk3SZXvOQ8yQr3qcrDKWPA", SCRAM: accounts})
 			if err == nil {
 				c.nodes[i], err = broker.Start(ctx, config)
 			}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"sluice/internal/textfile"
 )
@@ -62,7 +63,7 @@ func (p *profile) readFile(path string) error {
 }
 
 // includedName matches the files that includedir reads, which leaves out editors' backups.
-var includedName = regexp.MustCompile(`^(?:[\w-]+|[^.].*\.conf)$`)
+var includedName = lazyPattern(`^(?:[\w-]+|[^.].*\.conf)$`)
 
 func (p *profile) readDirectory(path string) error {
 	entries, err := os.ReadDir(path)
@@ -70,7 +71,7 @@ func (p *profile) readDirectory(path string) error {
 		return err
 	}
 	for _, entry := range entries {
-		if entry.IsDir() || !includedName.MatchString(entry.Name()) {
+		if entry.IsDir() || !includedName().MatchString(entry.Name()) {
 			continue
 		}
 		if err := p.readFile(filepath.Join(path, entry.Name())); err != nil {
@@ -86,7 +87,7 @@ type includeError struct{ error }
 func (p *profile) parse(path, text string) error {
 	at := position{profile: p, dir: filepath.Dir(path)}
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n") {
-		err := at.consume(strings.TrimSpace(comment.ReplaceAllString(line, "")))
+		err := at.consume(strings.TrimSpace(comment().ReplaceAllString(line, "")))
 		if errors.As(err, new(includeError)) {
 			return err
 		}
@@ -101,9 +102,9 @@ func (p *profile) parse(path, text string) error {
 }
 
 var (
-	comment   = regexp.MustCompile(`(?:^|\s)[#;].*`)
-	directive = regexp.MustCompile(`^(include|includedir)\s+([^=\s].*)$`)
-	header    = regexp.MustCompile(`^\[\s*([^\]]*?)\s*\]\*?$`)
+	comment   = lazyPattern(`(?:^|\s)[#;].*`)
+	directive = lazyPattern(`^(include|includedir)\s+([^=\s].*)$`)
+	header    = lazyPattern(`^\[\s*([^\]]*?)\s*\]\*?$`)
 )
 
 // position is where the parser is within one file.
@@ -121,10 +122,10 @@ func (at *position) consume(line string) error {
 	}
 	bare := at.bare
 	at.bare = ""
-	if m := directive.FindStringSubmatch(line); m != nil {
+	if m := directive().FindStringSubmatch(line); m != nil {
 		return at.include(m[1], m[2])
 	}
-	if m := header.FindStringSubmatch(line); m != nil && len(at.groups) == 0 {
+	if m := header().FindStringSubmatch(line); m != nil && len(at.groups) == 0 {
 		at.section = strings.ToLower(m[1])
 		return nil
 	}
@@ -169,4 +170,9 @@ func (at *position) include(kind, path string) error {
 		return at.profile.readDirectory(path)
 	}
 	return at.profile.readFile(path)
+}
+
+// lazyPattern compiles a pattern at its first use, so that a process without Kerberos starts no later.
+func lazyPattern(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }

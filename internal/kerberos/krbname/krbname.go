@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"sluice/internal/javaregexp"
 )
@@ -18,9 +19,9 @@ import (
 const Key = "sasl.kerberos.principal.to.local.rules"
 
 var (
-	ruleSyntax = regexp.MustCompile(`^RULE:\[(?<count>\d+):(?<format>[^\]]*)\](?<filtered>\((?<filter>[^)]*)\))?` +
+	ruleSyntax = lazyPattern(`^RULE:\[(?<count>\d+):(?<format>[^\]]*)\](?<filtered>\((?<filter>[^)]*)\))?` +
 		`(?<replaces>s/(?<from>[^/]*)/(?<to>[^/]*)/(?<all>g)?)?/?(?<case>[LU])?$`)
-	parameter = regexp.MustCompile(`\$\d*`)
+	parameter = lazyPattern(`\$\d*`)
 )
 
 // Rules are tried in order; the first that applies to a principal decides.
@@ -52,17 +53,17 @@ func parseRule(text string) (r rule, err error) {
 	if text == "DEFAULT" {
 		return rule{isDefault: true}, nil
 	}
-	m := ruleSyntax.FindStringSubmatch(text)
+	m := ruleSyntax().FindStringSubmatch(text)
 	if m == nil {
 		return r, fmt.Errorf("want DEFAULT or RULE:[n:format](filter)s/pattern/replacement/, without commas; found %.64q", text)
 	}
-	part := func(name string) string { return m[ruleSyntax.SubexpIndex(name)] }
+	part := func(name string) string { return m[ruleSyntax().SubexpIndex(name)] }
 	r = rule{format: part("format"), letterCase: part("case")}
 	r.components, err = strconv.Atoi(part("count"))
 	if err != nil {
 		return r, err
 	}
-	for _, reference := range parameter.FindAllString(r.format, -1) {
+	for _, reference := range parameter().FindAllString(r.format, -1) {
 		if n, err := strconv.Atoi(reference[1:]); err != nil || n > r.components {
 			return r, fmt.Errorf("%s in the format: want $0 to $%d", reference, r.components)
 		}
@@ -122,7 +123,7 @@ func (r rule) apply(parameters []string, defaultRealm string) (name string, appl
 	if len(parameters)-1 != r.components {
 		return "", false
 	}
-	name = parameter.ReplaceAllStringFunc(r.format, func(reference string) string {
+	name = parameter().ReplaceAllStringFunc(r.format, func(reference string) string {
 		n, _ := strconv.Atoi(reference[1:]) // checked by parseRule
 		return parameters[n]
 	})
@@ -133,4 +134,9 @@ func (r rule) apply(parameters []string, defaultRealm string) (name string, appl
 		name = r.replace(name)
 	}
 	return javaregexp.ChangeCase(name, r.letterCase), true
+}
+
+// lazyPattern compiles a pattern at its first use, so that a process without Kerberos starts no later.
+func lazyPattern(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 }
