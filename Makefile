@@ -302,6 +302,7 @@ proof-vanish: build ## measure the failover from frozen and unreachable nodes, a
 .PHONY: proof-steady
 proof-steady: build ## check that busy CPUs, stalled disks, one-way partitions and delay cause no flapping or loss (root)
 	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
+	compat-tests/reference/kafka install
 	$(COMPAT) go test -count=1 -timeout 20m -exec 'unshare --net --mount' ./cluster -run TestSteady -v -args -vanish
 	go test -count=1 ./replication/sim -run TestVanish -vanish-seeds 40
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/compat-tests/sluicetest"
 )
@@ -113,4 +114,45 @@ func TestSteady(t *testing.T) {
 		}
 	}
 	n.end(t)
+}
+
+// TestSteady_KafkaBroker freezes a broker of Apache Kafka among Sluice's voters, as a long garbage
+// collection does. It keeps its session, while a Sluice broker in the same cluster is fenced.
+func TestSteady_KafkaBroker(t *testing.T) {
+	if !*vanish {
+		t.Skip("not asked for: make proof-steady")
+	}
+	run(t, "ip", "link", "set", "lo", "up")
+	script, err := filepath.Abs("../reference/kafka")
+	if err != nil {
+		t.Fatal(err)
+	}
+	layout := sluicetest.Layout{Hosts: sluicetest.LoopbackHosts(t, 4), Properties: append([]string{"inter.broker.listener.name=PLAINTEXT"}, replicated...)}
+	layout.Hosts[3].Roles = "broker"
+	c := &sluicetest.Cluster{Nodes: sluicetest.NewCluster(t, layout).Nodes[:3]}
+	kafka := sluicetest.NewKafkaCluster(t, script, layout)[3]
+	c.Launch()
+	kafka.Launch()
+	kafka.WaitReady()
+	cl := open(t, c.Bootstrap())
+	defer cl.Close()
+	active := settle(t, cl)
+	asked := open(t, c.Bootstrap()[active:active+1])
+	defer asked.Close()
+	unfenced := func() int {
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), asked.SeedBrokers()[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(response.Brokers)
+	}
+	sluicetest.Until(t, time.Minute, "four brokers", func() bool { return unfenced() == 4 })
+	for i, frozen := range []sluicetest.Broker{kafka, c.Nodes[(active+1)%3]} {
+		frozen.Pause()
+		time.Sleep(5 * time.Second)
+		if got := unfenced(); got != 4-i {
+			t.Errorf("%s is frozen, and %d brokers are unfenced", frozen.Bootstrap(), got)
+		}
+		frozen.Resume()
+	}
 }
