@@ -27,9 +27,10 @@ var edges = map[string][]string{
 		"replication/replica",
 	},
 	"broker/internal/node/datadir": {
-		"broker/config", "broker/internal/node/feature", "broker/internal/node/kraft",
-		"broker/internal/security/authn", "protocol/logrecord", "protocol/uuid", "replication/controller",
-		"replication/metadata", "storage/checkpoint", "storage/logdir", "storage/segment", "storage/vfs",
+		"broker/config", "broker/internal/node/advertise", "broker/internal/node/feature",
+		"broker/internal/node/kraft", "broker/internal/security/authn", "protocol/logrecord", "protocol/uuid",
+		"replication/controller", "replication/metadata", "replication/quorum", "storage/checkpoint",
+		"storage/logdir", "storage/segment", "storage/vfs",
 	},
 	"broker/internal/node/feature": {"replication/metadata"},
 	"broker/internal/node/inspect": {

@@ -109,13 +109,18 @@ func (s *survey) salvage() (originals string, err error) {
 	return originals, s.fs.SyncDir(s.dir)
 }
 
+// copyOriginals copies the files to a new subdirectory, which gets its name only once it is complete.
 func (s *survey) copyOriginals(entries []fs.DirEntry) (string, error) {
 	name := "originals.1"
 	for n := 2; slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name }); n++ {
 		name = fmt.Sprint("originals.", n)
 	}
 	dir := s.dir + "/" + name
-	if err := makeDurableDir(s.fs, dir); err != nil {
+	part := dir + partSuffix
+	if err := s.fs.RemoveAll(part); err != nil {
+		return "", err
+	}
+	if err := makeDurableDir(s.fs, part); err != nil {
 		return "", err
 	}
 	for _, e := range entries {
@@ -124,13 +129,19 @@ func (s *survey) copyOriginals(entries []fs.DirEntry) (string, error) {
 		}
 		info, err := e.Info()
 		if err == nil {
-			err = concatenate(s.fs, dir+"/"+e.Name(), []extent{{path: s.dir + "/" + e.Name(), to: info.Size()}})
+			err = concatenate(s.fs, part+"/"+e.Name(), []extent{{path: s.dir + "/" + e.Name(), to: info.Size()}})
 		}
 		if err != nil {
-			return "", errors.Join(err, s.fs.RemoveAll(dir))
+			return "", errors.Join(err, s.fs.RemoveAll(part))
 		}
 	}
-	return dir, s.fs.SyncDir(dir)
+	if err := s.fs.SyncDir(part); err != nil {
+		return "", err
+	}
+	if err := s.fs.Rename(part, dir); err != nil {
+		return "", err
+	}
+	return dir, s.fs.SyncDir(s.dir)
 }
 
 // concatenate writes the extents to a file and syncs it.

@@ -57,6 +57,9 @@ func contents(t *testing.T, fsys vfs.FS, dir string) map[string]string {
 	}
 	files := map[string]string{}
 	for _, e := range entries {
+		if e.IsDir() {
+			continue
+		}
 		b, err := checkpoint.ReadFile(fsys, dir+"/"+e.Name(), 1<<20)
 		if err != nil {
 			t.Fatal(err)

@@ -1,0 +1,276 @@
+package controller
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"sluice/protocol/logrecord"
+	"sluice/protocol/record"
+	"sluice/replication/metadata"
+	"sluice/replication/quorum"
+	"sluice/storage/checkpoint"
+	"sluice/storage/vfs"
+)
+
+// This file makes a stopped controller the only voter of a quorum whose majority is gone for good. It
+// appends to the metadata log what a leader would have, and removes nothing:
+//
+//  1. A leader change to a much later epoch. The lost voters cannot have used that epoch, so a node
+//     that has more of their history finds a conflict instead of mixing the two.
+//  2. The lost brokers' removal from the ISRs and ELRs. Otherwise this node's registration would take
+//     it out of those in their favour, and the partitions would stay offline.
+//  3. A jump in the producer ids.
+//  4. The new voter set. It comes last, after a flush, so an interrupted recovery still has the old
+//     voters and is simply repeated.
+
+// lostEpochs is far more elections than the lost voters can have held without this node.
+const lostEpochs = 1000
+
+// A QuorumRecovery is the plan to make a controller the only voter.
+type QuorumRecovery struct {
+	// Epoch and EndOffset are the end of this node's log. Of several survivors, the one with the
+	// highest epoch, and then the highest offset, has the most metadata.
+	Epoch     record.LeaderEpoch
+	EndOffset int64
+	Voters    quorum.VoterSet // before the recovery
+	// Done means that this node is the only voter already. The fields below are then empty.
+	Done   bool
+	Fenced []metadata.BrokerID // the lost brokers that were not fenced yet
+	// Offline lists, as TOPIC-PARTITION, the partitions whose in-sync replicas were all on lost brokers.
+	Offline []string
+
+	options Options
+	lost    []metadata.BrokerID
+}
+
+// PlanQuorumRecovery works out the recovery from the loss of the given nodes. It changes no file.
+// o are the options that the node starts with.
+func PlanQuorumRecovery(o Options, lost []metadata.BrokerID) (*QuorumRecovery, error) {
+	o.setDefaults()
+	o.Machine.Random = o.Random
+	dir := o.Dir + "/" + partitionDir
+	s, err := surveyLog(o.FS, dir)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.damage != nil:
+		return nil, fmt.Errorf("%w. Recover on another surviving controller, or start this node once with the empty file %s/%s to discard the damaged part",
+			s.damage, dir, consentFile)
+	case s.intactEnd == 0:
+		return nil, errNoMetadata
+	}
+	// The plan is a recovery of a copy in memory, so it meets every problem that Apply would.
+	rehearsal := o
+	rehearsal.FS, err = copyToMemory(o.FS, dir)
+	if err != nil {
+		return nil, err
+	}
+	r := &QuorumRecovery{options: o, lost: lost}
+	if err := r.run(rehearsal); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+var errNoMetadata = errors.New("this node has no metadata: recover on a controller that was part of the cluster")
+
+// Apply copies the log's files to a subdirectory, which it returns, and carries out the plan. The
+// caller has held the lock of the directory since before the plan.
+func (r *QuorumRecovery) Apply() (originals string, err error) {
+	if r.Done {
+		return "", nil
+	}
+	s := &survey{fs: r.options.FS, dir: r.options.Dir + "/" + partitionDir}
+	entries, err := s.fs.ReadDir(s.dir)
+	if err != nil {
+		return "", err
+	}
+	originals, err = s.copyOriginals(entries)
+	if err != nil {
+		return "", fmt.Errorf("copy the metadata log: %w", err)
+	}
+	applied := &QuorumRecovery{lost: r.lost}
+	return originals, applied.run(r.options)
+}
+
+func copyToMemory(fsys vfs.FS, dir string) (vfs.FS, error) {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	memory := vfs.NewMem()
+	if err := memory.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if e.IsDir() {
+			continue
+		}
+		content, err := checkpoint.ReadFile(fsys, dir+"/"+e.Name(), maxSnapshotBytes)
+		if err != nil {
+			return nil, err
+		}
+		if err := checkpoint.WriteFile(memory, dir+"/"+e.Name(), content); err != nil {
+			return nil, err
+		}
+	}
+	return memory, nil
+}
+
+// run recovers the log in o.FS, and fills in r.
+func (r *QuorumRecovery) run(o Options) (err error) {
+	c := &Controller{options: o, log: o.Log, dir: o.Dir + "/" + partitionDir, machine: metadata.NewMachine(o.Machine)}
+	hard, err := readQuorumState(o.FS, c.dir, nil)
+	if err != nil {
+		return err
+	}
+	if err := c.openPartition(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.closeLog()) }()
+	state, err := c.replayAll()
+	if err != nil {
+		return err
+	}
+	image := c.machine.Publish(metadata.NoBroker).Next
+	switch {
+	case len(state.Voters) == 0:
+		return errors.New("the voters are static (controller.quorum.voters), so nothing needs rewriting: format and start ONE new node " +
+			"with the id and address of a lost voter, and replace the others once the quorum has a leader")
+	case image.FeatureLevel(metadata.FeatureMetadataVersion) == 0:
+		return errNoMetadata
+	}
+	r.EndOffset = state.EndOffset
+	r.Voters = state.Voters[len(state.Voters)-1].Voters
+	r.Epoch = c.partition.LatestEpoch()
+	for _, id := range state.Snapshots {
+		r.Epoch = max(r.Epoch, id.Epoch)
+	}
+	own := record.Voter{ID: int32(o.Machine.NodeID), DirectoryID: o.DirectoryID, Endpoints: o.Listeners, MaxKRaftVersion: quorum.MaxKRaftVersion}
+	r.Done = len(r.Voters) == 1 && quorum.KeyOf(r.Voters[0]) == quorum.KeyOf(own)
+	if r.Done {
+		return nil
+	}
+	if err := r.checkLost(image, o.Machine.NodeID); err != nil {
+		return err
+	}
+	epoch := max(r.Epoch, hard.Epoch)
+	if epoch > math.MaxInt32-2*lostEpochs {
+		return fmt.Errorf("the quorum's epoch %d is too high to continue from", epoch)
+	}
+	return r.appendRecovery(c, own, epoch+lostEpochs)
+}
+
+// replayAll loads the snapshot and the whole log into the machine. The uncommitted end counts too:
+// the lost voters may have committed it.
+func (c *Controller) replayAll() (quorum.LogState, error) {
+	state, err := c.loadSnapshots()
+	if err != nil {
+		return state, err
+	}
+	if err := c.scan(&state); err != nil {
+		return state, err
+	}
+	return state, c.eachBatch(c.machine.NextOffset(), state.EndOffset, c.replayBatch)
+}
+
+// checkLost refuses a list of lost nodes that is mistaken, or that leaves the quorum a majority.
+func (r *QuorumRecovery) checkLost(image *metadata.Image, self metadata.BrokerID) error {
+	voters := r.Voters.IDs()
+	for _, id := range r.lost {
+		_, isBroker := image.Broker(id)
+		_, isController := image.Controller(id)
+		switch {
+		case id == self:
+			return fmt.Errorf("node %d is this node, so it is not lost", id)
+		case !isBroker && !isController && !slices.Contains(voters, quorum.NodeID(id)):
+			return fmt.Errorf("node %d is not part of this cluster, whose voters are %v", id, voters)
+		}
+	}
+	left := slices.DeleteFunc(slices.Clone(voters), func(id quorum.NodeID) bool { return slices.Contains(r.lost, metadata.BrokerID(id)) })
+	if 2*len(left) > len(voters) {
+		return fmt.Errorf("the voters %v are a majority of %v, so the quorum is not lost: start them, and use `sluice cluster quorum remove`", left, voters)
+	}
+	return nil
+}
+
+// appendRecovery appends the four steps that the top of this file lists.
+func (r *QuorumRecovery) appendRecovery(c *Controller, own record.Voter, epoch record.LeaderEpoch) error {
+	// With the committed mark in place, the next survey takes an interrupted append for a torn tail.
+	if err := c.mark.open(c.options.FS, c.dir); err != nil {
+		return err
+	}
+	appendControl := func(control record.Control) error {
+		return c.appendAll([]quorum.Batch{{Epoch: epoch, BaseOffset: c.partition.LogEndOffset(), Count: 1, Controls: []record.Control{control}}})
+	}
+	if err := appendControl(record.LeaderChange{LeaderID: own.ID, Voters: []int32{own.ID}, GrantingVoters: []int32{own.ID}}); err != nil {
+		return err
+	}
+	c.machine.SkipTo(c.partition.LogEndOffset() - 1)
+	records, err := r.planRecords(c.machine)
+	if err != nil {
+		return err
+	}
+	for values := encodeValues(records, c.machine.MetadataVersion()); len(values) > 0; {
+		batch := newBatchBuilder(c.options.NowMs())
+		for batch.count == 0 || len(values) > 0 && batch.fits(values[:1]) {
+			batch.add(values[:1])
+			values = values[1:]
+		}
+		if err := c.appendAll([]quorum.Batch{{Epoch: epoch, BaseOffset: c.partition.LogEndOffset(), Count: int64(batch.count), Payload: batch}}); err != nil {
+			return err
+		}
+	}
+	if err := c.partition.Flush(); err != nil {
+		return err
+	}
+	if err := appendControl(record.Voters{Voters: quorum.VoterSet{own}}); err != nil {
+		return err
+	}
+	return c.partition.Flush()
+}
+
+// planRecords runs the recovery's operations on the machine, and returns their records.
+func (r *QuorumRecovery) planRecords(m *metadata.Machine) (records []logrecord.ClusterRecord, err error) {
+	run := func(op metadata.Op) error {
+		result, err := m.Plan(op, 0)
+		if err != nil {
+			return err
+		}
+		m.Accept(result)
+		records = append(records, result.Records...)
+		return nil
+	}
+	if err := run(metadata.ActivationRecords(nil)); err != nil { // aborts an open transaction
+		return nil, err
+	}
+	m.Activate(0)
+	for _, b := range m.Silent(0, 0) {
+		if !slices.Contains(r.lost, b.ID) {
+			continue
+		}
+		if err := run(metadata.FenceGone(b)); err != nil {
+			return nil, err
+		}
+		r.Fenced = append(r.Fenced, b.ID)
+	}
+	for _, id := range r.lost {
+		if err := run(metadata.DropLostReplicas(id)); err != nil {
+			return nil, err
+		}
+	}
+	if err := run(metadata.SkipLostProducerIDs()); err != nil {
+		return nil, err
+	}
+	survives := func(id metadata.BrokerID) bool { return !slices.Contains(r.lost, id) }
+	for topic := range m.Publish(metadata.NoBroker).Next.Topics() {
+		for i, p := range topic.Partitions {
+			if !slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), survives) {
+				r.Offline = append(r.Offline, fmt.Sprintf("%s-%d", topic.Name, i))
+			}
+		}
+	}
+	return records, nil
+}
