@@ -378,6 +378,10 @@ full-damage: ## every cell of the damage matrix, 3000 simulations with damaged r
 	go test -count=1 -timeout 30m ./replication/sim -run TestDamage -damage-seeds 3000
 	go test -count=1 -timeout 30m ./replication/sim -run 'TestTiered$$' -tiered-seeds 2000
 
+full-balance: ## 2000 models of the planner, 300 simulations of the balancer under faults, and up to 100 brokers
+	go test -count=1 -timeout 30m ./internal/balance -seeds 2000
+	go test -count=1 -timeout 30m ./replication/sim -run TestBalancer -balance-seeds 300 -balance-brokers 10,30,100
+
 full-platforms: cross compat-windows ## cross-compilation, and the Windows build under Wine
 
 full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill -9

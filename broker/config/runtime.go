@@ -22,6 +22,8 @@ const (
 	TieredRestorableKey = "sluice.tiered.restorable.topics"
 	// TieredErrorKey is the error of a recent request to the store, or empty.
 	TieredErrorKey = "sluice.tiered.error"
+	// BalanceStatusKey is the state of automatic balancing, as JSON for the commands.
+	BalanceStatusKey = "sluice.balance.status"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -30,10 +32,11 @@ const AdminLookupClientID = "sluice-admin-lookup"
 
 // Runtime is what a node knows about itself beyond its settings.
 type Runtime struct {
-	MemoryBytes  int64 // available to this node; 0 if unknown
-	InstanceID   string
-	AdminAddress func() string
-	Tiered       func() TieredFacts
+	MemoryBytes   int64 // available to this node; 0 if unknown
+	InstanceID    string
+	AdminAddress  func() string
+	Tiered        func() TieredFacts
+	BalanceStatus func() string
 }
 
 // TieredFacts holds the values of the keys about tiered storage.
@@ -95,6 +98,9 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	}
 	if r.AdminAddress != nil && slices.Contains(wanted, AdminAddressKey) {
 		add(AdminAddressKey, r.AdminAddress())
+	}
+	if r.BalanceStatus != nil && slices.Contains(wanted, BalanceStatusKey) {
+		add(BalanceStatusKey, r.BalanceStatus())
 	}
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)

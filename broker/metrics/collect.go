@@ -19,6 +19,7 @@ type State struct {
 	Scrubber    func() Scrubber
 	Share       func() Share
 	Tiered      func() Tiered
+	Balancer    func() *Balancer // nil while balancing is off
 	Replication func() Replication
 	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
 	TransactionalIDs func(yield func(state string, ids int) bool)
@@ -173,6 +174,9 @@ func (s *State) collect(emit page) {
 	}
 	if s.Scrubber != nil {
 		s.Scrubber().collect(emit)
+	}
+	if s.Balancer != nil {
+		s.Balancer().collect(emit)
 	}
 	if s.Tiered != nil {
 		s.Tiered().collect(emit)

@@ -77,7 +77,8 @@ func populated() *Broker {
 		Scrubber: func() Scrubber {
 			return Scrubber{Passes: 1, Damaged: []DamagedFile{{Topic: "orders", File: "/d1/orders-0/0.log", Offsets: 1}}}
 		},
-		Tiered: func() Tiered { return Tiered{Uploads: 1, Partitions: []TieredPartition{{Topic: "orders"}}} },
+		Balancer: func() *Balancer { return &Balancer{InCharge: true, Started: map[string]int64{"load": 1}} },
+		Tiered:   func() Tiered { return Tiered{Uploads: 1, Partitions: []TieredPartition{{Topic: "orders"}}} },
 		Cleaner: func() Cleaner {
 			return Cleaner{DirtiestRatio: 0.25, LastRunMs: 1500, Uncleanable: map[string]int{"/d1": 1}, Logs: 2, ReadBytes: 30, WrittenBytes: 10, RemovedRecords: 4}
 		},

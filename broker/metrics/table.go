@@ -107,6 +107,12 @@ const (
 	scrubRepairs
 	damagedSegments
 	damagedOffsets
+	balanceInCharge
+	balancePaused
+	balanceMoving
+	balanceObstacles
+	balanceStalled
+	balanceMoves
 	tieredOperations
 	tieredErrors
 	tieredUploadedBytes
@@ -304,6 +310,18 @@ var table = [rowCount]Row{
 		"Segments with damage that is not yet repaired.", ""},
 	damagedOffsets: {"sluice_damaged_offsets", Gauge, "offsets", []string{"topic", "partition", "file", "first_offset", "last_offset"},
 		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
+	balanceInCharge: {"sluice_balance_in_charge", Gauge, "boolean", nil,
+		"1 on the broker that runs automatic balancing. The sluice_balance metrics exist only while that is on.", ""},
+	balancePaused: {"sluice_balance_paused", Gauge, "boolean", nil,
+		"1 while so many brokers are down that the balancer moves nothing.", ""},
+	balanceMoving: {"sluice_balance_moving_partitions", Gauge, "partitions", nil,
+		"Partitions that the balancer is copying.", ""},
+	balanceObstacles: {"sluice_balance_obstacles", Gauge, "problems", nil,
+		"Kinds of repair that the balancer cannot make, such as for lack of space; at most 10.", ""},
+	balanceStalled: {"sluice_balance_stalled_seconds", Gauge, "seconds", nil,
+		"Time since the balancer's copies last made progress; 0 if there are none.", ""},
+	balanceMoves: {"sluice_balance_moves_total", Counter, "moves", []string{"reason"},
+		"Moves that this broker has requested as the balancer, by reason: gone, rack, disk, load or leader.", ""},
 	tieredOperations: {"sluice_tiered_operations_total", Counter, "operations", []string{"operation"},
 		"Segments uploaded (upload) and deleted (delete), and downloads of blocks and indexes (read).", ""},
 	tieredErrors: {"sluice_tiered_errors_total", Counter, "errors", []string{"operation"},

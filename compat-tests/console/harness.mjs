@@ -130,6 +130,7 @@ export const PAGES = {
   decoded: ['/topic?name=shipments&record=0-0', 'Avro · ID'],
   transactions: ['/transactions', 'No open transactions'],
   brokers: ['/brokers', 'Metadata quorum'],
+  balance: ['/balance', 'Preferred leaders'],
   broker: ['/broker?name=2', 'advertised.listeners'],
   clients: ['/clients', 'storefront'],
   acls: ['/acls', 'ACLs are off'],

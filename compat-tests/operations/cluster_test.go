@@ -33,9 +33,12 @@ func TestClusterGuide(t *testing.T) {
 	healthy()
 
 	g.run(join, four)
+	// The machines share one disk, however full it is.
+	one.shell("sluice config set broker default sluice.balance.max.disk.percent=100 sluice.balance.interval.ms=2000")
 	g.run("Add a node 1", four)
 	four.wantOutput("ls "+dataDir, "app-")
 	l.awaitProgress()
+	g.run("Add a node 2", four) // the remaining procedures run with the balancer on
 	g.run("Drain a node 1", four)
 	healthy()
 

@@ -52,11 +52,13 @@ type disk struct {
 }
 
 // percent returns a share of the disk in bytes.
-func (d *disk) percent(n int) int64 { return d.TotalBytes / 100 * int64(n) }
+func (d *disk) percent(n int) int64 { return int64(float64(d.TotalBytes) * float64(n) / 100) }
 
 // fits reports whether the disk stays within a usage if it gets more bytes. One of unknown size does.
+// Even at 100%, some space must remain for the records that are being produced.
 func (d *disk) fits(bytes int64, percent int) bool {
-	return d.TotalBytes <= 0 || d.usedBytes+bytes <= d.percent(percent)
+	reserveBytes := min(d.percent(2), 1<<30)
+	return d.TotalBytes <= 0 || d.usedBytes+bytes <= min(d.percent(percent), d.TotalBytes-reserveBytes)
 }
 
 type partition struct {

@@ -232,7 +232,7 @@ func (pl *planner) movable(p *partition) bool {
 
 // welcomes reports whether an open broker may get a replica of a partition by choice.
 func (pl *planner) welcomes(to *broker, p *partition) bool {
-	return !p.isOn(to) && to.hasRoom(p, pl.MaxDiskPercent-diskMarginPercent)
+	return !p.isOn(to) && to.hasRoom(p, pl.fillPercent())
 }
 
 func (b *broker) hasRoom(p *partition, percent int) bool {

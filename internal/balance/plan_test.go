@@ -98,7 +98,7 @@ func TestWhole(t *testing.T) {
 		{"all disks are full", 1, nil, func(m *model, _ *Policy) {
 			m.add("t", 900, 0)
 			m.resize(0, 1000)
-		}, "/0 of broker 0 is over 85% full, and no replica can leave it; add a broker or a disk, or free up space"},
+		}, "/0 of broker 0 is over 85% full, and no replica can leave it; add a broker or a disk, or raise sluice.balance.max.disk.percent"},
 		{"equal counts but not bytes", 2, nil, func(m *model, _ *Policy) {
 			for range 2 {
 				m.add("large", 50*gib, 0)

@@ -8,20 +8,20 @@ import (
 // Policy says what a plan is for.
 type Policy struct {
 	// Drain limits the plan to emptying these brokers. Of the other fields, it heeds only MaxDiskPercent.
-	Drain []int32
+	Drain []int32 `json:"-"`
 	// Hold, if set, is why the plan must not even out the load. Repairs go on.
-	Hold string
+	Hold string `json:"hold"`
 
 	// TolerancePercent is by how much of the mean two brokers may differ in replicas, bytes or leaders.
-	TolerancePercent int
+	TolerancePercent int `json:"tolerancePercent"`
 	// SlackBytes is a difference in bytes that is always tolerated, because retention causes it.
-	SlackBytes int64
+	SlackBytes int64 `json:"slackBytes"`
 	// MaxDiskPercent is the usage above which replicas leave a disk.
-	MaxDiskPercent int
+	MaxDiskPercent int `json:"maxDiskPercent"`
 	// MaxDownPercent is the share of the brokers that may be down. One broker always may.
-	MaxDownPercent int
+	MaxDownPercent int `json:"maxDownPercent"`
 	// Excluded lists the topics that stay where they are. An entry that ends in * is a prefix.
-	Excluded []string
+	Excluded []string `json:"excluded"`
 }
 
 // DefaultPolicy returns the defaults of the sluice.balance configs.
@@ -30,9 +30,15 @@ func DefaultPolicy() Policy {
 	return Policy{TolerancePercent: 10, SlackBytes: defaultSegmentBytes, MaxDiskPercent: 85, MaxDownPercent: 20}
 }
 
-// diskMarginPercent is how far below MaxDiskPercent a disk must stay when it gets a replica by
-// choice, so that the replica does not have to leave again as soon as it grows.
-const diskMarginPercent = 5
+// fillPercent returns the usage up to which a disk gets replicas by choice. It is below the limit, so
+// that a replica does not have to leave again as soon as it grows.
+func (p *Policy) fillPercent() int {
+	const margin = 5
+	if p.MaxDiskPercent >= 100 { // none ever has to leave
+		return 100
+	}
+	return p.MaxDiskPercent - margin
+}
 
 func (p *Policy) excludes(topic string) bool {
 	return len(p.Drain) == 0 && slices.ContainsFunc(p.Excluded, func(entry string) bool {

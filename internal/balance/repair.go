@@ -8,9 +8,6 @@ import (
 	"slices"
 )
 
-// fullPercent is the usage up to which a disk takes a replica that has nowhere else to go.
-const fullPercent = 98
-
 // leaves reports whether the plan is to empty a broker.
 func (pl *planner) leaves(b *broker) bool {
 	if len(pl.Drain) > 0 {
@@ -85,7 +82,7 @@ func (pl *planner) replacement(p *partition, at int) (to *broker, problem string
 	if len(free) == 0 {
 		return nil, "no other broker can take a replica; add or start one"
 	}
-	free = slices.DeleteFunc(free, func(b *broker) bool { return !b.hasRoom(p, fullPercent) })
+	free = slices.DeleteFunc(free, func(b *broker) bool { return !b.hasRoom(p, 100) })
 	if len(free) == 0 {
 		return nil, "no other broker has the space for a replica; add one, or free up space"
 	}
@@ -143,7 +140,7 @@ func (pl *planner) relieveDisks() {
 			for pl.excess(d) > 0 && !pl.full {
 				if !pl.relieve(b, d) {
 					pl.obstacles = append(pl.obstacles, obstacle{problem: fmt.Sprintf(
-						"%s of broker %d is over %d%% full, and no replica can leave it; add a broker or a disk, or free up space", d.Path, b.ID, pl.MaxDiskPercent)})
+						"%s of broker %d is over %d%% full, and no replica can leave it; add a broker or a disk, or raise sluice.balance.max.disk.percent", d.Path, b.ID, pl.MaxDiskPercent)})
 					break
 				}
 			}
@@ -192,7 +189,7 @@ func (pl *planner) relieve(b *broker, d *disk) (found bool) {
 // spareDisk returns the broker's disk with the most free space, if that has room for the replica.
 func (pl *planner) spareDisk(b *broker, p *partition) (best *disk) {
 	for _, d := range b.disks {
-		fits := d.TotalBytes > 0 && !d.Cordoned && d.fits(p.bytes, pl.MaxDiskPercent-diskMarginPercent)
+		fits := d.TotalBytes > 0 && !d.Cordoned && d.fits(p.bytes, pl.fillPercent())
 		if fits && (best == nil || d.TotalBytes-d.usedBytes > best.TotalBytes-best.usedBytes) {
 			best = d
 		}

@@ -59,6 +59,14 @@ type Refusal struct {
 	Message *string
 }
 
+// Subject completes "cannot move".
+func (r Refusal) Subject() string {
+	if r.ID.Topic == "" {
+		return "partitions"
+	}
+	return r.ID.String()
+}
+
 // FirstRefusal returns the first error in a response to Reassign or to a transfer. Its Code is 0 if
 // there is none.
 func FirstRefusal(response kmsg.Response) Refusal {

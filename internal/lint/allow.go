@@ -55,9 +55,9 @@ var edges = map[string][]string{
 		"broker/ssl", "storage/vfs",
 	},
 	"broker/internal/node/liveconfig": {
-		"broker/config", "broker/internal/backend", "broker/internal/node/datadir", "internal/tier",
-		"internal/tier/reader", "replication/fetcher", "replication/metadata", "replication/pull",
-		"replication/replica", "storage/compact", "storage/partlog",
+		"broker/config", "broker/internal/backend", "broker/internal/node/datadir", "internal/balance/auto",
+		"internal/tier", "internal/tier/reader", "replication/fetcher", "replication/metadata",
+		"replication/pull", "replication/replica", "storage/compact", "storage/partlog",
 	},
 	"broker/memnet": {},
 
@@ -90,6 +90,10 @@ var edges = map[string][]string{
 		"broker/coordinator", "broker/coordinator/group", "broker/coordinator/machine", "broker/coordinator/txn",
 		"broker/fetchsession", "broker/internal/sharestate", "protocol/record", "protocol/uuid",
 		"replication/metadata", "replication/partition", "storage/partlog", "storage/producer",
+	},
+	"broker/internal/balancer": {
+		"broker/config", "broker/internal/backend", "broker/metrics", "internal/balance", "internal/balance/auto",
+		"internal/clock", "internal/kafkaerr", "replication/metadata",
 	},
 	"broker/internal/peer/localclient": {"broker/internal/peer/noderpc", "internal/clock", "protocol/frame", "replication/transport"},
 	"broker/internal/peer/noderpc":     {"internal/kafkaerr", "internal/queue/queuewire", "protocol/frame", "protocol/uuid", "replication/transport"},
@@ -244,11 +248,12 @@ var edges = map[string][]string{
 		"broker/internal/console/readable", "broker/internal/console/scan", "broker/internal/peer/localclient",
 		"broker/internal/peer/noderpc", "broker/internal/telemetry", "broker/internal/web",
 		"broker/internal/web/guard", "broker/internal/web/route", "broker/metrics", "broker/server",
-		"internal/acl", "internal/client", "internal/client/acls", "internal/client/batches",
+		"internal/acl", "internal/balance", "internal/client", "internal/client/acls", "internal/client/batches",
 		"internal/client/groups", "internal/client/health", "internal/client/offsets", "internal/client/queue",
-		"internal/client/quotas", "internal/client/schemas", "internal/client/transactions",
-		"internal/client/users", "internal/recordfilter", "internal/recordjson", "internal/schema",
-		"internal/schema/wire", "internal/scram", "internal/tier", "replication/metadata", "replication/replica",
+		"internal/client/quotas", "internal/client/reassign", "internal/client/schemas",
+		"internal/client/transactions", "internal/client/users", "internal/recordfilter", "internal/recordjson",
+		"internal/schema", "internal/schema/wire", "internal/scram", "internal/tier", "replication/metadata",
+		"replication/replica",
 	},
 	"broker/internal/console/demo": {
 		"broker/internal/web", "broker/internal/web/guard", "broker/internal/web/route", "internal/client/queue",
@@ -475,7 +480,7 @@ var edges = map[string][]string{
 	"internal/client/acls":       {"internal/acl", "internal/client"},
 	"internal/client/batches":    {"protocol/compress"},
 	"internal/client/groups":     {"internal/client", "internal/client/offsets", "internal/clock"},
-	"internal/client/health":     {"internal/client", "internal/zookeeper"},
+	"internal/client/health":     {"internal/balance", "internal/client", "internal/zookeeper"},
 	"internal/client/offsets":    {"internal/client", "internal/clock"},
 	"internal/client/partitions": {"internal/client"},
 	"internal/client/provision": {
@@ -498,6 +503,7 @@ var edges = map[string][]string{
 	"internal/acl":                   {},
 	"internal/assert":                {},
 	"internal/balance":               {},
+	"internal/balance/auto":          {"internal/balance", "replication/metadata"},
 	"internal/batchscan":             {"protocol/record"},
 	"internal/clock":                 {},
 	"internal/jaas":                  {"internal/textfile"},
@@ -558,6 +564,7 @@ var modules = map[string][]string{
 	"broker/config":                    {"github.com/twmb/franz-go/pkg/kerr"},
 	"broker/internal/autocreate":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/backend":          {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
+	"broker/internal/balancer":         {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"broker/internal/peer/localclient": {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/peer/noderpc":     {"github.com/twmb/franz-go/pkg/kbin", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
 	"broker/internal/telemetry": {
@@ -776,9 +783,10 @@ var modules = map[string][]string{
 	"internal/client/users": {"github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kgo"},
 
 	// Basics
-	"internal/acl":      {"github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/balance":  {"github.com/twmb/franz-go/pkg/kmsg"},
-	"internal/kafkaerr": {"github.com/twmb/franz-go/pkg/kerr"},
+	"internal/acl":          {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/balance":      {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/balance/auto": {"github.com/twmb/franz-go/pkg/kmsg"},
+	"internal/kafkaerr":     {"github.com/twmb/franz-go/pkg/kerr"},
 	"internal/kerberos": {
 		"github.com/jcmturner/gokrb5/v8/crypto", "github.com/jcmturner/gokrb5/v8/gssapi",
 		"github.com/jcmturner/gokrb5/v8/iana", "github.com/jcmturner/gokrb5/v8/keytab",
@@ -817,7 +825,7 @@ var pure = []string{
 	"broker/coordinator/internal/assignor", "broker/coordinator/internal/streams", "broker/coordinator/internal/timerheap",
 	"internal/tier/catalog",
 	"internal/tier/policy",
-	"internal/balance",
+	"internal/balance", "internal/balance/auto",
 	"internal/liveness",
 }
 

@@ -68,7 +68,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 	spec.AdminAddress = s.AdminAddress
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
-		Tiered: s.tieredFacts,
+		Tiered: s.tieredFacts, BalanceStatus: s.balanceStatus,
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -104,6 +104,13 @@ func (s *Slot) tieredFacts() (facts config.TieredFacts) {
 		facts.Error = err.Error()
 	}
 	return facts
+}
+
+func (s *Slot) balanceStatus() string {
+	if n := s.started.Load(); n != nil {
+		return n.BalanceStatus()
+	}
+	return ""
 }
 
 // ID is the node's id in the cluster.

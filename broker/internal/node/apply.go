@@ -6,6 +6,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/node/listener"
+	"sluice/internal/balance/auto"
 	"sluice/replication/metadata"
 )
 
@@ -28,6 +29,7 @@ func (n *Node) apply(d *metadata.Delta) {
 	}
 	if brokerChanged {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
+		n.balancer.Reconfigured()
 	}
 	n.replicas.Apply(d)
 	n.applyTiered(d)
@@ -44,7 +46,7 @@ func (n *Node) apply(d *metadata.Delta) {
 // followReplicas applies a delta to the components that need open replicas: fetchers and
 // coordinators.
 func (n *Node) followReplicas(d *metadata.Delta) {
-	n.fetchers.Apply(d)
+	n.fetchers.Apply(auto.ThrottleChanges(d))
 	n.groups.Apply(d)
 	n.transactions.Apply(d)
 	n.shareStates.Apply(d)

@@ -11,6 +11,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/balancer"
 	"sluice/broker/internal/node/advertise"
 	"sluice/broker/internal/node/coordhost"
 	"sluice/broker/internal/node/feature"
@@ -47,6 +48,7 @@ type role struct {
 	schemas      *validate.Validator
 	schemaLog    store.Log
 	restore      *restore.Service // nil without tiered storage
+	balancer     *balancer.Balancer
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -60,6 +62,7 @@ type role struct {
 func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum) error {
 	n.waiting = delayed.NewWithClock(n.clock)
 	n.openPartitions()
+	n.balancer = n.newBalancer()
 	if err := n.openTiered(); err != nil {
 		return err
 	}
@@ -95,6 +98,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	if err := n.serveClients(quorum); err != nil {
 		return err
 	}
+	n.running.Go(func() { n.balancer.Run(background) })
 	if n.restore != nil {
 		n.running.Go(func() { n.restore.Run(background) })
 	}
@@ -229,6 +233,7 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 	}
 	state := node.Metrics()
 	state.Share = n.shares.Metrics
+	state.Balancer = n.balancer.Metrics
 	state.Tiered = n.tieredMetrics()
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/balance"
 	"sluice/internal/client"
 	"sluice/internal/zookeeper"
 )
@@ -50,6 +51,7 @@ func checks() []check {
 			effect: "writes with acks=all (most clients' default) are rejected",
 		}.check(),
 		{run: checkPartitions},
+		{configs: []string{balance.StatusConfig}, run: checkBalancer},
 	}
 }
 

@@ -150,10 +150,7 @@ func Start(ctx context.Context, cl *kgo.Client, moves []balance.Move) (err error
 			return client.Failed("move partitions", err, "")
 		}
 		refusal := balance.FirstRefusal(response)
-		if refusal.ID.Topic == "" {
-			return client.Refused("move partitions", refusal.Code, refusal.Message)
-		}
-		return client.Refused(fmt.Sprint("move ", refusal.ID), refusal.Code, refusal.Message)
+		return client.Refused("move "+refusal.Subject(), refusal.Code, refusal.Message)
 	}
 	requests := balance.NewRequests(moves)
 	if requests.Reassign != nil {

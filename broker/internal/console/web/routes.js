@@ -26,6 +26,7 @@ export const ROUTES = [
   { path: '/transactions', module: 'transactions', title: 'Transactions', section: 'Data', icon: 'transaction' },
   { path: '/brokers', module: 'brokers', title: 'Brokers', section: 'Cluster', icon: 'broker' },
   { path: '/broker', module: 'broker', title: 'Broker', parent: '/brokers' },
+  { path: '/balance', module: 'balance', title: 'Balancing', parent: '/brokers' },
   { path: '/clients', module: 'clients', title: 'Clients', section: 'Cluster', icon: 'client' },
   { path: '/acls', module: 'acls', title: 'ACLs', section: 'Security', icon: 'shield' },
   { path: '/users', module: 'users', title: 'Users', section: 'Security', icon: 'user' },

@@ -16,6 +16,7 @@ export type Routes = {
   'DELETE /snapshots/{name}': Empty
   'GET /clock': ClockStatus
   'GET /console/acls': AclList
+  'GET /console/balance': BalancePlan
   'GET /console/charts': Charts
   'GET /console/clients': ClientList
   'GET /console/cluster': Cluster
@@ -94,6 +95,17 @@ export type AclList = {
   enabled: boolean
 }
 
+export type BalancePlan = {
+  automatic: boolean
+  brokers: PlannedLoad[]
+  bytes: number
+  moves: PlannedMove[]
+  moving: number
+  obstacles: string[]
+  partitions: number
+  waiting: string
+}
+
 export type Broker = {
   bytes: number
   controller: boolean
@@ -111,6 +123,13 @@ export type BrokerFlow = {
   partition: number
   records: number
   topic: string
+}
+
+export type BrokerShare = {
+  bytes: number
+  disk: number
+  leaders: number
+  replicas: number
 }
 
 export type BrokerStatus = {
@@ -209,6 +228,12 @@ export type Diagnosis = {
   causes: Cause[]
   consumed: number
   produced: number
+}
+
+export type DiskTransfer = {
+  broker: number
+  from: string
+  to: string
 }
 
 export type Empty = {
@@ -386,6 +411,25 @@ export type Payload = {
   schema_id?: number
   size?: number
   text?: string
+}
+
+export type PlannedLoad = {
+  after: BrokerShare
+  before: BrokerShare
+  cordoned: boolean
+  id: number
+  rack: string
+  state: string
+}
+
+export type PlannedMove = {
+  after: number[]
+  before: number[]
+  bytes: number
+  partition: number
+  reason: string
+  topic: string
+  transfer: DiskTransfer | null
 }
 
 export type Progress = {

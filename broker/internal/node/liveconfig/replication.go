@@ -10,15 +10,15 @@ import (
 	"sluice/storage/partlog"
 )
 
-func newTopicSettings(t *config.Topic) *topicSettings {
+func newTopicSettings(t *config.Topic, balanced []string) *topicSettings {
 	segmentMs := t.SegmentMs
 	if t.CleanupPolicyCompact { // the active segment is never compacted
 		segmentMs = min(segmentMs, t.MaxCompactionLagMs)
 	}
 	return &topicSettings{api: t, replica: &replica.TopicConfig{
 		MinInSyncReplicas:  t.MinInsyncReplicas,
-		ThrottledLeaders:   replica.ParseThrottled(t.LeaderReplicationThrottledReplicas),
-		ThrottledFollowers: replica.ParseThrottled(t.FollowerReplicationThrottledReplicas),
+		ThrottledLeaders:   throttled(t.LeaderReplicationThrottledReplicas, balanced),
+		ThrottledFollowers: throttled(t.FollowerReplicationThrottledReplicas, balanced),
 		Compaction: compact.Policy{
 			MinCleanableRatio: t.MinCleanableDirtyRatio,
 			MinLagMs:          t.MinCompactionLagMs,
@@ -53,7 +53,7 @@ const maxMoveThreads = 1000
 // ReplicaBroker returns the broker configs that replicas use.
 func (s *Settings) ReplicaBroker() *replica.BrokerConfig {
 	b := s.broker.Load()
-	return &replica.BrokerConfig{
+	c := &replica.BrokerConfig{
 		RecoveryThreads:                      b.NumRecoveryThreadsPerDataDir,
 		FlushSchedulerIntervalMs:             b.LogFlushSchedulerIntervalMs,
 		FlushOffsetCheckpointIntervalMs:      b.LogFlushOffsetCheckpointIntervalMs,
@@ -86,6 +86,8 @@ func (s *Settings) ReplicaBroker() *replica.BrokerConfig {
 			IOMaxBytesPerSecond: b.LogCleanerIOMaxBytesPerSecond,
 		},
 	}
+	s.limitBalancing(c, b)
+	return c
 }
 
 // Fetcher returns the broker configs that replica fetchers use.

@@ -14,17 +14,19 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
+	"sluice/internal/balance/auto"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
 
 // Settings is the effective configuration of a node and its topics.
 type Settings struct {
-	static *config.Broker
-	log    *zap.Logger
-	image  atomic.Pointer[metadata.Image] // of the latest delta; stored before topics is invalidated
-	broker atomic.Pointer[config.Broker]  // static with the dynamic configs applied; replaced, never modified
-	// changes.
+	static  *config.Broker
+	log     *zap.Logger
+	image   atomic.Pointer[metadata.Image] // of the latest delta; stored before topics is invalidated
+	broker  atomic.Pointer[config.Broker]  // static with the dynamic configs applied; replaced, never modified
+	journal atomic.Pointer[auto.Journal]   // the balancer's; stored before broker, and nil until broker configs change
+	// defaults serves the topics without overrides or balancer's copies. It is rebuilt when broker changes.
 	defaults atomic.Pointer[topicSettings]
 	topics   sync.Map // topic name → *topicSettings
 }
@@ -72,6 +74,7 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 		for _, w := range warnings {
 			s.log.Warn("configuration", zap.String("key", w.Key), zap.String("source", w.Source), zap.String("problem", w.Message))
 		}
+		s.journal.Store(new(auto.ReadJournal(d.Next)))
 		s.use(next)
 	}
 	return brokerChanged
@@ -79,7 +82,7 @@ func (s *Settings) Apply(d *metadata.Delta) (brokerChanged bool) {
 
 func (s *Settings) use(b *config.Broker) {
 	s.broker.Store(b)
-	s.defaults.Store(newTopicSettings(b.Topic(nil)))
+	s.defaults.Store(newTopicSettings(b.Topic(nil), nil))
 	s.topics.Clear()
 }
 
@@ -92,10 +95,11 @@ func (s *Settings) topic(name string) *topicSettings {
 		return s.defaults.Load()
 	}
 	overrides := image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: name})
-	if len(overrides) == 0 {
+	balanced := s.balancedReplicas(name)
+	if len(overrides) == 0 && len(balanced) == 0 {
 		return s.defaults.Load()
 	}
-	built := newTopicSettings(broker.Topic(overrides))
+	built := newTopicSettings(broker.Topic(overrides), balanced)
 	// Apply may have run concurrently. Do not cache a value derived from stale inputs.
 	if s.topics.Store(name, built); s.image.Load() != image || s.broker.Load() != broker {
 		s.topics.Delete(name)

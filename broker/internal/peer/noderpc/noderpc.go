@@ -121,8 +121,11 @@ var nodeAPIs = map[kmsg.Key]int16{
 	kmsg.DescribeGroups:            5, // whether another schema registry is running
 	kmsg.DescribeQuorum:            2, // whether this node can stop
 	kmsg.UpdateFeatures:            2, // the upgrade of a dev broker
-	kmsg.ElectLeaders:              2, // the test controls
-	kmsg.AlterPartitionAssignments: 1, // the test controls
+	kmsg.ElectLeaders:              2, // the test controls and the balancer
+	kmsg.AlterPartitionAssignments: 1, // the test controls and the balancer
+	kmsg.IncrementalAlterConfigs:   1, // the balancer's journal
+	kmsg.DescribeLogDirs:           5, // the balancer
+	kmsg.AlterReplicaLogDirs:       2, // the balancer
 }
 
 // IsNodeAPI reports whether AsNode carries an API.

@@ -179,7 +179,7 @@ func TestNodeAPIs_AreServed(t *testing.T) {
 				continue
 			}
 			port := controllerPort
-			if key <= kmsg.DescribeGroups {
+			if key <= kmsg.DescribeGroups || key == kmsg.DescribeLogDirs || key == kmsg.AlterReplicaLogDirs {
 				port = interBrokerPort
 			}
 			if _, err := n.peer(port, nodeID)(n.Context(), apitest.Sample(key, 0, n.topicID)); err != nil {

@@ -10,7 +10,7 @@ import { badge, card, cardBar, href, link, muted, notice, pageHeader, row, state
 /** @param {import('../lib/page.js').Page} page */
 export default (page) => page.show({
   load: () => Promise.all([api('GET /console/cluster'), loadNodes(page)]),
-  header: (loaded) => pageHeader('Brokers', `Cluster ${loaded?.[0].id ?? ''}`),
+  header: (loaded) => pageHeader('Brokers', `Cluster ${loaded?.[0].id ?? ''}`, h('a', { href: href('/balance') }, 'Balancing →')),
   body: ([{ brokers, quorum, quorum_pending, reassignments }, nodes]) => [
     stats({
       'Brokers up': `${brokers.filter((b) => b.state === 'up').length} of ${brokers.length}`,

@@ -40,7 +40,7 @@ export const badge = (tone, text) => h(`span.badge.${tone}`, {}, text)
 const STATE_TONES = new Map([
   ['Stable', 'good'], ['up', 'good'], ['ready', 'good'], ['Empty', 'neutral'], ['Ongoing', 'info'],
   ['in-flight', 'info'], ['Dead', 'bad'], ['dead', 'bad'], ['fenced', 'bad'], ['unreachable', 'bad'],
-  ['stopped', 'bad'], ['isolated', 'bad'],
+  ['stopped', 'bad'], ['isolated', 'bad'], ['gone', 'bad'],
 ])
 
 /** The state of a broker, group, transaction or queued record. @param {string} state */

@@ -26,7 +26,7 @@ func NewCommand() *cobra.Command {
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newDescribeCommand(), canstop.NewCommand(), newLogDirsCommand(), newReassignCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
+	cmd.AddCommand(newDescribeCommand(), canstop.NewCommand(), newLogDirsCommand(), newReassignCommand(), newBalanceCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
 	return cmd
 }
 

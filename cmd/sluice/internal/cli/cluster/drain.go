@@ -103,7 +103,7 @@ func (d *drain) drain(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	return d.format.Print(w, drained{d.policy.Drain, result}, func(w io.Writer) error {
-		fmt.Fprintln(w, result)
+		result.write(w)
 		for _, id := range d.policy.Drain {
 			note := "and is cordoned"
 			if b, _ := d.broker(id); !b.Cordoned {

@@ -1,6 +1,6 @@
 package cluster
 
-// What `drain` and `balance` share: their flags, the display of a plan, and the loop that carries it out.
+// What `drain` and `balance` share: their flags, and the loop that carries it out.
 
 import (
 	"context"
@@ -79,7 +79,9 @@ type mover struct {
 	stderr io.Writer
 	began  time.Time
 	policy balance.Policy
-	// prepare, if set, precedes each batch.
+	// watching means that the cluster starts the moves itself.
+	watching bool
+	// prepare follows each reading.
 	prepare func(context.Context) error
 	// finished is asked once nothing can be started. It reports whether there is nothing to wait for.
 	finished func(balance.Plan) bool
@@ -103,19 +105,24 @@ func (m *mover) read(ctx context.Context) error {
 	return nil
 }
 
-// moved is the result of a run.
+// moved counts the moves that a run has started.
 type moved struct {
 	Partitions int   `json:"partitions"`
 	Bytes      int64 `json:"bytes"`
 }
 
-func (r moved) String() string {
-	return fmt.Sprintf("moved %s (%s)", output.Count(r.Partitions, "partition"), output.Bytes(float64(r.Bytes)))
+func (r moved) write(w io.Writer) {
+	if r.Partitions > 0 {
+		fmt.Fprintf(w, "moved %s (%s)\n", output.Count(r.Partitions, "partition"), output.Bytes(float64(r.Bytes)))
+	}
 }
 
 // run returns when two readings in a row are finished: one may come from a broker that lags behind.
 // It outlasts restarts of brokers and controllers, and ends early only if the user lacks a right.
 func (m *mover) run(ctx context.Context) (result moved, _ error) {
+	if err := m.resume(ctx); err != nil {
+		return result, connect.Failure(m.c, err)
+	}
 	pause, finishedBefore := reassignPollInterval, false
 	for {
 		began, finished, err := m.round(ctx)
@@ -138,7 +145,7 @@ func (m *mover) run(ctx context.Context) (result moved, _ error) {
 		}
 		select {
 		case <-ctx.Done():
-			return result, fmt.Errorf("interrupted: the moves in progress go on, under any throttle; repeat the command to continue: %w", ctx.Err())
+			return result, errors.New("interrupted: the moves in progress go on, under any throttle; repeat the command to continue")
 		case <-time.After(pause):
 		}
 	}
@@ -147,6 +154,23 @@ func (m *mover) run(ctx context.Context) (result moved, _ error) {
 		result.Bytes += bytes
 	}
 	return result, m.unthrottle(ctx)
+}
+
+// resume applies --throttle to the reassignments that an earlier run may have left, with another rate.
+func (m *mover) resume(ctx context.Context) error {
+	drained := func(id int32) bool { return slices.Contains(m.policy.Drain, id) }
+	var running []balance.Placement
+	for _, p := range m.cluster.Partitions {
+		if p.Reassigning() && (len(m.policy.Drain) == 0 || slices.ContainsFunc(p.Removing, drained)) {
+			running = append(running, balance.Placement{Topic: p.ID.Topic, Partition: p.ID.Index, Replicas: p.Replicas})
+		}
+	}
+	if m.throttle == 0 || len(running) == 0 {
+		return nil
+	}
+	ctx, cancel := m.c.Bound(ctx)
+	defer cancel()
+	return reassign.Throttle(ctx, m.c.Client, running, m.throttle)
 }
 
 func isDenied(err error) bool {
@@ -160,17 +184,15 @@ func (m *mover) round(ctx context.Context) (began, finished bool, _ error) {
 	if err := m.read(ctx); err != nil {
 		return false, false, err
 	}
-	if m.prepare != nil {
-		if err := m.prepare(ctx); err != nil {
-			return false, false, err
-		}
+	if err := m.prepare(ctx); err != nil {
+		return false, false, err
 	}
 	next := balance.Next(m.cluster, m.policy)
 	if len(next.Moves) == 0 && m.finished(next) {
 		return false, true, nil
 	}
 	m.showProgress()
-	if len(next.Moves) == 0 {
+	if len(next.Moves) == 0 || m.watching {
 		m.report(append(next.Obstacles, m.stalled()...)...)
 		return false, false, nil
 	}
@@ -185,6 +207,9 @@ func (m *mover) round(ctx context.Context) (began, finished bool, _ error) {
 }
 
 func (m *mover) throttleMoves(ctx context.Context, moves []balance.Move) error {
+	if m.throttle == 0 {
+		return nil
+	}
 	var copies []balance.Placement
 	var transfers []reassign.Move
 	for _, move := range moves {
@@ -193,9 +218,6 @@ func (m *mover) throttleMoves(ctx context.Context, moves []balance.Move) error {
 		} else if len(move.Added()) > 0 {
 			copies = append(copies, move.Placement)
 		}
-	}
-	if m.throttle == 0 {
-		return nil
 	}
 	if len(copies) > 0 {
 		if err := reassign.Throttle(ctx, m.c.Client, copies, m.throttle); err != nil {
@@ -263,67 +285,4 @@ func (m *mover) showProgress() {
 		fmt.Fprintln(m.stderr, line)
 	}
 	m.progress = line
-}
-
-// printPlan is the output of --dry-run.
-func (m *mover) printPlan(w io.Writer, plan balance.Plan) error {
-	return m.format.Print(w, plan, func(w io.Writer) error {
-		if err := writeLoads(w, plan.Brokers); err != nil {
-			return err
-		}
-		fmt.Fprintln(w)
-		if err := writeMoves(w, plan.Moves); err != nil {
-			return err
-		}
-		if plan.Waiting != "" {
-			fmt.Fprintln(w, "waiting:", output.Clean(plan.Waiting))
-		}
-		for _, obstacle := range plan.Obstacles {
-			fmt.Fprintln(w, "cannot move:", output.Clean(obstacle))
-		}
-		_, err := fmt.Fprintf(w, "%s to move, %s to copy; nothing was changed (--dry-run)\n", output.Count(len(plan.Moves), "partition"), output.Bytes(float64(plan.Bytes())))
-		return err
-	})
-}
-
-func writeLoads(w io.Writer, loads []balance.Load) error {
-	table := output.NewTable("BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "SIZE", "DISK")
-	for _, b := range loads {
-		change := func(text func(balance.Share) string) string {
-			if before, after := text(b.Before), text(b.After); before != after {
-				return before + " -> " + after
-			}
-			return text(b.Before)
-		}
-		state := string(b.State)
-		if b.Cordoned {
-			state += ", cordoned"
-		}
-		table.Row(b.ID, b.Rack, state,
-			change(func(s balance.Share) string { return fmt.Sprint(s.Replicas) }),
-			change(func(s balance.Share) string { return fmt.Sprint(s.Leaders) }),
-			change(func(s balance.Share) string { return output.Bytes(float64(s.Bytes)) }),
-			change(func(s balance.Share) string {
-				if s.Disk < 0 {
-					return ""
-				}
-				return fmt.Sprint(s.Disk, "%")
-			}))
-	}
-	return table.Write(w)
-}
-
-func writeMoves(w io.Writer, moves []balance.Move) error {
-	if len(moves) == 0 {
-		return nil
-	}
-	table := output.NewTable("TOPIC", "PARTITION", "BEFORE", "AFTER", "COPIES", "REASON")
-	for _, move := range moves {
-		before, after := output.JoinIDs(move.Before), output.JoinIDs(move.Replicas)
-		if t := move.Transfer; t != nil {
-			before, after = fmt.Sprintf("%d:%s", t.Broker, t.From), fmt.Sprintf("%d:%s", t.Broker, t.To)
-		}
-		table.Row(move.Topic, move.Partition, before, after, output.Bytes(float64(move.Bytes)), string(move.Reason))
-	}
-	return table.Write(w)
 }
