@@ -142,7 +142,7 @@ FUZZTIME ?= 10s
 fuzz: ## run each fuzz target for FUZZTIME (10s)
 	@go list ./... | while read -r package; do \
 	  go test -list '^Fuzz' "$$package" | grep '^Fuzz' | while read -r target; do \
-	    echo "$$package $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" || exit 1; done || exit 1; done
+	    echo "$$package $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; done || exit 1; done
 
 .PHONY: bench
 bench: ## benchmark the hot paths
