@@ -2,7 +2,6 @@ package operations
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -70,17 +69,11 @@ func TestClusterGuide(t *testing.T) {
 	healthy()
 	awaitInSync(nodes)
 
-	directory := strings.TrimSpace(two.shell("sed -n 's/^directory.id=//p' /var/lib/kafka/metadata/meta.properties"))
 	two.crash()
 	three.crash("/var/lib/kafka")
 	two.crash("/var/lib/kafka")
-	if voters := g.run("Lose the quorum 2", one); !strings.Contains(voters, directory) {
-		t.Fatalf("directory %s is not among the voters: %s", directory, voters)
-	}
-	two.env = append(two.env, "DIRECTORY_ID="+directory)
-	g.run("Lose the quorum 3", two)
-	l.awaitProgress()
-	replace(three)
+	recoverQuorum(g, one, two, three)
+	healthy()
 	l.finish()
 
 	backUpAndRestore(g, nodes, l)

@@ -104,5 +104,5 @@ func checkGone(ctx context.Context, voters quorum.VoterSet, lost []metadata.Brok
 		})
 	}
 	dialing.Wait()
-	return errors.Join(append(errs, ctx.Err())...)
+	return errors.Join(errors.Join(errs...), ctx.Err())
 }
