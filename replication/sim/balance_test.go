@@ -92,7 +92,9 @@ func (all *balancers) decide(b *balancer, dirs auto.LogDirs) {
 	round := b.machine.Decide(b.controller.Image(), dirs, all.settings, b.steadyMs())
 	if leader, _, known := b.controller.Leader(); round.Record != nil && known && !all.links.cut[link{b.id, int(leader.ID)}] {
 		to := all.nodes[leader.ID-1]
-		to.do(1, func() { to.controller.Begin(metadata.IncrementalAlterConfigs(round.Record), func(kmsg.Response, error) {}) })
+		to.do(1, func() {
+			to.controller.Begin(metadata.IncrementalAlterConfigs(round.Record), func(kmsg.Response, error) {})
+		})
 	}
 	deadlineMs := all.nowMs + 2*requestTimeoutMs
 	var await func()
