@@ -91,7 +91,7 @@ type mover struct {
 	started map[balance.PartitionID]int64 // the bytes of the moves that this run has started
 
 	progress   string    // the last line of progress
-	progressAt time.Time // when it was printed
+	progressAt time.Time // when the next one is due
 	problems   []string  // the last ones printed
 }
 
@@ -191,7 +191,7 @@ func (m *mover) round(ctx context.Context) (began, finished bool, _ error) {
 	if len(next.Moves) == 0 && m.finished(next) {
 		return false, true, nil
 	}
-	m.showProgress()
+	defer m.showProgress() // last, because the whole plan of a large cluster could outlast ctx
 	if len(next.Moves) == 0 || m.watching {
 		m.report(append(next.Obstacles, m.stalled()...)...)
 		return false, false, nil
@@ -274,11 +274,12 @@ func (m *mover) report(problems ...string) {
 }
 
 func (m *mover) showProgress() {
-	if time.Since(m.progressAt) < progressInterval {
+	began := time.Now()
+	if began.Before(m.progressAt) {
 		return
 	}
-	m.progressAt = time.Now()
 	plan := balance.Whole(m.cluster, m.policy)
+	m.progressAt = time.Now().Add(max(progressInterval, 10*time.Since(began))) // at most a tenth of the time
 	line := fmt.Sprintf("%s to move, %d moving, %s left to copy", output.Count(len(plan.Moves), "partition"),
 		len(m.cluster.Copying()), output.Bytes(float64(plan.Bytes()+plan.Pending)))
 	if line != m.progress {
