@@ -22,7 +22,7 @@ func TestCanStop_Routes(t *testing.T) {
 		time.Sleep(time.Second)
 		want(1, "/can-stop", "node 1 can stop")
 		want(1, "/in-sync", "in sync")
-		want(0, "/can-stop", "it has too few voters")
+		want(0, "/can-stop", "there are too few voters")
 		want(0, "/can-stop?allow-unavoidable=true", "node 0 can stop")
 		want(1, "/can-stop?wait=1m", "the only parameter is")
 
@@ -31,9 +31,10 @@ func TestCanStop_Routes(t *testing.T) {
 
 		// A broker that is back counts only once it has caught up.
 		for _, leader := range c.nodes[1:3] {
-			c.check(leader.Controls().AddFault(broker.Fault{API: "Fetch", Topic: "orders", Error: "KAFKA_STORAGE_ERROR"}))
+			c.check(leader.Controls().AddFault(broker.Fault{API: "Fetch", ClientID: "broker-3-fetcher-0", DelayMs: 5000}))
 		}
 		c.start(3)
+		time.Sleep(time.Second) // without the fault it would have rejoined by now
 		want(3, "/in-sync", "outside the ISR of 1 of its partitions, such as orders-0")
 		want(1, "/can-stop", "down or behind: replica 3")
 		for _, leader := range c.nodes[1:3] {

@@ -164,7 +164,7 @@ func TestQuota_KeysHaveKafkasOrder(t *testing.T) {
 	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "consumer_byte_rate", Value: 1})
 	described, err := q.adm.DescribeClientQuotas(t.Context(), false, nil)
 	q.must(err)
-	if got := fmt.Sprint(described[0].Values); got != "{consumer_byte_rate=1, request_percentage=1, producer_byte_rate=1}" {
+	if got := fmt.Sprint(described[0].Values); got != "[consumer_byte_rate=1.000000 request_percentage=1.000000 producer_byte_rate=1.000000]" {
 		t.Errorf("got %s", got)
 	}
 }

@@ -46,7 +46,9 @@ func (m ClientMetrics) Matches(parameters map[string]string) bool {
 func (b *Broker) TelemetryMaxBytes() int { return b.values.int("telemetry.max.bytes") }
 
 // TelemetryCollector returns sluice.telemetry.otlp.url.
-func (b *Broker) TelemetryCollector() string { return b.values.text("sluice.telemetry.otlp.url") }
+func (b *Broker) TelemetryCollector() string {
+	return b.values.get("sluice.telemetry.otlp.url", Password).text
+}
 
 func badRequest(format string, args ...any) error {
 	return &metadata.Error{Code: kerr.InvalidRequest.Code, Message: fmt.Sprintf(format, args...)}

@@ -29,7 +29,7 @@ var sluiceRows = []Row{
 		Doc: "Written by the balancer: its copies in progress, as TOPIC:PARTITION:BROKER, with :disk for one within a broker."},
 	{Name: "sluice.cap.replication.factor", Type: Boolean, Default: "false", Internal: true,
 		Doc: "For development: a new topic gets as many replicas as there are registered brokers if its creator asks for more. Set it on the controllers."},
-	{Name: "sluice.telemetry.otlp.url", Type: String, NoDefault: true, Valid: httpURL, Internal: true,
+	{Name: "sluice.telemetry.otlp.url", Type: Password, NoDefault: true, Valid: httpURL, Internal: true,
 		Doc: "The URL to which the broker forwards the metrics that clients push, such as http://collector:4318/v1/metrics; if unset, it does not."},
 	{Name: "sluice.console.access", Type: String, NoDefault: true, Valid: OneOf("off", "metadata", "read", "write"), Internal: true,
 		Doc: "What the console offers: nothing, metadata, also record contents (read), or also changes (write). If unset, write in the dev profile and metadata otherwise."},

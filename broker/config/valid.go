@@ -206,13 +206,13 @@ var (
 		return invalid(r.Name, v.text, fmt.Sprintf("Invalid value `%s` for configuration %s. The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'.", v.text, r.Name))
 	}}
 
-	// httpURL accepts the empty text too. It refuses a login, which DescribeConfigs would show.
+	// httpURL accepts the empty text too. Its error omits the URL, which may hold a secret.
 	httpURL Valid = validFunc{"an http or https URL", func(r *Row, v value) *Invalid {
 		u, err := url.Parse(v.text)
-		if v.text == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil {
+		if v.text == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" {
 			return nil
 		}
-		return &Invalid{Key: r.Name, Message: r.Name + " must be an http or https URL without a user or password"}
+		return &Invalid{Key: r.Name, Message: r.Name + " must be an http or https URL"}
 	}}
 
 	throttledReplica = regexp.MustCompile(`^([0-9]+:[0-9]+)?$`)

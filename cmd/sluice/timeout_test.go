@@ -142,6 +142,19 @@ func TestEveryCommandHonoursTimeout(t *testing.T) {
 	running.Wait()
 }
 
+func TestBootstrap_PassesOverASilentSeed(t *testing.T) {
+	t.Parallel()
+	frozen, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = frozen.Close() }()
+	seeds := frozen.Addr().String() + "," + startBrokerWithFaults(t).Address()
+	if err := runWithTimeout(t, "9s", "topic list", "-b "+seeds, ""); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestBundle_HonoursTimeout(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -28,12 +29,12 @@ var errTooLong = errors.New("more metrics wait for the collector than the broker
 // A Forwarder sends payloads to an OTLP/HTTP collector. It never delays a client, and does not retry:
 // what the collector does not take is dropped, and counted in the log.
 type Forwarder struct {
-	url    string
-	nodeID int32
-	client *http.Client
-	clock  clock.Clock
-	log    *zap.Logger
-	wake   chan struct{} // holds a token if queued may not be empty
+	endpoint string
+	nodeID   int32
+	client   *http.Client
+	clock    clock.Clock
+	log      *zap.Logger
+	wake     chan struct{} // holds a token if queued may not be empty
 
 	mu      sync.Mutex
 	queued  []byte // joined payloads, which form one MetricsData
@@ -43,8 +44,8 @@ type Forwarder struct {
 }
 
 // NewForwarder returns a Forwarder. Run makes it send.
-func NewForwarder(url string, nodeID int32, client *http.Client, c clock.Clock, log *zap.Logger) *Forwarder {
-	return &Forwarder{url: url, nodeID: nodeID, client: client, clock: c, log: log, wake: make(chan struct{}, 1)}
+func NewForwarder(endpoint string, nodeID int32, client *http.Client, c clock.Clock, log *zap.Logger) *Forwarder {
+	return &Forwarder{endpoint: endpoint, nodeID: nodeID, client: client, clock: c, log: log, wake: make(chan struct{}, 1)}
 }
 
 // send queues a payload with the labels that KIP-714 recommends, since it does not name its sender.
@@ -115,12 +116,15 @@ func (f *Forwarder) flush(ctx context.Context) {
 func (f *Forwarder) post(ctx context.Context, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, f.url, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, f.endpoint, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/x-protobuf")
 	response, err := f.client.Do(request)
+	if withURL, ok := errors.AsType[*url.Error](err); ok { // the URL may hold a secret
+		return withURL.Err
+	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -56,6 +57,15 @@ func TestForwarder_NamesTheSenderAndBoundsItsQueue(t *testing.T) {
 	body := <-bodies
 	if n := bytes.Count(body, []byte("User:shop")); n != 7 || len(body) > maxQueuedBytes || bytes.Contains(body, []byte("forged")) {
 		t.Errorf("the collector got %d pushes in %d bytes", n, len(body))
+	}
+}
+
+func TestForwarder_KeepsItsURLOutOfErrors(t *testing.T) {
+	collector := httptest.NewServer(http.NotFoundHandler())
+	collector.Close()
+	f := NewForwarder(collector.URL+"?token=secret", 1, collector.Client(), clock.System(), zap.NewNop())
+	if err := f.post(t.Context(), nil); err == nil || strings.Contains(err.Error(), "secret") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -140,6 +140,6 @@ func checkPartitions(c Cluster, f *findings) {
 	}
 	if len(behind) > 0 {
 		f.add(Warning, "out-of-sync", counted(len(behind), "is", "are")+" under-replicated: "+some(behind),
-			"start the missing brokers, or find out why they lag")
+			"start the missing brokers, or find out why they lag; the copies of a reassignment count too until they complete")
 	}
 }

@@ -55,6 +55,16 @@ func RemoveMoveThrottle(ctx context.Context, cl *kgo.Client, brokers []int32) er
 	return alterBrokers(ctx, kadm.NewClient(cl), unset(logDirRates), brokers)
 }
 
+// Throttled reports whether one of the brokers has a replication throttle, as far as the user may see.
+func Throttled(ctx context.Context, cl *kgo.Client, brokers []int32) bool {
+	described, _ := kadm.NewClient(cl).DescribeBrokerConfigs(ctx, brokers...)
+	return slices.ContainsFunc(described, func(b kadm.ResourceConfig) bool {
+		return slices.ContainsFunc(b.Configs, func(c kadm.Config) bool {
+			return slices.Contains(replicationRates, c.Key) && c.Source == kmsg.ConfigSourceDynamicBrokerConfig
+		})
+	})
+}
+
 // RemoveThrottle deletes the replication throttle of the brokers and of the topics.
 func RemoveThrottle(ctx context.Context, cl *kgo.Client, brokers []int32, topics []string) error {
 	admin := kadm.NewClient(cl)

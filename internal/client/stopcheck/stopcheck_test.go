@@ -87,7 +87,7 @@ func TestCheck(t *testing.T) {
 		},
 		"one replica": {
 			model{voters: three, partitions: orders(2, []int32{2}, 2)}, Query{Nodes: []int32{2}},
-			"node 2 " + below + "needs 1 in sync and would have 0; it has too few replicas for this stop",
+			"node 2 " + below + "needs 1 in sync and would have 0; there are too few replicas for this stop",
 		},
 		"one replica and voter, allowed": {model{voters: []int32{1}, partitions: orders(2, []int32{1}, 1)}, Query{Nodes: []int32{1}, AllowUnavoidable: true}, "node 1 can stop"},
 		"the dead voter itself":          {model{voters: three, dead: []int32{3}}, Query{Nodes: []int32{3}}, "node 3 can stop"},
@@ -97,7 +97,7 @@ func TestCheck(t *testing.T) {
 		},
 		"two of three": {
 			model{voters: three}, Query{Nodes: []int32{2, 3}},
-			"nodes 2, 3 cannot stop: the metadata quorum would lose its majority\n  the quorum needs 2 in sync and would have 1; it has too few voters for this stop",
+			"nodes 2, 3 cannot stop: the metadata quorum would lose its majority\n  the quorum needs 2 in sync and would have 1; there are too few voters for this stop",
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

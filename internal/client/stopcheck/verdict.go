@@ -78,7 +78,7 @@ func (s Shortfall) explain(member string) string {
 		text += "; down or behind: " + named(member, s.Missing)
 	}
 	if s.Unavoidable {
-		text += "; it has too few " + member + "s for this stop"
+		text += "; there are too few " + member + "s for this stop"
 	}
 	return text
 }

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -120,9 +123,12 @@ func (r moved) write(w io.Writer) {
 // run returns when two readings in a row are finished: one may come from a broker that lags behind.
 // It outlasts restarts of brokers and controllers, and ends early only if the user lacks a right.
 func (m *mover) run(ctx context.Context) (result moved, _ error) {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to say what an interruption leaves
+	defer stop()
 	if err := m.resume(ctx); err != nil {
 		return result, connect.Failure(m.c, err)
 	}
+	m.warnOfThrottle(ctx)
 	pause, finishedBefore := reassignPollInterval, false
 	for {
 		began, finished, err := m.round(ctx)
@@ -154,6 +160,25 @@ func (m *mover) run(ctx context.Context) (result moved, _ error) {
 		result.Bytes += bytes
 	}
 	return result, m.unthrottle(ctx)
+}
+
+// warnOfThrottle names a throttle that this run will leave alone. An interrupted run may have set it, but
+// so may an operator.
+func (m *mover) warnOfThrottle(ctx context.Context) {
+	ctx, cancel := m.c.Bound(ctx)
+	defer cancel()
+	if m.throttle == 0 && reassign.Throttled(ctx, m.c.Client, m.serving()) {
+		fmt.Fprintln(m.stderr, "warning: a replication throttle is set, and stays: `sluice cluster reassign wait` removes it")
+	}
+}
+
+func (m *mover) serving() (ids []int32) {
+	for _, b := range m.cluster.Brokers {
+		if b.State == balance.Up {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
 // resume applies --throttle to the reassignments that an earlier run may have left, with another rate.
@@ -249,12 +274,7 @@ func (m *mover) unthrottle(ctx context.Context) error {
 
 // stalled describes the first reassignment in progress that needs an operator, if there is one.
 func (m *mover) stalled() []string {
-	var serving []int32
-	for _, b := range m.cluster.Brokers {
-		if b.State == balance.Up {
-			serving = append(serving, b.ID)
-		}
-	}
+	serving := m.serving()
 	for _, p := range m.cluster.Partitions {
 		if obstacle := obstacleOf(p, serving); p.Reassigning() && obstacle != "" {
 			return []string{obstacle}

@@ -18,6 +18,7 @@ import (
 
 const (
 	dialTimeout = 5 * time.Second // of one connection attempt
+	hedgeDelay  = time.Second     // for which the first seed is tried alone
 
 	// The timeout also limits the wait for one response, which ends a request that has no deadline.
 	// The bounds are kgo's minimum and its default, after which it tries a new connection.
@@ -49,14 +50,48 @@ func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 	if len(target.Seeds) > 1 {
 		// kgo returns to each seed in turn, and fails some requests if that one is down. So the client
 		// gets only a seed that responds, and learns the other brokers from it.
-		probe, err := target.open(ctx, f.Timeout)
+		seed, err := target.respondingSeed(ctx, f.Timeout)
 		if err != nil {
 			return nil, err
 		}
-		probe.Close()
-		options = append(slices.Clone(options), kgo.SeedBrokers(probe.dialled.lastReached()))
+		options = append(slices.Clone(options), kgo.SeedBrokers(seed))
 	}
 	return target.open(ctx, f.Timeout, options...)
+}
+
+// respondingSeed tries the seeds in turn. A frozen broker would use up the timeout, so after hedgeDelay
+// it also tries the later ones at once. The error is that of the first attempt, which covers them all.
+func (t Target) respondingSeed(ctx context.Context, timeout time.Duration) (string, error) {
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	responded := make(chan string, len(t.Seeds))
+	probe := func(seeds ...string) error {
+		c, err := t.open(ctx, timeout, kgo.SeedBrokers(seeds...))
+		if err == nil {
+			c.Close()
+			responded <- c.dialled.lastReached()
+			cancel()
+		}
+		return err
+	}
+	for _, seed := range t.Seeds[1:] {
+		attempts.Go(func() {
+			select {
+			case <-time.After(min(hedgeDelay, timeout/2)):
+				_ = probe(seed)
+			case <-ctx.Done():
+			}
+		})
+	}
+	err := probe(t.Seeds...)
+	select {
+	case seed := <-responded:
+		return seed, nil
+	default:
+		return "", err
+	}
 }
 
 // open tries the seeds one by one until a broker responds.

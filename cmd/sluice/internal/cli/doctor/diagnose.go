@@ -151,6 +151,10 @@ func (d *diagnosis) broker(e *endpoint) {
 		d.add(severity, "advertised-loopback", fmt.Sprintf("%s, while it was reached at %s: %s", who, asked.Address, but), change)
 		return
 	}
+	if len(d.report.Brokers) > 1 && (e.Trouble == refused || e.Trouble == silentHost) {
+		change = fmt.Sprintf("if broker %d is down, start it; if it stays listed, most controllers are down too (`sluice recover-quorum --help` if they are lost). Otherwise %s",
+			e.Broker, change)
+	}
 	switch e.Trouble {
 	case "":
 		d.identity(e, who, change)
