@@ -183,7 +183,8 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 		"offsets.topic.replication.factor": "2", "share.coordinator.state.topic.replication.factor": "2", "share.coordinator.state.topic.min.isr": "1",
 	}
 	withLeastPrivilegeAnd(t, extra, func(c *leastPrivilege) {
-		l, client := balanceLab{c.T, c.cl}, queues.NewClient(c.cl)
+		survivor := c.client(2) // a client returns to its seed now and then, and that of c.cl is to stop
+		l, client := balanceLab{c.T, survivor}, queues.NewClient(survivor)
 		c.check(client.Create(c.Context(), queues.Spec{Name: "t", Partitions: 3, Replicas: 2}))
 		l.create("wide", []int32{1, 2, 3})
 		c.fill(c.Context(), c.cl)

@@ -83,7 +83,7 @@ func TestSteady(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name     string
-		seconds  time.Duration
+		seconds  int
 		fencings int32
 		elects   bool // the active controller is replaced
 		disturb  func(active, other int) (undo func())
@@ -102,7 +102,7 @@ func TestSteady(t *testing.T) {
 		before := leaderChanges(t, adm)
 		func() {
 			defer c.disturb(active, (active+1)%3)()
-			time.Sleep(c.seconds * time.Second)
+			time.Sleep(time.Duration(c.seconds) * time.Second)
 		}()
 		n.awaitProgress(t)
 		n.awaitSync(t)
