@@ -361,7 +361,7 @@ perf-console: build console-install ## measure page loads with 5,000 topics, a f
 
 # ---- the tests that .ci/run leaves out; test-full runs every full-* part
 
-FULL := $(addprefix full-,unit damage platforms wire usage tutorials containers kubernetes console cluster operations queues schemas tiered eos frameworks monitoring packaging secured kerberos vulnerabilities suites)
+FULL := $(addprefix full-,unit damage balance platforms wire usage tutorials containers kubernetes console cluster operations queues schemas tiered eos frameworks monitoring packaging secured kerberos vulnerabilities suites)
 .PHONY: test-full $(FULL)
 # A test that lacks root, a program or a kernel feature fails instead of skipping.
 $(FULL): export SLUICE_TEST_STRICT := 1
