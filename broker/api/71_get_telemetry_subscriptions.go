@@ -5,11 +5,11 @@ package api
 //
 // Version 0.
 //
-// Difference from Apache Kafka: that advertises keys 71 and 72 while it has an exporter plugin, and
-// Sluice while the cluster has a subscription. Clients thus send neither to a cluster without one.
+// Difference from Apache Kafka: Sluice advertises keys 71 and 72 while the cluster has a subscription,
+// and Kafka while it has an exporter plugin. Clients send neither unless it is advertised.
 
 import (
-	"net/netip"
+	"net"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,15 +26,13 @@ func isTelemetry(key int16) bool {
 }
 
 func (c *Context) telemetryClient(instance uuid.UUID) telemetry.Client {
+	subject := c.subject()
 	client := telemetry.Client{
-		Instance: instance, ID: c.ClientID, Principal: c.Principal.Type + ":" + c.Principal.Name,
+		Instance: instance, ID: c.ClientID, Principal: subject.Principal.String(), Host: subject.Host.String(),
 		SoftwareName: c.ClientSoftwareName, SoftwareVersion: c.ClientSoftwareVersion,
 	}
-	if c.RemoteAddr == nil {
-		return client
-	}
-	if from, err := netip.ParseAddrPort(c.RemoteAddr.String()); err == nil {
-		client.Host, client.Port = from.Addr().Unmap().String(), int(from.Port())
+	if from, ok := c.RemoteAddr.(*net.TCPAddr); ok {
+		client.Port = from.Port
 	}
 	return client
 }

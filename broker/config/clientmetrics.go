@@ -12,8 +12,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// DefaultClientMetricsIntervalMs is the default of a subscription's interval.ms, and the longest that a
-// client is told.
+// DefaultClientMetricsIntervalMs is the default of a subscription's interval.ms, and the upper limit
+// of the push interval in a response.
 const DefaultClientMetricsIntervalMs = 300_000
 
 // The bounds of interval.ms of a client metrics subscription, both included.

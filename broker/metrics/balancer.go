@@ -13,9 +13,8 @@ func (b *Balancer) collect(emit page) {
 	if b == nil {
 		return
 	}
-	is := map[bool]float64{true: 1}
-	emit.send(balanceInCharge, is[b.InCharge])
-	emit.send(balancePaused, is[b.Paused])
+	emit.send(balanceInCharge, boolean(b.InCharge))
+	emit.send(balancePaused, boolean(b.Paused))
 	emit.send(balanceMoving, float64(b.Moving))
 	emit.send(balanceObstacles, float64(b.Obstacles))
 	emit.send(balanceStalled, float64(b.StalledMs)/1000)

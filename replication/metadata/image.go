@@ -96,6 +96,18 @@ func (i *Image) Configs(r ConfigResource) map[string]string {
 	return c
 }
 
+// ConfigsOfType yields the overrides of each resource of one type, ordered by name. It does not visit
+// the resources of other types.
+func (i *Image) ConfigsOfType(t ResourceType) iter.Seq[map[string]string] {
+	return func(yield func(map[string]string) bool) {
+		for k, c := range i.configs.from(ConfigResource{Type: t}.key()) {
+			if k.resource().Type != t || !yield(c) {
+				return
+			}
+		}
+	}
+}
+
 // ConfigResources yields every resource with overrides, ordered by type and name.
 func (i *Image) ConfigResources() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {

@@ -92,6 +92,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	}
 	n.openSchemas()
 	n.openRestore()
+	n.openTelemetry(background)
 	if err := n.openRegistry(); err != nil {
 		return err
 	}
@@ -199,7 +200,6 @@ func (r *role) closeCoordinators() error {
 
 // serveClients creates the client handlers and starts accepting connections.
 func (n *Node) serveClients(quorum inspect.Quorum) error {
-	n.startTelemetry()
 	deps := n.sharedDeps()
 	deps.Channel = n.channel
 	deps.Telemetry = n.telemetry

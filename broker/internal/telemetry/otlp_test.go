@@ -44,11 +44,14 @@ func TestSummarize_TakesTheHighestFiniteValue(t *testing.T) {
 func TestForwarder_NamesTheSenderAndBoundsItsQueue(t *testing.T) {
 	bodies := make(chan []byte, 1)
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); user != "u" || password != "p" {
+			t.Errorf("the login is %q and %q", user, password)
+		}
 		body, _ := io.ReadAll(r.Body)
 		bodies <- body
 	}))
 	defer collector.Close()
-	f := NewForwarder(collector.URL, 1, collector.Client(), clock.System(), zap.NewNop())
+	f := NewForwarder(strings.Replace(collector.URL, "//", "//u:p@", 1), 1, collector.Client(), clock.System(), zap.NewNop())
 	for range 20 {
 		f.send(Client{Principal: "User:shop"}, gauge("m", make([]float64, 100_000)...))
 	}

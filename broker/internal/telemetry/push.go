@@ -11,14 +11,13 @@ const maxNameBytes = 256
 
 // Push is what the console shows of a client's last push.
 type Push struct {
-	Instance  string `json:"instance"`
-	ClientID  string `json:"client_id"`
-	Principal string `json:"principal"`
-	Host      string `json:"host"`
-	Software  string `json:"software"`
-	PushedMs  int64  `json:"pushed_ms"`
-	// Figures has the keys of the table figures for which the client has sent a metric.
-	Figures map[string]float64 `json:"figures" doc:"Those of latency_ms, max_latency_ms, retries_per_second, errors_per_second, queue_ms, buffer_bytes, buffer_free_bytes, max_poll_gap_ms and poll_idle_ratio that the client reports."`
+	Instance  string             `json:"instance"`
+	ClientID  string             `json:"client_id"`
+	Principal string             `json:"principal"`
+	Host      string             `json:"host"`
+	Software  string             `json:"software"`
+	PushedMs  int64              `json:"pushed_ms"`
+	Figures   map[string]float64 `json:"figures" doc:"Those of latency_ms, max_latency_ms, retries_per_second, errors_per_second, queue_ms, buffer_bytes, buffer_free_bytes, max_poll_gap_ms and poll_idle_ratio that the client reports."`
 }
 
 // metricPrefix begins the names of the metrics in figures.

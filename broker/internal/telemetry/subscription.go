@@ -42,17 +42,13 @@ type subscriptions struct {
 
 // subscriptionsOf returns previous if the image has the same ones, so that a pointer identifies them.
 func subscriptionsOf(image *metadata.Image, previous *subscriptions) *subscriptions {
-	next := &subscriptions{}
-	for resource, configs := range image.ConfigResources() {
-		if resource.Type == metadata.ClientMetricsResource {
-			next.configs = append(next.configs, configs)
-		}
-	}
-	if previous != nil && slices.EqualFunc(previous.configs, next.configs, maps.Equal) {
+	current := slices.Collect(image.ConfigsOfType(metadata.ClientMetricsResource))
+	if previous != nil && slices.EqualFunc(previous.configs, current, maps.Equal) {
 		return previous
 	}
+	next := &subscriptions{configs: current}
 	for _, configs := range next.configs {
-		// Kafka's controller accepts patterns that Go's syntax lacks. Such a subscription selects nobody.
+		// Kafka's controller accepts patterns that Go's syntax lacks. Such a subscription matches no client.
 		if parsed, err := config.ParseClientMetrics(configs); err == nil {
 			next.parsed = append(next.parsed, parsed)
 		}

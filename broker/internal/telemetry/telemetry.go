@@ -1,8 +1,7 @@
 // Package telemetry receives the metrics that clients push to a broker (KIP-714). It keeps a few
 // figures of each client for the console, and can forward the whole payload to an OTLP/HTTP collector.
 //
-// A Service is safe for concurrent use. It has no goroutine unless it forwards, and allocates nothing
-// for clients until a subscription exists.
+// A Service is safe for concurrent use. It has no goroutine; a Forwarder needs one for Run.
 package telemetry
 
 import (
@@ -44,8 +43,7 @@ type Service struct {
 	o Options
 
 	mu            sync.Mutex
-	image         *metadata.Image // from which subscriptions was read
-	subscriptions *subscriptions
+	subscriptions *subscriptions              // as of the last request; nil before the first
 	instances     map[uuid.UUID]*list.Element // of recent
 	recent        list.List                   // of *instance, the last seen first
 }
@@ -69,9 +67,7 @@ func (s *Service) Subscribed() bool {
 }
 
 func (s *Service) subscriptionsLocked() *subscriptions {
-	if image := s.o.Image(); image != s.image {
-		s.image, s.subscriptions = image, subscriptionsOf(image, s.subscriptions)
-	}
+	s.subscriptions = subscriptionsOf(s.o.Image(), s.subscriptions)
 	return s.subscriptions
 }
 
