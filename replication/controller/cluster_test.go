@@ -116,6 +116,17 @@ func (w *world) stop() {
 	}
 }
 
+// stopAtOnce stops all nodes without letting the leader hand over to those that stop after it.
+func (w *world) stopAtOnce() {
+	for id := range w.nodes {
+		w.isolate(id, true)
+	}
+	w.stop()
+	for id := range w.nodes {
+		w.isolate(id, false)
+	}
+}
+
 func (w *world) dial(from int32, address string) (net.Conn, error) {
 	var to int32
 	if _, err := fmt.Sscanf(address, "node:%d", &to); err != nil {

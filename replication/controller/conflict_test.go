@@ -178,7 +178,9 @@ func TestConflict_TwoLeadersOfOneEpoch(t *testing.T) {
 			registerOn(t, w.active())
 			backups := []*vfs.Mem{w.nodes[1].backUp(), w.nodes[2].backUp()}
 			w.settled(w.createTopics("lost", 5)...)
-			w.stop()
+			// An election during the stop would end the third voter's log in the epoch that the
+			// restored voters use next. It could then win their votes, and they would stop instead.
+			w.stopAtOnce()
 			for i, backup := range backups {
 				w.nodes[int32(i+1)].restore(backup)
 				w.start(w.nodes[int32(i+1)])
