@@ -118,6 +118,11 @@ func (r *Reader) prefetch(it item, bytes int64, d download) (content, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e := r.entries[it]; e != nil {
+		// A reader is approaching the item, so it must outlast the blocks that have been read since its
+		// download. The items of a reader that has stopped still age.
+		if e.pending == nil {
+			r.recent.MoveToFront(e.use)
+		}
 		return e.content, true
 	}
 	bytes = max(bytes, smallBytes)
