@@ -1,7 +1,6 @@
 package tiered
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"io"
@@ -10,9 +9,8 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"slices"
+	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -27,10 +25,17 @@ var (
 	segments   = flag.Int64("segments", 100_000, "the larger number of segments in BenchmarkManySegments")
 )
 
-const historySegmentBytes = 64 * mebibyte
+const (
+	historySegmentBytes = 64 * mebibyte
+	// historyBlockBytes is about what the broker requests at a time: a block holds three full batches.
+	historyBlockBytes = 3_000_000
+)
 
 // offloadHistory fills the topic "history". It returns a number of records that are all remote.
 func (s *session) offloadHistory() int {
+	if *historyMiB < 256 {
+		s.Fatal("-history must be at least 256, or the broker's cache serves repeated reads")
+	}
 	remote := *historyMiB * mebibyte / valueBytes
 	s.create("history", 1, historySegmentBytes)
 	s.fill("history", 0, remote+historySegmentBytes/valueBytes)
@@ -60,14 +65,15 @@ func distant(b *testing.B, s3 *sluicetest.S3) string {
 	return strings.Replace(s3.URL("p"), s3.Endpoint, server.URL, 1)
 }
 
-// download reads all segments as the AWS CLI does, in ten parallel parts of 8 MiB, and returns MB/s.
-func download(b *testing.B, location string) float64 {
-	const partBytes = 8 * mebibyte
+// cliPartBytes is the size of the AWS CLI's requests.
+const cliPartBytes = 8 * mebibyte
+
+// download reads all segments as the AWS CLI does, in ten parallel parts, and returns their bytes.
+func download(b *testing.B, location string, partBytes int64) int64 {
 	store := sluicetest.OpenStore(b, location)
 	var parts errgroup.Group
 	parts.SetLimit(10)
 	var bytes int64
-	start := time.Now()
 	for o, err := range store.List(b.Context(), "history-") {
 		must(b, err)
 		for position := int64(0); position < o.Bytes && strings.HasSuffix(o.Key, ".log"); position += partBytes {
@@ -83,18 +89,39 @@ func download(b *testing.B, location string) float64 {
 		}
 	}
 	must(b, parts.Wait())
-	return float64(bytes) / 1e6 / time.Since(start).Seconds()
+	return bytes
 }
 
-// BenchmarkReadHistory compares a consumer with a plain download from the same distant store.
+// BenchmarkReadHistory compares a consumer with a plain download from the same distant store. The
+// processes share the cores, so their CPU times say whether those or the delay set the rate. The
+// harness is the proxy together with the downloader or the consumer.
 func BenchmarkReadHistory(b *testing.B) {
-	location := distant(b, sluicetest.StartS3(b))
+	s3 := sluicetest.StartS3(b)
+	location := distant(b, s3)
 	s := startSluice(b, location)
 	n := s.offloadHistory()
-	plain := download(b, location)
-	consumed := float64(n) * valueBytes / 1e6 / s.readHistory(n).Seconds()
-	b.ReportMetric(plain, "download-MB/s")
-	b.ReportMetric(consumed, "consumer-MB/s")
+	pids := map[string]int{"store": s3.PID(), "broker": s.PID(), "harness": os.Getpid()}
+	measure := func(name string, read func() (bytes int64)) float64 {
+		read() // warms the store's caches and the connections up
+		before := map[string]float64{}
+		for process, pid := range pids {
+			before[process] = sluicetest.CPUSeconds(b, pid)
+		}
+		start := time.Now()
+		megabytes := float64(read()) / 1e6
+		rate := megabytes / time.Since(start).Seconds()
+		for process, pid := range pids {
+			b.ReportMetric(1000*(sluicetest.CPUSeconds(b, pid)-before[process])/megabytes, name+"-"+process+"-CPU-s/GB")
+		}
+		b.ReportMetric(rate, name+"-MB/s")
+		return rate
+	}
+	plain := measure("download", func() int64 { return download(b, location, cliPartBytes) })
+	measure("block-download", func() int64 { return download(b, location, historyBlockBytes) })
+	consumed := measure("consumer", func() int64 {
+		s.readHistory(n)
+		return int64(n) * valueBytes
+	})
 	b.ReportMetric(100*consumed/plain, "%-of-download")
 }
 
@@ -112,47 +139,6 @@ func BenchmarkReadCPU(b *testing.B) {
 	}
 	run(startSluice(b, "file://"+b.TempDir()), "sluice")
 	run(startKafka(b), "kafka")
-}
-
-// producerP99 sends a record of 1 KiB every 2 ms, each after the last acknowledgement, until ctx ends.
-func (s *session) producerP99(ctx context.Context) (time.Duration, error) {
-	var latencies []time.Duration
-	for tick := time.Tick(2 * time.Millisecond); ctx.Err() == nil || len(latencies) == 0; <-tick {
-		start := time.Now()
-		if err := s.cl.ProduceSync(s.Context(), &kgo.Record{Topic: "live", Value: make([]byte, 1024)}).FirstErr(); err != nil {
-			return 0, err
-		}
-		latencies = append(latencies, time.Since(start))
-	}
-	slices.Sort(latencies)
-	return latencies[len(latencies)*99/100], nil
-}
-
-// BenchmarkProducerLatency measures a producer alone, beside a plain download, and beside a reader of
-// history. The download shows what the store and the proxy cost when they share the broker's cores.
-func BenchmarkProducerLatency(b *testing.B) {
-	location := distant(b, sluicetest.StartS3(b))
-	s := startSluice(b, location)
-	n := s.offloadHistory()
-	_, err := s.adm.CreateTopic(b.Context(), 1, 1, nil, "live")
-	must(b, err)
-	during := func(name string, load func()) {
-		ctx, cancel := context.WithCancel(b.Context())
-		var producer sync.WaitGroup
-		defer producer.Wait()
-		defer cancel()
-		producer.Go(func() {
-			p99, err := s.producerP99(ctx)
-			if err != nil {
-				b.Error(err)
-			}
-			b.ReportMetric(p99.Seconds()*1000, name+"-p99-ms")
-		})
-		load()
-	}
-	during("alone", func() { <-time.After(10 * time.Second) })
-	during("download", func() { download(b, location) })
-	during("history", func() { s.readHistory(n) })
 }
 
 // BenchmarkManySegments measures the time from the start to the first remote record of every
