@@ -11,6 +11,8 @@ import (
 const (
 	// trendPeriod is the longest period over which a group's rates are measured.
 	trendPeriod = time.Minute
+	// samplePeriod is long enough to show a whole interval of a group that commits once a trendPeriod.
+	samplePeriod = 2 * trendPeriod
 	// rebalancePeriod is how long a rebalance counts as recent.
 	rebalancePeriod = 5 * time.Minute
 )
@@ -18,7 +20,7 @@ const (
 type diagnosis struct {
 	Causes    []groups.Cause `json:"causes"`
 	Produced  float64        `json:"produced" doc:"Records per second, or -1 until the group has been stable for 10 s."`
-	Consumed  float64        `json:"consumed" doc:"Likewise."`
+	Consumed  float64        `json:"consumed" doc:"Likewise, and -1 after an offset reset."`
 	CatchUpMs int64          `json:"catch_up_ms" doc:"0 unless the group is behind and gaining."`
 }
 
@@ -36,7 +38,7 @@ func (c *call) diagnoseGroup(q groupName) (diagnosis, error) {
 	all, _ := c.reports(reportQuery{Topics: topics, Activity: seesClients && len(topics) > 0})
 	g.SetLag(all.logs(topics))
 	evidence := c.evidence(g, topics, all)
-	addTrend(&evidence, g, c.groupPast(g, topics, gridUntilNow(1, int(trendPeriod/history.Interval))))
+	addTrend(&evidence, g, c.groupPast(g, topics, gridUntilNow(1, int(samplePeriod/history.Interval))))
 
 	d := g.Diagnose(evidence)
 	shown := diagnosis{Causes: d.Causes, Produced: groups.Unknown, Consumed: groups.Unknown, CatchUpMs: d.CatchUp.Milliseconds()}
@@ -69,7 +71,7 @@ func (c *call) evidence(g *groups.Group, topics []string, all reports) groups.Ev
 	return e
 }
 
-// addTrend adds the recent rebalances, and the group's oldest position since the last of them: rates
+// addTrend adds the recent rebalances, and the group's positions since the last of them: rates
 // from before a rebalance say little about the present members.
 func addTrend(e *groups.Evidence, g *groups.Group, p past) {
 	var stableSince time.Time
@@ -79,10 +81,18 @@ func addTrend(e *groups.Evidence, g *groups.Group, p past) {
 			e.Rebalances = append(e.Rebalances, groups.Rebalance{Ago: ago, Cause: r.Cause})
 		}
 	}
-	for i := 0; i < p.Count && len(e.Earlier) == 0; i++ {
-		if at := p.At(i).Time(); at.After(stableSince) {
-			e.Earlier = p.positions(g, i)
-			e.Period = time.Since(at)
+	trendStart := p.Count - int(trendPeriod/history.Interval)
+	now := time.Now()
+	for i := range p.Count {
+		at := p.At(i).Time()
+		if !at.After(stableSince) {
+			continue
+		}
+		s := groups.Sample{Ago: now.Sub(at), Partitions: p.positions(g, i)}
+		e.Samples = append(e.Samples, s)
+		if i >= trendStart && len(e.Earlier) == 0 {
+			e.Earlier = s.Partitions
+			e.Period = s.Ago
 		}
 	}
 }

@@ -97,6 +97,8 @@ func TestChartsAndDiagnoses(t *testing.T) {
 		pass(6)
 		c.expect(0, "GET group?group=g", 200, `"lag":"950","members"`)
 		c.expect(0, "GET charts?kind=group&name=g&minutes=5", 200, `"lag":[-1,`, `,950]`)
+		run(15, 10, 0)
+		c.expect(2, "GET group/diagnosis?group=g", 200, `"code":"stuck"`, "!catching-up", "!slower-than-producers")
 
 		for range 3 {
 			other := c.kafka(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
@@ -112,6 +114,21 @@ func TestChartsAndDiagnoses(t *testing.T) {
 		for _, line := range []string{"GET charts?kind=x", "GET charts?kind=cluster&minutes=61"} {
 			c.expect(1, line, 400)
 		}
+	})
+}
+
+func TestAnOffsetResetIsNotConsumption(t *testing.T) {
+	withNodes(t, single, func(c cluster) {
+		c.expect(0, `POST topic?topic=t {"partitions":1}`, 200)
+		c.send(c.kafka(), "t", make([]string, 1000)...)
+		c.commit("g", "t", 0)
+		pass(20)
+		c.commit("g", "t", 900)
+		c.expect(0, "GET group/diagnosis?group=g", 200, `"produced":0,"consumed":-1`)
+		pass(10)
+		c.expect(0, "GET group/diagnosis?group=g", 200, `"produced":0,"consumed":-1`)
+		c.commit("g", "t", 950) // a consumer that assigns its own partitions goes on committing
+		c.expect(0, "GET group/diagnosis?group=g", 200, `!"consumed":-1`, `!"consumed":0`)
 	})
 }
 

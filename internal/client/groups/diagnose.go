@@ -28,7 +28,8 @@ type Cause struct {
 	Advice  string `json:"advice"`
 }
 
-// Rates are in offsets per second, over the evidence's period.
+// Rates are in offsets per second, over the evidence's period. Consumed is Unknown if the samples
+// suggest an offset reset.
 type Rates struct{ Produced, Consumed float64 }
 
 const (
@@ -47,6 +48,9 @@ func (g *Group) Diagnose(e Evidence) Diagnosis {
 		e.Earlier = nil
 	}
 	d := diagnoser{Group: g, Evidence: e, Diagnosis: Diagnosis{Rates: g.rates(e)}}
+	if d.Rates != nil && g.looksReset(e) {
+		d.Rates.Consumed = Unknown
+	}
 	for _, p := range g.Partitions {
 		if p.Lag > 0 || e.Leaderless[p.Place()] {
 			d.unexplained = append(d.unexplained, p)
@@ -138,7 +142,7 @@ func (d *diagnoser) openTransactions() {
 		// only waits for the next of many short transactions.
 		waiting := stable - p.Next()
 		then, known := d.Earlier[p.Place()]
-		return open && waiting >= 0 && waiting <= markerLag && (!known || then.Committed == p.Committed)
+		return open && waiting >= 0 && waiting <= markerLag && (!known || then.Committed == p.Committed || d.stall(p) > 0)
 	})
 	if found != nil {
 		d.add("open-transaction",
@@ -186,14 +190,23 @@ func (d *diagnoser) unassigned() {
 	}
 }
 
-func (d *diagnoser) stuck() {
-	unmoved := func(p Partition) bool {
-		then, known := d.Earlier[p.Place()]
-		if d.Type == Share { // it finishes records beyond its start offset
-			return known && then.Lag > 0 && p.Lag-then.Lag >= p.End-then.End
+// stuckFor returns how long the group has made no progress in a partition, or 0 if it is not stuck.
+func (d *diagnoser) stuckFor(p Partition) time.Duration {
+	then, known := d.Earlier[p.Place()]
+	if d.Type == Share { // it finishes records beyond its start offset
+		if known && then.Lag > 0 && p.Lag-then.Lag >= p.End-then.End {
+			return d.Period
 		}
-		return known && then.Lag > markerLag && then.Committed == p.Committed
+		return 0
 	}
+	if known && then.Lag > markerLag && then.Committed == p.Committed {
+		return d.Period
+	}
+	return d.stall(p)
+}
+
+func (d *diagnoser) stuck() {
+	unmoved := func(p Partition) bool { return d.stuckFor(p) > 0 }
 	if found := d.take(func(p Partition) bool { return unmoved(p) && p.Committed == Unknown }); found != nil {
 		d.add("no-commits", fmt.Sprintf("The group has never committed an offset in %s.", names(found)),
 			"Unless the consumers store their offsets elsewhere, check that they commit and that they get past the first record.")
@@ -206,7 +219,11 @@ func (d *diagnoser) stuck() {
 	if worst.Owner != nil {
 		who = fmt.Sprintf("the client %q", worst.Owner.ClientID)
 	}
-	d.add("stuck", fmt.Sprintf("The group has made no progress in %s for at least %s.", names(found), about(d.Period)),
+	shortest := d.stuckFor(worst)
+	for _, p := range found {
+		shortest = min(shortest, d.stuckFor(p))
+	}
+	d.add("stuck", fmt.Sprintf("The group has made no progress in %s for at least %s.", names(found), about(shortest)),
 		fmt.Sprintf("Check the log of %s, and the record at offset %s of %s.", who, grouped(worst.Next()), names(found[:1])))
 }
 

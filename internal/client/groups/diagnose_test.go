@@ -25,6 +25,23 @@ func TestDiagnose(t *testing.T) {
 		}
 		return e
 	}
+	// committing samples two minutes of 100 records per second, in which the group commits at an
+	// interval until some seconds ago. The log now ends at 20,000.
+	committing := func(interval, until int64) Evidence {
+		e := Evidence{Period: time.Minute}
+		for ago := int64(120); ago > 0; ago -= 5 {
+			commit := until
+			for commit < ago {
+				commit += interval
+			}
+			then := map[Place]Partition{place: at(20_000-100*commit, 20_000-100*ago)}
+			e.Samples = append(e.Samples, Sample{time.Duration(ago) * time.Second, then})
+			if ago == 60 {
+				e.Earlier = then
+			}
+		}
+		return e
+	}
 	for _, test := range []struct {
 		name     string
 		now      Partition
@@ -41,6 +58,10 @@ func TestDiagnose(t *testing.T) {
 		{name: "offline", now: at(0, 9), evidence: Evidence{Leaderless: map[Place]bool{place: true}}, codes: "no-leader"},
 		{name: "unassigned", now: at(0, 9), change: func(g *Group) { g.Partitions[0].Owner = nil }, codes: "unassigned"},
 		{name: "stuck", now: at(1234, 3000), evidence: minuteAgo(at(1234, 2000)), codes: "stuck", text: `"app", and the record at offset 1,234 of t-0`},
+		{name: "paused", now: at(18_300, 20_000), evidence: committing(5, 17), codes: "stuck", text: "at least 15 s"},
+		{name: "between commits", now: at(19_300, 20_000), evidence: committing(5, 7)},
+		{name: "rare commits are no stall", now: at(17_300, 20_000), evidence: committing(30, 27), codes: "slower-than-producers"},
+		{name: "a recent transaction", now: at(18_300, 20_000), evidence: holding(committing(5, 17), 18_300), codes: "open-transaction"},
 		{name: "too short to tell", now: at(5, 90), evidence: Evidence{Earlier: map[Place]Partition{place: at(5, 90)}, Period: time.Second}},
 		{name: "never committed", now: at(Unknown, 9), evidence: minuteAgo(at(Unknown, 9)), codes: "no-commits"},
 		{name: "transaction", now: at(4, 90), evidence: holding(minuteAgo(at(4, 90)), 5), codes: "open-transaction", text: "offset 5 of t-0"},

@@ -35,6 +35,8 @@ type Evidence struct {
 	// Earlier has Committed, End and Lag of the group's partitions one Period ago.
 	Earlier map[Place]Partition
 	Period  time.Duration
+	// Samples are all from after the last rebalance, oldest first. They may go back beyond Period.
+	Samples []Sample
 
 	Rebalances []Rebalance // of the last few minutes, oldest first
 	Throttled  []string    // the client IDs that a quota throttles now
@@ -78,8 +80,5 @@ func isLeaderless(err error) bool {
 // CompareWith adds a description of the group from one period ago, whose lag must be set.
 func (e *Evidence) CompareWith(earlier *Group, period time.Duration) {
 	e.Period = period
-	e.Earlier = map[Place]Partition{}
-	for _, p := range earlier.Partitions {
-		e.Earlier[p.Place()] = p
-	}
+	e.Earlier = earlier.byPlace()
 }
