@@ -47,7 +47,7 @@ export default function (page) {
       ]),
     body: ([topic, groups, configs]) => [
       stats({
-        Records: integer(topic.records),
+        'Retained offsets': integer(topic.records),
         Size: bytes(topic.bytes),
         ...isTiered(topic) && { 'Remote size': bytes(Number(sum(topic.partitions, (p) => p.remote?.bytes ?? 0))) },
         Partitions: integer(topic.partition_count),

@@ -26,7 +26,7 @@ export default function (page) {
         stats({
           Topics: integer(shown.length),
           Partitions: integer(sum(shown, (t) => t.partition_count)),
-          Records: integer(sum(shown, (t) => t.records)),
+          'Retained offsets': integer(sum(shown, (t) => t.records)),
           Size: bytes(Number(sum(shown, (t) => t.bytes))),
         }),
         list(page, shown, {
@@ -38,7 +38,7 @@ export default function (page) {
             { label: 'Health', value: (t) => t.offline + t.under_replicated, cell: health },
             numeric('Partitions', (t) => t.partition_count),
             numeric('Replicas', (t) => t.replication_factor),
-            numeric('Records', (t) => t.records),
+            numeric('Retained offsets', (t) => t.records),
             numeric('Max lag', (t) => maxLag(t.name)),
             numeric('Size', (t) => t.bytes, bytes),
           ],

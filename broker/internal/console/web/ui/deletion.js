@@ -30,7 +30,7 @@ export const topicDeletion = (page, topic, { text, ...deletion }) => button(dele
   const large = isLarge(topic.records) || topic.bytes >= LARGE_BYTES || topic.partitions.some((p) => p.high_watermark === '-1')
   ask(page, {
     ...deletion,
-    text: `It holds ${plural(topic.records, 'record')} (${bytes(topic.bytes)}). ${text}`,
+    text: `It holds at most ${plural(topic.records, 'record')} (${bytes(topic.bytes)}). ${text}`,
     details: [dependentList(dependents), unreachableNotice(dependents.unreachable)],
     danger: true,
     typed: large ? topic.name : undefined,
