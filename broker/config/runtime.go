@@ -24,6 +24,8 @@ const (
 	TieredErrorKey = "sluice.tiered.error"
 	// BalanceStatusKey is the state of automatic balancing, as JSON for the commands.
 	BalanceStatusKey = "sluice.balance.status"
+	// QueueFailuresKey is the JSON of this broker's queuewire.Failures.
+	QueueFailuresKey = "sluice.queue.failures"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -37,6 +39,7 @@ type Runtime struct {
 	AdminAddress  func() string
 	Tiered        func() TieredFacts
 	BalanceStatus func() string
+	QueueFailures func() string
 }
 
 // TieredFacts holds the values of the keys about tiered storage.
@@ -101,6 +104,9 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	}
 	if r.BalanceStatus != nil && slices.Contains(wanted, BalanceStatusKey) {
 		add(BalanceStatusKey, r.BalanceStatus())
+	}
+	if r.QueueFailures != nil && slices.Contains(wanted, QueueFailuresKey) {
+		add(QueueFailuresKey, r.QueueFailures())
 	}
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)

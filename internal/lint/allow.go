@@ -480,7 +480,7 @@ var edges = map[string][]string{
 	"internal/client/acls":       {"internal/acl", "internal/client"},
 	"internal/client/batches":    {"protocol/compress"},
 	"internal/client/groups":     {"internal/client", "internal/client/offsets", "internal/clock"},
-	"internal/client/health":     {"internal/balance", "internal/client", "internal/zookeeper"},
+	"internal/client/health":     {"internal/balance", "internal/client", "internal/queue/queuewire", "internal/zookeeper"},
 	"internal/client/offsets":    {"internal/client", "internal/clock"},
 	"internal/client/partitions": {"internal/client"},
 	"internal/client/provision": {

@@ -68,7 +68,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 	spec.AdminAddress = s.AdminAddress
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
-		Tiered: s.tieredFacts, BalanceStatus: s.balanceStatus,
+		Tiered: s.tieredFacts, BalanceStatus: s.balanceStatus, QueueFailures: s.queueFailures,
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -109,6 +109,13 @@ func (s *Slot) tieredFacts() (facts config.TieredFacts) {
 func (s *Slot) balanceStatus() string {
 	if n := s.started.Load(); n != nil {
 		return n.BalanceStatus()
+	}
+	return ""
+}
+
+func (s *Slot) queueFailures() string {
+	if n := s.started.Load(); n != nil {
+		return n.QueueFailures()
 	}
 	return ""
 }

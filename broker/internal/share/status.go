@@ -27,6 +27,28 @@ func (l *Leader) currentHolds() map[ID]Hold {
 	return nil
 }
 
+// QueueFailures counts the queues that fail on any partition that this broker leads.
+func (l *Leader) QueueFailures() queuewire.Failures {
+	deadLetter, scan, save := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	for _, p := range l.loaded() {
+		if p.ctx.Err() != nil || l.QueueSettings(p.key.Group) == nil {
+			continue
+		}
+		p.mu.Lock()
+		if p.deadLetterErr != nil {
+			deadLetter[p.key.Group] = true
+		}
+		if p.scanErr != nil && !transient(p.scanErr) {
+			scan[p.key.Group] = true
+		}
+		if p.syncErr != nil {
+			save[p.key.Group] = true
+		}
+		p.mu.Unlock()
+	}
+	return queuewire.Failures{DeadLetter: len(deadLetter), Scan: len(scan), Save: len(save)}
+}
+
 // statusLocked says which state each unfinished record of the queue is in, and what else holds them up.
 func (p *sharePartition) statusLocked(peek int) queuewire.Status {
 	l := p.leader

@@ -51,6 +51,7 @@ func checks() []check {
 			effect: "writes with acks=all (most clients' default) are rejected",
 		}.check(),
 		{run: checkPartitions},
+		{configs: []string{queueFailures}, run: checkQueues},
 		{configs: []string{balance.StatusConfig}, run: checkBalancer},
 	}
 }

@@ -23,6 +23,7 @@ func TestCheck(t *testing.T) {
 		"[records-restorable]":                  {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredRestorable: "t"}}, {Configs: map[string]string{tieredRestorable: "t"}}, {}}},
 		"[store-failing]":                       {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredError: "no such object"}}, {}}},
 		"[upload-stalled]":                      {HasController: true, Brokers: []Broker{{Configs: map[string]string{tieredStalledMs: "599999"}}, {Configs: map[string]string{tieredStalledMs: "600000"}}}},
+		"[queue-failing queue-failing]":         {HasController: true, Brokers: []Broker{{Configs: map[string]string{queueFailures: `{"scan":1,"save":2}`}}, {}}},
 		"[disk-full directory-offline]":         {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {
 		var codes []string

@@ -127,6 +127,14 @@ const (
 	DeletionHeld     Reason = "deletion_held"
 )
 
+// Failures counts the queues for which a broker is retrying a failed step. It has no names or errors,
+// because a user who may read a broker's configs need not have access to its groups.
+type Failures struct {
+	DeadLetter int `json:"deadLetter"`
+	Scan       int `json:"scan"`
+	Save       int `json:"save"`
+}
+
 // Pending is an unfinished record.
 type Pending struct {
 	Offset     int64  `json:"offset"`

@@ -58,13 +58,18 @@ export default function (page) {
 
 /** @param {Finding} finding @returns {import('../ui/widgets.js').Finding} */
 function describe({ severity, code, problem, change }) {
-  const isPartitions = code === 'no-leader' || code === 'out-of-sync'
   return {
     tone: severity === 'error' ? 'bad' : 'warn',
     problem: sentence(problem),
     advice: sentence(change),
-    link: isPartitions ? ['Topics', href('/topics', { sort: 'Health', desc: 1, internal: 1 })] : ['Brokers', href('/brokers')],
+    link: nextPage(code),
   }
+}
+
+/** The label and address of the page with a finding's details. @param {string} code @returns {[string, string]} */
+function nextPage(code) {
+  if (code === 'no-leader' || code === 'out-of-sync') return ['Topics', href('/topics', { sort: 'Health', desc: 1, internal: 1 })]
+  return code === 'queue-failing' ? ['Queues', href('/queues')] : ['Brokers', href('/brokers')]
 }
 
 /** @param {GroupSummary[] | undefined} groups */
