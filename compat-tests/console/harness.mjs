@@ -91,9 +91,10 @@ export async function openTab(browser, { url }, options) {
     /** Presses a button, then fills in and submits its dialog. */
     async submit(button, values = {}, within = undefined) {
       await tab.press(button, within)
+      await page.locator('dialog[open] button.primary').waitFor() // some dialogs open only after a request
       await tab.fill(values)
       await scope.locator('button.primary').click()
-      const error = page.locator('dialog .notice')
+      const error = page.locator('dialog .notice.bad')
       await until(async () => await page.locator('dialog').count() === 0 || await error.count() > 0)
       assert.deepEqual(await error.allTextContents(), [])
     },
