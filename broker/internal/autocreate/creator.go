@@ -45,13 +45,16 @@ type Creator struct {
 
 // ShouldCreate reports whether a request for the topic should go through Create. That includes a
 // topic that is in the metadata but not yet applied locally, whose first Produce would fail. For
-// a topic in Deleted it returns false once.
+// a deleted topic it returns false until this node has applied the deletion, and once more.
 func (c Creator) ShouldCreate(name string) bool {
 	if metadata.ValidateTopicName(name) != nil {
 		return false
 	}
+	// The replicas follow the image, so they are read first. In the other order, a deletion between
+	// the two reads would look like a creation that is not yet applied.
+	applied := c.applied(name)
 	if _, exists := c.Controller.Image().Topic(name); exists {
-		return !c.applied(name)
+		return !applied
 	}
 	return !c.Deleted.take(name)
 }

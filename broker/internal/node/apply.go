@@ -35,7 +35,7 @@ func (n *Node) apply(d *metadata.Delta) {
 	n.applyTiered(d)
 	n.followReplicas(d)
 	n.peerClients.disconnectFenced(d)
-	n.deleted.Add(d.TopicsDeleted)
+	n.deleted.Apply(d)
 	for _, t := range d.TopicsDeleted {
 		n.metrics.ForgetTopic(t.Name)
 	}
