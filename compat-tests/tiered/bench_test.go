@@ -144,7 +144,9 @@ func BenchmarkReadCPU(b *testing.B) {
 // BenchmarkManySegments measures the time from the start to the first remote record of every
 // partition, and the memory then, with a tenth of the segments and with all.
 func BenchmarkManySegments(b *testing.B) {
-	const partitions, wave = 10, 100 // a wave limits the local segments of each partition
+	// An upload takes time in proportion to the segments of its partition, so fewer partitions would
+	// make the set-up much longer.
+	const partitions, wave = 100, 20 // a wave limits the local segments of each partition
 	s := startSluice(b, "file://"+b.TempDir())
 	s.create("many", partitions, 1100)
 	var end int64
