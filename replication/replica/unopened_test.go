@@ -36,10 +36,12 @@ func (w *world) holed(topic string) (values []string, start int64) {
 	return w.scan(r), r.LogStartOffset()
 }
 
-// withoutSpace fails every operation that needs space in a directory.
+// withoutSpace fails every operation that can need space in a directory. Opening a segment stands for
+// the writes of a recovery, because that of an intact log has none.
 func withoutSpace(directory string) errorfs.Inject {
 	return errorfs.FailWhen(func(op errorfs.Op, path string) bool {
-		return (op == errorfs.OpCreate || op == errorfs.OpWrite) && strings.HasPrefix(path, directory+"/")
+		recovers := op == errorfs.OpOpen && strings.HasSuffix(path, ".log")
+		return (op == errorfs.OpCreate || op == errorfs.OpWrite || recovers) && strings.HasPrefix(path, directory+"/")
 	}, syscall.ENOSPC)
 }
 

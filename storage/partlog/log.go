@@ -116,7 +116,7 @@ type Log struct {
 	rolled    []*segment.Segment // rolled segments not yet fully synced
 	removals  []pendingRemoval   // files to be removed, oldest first
 	nowMs     int64              // the latest time seen
-	renamed   bool               // segments were deleted since the directory was synced
+	renamed   bool               // segments may have been deleted since the directory was synced
 	flushesTo int64              // target recovery point of the flush in progress
 	preparing bool               // prepareRoll is in progress
 	// outdated means that the segment list may not match the directory. A failed truncation,

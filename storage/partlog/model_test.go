@@ -585,6 +585,18 @@ func TestLog_Model(t *testing.T) {
 				k.flushed = k.log.RecoveryPoint()
 				k.reopened()
 			},
+			// Unlike a crash clone, the disk keeps its unsynced state for a later power failure.
+			"kill": func(t *rapid.T) {
+				k.save()
+				k.log.Discard()
+				k.do(k.m, func() error {
+					k.open(false)
+					return nil
+				})
+				k.m.start, k.m.end = k.log.LogStartOffset(), k.log.LogEndOffset()
+				k.flushed = min(k.flushed, k.log.RecoveryPoint())
+				k.reopened()
+			},
 			"crash": func(t *rapid.T) {
 				k.mem = k.mem.CrashClone(vfs.CrashConfig{Rand: k.rand, ProcessOnly: rapid.Bool().Draw(t, "process only")})
 				k.open(false)

@@ -54,7 +54,11 @@ func Open(o Options) (*Log, error) {
 		}
 		return nil, &Fault{Op: "open", Path: o.Dir, Err: err}
 	}
-	l.saveManifestLocked()
+	// A first manifest for the active segment alone is not worth its file: after a crash that segment
+	// is scanned regardless, and Close writes the manifest.
+	if l.manifestSum != 0 || len(l.list()) > 1 || o.CleanShutdown {
+		l.saveManifestLocked()
+	}
 	return l, nil
 }
 
@@ -297,11 +301,16 @@ func (l *Log) recoverFrom(i int) error {
 	if err := l.loadProducersLocked(base); err != nil {
 		return err
 	}
+	onlyActive := i == len(segments)-1
 	for ; i < len(segments); i++ {
 		s := segments[i]
+		scan := s.RecoverWith
+		if onlyActive {
+			scan = s.RecoverActive
+		}
 		l.report(Recovery{SegmentBase: s.BaseOffset(), SegmentsLeft: len(segments) - i})
 		r := Recovery{SegmentBase: s.BaseOffset()}
-		cut, err := s.RecoverWith(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
+		cut, err := scan(l.config.Load().IndexIntervalBytes, func(header record.Batch) error {
 			l.producers.SetEndOffset(header.NextOffset())
 			return l.replayBatchLocked(header, s)
 		}, func(f vfs.File, position, size int64) error {
@@ -315,6 +324,13 @@ func (l *Log) recoverFrom(i int) error {
 		}
 		l.producers.SetEndOffset(s.NextOffset())
 		r.TruncatedBytes = cut
+		if onlyActive && cut == 0 {
+			// The usual case needs no sync: after another crash, recovery starts at the same segment
+			// and repeats the removals. Whatever would change that syncs the directory first: a flush,
+			// a roll, a truncation and, with this flag, a deletion.
+			l.renamed = true
+			return nil
+		}
 		if i == len(segments)-1 {
 			if cut > 0 {
 				l.report(r)

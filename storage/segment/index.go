@@ -19,6 +19,7 @@ type index struct {
 	// Owned by the writer.
 	written  bool // the file exists
 	unsynced bool // the file has changed since it was synced
+	stale    bool // the file may hold entries from before rewind; the next spill cuts them off
 }
 
 // indexTail buffers the newest entries. Published entries are immutable; a full tail is replaced.
@@ -76,7 +77,7 @@ func (x *index) append(encode func(entry []byte, a, b int64), a, b int64) error 
 func (x *index) spill() error {
 	t := x.load()
 	n := int(t.count.Load())
-	if n == 0 && x.written {
+	if n == 0 && x.written && !x.stale {
 		if len(t.entries) > 0 {
 			x.tail.Store(&indexTail{onDisk: t.onDisk})
 		}
@@ -93,8 +94,23 @@ func (x *index) spill() error {
 			return err
 		}
 	}
+	if x.stale {
+		if err := shorten(f, int64(t.onDisk+n)*int64(x.entryBytes)); err != nil {
+			return err
+		}
+		x.stale = false
+	}
 	x.tail.Store(&indexTail{onDisk: t.onDisk + n})
 	return nil
+}
+
+// shorten truncates a file that is longer than size. Asking first spares the usual case a journal write.
+func shorten(f vfs.File, size int64) error {
+	current, err := f.Size()
+	if err != nil || current <= size {
+		return err
+	}
+	return f.Truncate(size)
 }
 
 // sync makes the file durable, if it has changed.
@@ -134,17 +150,13 @@ func (x *index) truncate(n int) error {
 	return f.Truncate(int64(n) * int64(x.entryBytes))
 }
 
-// reset empties the index, whatever the file holds or whether it exists.
-func (x *index) reset() error {
+// rewind empties the index, whatever the file holds or whether it exists. The next spill overwrites
+// the file in place. That is far cheaper than emptying it first, which frees its blocks and makes ext4
+// flush it on close.
+func (x *index) rewind() {
 	x.fences.Store(nil)
-	f, err := x.handle.create()
-	if err != nil {
-		return err
-	}
-	defer x.handle.release()
-	x.written, x.unsynced = true, true
 	x.tail.Store(&indexTail{})
-	return f.Truncate(0)
+	x.stale = true
 }
 
 // read copies entry n of a tail to buf.

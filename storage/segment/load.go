@@ -247,9 +247,7 @@ func (s *Segment) rebuilt(h *handle, old *Segment) error {
 }
 
 func (s *Segment) rebuild(indexIntervalBytes int, old *Segment) error {
-	if err := s.resetIndexes(); err != nil {
-		return err
-	}
+	s.rewindIndexes()
 	next, _, err := s.walk(0, indexIntervalBytes)
 	if err != nil {
 		return err
@@ -270,7 +268,7 @@ func (s *Segment) rebuild(indexIntervalBytes int, old *Segment) error {
 	return nil
 }
 
-func (s *Segment) resetIndexes() error {
+func (s *Segment) rewindIndexes() {
 	s.lastIndexed, s.lastTime = 0, timeEntry{timestampMs: record.NoTimestamp}
 	s.setMax(record.NoTimestamp, s.baseOffset)
 	s.firstKnown = false
@@ -278,10 +276,8 @@ func (s *Segment) resetIndexes() error {
 		s.recent.Store(new(recentBatches))
 	}
 	s.names++
-	if err := s.offsets.reset(); err != nil {
-		return err
-	}
-	return s.times.reset()
+	s.offsets.rewind()
+	s.times.rewind()
 }
 
 // TruncateTo removes the batches that end after offset and their index entries, and syncs the log file.

@@ -27,9 +27,17 @@ func (s *Segment) Recover(indexIntervalBytes int, visit func(header record.Batch
 
 // RecoverWith is Recover, and calls beforeCut before it truncates the file from size to position.
 func (s *Segment) RecoverWith(indexIntervalBytes int, visit func(header record.Batch) error, beforeCut func(f vfs.File, position, size int64) error) (cut int64, err error) {
-	if err := s.resetIndexes(); err != nil {
+	cut, err = s.RecoverActive(indexIntervalBytes, visit, beforeCut)
+	if err != nil {
 		return 0, err
 	}
+	return cut, s.Finish()
+}
+
+// RecoverActive is RecoverWith for the segment that takes the next append. If it had no index files
+// yet, they are created when they are due, as for a new segment.
+func (s *Segment) RecoverActive(indexIntervalBytes int, visit func(header record.Batch) error, beforeCut func(f vfs.File, position, size int64) error) (cut int64, err error) {
+	s.rewindIndexes()
 	if s.txns.written {
 		if err := s.txns.create(); err != nil {
 			return 0, err
@@ -87,6 +95,9 @@ func (s *Segment) RecoverWith(indexIntervalBytes int, visit func(header record.B
 		}
 	}
 	s.suspect.Store(false)
+	if !s.offsets.written && !s.times.written {
+		return cut, s.releaseReserved()
+	}
 	return cut, s.Finish()
 }
 
