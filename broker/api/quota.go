@@ -58,7 +58,7 @@ func (c *Context) quotaExempt() bool {
 
 // startMetering decides whether quotas apply to a request, and charges a Produce request's size.
 func startMetering(c *Context, in inbound) (Reply, bool) {
-	if c.origin&clientOrigins == 0 || c.handlers.Kind != BrokerListener || c.quotaExempt() {
+	if !c.handlers.Quotas.Meters() || c.origin&clientOrigins == 0 || c.handlers.Kind != BrokerListener || c.quotaExempt() {
 		return Reply{}, false
 	}
 	c.usage.metered = true
@@ -112,6 +112,9 @@ func (c *Context) chargeRequestTime() {
 func applyQuotas(c *Context, reply Reply, _ replyPath) Reply {
 	if reply.kind != replyRespond && reply.kind != replyRaw {
 		return reply
+	}
+	if !c.usage.metered {
+		return c.throttle(reply, c.usage.throttleMs.Load()) // the mutation quota needs no metering
 	}
 	if kmsg.Key(c.Key) == kmsg.ShareFetch && reply.raw != nil && !c.usage.withheld {
 		if q, limited := c.quota(quota.Fetch); limited {

@@ -82,6 +82,11 @@ func (e *Enforcer) Apply(quotas iter.Seq[*metadata.ClientQuota]) {
 	}
 }
 
+// Meters reports whether any client has a byte-rate or request quota.
+func (e *Enforcer) Meters() bool {
+	return e != nil && len(*e.limiters[Produce].rules.Load())+len(*e.limiters[Fetch].rules.Load())+len(*e.limiters[Request].rules.Load()) > 0
+}
+
 // Find returns the quota that applies to a client, if any. A nil Enforcer has none.
 func (e *Enforcer) Find(kind Kind, user, clientID string) (Quota, bool) {
 	if e == nil {
