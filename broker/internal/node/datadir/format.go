@@ -76,8 +76,8 @@ func formatOptions(c *config.Broker, fsys vfs.FS, f Formatting) (controller.Form
 	}
 	switch {
 	case static && (f.Standalone || f.InitialControllers != ""):
-		return o, errors.New("--standalone and --initial-controllers require a dynamic quorum: remove controller.quorum.voters and" +
-			" set controller.quorum.bootstrap.servers")
+		return o, errors.New("--standalone and --initial-controllers require a dynamic quorum: set controller.quorum.bootstrap.servers," +
+			" and remove controller.quorum.voters if it is set")
 	case f.Standalone && f.InitialControllers != "" || f.NoInitialControllers && (f.Standalone || f.InitialControllers != ""):
 		return o, errors.New("only one of --standalone, --initial-controllers and --no-initial-controllers can be given")
 	case f.Standalone && !c.IsController:
