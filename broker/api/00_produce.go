@@ -35,8 +35,8 @@ import (
 //
 // Each batch is validated on the connection's goroutine and appended under the partition's write
 // lock. With acks=all the response waits for the high watermark, without blocking the connection's
-// next request. With acks=0 there is no response, and an error closes the connection so that the
-// client refreshes its metadata.
+// next request (produce_wait.go). With acks=0 there is no response, and an error closes the
+// connection so that the client refreshes its metadata.
 //
 // A transaction's first batch for a partition is verified with the coordinator; see
 // produce_transactional.go.
@@ -64,6 +64,7 @@ func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
 	for i := range request.Topics {
 		p.topic(i)
 	}
+	p.wakeAfterBurst()
 	if len(p.held) > 0 {
 		return p.transactional()
 	}
@@ -81,6 +82,7 @@ type produceCall struct {
 	response *kmsg.ProduceResponse
 	failed   bool
 	held     []produceWrite // transactional batches, appended after all others
+	due      []delayed.Key  // marked in the purgatory, and not woken yet
 	uncommitted
 }
 
@@ -91,6 +93,7 @@ type produceWrite struct {
 	batch        record.Batch
 	answer       *kmsg.ProduceResponseTopicPartition
 	traffic      *metrics.Topic
+	quiet        bool                 // see partition.AppendQuery.Quiet
 	verification record.Verification  // this and the following fields are for transactional batches
 	joining      *txnflow.Participant // nil if no coordinator check is needed
 	refused      error                // from the coordinator; takes precedence over err
@@ -278,7 +281,9 @@ func (p *produceCall) topic(i int) {
 			p.fail(a, replica, err)
 			traffic.ProduceFailed()
 		default:
+			w.quiet = true
 			p.write(&w)
+			p.due = p.handlers.Waiting.Mark(delayed.Key(replica.Serial()), p.due)
 		}
 	}
 }
@@ -322,20 +327,39 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 // write appends a batch and fills in its partition's result.
 func (p *produceCall) write(w *produceWrite) {
 	count, size := int(w.batch.Count()), len(w.batch)
-	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification}
+	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification, Quiet: w.quiet}
 	_, query.Oversize = p.oversizeLimit(w.batch, 0)
-	result, err := w.replica.Append(w.batch, query, record.Client, p.context.NowMs)
+	appendBatch := w.replica.Append
+	flusher := p.flusher(w.replica)
+	if flusher != nil {
+		appendBatch = flusher.AppendUnflushed
+	}
+	result, err := appendBatch(w.batch, query, record.Client, p.context.NowMs)
 	if err != nil {
 		p.fail(w.answer, w.replica, err)
 		w.traffic.ProduceFailed()
 		return
 	}
 	w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = result.BaseOffset, result.LogAppendTimeMs, result.LogStartOffset
-	if p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
-		p.await(w.replica, result, w.answer)
+	if flusher != nil || p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
+		p.waiting = append(p.waiting, committing{replica: w.replica, flusher: flusher, appended: result, answer: w.answer})
 	}
 	w.traffic.Produced(count, size)
 }
+
+// wakeAfterBurst wakes the parked fetches once the pipelined requests are appended too. Waking them
+// after each batch would cost every follower and consumer a round trip for the first one alone.
+func (p *produceCall) wakeAfterBurst() {
+	switch {
+	case len(p.due) == 0:
+	case p.context.origin == originNetwork && p.context.Request != nil:
+		p.context.Request.Defer(p.wake)
+	default:
+		p.wake()
+	}
+}
+
+func (p *produceCall) wake() { p.handlers.Waiting.Wake(p.due) }
 
 // isOneBatch reports whether records is exactly one batch of format v2, as Produce requires.
 func isOneBatch(records []byte) bool {
@@ -435,78 +459,4 @@ func (p *produceCall) reply() Reply {
 		return Hangup("Produce with acks=0 failed")
 	}
 	return NoReply()
-}
-
-// uncommitted tracks the partitions of an acks=all Produce that are appended but not yet committed.
-type uncommitted struct {
-	waiting  []committing
-	complete func()
-}
-
-type committing struct {
-	replica  backend.Replica
-	appended partition.AppendResult
-	answer   *kmsg.ProduceResponseTopicPartition
-	settled  bool
-}
-
-func (p *produceCall) await(replica backend.Replica, appended partition.AppendResult, a *kmsg.ProduceResponseTopicPartition) {
-	p.waiting = append(p.waiting, committing{replica: replica, appended: appended, answer: a})
-}
-
-func (p *produceCall) waits() bool { return len(p.waiting) > 0 }
-
-func (p *produceCall) park() Reply {
-	p.context.release() // the records are in the log
-	reply, complete := p.context.Pending()
-	p.complete = func() { complete(p.response) }
-	p.wait()
-	return reply
-}
-
-// wait parks until the records are committed. It drops the request's batches, which no longer count
-// against the memory budget.
-func (p *produceCall) wait() {
-	p.request.Topics, p.held = nil, nil
-	keys := make([]delayed.Key, len(p.waiting))
-	for i := range p.waiting {
-		keys[i] = delayed.Key(p.waiting[i].replica.Serial())
-	}
-	p.handlers.Waiting.Park(p.context, p, keys, milliseconds(p.request.TimeoutMillis))
-}
-
-// Ready implements delayed.Operation.
-func (p *produceCall) Ready(key delayed.Key) bool {
-	open := 0
-	for i := range p.waiting {
-		w := &p.waiting[i]
-		if w.settled {
-			continue
-		}
-		if key != delayed.AnyKey && key != delayed.Key(w.replica.Serial()) {
-			open++
-			continue
-		}
-		done, err := w.replica.Committed(w.appended)
-		switch {
-		case err != nil:
-			p.fail(w.answer, nil, err)
-			w.settled = true
-		case done:
-			w.settled = true
-		default:
-			open++
-		}
-	}
-	return open == 0
-}
-
-// Finish implements delayed.Operation. Records that time out may still be committed later.
-func (p *produceCall) Finish(delayed.Outcome) {
-	for i := range p.waiting {
-		if w := &p.waiting[i]; !w.settled {
-			p.fail(w.answer, nil, kerr.RequestTimedOut)
-		}
-	}
-	p.complete()
 }

@@ -88,8 +88,8 @@ func (h *Handlers) awaitCommit(c *Context, replica backend.Replica, appended par
 	var outcome kmsg.ProduceResponseTopicPartition
 	p := &produceCall{handlers: h, context: c, request: &kmsg.ProduceRequest{TimeoutMillis: appendAtTimeoutMs}}
 	p.complete = func() { close(done) }
-	p.await(replica, appended, &outcome)
-	p.wait()
+	p.waiting = []committing{{replica: replica, appended: appended, answer: &outcome}}
+	p.awaitCommit()
 	<-done
 	return kerr.ErrorForCode(outcome.ErrorCode)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -46,6 +47,8 @@ type partitionsWorld struct {
 	handlers *api.Handlers
 	server   *server.Server
 	network  *pipeListener
+
+	socketCalls atomic.Int64
 
 	topics    map[string]map[string]string // configs
 	topicIDs  map[string]uuid.UUID
@@ -120,15 +123,16 @@ func (w *partitionsWorld) start() {
 
 func (w *partitionsWorld) stop() {
 	w.t.Helper()
+	if err := w.shutDown(); err != nil {
+		w.t.Error(err)
+	}
+}
+
+func (w *partitionsWorld) shutDown() error {
 	w.waiting.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := w.server.Shutdown(ctx); err != nil {
-		w.t.Error(err)
-	}
-	if err := w.set.Close(); err != nil {
-		w.t.Error(err)
-	}
+	return errors.Join(w.server.Shutdown(ctx), w.set.Close())
 }
 
 // restart stops the broker cleanly and starts it again.
@@ -273,7 +277,14 @@ type pipeAddr struct{}
 func (pipeAddr) Network() string { return "pipe" }
 func (pipeAddr) String() string  { return "192.0.2.1:9092" }
 
-type pipeConn struct{ net.Conn }
+// pipeConn is the broker's end of a connection. It counts the calls that would be system calls.
+type pipeConn struct {
+	net.Conn
+	calls *atomic.Int64
+}
+
+func (c pipeConn) Read(b []byte) (int, error)  { c.calls.Add(1); return c.Conn.Read(b) }
+func (c pipeConn) Write(b []byte) (int, error) { c.calls.Add(1); return c.Conn.Write(b) }
 
 func (pipeConn) LocalAddr() net.Addr  { return pipeAddr{} }
 func (pipeConn) RemoteAddr() net.Addr { return pipeAddr{} }
@@ -291,7 +302,7 @@ func (w *partitionsWorld) dial() *client {
 	w.t.Helper()
 	near, far := net.Pipe()
 	select {
-	case w.network.conns <- pipeConn{far}:
+	case w.network.conns <- pipeConn{far, &w.socketCalls}:
 	case <-w.network.closed:
 		w.t.Fatal("the broker does not listen")
 	}

@@ -49,8 +49,9 @@ type Operation interface {
 const shardCount = 64 // a power of two
 
 // maxInlineFinishes limits the operations that one change completes on the caller's goroutine, so
-// that a producer does not wait for many fetch responses.
-const maxInlineFinishes = 4
+// that a producer does not wait for many fetch responses. It exceeds the five requests that a producer
+// has in flight, which one commit often completes.
+const maxInlineFinishes = 8
 
 // A Timer is a pending timeout. It may still fire after Stop.
 type Timer interface{ Stop() bool }
@@ -147,8 +148,26 @@ func (p *Purgatory) Park(ctx context.Context, op Operation, keys []Key, wait tim
 // Changed completes the ready operations that watch key.
 func (p *Purgatory) Changed(key Key) {
 	var keys [8]Key
-	finished := 0
+	p.Wake(p.Mark(key, keys[:0]))
+}
+
+// Mark is the first half of Changed: it records the change for the watchers, and appends the keys
+// with parked operations to due. The caller must pass those to Wake. An operation that is woken after
+// several marks sees all their changes at once.
+func (p *Purgatory) Mark(key Key, due []Key) []Key {
+	var keys [8]Key
 	for _, changed := range p.armedShard(key).fire(key, append(keys[:0], key)) {
+		if p.shard(changed).waiting.Load() > 0 {
+			due = append(due, changed)
+		}
+	}
+	return due
+}
+
+// Wake completes the ready operations that watch the keys from Mark.
+func (p *Purgatory) Wake(due []Key) {
+	finished := 0
+	for _, changed := range due {
 		if s := p.shard(changed); s.waiting.Load() > 0 {
 			var room [8]*ticket
 			finished = p.try(s.tickets(changed, room[:0]), changed, finished)

@@ -16,7 +16,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +44,7 @@ type Conn struct {
 	stats        connStats
 	login        login
 	reader       reader
+	burst        burst
 	writer       writer
 	directWriter directWriter
 	queue        queue
@@ -130,14 +130,10 @@ func (c *Conn) serve() {
 	c.queue.Unlock()
 }
 
-// timeSlice is how long a connection may process pipelined requests before yielding. The Go
-// scheduler alone would give each of hundreds of busy connections 10 ms.
-const timeSlice = 500 * time.Microsecond
-
 // readLoop reads and dispatches requests. It returns the reason to close, or nil if there is
 // nothing to log.
 func (c *Conn) readLoop() (reason error) {
-	var sliceStart time.Time // start of the current time slice
+	defer c.endBurst() // other clients wait for the deferred work, also if this one is gone
 	for {
 		if !c.awaitCapacity() {
 			return nil
@@ -146,24 +142,12 @@ func (c *Conn) readLoop() (reason error) {
 		if err != nil {
 			return c.readEnded(err)
 		}
-		if sliceStart.IsZero() {
-			sliceStart = r.ReceivedAt
-		}
+		c.addToBurst(r)
 		c.handle(r)
 		if c.login.finished {
 			return c.readEnded(errDraining)
 		}
-		// Batch the responses to pipelined requests.
-		more := c.reader.frameBuffered()
-		if !more || c.flushDue() {
-			c.flush()
-		}
-		if !more {
-			sliceStart = time.Time{}
-		} else if time.Since(sliceStart) > timeSlice {
-			runtime.Gosched()
-			sliceStart = time.Time{}
-		}
+		c.continueOrEndBurst()
 	}
 }
 
@@ -204,10 +188,9 @@ func (c *Conn) awaitCapacity() bool {
 	q.Lock()
 	defer q.Unlock()
 	for (q.count >= limits.InFlight || q.unsentBytes >= limits.ResponseBytesPerConnection) && !q.closed {
-		if q.writableLocked() {
-			q.writing = true
+		if c.burst.open || q.writableLocked() {
 			q.Unlock()
-			c.writeReady()
+			c.flush()
 			q.Lock()
 			continue
 		}
@@ -324,7 +307,7 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 			q.changed.Broadcast()
 		}
 		start := q.writableLocked()
-		inline := start && c.canWriteInline(q.first)
+		inline := start && c.canWriteInlineLocked(q.first)
 		if start {
 			q.writing = true
 		}

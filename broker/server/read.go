@@ -94,9 +94,6 @@ func (r *reader) resize(size int) {
 
 func (r *reader) unread() []byte { return r.buffer[r.from:r.to] }
 
-// frameBuffered reports whether the buffer holds another complete frame.
-func (r *reader) frameBuffered() bool { return frame.Complete(r.unread()) }
-
 // nextRequest reads one frame and its header.
 func (c *Conn) nextRequest() (*Request, error) {
 	length, err := c.frameLength()
@@ -185,12 +182,17 @@ func (c *Conn) readFrame(r *Request, length int) error {
 				return err
 			}
 		}
-		n, err := c.read(r.frame.B[have:min(cap(r.frame.B), length)])
+		// Reading past the end saves a system call if another frame follows.
+		n, err := c.read(r.frame.B[have:min(cap(r.frame.B), length+readBufferBytes)])
 		if err != nil {
 			return err
 		}
 		have += n
-		r.frame.B = r.frame.B[:have]
+		r.frame.B = r.frame.B[:min(have, length)]
+	}
+	if have > length {
+		room := in.room() // the buffer is empty, since the frame began with all of it
+		in.to += copy(room, r.frame.B[length:have])
 	}
 	in.recentLength = max(length, in.recentLength/2)
 	return nil
@@ -278,10 +280,15 @@ func (c *Conn) read(p []byte) (int, error) {
 	}
 }
 
-// receive is read without deadline handling.
+// receive is read without deadline handling. If it would block during a burst, it ends the burst and
+// returns 0.
 func (c *Conn) receive(p []byte) (int, error) {
 	if c.reader.socket.direct() {
-		return c.reader.socket.read(p)
+		n, err := c.reader.socket.read(p, !c.burst.open)
+		if n == 0 && err == nil {
+			c.flush()
+		}
+		return n, err
 	}
 	if p == nil {
 		p = c.reader.room()

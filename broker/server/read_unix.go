@@ -17,6 +17,7 @@ type directReader struct {
 
 	// State of the current read.
 	target []byte // nil selects the reader's buffer
+	wait   bool
 	n      int
 	err    error
 }
@@ -41,16 +42,17 @@ func rawTCP(socket net.Conn) syscall.RawConn {
 // direct reports whether the socket supports read.
 func (d *directReader) direct() bool { return d.conn != nil }
 
-// read reads at least one byte into p, or into the reader's buffer if p is nil.
-func (d *directReader) read(p []byte) (int, error) {
-	d.target, d.n, d.err = p, 0, nil
+// read reads into p, or into the reader's buffer if p is nil. If the socket is empty, it blocks or,
+// without wait, returns 0.
+func (d *directReader) read(p []byte, wait bool) (int, error) {
+	d.target, d.wait, d.n, d.err = p, wait, 0, nil
 	if err := d.conn.Read(d.attempt); err != nil {
 		return 0, err
 	}
 	return d.n, d.err
 }
 
-// try reads without blocking. It returns false if no data is available.
+// try reads without blocking. It returns false to wait for data.
 func (d *directReader) try(fd uintptr) bool {
 	p := d.target
 	if p == nil {
@@ -63,7 +65,7 @@ func (d *directReader) try(fd uintptr) bool {
 			continue
 		case err == syscall.EAGAIN:
 			d.reader.shrink()
-			return false
+			return !d.wait
 		case err != nil:
 			d.err = err
 		case n == 0:

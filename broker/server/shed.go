@@ -38,6 +38,7 @@ func (u *upload) end() { u.budget.Store(nil) }
 
 // awaitMemory blocks until r has a reservation for its whole frame.
 func (c *Conn) awaitMemory(r *Request, length int) error {
+	c.flush()
 	c.upload.end()
 	r.reserved = r.budget.reserve(capacity(length), length <= growth*c.reader.recentLength)
 	if r.budget.waiting.Load() > 0 {

@@ -46,8 +46,10 @@ func (c *Conn) flushDue() bool {
 	return q.count >= batchRequests || q.unsentBytes >= batchBytes || (q.last != nil && q.last.state == stateReady && (q.last.kind == replyHangup || q.last.response.ThrottleMs > 0))
 }
 
-// flush writes the ready responses, unless a writer is active.
+// flush ends the burst and writes the ready responses, unless a writer is active. The deferred work
+// comes first, because the write blocks if the client does not read.
 func (c *Conn) flush() {
+	c.endBurst()
 	q := &c.queue
 	q.Lock()
 	if !q.writableLocked() {

@@ -9,14 +9,15 @@ import (
 // inlineBytes is the largest frame that is written inline. It usually fits the socket buffer.
 const inlineBytes = 16 << 10
 
-// canWriteInline reports whether the goroutine that completes r may write it. For a small response,
-// that is cheaper and faster than starting a writer.
-func (c *Conn) canWriteInline(r *Request) bool {
-	return c.directWriter.direct() && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= inlineBytes
+// canWriteInlineLocked reports whether the goroutine that completes r may write it. For a small response,
+// that is cheaper and faster than starting a writer. But pipelined requests tend to complete together,
+// as when a follower's fetch commits them, and a writer then sends their responses in one write.
+func (c *Conn) canWriteInlineLocked(r *Request) bool {
+	return c.directWriter.direct() && r.next == nil && r.kind == replyNow && frame.LengthBytes+r.response.Size() <= inlineBytes
 }
 
 // writeInline writes as much of the next response as possible without blocking, and starts a writer
-// for any rest. The caller has set queue.writing and checked canWriteInline.
+// for any rest. The caller has set queue.writing and checked canWriteInlineLocked.
 func (c *Conn) writeInline() {
 	var taken [1]*Request
 	batch, bytes := c.queue.take(taken[:0])

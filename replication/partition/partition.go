@@ -41,6 +41,9 @@ type AppendQuery struct {
 	Verification record.Verification
 	// Oversize waives max.message.bytes, for a batch that the caller has checked against another limit.
 	Oversize bool
+	// Quiet leaves it to the caller to notify the delayed operations, also after an error, so that one
+	// fetch response can carry several appends.
+	Quiet bool
 }
 
 // AppendResult describes an appended batch.

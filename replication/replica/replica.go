@@ -114,7 +114,34 @@ func (r *Replica) SizeBytes() int64 { return r.log().SizeBytes() }
 // Append appends one validated batch as the leader, and flushes it if FlushesFirst is true. The
 // result's high watermark shows whether it is committed. b is modified in place and not retained.
 func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
-	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
+	return r.write(q, appendBatch(b, q, origin, nowMs), nowMs)
+}
+
+// AppendUnflushed is Append without the flush. The caller must pass a successful result to
+// FlushAppended: until then the batch is neither durable nor committed, but followers can fetch it.
+func (r *Replica) AppendUnflushed(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
+	end := r.LogEndOffset()
+	result, err := r.append(q, appendBatch(b, q, origin, nowMs), r.config.Load(), nowMs)
+	if err != nil {
+		defer r.changedSince(end)
+		return result, r.check(err)
+	}
+	r.appended(q)
+	return result, nil
+}
+
+// FlushAppended makes a batch durable and advances the high watermark.
+func (r *Replica) FlushAppended(appended partition.AppendResult, nowMs int64) error {
+	defer r.changed()
+	if err := r.flushTo(appended.LastOffset + 1); err != nil {
+		return r.check(err)
+	}
+	r.advance(r.config.Load(), nowMs)
+	return nil
+}
+
+func appendBatch(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) appendFunc {
+	return func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
 		if q.Oversize {
 			return l.AppendOversize(b, epoch, origin, q.Verification, nowMs)
 		}
@@ -123,7 +150,6 @@ func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog
 		}
 		return l.AppendAsLeader(b, epoch, origin, nowMs)
 	}
-	return r.write(q, appendTo, nowMs)
 }
 
 // AppendMarker is Append for a transaction marker written at the given transaction version.
@@ -179,7 +205,7 @@ func (r *Replica) write(q partition.AppendQuery, appendTo appendFunc, nowMs int6
 		defer r.changedSince(end)
 		return result, r.check(err)
 	}
-	defer r.changed()         // the log has grown even if the flush fails
+	defer r.appended(q)       // the log has grown even if the flush fails
 	if flushesFirst(config) { // for a duplicate, the original may still be unflushed
 		if err := r.flushTo(result.LastOffset + 1); err != nil {
 			return result, r.check(err)
@@ -319,6 +345,15 @@ func (r *Replica) awaitedMember(id partition.BrokerID) (partition.Member, bool) 
 func (r *Replica) changed() {
 	r.notifyCommitted()
 	r.set.options.Changed(r.serial)
+}
+
+// appended is changed after the append for q.
+func (r *Replica) appended(q partition.AppendQuery) {
+	if q.Quiet {
+		r.notifyCommitted()
+		return
+	}
+	r.changed()
 }
 
 // changedSince notifies delayed operations if the log no longer ends at logEndOffset. A failed

@@ -51,6 +51,13 @@ type ReplicaWriter interface {
 	OpenTransaction(id record.ProducerID, epoch record.ProducerEpoch, sequence int32) (open bool, asOf int64, in record.LeaderEpoch, err error)
 }
 
+// A Flusher is a Replica whose Append can be split in two, so that the caller need not block on the
+// disk if FlushesFirst is true.
+type Flusher interface {
+	AppendUnflushed(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error)
+	FlushAppended(appended partition.AppendResult, nowMs int64) error
+}
+
 // MarkerAppender serves WriteTxnMarkers.
 type MarkerAppender interface {
 	// AppendMarker appends a commit or abort marker.

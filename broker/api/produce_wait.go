@@ -1,0 +1,136 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
+	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+)
+
+// uncommitted tracks the partitions that are appended, but not yet flushed (flush.messages=1) or
+// committed (acks=all).
+type uncommitted struct {
+	waiting  []committing
+	complete func()
+}
+
+type committing struct {
+	replica  backend.Replica
+	flusher  backend.Flusher // nil if the batch needs no flush
+	appended partition.AppendResult
+	answer   *kmsg.ProduceResponseTopicPartition
+	settled  bool // answer is final
+}
+
+// flusher returns the replica if its flush is to run off the connection's goroutine, or nil. A
+// producer with acks=0 awaits no response, so only a blocking flush slows it down.
+func (p *produceCall) flusher(replica backend.Replica) backend.Flusher {
+	if p.request.Acks == 0 || !replica.FlushesFirst() {
+		return nil
+	}
+	flusher, _ := replica.(backend.Flusher)
+	return flusher
+}
+
+func (p *produceCall) waits() bool { return len(p.waiting) > 0 }
+
+func (p *produceCall) park() Reply {
+	p.context.release() // the records are in the log
+	reply, complete := p.context.Pending()
+	p.complete = func() { complete(p.response) }
+	p.wait()
+	return reply
+}
+
+// wait completes the request once its records are flushed and committed. It drops the request's
+// batches, which no longer count against the memory budget.
+func (p *produceCall) wait() {
+	p.request.Topics, p.held = nil, nil
+	if !slices.ContainsFunc(p.waiting, func(w committing) bool { return w.flusher != nil }) {
+		p.awaitCommit()
+		return
+	}
+	// Meanwhile the followers fetch, and the connection appends its next requests, which then share
+	// one flush.
+	go func() {
+		p.flush()
+		p.awaitCommit()
+	}()
+}
+
+// maxParallelFlushes limits the partitions that one request flushes at a time. Each blocks a thread.
+const maxParallelFlushes = 8
+
+// flush flushes the appended batches, and settles the partitions that need no commit.
+func (p *produceCall) flush() {
+	errs := make([]error, len(p.waiting))
+	var flushes errgroup.Group
+	flushes.SetLimit(maxParallelFlushes)
+	for i, w := range p.waiting {
+		if w.flusher != nil {
+			flushes.Go(func() error {
+				errs[i] = w.flusher.FlushAppended(w.appended, p.context.NowMs)
+				return nil
+			})
+		}
+	}
+	_ = flushes.Wait()
+	for i, err := range errs {
+		w := &p.waiting[i]
+		w.settled = err != nil || p.request.Acks != partition.AcksAll
+		if err != nil {
+			w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = record.NoOffset, record.NoTimestamp, record.NoOffset
+			p.fail(w.answer, w.replica, err)
+		}
+	}
+}
+
+func (p *produceCall) awaitCommit() {
+	keys := make([]delayed.Key, len(p.waiting))
+	for i := range p.waiting {
+		keys[i] = delayed.Key(p.waiting[i].replica.Serial())
+	}
+	p.handlers.Waiting.Park(p.context, p, keys, milliseconds(p.request.TimeoutMillis))
+}
+
+// Ready implements delayed.Operation.
+func (p *produceCall) Ready(key delayed.Key) bool {
+	open := 0
+	for i := range p.waiting {
+		w := &p.waiting[i]
+		if w.settled {
+			continue
+		}
+		if key != delayed.AnyKey && key != delayed.Key(w.replica.Serial()) {
+			open++
+			continue
+		}
+		done, err := w.replica.Committed(w.appended)
+		switch {
+		case err != nil:
+			p.fail(w.answer, nil, err)
+			w.settled = true
+		case done:
+			w.settled = true
+		default:
+			open++
+		}
+	}
+	return open == 0
+}
+
+// Finish implements delayed.Operation. Records that time out may still be committed later.
+func (p *produceCall) Finish(delayed.Outcome) {
+	for i := range p.waiting {
+		if w := &p.waiting[i]; !w.settled {
+			p.fail(w.answer, nil, kerr.RequestTimedOut)
+		}
+	}
+	p.complete()
+}

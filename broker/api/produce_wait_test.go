@@ -1,0 +1,103 @@
+package api_test
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/storage/vfs"
+	"sluice/storage/vfs/errorfs"
+)
+
+func TestProduce_OneFetchCarriesTheBurst(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(2)
+		follower := w.openSession(2, 2)
+		q := produceRequest(9, 0, "t", newBatch(t, "a"), newBatch(t, "b"))
+		follower.round(follower.next(500), func() { w.dial().sendAll(q, q, q) })
+		if !slices.Equal(follower.offsets, []int64{3, 3}) {
+			t.Errorf("the follower is at %v, want all three requests", follower.offsets)
+		}
+	})
+}
+
+// onSegmentSync returns a disk that calls f before each sync of a segment.
+func onSegmentSync(f func() error) vfs.FS {
+	return errorfs.Wrap(vfs.NewMem(), func(op errorfs.Op, path string, _ int) error {
+		if op == errorfs.OpSync && strings.HasSuffix(path, ".log") {
+			return f()
+		}
+		return nil
+	})
+}
+
+// With flush.messages=1 the partitions flush at the same time and the follower fetches meanwhile,
+// but the response waits for the outcome.
+func TestProduce_RespondsAfterTheFlush(t *testing.T) {
+	for _, acks := range []int16{1, -1} {
+		for outcome, want := range map[error]int16{nil: 0, syscall.ENOSPC: kerr.KafkaStorageError.Code, syscall.EIO: kerr.KafkaStorageError.Code} {
+			synctest.Test(t, func(t *testing.T) {
+				var syncs atomic.Int32
+				release := make(chan struct{})
+				w := newPartitionsWorld(t, onSegmentSync(func() error {
+					syncs.Add(1)
+					<-release
+					return outcome
+				}), map[string]string{"log.flush.interval.messages": "1"})
+				defer func() { _ = w.shutDown() }() // a failed log cannot close cleanly
+				w.createFollowed(2)
+				follower, producer := w.openSession(2, 2), w.dial()
+				q := produceRequest(9, acks, "t", newBatch(t, "a"), newBatch(t, "b"))
+				responses := make(chan *kmsg.ProduceResponse, 1)
+				follower.round(follower.next(500), func() {
+					go func() { responses <- ask[*kmsg.ProduceResponse](producer, q) }()
+				})
+				follower.round(follower.next(0), func() {})
+				if len(responses) > 0 || syncs.Load() != 2 || !slices.Equal(follower.offsets, []int64{1, 1}) {
+					t.Errorf("acks=%d: %d responses during %d syncs; follower at %v", acks, len(responses), syncs.Load(), follower.offsets)
+				}
+				close(release)
+				for _, p := range (<-responses).Topics[0].Partitions {
+					if p.ErrorCode != want || (p.BaseOffset == 0) != (want == 0) {
+						t.Errorf("acks=%d, sync returns %v: error %d at offset %d", acks, outcome, p.ErrorCode, p.BaseOffset)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestProduce_PipelinedRequestsShareAFlush(t *testing.T) {
+	const requests = 10
+	var syncs atomic.Int32
+	var appended sync.WaitGroup
+	appended.Add(1)
+	w := newPartitionsWorld(t, onSegmentSync(func() error {
+		syncs.Add(1)
+		appended.Wait()
+		return nil
+	}), nil)
+	defer w.stop()
+	w.create("t", 1, "flush.messages", "1")
+	c, q := w.dial(), produceRequest(9, 1, "t", newBatch(t, "a"))
+	for range requests {
+		c.send(q) // the pipe is unbuffered, so the earlier requests are appended when this returns
+	}
+	appended.Done()
+	c.correlation, c.pipelined = 0, true
+	for i := range int64(requests) {
+		if p := await[*kmsg.ProduceResponse](c, q).Topics[0].Partitions[0]; p.ErrorCode != 0 || p.BaseOffset != i {
+			t.Errorf("request %d: error %d at offset %d", i, p.ErrorCode, p.BaseOffset)
+		}
+	}
+	if syncs.Load() > 3 { // for the first request, the last one, and all between
+		t.Errorf("%d syncs for %d requests", syncs.Load(), requests)
+	}
+}

@@ -1,0 +1,96 @@
+package server
+
+import (
+	"encoding/binary"
+	"runtime"
+	"time"
+
+	"go.uber.org/zap"
+
+	"sluice/protocol/frame"
+)
+
+const (
+	// timeSlice is how long a connection may process pipelined requests before it ends its burst and
+	// yields. The Go scheduler alone would give each of hundreds of busy connections 10 ms.
+	timeSlice = 500 * time.Microsecond
+	// maxBurstFrame is the largest frame that continues a burst. A larger one outlasts the time slice.
+	maxBurstFrame = 256 << 10
+)
+
+// A burst is a run of pipelined requests that the reader serves without waiting for the client. They
+// share one write of their responses and one round of deferred work, so a request costs less as the
+// load grows, and an idle connection delays nothing.
+//
+// The reader goroutine owns it, and must end it with Conn.flush before blocking for any reason.
+type burst struct {
+	open       bool      // a request was dispatched since the last end
+	key        int16     // the API of the last request
+	deferred   []func()  // from requests of that API; empty unless open
+	sliceStart time.Time // zero after the reader has yielded or run out of requests
+}
+
+// Defer runs f on the connection's goroutine after the requests of the same API that have already
+// arrived, and before that goroutine blocks. Call it only from Dispatch. f must not block.
+func (r *Request) Defer(f func()) {
+	b := &r.Conn.burst
+	b.deferred = append(b.deferred, f)
+}
+
+// addToBurst is called before r is dispatched.
+func (c *Conn) addToBurst(r *Request) {
+	b := &c.burst
+	if r.Header.Key != b.key {
+		c.endBurst() // another API's handler may wait for the effect of the deferred work
+	}
+	b.open = true
+	b.key = r.Header.Key
+	if b.sliceStart.IsZero() {
+		b.sliceStart = r.ReceivedAt
+	}
+}
+
+// endBurst runs the deferred work.
+func (c *Conn) endBurst() {
+	b := &c.burst
+	for _, f := range b.deferred {
+		c.runDeferred(f)
+	}
+	clear(b.deferred)
+	b.deferred = b.deferred[:0]
+	b.open = false
+}
+
+// runDeferred calls f. As in dispatch, a panic closes only this connection.
+func (c *Conn) runDeferred(f func()) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			c.server.log.Error("panic after serving a request", zap.Any("panic", fault), zap.Int16("api", c.burst.key), zap.Stack("stack"))
+			c.close(hangup("internal error"))
+		}
+	}()
+	f()
+}
+
+// continueOrEndBurst is called after each request.
+func (c *Conn) continueOrEndBurst() {
+	switch {
+	case !c.reader.frameFollows():
+		c.flush()
+		c.burst.sliceStart = time.Time{}
+	case time.Since(c.burst.sliceStart) > timeSlice:
+		c.flush()
+		runtime.Gosched()
+		c.burst.sliceStart = time.Time{}
+	case c.flushDue():
+		c.flush()
+	}
+}
+
+// frameFollows reports whether another request can probably be read at once. A part of a frame counts
+// only on a socket that reports when the rest would block.
+func (r *reader) frameFollows() bool {
+	next := r.unread()
+	return frame.Complete(next) ||
+		r.socket.direct() && r.more && len(next) >= frame.LengthBytes && binary.BigEndian.Uint32(next) <= maxBurstFrame
+}
