@@ -2,6 +2,7 @@
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 kafka=$here/../reference/kafka perf=$here/../bin/perf sluice=$here/../../bin/sluice
 [ -x "$perf" ] && [ -x "$sluice" ] || { echo "make build perf first" >&2; exit 1; }
+export KAFKA=$kafka # for "perf defaults"
 say() { echo "$(date +%T) $*" >&2; }
 pids=() # of brokers that were started and not stopped
 

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Measures the scenarios of production.txt on one node.
 #
-#   production.sh [compare] [shutdown] [crowd]     default: all three
+#   production.sh [compare] [shutdown] [crash] [crowd]     default: all
 #
-# compare runs beside a warmed-up Apache Kafka and prints a Markdown table. The other two have
-# absolute goals and run on Sluice alone: a stop in 3 s; 1 GiB and 2 % of a core.
+# compare runs beside a warmed-up Apache Kafka and prints a Markdown table. The others have
+# absolute goals and run on Sluice alone: a stop in 3 s; 8 times an empty start; 1 GiB and 2 % of a core.
 #
 #   ROUNDS (5)   PORT (24700)   RUN (a new directory for data and results)
 #   ONLY         scenario prefixes for compare, comma separated
@@ -13,7 +13,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/brokers.sh"
 rounds=${ROUNDS:-5} port=${PORT:-24700} run=${RUN:-$(mktemp -d)}
 list=$here/production.txt results=$run/results.json
 mkdir -p "$run"
-trap 'end_all; rm -rf "$run"/{kafka,sluice,shutdown,crowd}' EXIT
+trap 'end_all; rm -rf "$run"/{kafka,sluice,shutdown,crash-*,crowd}' EXIT
 
 # start_secure NAME PORT: starts a broker with an authorizer and a SASL_SSL listener at PORT + 50.
 start_secure() {
@@ -46,18 +46,23 @@ compare() {
   "$perf" table -scenarios "$list" "$results"
 }
 
-[ $# -gt 0 ] || set -- shutdown crowd compare
+[ $# -gt 0 ] || set -- shutdown crash crowd compare
 for part; do
   case $part in
     compare) compare ;;
     shutdown)
       command_of sluice "$port" "$run/shutdown"
       "$perf" shutdown -bootstrap "127.0.0.1:$port" -log "$run/shutdown.log" -- "${argv[@]}" ;;
+    crash)
+      for ((n = 1; n <= rounds; n++)); do
+        command_of sluice "$port" "$run/crash-$n"
+        "$perf" crash -bootstrap "127.0.0.1:$port" -log "$run/crash.log" -- "${argv[@]}"
+      done ;;
     crowd)
       command_of sluice "$port" "$run/crowd" group.consumer.heartbeat.interval.ms=5000 # Kafka's default
       begin "$port" "$run/crowd.log"
       "$perf" crowd -bootstrap "127.0.0.1:$port" -pid "$pid"
       end -KILL ;;
-    *) echo "unknown part $part: want compare, shutdown or crowd" >&2; exit 2 ;;
+    *) echo "unknown part $part: want compare, shutdown, crash or crowd" >&2; exit 2 ;;
   esac
 done
