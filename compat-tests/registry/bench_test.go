@@ -2,7 +2,9 @@
 package registry
 
 import (
+	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +30,7 @@ type world struct {
 func start(b *testing.B) world {
 	b.ReportMetric(0, "ns/op")
 	address := sluicetest.FreeAddress(b)
-	w := world{B: b, broker: sluicetest.Start(b, "--schema-registry", address)}
+	w := world{B: b, broker: sluicetest.Start(b, "--schema-registry", address, "--set", "log.segment.delete.delay.ms=0")}
 	var err error
 	w.kafka, err = kgo.NewClient(kgo.SeedBrokers(w.broker.Address), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.AllowAutoTopicCreation())
 	w.must(err)
@@ -129,5 +131,12 @@ func (w world) produce(size int, config, value string) float64 {
 	used := sluicetest.CPUSeconds(w, w.broker.PID()) - before
 	w.must(admin.DeleteTopic(w.Context(), topic))
 	w.kafka.PurgeTopicsFromClient(topic)
+	// Wait for the removal of the files, which the next round must not pay for.
+	sluicetest.Eventually(w, time.Minute, func(context.Context) error {
+		if left, _ := filepath.Glob(filepath.Join(w.broker.DataDir, topic+"-*")); left != nil {
+			return fmt.Errorf("%s remains", left)
+		}
+		return nil
+	})
 	return used
 }

@@ -50,7 +50,9 @@ func (b Batch) plainRecords(yield func(Record, error) bool) {
 			return
 		}
 		at = s.next
-		if !yield(b.resolve(&s, payload), nil) {
+		var r Record
+		b.resolve(&s, payload, &r)
+		if !yield(r, nil) {
 			return
 		}
 	}
@@ -92,7 +94,8 @@ func (b Batch) compressedRecords(maxBytes int, yield func(Record, error) bool) {
 			fail(&Corrupt{Reason: fault, Position: HeaderBytes})
 			return
 		}
-		r := b.resolve(&s, head)
+		var r Record
+		b.resolve(&s, head, &r)
 		if _, err := stream.Discard(s.next); err != nil {
 			fail(err)
 			return
@@ -110,12 +113,11 @@ func (b Batch) compressedRecords(maxBytes int, yield func(Record, error) bool) {
 }
 
 // resolve gives the record that was scanned in payload its offset and timestamp.
-func (b Batch) resolve(s *scanned, payload []byte) Record {
-	r := s.decode(payload)
+func (b Batch) resolve(s *scanned, payload []byte, r *Record) {
+	s.decode(payload, r)
 	r.Offset = b.BaseOffset() + int64(s.offsetDelta)
 	r.TimestampMs = b.BaseTimestamp() + s.timestampDelta
 	if b.TimestampType() == LogAppendTime {
 		r.TimestampMs = b.MaxTimestamp()
 	}
-	return r
 }

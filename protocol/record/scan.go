@@ -188,9 +188,9 @@ func span(b []byte, at int) (length, start, next int) {
 	return int(n), at, at + int(n)
 }
 
-// decode gives the record that was scanned in b.
-func (s *scanned) decode(b []byte) Record {
-	r := Record{}
+// decode fills the zero Record r with what was scanned in b. Returning it would copy it, which costs as
+// much as the scan.
+func (s *scanned) decode(b []byte, r *Record) {
 	if s.keyLen >= 0 {
 		r.Key = b[s.key : s.key+s.keyLen : s.key+s.keyLen]
 	}
@@ -198,7 +198,7 @@ func (s *scanned) decode(b []byte) Record {
 		r.Value = b[s.value : s.value+s.valueLen : s.value+s.valueLen]
 	}
 	if s.headerCount == 0 {
-		return r
+		return
 	}
 	r.Headers = make([]Header, s.headerCount)
 	at := s.headers
@@ -211,5 +211,4 @@ func (s *scanned) decode(b []byte) Record {
 			r.Headers[i].Value = b[start : start+n : start+n]
 		}
 	}
-	return r
 }

@@ -75,6 +75,23 @@ func TestValidation(t *testing.T) {
 				t.Errorf("%s: got %q, want %q", test.topic, *got.ErrorMessage, test.refusal)
 			}
 		}
+
+		// A record that passes vouches for no later one with another id, payload, name or header.
+		unknown := []batches.Header{{Key: wire.ValueHeader, Value: framed(9, "")}}
+		for _, test := range []struct {
+			topic     string
+			good, bad batches.Record
+		}{
+			{"ids", batches.Record{Value: framed(1, "")}, batches.Record{Value: framed(2, "")}},
+			{"ids", batches.Record{Value: framed(1, "")}, batches.Record{Value: framed(1, ""), Headers: unknown}},
+			{"ids", batches.Record{Value: framed(9, ""), Headers: inHeader}, batches.Record{Value: framed(9, "")}},
+			{"payloads", batches.Record{Value: framed(1, "\x02a")}, batches.Record{Value: framed(1, "\x04a")}},
+			{"names", batches.Record{Value: framed(2, "\x00")}, batches.Record{Value: framed(2, "\x02\x02")}},
+		} {
+			if got := w.produce(test.topic, test.good, test.good, test.bad); len(got.ErrorRecords) != 1 || got.ErrorRecords[0].RelativeOffset != 2 {
+				t.Errorf("%s, %q after %q: got %+v", test.topic, test.bad.Value, test.good.Value, got)
+			}
+		}
 	})
 }
 

@@ -7,6 +7,7 @@
 package validate
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -65,10 +66,14 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 	key := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Key, isKey: true, name: "key", header: wire.KeyHeader}
 	value := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Value, name: "value", header: wire.ValueHeader}
 	var refused []record.RecordError
-	index := int32(0)
+	index := int32(-1)
 	for r, err := range batch.Records(0) {
 		if err != nil {
 			return false, &record.Invalid{Kind: record.KindInvalidRecord, Message: "the records cannot be checked against their schemas: " + err.Error()}
+		}
+		index++
+		if len(r.Headers) == 0 && key.repeats(r.Key) && value.repeats(r.Value) {
+			continue
 		}
 		err = key.check(r.Key, r.Headers)
 		if err == nil {
@@ -80,7 +85,6 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 		if len(refused) == maxRecordErrors {
 			break
 		}
-		index++
 	}
 	if refused == nil {
 		return false, nil
@@ -98,6 +102,7 @@ type part struct {
 	isKey        bool
 	name, header string
 
+	passed  []byte              // the id frame of a record that passed, if that alone decided it; or nil
 	last    *known              // the schema of the previous record, which most records repeat; or nil
 	seen    map[wire.Ref]*known // the other schemas of the batch
 	unknown bool                // some record's schema was missing from the catalog or from its subject
@@ -111,6 +116,11 @@ type known struct {
 	// admitted means that the subject of recordName holds the schema.
 	admitted   bool
 	recordName string
+}
+
+// repeats is the common case of check, for a record without headers.
+func (p *part) repeats(data []byte) bool {
+	return !p.rule.ID || p.passed != nil && bytes.HasPrefix(data, p.passed)
 }
 
 // check lets null pass, because a tombstone has no schema.
@@ -136,6 +146,9 @@ func (p *part) check(data []byte, headers []record.Header) error {
 	}
 	if err := p.checkSubject(p.last, payload); err != nil {
 		return err
+	}
+	if header == nil && p.last.parsed == nil {
+		p.passed = ref.Append(p.passed[:0])
 	}
 	if !p.rule.Payload {
 		return nil
