@@ -71,7 +71,7 @@ type Scan[T any] struct {
 const (
 	minChunkOffsets = 4
 	maxChunkOffsets = 1 << 16
-	cheapChunkBytes = 4 << 20
+	cheapChunkBytes = 16 << 20
 	maxGrowth       = 8
 )
 
