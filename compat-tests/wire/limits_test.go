@@ -23,7 +23,7 @@ func TestLimits_IdleMemory(t *testing.T) {
 	}
 	resident := p.ResidentBytes()
 	t.Logf("one topic with one record: %d KiB resident", resident/kib)
-	if resident > 30<<20 {
+	if resident > 45<<20 { // about 30 MiB are pages of the binary
 		t.Errorf("%d MiB resident", resident>>20)
 	}
 }
