@@ -57,6 +57,8 @@ func testUpgrade(t *testing.T, nodes *nodes, workloads []workload, signal os.Sig
 	for _, write := range workloads {
 		checks = append(checks, write(c))
 	}
+	// Brokers apply metadata in order, so one that knows this topic has every change of the workloads.
+	c.createTopic("last-change", 1)
 	before := c.awaitState()
 
 	nodes.upgrade(t, signal)
