@@ -172,9 +172,9 @@ type replicaTable struct{ *replica.Set }
 
 var _ backend.Replicas = replicaTable{}
 
-// Get returns the replica of a partition.
 var _ backend.Flusher = (*replica.Replica)(nil)
 
+// Get returns the replica of a partition.
 func (t replicaTable) Get(topic string, index int32) (backend.Replica, error) {
 	r, err := t.Set.Get(topic, index)
 	if err != nil {
