@@ -80,6 +80,7 @@ func bucketHarms(s3 *sluicetest.S3) []harm {
 			s3.Kill()
 			n.kill(t, n.leader(t))
 			s3.Launch()
+			n.WaitReady() // the start waits some seconds for the bucket, and a SIGTERM would abort it
 		}},
 		{"pause the bucket, kill a leader", func(n *nemesis, t *testing.T) {
 			s3.Pause()

@@ -50,6 +50,10 @@ func (p *Plan) startAfterTiered(one *part, nowMs int64) {
 	case errors.As(err, new(*partition.RemoteFailure)):
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "start after the remote part", Err: err})
 		p.hold(one, nowMs)
+	case err == nil:
+		// The leader may have offloaded more meanwhile. Only a prompt next attempt can catch up.
+		one.failures = 0
+		p.truncated(one, at, nil, nowMs)
 	default:
 		p.truncated(one, at, err, nowMs)
 	}
