@@ -131,12 +131,13 @@ func (s *Store) Record(tick Tick, sample iter.Seq2[Key, int64]) {
 // returns the number of points that are left.
 func (s *Store) trimLocked() (points int) {
 	for key, found := range s.series {
-		if found.seen < s.first {
-			delete(s.series, key)
-			continue
-		}
 		if found.seen < s.last {
 			found.set(s.last, Unknown)
+		}
+		// A value holds until the next sample, which can be long after the one that had it.
+		if found.seen < s.first && found.at(s.first) == Unknown {
+			delete(s.series, key)
+			continue
 		}
 		if stale := found.after(s.first) - 1; stale > 0 {
 			found.points = slices.Delete(found.points, 0, stale)

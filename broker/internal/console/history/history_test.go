@@ -47,6 +47,16 @@ func TestSameAsKeepingEverySample(t *testing.T) {
 	})
 }
 
+func TestLastValueHoldsAcrossAGap(t *testing.T) {
+	var store Store
+	store.Record(1000, maps.All(map[Key]int64{{Metric: Committed}: 7}))
+	store.Record(1001+Tick(Span/Interval), maps.All(map[Key]int64{}))
+	r, _ := store.Query(Query{Grid: Grid{1001, 1, 1}, Metrics: []Metric{Committed}})
+	if len(r.Series) != 1 || r.Series[0].Values[0] != 7 {
+		t.Errorf("got %v, want 7", r.Series)
+	}
+}
+
 func TestTrafficIsTheIncreaseOverTopics(t *testing.T) {
 	var store Store
 	a, b := Key{Metric: RecordsIn, Topic: "a"}, Key{Metric: RecordsIn, Topic: "b"}
