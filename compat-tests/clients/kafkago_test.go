@@ -108,6 +108,26 @@ func kafkaGo(t *testing.T, j job) {
 		seen.wantAll(t, fmt.Sprintf("codec%d", codec), j.records)
 	}
 
+	// Commits are asynchronous, and a reader also commits a record that it took before a rebalance. The
+	// offsets can thus trail what the two have seen. One reader alone brings them to the end.
+	committed := func() bool {
+		fetched, err := cl.OffsetFetch(ctx, &kafka.OffsetFetchRequest{GroupID: j.group, Topics: map[string][]int{j.topic: {0, 1, 2, 3, 4, 5}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum := int64(0)
+		for _, p := range fetched.Topics[j.topic] {
+			sum += p.CommittedOffset
+		}
+		return sum == int64(total)
+	}
+	if !committed() {
+		t.Log("the committed offsets trail after the rebalance")
+		if err := consume(seen, committed, nil); err != nil {
+			t.Fatalf("commit the rest: %v", err)
+		}
+	}
+
 	produce(0, 100, "resumed")
 	resumed := newValues()
 	if err := consume(resumed, func() bool { return resumed.len() >= 100 }, nil); err != nil {
