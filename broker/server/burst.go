@@ -22,7 +22,8 @@ const (
 // share one write of their responses and one round of deferred work, so a request costs less as the
 // load grows, and an idle connection delays nothing.
 //
-// The reader goroutine owns it, and must end it with Conn.flush before blocking for any reason.
+// The reader goroutine owns it, and must end it with Conn.flush before it waits for the client,
+// memory or a quota. A handler that blocks delays the deferred work of the requests before it.
 type burst struct {
 	open       bool      // a request was dispatched since the last end
 	key        int16     // the API of the last request
@@ -31,7 +32,7 @@ type burst struct {
 }
 
 // Defer runs f on the connection's goroutine after the requests of the same API that have already
-// arrived, and before that goroutine blocks. Call it only from Dispatch. f must not block.
+// arrived. Call it only from Dispatch. f must not block.
 func (r *Request) Defer(f func()) {
 	b := &r.Conn.burst
 	b.deferred = append(b.deferred, f)
