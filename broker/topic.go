@@ -17,8 +17,9 @@ type Topic struct {
 	Configs    map[string]string
 }
 
-// CreateTopic creates a topic without a client connection. If the controller refuses, the error
-// wraps a *kerr.Error, such as kerr.TopicAlreadyExists.
+// CreateTopic creates a topic without a client connection. On a broker it returns when every
+// reachable broker serves the topic. If the controller refuses, the error wraps a *kerr.Error, such
+// as kerr.TopicAlreadyExists.
 func (b *Broker) CreateTopic(ctx context.Context, t Topic) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = t.Name, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1)
@@ -27,7 +28,7 @@ func (b *Broker) CreateTopic(ctx context.Context, t Topic) error {
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, topic)
-	response, err := request.RequestWith(ctx, b.slot.Node().Channel())
+	response, err := b.slot.Node().CreateTopics(ctx, request)
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", t.Name, err)
 	}

@@ -2,9 +2,11 @@ package broker_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
 )
@@ -28,4 +30,19 @@ func TestCreateTopic(t *testing.T) {
 			t.Errorf("%+v: got %v, want %v", step.topic, err, step.want)
 		}
 	}
+}
+
+func TestCreateTopic_EveryNodeServesItAtOnce(t *testing.T) {
+	inLab(t, 3, func(l lab) {
+		nodes := l.client().SeedBrokers()
+		for i := range 20 {
+			name := fmt.Sprint("new", i)
+			l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: name, Partitions: 3}))
+			for _, node := range nodes {
+				r, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(l.ctx, node)
+				l.ok(err)
+				l.want("partitions of "+name, len(r.Topics[0].Partitions), "3")
+			}
+		}
+	})
 }
