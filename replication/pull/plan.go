@@ -38,6 +38,11 @@ type shrinkingLog interface {
 	FollowLogStart(leaderEpoch record.LeaderEpoch, leaderStartOffset int64) error
 }
 
+// flushingLog is a Log whose appends may wait for the disk.
+type flushingLog interface {
+	FlushesFirst() bool
+}
+
 // Throttle is the replication quota for throttled replicas outside the ISR (leader and
 // follower.replication.throttled.*).
 type Throttle interface {
@@ -58,6 +63,9 @@ type Settings struct {
 	Throttle Throttle
 	// Tell receives events to log. May be nil.
 	Tell func(Event)
+	// Parallel calls f(0) to f(n-1), possibly at the same time, and returns when all have returned. It
+	// runs the appends that wait for the disk. If it is nil, they run one by one.
+	Parallel func(n int, f func(i int))
 }
 
 // Limits are settings that can change at any time.
@@ -167,6 +175,8 @@ type Plan struct {
 
 	out      []Key // partitions of the in-flight ListOffsets request
 	awaiting bool  // a request is in flight
+
+	slow []logAppend // left to runSlowAppends; empty outside Answered
 }
 
 // New returns a plan without partitions.

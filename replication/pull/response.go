@@ -59,6 +59,7 @@ func (p *Plan) fetched(request *kmsg.FetchRequest, answer *kmsg.FetchResponse, e
 			p.fetchedPartition(Key{TopicID: uuid.UUID(t.TopicID), Index: t.Partitions[j].Partition}, &t.Partitions[j], nowMs)
 		}
 	}
+	p.runSlowAppends(nowMs)
 }
 
 func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
@@ -88,25 +89,6 @@ func (p *Plan) fetchedPartition(k Key, answer *kmsg.FetchResponseTopicPartition,
 		p.settings.Tell(Event{Key: one.Key, Topic: one.Topic, What: "Fetch failed", Passing: true, Err: kerr.ErrorForCode(answer.ErrorCode)})
 		p.hold(one, nowMs)
 	}
-}
-
-// append appends the fetched batches to the log.
-func (p *Plan) append(one *part, answer *kmsg.FetchResponseTopicPartition, nowMs int64) {
-	at, err := one.Log.AppendFetched(partition.Fetched{
-		LeaderEpoch: one.LeaderEpoch, FetchOffset: one.fetchOffset, Batches: answer.RecordBatches,
-		HighWatermark: answer.HighWatermark, LogStartOffset: answer.LogStartOffset,
-	}, nowMs)
-	if err != nil {
-		p.handleLogError(one, "append", err, nowMs)
-		return
-	}
-	if one.Throttled && p.settings.Throttle != nil {
-		p.settings.Throttle.Took(len(answer.RecordBatches), nowMs)
-	}
-	one.failures = 0
-	one.lag = max(0, answer.HighWatermark-at.LogEndOffset)
-	one.moved(at)
-	p.change(one)
 }
 
 // diverged truncates the log towards its common prefix with the leader's. end is the end of the
