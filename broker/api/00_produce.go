@@ -316,7 +316,7 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 	}
 	valid, err := record.Validate(records, rules)
 	if err == nil {
-		err = p.handlers.checkSchemas(p.context, name, settings.SchemaValidation, valid.Batch)
+		err = p.handlers.checkSchemas(p.context, name, settings.SchemaValidation, valid.Batch, p.beforeBlocking)
 	}
 	if err != nil {
 		return nil, err
@@ -342,7 +342,7 @@ func (p *produceCall) write(w *produceWrite) {
 	}
 	w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = result.BaseOffset, result.LogAppendTimeMs, result.LogStartOffset
 	if flusher != nil || p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
-		p.waiting = append(p.waiting, committing{replica: w.replica, flusher: flusher, appended: result, answer: w.answer})
+		p.waiting = append(p.waiting, committing{replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
 	}
 	w.traffic.Produced(count, size)
 }
@@ -352,7 +352,7 @@ func (p *produceCall) write(w *produceWrite) {
 func (p *produceCall) wakeAfterBurst() {
 	switch {
 	case len(p.due) == 0:
-	case p.context.origin == originNetwork && p.context.Request != nil:
+	case p.context.inBurst():
 		p.context.Request.Defer(p.wake)
 	default:
 		p.wake()
@@ -360,6 +360,13 @@ func (p *produceCall) wakeAfterBurst() {
 }
 
 func (p *produceCall) wake() { p.handlers.Waiting.Wake(p.due) }
+
+// beforeBlocking lets the fetches have what this request and those before it have appended.
+func (p *produceCall) beforeBlocking() {
+	p.wake()
+	p.due = nil
+	p.context.endBurst()
+}
 
 // isOneBatch reports whether records is exactly one batch of format v2, as Produce requires.
 func isOneBatch(records []byte) bool {

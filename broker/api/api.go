@@ -134,6 +134,7 @@ type Handlers struct {
 	conditionalAppends conditionalAppends
 	streamsTopics      autocreate.StreamsTopics
 	creationLog        autocreate.Log
+	flushing           atomic.Int32 // Produce requests whose batches are being flushed in the background
 	stopping           atomic.Bool
 	stopped            chan struct{} // closed when stopping is set
 }

@@ -56,6 +56,7 @@ func injectFault(c *Context, in inbound) (Reply, bool) {
 
 func (c *Context) delay(rule *fault.Rule) {
 	began := c.handlers.Clock.Elapsed()
+	c.endBurst()
 	select {
 	case <-time.After(milliseconds(rule.DelayMs)):
 	case <-rule.Removed:

@@ -86,7 +86,7 @@ func (h *Handlers) sendJobs(c *Context, call *jobcall.Call, batch []byte) ([]job
 		return nil, kerr.InvalidRequest
 	}
 	name := h.topicName(call.Topic)
-	if err := h.checkSchemas(c, name, h.TopicConfig(name).SchemaValidation, b); err != nil {
+	if err := h.checkSchemas(c, name, h.TopicConfig(name).SchemaValidation, b, func() {}); err != nil {
 		return nil, err
 	}
 	if call.DedupHeader == "" {

@@ -58,8 +58,8 @@ type stage struct {
 	// stages and the handler are skipped and reply goes to the earlier stages. Any Reply is
 	// allowed: an error response, a Hangup or a pending one.
 	//
-	// To delay a request, block until a timer fires or c is done. That stalls only the request's
-	// connection, and keeps later requests on it from taking effect first.
+	// To delay a request, call c.endBurst and block until a timer fires or c is done. That stalls
+	// only the request's connection, and keeps later requests on it from taking effect first.
 	onRequest func(c *Context, in inbound) (reply Reply, handled bool)
 
 	// onReply sees the final reply once, on any goroutine, and must not block. It returns the reply

@@ -12,14 +12,14 @@ import (
 
 // checkSchemas applies a topic's schema validation, which may be nil. For an unknown schema it waits on
 // the connection's goroutine, which keeps the producer's batches in order.
-func (h *Handlers) checkSchemas(c *Context, topic string, rules *config.SchemaValidation, batch record.Batch) error {
+func (h *Handlers) checkSchemas(c *Context, topic string, rules *config.SchemaValidation, batch record.Batch, beforeWait func()) error {
 	// A broker writes dead letters, which must not be refused: their records would stay in the queue.
 	if rules == nil || c.origin&ownOrigins != 0 {
 		return nil
 	}
 	err := validate.ErrUnavailable
 	if v := h.SchemaValidator; v != nil {
-		err = v.Check(c, topic, rules, batch)
+		err = v.Check(c, topic, rules, batch, beforeWait)
 	}
 	if errors.Is(err, validate.ErrUnavailable) { // every client retries this code, without refreshing metadata
 		return &messageError{kerr.NotEnoughReplicas, "Unable to validate the records: " + err.Error()}

@@ -9,6 +9,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
+	"sluice/broker/metrics"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 )
@@ -25,13 +26,14 @@ type committing struct {
 	flusher  backend.Flusher // nil if the batch needs no flush
 	appended partition.AppendResult
 	answer   *kmsg.ProduceResponseTopicPartition
+	traffic  *metrics.Topic
 	settled  bool // answer is final
 }
 
 // flusher returns the replica if its flush is to run off the connection's goroutine, or nil. A
 // producer with acks=0 awaits no response, so only a blocking flush slows it down.
 func (p *produceCall) flusher(replica backend.Replica) backend.Flusher {
-	if p.request.Acks == 0 || !replica.FlushesFirst() {
+	if p.request.Acks == 0 || !replica.FlushesFirst() || p.handlers.flushing.Load() >= maxFlushingRequests {
 		return nil
 	}
 	flusher, _ := replica.(backend.Flusher)
@@ -58,14 +60,22 @@ func (p *produceCall) wait() {
 	}
 	// Meanwhile the followers fetch, and the connection appends its next requests, which then share
 	// one flush.
+	p.handlers.flushing.Add(1)
 	go func() {
 		p.flush()
+		p.handlers.flushing.Add(-1)
 		p.awaitCommit()
 	}()
 }
 
-// maxParallelFlushes limits the partitions that one request flushes at a time. Each blocks a thread.
-const maxParallelFlushes = 8
+const (
+	// maxParallelFlushes limits the partitions that one request flushes at a time.
+	maxParallelFlushes = 8
+	// maxFlushingRequests is the number of background flushes at which further requests flush on their
+	// connections. A flush blocks a thread and outlives its connection, so without a limit, clients that
+	// reconnect would pile them up on a stalled disk.
+	maxFlushingRequests = 512
+)
 
 // flush flushes the appended batches, and settles the partitions that need no commit.
 func (p *produceCall) flush() {
@@ -87,6 +97,7 @@ func (p *produceCall) flush() {
 		if err != nil {
 			w.answer.BaseOffset, w.answer.LogAppendTime, w.answer.LogStartOffset = record.NoOffset, record.NoTimestamp, record.NoOffset
 			p.fail(w.answer, w.replica, err)
+			w.traffic.ProduceFailed()
 		}
 	}
 }

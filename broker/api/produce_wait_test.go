@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -8,10 +9,13 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/testctl/fault"
+	"sluice/broker/metrics"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
 )
@@ -24,6 +28,23 @@ func TestProduce_OneFetchCarriesTheBurst(t *testing.T) {
 		follower.round(follower.next(500), func() { w.dial().sendAll(q, q, q) })
 		if !slices.Equal(follower.offsets, []int64{3, 3}) {
 			t.Errorf("the follower is at %v, want all three requests", follower.offsets)
+		}
+	})
+}
+
+func TestProduce_ADelayedRequestEndsTheBurst(t *testing.T) {
+	world(t, nil, func(w *partitionsWorld) {
+		w.createFollowed(2)
+		w.handlers.Faults = new(fault.Set)
+		if _, err := w.handlers.Faults.Add(fault.Fault{API: "Produce", Topic: "t", Partition: new(int32(1)), DelayMs: 10_000}); err != nil {
+			t.Fatal(err)
+		}
+		follower, began := w.openSession(2, 2), time.Now() // the time is virtual
+		follower.round(follower.next(500), func() {
+			w.dial().sendAll(produceRequest(9, 0, "t", newBatch(t, "a")), produceRequest(9, 0, "t", newBatch(t, "b"), newBatch(t, "c")))
+		})
+		if waited := time.Since(began); waited > 0 || !slices.Equal(follower.offsets, []int64{1, 0}) {
+			t.Errorf("the follower is at %v after %v, want the first request at once", follower.offsets, waited)
 		}
 	})
 }
@@ -52,6 +73,7 @@ func TestProduce_RespondsAfterTheFlush(t *testing.T) {
 					return outcome
 				}), map[string]string{"log.flush.interval.messages": "1"})
 				defer func() { _ = w.shutDown() }() // a failed log cannot close cleanly
+				w.handlers.Metrics = metrics.New("")
 				w.createFollowed(2)
 				follower, producer := w.openSession(2, 2), w.dial()
 				q := produceRequest(9, acks, "t", newBatch(t, "a"), newBatch(t, "b"))
@@ -68,6 +90,11 @@ func TestProduce_RespondsAfterTheFlush(t *testing.T) {
 					if p.ErrorCode != want || (p.BaseOffset == 0) != (want == 0) {
 						t.Errorf("acks=%d, sync returns %v: error %d at offset %d", acks, outcome, p.ErrorCode, p.BaseOffset)
 					}
+				}
+				page := httptest.NewRecorder()
+				w.handlers.Metrics.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+				if counted := strings.Contains(page.Body.String(), `produce_failures_total{topic="t"} 2`); counted != (want != 0) {
+					t.Errorf("acks=%d, sync returns %v: two failures are counted: %v", acks, outcome, counted)
 				}
 			})
 		}
@@ -100,4 +127,35 @@ func TestProduce_PipelinedRequestsShareAFlush(t *testing.T) {
 	if syncs.Load() > 3 { // for the first request, the last one, and all between
 		t.Errorf("%d syncs for %d requests", syncs.Load(), requests)
 	}
+}
+
+// Once 512 requests wait for a stalled disk, a connection appends nothing beyond its first request.
+func TestProduce_AbandonedFlushesAreLimited(t *testing.T) {
+	const limit = 512
+	synctest.Test(t, func(t *testing.T) {
+		var syncs atomic.Int32
+		release := make(chan struct{})
+		w := newPartitionsWorld(t, onSegmentSync(func() error {
+			syncs.Add(1)
+			<-release
+			return nil
+		}), nil)
+		defer w.stop()
+		defer close(release)
+		w.create("t", limit+2, "flush.messages", "1")
+		produceTo := func(partition int32) kmsg.Request {
+			q := produceRequest(9, 1, "t", newBatch(t, "a"))
+			q.Topics[0].Partitions[0].Partition = partition
+			return q
+		}
+		for i := int32(0); i < limit+2; i += 2 {
+			c := w.dial()
+			c.sendAll(produceTo(i), produceTo(i+1))
+			synctest.Wait()
+			c.conn.Close()
+		}
+		if syncs.Load() != limit+1 {
+			t.Errorf("%d flushes are running, want %d", syncs.Load(), limit+1)
+		}
+	})
 }

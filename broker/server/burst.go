@@ -23,7 +23,7 @@ const (
 // load grows, and an idle connection delays nothing.
 //
 // The reader goroutine owns it, and must end it with Conn.flush before it waits for the client,
-// memory or a quota. A handler that blocks delays the deferred work of the requests before it.
+// memory or a quota. A handler that is about to block calls Request.EndBurst.
 type burst struct {
 	open       bool      // a request was dispatched since the last end
 	key        int16     // the API of the last request
@@ -36,6 +36,13 @@ type burst struct {
 func (r *Request) Defer(f func()) {
 	b := &r.Conn.burst
 	b.deferred = append(b.deferred, f)
+}
+
+// EndBurst runs the deferred work and writes the responses of the requests before r, which begins a
+// new burst. Call it only from Dispatch.
+func (r *Request) EndBurst() {
+	r.Conn.flush()
+	r.Conn.addToBurst(r)
 }
 
 // addToBurst is called before r is dispatched.

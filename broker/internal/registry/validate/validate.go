@@ -41,8 +41,9 @@ type Validator struct {
 	Schemas *parsecache.Cache
 }
 
-// Check checks a well-formed batch. The error is a *record.Invalid, or wraps ErrUnavailable.
-func (v *Validator) Check(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch) error {
+// Check checks a well-formed batch, and calls beforeWait if it needs the latest catalog. The error is
+// a *record.Invalid, or wraps ErrUnavailable.
+func (v *Validator) Check(ctx context.Context, topic string, rules *config.SchemaValidation, batch record.Batch, beforeWait func()) error {
 	if cached, age := v.Store.Cached(); cached != nil {
 		if age > maxAge {
 			v.Store.Refresh()
@@ -51,6 +52,7 @@ func (v *Validator) Check(ctx context.Context, topic string, rules *config.Schem
 			return err
 		}
 	}
+	beforeWait()
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	latest, err := v.Store.Latest(ctx)
