@@ -1,8 +1,11 @@
 package kerberos
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -100,6 +103,32 @@ func TestClient_ReplacesARefusedTicket(t *testing.T) {
 		f.age(2 * fetchPause)
 	}
 	wantError(t, "with a new ticket", f.logIn("broker:9092"), "")
+}
+
+// Nothing protects an AS-REQ. Whoever redirects it to a service of their own learns the session key, and
+// could then forge the broker's ticket.
+func TestClient_RefusesALoginToAnotherService(t *testing.T) {
+	f := newFixture(t)
+	f.realm.Add("forger/" + kerberostest.Name)
+	proxy := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer proxy.Close()
+	go func() {
+		for {
+			client, err := proxy.Accept()
+			if err != nil {
+				return
+			}
+			length := must(io.ReadAll(io.LimitReader(client, 4)))
+			request := must(io.ReadAll(io.LimitReader(client, int64(binary.BigEndian.Uint32(length)))))
+			kdc := must(net.Dial("tcp", f.kdc))
+			must(kdc.Write(append(length, bytes.ReplaceAll(request, []byte("krbtgt"), []byte("forger"))...)))
+			must(io.Copy(client, kdc))
+			kdc.Close()
+			client.Close()
+		}
+	}()
+	f.use(Login{Principal: "alice", Keytab: f.client.keytab.path}, proxy.Addr().String())
+	wantError(t, "redirected", f.logIn("broker:9092"), "is for forger/EXAMPLE.TEST@EXAMPLE.TEST")
 }
 
 func TestClient_ExplainsFailures(t *testing.T) {

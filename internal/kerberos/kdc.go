@@ -106,7 +106,8 @@ func (c *Client) logIn(ctx context.Context) (*ticket, error) {
 		return !found
 	})
 	own := c.keytab.principal
-	request := messages.ASReq{KDCReqFields: newRequest(msgtype.KRB_AS_REQ, grantingService(own.Realm, own.Realm), usable)}
+	wanted := grantingService(own.Realm, own.Realm)
+	request := messages.ASReq{KDCReqFields: newRequest(msgtype.KRB_AS_REQ, wanted, usable)}
 	request.ReqBody.CName = own.name()
 	encoded, err := c.ask(ctx, own.Realm, &request)
 	if refusal, ok := refusedWith(err, errorcode.KDC_ERR_PREAUTH_REQUIRED); ok && len(usable) > 0 {
@@ -128,7 +129,14 @@ func (c *Client) logIn(ctx context.Context) (*ticket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openReply(reply.KDCRepFields, request.KDCReqFields, k, keyusage.AS_REP_ENCPART)
+	granting, err := openReply(reply.KDCRepFields, request.KDCReqFields, k, keyusage.AS_REP_ENCPART)
+	if err != nil {
+		return nil, err
+	}
+	if !granting.service.equal(wanted) { // the request has no checksum, so it may have been altered
+		return nil, fmt.Errorf("the KDC's ticket is for %s, not for %s", granting.service, wanted)
+	}
+	return granting, nil
 }
 
 // preauthenticationType returns the first usable type that the KDC's hints name, or else the first
