@@ -12,6 +12,7 @@ const configIntro = `# Configuration
 
 Sluice knows the configs of Apache Kafka 4.4 by the same names and with the same defaults. The tables
 below list those that take effect. The rest are under [Ignored configs](#ignored-configs).
+An *unlisted* config works like any other, but DescribeConfigs lists it only where it is set.
 This page is generated from ` + "`broker/config`" + `; do not edit it.
 
 A value comes from the first of these sources that sets it:
@@ -124,7 +125,7 @@ func (r *Row) accepts() string {
 func (r *Row) remarks() string {
 	s := r.Doc
 	if r.Internal {
-		s += " *Internal.*"
+		s += " *Unlisted.*"
 	}
 	return cell(s)
 }

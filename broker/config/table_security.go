@@ -130,7 +130,7 @@ var securityRows = []Row{
 	{Name: "sasl.oauthbearer.client.credentials.client.secret", Type: Password, NoDefault: true,
 		Doc: "The client secret for access token requests."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true,
-		Doc: "The URL (https or file) of the JWKS that verifies tokens."},
+		Doc: "The URL (https, http or file) of the JWKS that verifies tokens."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000",
 		Doc: "Milliseconds between JWKS refreshes."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", Type: Long, Default: "100",
