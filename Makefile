@@ -392,7 +392,7 @@ full-wire: build ## raw protocol tests, malformed requests and 5 rounds of kill 
 full-usage: build fixtures ## CLI, advertised addresses, image, README, reset, fixtures and load generator
 	$(COMPAT) go test -count=1 -timeout 30m ./commandline/... ./addresses/... ./image/... ./readme/... ./reset/... ./perf/... ./sluicetest/...
 
-full-tutorials: build ## the first application in four languages, the integration tests and the queue of docs/start
+full-tutorials: build ## the tutorials of docs/start that need no containers
 	$(COMPAT) go test -count=1 -timeout 30m ./tutorials
 
 CONTAINER_PACKAGES := podman:podman crun:crun /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns \

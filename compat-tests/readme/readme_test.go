@@ -69,7 +69,14 @@ var steps = []step{
 	{line: "sluice perf produce load --records 10000", want: "10,?000"},
 	{line: "sluice perf consume load", want: "10,?000"},
 	{line: "sluice doctor", want: "localhost:9092"},
+	{line: "sluice topic purge orders", want: "orders"},
 	{line: "sluice topic delete orders copies load"},
+
+	{line: "sluice transaction list --open"},
+	{line: "sluice transaction describe payments-1", elsewhere: "TestTransactionCommands"},
+	{line: "sluice transaction abort payments-1", elsewhere: "TestTransactionCommands"},
+	{line: "sluice transaction list --hanging"},
+	{line: "sluice transaction abort --topic orders --partition 0 --start-offset 1200", elsewhere: "TestTransactionCommands"},
 
 	{line: "sluice", serves: true, after: func(u *user) {
 		if _, err := os.Stat(filepath.Join(u.home, ".local/share/sluice/meta.properties")); err != nil {
@@ -160,10 +167,10 @@ var claims = []claim{
 			}
 		}
 	}},
-	{"the exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached (1 for `sluice wait`, as health checks expect), 4 no such topic, group or broker", func(u *user) {
+	{"the exit codes: 0 success, 1 failure, 2 usage error, 3 no broker reached (1 for `sluice wait`, as health checks expect), 4 no such topic, group, transaction or broker", func(u *user) {
 		for command, want := range map[string]int{
 			"sluice topic list": 0, "sluice topic create configured": 1, "sluice topic created": 2, "sluice topic list -b localhost:1 --timeout 1s": 3,
-			"sluice wait -b localhost:1 --timeout 1s": 1, "sluice topic describe missing": 4,
+			"sluice wait -b localhost:1 --timeout 1s": 1, "sluice topic describe missing": 4, "sluice transaction describe missing": 4,
 		} {
 			if out, code := u.run(command); code != want {
 				u.t.Errorf("%s: exit code %d, want %d\n%s", command, code, want, out)
@@ -176,14 +183,14 @@ var claims = []claim{
 		}
 	}},
 	{"without them it is `localhost:9092`", func(u *user) { u.must("sluice topic list") }},
-	{"`--admin off` turns it off", func(u *user) {
+	{"`--admin off`", func(u *user) {
 		u.serve("sluice serve --ephemeral --admin off")
 		u.must("sluice wait")
 		if out, code := u.run("curl -sS localhost:9644/ready"); code == 0 {
 			u.t.Errorf("somebody answers on localhost:9644: %s", out)
 		}
 	}},
-	{"The broker's ready line states which guarantee applies", func(u *user) {
+	{"The broker's ready line says which applies", func(u *user) {
 		u.serve("sluice serve --data ./flushed --set log.flush.interval.messages=1")
 		if !strings.Contains(u.broker.out.String(), "fsync before acknowledgement: survives a power failure") {
 			u.t.Errorf("it says: %s", u.broker.out.String())
@@ -244,6 +251,13 @@ func TestReadme(t *testing.T) {
 	}
 	for _, s := range left {
 		t.Errorf("README.md does not have %q any more", s.line)
+	}
+	for _, name := range []string{"admin-port.md", "durability.md"} { // the usage page links to their claims
+		linked, err := os.ReadFile("../../docs/operate/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		readme += string(linked)
 	}
 	flowing := strings.Join(strings.Fields(readme), " ")
 	for _, c := range claims {

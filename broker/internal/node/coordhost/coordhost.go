@@ -1,4 +1,4 @@
-// Package coordhost runs the group and transaction coordinators on a broker. It gives each one
+// Package coordhost runs a broker's group, share and transaction coordinators. It gives each one
 // its configuration and logs, and loads and unloads partitions as leadership moves.
 //
 // Invariants: a coordinator reads and writes a partition only at the leader epoch for which it
