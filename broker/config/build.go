@@ -246,6 +246,7 @@ func (b *Broker) fill(v values) {
 	b.OffsetsTopicReplicationFactor = v.int16("offsets.topic.replication.factor")
 	b.OffsetsTopicSegmentBytes = v.int("offsets.topic.segment.bytes")
 
+	b.TransactionTimeoutCheckMs = v.int32("transaction.abort.timed.out.transaction.cleanup.interval.ms")
 	b.TransactionMaxTimeoutMs = v.int32("transaction.max.timeout.ms")
 	b.TransactionalIDExpirationMs = v.int64("transactional.id.expiration.ms")
 	b.TransactionalIDExpirationIntervalMs = v.int64("transaction.remove.expired.transaction.cleanup.interval.ms")

@@ -123,6 +123,7 @@ type Broker struct {
 	OffsetsTopicSegmentBytes        int
 
 	// Transactions.
+	TransactionTimeoutCheckMs            int32
 	TransactionMaxTimeoutMs              int32
 	TransactionalIDExpirationMs          int64
 	TransactionalIDExpirationIntervalMs  int64 // transaction.remove.expired.transaction.cleanup.interval.ms

@@ -28,6 +28,7 @@ type Config struct {
 	IDExpirationMs      int64 // transactional.id.expiration.ms
 	IDExpirationCheckMs int64 // transaction.remove.expired.transaction.cleanup.interval.ms
 	TransactionVersion  int16 // finalized level of the feature transaction.version
+	TimeoutCheckMs      int32 // transaction.abort.timed.out.transaction.cleanup.interval.ms; 0 for the default
 }
 
 // ProducerIDNeeded is a request, in machine.Effects.Outside, for a producer id to abort a timed-out

@@ -124,7 +124,7 @@ func (m *Machine) Replay(_ int64, _ machine.Producer, r machine.Record) {
 		m.timers.Cancel(&t.timer)
 		t.timedOut = false
 	case !wasOngoing: // else the timer is set, and may have moved with the clock since
-		m.timers.Schedule(&t.timer, t.deadlineMs()+1)
+		m.timers.Schedule(&t.timer, m.deadlineMs(t.state)+1)
 	}
 }
 

@@ -66,6 +66,18 @@ func TestTimeOut_VeryShortTimeoutsGetASecond(t *testing.T) {
 	h.wantStatus(id, CompleteAbort)
 }
 
+func TestTimeOut_FrequentChecksLeaveNoGrace(t *testing.T) {
+	h := newHarness(t, 2)
+	h.cfg.TimeoutCheckMs = 200
+	p, err := h.initWith(InitRequest{TransactionalID: id, TimeoutMs: 300})
+	h.wantErr(err, nil)
+	h.wantErr(h.add(id, p.Producer, 2, parts("a", 0)), nil)
+	h.sleep(300)
+	h.wantStatus(id, Ongoing)
+	h.sleep(1)
+	h.wantStatus(id, CompleteAbort)
+}
+
 // A transaction that is open at a restart still times out: at its time, or at once.
 func TestTimeOut_AfterRestart(t *testing.T) {
 	for _, after := range []int64{0, 30_000, 59_000, 100_000} {

@@ -29,6 +29,7 @@ func NewTransactions(n Node, markers *txnflow.MarkerWriter, producerIDs *txnflow
 		b := n.Settings.Broker()
 		return &txn.Config{
 			MaxTimeoutMs:        b.TransactionMaxTimeoutMs,
+			TimeoutCheckMs:      b.TransactionTimeoutCheckMs,
 			IDExpirationMs:      b.TransactionalIDExpirationMs,
 			IDExpirationCheckMs: b.TransactionalIDExpirationIntervalMs,
 			TransactionVersion:  n.Image().FeatureLevel(feature.TransactionVersion),
