@@ -331,6 +331,22 @@ func TestRuntime_Timers(t *testing.T) {
 	})
 }
 
+// A request sees the effect of a timer that is slightly late. After a stall, requests go first.
+func TestRuntime_LateTimers(t *testing.T) {
+	for lateMs, want := range map[int64][]string{3: {"timer", "request"}, 80: {"request", "timer"}} {
+		inBubble(t, func(t *testing.T, f *fixture) {
+			f.Load(0, 1, f.log)
+			f.want(f.submit(func(m *list, nowMs int64) (machine.Effects, error) {
+				m.wakeMs = nowMs + 10
+				return machine.Effects{}, nil
+			}), nil)
+			f.clockSet.Store(10 + lateMs)
+			f.want(f.add("request"), nil)
+			f.wantValues(want...)
+		})
+	}
+}
+
 // A clock that is set, or a computer that slept, neither runs timers early nor late.
 func TestRuntime_ClockIsSet(t *testing.T) {
 	for _, by := range []time.Duration{10 * time.Hour, -10 * time.Hour} {

@@ -196,6 +196,11 @@ const (
 	inlineTurns = 4 // enough for EndTxn: prepare, markers, complete, and a final empty check
 )
 
+// maxTimerLagMs is how late an ordinary timer can be. Within it, due timers run before requests, so a
+// client that has waited for a timeout sees its effect. Beyond it the shard has stalled, and the
+// queued heartbeats go first to save their sessions.
+const maxTimerLagMs = 50
+
 // run drains the queue until it is empty, or hands over to a new goroutine after turns rounds.
 func (s *shard[M]) run(turns int) {
 	box := &s.mailbox
@@ -216,6 +221,9 @@ func (s *shard[M]) run(turns int) {
 		box.Unlock()
 
 		nowMs := s.clock()
+		if lateMs := nowMs - s.armedMs; s.armedMs != 0 && 0 <= lateMs && lateMs <= maxTimerLagMs {
+			s.expire(nowMs)
+		}
 		for i := range events {
 			s.handle(&events[i], nowMs)
 		}
@@ -285,9 +293,8 @@ func (s *shard[M]) answer(t machine.Token, response any, err error) {
 	}
 }
 
-// advance runs due timers, appends the batch and completes committed operations, until none is
-// left.
-func (s *shard[M]) advance(nowMs int64) {
+// expire runs the machine's due timers.
+func (s *shard[M]) expire(nowMs int64) {
 	for s.state == stateActive {
 		effects, due := s.machine.Expire(nowMs)
 		if !due {
@@ -295,6 +302,12 @@ func (s *shard[M]) advance(nowMs int64) {
 		}
 		s.stageOwn(effects, nowMs)
 	}
+}
+
+// advance runs due timers, appends the batch and completes committed operations, until none is
+// left.
+func (s *shard[M]) advance(nowMs int64) {
+	s.expire(nowMs)
 	for {
 		s.flush(nowMs)
 		if !s.settle(nowMs) {
