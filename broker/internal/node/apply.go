@@ -78,6 +78,23 @@ func (n *Node) AwaitMetadata(ctx context.Context, offset int64) error {
 	return nil
 }
 
+// awaitPublished returns when a starting broker has applied the metadata that it has. Unfencing makes
+// it a leader, but the heartbeat's response does not wait for the replicas to learn that.
+func (n *Node) awaitPublished(ctx context.Context) error {
+	published := n.controller.Image().Offset()
+	for n.controller.AppliedOffset() < published {
+		if err := n.options.Failure.Err(); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Millisecond):
+		}
+	}
+	return nil
+}
+
 // ForgetDeletedTopics lets clients recreate the recently deleted topics by using them.
 func (n *Node) ForgetDeletedTopics() {
 	if n.role != nil {

@@ -103,7 +103,8 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	if n.restore != nil {
 		n.running.Go(func() { n.restore.Run(background) })
 	}
-	return nil
+	// Last, because the controller fences a broker that refuses connections.
+	return n.awaitPublished(ctx)
 }
 
 // openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
