@@ -25,6 +25,10 @@ type Gap struct {
 // lag behind retention. Call it before Open, which removes the traces of retention. Segments
 // that a tiered log has recorded as offloaded are not missing.
 func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
+	// A log usually starts with a segment, which is cheaper to look up than to list.
+	if _, err := fsys.Stat(path.Join(dir, segment.FileName(max(logStartOffset, 0), segment.LogSuffix))); err == nil {
+		return nil
+	}
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil // Open reports it
