@@ -669,7 +669,7 @@ var modules = map[string][]string{
 
 	// Replication
 	"replication/controller":       {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
-	"replication/fetcher":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
+	"replication/fetcher":          {"github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap", "golang.org/x/sync/errgroup"},
 	"replication/internal/cleaner": {"go.uber.org/zap"},
 	"replication/internal/scrub":   {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg", "go.uber.org/zap"},
 	"replication/metadata":         {"github.com/twmb/franz-go/pkg/kerr", "github.com/twmb/franz-go/pkg/kmsg"},
