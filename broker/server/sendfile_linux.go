@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"io"
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -10,6 +11,9 @@ import (
 
 // sendfileStep bounds one sendfile call, which blocks its thread on disk reads.
 const sendfileStep = 4 << 20
+
+// backlogBytes is the size from which a range is worth a system call to see whether it is in the page cache.
+const backlogBytes = 256 << 10
 
 // sendfile flushes the buffered output, then sends a file range without copying. The offset is
 // explicit because connections share the descriptor. handled is false unless the source is a file
@@ -89,7 +93,13 @@ func (w *writer) consume(n int) {
 
 // sendRange sends a file range and returns the unsent remainder.
 func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (int64, int64, error) {
+	cold := length >= backlogBytes && needsDisk(file, offset+length-1)
 	err := c.whileProgress(to, func(fd int) (int64, bool, error) {
+		if cold {
+			// This thread has usually just polled the network, and the Go runtime lets it block for 10 ms
+			// before another one polls. Yielding starts that thread, so other clients do not wait for the disk.
+			runtime.Gosched()
+		}
 		n, err := unix.Sendfile(fd, file, &offset, int(min(length, sendfileStep)))
 		switch {
 		case errors.Is(err, unix.EIO):
@@ -103,6 +113,13 @@ func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (in
 		return int64(n), length == 0, nil
 	})
 	return offset, length, err
+}
+
+// needsDisk reports whether a file's byte is known not to be in the page cache.
+func needsDisk(file int, offset int64) bool {
+	var probe [1]byte
+	_, err := unix.Preadv2(file, [][]byte{probe[:]}, offset, unix.RWF_NOWAIT)
+	return errors.Is(err, unix.EAGAIN)
 }
 
 // whileProgress calls step until it is done, blocking while the socket is full. It fails after a

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,9 +16,9 @@ import (
 // another topic that is not in the page cache.
 func runBacklog(ctx context.Context, args []string) error {
 	var c common
-	var p produceFlags
+	var backlog produceFlags
 	fs := newFlags("backlog", &c)
-	p.register(fs, 6, 1024, 0)
+	backlog.register(fs, 6, 1024, 0)
 	records := fs.Int64("records", 1_000_000, "records in the backlog; each partition must fit one segment")
 	rate := fs.Float64("rate", 1000, "the producer's records per second")
 	seconds := fs.Float64("seconds", 3, "length of each phase")
@@ -28,19 +29,15 @@ func runBacklog(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	vals, err := values(p.payload, p.size, 1000)
+	vals, err := values(backlog.payload, backlog.size, 1000)
 	if err != nil {
 		return err
 	}
-	backlog := p
-	backlog.name = ""
-	for _, topic := range []*produceFlags{&p, &backlog} {
-		remove, err := topic.create(ctx, &c)
-		if err != nil {
-			return err
-		}
-		defer remove()
+	remove, err := backlog.create(ctx, &c)
+	if err != nil {
+		return err
 	}
+	defer remove()
 	written, err := backlog.rawAll(ctx, &c, vals, *records, 1, 5, 1<<20, new(Hist))
 	if err != nil {
 		return err
@@ -49,14 +46,18 @@ func runBacklog(ctx context.Context, args []string) error {
 	if err := brokers.evict(backlog.topicFlags); err != nil {
 		return err
 	}
-	phase := func(h *Hist) error { return produceAll(ctx, &c, &p, vals, int64(*rate**seconds), 1, *rate, 1, h) }
-	var alone, beside Hist
-	if err := phase(&alone); err != nil {
+	alone, err := producerP99(ctx, &c, *rate, *seconds)
+	if err != nil {
 		return err
 	}
 
+	var beside float64
 	produced := make(chan error, 1)
-	go func() { produced <- phase(&beside) }()
+	go func() {
+		p99, err := producerP99(ctx, &c, *rate, *seconds)
+		beside = p99
+		produced <- err
+	}()
 	for err == nil && len(produced) == 0 {
 		_, _, err = rawConsume(ctx, &c, backlog.name, 4<<20, 1, written)
 		err = errors.Join(err, brokers.evict(backlog.topicFlags))
@@ -65,10 +66,27 @@ func runBacklog(ctx context.Context, args []string) error {
 		return err
 	}
 	res := newResult("backlog", &c, map[string]any{"records": *records, "rate": *rate})
-	res.lower("ack_p99_alone", ms(alone.Quantile(.99)), "ms")
-	res.lower("ack_p99_beside", ms(beside.Quantile(.99)), "ms")
-	res.lower("p99_growth", ms(beside.Quantile(.99))/ms(alone.Quantile(.99)), "times")
+	res.lower("ack_p99_alone", alone, "ms")
+	res.lower("ack_p99_beside", beside, "ms")
+	res.lower("p99_growth", beside/alone, "times")
 	return res.emit(c.json)
+}
+
+// producerP99 runs a producer at a fixed rate and returns its p99 in milliseconds. It has its own
+// process, because the consumer's long system calls would delay it in this one.
+func producerP99(ctx context.Context, c *common, rate, seconds float64) (float64, error) {
+	args := strings.Fields(fmt.Sprintf("produce -size 1024 -linger 0 -rate %g -records %.0f", rate, rate*seconds))
+	limit := time.Minute + time.Duration(seconds)*time.Second
+	result, err := runScenario(ctx, scenario{args: args}, peer{addr: c.bootstrap}, limit)
+	if err != nil {
+		return 0, err
+	}
+	for _, m := range result.Metrics {
+		if m.Name == "ack_p99" {
+			return m.Value, nil
+		}
+	}
+	return 0, errors.New("the producer reported no latency")
 }
 
 // evict removes a topic's segments from the page cache. It finds them among the brokers' open files.
