@@ -34,9 +34,10 @@ import (
 //	13  topic ids instead of names
 //
 // Each batch is validated on the connection's goroutine and appended under the partition's write
-// lock. With acks=all the response waits for the high watermark, without blocking the connection's
-// next request (produce_wait.go). With acks=0 there is no response, and an error closes the
-// connection so that the client refreshes its metadata.
+// lock. Pipelined requests share their writes (produce_gather.go). With acks=all the response waits
+// for the high watermark, without blocking the connection's next request (produce_wait.go). With
+// acks=0 there is no response, and an error closes the connection so that the client refreshes its
+// metadata.
 //
 // A transaction's first batch for a partition is verified with the coordinator; see
 // produce_transactional.go.
@@ -61,8 +62,12 @@ func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
 		p.refuseAll(refused)
 		return p.reply()
 	}
+	p.decideGathering()
 	for i := range request.Topics {
 		p.topic(i)
+	}
+	if p.gathers {
+		return p.gathering().await(p)
 	}
 	p.wakeAfterBurst()
 	if len(p.held) > 0 {
@@ -81,9 +86,11 @@ type produceCall struct {
 	request  *kmsg.ProduceRequest
 	response *kmsg.ProduceResponse
 	failed   bool
+	gathers  bool           // the batches are appended when the burst ends; held and due stay empty
 	held     []produceWrite // transactional batches, appended after all others
 	due      []delayed.Key  // marked in the purgatory, and not woken yet
-	uncommitted
+	waiting  []committing   // appended, and delaying the response
+	complete func()         // called once, when all of waiting are settled
 }
 
 // produceWrite is a validated batch waiting to be appended.
@@ -280,6 +287,9 @@ func (p *produceCall) topic(i int) {
 			}
 			p.fail(a, replica, err)
 			traffic.ProduceFailed()
+		case p.gathers:
+			w.quiet = true
+			p.gathering().add(p, w)
 		default:
 			w.quiet = true
 			p.write(&w)
@@ -326,15 +336,23 @@ func (p *produceCall) validate(name string, settings *config.Topic, records []by
 
 // write appends a batch and fills in its partition's result.
 func (p *produceCall) write(w *produceWrite) {
-	count, size := int(w.batch.Count()), len(w.batch)
-	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification, Quiet: w.quiet}
-	_, query.Oversize = p.oversizeLimit(w.batch, 0)
 	appendBatch := w.replica.Append
 	flusher := p.flusher(w.replica)
 	if flusher != nil {
 		appendBatch = flusher.AppendUnflushed
 	}
-	result, err := appendBatch(w.batch, query, record.Client, p.context.NowMs)
+	result, err := appendBatch(w.batch, p.query(w), record.Client, p.context.NowMs)
+	p.written(w, flusher, result, err)
+}
+
+func (p *produceCall) query(w *produceWrite) partition.AppendQuery {
+	query := partition.AppendQuery{RequiredAcks: p.request.Acks, LeaderEpoch: record.NoLeaderEpoch, Verification: w.verification, Quiet: w.quiet}
+	_, query.Oversize = p.oversizeLimit(w.batch, 0)
+	return query
+}
+
+// written records the outcome of an append. flusher is nil unless the batch still needs its flush.
+func (p *produceCall) written(w *produceWrite, flusher backend.Flusher, result partition.AppendResult, err error) {
 	if err != nil {
 		p.fail(w.answer, w.replica, err)
 		w.traffic.ProduceFailed()
@@ -344,7 +362,7 @@ func (p *produceCall) write(w *produceWrite) {
 	if flusher != nil || p.request.Acks == partition.AcksAll && result.HighWatermark <= result.LastOffset {
 		p.waiting = append(p.waiting, committing{replica: w.replica, flusher: flusher, appended: result, answer: w.answer, traffic: w.traffic})
 	}
-	w.traffic.Produced(count, size)
+	w.traffic.Produced(int(w.batch.Count()), len(w.batch))
 }
 
 // wakeAfterBurst wakes the parked fetches once the pipelined requests are appended too. Waking them

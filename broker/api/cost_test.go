@@ -50,7 +50,7 @@ func TestCost(t *testing.T) {
 			w.create("t", 20)
 			return produce(w, -1, 20, 1).exchange
 		}},
-		{"5 pipelined Produces", cost{45, 2, 5, 0}, func(w *partitionsWorld) func() {
+		{"5 pipelined Produces", cost{45, 2, 1, 0}, func(w *partitionsWorld) func() {
 			w.create("t", 1)
 			return produce(w, -1, 1, 5).exchange
 		}},
@@ -59,7 +59,7 @@ func TestCost(t *testing.T) {
 			produce(w, 1, 1, 1).exchange()
 			return w.dial().script(1, func(int) kmsg.Request { return fetchRequest(12, "t", uuid.UUID{}, 0) }).exchange
 		}},
-		{"replication of 3 pipelined Produces to 2 partitions", cost{114, 4, 8, 2}, func(w *partitionsWorld) func() {
+		{"replication of 3 pipelined Produces to 2 partitions", cost{102, 4, 4, 2}, func(w *partitionsWorld) func() {
 			w.createFollowed(2)
 			producer, session := produce(w, -1, 2, 3), w.openSession(2, 2)
 			follower := session.script(1, func(round int) kmsg.Request {

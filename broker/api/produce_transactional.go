@@ -73,18 +73,12 @@ func (p *produceCall) transactional() Reply {
 		}
 		return p.reply()
 	}
-	reply, complete := p.context.PendingReply()
 	slot := h.queues.Reserve(producer.ID, blocks)
 	joined := func(err error) {
 		h.queues.Run(slot, func() {
 			p.applyVerification(err)
 			p.writeHeld()
-			if p.waits() {
-				p.complete = func() { complete(Respond(p.response)) }
-				p.wait()
-				return
-			}
-			complete(p.reply())
+			p.completeOrWait()
 		})
 	}
 	if len(joining) == 0 {
@@ -92,7 +86,7 @@ func (p *produceCall) transactional() Reply {
 	} else {
 		h.txns.JoinWithRetry(*p.request.TransactionID, producer, joining, version, joined)
 	}
-	return reply
+	return pendingReply
 }
 
 // applyVerification applies the coordinator's results to the held batches. err applies to all that

@@ -14,13 +14,7 @@ import (
 	"sluice/replication/partition"
 )
 
-// uncommitted tracks the partitions that are appended, but not yet flushed (flush.messages=1) or
-// committed (acks=all).
-type uncommitted struct {
-	waiting  []committing
-	complete func()
-}
-
+// committing is a batch that is appended, but not yet flushed (flush.messages=1) or committed (acks=all).
 type committing struct {
 	replica  backend.Replica
 	flusher  backend.Flusher // nil if the batch needs no flush
@@ -44,16 +38,24 @@ func (p *produceCall) waits() bool { return len(p.waiting) > 0 }
 
 func (p *produceCall) park() Reply {
 	p.context.release() // the records are in the log
-	reply, complete := p.context.Pending()
-	p.complete = func() { complete(p.response) }
 	p.wait()
-	return reply
+	return pendingReply
+}
+
+// completeOrWait continues a pending request whose batches have been appended.
+func (p *produceCall) completeOrWait() {
+	if p.waits() {
+		p.wait()
+		return
+	}
+	p.context.complete(p.reply())
 }
 
 // wait completes the request once its records are flushed and committed. It drops the request's
 // batches, which no longer count against the memory budget.
 func (p *produceCall) wait() {
 	p.request.Topics, p.held = nil, nil
+	p.complete = func() { p.context.complete(p.reply()) }
 	if !slices.ContainsFunc(p.waiting, func(w committing) bool { return w.flusher != nil }) {
 		p.awaitCommit()
 		return

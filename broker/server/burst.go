@@ -16,6 +16,11 @@ const (
 	timeSlice = 500 * time.Microsecond
 	// maxBurstFrame is the largest frame that continues a burst. A larger one outlasts the time slice.
 	maxBurstFrame = 256 << 10
+
+	// A burst with joint work saves more, so it lasts for several time slices, and includes frames up to
+	// twice the clients' default max.request.size.
+	maxJointTime  = 4 * time.Millisecond
+	maxJointFrame = 2 << 20
 )
 
 // A burst is a run of pipelined requests that the reader serves without waiting for the client. They
@@ -28,6 +33,8 @@ type burst struct {
 	open       bool      // a request was dispatched since the last end
 	key        int16     // the API of the last request
 	deferred   []func()  // from requests of that API; empty unless open
+	joint      JointWork // of requests of that API; nil unless open
+	jointStart time.Time // when the first request of joint was received
 	sliceStart time.Time // zero after the reader has yielded or run out of requests
 }
 
@@ -36,6 +43,26 @@ type burst struct {
 func (r *Request) Defer(f func()) {
 	b := &r.Conn.burst
 	b.deferred = append(b.deferred, f)
+}
+
+// JointWork is work that the pending requests of a burst leave for its end, to do it once for all.
+type JointWork interface {
+	// Finish runs on the connection's goroutine, also if the connection has closed. The responses that
+	// it completes share a write.
+	Finish()
+}
+
+// Followed reports whether another request has probably arrived. Call it only from Dispatch.
+func (r *Request) Followed() bool { return r.Conn.reader.frameFollows(maxJointFrame) }
+
+// Joint returns the burst's joint work, or nil. Call it only from Dispatch.
+func (r *Request) Joint() JointWork { return r.Conn.burst.joint }
+
+// SetJoint gives the burst its joint work. Call it only from Dispatch, and only if Joint is nil.
+func (r *Request) SetJoint(work JointWork) {
+	b := &r.Conn.burst
+	b.joint = work
+	b.jointStart = r.ReceivedAt
 }
 
 // EndBurst runs the deferred work and writes the responses of the requests before r, which begins a
@@ -58,9 +85,15 @@ func (c *Conn) addToBurst(r *Request) {
 	}
 }
 
-// endBurst runs the deferred work.
+// endBurst runs the joint work, and then the deferred work, which may announce its results.
 func (c *Conn) endBurst() {
 	b := &c.burst
+	if b.joint != nil {
+		c.queue.hold(true)
+		c.runDeferred(b.joint.Finish)
+		c.queue.hold(false)
+		b.joint = nil
+	}
 	for _, f := range b.deferred {
 		c.runDeferred(f)
 	}
@@ -82,23 +115,31 @@ func (c *Conn) runDeferred(f func()) {
 
 // continueOrEndBurst is called after each request.
 func (c *Conn) continueOrEndBurst() {
-	switch {
-	case !c.reader.frameFollows():
+	b := &c.burst
+	maxFrame := uint32(maxBurstFrame)
+	if b.joint != nil {
+		maxFrame = maxJointFrame
+	}
+	if !c.reader.frameFollows(maxFrame) {
 		c.flush()
-		c.burst.sliceStart = time.Time{}
-	case time.Since(c.burst.sliceStart) > timeSlice:
+		b.sliceStart = time.Time{}
+		return
+	}
+	sliceOver := time.Since(b.sliceStart) > timeSlice
+	burstOver := sliceOver && (b.joint == nil || time.Since(b.jointStart) > maxJointTime)
+	if burstOver || c.flushDue() {
 		c.flush()
+	}
+	if sliceOver {
 		runtime.Gosched()
-		c.burst.sliceStart = time.Time{}
-	case c.flushDue():
-		c.flush()
+		b.sliceStart = time.Time{}
 	}
 }
 
 // frameFollows reports whether another request can probably be read at once. A part of a frame counts
-// only on a socket that reports when the rest would block.
-func (r *reader) frameFollows() bool {
+// only up to maxFrame bytes, and on a socket that reports when the rest would block.
+func (r *reader) frameFollows(maxFrame uint32) bool {
 	next := r.unread()
 	return frame.Complete(next) ||
-		r.socket.direct() && r.more && len(next) >= frame.LengthBytes && binary.BigEndian.Uint32(next) <= maxBurstFrame
+		r.socket.direct() && r.more && len(next) >= frame.LengthBytes && binary.BigEndian.Uint32(next) <= maxFrame
 }

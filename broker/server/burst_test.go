@@ -10,13 +10,33 @@ import (
 	"testing/synctest"
 )
 
+// steps is joint work that calls each of its functions.
+type steps []func()
+
+func (s *steps) Finish() {
+	for _, f := range *s {
+		f()
+	}
+}
+
 // However the stream is cut, every complete request is served without the bytes after it. Each
-// response here waits for the request's deferred work.
+// response here waits for the request's deferred or joint work.
 func TestBurst_NeverWaitsForTheClient(t *testing.T) {
 	sum := func(body []byte) string { return fmt.Sprint(crc32.ChecksumIEEE(body)) }
 	deferring := dispatcherFunc(func(r *Request) Reply {
-		response := answer(r, sum(r.Body))
-		r.Defer(func() { r.Pending().Complete(response) })
+		respond := func() {
+			response := answer(r, sum(r.Body))
+			r.Pending().Release()
+			r.Pending().Complete(response)
+		}
+		switch joint, begun := r.Joint().(*steps); {
+		case len(r.Body)%2 == 0:
+			r.Defer(respond)
+		case begun:
+			*joint = append(*joint, respond)
+		default:
+			r.SetJoint(&steps{respond})
+		}
 		return Later(r.Pending())
 	})
 	for seed := range uint64(12) {

@@ -61,6 +61,7 @@ type queue struct {
 	count       int       // requests in the list or being written
 	unsentBytes int       // bytes of responses in memory
 	writing     bool      // a writer is active; it alone dequeues, and rechecks before it exits
+	held        bool      // no writer starts; the reader is completing responses, and flushes afterwards
 	closed      bool      // no further request is queued
 	sentAt      time.Time // of the last write, or of the accept
 
@@ -326,7 +327,13 @@ func (r *Request) complete(kind replyKind, response Response, reason error) {
 
 // writableLocked reports whether the next response is ready and no writer is active.
 func (q *queue) writableLocked() bool {
-	return !q.writing && !q.closed && q.first != nil && q.first.state == stateReady
+	return !q.writing && !q.held && !q.closed && q.first != nil && q.first.state == stateReady
+}
+
+func (q *queue) hold(held bool) {
+	q.Lock()
+	defer q.Unlock()
+	q.held = held
 }
 
 func (q *queue) pushLocked(r *Request) {

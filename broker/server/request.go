@@ -104,6 +104,17 @@ func (p *Pending) Complete(response Response) {
 	(*Request)(p).complete(replyNow, response, nil)
 }
 
+// Release is Request.Release for work that went on after Dispatch. The time until now counts as local.
+func (p *Pending) Release() {
+	r := (*Request)(p)
+	r.Conn.queue.Lock()
+	defer r.Conn.queue.Unlock()
+	if r.state == stateWaiting {
+		r.recycle()
+		r.dispatched = time.Now()
+	}
+}
+
 // Omit ends the request without a response.
 func (p *Pending) Omit() { (*Request)(p).complete(replyNone, Response{}, nil) }
 

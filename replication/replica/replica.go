@@ -117,6 +117,15 @@ func (r *Replica) Append(b record.Batch, q partition.AppendQuery, origin partlog
 	return r.write(q, appendBatch(b, q, origin, nowMs), nowMs)
 }
 
+// AppendTogether is Append for a client's batches, in one write; see partlog.Log.AppendTogether. The
+// result spans them all.
+func (r *Replica) AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error) {
+	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
+		return l.AppendTogether(batches, epoch, nowMs)
+	}
+	return r.write(q, appendTo, nowMs)
+}
+
 // AppendUnflushed is Append without the flush. The caller must pass a successful result to
 // FlushAppended: until then the batch is neither durable nor committed, but followers can fetch it.
 func (r *Replica) AppendUnflushed(b record.Batch, q partition.AppendQuery, origin partlog.Origin, nowMs int64) (partition.AppendResult, error) {
@@ -233,9 +242,10 @@ func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *T
 	epoch, end := state.Registration().LeaderEpoch, r.log().LogEndOffset()
 	info, err := appendTo(r.log(), epoch)
 	if err != nil && r.reopenedLocked(err, nowMs) {
-		if r.log().LogEndOffset() == end {
+		switch r.log().LogEndOffset() { // if the log kept only some of the batches, the error stands
+		case end:
 			info, err = appendTo(r.log(), epoch)
-		} else { // the batch was written before the failure; a retry would duplicate it
+		case info.LastOffset + 1: // written before the failure; a retry would duplicate the records
 			err = r.log().Flush()
 		}
 	}

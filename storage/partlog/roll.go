@@ -10,10 +10,7 @@ import (
 // maybeRollLocked rolls the active segment if it cannot take r.
 func (l *Log) maybeRollLocked(c *Config, r run) (rolled bool, err error) {
 	active := l.last()
-	should, err := active.ShouldRoll(segment.RollQuery{
-		SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, IndexBytes: c.SegmentIndexBytes,
-		BatchBytes: r.bytes, MaxTimestampMs: r.maxTimestampMs, LastOffset: r.last, NowMs: l.nowMs,
-	})
+	should, err := active.ShouldRoll(l.rollQueryLocked(c, r))
 	if !should || err != nil {
 		return false, err
 	}
@@ -24,6 +21,13 @@ func (l *Log) maybeRollLocked(c *Config, r run) (rolled bool, err error) {
 		base = r.first
 	}
 	return l.rollLocked(base)
+}
+
+func (l *Log) rollQueryLocked(c *Config, r run) segment.RollQuery {
+	return segment.RollQuery{
+		SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, IndexBytes: c.SegmentIndexBytes,
+		BatchBytes: r.bytes, MaxTimestampMs: r.maxTimestampMs, LastOffset: r.last, NowMs: l.nowMs,
+	}
 }
 
 // rollLocked closes the active segment and starts one at base. An empty active segment is replaced.

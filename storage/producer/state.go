@@ -152,6 +152,16 @@ func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion
 	return u, Duplicate{}, false, checkBatch(e, u, b.BaseSequence(), origin)
 }
 
+// Continues reports whether next has the producer, the epoch and the sequence that follow previous,
+// or neither has a producer.
+func Continues(previous, next record.Batch) bool {
+	if !previous.HasProducerID() {
+		return !next.HasProducerID()
+	}
+	return next.ProducerID() == previous.ProducerID() && next.ProducerEpoch() == previous.ProducerEpoch() &&
+		follows(previous.LastSequence(), next.BaseSequence())
+}
+
 // checkBatch validates a data batch against its producer's state.
 func checkBatch(e *entry, u Update, baseSequence int32, origin record.Origin) error {
 	offset := u.batch.firstOffset()

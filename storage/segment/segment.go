@@ -194,6 +194,14 @@ func (s *Segment) ShouldRoll(q RollQuery) (bool, error) {
 	return waited > q.SegmentMs-s.jitterMs, nil
 }
 
+// Takes reports whether the given number of batches, which q describes as a whole, could certainly be
+// appended one by one without a roll. An empty segment cannot tell, since its first batch sets its age.
+func (s *Segment) Takes(q RollQuery, batches int) bool {
+	q.IndexBytes -= (batches - 1) * max(offsetEntryBytes, timeEntryBytes)
+	roll, err := s.ShouldRoll(q)
+	return err == nil && !roll && s.Size() > 0
+}
+
 // Begun returns a nonempty segment's first batch timestamp or, without one, its creation time, in
 // Unix milliseconds.
 func (s *Segment) Begun() (int64, error) {
@@ -270,6 +278,16 @@ func (s *Segment) Append(batches []byte, indexIntervalBytes int) error {
 	}
 	s.nextOffset.Store(next)
 	return nil
+}
+
+// DropFailedWrite truncates what a failed Append has left beyond the segment's size.
+func (s *Segment) DropFailedWrite() error {
+	f, err := s.log.acquire()
+	if err != nil {
+		return err
+	}
+	defer s.log.release()
+	return f.Truncate(s.size.Load())
 }
 
 func (s *Segment) openForAppend() (vfs.File, error) {

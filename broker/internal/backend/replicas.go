@@ -58,6 +58,12 @@ type Flusher interface {
 	FlushAppended(appended partition.AppendResult, nowMs int64) error
 }
 
+// A JointAppender is a Replica that can append several batches in one write, or returns
+// partlog.ErrNotTogether.
+type JointAppender interface {
+	AppendTogether(batches []record.Batch, q partition.AppendQuery, nowMs int64) (partition.AppendResult, error)
+}
+
 // MarkerAppender serves WriteTxnMarkers.
 type MarkerAppender interface {
 	// AppendMarker appends a commit or abort marker.

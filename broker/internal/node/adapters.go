@@ -172,7 +172,10 @@ type replicaTable struct{ *replica.Set }
 
 var _ backend.Replicas = replicaTable{}
 
-var _ backend.Flusher = (*replica.Replica)(nil)
+var (
+	_ backend.Flusher       = (*replica.Replica)(nil)
+	_ backend.JointAppender = (*replica.Replica)(nil)
+)
 
 // Get returns the replica of a partition.
 func (t replicaTable) Get(topic string, index int32) (backend.Replica, error) {

@@ -1,0 +1,168 @@
+package api
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"sluice/broker/delayed"
+	"sluice/broker/internal/backend"
+	"sluice/protocol/record"
+	"sluice/replication/partition"
+	"sluice/storage/partlog"
+)
+
+const (
+	// maxGatheredBatch is the mean batch size above which copying a request's batches costs as much
+	// as the writes that it saves.
+	maxGatheredBatch = 48 << 10
+	// maxSharedWrite limits the bytes that are joined for one write.
+	maxSharedWrite = 256 << 10
+)
+
+// A gathering holds the validated batches of the Produce requests in a burst, so that those of one
+// partition share a write. The responses and the logs are the same as if the requests had been served
+// one by one. The connection's goroutine owns it.
+type gathering struct {
+	handlers *Handlers
+	calls    []*produceCall // pending, in request order; a request that is being dispatched is not here yet
+	// partitions has each replica's batches in request order. The lists beyond its length are empty,
+	// and kept for reuse.
+	partitions [][]gatheredWrite
+	index      map[uint64]int // into partitions, by the replica's serial
+
+	batches []record.Batch // scratch space
+	due     []delayed.Key  // scratch space
+}
+
+type gatheredWrite struct {
+	call *produceCall
+	produceWrite
+}
+
+var gatherings = sync.Pool{New: func() any { return &gathering{index: map[uint64]int{}} }}
+
+// decideGathering sets p.gathers. A request that does not join the burst's gathering ends the burst,
+// so that it cannot overtake the gathered batches.
+func (p *produceCall) decideGathering() {
+	if !p.context.inBurst() {
+		return
+	}
+	begun := p.context.Request.Joint() != nil
+	p.gathers = (begun || p.context.Request.Followed()) && p.suitsGathering()
+	if begun && !p.gathers {
+		p.context.endBurst()
+	}
+}
+
+// suitsGathering excludes transactions, which have their own order, and clients with a request
+// quota, who are charged for the time of their dispatch.
+func (p *produceCall) suitsGathering() bool {
+	batches := 0
+	for i := range p.request.Topics {
+		batches += len(p.request.Topics[i].Partitions)
+	}
+	return p.request.TransactionID == nil && !p.context.usage.timed && p.context.Request.Size() <= batches*maxGatheredBatch
+}
+
+// gathering returns the burst's gathering, and begins one if needed. The caller must not keep it,
+// because a burst can end in the middle of a request; see beforeBlocking.
+func (p *produceCall) gathering() *gathering {
+	g, begun := p.context.Request.Joint().(*gathering)
+	if !begun {
+		g = gatherings.Get().(*gathering)
+		g.handlers = p.handlers
+		p.context.Request.SetJoint(g)
+	}
+	return g
+}
+
+// add queues a batch of p.
+func (g *gathering) add(p *produceCall, w produceWrite) {
+	serial := w.replica.Serial()
+	i, known := g.index[serial]
+	if !known {
+		i = len(g.partitions)
+		g.index[serial] = i
+		g.partitions = slices.Grow(g.partitions, 1)[:i+1]
+	}
+	g.partitions[i] = append(g.partitions[i], gatheredWrite{p, w})
+}
+
+// await leaves the reply to p, whose batches are all added, to Finish.
+func (g *gathering) await(p *produceCall) Reply {
+	g.calls = append(g.calls, p)
+	return pendingReply
+}
+
+// Finish implements server.JointWork. It wakes the fetches only after the last append, so that one
+// response carries all the batches.
+func (g *gathering) Finish() {
+	for _, writes := range g.partitions {
+		for rest := writes; len(rest) > 0; {
+			n := sharing(rest)
+			g.write(rest[:n])
+			rest = rest[n:]
+		}
+		g.due = g.handlers.Waiting.Mark(delayed.Key(writes[0].replica.Serial()), g.due)
+	}
+	g.handlers.Waiting.Wake(g.due)
+	for _, p := range g.calls {
+		p.context.Request.Pending().Release()
+		p.completeOrWait()
+	}
+	g.recycle()
+}
+
+// sharing returns how many of a partition's batches, at least one, may share the next write.
+func sharing(writes []gatheredWrite) int {
+	size := 0
+	for i := range writes {
+		size += len(writes[i].batch)
+		if size > maxSharedWrite || writes[i].call.request.Acks != writes[0].call.request.Acks {
+			return max(i, 1)
+		}
+	}
+	return len(writes)
+}
+
+// write appends batches of one partition, together if the replica can do so.
+func (g *gathering) write(writes []gatheredWrite) {
+	result, err := g.appendTogether(writes)
+	for i := range writes {
+		p, w := writes[i].call, &writes[i].produceWrite
+		if errors.Is(err, partlog.ErrNotTogether) {
+			p.write(w)
+			continue
+		}
+		result.BaseOffset, result.LastOffset = w.batch.BaseOffset(), w.batch.LastOffset()
+		p.written(w, nil, result, err)
+	}
+}
+
+// appendTogether declines a replica that flushes first, because that flush would block the connection.
+func (g *gathering) appendTogether(writes []gatheredWrite) (partition.AppendResult, error) {
+	last := &writes[len(writes)-1]
+	replica, able := last.replica.(backend.JointAppender)
+	if !able || len(writes) == 1 || last.replica.FlushesFirst() {
+		return partition.AppendResult{}, partlog.ErrNotTogether
+	}
+	g.batches = g.batches[:0]
+	for i := range writes {
+		g.batches = append(g.batches, writes[i].batch)
+	}
+	defer clear(g.batches)
+	return replica.AppendTogether(g.batches, last.call.query(&last.produceWrite), last.call.context.NowMs)
+}
+
+// recycle drops all references to the requests, and pools g.
+func (g *gathering) recycle() {
+	for i, writes := range g.partitions {
+		delete(g.index, writes[0].replica.Serial()) // clear would cost as much as the largest burst ever
+		clear(writes)
+		g.partitions[i] = writes[:0]
+	}
+	clear(g.calls)
+	*g = gathering{calls: g.calls[:0], partitions: g.partitions[:0], index: g.index, batches: g.batches, due: g.due[:0]}
+	gatherings.Put(g)
+}
