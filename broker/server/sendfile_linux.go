@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"io"
-	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -11,9 +10,6 @@ import (
 
 // sendfileStep bounds one sendfile call, which blocks its thread on disk reads.
 const sendfileStep = 4 << 20
-
-// backlogBytes is the size from which a range is worth a system call to see whether it is in the page cache.
-const backlogBytes = 256 << 10
 
 // sendfile flushes the buffered output, then sends a file range without copying. The offset is
 // explicit because connections share the descriptor. handled is false unless the source is a file
@@ -23,13 +19,9 @@ func (c *Conn) sendfile(source io.ReaderAt, offset, length int64) (handled bool,
 	if to == nil {
 		return false, nil
 	}
-	file, ok := source.(syscall.Conn)
-	if !ok {
+	from := rawFile(source)
+	if from == nil {
 		return false, nil
-	}
-	from, err := file.SyscallConn()
-	if err != nil {
-		return false, nil //nolint:nilerr // a file without a descriptor is read and written instead
 	}
 	c.writer.corked = c.writer.corked || c.cork(true) == nil // best effort
 	if err := c.sendVectors(to); err != nil {
@@ -93,13 +85,8 @@ func (w *writer) consume(n int) {
 
 // sendRange sends a file range and returns the unsent remainder.
 func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (int64, int64, error) {
-	cold := length >= backlogBytes && needsDisk(file, offset+length-1)
 	err := c.whileProgress(to, func(fd int) (int64, bool, error) {
-		if cold {
-			// This thread has usually just polled the network, and the Go runtime lets it block for 10 ms
-			// before another one polls. Yielding starts that thread, so other clients do not wait for the disk.
-			runtime.Gosched()
-		}
+		c.writer.beforeFileRead()
 		n, err := unix.Sendfile(fd, file, &offset, int(min(length, sendfileStep)))
 		switch {
 		case errors.Is(err, unix.EIO):
@@ -115,11 +102,31 @@ func (c *Conn) sendRange(to syscall.RawConn, file int, offset, length int64) (in
 	return offset, length, err
 }
 
-// needsDisk reports whether a file's byte is known not to be in the page cache.
-func needsDisk(file int, offset int64) bool {
-	var probe [1]byte
-	_, err := unix.Preadv2(file, [][]byte{probe[:]}, offset, unix.RWF_NOWAIT)
-	return errors.Is(err, unix.EAGAIN)
+// needsDisk reports whether a byte of source is known not to be in the page cache.
+func needsDisk(source io.ReaderAt, offset int64) bool {
+	file := rawFile(source)
+	if file == nil {
+		return false
+	}
+	var readErr error
+	_ = file.Control(func(fd uintptr) { // the read of the range reports a closed file
+		var probe [1]byte
+		_, readErr = unix.Preadv2(int(fd), [][]byte{probe[:]}, offset, unix.RWF_NOWAIT)
+	})
+	return errors.Is(readErr, unix.EAGAIN)
+}
+
+// rawFile gives access to the descriptor of source; nil if it has none.
+func rawFile(source io.ReaderAt) syscall.RawConn {
+	file, ok := source.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := file.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	return raw
 }
 
 // whileProgress calls step until it is done, blocking while the socket is full. It fails after a

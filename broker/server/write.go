@@ -20,8 +20,6 @@ const (
 	batchBytes    = 256 << 10 // in-memory bytes that end a batch
 	outBytes      = 16 << 10  // buffer that coalesces small segments
 	copyBytes     = 2 << 10   // larger segments go to writev uncopied
-	sendfileBytes = 16 << 10  // smaller file ranges are cheaper to copy
-	preadBytes    = 64 << 10  // read size when sendfile is unavailable
 	stepBytes     = shedBytes // write size, so that shed sees progress
 )
 
@@ -33,6 +31,7 @@ type writer struct {
 	array   [6][]byte   // backs vectors in the common case
 	armedAt time.Time   // when the deadline was last set
 	corked  bool        // TCP_CORK is set
+	cold    bool        // the file range that is being sent is not in the page cache
 }
 
 // flushDue reports whether to write the queued responses now instead of batching more.
@@ -325,65 +324,4 @@ func (c *Conn) progressed(n int64, err error) bool {
 	}
 	c.writer.armedAt = time.Time{}
 	return true
-}
-
-// putFile adds a range of a file.
-func (c *Conn) putFile(source io.ReaderAt, offset, length int64) error {
-	if length <= 0 {
-		return nil
-	}
-	w := &c.writer
-	if length < sendfileBytes {
-		if err := c.ensureSpace(int(length)); err != nil {
-			return err
-		}
-		start := len(w.out.B)
-		w.out.B = w.out.B[:start+int(length)]
-		return readRange(source, w.out.B[start:], offset)
-	}
-	if handled, err := c.sendfile(source, offset, length); handled || err != nil {
-		return err
-	}
-	return c.copyFile(source, offset, length)
-}
-
-// copyFile sends a range of a file through a buffer.
-func (c *Conn) copyFile(source io.ReaderAt, offset, length int64) error {
-	if err := c.flushVectors(); err != nil {
-		return err
-	}
-	buffer := NewBuffer(preadBytes)
-	defer buffer.Free()
-	for length > 0 {
-		chunk := buffer.B[:min(length, int64(cap(buffer.B)))]
-		if err := readRange(source, chunk, offset); err != nil {
-			return err
-		}
-		if err := c.write(chunk); err != nil {
-			return err
-		}
-		offset += int64(len(chunk))
-		length -= int64(len(chunk))
-	}
-	return nil
-}
-
-// sourceError is a failed read of a response's file range. The connection must close, because the
-// response's length may already be sent.
-type sourceError struct{ err error }
-
-func (s *sourceError) Error() string { return "sending a log segment: " + s.err.Error() }
-func (s *sourceError) Unwrap() error { return s.err }
-
-var errTruncated = errors.New("truncated during the send")
-
-func readRange(source io.ReaderAt, b []byte, offset int64) error {
-	n, err := source.ReadAt(b, offset)
-	if n == len(b) {
-		return nil
-	}
-	if err == nil || errors.Is(err, io.EOF) {
-		err = errTruncated
-	}
-	return &sourceError{err}
 }
