@@ -41,6 +41,8 @@ if [ "${ONLY-all}" ]; then
     "$perf" compare -rounds "$rounds" -scenarios "$list" -json "$results" "$@" \
       -peer "kafka=127.0.0.1:$port@$kafka_pid" -peer "sluice=127.0.0.1:$((port + 1))@$sluice_pid" >&2 || say "some runs failed"
   }
+  # The JVM needs several gigabytes of traffic before its CPU per GB settles.
+  "$perf" compare -rounds 4 -warmup=false -scenarios "$list" -only raw-100B,raw-1K-acks1-p1 -peer "kafka=127.0.0.1:$port@$kafka_pid" >&2
   say "beside each other"
   if [ "${ONLY-}" ]; then
     compare -only "$ONLY"
