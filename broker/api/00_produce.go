@@ -66,8 +66,11 @@ func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
 	for i := range request.Topics {
 		p.topic(i)
 	}
+	if p.failed {
+		p.stopGathering() // with acks=0, the next request must not be served
+	}
 	if p.gathers {
-		return p.gathering().await(p)
+		return p.gathering().replyLater(p)
 	}
 	p.wakeAfterBurst()
 	if len(p.held) > 0 {
@@ -81,16 +84,17 @@ func (h *Handlers) produce(c *Context, request *kmsg.ProduceRequest) Reply {
 
 // produceCall is one Produce request being served.
 type produceCall struct {
-	handlers *Handlers
-	context  *Context
-	request  *kmsg.ProduceRequest
-	response *kmsg.ProduceResponse
-	failed   bool
-	gathers  bool           // the batches are appended when the burst ends; held and due stay empty
-	held     []produceWrite // transactional batches, appended after all others
-	due      []delayed.Key  // marked in the purgatory, and not woken yet
-	waiting  []committing   // appended, and delaying the response
-	complete func()         // called once, when all of waiting are settled
+	handlers      *Handlers
+	context       *Context
+	request       *kmsg.ProduceRequest
+	response      *kmsg.ProduceResponse
+	failed        bool
+	gathers       bool           // the batches are appended when the burst ends; held and due stay empty
+	held          []produceWrite // transactional batches, appended after all others
+	heldCopyBytes int            // the memory of the copied batches in held
+	due           []delayed.Key  // marked in the purgatory, and not woken yet
+	waiting       []committing   // appended, and delaying the response
+	complete      func()         // called once, when all of waiting are settled
 }
 
 // produceWrite is a validated batch waiting to be appended.
@@ -100,6 +104,7 @@ type produceWrite struct {
 	batch        record.Batch
 	answer       *kmsg.ProduceResponseTopicPartition
 	traffic      *metrics.Topic
+	copied       bool                 // batch is not in the frame, because it was converted or recompressed
 	quiet        bool                 // see partition.AppendQuery.Quiet
 	verification record.Verification  // this and the following fields are for transactional batches
 	joining      *txnflow.Participant // nil if no coordinator check is needed
@@ -242,7 +247,7 @@ func mayHaveDuplicates(request *kmsg.ProduceRequest) bool {
 	return false
 }
 
-// topic appends the batches of the request's topic i.
+// topic validates, and then appends, gathers or holds, the batches of the request's topic i.
 func (p *produceCall) topic(i int) {
 	asked, answered := &p.request.Topics[i], &p.response.Topics[i]
 	image, unknown := p.handlers.Controller.Image(), kerr.UnknownTopicOrPartition
@@ -273,27 +278,19 @@ func (p *produceCall) topic(i int) {
 		exists := err == nil
 		if exists {
 			w.batch, err = p.validate(name, settings, asked.Partitions[j].Records)
+			w.copied = err == nil && &w.batch[0] != &asked.Partitions[j].Records[0]
 		}
 		switch {
 		case exists && inTransaction(asked.Partitions[j].Records):
-			w.err = err
-			if err != nil {
-				w.batch = asked.Partitions[j].Records // for its header
-			}
-			p.held = append(p.held, w)
+			p.hold(w, asked.Partitions[j].Records, err)
 		case err != nil:
 			if !isOneBatch(asked.Partitions[j].Records) {
 				replica = nil // Kafka validates the request format before the partition
 			}
 			p.fail(a, replica, err)
 			traffic.ProduceFailed()
-		case p.gathers:
-			w.quiet = true
-			p.gathering().add(p, w)
 		default:
-			w.quiet = true
-			p.write(&w)
-			p.due = p.handlers.Waiting.Mark(delayed.Key(replica.Serial()), p.due)
+			p.gatherOrWrite(w)
 		}
 	}
 }
@@ -379,7 +376,7 @@ func (p *produceCall) wakeAfterBurst() {
 
 func (p *produceCall) wake() { p.handlers.Waiting.Wake(p.due) }
 
-// beforeBlocking lets the fetches have what this request and those before it have appended.
+// beforeBlocking appends the gathered batches, and lets the fetches have all that is appended so far.
 func (p *produceCall) beforeBlocking() {
 	p.wake()
 	p.due = nil

@@ -117,6 +117,7 @@ func (c *Context) session() *authn.Session {
 func (c *Context) failLogin(session *authn.Session, err error) {
 	c.Request.Conn.CloseAfterReply()
 	c.release()
+	c.endBurst()
 	session.Reject(c, err)
 }
 

@@ -22,7 +22,8 @@ const (
 
 // A gathering holds the validated batches of the Produce requests in a burst, so that those of one
 // partition share a write. The responses and the logs are the same as if the requests had been served
-// one by one. The connection's goroutine owns it.
+// one by one, except that a disk error fails all batches of a write, and that a failed append with
+// acks=0 closes the connection only after the burst. The connection's goroutine owns it.
 type gathering struct {
 	handlers *Handlers
 	calls    []*produceCall // pending, in request order; a request that is being dispatched is not here yet
@@ -42,27 +43,48 @@ type gatheredWrite struct {
 
 var gatherings = sync.Pool{New: func() any { return &gathering{index: map[uint64]int{}} }}
 
-// decideGathering sets p.gathers. A request that does not join the burst's gathering ends the burst,
-// so that it cannot overtake the gathered batches.
+// decideGathering sets p.gathers.
 func (p *produceCall) decideGathering() {
-	if !p.context.inBurst() {
-		return
-	}
-	begun := p.context.Request.Joint() != nil
-	p.gathers = (begun || p.context.Request.Followed()) && p.suitsGathering()
-	if begun && !p.gathers {
-		p.context.endBurst()
+	c := p.context
+	p.gathers = c.inBurst() && (c.Request.Joint() != nil || c.Request.Followed())
+	if p.gathers && !p.suitsGathering() {
+		p.stopGathering()
 	}
 }
 
-// suitsGathering excludes transactions, which have their own order, and clients with a request
-// quota, who are charged for the time of their dispatch.
+// suitsGathering excludes transactions, which have their own order; clients with a request quota, who
+// are charged for the time of their dispatch; and an injected fault, which may stop the next request.
 func (p *produceCall) suitsGathering() bool {
+	c := p.context
 	batches := 0
 	for i := range p.request.Topics {
 		batches += len(p.request.Topics[i].Partitions)
 	}
-	return p.request.TransactionID == nil && !p.context.usage.timed && p.context.Request.Size() <= batches*maxGatheredBatch
+	return p.request.TransactionID == nil && !c.usage.timed && c.injection == nil && c.Request.Size() <= batches*maxGatheredBatch
+}
+
+// stopGathering serves the rest of the request directly. The gathered batches are appended first, so
+// that none is overtaken.
+func (p *produceCall) stopGathering() {
+	if p.gathers && p.context.Request.Joint() != nil {
+		p.context.endBurst()
+	}
+	p.gathers = false
+}
+
+// gatherOrWrite takes a valid batch outside a transaction. It does not gather a copy, which the memory
+// budget does not cover, or a batch whose flush would block the whole burst.
+func (p *produceCall) gatherOrWrite(w produceWrite) {
+	w.quiet = true
+	if p.gathers && (w.copied || w.replica.FlushesFirst() && p.flusher(w.replica) == nil) {
+		p.stopGathering()
+	}
+	if p.gathers {
+		p.gathering().add(p, w)
+		return
+	}
+	p.write(&w)
+	p.due = p.handlers.Waiting.Mark(delayed.Key(w.replica.Serial()), p.due)
 }
 
 // gathering returns the burst's gathering, and begins one if needed. The caller must not keep it,
@@ -89,8 +111,8 @@ func (g *gathering) add(p *produceCall, w produceWrite) {
 	g.partitions[i] = append(g.partitions[i], gatheredWrite{p, w})
 }
 
-// await leaves the reply to p, whose batches are all added, to Finish.
-func (g *gathering) await(p *produceCall) Reply {
+// replyLater makes Finish complete p, which has added all its batches.
+func (g *gathering) replyLater(p *produceCall) Reply {
 	g.calls = append(g.calls, p)
 	return pendingReply
 }

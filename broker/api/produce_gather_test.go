@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/testctl/fault"
+	"sluice/protocol/compress"
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 	"sluice/storage/vfs/errorfs"
@@ -111,7 +114,7 @@ func TestGathering_EqualsServingOneByOne(t *testing.T) {
 			}
 		}
 	}
-	if shared.Load() > single.Load()*4/5 {
+	if shared.Load() > single.Load()*9/10 { // half of the configs share no write
 		t.Errorf("%d writes with pipelining, %d without", shared.Load(), single.Load())
 	}
 }
@@ -214,6 +217,72 @@ func TestGathering_OutlivesItsConnection(t *testing.T) {
 		synctest.Wait()
 		if got := w.values("t"); len(got) != 3 {
 			t.Errorf("the log has %v, want three records", got)
+		}
+	})
+}
+
+func TestGathering_ServesNothingAfterAHangup(t *testing.T) {
+	for _, cause := range []string{"fault", "acks=0"} {
+		world(t, nil, func(w *partitionsWorld) {
+			w.create("t", 1)
+			w.handlers.Faults = new(fault.Set)
+			last := produceRequest(9, 0, "t", newBatch(t, "last"), newBatch(t, "no such partition"))
+			if cause == "fault" {
+				last = produceRequest(9, 1, "t", newBatch(t, "last"))
+				if _, err := w.handlers.Faults.Add(fault.Fault{API: "Produce", Drop: "after", Count: 1}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c := w.dial()
+			c.sendAll(last, produceRequest(9, 1, "t", newBatch(t, "too late")))
+			if closed, got := c.closed(), w.values("t"); !closed || !slices.Equal(got, []string{"last"}) {
+				t.Errorf("%s: closed %v, and the log has %v", cause, closed, got)
+			}
+		})
+	}
+}
+
+func TestGathering_ABlockingFlushIsNotPostponed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newPartitionsWorld(t, onSegmentSync(func() error {
+			time.Sleep(10 * time.Millisecond) // the time is virtual
+			return nil
+		}), map[string]string{"log.flush.interval.messages": "1"})
+		defer w.stop()
+		w.createFollowed(1)
+		follower, q := w.openSession(2, 1), produceRequest(9, 0, "t", newBatch(t, "a"))
+		follower.round(follower.next(500), func() { w.dial().sendAll(q, q, q) })
+		if follower.offsets[0] != 1 {
+			t.Errorf("the follower is at %v, want the first request after its own flush", follower.offsets)
+		}
+		w.pass(time.Second)
+	})
+}
+
+// inflating returns a tiny batch for each partition, which takes nearly 1 MiB to recompress.
+func inflating(t *testing.T, o batchOptions, partitions int) [][]byte {
+	o.Codec = compress.Zstd
+	return slices.Repeat([][]byte{buildBatch(t, o, strings.Repeat("0", 1_000_000))}, partitions)
+}
+
+func TestGathering_KeepsNoRecompressedBatches(t *testing.T) {
+	const partitions = 20
+	allocated := func() int64 {
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.TotalAlloc)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		var atFirstWrite atomic.Int64
+		w := newPartitionsWorld(t, onSegmentWrite(func() error {
+			atFirstWrite.CompareAndSwap(0, allocated())
+			return nil
+		}), nil)
+		defer w.stop()
+		w.create("t", partitions, "compression.type", "lz4")
+		w.dial().pipeline(produceRequest(9, 1, "t", inflating(t, plainOptions(), partitions)...), produceRequest(9, 1, "t", newBatch(t, "a")))
+		if later := allocated() - atFirstWrite.Load(); later < (partitions-1)*1_000_000 {
+			t.Errorf("only %d bytes were allocated after the first write, so the copies existed at once", later)
 		}
 	})
 }

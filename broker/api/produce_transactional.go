@@ -37,6 +37,36 @@ func notVerified(cause *kerr.Error) error {
 	return &messageError{kerr.NotEnoughReplicas, "Unable to verify the partition has been added to the transaction. Underlying error: " + cause.Message}
 }
 
+// maxHeldCopyBytes is the memory of recompressed batches from which a request holds no further one.
+// They can be thousands of times larger than the request.
+const maxHeldCopyBytes = 32 << 20
+
+// errHoldsTooMuch is retriable, and the retry omits the batches that were appended.
+var errHoldsTooMuch = &messageError{kerr.NotEnoughReplicas, "Too many recompressed batches are waiting to be appended"}
+
+// hold keeps a transactional batch, as it was sent and with the outcome of its validation.
+func (p *produceCall) hold(w produceWrite, sent []byte, err error) {
+	if w.copied {
+		err = p.chargeCopy(w.batch)
+	}
+	w.err = err
+	if err != nil {
+		w.batch = sent // for its header
+	}
+	p.held = append(p.held, w)
+}
+
+func (p *produceCall) chargeCopy(b record.Batch) error {
+	if p.heldCopyBytes >= maxHeldCopyBytes {
+		return errHoldsTooMuch
+	}
+	p.heldCopyBytes += cap(b)
+	if fits := p.context.charge(cap(b)); !fits {
+		p.heldCopyBytes = maxHeldCopyBytes // this batch stays, so that every request makes progress
+	}
+	return nil
+}
+
 // transactional appends the request's transactional batches, first verifying partitions that have
 // no open transaction with the coordinator. That delays the producer's later writes, but not the
 // connection's other requests.

@@ -114,3 +114,29 @@ func TestProduce_PartitionUnknownToCoordinator(t *testing.T) {
 		}
 	})
 }
+
+func TestProduce_HoldsLimitedRecompressedBatches(t *testing.T) {
+	const partitions = 50
+	world(t, map[string]string{"transaction.partition.verification.enable": "false"}, func(w *partitionsWorld) {
+		w.create("t", partitions, "compression.type", "lz4")
+		options := sequenced(5, 0, 0)
+		options.Transactional = true
+		batches := inflating(t, options, partitions)
+		for _, want := range []int{34, 16} { // 32 MiB, and the rest with the retry
+			q := produceRequest(11, -1, "t", batches...)
+			q.TransactionID = new("id")
+			appended := 0
+			for _, p := range ask[*kmsg.ProduceResponse](w.dial(), q).Topics[0].Partitions {
+				if p.ErrorCode == 0 {
+					appended++
+					batches[p.Partition] = nil
+				} else if p.ErrorCode != kerr.NotEnoughReplicas.Code {
+					t.Fatalf("partition %d: error %d", p.Partition, p.ErrorCode)
+				}
+			}
+			if appended != want {
+				t.Errorf("%d batches were appended, want %d", appended, want)
+			}
+		}
+	})
+}

@@ -65,8 +65,8 @@ func (r *Request) SetJoint(work JointWork) {
 	b.jointStart = r.ReceivedAt
 }
 
-// EndBurst runs the deferred work and writes the responses of the requests before r, which begins a
-// new burst. Call it only from Dispatch.
+// EndBurst runs all joint and deferred work, and writes the responses of the requests before r, which
+// begins a new burst. Call it only from Dispatch.
 func (r *Request) EndBurst() {
 	r.Conn.flush()
 	r.Conn.addToBurst(r)

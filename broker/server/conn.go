@@ -61,7 +61,7 @@ type queue struct {
 	count       int       // requests in the list or being written
 	unsentBytes int       // bytes of responses in memory
 	writing     bool      // a writer is active; it alone dequeues, and rechecks before it exits
-	held        bool      // no writer starts; the reader is completing responses, and flushes afterwards
+	held        bool      // no writer starts; the joint work is completing responses, for the reader's next flush
 	closed      bool      // no further request is queued
 	sentAt      time.Time // of the last write, or of the accept
 

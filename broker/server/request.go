@@ -104,7 +104,7 @@ func (p *Pending) Complete(response Response) {
 	(*Request)(p).complete(replyNow, response, nil)
 }
 
-// Release is Request.Release for work that went on after Dispatch. The time until now counts as local.
+// Release is Request.Release for work that went on after Dispatch. The time until now is Timing.Local.
 func (p *Pending) Release() {
 	r := (*Request)(p)
 	r.Conn.queue.Lock()

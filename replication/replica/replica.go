@@ -242,10 +242,10 @@ func (r *Replica) append(q partition.AppendQuery, appendTo appendFunc, config *T
 	epoch, end := state.Registration().LeaderEpoch, r.log().LogEndOffset()
 	info, err := appendTo(r.log(), epoch)
 	if err != nil && r.reopenedLocked(err, nowMs) {
-		switch r.log().LogEndOffset() { // if the log kept only some of the batches, the error stands
-		case end:
+		switch reopenedEnd := r.log().LogEndOffset(); { // if the log kept only some of the batches, the error stands
+		case reopenedEnd == end:
 			info, err = appendTo(r.log(), epoch)
-		case info.LastOffset + 1: // written before the failure; a retry would duplicate the records
+		case reopenedEnd > max(end, info.LastOffset): // written before the failure; a retry would duplicate the records
 			err = r.log().Flush()
 		}
 	}

@@ -19,7 +19,8 @@ var joinBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // same files as appending them one by one, and the result spans them all.
 //
 // It serves only the plain case, and returns ErrNotTogether if any batch is rejected, a duplicate,
-// transactional, from another producer, due a log append time, or the first of a segment.
+// transactional, from another producer, due a log append time, or possibly the first of a segment.
+// The other errors are *Fault and ErrClosed.
 func (l *Log) AppendTogether(batches []record.Batch, epoch record.LeaderEpoch, nowMs int64) (AppendInfo, error) {
 	l.mu.Lock()
 	info, err := l.appendTogetherLocked(batches, epoch, nowMs)
@@ -56,7 +57,7 @@ func (l *Log) appendTogetherLocked(batches []record.Batch, epoch record.LeaderEp
 	}
 	if err := l.appendRunLocked(*joined, c); err != nil {
 		// A short write can leave whole batches, which recovery would keep although their producer
-		// got an error. If dropping them fails too, that error is as ambiguous as any *Fault.
+		// got an error. They stay if this fails or only the index has failed, as after any *Fault.
 		_ = l.last().DropFailedWrite()
 		return info, l.failed("append", err)
 	}

@@ -153,13 +153,13 @@ func (t *Table) Prepare(b record.Batch, origin record.Origin, transactionVersion
 }
 
 // Continues reports whether next has the producer, the epoch and the sequence that follow previous,
-// or neither has a producer.
+// or neither has a producer. Without an epoch, sequences have no order, so next may be a duplicate.
 func Continues(previous, next record.Batch) bool {
 	if !previous.HasProducerID() {
 		return !next.HasProducerID()
 	}
 	return next.ProducerID() == previous.ProducerID() && next.ProducerEpoch() == previous.ProducerEpoch() &&
-		follows(previous.LastSequence(), next.BaseSequence())
+		next.ProducerEpoch() != record.NoProducerEpoch && follows(previous.LastSequence(), next.BaseSequence())
 }
 
 // checkBatch validates a data batch against its producer's state.
