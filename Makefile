@@ -76,6 +76,7 @@ docs: ## regenerate the reference pages in docs/
 	go run ./cmd/sluice docs metrics > docs/reference/metrics.md
 	go run ./cmd/sluice docs cli > docs/reference/commands.md
 	go run ./cmd/sluice docs setup > docs/reference/setup.schema.json
+	go test ./internal/lint -count=1 -run TestPackageIndex -update
 
 # ---- checking
 
@@ -107,7 +108,7 @@ lint-new: bin/golangci-lint ## lint new code outside the main module: Go, shell,
 
 .PHONY: docs-check
 docs-check: docs ## check that the generated pages are current
-	git diff --exit-code -- docs/reference/apis.md docs/reference/commands.md docs/reference/configs.md docs/reference/metrics.md docs/reference/profiles.md docs/reference/setup.schema.json
+	git diff --exit-code -- docs/develop/packages.md docs/reference/apis.md docs/reference/commands.md docs/reference/configs.md docs/reference/metrics.md docs/reference/profiles.md docs/reference/setup.schema.json
 	go -C compat-tests test ./suites/...
 
 $(addprefix $(RELEASE_PREFIX),$(RELEASES)): $(RELEASE_PREFIX)%:

@@ -22,6 +22,7 @@ const module = "sluice"
 type goPackage struct {
 	ImportPath string
 	Dir        string
+	Doc        string
 	GoFiles    []string
 	Imports    []string
 }
@@ -31,7 +32,7 @@ func (p goPackage) name() string { return strings.TrimPrefix(p.ImportPath, modul
 // listPackages asks the go command for every package of the module.
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports", "./...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,Doc,GoFiles,Imports", "./...")
 	cmd.Dir = root(t)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
@@ -282,26 +283,6 @@ func TestArchitecturePaths(t *testing.T) {
 		}
 		if _, err := os.Stat(filepath.Join(root(t), m[1])); err != nil {
 			t.Errorf("docs/develop/architecture.md names %s: %v", m[1], err)
-		}
-	}
-}
-
-// TestArchitectureRooms checks that the architecture page has a row for each package; those in a
-// directory of commands share one.
-func TestArchitectureRooms(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs/develop/architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range listPackages(t) {
-		name := p.name()
-		for _, commands := range []string{"cmd/sluice/cli", "cmd/sluice/internal/cli"} {
-			if strings.HasPrefix(name, commands+"/") {
-				name = commands
-			}
-		}
-		if !strings.Contains(string(page), "\n| `"+name+"` | ") {
-			t.Errorf("docs/develop/architecture.md has no row for %s", name)
 		}
 	}
 }
