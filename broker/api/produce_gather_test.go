@@ -266,7 +266,7 @@ func inflating(t *testing.T, o batchOptions, partitions int) [][]byte {
 }
 
 func TestGathering_KeepsNoRecompressedBatches(t *testing.T) {
-	const partitions = 20
+	const partitions = 12 // both requests fit one read
 	allocated := func() int64 {
 		var stats runtime.MemStats
 		runtime.ReadMemStats(&stats)

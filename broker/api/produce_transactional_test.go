@@ -135,7 +135,7 @@ func TestProduce_HoldsLimitedRecompressedBatches(t *testing.T) {
 				}
 			}
 			if appended != want {
-				t.Errorf("%d batches were appended, want %d", appended, want)
+				t.Fatalf("%d batches were appended, want %d", appended, want)
 			}
 		}
 	})
