@@ -37,6 +37,7 @@ var exempt = map[string]string{
 	"segment.ErrPostponed": "of deleting a segment that another program holds; the log tries again",
 
 	"producer.CorruptSnapshot": "recovery goes on without the snapshot",
+	"partlog.ErrNotTogether":   "Produce appends the batches one by one instead",
 
 	// The root package's implementation of Controller translates these, as this package must not know the drivers.
 	"controller.ErrNotController": "NOT_CONTROLLER",
