@@ -235,6 +235,9 @@ func startSessionCluster(t *testing.T, nodes int) sessionCluster {
 
 var logDirPath = regexp.MustCompile(`/[^" ]*/data[^" ]*`)
 
+// logDirEntry matches a directory in the output of kafka-log-dirs.
+var logDirEntry = regexp.MustCompile(`\{"partitions":\[.*?"logDir":"[^"]*"\}`)
+
 func (c sessionCluster) run(t *testing.T, program, line string) (lines []string, exitCode int) {
 	t.Helper()
 	var server []string
@@ -245,6 +248,8 @@ func (c sessionCluster) run(t *testing.T, program, line string) (lines []string,
 	if exitCode != 0 { // the texts of errors differ
 		return nil, exitCode
 	}
+	// Kafka's tool orders directories by the hash of their random paths. As lines, they are sorted.
+	stdout = logDirEntry.ReplaceAllString(stdout, "\n$0\n")
 	return comparableLines(logDirPath.ReplaceAllString(strings.ReplaceAll(stdout, c.dir, "DIR"), "DATA")), exitCode
 }
 
