@@ -286,7 +286,7 @@ proof-rolling: build release-binary ## run a rolling upgrade from the last relea
 SEEDS ?= 10000
 .PHONY: proof-sim
 proof-sim: ## run SEEDS (10000) cluster simulations on one core
-	GOMAXPROCS=1 go test -count=1 -timeout 0 ./replication/sim -run 'TestCluster$$' -seeds $(SEEDS)
+	GOMAXPROCS=1 go test -count=1 -timeout 0 ./broker/internal/sim -run 'TestCluster$$' -seeds $(SEEDS)
 
 FAILOVERS ?= 3
 SOAK ?= 1h
@@ -308,7 +308,7 @@ proof-steady: build ## check that busy CPUs, stalled disks, one-way partitions a
 	$(COMPAT) go test -count=1 -timeout 20m ./cluster -run TestInstallWriters
 	compat-tests/reference/kafka install
 	$(COMPAT) go test -count=1 -timeout 20m -exec 'unshare --net --mount' ./cluster -run TestSteady -v -args -vanish
-	go test -count=1 ./replication/sim -run TestVanish -vanish-seeds 40
+	go test -count=1 ./broker/internal/sim -run TestVanish -vanish-seeds 40
 
 DURATION ?= 10m
 .PHONY: proof-transactions
@@ -383,13 +383,13 @@ full-upgrade: ## the data of every release
 full-damage: ## every cell of the damage matrix, 300 models of an operator, 3000 simulations with damaged replicas and 2000 with a faulty bucket
 	go test -count=1 -timeout 30m ./broker -run TestDamageMatrix -damage.full
 	go test -count=1 -timeout 30m ./broker -run TestOperatorModel -operator.seeds 300
-	go test -count=1 -timeout 30m ./replication/sim -run TestDamage -damage-seeds 3000
-	go test -count=1 -timeout 30m ./replication/sim -run 'TestTiered$$' -tiered-seeds 2000
-	go test -count=1 -timeout 30m ./broker/internal/restore -run TestOperator -operator.seeds 100 -operator.steps 25
+	go test -count=1 -timeout 30m ./broker/internal/sim -run TestDamage -damage-seeds 3000
+	go test -count=1 -timeout 30m ./broker/internal/sim -run 'TestTiered$$' -tiered-seeds 2000
+	go test -count=1 -timeout 30m ./broker/internal/service/restore -run TestOperator -operator.seeds 100 -operator.steps 25
 
 full-balance: ## 2000 models of the planner, 300 simulations of the balancer under faults, and up to 100 brokers
 	go test -count=1 -timeout 30m ./internal/balance -seeds 2000
-	go test -count=1 -timeout 30m ./replication/sim -run TestBalancer -balance-seeds 300 -balance-brokers 10,30,100
+	go test -count=1 -timeout 30m ./broker/internal/sim -run TestBalancer -balance-seeds 300 -balance-brokers 10,30,100
 
 full-platforms: cross compat-windows ## cross-compilation, and the Windows build under Wine
 
@@ -441,7 +441,7 @@ bench-schemas: build ## the schema registry's benchmarks that match BENCH
 	$(COMPAT) go test -timeout 30m ./registry -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
 
 full-tiered: build ## tiered storage with an S3 server, also under faults, and beside Kafka's
-	go test -count=1 -timeout 30m ./broker/internal/restore -run TestCopies_Model -args -copies.seeds 200
+	go test -count=1 -timeout 30m ./broker/internal/service/restore -run TestCopies_Model -args -copies.seeds 200
 	$(COMPAT) go test -count=1 -timeout 30m ./tiered
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestTieredUnderFaults -v -args -rounds 12
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/objstore"
+	"sluice/internal/bucket/objstore"
 )
 
 // TieredStorageKey is the config that names the object store.

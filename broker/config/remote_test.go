@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/internal/objstore"
+	"sluice/internal/bucket/objstore"
 )
 
 func aivenSettings(changes map[string]string) map[string]string {

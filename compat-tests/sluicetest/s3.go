@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/objstore"
+	"sluice/internal/bucket/objstore"
 	"sluice/storage/vfs"
 )
 

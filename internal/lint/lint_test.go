@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,69 +63,13 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// matches reports whether a path is the pattern itself, or below it where the pattern ends in "/...".
-func matches(pattern, path string) bool {
-	if pattern == "..." {
-		return true
-	}
-	if below, ok := strings.CutSuffix(pattern, "/..."); ok {
-		return strings.HasPrefix(path, below+"/")
-	}
-	return pattern == path
-}
-
-// TestLayers checks every import against the edges table.
-func TestLayers(t *testing.T) {
-	for _, p := range listPackages(t) {
-		allowed, known := edges[p.name()]
-		if !known {
-			t.Errorf("%s is not in the table of edges (internal/lint/allow.go): add its allowed imports", p.name())
-			continue
-		}
-		for _, path := range p.Imports {
-			imported, ours := strings.CutPrefix(path, module+"/")
-			switch {
-			case ours:
-				if !slices.ContainsFunc(allowed, func(pattern string) bool { return matches(pattern, imported) }) {
-					t.Errorf("%s must not import %s: no such edge in internal/lint/allow.go", p.name(), imported)
-				}
-			case strings.Contains(strings.Split(path, "/")[0], "."):
-				if !slices.ContainsFunc(modules[p.name()], func(m string) bool { return path == m || strings.HasPrefix(path, m+"/") }) {
-					t.Errorf("%s must not import %s: not in its list of modules in internal/lint/allow.go", p.name(), path)
-				}
-			case path == "net" || strings.HasPrefix(path, "net/"):
-				if strings.HasPrefix(p.name(), "storage/") || strings.HasPrefix(p.name(), "protocol/") {
-					t.Errorf("%s must not import %s: no network below the drivers", p.name(), path)
-				}
-			}
-		}
-	}
-}
-
-// TestTables rejects rows for missing packages, which would let a new package of that name skip
-// review.
-func TestTables(t *testing.T) {
-	there := map[string]bool{}
-	for _, p := range listPackages(t) {
-		there[p.name()] = true
-	}
-	tables := map[string][]string{"edges": slices.Sorted(maps.Keys(edges)), "modules": slices.Sorted(maps.Keys(modules)), "pure": pure, "wallClock": wallClock}
-	for table, names := range tables {
-		for _, name := range names {
-			if !there[name] {
-				t.Errorf("%s (internal/lint/allow.go) has a row for %s, which does not exist", table, name)
-			}
-		}
-	}
-}
-
 var impureImports = []string{"net", "net/http", "os", "os/exec", "sync", "sync/atomic", "context", "math/rand", "math/rand/v2", "crypto/rand", "syscall"}
 
 // TestPurity checks that pure packages have no impure import, goroutine, channel operation or
 // clock.
 func TestPurity(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if !slices.Contains(pure, p.name()) {
+		if !matches(pure, p.name()) {
 			continue
 		}
 		eachFile(t, p, func(file string, fset *token.FileSet, tree *ast.File) {
@@ -143,7 +86,7 @@ func TestPurity(t *testing.T) {
 				case *ast.SelectStmt, *ast.SendStmt:
 					t.Errorf("%s %s uses a channel, but the package is pure", p.name(), at(n))
 				case *ast.SelectorExpr:
-					if isTimeCall(n, "Now", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Since", "Until") {
+					if isCall(n, "time", "Now", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Since", "Until") {
 						t.Errorf("%s %s reads the clock, but the package is pure: take nowMs as an argument", p.name(), at(n))
 					}
 				}
@@ -153,17 +96,17 @@ func TestPurity(t *testing.T) {
 	}
 }
 
-// TestWallClock checks that only drivers and the outermost layers read the time, so that everything
+// TestSystemTime checks that only drivers and the outermost layers read the time, so that everything
 // else runs on any clock.
-func TestWallClock(t *testing.T) {
+func TestSystemTime(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if slices.Contains(wallClock, p.name()) {
+		if matches(systemTime, p.name()) {
 			continue
 		}
 		eachFile(t, p, func(file string, fset *token.FileSet, tree *ast.File) {
 			ast.Inspect(tree, func(n ast.Node) bool {
-				if s, ok := n.(*ast.SelectorExpr); ok && isTimeCall(s, "Now", "Since", "Until") {
-					t.Errorf("%s %s:%d reads the wall clock: take nowMs as an argument", p.name(), filepath.Base(file), fset.Position(n.Pos()).Line)
+				if s, ok := n.(*ast.SelectorExpr); ok && (isCall(s, "time", "Now", "Since", "Until") || isCall(s, "clock", "System")) {
+					t.Errorf("%s %s:%d reads the system's time: take nowMs or a clock as an argument", p.name(), filepath.Base(file), fset.Position(n.Pos()).Line)
 				}
 				return true
 			})
@@ -171,9 +114,9 @@ func TestWallClock(t *testing.T) {
 	}
 }
 
-func isTimeCall(s *ast.SelectorExpr, names ...string) bool {
+func isCall(s *ast.SelectorExpr, pkg string, names ...string) bool {
 	id, ok := s.X.(*ast.Ident)
-	return ok && id.Name == "time" && slices.Contains(names, s.Sel.Name)
+	return ok && id.Name == pkg && slices.Contains(names, s.Sel.Name)
 }
 
 var bannedTypeName = regexp.MustCompile(`(?i)(util|helper)|^(manager|data|info)$|(data|info)$`)

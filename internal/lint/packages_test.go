@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -31,7 +30,7 @@ func TestPackageIndex(t *testing.T) {
 			fmt.Fprintf(&page, "\n## %s\n\n| package | job |\n|---|---|\n", section)
 		}
 		name := "`" + p.name() + "`"
-		if slices.Contains(pure, p.name()) {
+		if matches(pure, p.name()) {
 			name += " (pure)"
 		}
 		fmt.Fprintf(&page, "| %s | %s |\n", name, strings.TrimPrefix(p.Doc, "Package "+path.Base(p.name())+" "))

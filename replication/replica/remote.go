@@ -7,7 +7,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/tier/policy"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/partlog"
@@ -17,7 +16,13 @@ import (
 // segments; Remote knows the copies.
 
 // RemoteConfig holds the settings for the remote part of a tiered topic.
-type RemoteConfig = policy.Config
+type RemoteConfig struct {
+	CopyDisabled    bool  // remote.log.copy.disable
+	DeleteOnDisable bool  // remote.log.delete.on.disable
+	CopyLagMs       int64 // remote.copy.lag.ms; -1 follows local retention
+	CopyLagBytes    int64 // remote.copy.lag.bytes; -1 follows local retention
+	MaxAgeMs        int64 // sluice.remote.upload.max.age.ms; no limit unless positive
+}
 
 // Remote reads the offloaded parts of logs. Its errors are *partition.Loading and
 // *partition.RemoteFailure.

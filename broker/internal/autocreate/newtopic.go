@@ -9,8 +9,8 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/bucket/catalog"
 	"sluice/internal/owntopic"
-	"sluice/internal/tier/catalog"
 )
 
 // NewTopic returns the CreateTopics entry for a topic that the broker needs itself.

@@ -10,10 +10,10 @@ import (
 	"sluice/broker/internal/activity"
 	"sluice/broker/internal/console/history"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/broker/internal/service/tier"
 	"sluice/broker/internal/telemetry"
 	"sluice/broker/server"
 	"sluice/internal/client/offsets"
-	"sluice/internal/tier"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )

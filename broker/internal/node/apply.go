@@ -6,7 +6,7 @@ import (
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/node/listener"
-	"sluice/internal/balance/auto"
+	"sluice/broker/internal/service/balancer/auto"
 	"sluice/replication/metadata"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"encoding/json"
 
-	"sluice/broker/internal/balancer"
+	"sluice/broker/internal/service/balancer"
 )
 
 // newBalancer precedes the first metadata delta, which already notifies it. It runs only once the

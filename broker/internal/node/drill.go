@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/tier/backup"
+	"sluice/internal/bucket/backup"
 )
 
 // runDrill restores a staging copy during the start. The copy only reads the store, so the start fails

@@ -9,10 +9,10 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/node/inspect"
-	"sluice/broker/internal/restore"
+	"sluice/broker/internal/service/restore"
+	"sluice/internal/bucket/backup"
+	"sluice/internal/bucket/layout"
 	"sluice/internal/clock"
-	"sluice/internal/tier/backup"
-	"sluice/internal/tier/layout"
 	"sluice/replication/replica"
 )
 

@@ -17,13 +17,13 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/restore"
+	"sluice/broker/internal/service/restore"
+	"sluice/broker/internal/service/tier"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/layout"
+	"sluice/internal/bucket/objstore"
 	"sluice/internal/kafkaerr"
-	"sluice/internal/objstore"
 	"sluice/internal/owntopic"
-	"sluice/internal/tier"
-	"sluice/internal/tier/catalog"
-	"sluice/internal/tier/layout"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
 )

@@ -9,9 +9,9 @@ import (
 
 	"sluice/broker/internal/node/datadir"
 	"sluice/broker/internal/testctl/snapshot"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/term"
 	"sluice/internal/clock"
-	"sluice/internal/tier/catalog"
-	"sluice/internal/tier/term"
 )
 
 // SaveSnapshot implements broker.Controls.

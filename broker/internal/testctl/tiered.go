@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"sluice/internal/tier"
-	"sluice/internal/tier/catalog"
-	"sluice/internal/tier/term"
+	"sluice/broker/internal/service/tier"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/term"
 )
 
 // A snapshot copies the disks but not the object store. While one exists, tiered storage therefore

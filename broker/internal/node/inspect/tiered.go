@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/restore"
+	"sluice/broker/internal/service/restore"
+	"sluice/broker/internal/service/tier"
 	"sluice/broker/metrics"
-	"sluice/internal/tier"
 )
 
 // TieredMetrics returns the source of the metrics of tiered storage and its backups; nil if s is.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/node/liveness"
 	"sluice/broker/internal/peer/noderpc"
-	"sluice/internal/liveness"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"sluice/broker/config"
-	"sluice/internal/balance/auto"
+	"sluice/broker/internal/service/balancer/auto"
 	"sluice/replication/replica"
 )
 

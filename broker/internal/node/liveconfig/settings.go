@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/internal/balance/auto"
+	"sluice/broker/internal/service/balancer/auto"
 	"sluice/internal/owntopic"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"

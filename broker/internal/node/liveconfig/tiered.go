@@ -2,8 +2,8 @@ package liveconfig
 
 import (
 	"sluice/broker/config"
-	"sluice/internal/tier"
-	"sluice/internal/tier/reader"
+	"sluice/broker/internal/service/tier"
+	"sluice/broker/internal/service/tier/reader"
 	"sluice/replication/replica"
 )
 

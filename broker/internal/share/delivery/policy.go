@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/share/route"
 	"sluice/internal/queue/queuewire"
-	"sluice/internal/queue/route"
 	"sluice/protocol/record"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"sluice/broker/internal/web/guard"
 	"sluice/broker/internal/web/route"
-	"sluice/internal/tier/backup"
+	"sluice/internal/bucket/backup"
 )
 
 // restoreRoute has the highest access level, because a restore creates users and ACLs.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/internal/tier/backup"
+	"sluice/internal/bucket/backup"
 )
 
 func write(w io.Writer, r *backup.Report, request backup.Request) error {

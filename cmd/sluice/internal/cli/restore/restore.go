@@ -18,9 +18,9 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/bucket/backup"
+	"sluice/internal/bucket/objstore"
 	"sluice/internal/clock"
-	"sluice/internal/objstore"
-	"sluice/internal/tier/backup"
 	"sluice/protocol/uuid"
 	"sluice/storage/vfs"
 )

@@ -1,0 +1,230 @@
+// Package balancer is the driver of automatic balancing. Package auto has the rules.
+//
+// It sends its requests as the node, so it needs no right besides CLUSTER_ACTION. One goroutine runs
+// Run, which has no timer while balancing is off. The other methods are safe for concurrent use.
+package balancer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/service/balancer/auto"
+	"sluice/broker/metrics"
+	"sluice/internal/balance"
+	"sluice/internal/clock"
+	"sluice/internal/kafkaerr"
+	"sluice/replication/metadata"
+)
+
+const (
+	tickInterval   = time.Second
+	logDirsTimeout = 10 * time.Second
+	roundTimeout   = 30 * time.Second
+)
+
+// Options connects a Balancer to its node.
+type Options struct {
+	NodeID     int32
+	Config     func() *config.Broker
+	Image      func() *metadata.Image
+	Controller interface {
+		Request(context.Context, kmsg.Request) (kmsg.Response, error)
+	}
+	Brokers backend.Peers // including this one
+	Log     *zap.Logger
+}
+
+// Balancer runs a broker's auto.Machine.
+type Balancer struct {
+	Options
+	clock   clock.Clock   // the system's: advancing a test's clock must not make a broker gone
+	changed chan struct{} // holds a token if the broker configs have changed
+	machine auto.Machine  // only Run uses it
+
+	mu      sync.Mutex
+	status  balance.Status   // the machine's, as of its last step
+	started map[string]int64 // the moves since the start, by reason
+}
+
+// New returns a Balancer that does nothing until Run.
+func New(o Options) *Balancer {
+	return &Balancer{Options: o, clock: clock.System(), changed: make(chan struct{}, 1), machine: auto.Machine{Self: o.NodeID}, started: map[string]int64{}}
+}
+
+// Reconfigured tells Run that the broker configs have changed.
+func (b *Balancer) Reconfigured() {
+	select {
+	case b.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (b *Balancer) settings() auto.Settings {
+	c := b.Config().Balance()
+	policy := balance.DefaultPolicy()
+	policy.TolerancePercent, policy.MaxDiskPercent, policy.MaxDownPercent = c.TolerancePercent, c.MaxDiskPercent, c.MaxDownPercent
+	policy.Excluded = c.ExcludedTopics
+	return auto.Settings{Enabled: c.Enable, IntervalMs: c.IntervalMs, GoneMs: c.GoneMs, Policy: policy}
+}
+
+func (b *Balancer) nowMs() int64 { return b.clock.Elapsed().Milliseconds() }
+
+// Run balances until ctx ends.
+func (b *Balancer) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		image, settings := b.Image(), b.settings()
+		active := b.machine.Observe(image, settings, b.nowMs())
+		if b.machine.Due(image, settings, b.nowMs()) {
+			if err := b.round(ctx); err != nil && ctx.Err() == nil {
+				b.machine.Failed(err)
+				b.Log.Warn("balancing failed; will retry", zap.Error(err))
+			}
+		}
+		b.publish()
+		if active {
+			_ = clock.Sleep(ctx, b.clock, tickInterval) // the loop's condition sees the error
+			continue
+		}
+		select {
+		case <-b.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (b *Balancer) publish() {
+	status := b.machine.Status()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if status.Waiting != "" && status.Waiting != b.status.Waiting {
+		b.Log.Info("balancing waits", zap.String("reason", status.Waiting))
+	}
+	b.status = status
+}
+
+func (b *Balancer) round(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+	dirs := b.describeLogDirs(ctx)
+	round := b.machine.Decide(b.Image(), dirs, b.settings(), b.nowMs())
+	if round.Record != nil {
+		if err := b.record(ctx, round); err != nil {
+			return fmt.Errorf("store %s: %w", auto.JournalConfig, err)
+		}
+	}
+	moves := b.machine.Moves(round, b.Image())
+	b.announce(moves)
+	requests := balance.NewRequests(moves)
+	var err error
+	if requests.Reassign != nil {
+		err = refused(b.Controller.Request(ctx, requests.Reassign))
+	}
+	if requests.Elect != nil {
+		err = cmp.Or(err, refused(b.Controller.Request(ctx, requests.Elect)))
+	}
+	for _, t := range requests.Transfers {
+		err = cmp.Or(err, refused(b.Brokers.Request(ctx, metadata.BrokerID(t.Broker), t.Request)))
+	}
+	return err
+}
+
+// describeLogDirs omits the brokers that do not respond.
+func (b *Balancer) describeLogDirs(ctx context.Context) auto.LogDirs {
+	ctx, cancel := context.WithTimeout(ctx, logDirsTimeout)
+	defer cancel()
+	serving := auto.Serving(b.Image())
+	responses := make([]kmsg.Response, len(serving))
+	var asking sync.WaitGroup
+	for i, id := range serving {
+		asking.Go(func() {
+			if response, err := b.Brokers.Request(ctx, metadata.BrokerID(id), kmsg.NewPtrDescribeLogDirsRequest()); err == nil {
+				responses[i] = response
+			}
+		})
+	}
+	asking.Wait()
+	dirs := auto.LogDirs{}
+	for i, id := range serving {
+		dirs[id], _ = responses[i].(*kmsg.DescribeLogDirsResponse)
+	}
+	return dirs
+}
+
+// record stores the journal, and waits until this broker's metadata has it.
+func (b *Balancer) record(ctx context.Context, round auto.Round) error {
+	response, err := b.Controller.Request(ctx, round.Record)
+	if err != nil {
+		return err
+	}
+	for _, r := range response.(*kmsg.IncrementalAlterConfigsResponse).Resources {
+		err = cmp.Or(err, kafkaerr.FromResponse(r.ErrorCode, r.ErrorMessage))
+	}
+	for err == nil && !round.Recorded(b.Image()) {
+		err = clock.Sleep(ctx, b.clock, 10*time.Millisecond)
+	}
+	return err
+}
+
+func refused(response kmsg.Response, err error) error {
+	if err != nil {
+		return fmt.Errorf("move partitions: %w", err)
+	}
+	refusal := balance.FirstRefusal(response)
+	if err := kafkaerr.FromResponse(refusal.Code, refusal.Message); err != nil {
+		return fmt.Errorf("move %s: %w", refusal.Subject(), err)
+	}
+	return nil
+}
+
+// announce logs and counts the moves.
+func (b *Balancer) announce(moves []balance.Move) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, m := range moves {
+		log := b.Log.With(zap.String("topic", m.Topic), zap.Int32("partition", m.Partition))
+		switch t := m.Transfer; {
+		case m.Replicas == nil:
+			log.Info("a new replica's broker is gone or lacks the space; cancelling the move")
+			continue
+		case t != nil:
+			log.Info("moving a replica to another disk", zap.Int32("broker", t.Broker), zap.String("from", t.From), zap.String("to", t.To), zap.Int64("bytes", m.Bytes))
+		default:
+			log.Info("moving a partition", zap.String("reason", string(m.Reason)), zap.Int32s("from", m.Before), zap.Int32s("to", m.Replicas), zap.Int64("bytes", m.Bytes))
+		}
+		b.started[string(m.Reason)]++
+	}
+}
+
+// Status returns the current settings, and the outcome of the last round.
+func (b *Balancer) Status() balance.Status {
+	settings := b.settings()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	status := b.status
+	settings.Policy.Hold = status.Policy.Hold
+	status.Enabled, status.Policy = settings.Enabled, settings.Policy
+	return status
+}
+
+// Metrics returns nil while balancing is off.
+func (b *Balancer) Metrics() *metrics.Balancer {
+	status := b.Status()
+	if !status.Enabled && !status.InCharge {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return &metrics.Balancer{
+		InCharge: status.InCharge, Paused: status.Paused, Moving: status.Moving, Obstacles: len(status.Obstacles),
+		StalledMs: status.StalledMs, Started: maps.Clone(b.started),
+	}
+}

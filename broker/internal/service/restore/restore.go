@@ -1,0 +1,244 @@
+// Package restore uploads a cluster's state to its tiered storage, and rebuilds topics or the whole
+// cluster from there (docs/operate/restore.md).
+//
+// A restore copies no record. It creates a topic with the ID that its objects have, registers them, and
+// lets each replica continue after them. Every step only adds, and is skipped if it has been done, so an
+// interrupted restore is completed by running it again.
+//
+// A Service is safe for concurrent use. A broker runs one restore at a time.
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+
+	"sluice/broker/config"
+	"sluice/broker/internal/backend"
+	"sluice/broker/internal/registry/store"
+	"sluice/broker/internal/service/tier"
+	"sluice/internal/bucket/backup"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/objstore"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+)
+
+const (
+	stepTimeout  = time.Minute // covers the election of a leader or a controller
+	brokerGrace  = 3 * time.Second
+	retryBackoff = 50 * time.Millisecond
+)
+
+// Options are the dependencies of a Service.
+type Options struct {
+	NodeID     metadata.BrokerID
+	Tiered     *tier.Service
+	Config     func() *config.Broker
+	Image      func() *metadata.Image
+	Controller backend.Channel
+	Brokers    backend.Peers // reaches this broker too
+	Schemas    store.Log
+	// Client returns a client with every right, which the caller closes.
+	Client func(context.Context) (*kgo.Client, error)
+	// CreateCatalog creates catalog.Topic, unless it exists.
+	CreateCatalog func(context.Context) error
+	Clock         clock.Clock
+	Log           *zap.Logger
+}
+
+// Service is one broker's part in backups and restores.
+type Service struct {
+	Options
+	restoring chan struct{} // holds a token during a restore or an upload, which must not record half of one
+	turn      turn
+	copying   copying
+}
+
+// New returns a Service. Run makes it upload.
+func New(o Options) *Service { return &Service{Options: o, restoring: make(chan struct{}, 1)} }
+
+// Restore brings back what the store has and the cluster lacks. progress is called on one goroutine.
+func (s *Service) Restore(ctx context.Context, request backup.Request, progress func(string)) (*backup.Report, error) {
+	select {
+	case s.restoring <- struct{}{}:
+		defer func() { <-s.restoring }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if err := request.Check(); err != nil {
+		return nil, err
+	}
+	switch {
+	case s.Tiered.ReadOnly() && (request.Confirm || request.TakeOver):
+		return nil, objstore.ErrReadOnly
+	case request.Confirm:
+		progress("checking the cluster against the store")
+		return s.confirm(ctx, request)
+	case request.TakeOver:
+		progress("comparing the store with the cluster")
+		return s.takeOver(ctx, request)
+	}
+	progress("reading " + s.Tiered.Store().URL(""))
+	image := s.Image()
+	survey, err := backup.Take(ctx, s.Tiered.Store(), tier.Generation(image), request.Selection)
+	switch {
+	case err != nil:
+	case request.Verify:
+		progress("checking every object")
+		err = survey.Verify(ctx, s.Tiered.Store())
+	case !request.DryRun: // unlike a segment, a damaged part cannot be put back after the restore
+		err = survey.CheckCopies(ctx, s.Tiered.Store())
+	}
+	if err != nil {
+		return nil, err
+	}
+	if request.Verify {
+		return survey.Report(s.Clock.NowMs()), nil
+	}
+	notes := keepRetention(survey, topicDefaults(s.Config()), image, s.Clock.NowMs())
+	// The cluster's metadata is newer than its own state, which may have rights that were since revoked.
+	if request.Whole() && request.State == "" && survey.Source != nil && survey.Source.Generation == tier.Generation(image) {
+		survey.TopicsOnly = true
+		notes = append(notes, "the state is this cluster's own, so users, ACLs, quotas and cluster-wide configs stay as they are; --state "+survey.Source.Key+" adds those too")
+	}
+	r := &run{Service: s, survey: survey, report: survey.Report(s.Clock.NowMs()), progress: progress}
+	r.report.Notes = notes
+	r.awaitBrokers(ctx)
+	r.compareWithCluster()
+	request.AcceptLoss = request.AcceptLoss || s.Tiered.ReadOnly() // a staging copy makes no loss final
+	if r.report.Refuse(request) || request.DryRun {
+		return r.report, nil
+	}
+	r.kafka, err = s.Client(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer r.kafka.Close()
+	s.Log.Info("restoring from tiered storage", zap.Any("state", survey.Source), zap.Strings("topics", request.Topics))
+	err = r.all(ctx)
+	r.report.Unconfirmed = s.Tiered.Claim().Held
+	return r.report, err
+}
+
+// A run is one restore.
+type run struct {
+	*Service
+	survey   *backup.Survey
+	report   *backup.Report
+	progress func(string)
+	kafka    *kgo.Client
+}
+
+func (r *run) fail(format string, args ...any) {
+	r.report.Failures = append(r.report.Failures, fmt.Sprintf(format, args...))
+}
+
+// awaitBrokers gives the brokers that are starting a moment, so that no topic gets fewer replicas for that.
+func (r *run) awaitBrokers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
+	defer cancel()
+	_ = retry(ctx, func(context.Context) error { // compareWithCluster reports those that are still missing
+		if slices.ContainsFunc(slices.Collect(r.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
+			return errPending
+		}
+		return nil
+	})
+}
+
+// compareWithCluster drops the topics whose names are taken, and fits the others to the brokers.
+func (r *run) compareWithCluster() {
+	image := r.Image()
+	brokers := int16(len(activeBrokers(image)))
+	var reduced []string
+	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
+		existing, exists := image.Topic(t.Name)
+		switch {
+		case exists && existing.ID != t.ID:
+			r.fail("topic %s exists with another ID: delete it, and restore again", t.Name)
+			return true
+		case exists && r.survey.Diverged(t) && !r.Tiered.ReadOnly():
+			r.fail("topic %s has continued with other records since that state: restore it on another cluster, with `sluice.tiered.read.only=true`", t.Name)
+			return true
+		case !exists && t.Replicas > brokers:
+			t.Replicas = brokers
+			reduced = append(reduced, t.Name)
+		}
+		return false
+	})
+	if len(reduced) > 0 {
+		r.report.Losses = append(r.report.Losses, fmt.Sprintf("the replication factor falls to %d, because no more brokers are running, in: %s", brokers, strings.Join(reduced, ", ")))
+	}
+}
+
+func activeBrokers(image *metadata.Image) []*metadata.Broker {
+	return slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool { return b.Fenced || b.InControlledShutdown })
+}
+
+// all restores in this order:
+//  1. The store is taken over, so that the old cluster deletes nothing that is restored, and nor does this one.
+//  2. Users, ACLs, quotas and the next producer ID, so that no topic is ever open to the wrong users.
+//  3. The schemas, which a topic's validation needs.
+//  4. The topics, and then their groups.
+//  5. The configs that delete a queue's finished records. With one of two groups back, they would delete
+//     what the other has yet to read.
+func (r *run) all(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{r.createCatalog, r.takeStore, r.security, r.schemas, r.topics, r.groups, r.deferredConfigs} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if !r.whole() || len(r.report.Failures) > 0 || r.Tiered.ReadOnly() {
+		return nil
+	}
+	// The mark makes a later restore use this cluster's own state, so there must be one.
+	r.progress("backing up the restored cluster")
+	if err := r.uploadWhole(ctx); err != nil {
+		return fmt.Errorf("the cluster is restored, but its state could not be uploaded: %w", err)
+	}
+	return backup.Restored.Set(ctx, r.Tiered.Store(), tier.Generation(r.Image()), r.survey.Source.Key)
+}
+
+// whole reports whether the run brings back all of a stored state.
+func (r *run) whole() bool { return r.survey.Selection.Whole() && r.survey.Source != nil }
+
+// createCatalog does not wait for a partition without a leader, which may have lost its files.
+func (s *Service) createCatalog(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
+		t, exists := s.Image().Topic(catalog.Topic)
+		if !exists {
+			return errors.Join(fmt.Errorf("%s does not exist yet", catalog.Topic), s.CreateCatalog(ctx))
+		}
+		if i := slices.IndexFunc(t.Partitions, func(p metadata.Partition) bool { return p.Leader == metadata.NoBroker }); i >= 0 {
+			return refusal{fmt.Errorf("%s-%d has no leader: start its brokers or, if its files are lost, run `sluice cluster elect %[1]s --unclean`", catalog.Topic, i)}
+		}
+		return nil
+	})
+}
+
+// refusal is an error that another attempt would meet too.
+type refusal struct{ error }
+
+func (r refusal) Unwrap() error { return r.error }
+
+// retry repeats an idempotent step until it succeeds, is refused or times out. Most steps wait for
+// metadata to reach some broker, which shows in many different errors.
+func retry(ctx context.Context, step func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	for {
+		err := step(ctx)
+		if _, refused := errors.AsType[refusal](err); err == nil || refused {
+			return err
+		}
+		if ended := clock.Sleep(ctx, clock.System(), retryBackoff); ended != nil {
+			return err
+		}
+	}
+}

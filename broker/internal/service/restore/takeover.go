@@ -1,0 +1,273 @@
+package restore
+
+// The steps that change who writes to the store, and whether it may delete there.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/broker/internal/service/tier"
+	"sluice/internal/bucket/backup"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/layout"
+	"sluice/internal/bucket/term"
+	"sluice/protocol/uuid"
+)
+
+var errStillWriting = errors.New("another cluster has written to the store during this command: stop its brokers, and run the command again. " +
+	"To try a restore while it runs, use `sluice serve --drill URL`")
+
+// standing returns nil if the cluster may write to the store, or else why not. It waits for the catalog.
+func (s *Service) standing(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
+		err := s.Tiered.CheckOwner(ctx)
+		if tier.IsFenced(err) || errors.Is(err, tier.ErrCopiesElsewhere) {
+			return refusal{err}
+		}
+		return err
+	})
+}
+
+// follow begins a term after the one that the command has based its report on, unless that has ended. The
+// fork, if not nil, is stored first, because the term names it.
+func (s *Service) follow(ctx context.Context, seen term.Term, fork *backup.Fork, hold bool) (err error) {
+	history := seen.History
+	if fork != nil {
+		history, err = backup.PutFork(ctx, s.Tiered.Store(), tier.Generation(s.Image()), s.Clock.NowMs(), *fork)
+	}
+	if err != nil {
+		return err
+	}
+	return s.amend(ctx, func(newest term.Term) bool { return newest.ID == seen.ID }, func(t *term.Term) {
+		t.History = history
+		t.Held = t.Held || hold
+	})
+}
+
+func (s *Service) amend(ctx context.Context, succeeds func(term.Term) bool, change func(*term.Term)) error {
+	return retry(ctx, func(ctx context.Context) error {
+		switch err := s.Tiered.Amend(ctx, succeeds, change); {
+		case tier.IsFenced(err) && succeeds != nil:
+			return refusal{errStillWriting}
+		case tier.IsFenced(err), errors.Is(err, tier.ErrNoClaims):
+			return refusal{err}
+		default:
+			return err
+		}
+	})
+}
+
+// takeStore makes the cluster the store's writer before the restore adds anything. If it restores another
+// cluster's records, it deletes none until the operator confirms.
+func (r *run) takeStore(ctx context.Context) error {
+	if r.Tiered.ReadOnly() {
+		return nil
+	}
+	err := r.standing(ctx)
+	fenced, _ := errors.AsType[*tier.FencedError](err)
+	if err != nil && (fenced == nil || !fenced.Empty) {
+		return err
+	}
+	image := r.Image()
+	prefixes := map[string]bool{}
+	for t := range image.Topics() {
+		prefixes[layout.TopicPrefix(t.Name, t.ID)] = true
+	}
+	var fork *backup.Fork
+	if f, needed := r.survey.Fork(func(prefix string) bool { return prefixes[prefix] }); needed {
+		fork = &f
+	}
+	foreign := fenced != nil || r.survey.Source != nil && r.survey.Source.Generation != tier.Generation(image)
+	if !foreign && fork == nil {
+		return nil
+	}
+	if last := r.survey.Newest; fenced != nil && last.Number > 0 {
+		r.report.Notes = append(r.report.Notes, fmt.Sprintf("the cluster that last used the store, at %s, can no longer write there. If it still runs and should, "+
+			"stop this one and run `sluice restore --take-over` on it", time.UnixMilli(last.BeganMs).UTC().Format(time.RFC3339)))
+	}
+	return r.follow(ctx, r.survey.Newest, fork, foreign)
+}
+
+// takeOver lets a fenced cluster, or one whose store was emptied, write again with its own records. The
+// segments that it does not know stay in the store, where only a restore of an earlier state finds them.
+func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup.Report, error) {
+	report, store := backup.NewReport(), s.Tiered.Store()
+	if err := s.createCatalog(ctx); err != nil {
+		return nil, err
+	}
+	switch err := s.standing(ctx); {
+	case err == nil:
+		report.Notes = append(report.Notes, "this cluster already writes to the store")
+		if request.DryRun {
+			return report, nil
+		}
+		return report, s.uploadWhole(ctx) // an earlier run may have ended before that
+	case !tier.IsFenced(err) && !errors.Is(err, tier.ErrCopiesElsewhere):
+		return nil, err
+	}
+	// The term precedes the listing, so that a later upload of the other writer stops the take-over.
+	newest, err := term.Newest(ctx, store)
+	if err != nil {
+		return nil, err
+	}
+	inventory, err := backup.TakeInventory(ctx, store, newest.History)
+	if err != nil {
+		return nil, err
+	}
+	var own []*catalog.Segment
+	if err := retry(ctx, func(ctx context.Context) (err error) {
+		own, err = s.Tiered.AllSegments(ctx)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	known := map[uuid.UUID]bool{}
+	for _, c := range own {
+		known[c.ID] = true
+	}
+	report.Harm(setAside(inventory, known)...)
+	report.Harm(gone(inventory, own)...)
+	if err := s.reportOtherState(ctx, report, newest); err != nil {
+		return nil, err
+	}
+	if report.Refuse(request) || request.DryRun {
+		return report, nil
+	}
+	if err := s.takePrefix(ctx); err != nil {
+		return nil, err
+	}
+	// This cluster's states are whole, although it is about to be held like one whose restore has only begun.
+	if err := backup.Restored.Set(ctx, store, tier.Generation(s.Image()), ""); err != nil {
+		return nil, err
+	}
+	fork, _ := inventory.Divide(newest.History, func(c backup.StoredSegment) bool { return known[c.ID] })
+	if err := s.follow(ctx, newest, &fork, true); err != nil {
+		return nil, err
+	}
+	report.Unconfirmed = true
+	if err := s.uploadWhole(ctx); err != nil {
+		return nil, fmt.Errorf("the cluster has taken the store over, but its state could not be uploaded: %w", err)
+	}
+	return report, nil
+}
+
+// takePrefix makes sluice-owner name this cluster.
+func (s *Service) takePrefix(ctx context.Context) error {
+	store, id := s.Tiered.Store(), s.Image().ClusterID()
+	err := layout.Claim(ctx, store, id)
+	if foreign, is := errors.AsType[*layout.ForeignError](err); is {
+		return layout.TakeOver(ctx, store, foreign.Owner, id)
+	}
+	return err
+}
+
+// reportOtherState names the state that later restores will no longer use by default.
+func (s *Service) reportOtherState(ctx context.Context, report *backup.Report, newest term.Term) error {
+	if newest.Generation.IsZero() {
+		return nil
+	}
+	stored, err := backup.ReadStored(ctx, s.Tiered.Store(), newest.Generation)
+	if stored.Key != "" {
+		report.Harm(fmt.Sprintf("what the other writer has changed in topics, users, schemas and offsets. "+
+			"A restore with --state %s brings back its history", stored.Key))
+	}
+	return err
+}
+
+// setAside describes the current segments that a cluster does not know.
+func setAside(inventory backup.Inventory, known map[uuid.UUID]bool) []string {
+	spans := partitionSpans{}
+	for id, c := range inventory {
+		if c.Complete && c.Current && !known[id] {
+			spans.add(c.TopicPrefix, c.Index, c.StartOffset)
+		}
+	}
+	return spans.describe("another writer's records are set aside")
+}
+
+// gone describes a cluster's finished copies that the store lacks.
+func gone(inventory backup.Inventory, own []*catalog.Segment) []string {
+	spans := partitionSpans{}
+	for _, c := range own {
+		if c.State == catalog.Copied && !inventory[c.ID].Complete {
+			spans.add(layout.TopicPrefix(c.Topic, c.TopicID), c.Index, c.StartOffset)
+		}
+	}
+	return spans.describe("the store has lost this cluster's records; those that are still on a disk are uploaded again")
+}
+
+// partitionSpans has the start offsets of some segments, by the prefix of their partition's objects.
+type partitionSpans map[string][]int64
+
+func (p partitionSpans) add(topicPrefix string, index int32, startOffset int64) {
+	prefix := fmt.Sprint(topicPrefix, index)
+	p[prefix] = append(p[prefix], startOffset)
+}
+
+func (p partitionSpans) describe(what string) (lines []string) {
+	for _, prefix := range slices.Sorted(maps.Keys(p)) {
+		lines = append(lines, fmt.Sprintf("%s, from offset %d on (segments: %d): %s", prefix, slices.Min(p[prefix]), len(p[prefix]), what))
+	}
+	return lines
+}
+
+// confirm ends the hold. From then on the cluster applies retention to the store, and a later restore
+// prefers its states to those of its predecessors.
+func (s *Service) confirm(ctx context.Context, request backup.Request) (*backup.Report, error) {
+	report, store, own := backup.NewReport(), s.Tiered.Store(), tier.Generation(s.Image())
+	if own.IsZero() {
+		return nil, errors.New("this cluster has neither been restored nor used the store: run `sluice restore` first")
+	}
+	if err := s.standing(ctx); err != nil {
+		return nil, err
+	}
+	if !s.Tiered.Claim().Held {
+		report.Notes = append(report.Notes, "no restore waits for a confirmation")
+		return report, nil
+	}
+	survey, err := backup.Take(ctx, store, own, backup.Selection{})
+	if err != nil && !errors.Is(err, backup.ErrEmpty) {
+		return nil, err
+	}
+	if err == nil {
+		s.reportConfirmation(report, survey)
+	}
+	report.Unconfirmed = true
+	if report.Refuse(request) || request.DryRun {
+		return report, nil
+	}
+	// The mark makes a later restore use this cluster's own state, so there must be one.
+	if err := s.uploadWhole(ctx); err != nil {
+		return nil, fmt.Errorf("the cluster's state could not be uploaded: %w", err)
+	}
+	if err := backup.Restored.Set(ctx, store, own, ""); err != nil {
+		return nil, err
+	}
+	report.Unconfirmed = false
+	return report, s.amend(ctx, nil, func(t *term.Term) { t.Held = false })
+}
+
+// reportConfirmation lists what retention will delete, and what an unfinished restore leaves behind.
+func (s *Service) reportConfirmation(report *backup.Report, survey *backup.Survey) {
+	image := s.Image()
+	var absent []string
+	for _, t := range survey.Topics {
+		if _, exists := image.TopicByID(t.ID); !exists {
+			absent = append(absent, t.Name)
+		} else if t.Expired(s.Config().Topic(topicConfigs(image, t.Name)).RetentionMs, s.Clock.NowMs()) {
+			report.Losses = append(report.Losses, fmt.Sprintf("the segments of topic %s that are older than its retention.ms", t.Name))
+		}
+	}
+	if survey.Source == nil || survey.Source.Generation == tier.Generation(image) {
+		return
+	}
+	report.Harm(fmt.Sprintf("no restore of the whole cluster has finished, and a later one will find what this cluster lacks only with --state %s", survey.Source.Key))
+	if len(absent) > 0 {
+		report.Harm("the topics that were not restored: " + strings.Join(absent, ", "))
+	}
+}

@@ -1,0 +1,97 @@
+package policy
+
+import (
+	"iter"
+
+	"sluice/internal/bucket/catalog"
+	"sluice/storage/partlog"
+)
+
+// RetainFrom returns the log start offset after total retention. It passes only records that have a
+// copy, unless uploads are disabled: the others stay until they are uploaded.
+func (v *View) RetainFrom() int64 {
+	if !v.Log.Tiered {
+		return v.LogStartOffset
+	}
+	start := v.afterRetired()
+	if !v.Log.Delete {
+		return start
+	}
+	surplus := v.surplusBytes(start)
+	for p := range v.expirable(start) {
+		if p.EndOffset > v.HighWatermark || surplus < p.Bytes && !v.expired(p.NewestMs, p.EndOffset) {
+			break
+		}
+		surplus -= p.Bytes
+		start = p.EndOffset
+	}
+	return start
+}
+
+// afterRetired returns the log start offset, less the offsets whose copies an earlier leader deleted
+// before this replica learned of it. Other offsets without a copy stay, so that reading them fails.
+func (v *View) afterRetired() int64 {
+	for span := range v.Spans(v.LogStartOffset, v.LocalLogStartOffset) {
+		if span.Segment == nil {
+			return max(span.From, min(span.To, v.Remote.RetiredTo))
+		}
+		break
+	}
+	return v.LogStartOffset
+}
+
+// surplusBytes returns how far the log exceeds retention.bytes, or a negative number. A record that is
+// in both tiers, or in two copies, counts once.
+func (v *View) surplusBytes(start int64) int64 {
+	if v.Log.RetentionBytes < 0 {
+		return -1
+	}
+	total := bytesOf(v.Parts)
+	for p := range v.copies(start) {
+		total += p.Bytes
+	}
+	return total - v.Log.RetentionBytes
+}
+
+func (v *View) expirable(start int64) iter.Seq[partlog.Part] {
+	return func(yield func(partlog.Part) bool) {
+		for p := range v.copies(start) {
+			if more := yield(p); !more {
+				return
+			}
+		}
+		for _, p := range v.Parts {
+			if more := v.CopyDisabled && yield(p); !more {
+				return
+			}
+		}
+	}
+}
+
+// copies yields the uploaded ranges from start on. The size of a part of a segment is an estimate.
+func (v *View) copies(start int64) iter.Seq[partlog.Part] {
+	return func(yield func(partlog.Part) bool) {
+		for span := range v.Spans(start, v.CopiedEnd) {
+			if span.Segment == nil {
+				continue
+			}
+			end := min(span.To, v.CopiedEnd)
+			share := float64(end-span.From) / float64(span.EndOffset-span.StartOffset)
+			p := partlog.Part{StartOffset: span.From, EndOffset: end, Bytes: int64(share * float64(span.Bytes)), NewestMs: newestMs(span.Segment)}
+			if more := yield(p); !more {
+				return
+			}
+		}
+	}
+}
+
+func (v *View) expired(newestMs, endOffset int64) bool {
+	return v.Log.Delete && v.Log.RetentionMs >= 0 && v.ageMs(newestMs, endOffset) > v.Log.RetentionMs
+}
+
+func newestMs(s *catalog.Segment) int64 {
+	if s.MaxTimestampMs < 0 {
+		return s.StartedMs
+	}
+	return s.MaxTimestampMs
+}

@@ -1,0 +1,316 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/internal/service/tier"
+	remote "sluice/broker/internal/service/tier/reader"
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/layout"
+	"sluice/internal/bucket/term"
+	"sluice/internal/clock"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+var tieredSeedsFlag = flag.Int("tiered-seeds", 15, "how many seeds TestTiered plays")
+
+const (
+	ruleOffloaded = "the bucket holds every record that a replica has offloaded"
+	ruleRetained  = "a log starts no later than its records were deleted"
+	ruleOneWriter = "a cluster never fences itself"
+	ruleNoLeak    = "the bucket holds only the objects of finished copies"
+)
+
+// TestTiered runs the clusters of TestCluster with a tiered topic and a faulty bucket.
+// Every fifth seed damages files instead, as TestDamage does.
+func TestTiered(t *testing.T) {
+	of := func(seed uint64) harm { return harm{tiered: true, files: seed%5 == 0, systems: seed%5 != 0} }
+	if *seedFlag != 0 {
+		explain(t, *seedFlag, of(*seedFlag))
+		return
+	}
+	reached := map[string]int{}
+	for seed := *firstFlag; seed < *firstFlag+uint64(*tieredSeedsFlag); seed++ {
+		w, broken := play(seed, of(seed), false)
+		if broken != nil {
+			t.Errorf("seed %d, %v\nto see the run: go test ./broker/internal/sim -run 'TestTiered$' -seed %d -v", seed, broken, seed)
+		}
+		for what := range w.reached {
+			reached[what]++
+		}
+	}
+	t.Log(reached)
+	if len(reached) < 3 {
+		t.Errorf("the seeds reached only %v", reached)
+	}
+}
+
+func TestTiered_SeedIsARun(t *testing.T) {
+	one, _ := play(1, harm{tiered: true}, true)
+	other, _ := play(1, harm{tiered: true}, true)
+	if !slices.Equal(one.trace, other.trace) {
+		t.Fatal("two runs of a seed differ")
+	}
+}
+
+// TestTiered_Harm expects the checks to notice a bucket that loses or adds objects.
+func TestTiered_Harm(t *testing.T) {
+	for rule, sabotage := range map[string]func(*world, string){
+		ruleOffloaded: func(w *world, key string) {
+			w.after(2000, func() { _ = w.bucket.Delete(context.Background(), key) })
+		},
+		ruleNoLeak: func(w *world, key string) { _ = w.bucket.Create(context.Background(), key+".copy", nil) },
+	} {
+		_, broken := play(1, harm{tiered: true, bucket: sabotage}, false)
+		for seed := uint64(2); (broken == nil || broken.rule != rule) && seed <= 10; seed++ { // a run need not offload in time
+			_, broken = play(seed, harm{tiered: true, bucket: sabotage}, false)
+		}
+		if broken == nil || broken.rule != rule {
+			t.Errorf("want a violation of %q, got %v", rule, broken)
+		}
+	}
+}
+
+// nodeClock is a node's clock for code that sets no timers.
+type nodeClock struct {
+	clock.Clock
+	*node
+}
+
+func (c nodeClock) NowMs() int64 { return c.wallMs() }
+func (c nodeClock) Elapsed() time.Duration {
+	return time.Duration(c.steadyMs()-startMs+2_000_000) * time.Millisecond
+}
+
+// tieredConfigs returns the settings of each topic, given those of an ordinary one.
+func (b *broker) tieredConfigs(plain *replica.TopicConfig) func(string) *replica.TopicConfig {
+	tiered, journal := *plain, *plain
+	tiered.Log.Tiered, tiered.Log.LocalRetentionMs, tiered.Log.LocalRetentionBytes = true, -1, int64(b.seed%3)*500
+	tiered.Remote.MaxAgeMs = int64(b.seed%2) * 800
+	journal.Log.FlushMessages, journal.Log.SegmentBytes = 1, 1<<20
+	return func(name string) *replica.TopicConfig {
+		switch {
+		case b.harm.tiered && name == topicName:
+			return &tiered
+		case name == catalog.Topic:
+			return &journal
+		}
+		return plain
+	}
+}
+
+func (b *broker) newTiered(topic func(string) *replica.TopicConfig) *tier.Service {
+	config := tier.Config{
+		Limits: remote.Limits{
+			CacheBytes: 40_000, Threads: 2, MaxPending: 4, BytesPerSecond: math.MaxInt64, FromLastTiered: b.seed%4 == 0,
+			TimeoutMs: 8000, // longer than the skew of the clocks and the delay of a request together
+		},
+		IntervalMs: 150, BackoffMs: 50, MaxBackoffMs: 400, CopyThreads: 2, DeleteThreads: 1, CopyBytesPerSecond: math.MaxInt64, MetadataPartitions: 2,
+		DeleteGraceMs: int64(b.seed%2) * 5000, AuditIntervalMs: 3000,
+	}
+	b.tasks = map[*task]bool{}
+	return tier.New(tier.Options{
+		NodeID: metadata.BrokerID(b.id), ClusterID: clusterID, Store: bucketClient{b}, Replicas: b.set, Image: b.controller.Image,
+		Config: func() tier.Config { return config }, Topic: topic, Clock: nodeClock{node: b.node}, Random: b.world, Go: b.spawn, Log: b.log,
+		Request: func(_ context.Context, to metadata.BrokerID, request kmsg.Request) (kmsg.Response, error) {
+			var response kmsg.Response
+			err := b.block(func(resume func(error)) {
+				b.request(b.id, b.nodes[to-1], viaBroker, request, requestTimeoutMs, func(r kmsg.Response, err error) {
+					response = r
+					resume(err)
+				})
+			})
+			return response, err
+		},
+		SwapClaim: b.swapClaim,
+		CreateTopic: func(context.Context) error {
+			b.administer(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: catalog.Topic, NumPartitions: 2, ReplicationFactor: int16(b.replicas)}}})
+			return nil
+		},
+	})
+}
+
+// swapClaim reaches the controller unless one of the two is down. The request can arrive after its timeout.
+func (b *broker) swapClaim(_ context.Context, old, next string) error {
+	return b.block(func(resume func(error)) {
+		deadlineMs := b.world.nowMs + requestTimeoutMs
+		b.after(requestTimeoutMs, func() { resume(errTimedOut) })
+		var await func()
+		await = func() {
+			if tier.StoredClaim(b.controller.Image()) != old {
+				resume(nil)
+			} else if b.world.nowMs < deadlineMs {
+				b.do(5, await)
+			}
+		}
+		leader, _, known := b.controller.Leader()
+		if !known || !b.nodes[leader.ID-1].up {
+			return
+		}
+		to, life, delayMs := b.nodes[leader.ID-1], b.life, b.between(0, 10)
+		if b.bucketFault() {
+			delayMs = b.between(0, 2*requestTimeoutMs)
+		}
+		to.do(delayMs, func() {
+			to.controller.Begin(metadata.SwapTopicConfig(catalog.Topic, tier.ClaimConfig, old, next), func(_ kmsg.Response, err error) {
+				refusal, _ := errors.AsType[*metadata.Error](err)
+				if changed := err == nil && old != next || refusal != nil && refusal.Code == kerr.InvalidUpdateVersion.Code; changed {
+					b.after(0, func() { b.turn(life, await) })
+					return
+				}
+				resume(err)
+			})
+		})
+	})
+}
+
+// stored returns a partition's complete segments from a listing of the bucket, as a restore would.
+func (w *world) stored(p int) *catalog.Partition {
+	var c catalog.Catalog
+	t, _ := w.metadata().Topic(topicName)
+	keys := map[string]bool{}
+	for o := range w.bucket.List(context.Background(), fmt.Sprint(layout.TopicPrefix(t.Name, t.ID), p, "/")) {
+		keys[o.Key] = true
+	}
+	for key := range keys {
+		s := w.described[key]
+		if s == nil && strings.HasSuffix(key, layout.ManifestSuffix) {
+			s, _ = layout.Describe(context.Background(), w.bucket, key) // a damaged upload does not count
+			w.described[key] = s
+		}
+		if s != nil && keys[layout.ObjectKey(s, layout.LogSuffix)] && keys[layout.ObjectKey(s, layout.IndexesSuffix)] {
+			_, _ = c.Apply(s.Announcement()), c.Apply(s.Transition(catalog.Copied, 0, 0))
+		}
+	}
+	found := &catalog.Partition{}
+	c.Publish(func(_ catalog.Key, p *catalog.Partition) { found = p })
+	return found
+}
+
+// offloaded reads a replica's offloaded batches from the bucket alone.
+func (w *world) offloaded(n *node, p int, r *replica.Replica, offset int64) []byte {
+	span, found := remote.LineageOf(r.Tiered(), w.stored(p)).At(offset)
+	if !found {
+		w.fail(ruleOffloaded, "node %d, partition %d: no segment has offset %d", n.id, p, offset)
+	}
+	x, _, err := layout.Load(context.Background(), w.bucket, span.Segment)
+	var b *layout.Block
+	if err == nil {
+		b, err = x.ReadBlock(context.Background(), w.bucket, 0)
+	}
+	if err != nil {
+		w.fail(ruleOffloaded, "node %d, partition %d: %v", n.id, p, err)
+	}
+	return b.Batches(b.Find(offset), b.Find(span.To))
+}
+
+// lookAtTiers checks that no replica has given up records too early.
+func (w *world) lookAtTiers() {
+	if w.over {
+		return
+	}
+	for p := range w.partitions {
+		stored := w.stored(p)
+		for _, n := range w.nodes {
+			r := n.broker.local(p)
+			if n.dead() || r == nil || r.Incomplete() != nil || r.Gone() != nil {
+				continue
+			}
+			t := r.Tiered()
+			if r.LogStartOffset() > w.deletedTo[p] {
+				w.fail(ruleRetained, "node %d, partition %d starts at %d, not %d", n.id, p, r.LogStartOffset(), w.deletedTo[p])
+			}
+			for span := range remote.LineageOf(t, stored).Spans(w.deletedTo[p], t.Log.LocalLogStartOffset()) {
+				if span.Segment == nil {
+					w.fail(ruleOffloaded, "node %d, partition %d: offsets %d to %d are nowhere", n.id, p, span.From, span.To)
+				}
+				w.reached["offloads"] = true
+			}
+		}
+	}
+	for _, n := range w.nodes {
+		if !n.dead() && n.broker != nil && slices.ContainsFunc(n.broker.tiered.Segments(), func(s *catalog.Segment) bool { return s.Abandoned }) {
+			w.reached["abandoned uploads"] = true
+		}
+		if !n.dead() && n.broker != nil && tier.IsFenced(n.broker.tiered.Standing()) {
+			w.fail(ruleOneWriter, "node %d: %v", n.id, n.broker.tiered.Standing())
+		}
+	}
+}
+
+// finishTiered has new consumers read all that is left, and then checks for leaked objects, before and
+// after the deletion of the topic.
+func (w *world) finishTiered() {
+	w.readers = nil
+	for _, committed := range []bool{false, true} {
+		w.startReader(committed)
+		r := w.readers[len(w.readers)-1]
+		for p := range r.next {
+			r.next[p], r.from[p] = w.deletedTo[p], w.deletedTo[p]
+		}
+	}
+	w.await(ruleOffloaded, w.unfinished)
+	w.compareTransactions()
+	for _, n := range w.nodes {
+		if n.broker != nil && n.broker.tiered.Stats().Reads.DownloadedBytes > 0 {
+			w.reached["remote reads"] = true
+		}
+	}
+	w.readers, w.over = nil, true
+	w.await(ruleNoLeak, w.leaked)
+	w.await(ruleNoLeak, func() string {
+		t, found := w.metadata().Topic(topicName)
+		if found {
+			w.administer(&kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}}})
+		}
+		if found || len(w.nodes[0].broker.tiered.Segments()) > 0 {
+			return "the deleted topic has segments"
+		}
+		return w.leaked()
+	})
+}
+
+// await runs until a problem is gone.
+func (w *world) await(rule string, problem func() string) {
+	for untilMs := w.nowMs + 60_000; problem() != ""; w.run(w.nowMs+500, nil) {
+		if w.nowMs > untilMs {
+			w.fail(rule, "%s", problem())
+		}
+	}
+}
+
+// leaked describes a difference between the bucket and the finished copies of a broker's catalog.
+func (w *world) leaked() string {
+	want := map[string]bool{layout.OwnerKey: true}
+	for _, s := range w.nodes[0].broker.tiered.Segments() {
+		if s.State != catalog.Copied {
+			return fmt.Sprintf("segment %+v is unfinished", *s)
+		}
+		for _, suffix := range []string{layout.LogSuffix, layout.IndexesSuffix, layout.ManifestSuffix} {
+			want[layout.ObjectKey(s, suffix)] = true
+		}
+	}
+	for o := range w.bucket.List(context.Background(), "") {
+		if !want[o.Key] && !strings.HasPrefix(o.Key, term.Prefix) {
+			return o.Key + " belongs to no segment"
+		}
+		delete(want, o.Key)
+	}
+	delete(want, layout.OwnerKey)
+	if len(want) > 0 {
+		return fmt.Sprintf("%d objects of finished copies are missing", len(want))
+	}
+	return ""
+}

@@ -1,0 +1,103 @@
+package backup
+
+// Where each partition of a survey ends.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"sluice/internal/bucket/catalog"
+	"sluice/internal/bucket/layout"
+	"sluice/internal/bucket/objstore"
+	"sluice/protocol/uuid"
+	"sluice/storage/partlog"
+)
+
+func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments map[uuid.UUID][]*catalog.Segment) error {
+	var heads []*Head
+	for _, t := range s.Topics {
+		t.Heads = map[int32]*Head{}
+		for _, c := range segments[t.ID] {
+			if !t.Tiered() { // tiering had been turned off, which deletes the segments
+				break
+			}
+			if t.Heads[c.Index] == nil {
+				t.Heads[c.Index] = &Head{Topic: t, Index: c.Index}
+				heads = append(heads, t.Heads[c.Index])
+			}
+			t.Heads[c.Index].Segments = append(t.Heads[c.Index].Segments, c)
+		}
+	}
+	if err := each(ctx, len(heads), func(ctx context.Context, i int) error { return heads[i].find(ctx, store) }); err != nil {
+		return err
+	}
+	for _, h := range heads {
+		s.addLosses(h)
+		s.unusable = append(s.unusable, h.unusable...)
+		t := h.Topic
+		t.Partitions = max(t.Partitions, h.Index+1) // partitions may have been added since the state
+		if h.EndOffset == 0 {
+			delete(t.Heads, h.Index)
+			continue
+		}
+		t.LeaderEpoch = max(t.LeaderEpoch, int32(h.Epochs[len(h.Epochs)-1].Epoch))
+	}
+	for _, t := range s.Topics {
+		t.addEmptyHeads()
+	}
+	s.reportReusedOffsets()
+	s.reportMissingEnds()
+	return nil
+}
+
+// reportReusedOffsets names the partitions that end before an unusable segment. Unlike a gap, consumers
+// do not notice that, and the first write makes it final.
+func (s *Survey) reportReusedOffsets() {
+	topics := map[string]*Recoverable{}
+	for _, t := range s.Topics {
+		topics[layout.TopicPrefix(t.Name, t.ID)] = t
+	}
+	slices.Sort(s.unusable)
+	reported := map[string]bool{}
+	for _, name := range s.unusable {
+		parsed, _, ok := layout.ParseKey(name + layout.LogSuffix)
+		t, index, start := topics[parsed.TopicPrefix], parsed.Index, parsed.StartOffset
+		if !ok || t == nil || !t.Tiered() {
+			continue
+		}
+		partition, end := fmt.Sprintf("%s-%d", t.Name, index), cmp.Or(t.Heads[index], &Head{}).EndOffset
+		if start >= end && !reported[partition] {
+			reported[partition] = true
+			report := s.lose // an upload that was running when the cluster was lost
+			if s.inventory[parsed.ID].Complete {
+				report = s.harm
+			}
+			report("%s: new records reuse the offsets from %d, because the segment %s is incomplete or damaged. "+
+				"If you have its objects, put them back and restore again before any write", partition, end, name)
+		}
+	}
+}
+
+// reportMissingEnds names the partitions that had uploaded more when the state was taken.
+func (s *Survey) reportMissingEnds() {
+	for _, t := range s.Topics {
+		for _, index := range slices.Sorted(maps.Keys(t.UploadedEnds)) {
+			if end, uploaded := cmp.Or(t.Heads[index], &Head{}).EndOffset, t.UploadedEnds[index]; end < uploaded {
+				s.harm("%s-%d: offsets %d to %d had been uploaded, and have no segment", t.Name, index, end, uploaded-1)
+			}
+		}
+	}
+}
+
+// addEmptyHeads lets a partition whose records had all been deleted continue at its old offset.
+func (t *Recoverable) addEmptyHeads() {
+	for index, start := range t.StartOffsets {
+		if h := t.Heads[index]; index >= 0 && index < t.Partitions && (h == nil || h.EndOffset <= start) {
+			t.Heads[index] = &Head{Topic: t, Index: index, Head: partlog.Head{StartOffset: start, EndOffset: start}, OldestMs: math.MaxInt64}
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package lint
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// matches reports whether a path is one of the patterns, or below one that ends in "/...".
+func matches(patterns []string, path string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		tree, isTree := strings.CutSuffix(pattern, "/...")
+		return path == tree || isTree && strings.HasPrefix(path, tree+"/")
+	})
+}
+
+func layerOf(name string) int {
+	return slices.IndexFunc(layers, func(l layer) bool { return matches(l.packages, name) })
+}
+
+// refusal returns why a package may not import a path, or "".
+func refusal(from, path string) string {
+	to, ours := strings.CutPrefix(path, module+"/")
+	for _, b := range bans {
+		if matches(b.from, from) && matches(b.to, to) {
+			return b.why
+		}
+	}
+	if ours && layerOf(to) < layerOf(from) {
+		return "the layer " + layers[layerOf(to)].name + " is above the layer " + layers[layerOf(from)].name
+	}
+	if host, _, _ := strings.Cut(path, "/"); !strings.Contains(host, ".") || matches(commonModules, path) {
+		return ""
+	}
+	for pattern, owners := range moduleOwners {
+		if matches([]string{pattern}, path) && matches(owners, from) {
+			return ""
+		}
+	}
+	return "it does not own that module"
+}
+
+func TestImports(t *testing.T) {
+	for _, p := range listPackages(t) {
+		if layerOf(p.name()) < 0 {
+			t.Errorf("%s is in no layer of internal/lint/rules.go", p.name())
+			continue
+		}
+		for _, path := range p.Imports {
+			if why := refusal(p.name(), path); why != "" {
+				t.Errorf("%s must not import %s: %s (internal/lint/rules.go)", p.name(), path, why)
+			}
+		}
+	}
+}
+
+func TestImports_Refused(t *testing.T) {
+	for from, path := range map[string]string{
+		"internal/client/groups":       "sluice/broker/config",
+		"internal/clock":               "sluice/protocol/record",
+		"replication/replica":          "sluice/internal/bucket/layout",
+		"broker/internal/service/tier": "sluice/broker/internal/node",
+		"cmd/sluice":                   "sluice/internal/queue/queuetest",
+		"storage/partlog":              "net/http",
+		"broker/config":                "github.com/minio/minio-go/v7",
+		"broker":                       "example.com/unknown",
+	} {
+		if refusal(from, path) == "" {
+			t.Errorf("%s may import %s", from, path)
+		}
+	}
+}
+
+// TestRules rejects a pattern without a package, which would let a new package of that name skip review.
+func TestRules(t *testing.T) {
+	packages := listPackages(t)
+	patterns := slices.Concat(pure, systemTime, slices.Concat(slices.Collect(maps.Values(moduleOwners))...))
+	for _, l := range layers {
+		patterns = append(patterns, l.packages...)
+	}
+	for _, pattern := range patterns {
+		if !slices.ContainsFunc(packages, func(p goPackage) bool { return matches([]string{pattern}, p.name()) }) {
+			t.Errorf("internal/lint/rules.go names %s, which does not exist", pattern)
+		}
+	}
+}
