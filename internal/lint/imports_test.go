@@ -61,7 +61,7 @@ func TestImports_Refused(t *testing.T) {
 		"internal/clock":               "sluice/protocol/record",
 		"replication/replica":          "sluice/internal/bucket/layout",
 		"broker/internal/service/tier": "sluice/broker/internal/node",
-		"cmd/sluice":                   "sluice/internal/queue/queuetest",
+		"cmd/sluice":                   "sluice/internal/brokertest",
 		"storage/partlog":              "net/http",
 		"broker/config":                "github.com/minio/minio-go/v7",
 		"broker":                       "example.com/unknown",

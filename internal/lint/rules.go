@@ -15,7 +15,7 @@ type layer struct {
 // layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
 // from that layer and those below.
 var layers = []layer{
-	{"test support", []string{"internal/queue/queuetest"}},
+	{"test support", []string{"internal/brokertest"}},
 	{"programs", []string{"cmd/...", "examples/..."}},
 	{"broker", []string{"broker/..."}},
 	// Client-side code works with any cluster, or with a bucket alone.
@@ -90,7 +90,7 @@ var pure = []string{
 // All others take the time or a clock as an argument, so tests can move it.
 var systemTime = []string{
 	// Programs and clients.
-	"cmd/...", "examples/...", "internal/client/...", "internal/queue/queuetest",
+	"cmd/...", "examples/...", "internal/client/...", "internal/brokertest",
 	// Other systems keep real time.
 	"internal/bucket/objstore", "internal/kerberos/...", "internal/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")
@@ -20,13 +20,13 @@ var seeds = flag.Uint64("seeds", 2, "runs of TestQueue_Failovers")
 func TestQueue_Failovers(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			queuetest.Run(t, 3, func(w *queuetest.World) { failovers(w, rand.New(rand.NewPCG(seed, 0))) })
+			brokertest.Run(t, 3, func(w *brokertest.Cluster) { failovers(w, rand.New(rand.NewPCG(seed, 0))) })
 		})
 	}
 }
 
-func failovers(w *queuetest.World, rng *rand.Rand) {
-	w.Create(queue.Spec{Name: "q", Partitions: 3, Replicas: 3, FIFO: true, DeleteOnAck: true, Bind: []string{"0.*", "1.*"}, Backoff: 100 * time.Millisecond},
+func failovers(w *brokertest.Cluster, rng *rand.Rand) {
+	w.CreateQueue(queue.Spec{Name: "q", Partitions: 3, Replicas: 3, FIFO: true, DeleteOnAck: true, Bind: []string{"0.*", "1.*"}, Backoff: 100 * time.Millisecond},
 		"sluice.share.dedup.window.ms=3600000")
 	due, ids, latest, done := map[int]time.Time{}, map[string]bool{}, map[string]int{}, map[string]bool{}
 	worker := w.Worker("q", "q", kgo.ShareMaxRecords(5))

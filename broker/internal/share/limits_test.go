@@ -7,24 +7,24 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
 func TestQueue_LockOfTwelveHours(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"}, fmt.Sprint(queuewire.LockMs, "=", queuewire.MaxLockMs))
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"}, fmt.Sprint(queuewire.LockMs, "=", queuewire.MaxLockMs))
 		w.Send("q", "job")
 		w.Take(w.Worker("q", "q"), "job", 0)
-		w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), 12*time.Hour-time.Minute))
+		w.Must(w.Controls.AdvanceClock(w.Context(), 12*time.Hour-time.Minute))
 		w.Counts("q", "in-flight=1")
 	})
 }
 
 func TestQueue_OneDeliveryOrUnlimited(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"}, queuewire.MaxDeliveries+"=1")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"}, queuewire.MaxDeliveries+"=1")
 		worker := w.Worker("q", "q")
 		w.Send("q", "once")
 		w.Take(worker, "once", kgo.AckRelease)

@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/jobtext"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -26,8 +26,8 @@ const (
 )
 
 func TestQueue_BackoffBlocksTheKey(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", FIFO: true, Backoff: 10 * time.Second, MaxBackoff: 25 * time.Second, MaxDeliveries: 4})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", FIFO: true, Backoff: 10 * time.Second, MaxBackoff: 25 * time.Second, MaxDeliveries: 4})
 		w.Send("q", "a:1", "a:2")
 		worker := w.Worker("q", "q")
 		w.Take(worker, "1", kgo.AckRelease)
@@ -42,8 +42,8 @@ func TestQueue_BackoffBlocksTheKey(t *testing.T) {
 }
 
 func TestQueue_DelayAndExpiryWithoutConsumers(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Delay: 10 * time.Second, TTL: time.Minute}, queuewire.TTLHeader+"=ttl")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Delay: 10 * time.Second, TTL: time.Minute}, queuewire.TTLHeader+"=ttl")
 		w.Send("q", "1", "2 delay-ms=0", "3 delay-ms=30000", "4 delay-ms=soon ttl=15000")
 		w.Counts("q", "ready=1 delayed=3")
 		w.Pass(20 * time.Second)
@@ -55,8 +55,8 @@ func TestQueue_DelayAndExpiryWithoutConsumers(t *testing.T) {
 }
 
 func TestQueue_AbortedRecordsClaimNothing(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", FIFO: true}, queuewire.DedupContent+"=true", queuewire.DedupWindowMs+"=20000")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", FIFO: true}, queuewire.DedupContent+"=true", queuewire.DedupWindowMs+"=20000")
 		producer, worker := w.Client(kgo.TransactionalID("x")), w.Worker("q", "q")
 		for _, commit := range []kgo.TransactionEndTry{false, true, true} {
 			w.Must(producer.BeginTransaction())
@@ -75,8 +75,8 @@ func TestQueue_AbortedRecordsClaimNothing(t *testing.T) {
 }
 
 func TestQueue_ConfigChangesKeepLocks(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", NoDeadLetters: true})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", NoDeadLetters: true})
 		w.Set(group, "q", queuewire.DelayHeader, "")
 		w.Set(group, "q", queuewire.Enable, "false")
 		w.Send("q", "a:1", "b:2")
@@ -96,8 +96,8 @@ func TestQueue_ConfigChangesKeepLocks(t *testing.T) {
 }
 
 func TestQueue_RecordsBeyondMaxBytesAreNotCounted(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "1", "2", "3")
 		worker := w.Worker("q", "q", kgo.FetchMaxBytes(1))
 		for _, want := range []string{"1", "2", "3"} {
@@ -107,8 +107,8 @@ func TestQueue_RecordsBeyondMaxBytesAreNotCounted(t *testing.T) {
 }
 
 func TestQueue_LooksAhead(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", append([]string{"late delay-ms=3600000"}, slices.Repeat([]string{"x"}, 20_000)...)...)
 		w.Counts("q", "ready=20000 delayed=1")
 		worker, delivered := w.Worker("q", "q"), 0
@@ -123,8 +123,8 @@ func TestQueue_LooksAhead(t *testing.T) {
 }
 
 func TestQueue_LosslessDeadLettersWaitForTheirTopic(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		worker := w.Worker("q", "q")
 		w.Send("q", "k:first h=1")
 		w.Take(worker, "first", kgo.AckReject)
@@ -148,8 +148,8 @@ func TestQueue_LosslessDeadLettersWaitForTheirTopic(t *testing.T) {
 
 // The source's limit may have been raised since the dead-letter topic was created.
 func TestQueue_LosslessDeadLettersMayExceedTheirTopicsLimit(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Replicas: 3})
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Replicas: 3})
 		w.Set(topic, "dlq.q", "max.message.bytes", "1000")
 		w.Set(topic, "dlq.q", "max.decompressed.message.bytes", "1000")
 		large, worker := "", w.Worker("q", "q")
@@ -157,7 +157,7 @@ func TestQueue_LosslessDeadLettersMayExceedTheirTopicsLimit(t *testing.T) {
 			large += rand.Text()
 		}
 		for node := range int32(3) { // the target's leader is local once
-			w.Must(w.Cluster.Controls().MoveLeader(w.Context(), "dlq.q", 0, node+1))
+			w.Must(w.Controls.MoveLeader(w.Context(), "dlq.q", 0, node+1))
 			w.Send("q", large)
 			w.Take(worker, large, kgo.AckReject)
 			w.Pass(2 * time.Second)

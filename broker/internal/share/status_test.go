@@ -10,15 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/jobtext"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
 func TestStatus_OpenTransaction(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		producer := w.Client(kgo.TransactionalID("x"))
 		w.Must(producer.BeginTransaction())
 		w.Must(producer.ProduceSync(w.Context(), jobtext.Records("q", "open")...).FirstErr())
@@ -35,8 +35,8 @@ func TestStatus_OpenTransaction(t *testing.T) {
 }
 
 func TestStatus_LockLimitAndTimeouts(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Backoff: time.Minute}, "share.partition.max.record.locks=100")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Backoff: time.Minute}, "share.partition.max.record.locks=100")
 		w.Send("q", slices.Repeat([]string{"x"}, 101)...)
 		w.Equal(len(w.Poll(w.Worker("q", "q"))), "100")
 		w.Problems("q", "lock_limit")
@@ -46,15 +46,15 @@ func TestStatus_LockLimitAndTimeouts(t *testing.T) {
 }
 
 func TestStatus_BlockedRecordNamesItsPredecessor(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", FIFO: true})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", FIFO: true})
 		w.Send("q", "a:0", "b:1", "b:2")
 		status := inspect(w, "q", 3)
 		w.Equal(fmt.Sprint(status.Records[1].BlockedBy, *status.Records[2].BlockedBy), "<nil> 1")
 	})
 }
 
-func inspect(w *queuetest.World, name string, peek int) *queuewire.Status {
+func inspect(w *brokertest.Cluster, name string, peek int) *queuewire.Status {
 	request := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}}}
 	queuewire.Put(&request.Groups[0].UnknownTags, queuewire.Inspect{Peek: peek})
 	response, err := request.RequestWith(w.Context(), w.Kafka)
@@ -63,8 +63,8 @@ func inspect(w *queuetest.World, name string, peek int) *queuewire.Status {
 }
 
 func TestStatus_RetentionIsAnnouncedCountedAndLogged(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Set(topic, "q", "retention.ms", fmt.Sprint((10 * time.Hour).Milliseconds()))
 		w.Send("q", "late delay-ms=999999999", "done")
 		worker := w.Worker("q", "q")
@@ -72,9 +72,9 @@ func TestStatus_RetentionIsAnnouncedCountedAndLogged(t *testing.T) {
 		worker.Close()
 		w.Send("q", "ready")
 		w.Problems("q", "")
-		w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), 6*time.Hour))
+		w.Must(w.Controls.AdvanceClock(w.Context(), 6*time.Hour))
 		w.Problems("q", "retention")
-		w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), 6*time.Hour))
+		w.Must(w.Controls.AdvanceClock(w.Context(), 6*time.Hour))
 		w.Pass(6 * time.Second)
 		w.Equal(w.Counts("q", "").Partitions[0].Lost, "2")
 		w.Logged("unfinished records", "records", "2")
@@ -86,8 +86,8 @@ func TestStatus_RetentionIsAnnouncedCountedAndLogged(t *testing.T) {
 
 // A reset moves the start offset without the leader, which must not take that for a loss.
 func TestStatus_ResetAndPurgeLoseNothing(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "0", "1", "2")
 		w.Counts("q", "ready=3")
 		w.Must(w.Admin.AlterShareGroupOffsets(w.Context(), "q", kadm.Offsets{"q": {0: {Topic: "q", At: 2}}}))
@@ -101,7 +101,7 @@ func TestStatus_ResetAndPurgeLoseNothing(t *testing.T) {
 
 // A queue that was configured by hand starts at the end of the log, but only once.
 func TestQueue_KeepsItsStartAcrossARestart(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, nil, "q"))
 		w.Set(group, "q", queuewire.Enable, "true")
 		worker := w.Worker("q", "q")
@@ -115,9 +115,9 @@ func TestQueue_KeepsItsStartAcrossARestart(t *testing.T) {
 }
 
 func TestQueue_HintsAtAnOrdinaryConsumer(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
-		w.Create(queue.Spec{Name: "r"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "r"})
 		w.Must(w.Admin.AlterShareGroupOffsets(w.Context(), "plain", kadm.Offsets{"q": {0: {Topic: "q"}}}))
 		for _, id := range []string{"q", "q", "plain"} {
 			join := kmsg.JoinGroupRequest{Group: id, SessionTimeoutMillis: 30_000, ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}}}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sluice/broker/memnet"
-	"sluice/internal/queue/queuetest"
+	"sluice/internal/brokertest"
 )
 
 type (
@@ -30,12 +30,12 @@ type client struct {
 }
 
 // run starts a cluster in virtual time, with a client of its first node.
-func run(t *testing.T, nodes int, test func(*queuetest.World, client), configs ...string) {
-	queuetest.Run(t, nodes, func(w *queuetest.World) { test(w, clientOf(w, 1)) }, append(configs, "sluice.sqs.address=localhost:9324")...)
+func run(t *testing.T, nodes int, test func(*brokertest.Cluster, client), configs ...string) {
+	brokertest.Run(t, nodes, func(w *brokertest.Cluster) { test(w, clientOf(w, 1)) }, append(configs, "sluice.sqs.address=localhost:9324")...)
 }
 
-func clientOf(w *queuetest.World, node int) client {
-	return client{T: w.T, network: w.Network, address: w.Cluster.Nodes()[node-1].SQSAddress()}
+func clientOf(w *brokertest.Cluster, node int) client {
+	return client{T: w.T, network: w.Network, address: w.Nodes[node-1].SQSAddress()}
 }
 
 type message struct {

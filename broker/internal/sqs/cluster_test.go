@@ -8,25 +8,25 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestVisibility_SurvivesANewLeader(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes   int
-		replace func(*queuetest.World)
+		replace func(*brokertest.Cluster)
 	}{
-		"restart": {1, func(w *queuetest.World) { w.Restart(1) }},
-		"move": {3, func(w *queuetest.World) {
+		"restart": {1, func(w *brokertest.Cluster) { w.Restart(1) }},
+		"move": {3, func(w *brokertest.Cluster) {
 			for _, node := range []int32{1, 2} {
-				w.Must(w.Cluster.Controls().MoveLeader(w.Context(), "q.fifo", 0, node))
+				w.Must(w.Controls.MoveLeader(w.Context(), "q.fifo", 0, node))
 				w.Pass(time.Second) // for the old leader to hear of it
 			}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, test.nodes, func(w *queuetest.World, c client) {
+			run(t, test.nodes, func(w *brokertest.Cluster, c client) {
 				const q = "q.fifo"
 				c.create(q, "VisibilityTimeout", "1800")
 				c.send(q, "long", "extended", "deleted", "cut", "l-next")
@@ -46,7 +46,7 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 					after time.Duration
 					want  string
 				}{{time.Minute, "cut"}, {30 * time.Minute, "long"}, {0, "l-next"}, {30 * time.Minute, "retaken"}, {time.Hour, "extended"}} {
-					w.Must(w.Cluster.Controls().AdvanceClock(w.Context(), step.after+time.Millisecond))
+					w.Must(w.Controls.AdvanceClock(w.Context(), step.after+time.Millisecond))
 					c.do("DeleteMessage", q, c.receive(q, step.want)[0].handle())
 				}
 				c.equal(c.counts(q), "0 0 0")
@@ -56,24 +56,24 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 }
 
 func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
-	run(t, 3, func(w *queuetest.World, c client) {
+	run(t, 3, func(w *brokertest.Cluster, c client) {
 		const q = "q.fifo"
 		c.create(q)
-		w.Must(w.Cluster.Controls().MoveLeader(w.Context(), q, 0, 1))
+		w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 1))
 		c.send(q, "a1", "a2")
 		c.equal(c.counts(q), "2 0 0")
 		w.Pass(time.Second)
-		w.Must(w.Cluster.Controls().IsolateNode(w.Context(), 1))
+		w.Must(w.Controls.IsolateNode(w.Context(), 1))
 		c.refused("ServiceUnavailable", "ReceiveMessage", q, nil) // it cannot know whether it still leads
 		w.Pass(time.Minute)
 		other := clientOf(w, 2)
 		other.do("DeleteMessage", q, other.receive(q, "a1")[0].handle())
-		w.Must(w.Cluster.Controls().HealNode(w.Context(), 1))
+		w.Must(w.Controls.HealNode(w.Context(), 1))
 	})
 }
 
 func TestLongPoll_WatchesEveryLeader(t *testing.T) {
-	run(t, 3, func(w *queuetest.World, c client) {
+	run(t, 3, func(w *brokertest.Cluster, c client) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Partitions: 3}))
 		producer := w.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		for partition := range int32(3) {
@@ -90,7 +90,7 @@ func TestLongPoll_WatchesEveryLeader(t *testing.T) {
 
 // Workers on one node keep each group in order while the other nodes, which lead the queue, restart.
 func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
-	run(t, 3, func(w *queuetest.World, c client) {
+	run(t, 3, func(w *brokertest.Cluster, c client) {
 		const q, groups, each = "q.fifo", "abc", 20
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: q, FIFO: true, Partitions: 3}))
 		c.do("SetQueueAttributes", q, object{"Attributes": texts{"ContentBasedDeduplication": "true", "VisibilityTimeout": "120"}})
@@ -135,14 +135,14 @@ func TestFIFO_KeepsOrderThroughFailovers(t *testing.T) {
 }
 
 func TestControls_CoverSQS(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
-		controls := w.Cluster.Controls()
+	run(t, 1, func(w *brokertest.Cluster, c client) {
+		controls := w.Controls
 		c.create("q.fifo", "VisibilityTimeout", "600")
 		c.send("q.fifo", "a")
 		held := c.receive("q.fifo", "a")[0]
 		w.Must(controls.SaveSnapshot(w.Context(), "held"))
 
-		w.Must(w.Cluster.Nodes()[0].Reset(w.Context()))
+		w.Must(w.Nodes[0].Reset(w.Context()))
 		c.equal(c.do("ListQueues", "", nil).QueueURLs, "[]")
 		c.create("q.fifo")
 		c.refused("ReceiptHandleIsInvalid", "DeleteMessage", "q.fifo", held.handle())
@@ -161,5 +161,5 @@ func TestControls_CoverSQS(t *testing.T) {
 }
 
 func TestEndpoint_IsOffByDefault(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) { w.Equal(w.Cluster.Nodes()[0].SQSAddress(), "") })
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) { w.Equal(w.Nodes[0].SQSAddress(), "") })
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/share/jobcall"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestStandardQueue(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("q")
 		c.send("q", "a", "b")
 		sent := c.send("q", "c")
@@ -50,7 +50,7 @@ func TestStandardQueue(t *testing.T) {
 }
 
 func TestLongPoll(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("q", "ReceiveMessageWaitTimeSeconds", "20")
 		began := time.Now()
 		c.receive("q", "")
@@ -60,7 +60,7 @@ func TestLongPoll(t *testing.T) {
 		c.equal(time.Since(began).Round(time.Second), "35s")
 
 		stopped := make(chan error)
-		time.AfterFunc(time.Second, func() { stopped <- w.Cluster.Stop(w.Context()) })
+		time.AfterFunc(time.Second, func() { stopped <- w.Nodes[0].Stop(w.Context()) })
 		c.receive("q", "")
 		c.equal(time.Since(began).Round(time.Second), "36s")
 		w.Must(<-stopped)
@@ -68,7 +68,7 @@ func TestLongPoll(t *testing.T) {
 }
 
 func TestFIFOQueue(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("q.fifo")
 		original := c.send("q.fifo", "a1")
 		c.send("q.fifo", "b1")
@@ -96,7 +96,7 @@ func TestFIFOQueue(t *testing.T) {
 }
 
 func TestDeduplicationScope(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		for scope, want := range map[string]string{"queue": "a", "messageGroup": "a b"} {
 			c.create(scope+".fifo", "DeduplicationScope", scope)
 			var entries []object
@@ -112,7 +112,7 @@ func TestDeduplicationScope(t *testing.T) {
 }
 
 func TestBatches_FailByEntry(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		c.create("q")
 		r := c.do("SendMessageBatch", "q", object{"Entries": []object{{"Id": "1", "MessageBody": "a"}, {"Id": "2", "MessageBody": "\x00"}, {"Id": "3", "MessageBody": "b"}}})
 		c.equal(fmt.Sprintln(len(r.Successful), r.Failed[0]["Id"], r.Failed[0]["Code"]), "2 2 InvalidMessageContents\n")
@@ -129,7 +129,7 @@ func TestBatches_FailByEntry(t *testing.T) {
 
 // These mistakes have been reported against other implementations of SQS.
 func TestReportedBugs(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		// softwaremill/elasticmq#1188
 		r := c.try("GetQueueUrl", "", object{"QueueName": "q"})
 		c.equal(fmt.Sprintln(r.status, r.Type, r.header.Get("x-amzn-query-error")), "400 com.amazonaws.sqs#QueueDoesNotExist AWS.SimpleQueueService.NonExistentQueue;Sender\n")
@@ -147,7 +147,7 @@ func TestReportedBugs(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		c.create("q")
 		c.create("q.fifo")
 		longTags := texts{}
@@ -192,7 +192,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestInFlightLimit(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("q", "VisibilityTimeout", "3600")
 		records := make([]*kgo.Record, jobcall.MaxLeases+1)
 		for i := range records {
@@ -211,7 +211,7 @@ func TestInFlightLimit(t *testing.T) {
 }
 
 func TestLargestMessage_IsDeadLetteredAndMovedBack(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
 		body := strings.Repeat("<", 1<<20) // six bytes each in the request
@@ -226,7 +226,7 @@ func TestLargestMessage_IsDeadLetteredAndMovedBack(t *testing.T) {
 }
 
 func TestKafkaClients_ShareTheQueues(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "jobs"}))
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "audit", Topic: "jobs"}))
 		w.Must(w.Kafka.ProduceSync(w.Context(),
@@ -252,7 +252,7 @@ func TestKafkaClients_ShareTheQueues(t *testing.T) {
 
 // A broker writes the message, but not as its own record, which would have no limit.
 func TestSendMessage_ObeysTheTopicsSizeLimit(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("q")
 		w.Set(kmsg.ConfigResourceTypeTopic, "q", "max.message.bytes", "1000")
 		c.refused("InvalidParameterValue", "SendMessage", "q", object{"MessageBody": strings.Repeat("x", 2000)})

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestAttributesAndTags(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.do("CreateQueue", "", object{"QueueName": "q", "tags": texts{"a": "1", "b": "2"}})
 		c.do("TagQueue", "q", object{"Tags": texts{"c": "3"}})
 		c.do("UntagQueue", "q", object{"TagKeys": []string{"a"}})
@@ -32,7 +32,7 @@ func TestAttributesAndTags(t *testing.T) {
 }
 
 func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
 		for _, name := range []string{"dead", "q"} { // the topic of dead is kept, because q uses it
@@ -48,7 +48,7 @@ func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
 }
 
 func TestListQueues_Pages(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		for _, name := range []string{"a2", "a1", "b", "a3"} {
 			c.create(name)
 		}
@@ -60,7 +60,7 @@ func TestListQueues_Pages(t *testing.T) {
 
 func TestDeadLetters(t *testing.T) {
 	for _, suffix := range []string{"", ".fifo"} {
-		run(t, 1, func(w *queuetest.World, c client) {
+		run(t, 1, func(w *brokertest.Cluster, c client) {
 			source, dead := "q"+suffix, "dead"+suffix
 			c.create(dead)
 			c.create(source, "RedrivePolicy", redriveTo(dead, 2))
@@ -105,7 +105,7 @@ func (c client) lastTask(queue string) string {
 }
 
 func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
-	run(t, 3, func(w *queuetest.World, c client) {
+	run(t, 3, func(w *brokertest.Cluster, c client) {
 		other := clientOf(w, 2)
 		c.create("dead")
 		start := object{"SourceArn": arn("dead"), "DestinationArn": arn("q"), "MaxNumberOfMessagesPerSecond": 1}
@@ -126,14 +126,14 @@ func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
 
 		c.do("StartMessageMoveTask", "", start)
 		w.Pass(500 * time.Millisecond)
-		w.Must(w.Cluster.Controls().StopNode(w.Context(), 1))
+		w.Must(w.Controls.StopNode(w.Context(), 1))
 		w.Pass(time.Second)
 		c.equal(other.lastTask("dead"), "FAILED 1 of 5")
 	})
 }
 
 // kill sends a message to a queue with maxReceiveCount 1, and waits until it is a dead letter.
-func kill(w *queuetest.World, c client, queue, body string) {
+func kill(w *brokertest.Cluster, c client, queue, body string) {
 	c.send(queue, body)
 	c.receiveWith(queue, object{"VisibilityTimeout": 0}, body)
 	w.Pass(2 * time.Second)
@@ -141,7 +141,7 @@ func kill(w *queuetest.World, c client, queue, body string) {
 
 // The dead-letter queue's share group is the only record of which letters are left.
 func TestDeadLetterQueue_IsTheBacklogOfItsSources(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("dead")
 		for _, name := range []string{"other", "q"} {
 			c.create(name, "RedrivePolicy", redriveTo("dead", 1))
@@ -169,7 +169,7 @@ func TestDeadLetterQueue_IsTheBacklogOfItsSources(t *testing.T) {
 }
 
 func TestDeadLetterQueue_CreatedAgainHasTheLettersSinceItsDeletion(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("dead")
 		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
 		kill(w, c, "q", "before")
@@ -182,7 +182,7 @@ func TestDeadLetterQueue_CreatedAgainHasTheLettersSinceItsDeletion(t *testing.T)
 }
 
 func TestMoveTask_NamesAMissingDestination(t *testing.T) {
-	run(t, 1, func(w *queuetest.World, c client) {
+	run(t, 1, func(w *brokertest.Cluster, c client) {
 		c.create("dead")
 		c.create("kept", "RedrivePolicy", redriveTo("dead", 1))
 		c.create("gone", "RedrivePolicy", redriveTo("dead", 1))
@@ -197,7 +197,7 @@ func TestMoveTask_NamesAMissingDestination(t *testing.T) {
 }
 
 func TestRetention_MustExceedTheDelay(t *testing.T) {
-	run(t, 1, func(_ *queuetest.World, c client) {
+	run(t, 1, func(_ *brokertest.Cluster, c client) {
 		in := object{"QueueName": "q", "Attributes": texts{"DelaySeconds": "900", "MessageRetentionPeriod": "60"}}
 		c.equal(c.try("CreateQueue", "", in).Message, "Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
 	})

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/acl"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/acls"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestCreateMatchAndDelete(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		read := acl.Binding{
 			Type: acl.Topic, Pattern: acl.Literal, Name: "t", Principal: "User:a", Host: "*", Operation: acl.Read, Permission: acl.Allow,
 		}
@@ -31,7 +31,7 @@ func TestCreateMatchAndDelete(t *testing.T) {
 }
 
 func TestWithoutAnAuthorizer(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		_, err := acls.Describe(w.Context(), w.Kafka, acl.Everything())
 		w.Equal(errors.Is(err, kerr.SecurityDisabled), "true")
 	})

@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/groups"
 	"sluice/internal/client/offsets"
-	"sluice/internal/queue/queuetest"
 )
 
 // fill creates topic t with three partitions of ten records each, one per millisecond from 1000.
-func fill(w *queuetest.World) {
+func fill(w *brokertest.Cluster) {
 	w.Must(w.Admin.CreateTopic(w.Context(), 3, 1, map[string]*string{"retention.ms": new("-1")}, "t"))
 	producer := w.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range int32(30) {
@@ -29,7 +29,7 @@ func fill(w *queuetest.World) {
 	}
 }
 
-func describe(w *queuetest.World, id string) *groups.Group {
+func describe(w *brokertest.Cluster, id string) *groups.Group {
 	w.Helper()
 	g, err := groups.Describe(w.Context(), w.Kafka, id)
 	w.Must(err)
@@ -37,7 +37,7 @@ func describe(w *queuetest.World, id string) *groups.Group {
 	return g
 }
 
-func reset(w *queuetest.World, id string, selection offsets.Selection, target groups.Target) {
+func reset(w *brokertest.Cluster, id string, selection offsets.Selection, target groups.Target) {
 	w.Helper()
 	g := describe(w, id)
 	moves, err := g.PlanReset(w.Context(), w.Kafka, selection, target)
@@ -57,7 +57,7 @@ func lags(g *groups.Group) string {
 }
 
 func TestLag(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": {0}}, at(4))
 		w.Equal(lags(describe(w, "g")), "4+6 -1+10 -1+10 = 26")
@@ -73,13 +73,13 @@ func TestLag(t *testing.T) {
 }
 
 func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": nil}, at(4))
 		topics, err := w.Admin.ListTopics(w.Context(), "t")
 		w.Must(err)
 		victim := topics["t"].Partitions[0].Leader
-		w.Must(w.Cluster.Controls().StopNode(w.Context(), victim))
+		w.Must(w.Controls.StopNode(w.Context(), victim))
 		w.Pass(30 * time.Second)
 		// A new client, as for a command: the old one may have cached the stopped node as coordinator.
 		w.Kafka = w.Client()
@@ -103,13 +103,13 @@ func TestAnOfflinePartitionAffectsOnlyItself(t *testing.T) {
 			planned <- err
 		}()
 		w.Pass(20 * time.Second)
-		w.Must(w.Cluster.Controls().StartNode(w.Context(), victim))
+		w.Must(w.Controls.StartNode(w.Context(), victim))
 		w.Must(<-planned)
 	})
 }
 
 func TestEveryType(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		fill(w)
 		for kind, options := range map[groups.Type][]kgo.Opt{
 			groups.Classic:  {kgo.ConsumerGroup("classic"), kgo.DisableAutoCommit()},
@@ -148,7 +148,7 @@ func TestEveryType(t *testing.T) {
 }
 
 func TestPlanReset(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "g", offsets.Selection{"t": {0}}, at(4))
 		g := describe(w, "g")
@@ -181,7 +181,7 @@ func TestPlanReset(t *testing.T) {
 
 // The client limits itself to the APIs and versions of an older broker.
 func TestOlderProtocolVersions(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		fill(w)
 		reset(w, "a", offsets.Selection{"t": {0}}, at(4))
 		reset(w, "b", offsets.Selection{"t": {0}}, at(4))

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -23,8 +23,8 @@ func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
 		"configs":           kadm.NewACLs().Groups("q").Operations(kadm.OpAlterConfigs),
 	} {
 		t.Run(name, func(t *testing.T) {
-			queuetest.Run(t, 1, func(w *queuetest.World) {
-				w.Create(queue.Spec{Name: "q"})
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q"})
 				w.Must(w.Queues.PurgeDead(w.Context(), "q")) // creates the redrive group
 				w.Send("q", "job")
 				all := kadm.NewACLs().Topics("*").Groups("*").Allow("User:ANONYMOUS").Operations(kadm.OpAll)
@@ -44,7 +44,7 @@ func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
 }
 
 func TestACLs(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		// A resource without ACLs allows everything, so the first grant takes all other rights away.
 		allow := func(on *kadm.ACLBuilder, operations ...kadm.ACLOperation) {
@@ -52,7 +52,7 @@ func TestACLs(t *testing.T) {
 			w.Must(err)
 			w.Must(results[0].Err)
 		}
-		w.Create(queue.Spec{Name: "q", TTL: time.Second})
+		w.CreateQueue(queue.Spec{Name: "q", TTL: time.Second})
 		w.Send("q", "secret")
 		allow(kadm.NewACLs().Topics("q"), kadm.OpAlterConfigs)
 		w.Equal(w.Counts("q", "").Topics, "[]")

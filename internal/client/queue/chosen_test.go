@@ -13,17 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
 // killJobs gives queue q the dead letters 0 to n-1, whose values are their offsets.
-func killJobs(w *queuetest.World, n int) (jobs []string) {
+func killJobs(w *brokertest.Cluster, n int) (jobs []string) {
 	for i := range n {
 		jobs = append(jobs, fmt.Sprint(i))
 	}
-	w.Create(queue.Spec{Name: "q", Partitions: 1})
+	w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
 	w.Send("q", jobs...)
 	worker := w.Worker("q", "q")
 	w.Take(worker, strings.Join(jobs, " "), kgo.AckReject)
@@ -39,7 +39,7 @@ func letters(offsets ...int64) (all []queue.Letter) {
 	return all
 }
 
-func values(w *queuetest.World) func([]queue.Message, error) []string {
+func values(w *brokertest.Cluster) func([]queue.Message, error) []string {
 	return func(messages []queue.Message, err error) (all []string) {
 		w.Must(err)
 		for _, m := range messages {
@@ -52,7 +52,7 @@ func values(w *queuetest.World) func([]queue.Message, error) []string {
 // Whatever the mix of operations, each letter is dead, redriven once or purged.
 func TestChosenLetters_Model(t *testing.T) {
 	for seed := range uint64(4) {
-		queuetest.Run(t, 1+2*int(seed%2), func(w *queuetest.World) {
+		brokertest.Run(t, 1+2*int(seed%2), func(w *brokertest.Cluster) {
 			ctx, random := w.Context(), rand.New(rand.NewPCG(seed, 0))
 			dead, redriven := killJobs(w, 12), []string(nil)
 			for len(dead) > 0 {
@@ -85,7 +85,7 @@ func TestChosenLetters_Model(t *testing.T) {
 }
 
 func TestChosenLetters_StayGoneAfterOffsetsExpireAndARestart(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		killJobs(w, 6)
 		w.Equal(fmt.Sprint(w.Queues.RedriveLetters(ctx, "q", letters(4, 1))), "{2 0 4} <nil>")
@@ -101,8 +101,8 @@ func TestChosenLetters_StayGoneAfterOffsetsExpireAndARestart(t *testing.T) {
 }
 
 func TestChosenLetters_OnlyTheirOffsetsNeverExpire(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		var offsets kadm.Offsets
 		for _, topic := range []string{"q", "dlq.q"} {
 			offsets.Add(kadm.Offset{Topic: topic, LeaderEpoch: -1, Metadata: queuewire.SettledPrefix + "[]"})
@@ -120,7 +120,7 @@ func TestChosenLetters_OnlyTheirOffsetsNeverExpire(t *testing.T) {
 }
 
 func TestChosenLetters_AMistakeChangesNothing(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		const n = 2*queue.MaxSettledRuns + 4
 		killJobs(w, n)

@@ -6,13 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestPeekLimitsWhatItDecodes(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Partitions: 1})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 1})
 		producer := w.Client(kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerBatchMaxBytes(4_000_000))
 		send := func(headers int) {
 			w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "q", Headers: make([]kgo.RecordHeader, headers)}).FirstErr())

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
-func wantError(w *queuetest.World, want error) func(any, error) {
+func wantError(w *brokertest.Cluster, want error) func(any, error) {
 	return func(_ any, err error) {
 		w.Helper()
 		if !errors.Is(err, want) {
@@ -26,11 +26,11 @@ func wantError(w *queuetest.World, want error) func(any, error) {
 }
 
 func TestLifecycleOnACluster(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		ctx := w.Context()
-		w.Create(queue.Spec{Name: "q", Partitions: 6, Delay: time.Hour})
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 6, Delay: time.Hour})
 		w.Send("q", "before")
-		w.Create(queue.Spec{Name: "eu", Topic: "q", Bind: []string{"*.eu"}})
+		w.CreateQueue(queue.Spec{Name: "eu", Topic: "q", Bind: []string{"*.eu"}})
 		wantError(w, queue.ErrExists)(w.Queues.Create(ctx, queue.Spec{Name: "q"}))
 		for i := range 20 {
 			w.Send("q", fmt.Sprint(i, ".eu:x"), fmt.Sprint(i, ".us:x"))
@@ -49,15 +49,15 @@ func TestLifecycleOnACluster(t *testing.T) {
 		w.Equal(fmt.Sprint(w.Queues.Delete(ctx, "q")), "{q [dlq.q] [q]} <nil>")
 		listed, err := w.Queues.List(ctx)
 		w.Equal(fmt.Sprint(len(listed), err), "1 <nil>")
-		w.Create(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Counts("q", "ready=41")
 	})
 }
 
 func TestRedrive_ResumesAndReachesOnlyItsQueue(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", FIFO: true})
-		w.Create(queue.Spec{Name: "other", Topic: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", FIFO: true})
+		w.CreateQueue(queue.Spec{Name: "other", Topic: "q"})
 		w.Send("q", "a:1 dedup-id=1", "b:2", "c:3", "d:4")
 		worker := w.Worker("q", "q")
 		w.Take(worker, "1 2 3 4", kgo.AckReject)
@@ -82,8 +82,8 @@ func TestRedrive_ResumesAndReachesOnlyItsQueue(t *testing.T) {
 }
 
 func TestRedrive_ReadsTheOriginalOfAPlainDeadLetter(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"}, "sluice.share.dead.letter.lossless.enable=false", "errors.deadletterqueue.copy.record.enable=false")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"}, "sluice.share.dead.letter.lossless.enable=false", "errors.deadletterqueue.copy.record.enable=false")
 		w.Send("q", "gone", "kept h=1")
 		worker := w.Worker("q", "q")
 		w.Take(worker, "gone kept", kgo.AckReject)
@@ -101,9 +101,9 @@ func TestRedrive_ReadsTheOriginalOfAPlainDeadLetter(t *testing.T) {
 }
 
 func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "owner"})
-		w.Create(queue.Spec{Name: "guest"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "owner"})
+		w.CreateQueue(queue.Spec{Name: "guest"})
 		w.Set(kmsg.ConfigResourceTypeGroupConfig, "guest", "errors.deadletterqueue.topic.name", "dlq.owner")
 		w.Send("guest", "x")
 		w.Take(w.Worker("guest", "guest"), "x", kgo.AckReject)
@@ -114,8 +114,8 @@ func TestSharedDeadLetterTopic_KeepsTheOtherQueuesLetters(t *testing.T) {
 }
 
 func TestPurge_DoesNotCountWhatAnOpenTransactionHolds(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "before")
 		producer := w.Client(kgo.TransactionalID("x"))
 		w.Must(producer.BeginTransaction())

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -24,7 +24,7 @@ func noise(size int) []byte {
 }
 
 // killAll produces each value in its own batch and has a worker reject them all.
-func killAll(w *queuetest.World, codec kgo.CompressionCodec, values ...[]byte) {
+func killAll(w *brokertest.Cluster, codec kgo.CompressionCodec, values ...[]byte) {
 	w.Helper()
 	producer := w.Client(kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(32<<20))
 	for _, value := range values {
@@ -34,7 +34,7 @@ func killAll(w *queuetest.World, codec kgo.CompressionCodec, values ...[]byte) {
 	w.Counts("q", fmt.Sprint("dead=", len(values)))
 }
 
-func takeAll(w *queuetest.World, status kgo.AckStatus, values ...[]byte) {
+func takeAll(w *brokertest.Cluster, status kgo.AckStatus, values ...[]byte) {
 	w.Helper()
 	worker := w.Worker("q", "q")
 	defer worker.Close()
@@ -67,8 +67,8 @@ func TestRedrive_AnyRecordThatTheTopicAccepted(t *testing.T) {
 		"together they exceed the limit": {kgo.NoCompression(), [][]byte{noise(90_000), noise(150_000)[90_000:], noise(240_000)[150_000:], small}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			queuetest.Run(t, 1, func(w *queuetest.World) {
-				w.Create(queue.Spec{Name: "q"})
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q"})
 				killAll(w, c.codec, c.values...)
 				for _, status := range []kgo.AckStatus{kgo.AckReject, kgo.AckAccept} { // it does not grow with each round
 					progress, err := w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{})
@@ -82,8 +82,8 @@ func TestRedrive_AnyRecordThatTheTopicAccepted(t *testing.T) {
 }
 
 func TestRedrive_PassesALetterThatTheTopicNowRefuses(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		killAll(w, kgo.NoCompression(), []byte("first"), noise(10_000), []byte("last"))
 		w.Set(kmsg.ConfigResourceTypeTopic, "q", "max.message.bytes", "1000")
 		progress, err := w.Queues.Redrive(w.Context(), "q", queue.RedriveOptions{})
@@ -100,11 +100,11 @@ func TestRedrive_PassesALetterThatTheTopicNowRefuses(t *testing.T) {
 }
 
 func TestRedrive_OnlyItsTransactionsMayExceedTheLimit(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		w.Must(w.Admin.CreateTopics(w.Context(), 1, 1, nil, "adopted", "other"))
-		w.Create(queue.Spec{Name: "q"})
-		w.Create(queue.Spec{Name: "a", Topic: "adopted"})
-		w.Create(queue.Spec{Name: "b"})
+		w.CreateQueue(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "a", Topic: "adopted"})
+		w.CreateQueue(queue.Spec{Name: "b"})
 		w.Set(kmsg.ConfigResourceTypeGroupConfig, "b", "errors.deadletterqueue.topic.name", "other")
 		for _, topic := range []string{"q", "dlq.q", "adopted", "other"} {
 			w.Set(kmsg.ConfigResourceTypeTopic, topic, "max.message.bytes", "10000")
@@ -136,8 +136,8 @@ func TestRedrive_OnlyItsTransactionsMayExceedTheLimit(t *testing.T) {
 }
 
 func TestHeaders_LiftNoSizeLimit(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q"})
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q"})
 		for _, topic := range []string{"q", "dlq.q"} {
 			w.Set(kmsg.ConfigResourceTypeTopic, topic, "max.message.bytes", "10000")
 			r := &kgo.Record{Topic: topic, Value: noise(15_000), Headers: []kgo.RecordHeader{

@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/config"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 // wantLeft checks the topics that exist, and that no group or config of queue q does.
-func wantLeft(w *queuetest.World, topics string) {
+func wantLeft(w *brokertest.Cluster, topics string) {
 	w.Helper()
 	w.Pass(time.Second)
 	listed, err := kadm.NewClient(w.Client()).ListTopics(w.Context())
@@ -28,7 +28,7 @@ func wantLeft(w *queuetest.World, topics string) {
 
 func TestCreate_NamesTheReplicationFactorAtFault(t *testing.T) {
 	for _, key := range []string{"offsets.topic.replication.factor", "share.coordinator.state.topic.replication.factor", "default.replication.factor"} {
-		queuetest.Run(t, 1, func(w *queuetest.World) {
+		brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 			ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
 			defer cancel()
 			if _, err := w.Queues.Create(ctx, queue.Spec{Name: "q"}); !strings.Contains(fmt.Sprint(err), key) {
@@ -40,7 +40,7 @@ func TestCreate_NamesTheReplicationFactorAtFault(t *testing.T) {
 }
 
 func TestCreate_UndoesItsOwnStepsOnly(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		// Without these rights, the check of the broker's configs is blind.
 		denied, err := w.Admin.CreateACLs(w.Context(), kadm.NewACLs().Clusters().Deny("User:ANONYMOUS").
 			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribeConfigs))

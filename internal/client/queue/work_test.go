@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/config"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
 	"sluice/internal/queue/jobtext"
-	"sluice/internal/queue/queuetest"
 )
 
 // crew is a call of Work on queue q. A job named bad is rejected, and one named flaky fails once.
@@ -30,7 +30,7 @@ type crew struct {
 	done []string // VALUE/DELIVERY, with ! if the lock was lost
 }
 
-func startCrew(w *queuetest.World, o queue.WorkOptions, jobTime time.Duration) *crew {
+func startCrew(w *brokertest.Cluster, o queue.WorkOptions, jobTime time.Duration) *crew {
 	ctx, stop := context.WithCancel(w.Context())
 	c := &crew{kafka: w.Client(), stop: stop, started: make(chan string, 100), result: make(chan error, 1)}
 	o.Handle = func(job queue.Job) (queue.Outcome, error) {
@@ -59,7 +59,7 @@ func startCrew(w *queuetest.World, o queue.WorkOptions, jobTime time.Duration) *
 }
 
 // wait returns the sorted jobs once Work has returned.
-func (c *crew) wait(w *queuetest.World) []string {
+func (c *crew) wait(w *brokertest.Cluster) []string {
 	w.Helper()
 	select {
 	case err := <-c.result:
@@ -73,8 +73,8 @@ func (c *crew) wait(w *queuetest.World) []string {
 }
 
 func TestWork_VerdictsOnACluster(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Partitions: 6, Backoff: time.Second})
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 6, Backoff: time.Second})
 		w.Send("q", "1:a", "2:b", "3:bad", "4:flaky")
 		producer := w.Client(kgo.TransactionalID("x"))
 		for _, job := range []string{"5:aborted", "5:committed"} {
@@ -89,8 +89,8 @@ func TestWork_VerdictsOnACluster(t *testing.T) {
 }
 
 func TestWork_HoldsOnlyWhatItRunsAndFinishesThatOnAStop(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "q", Partitions: 3}, "sluice.share.lock.duration.ms=2000")
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "q", Partitions: 3}, "sluice.share.lock.duration.ms=2000")
 		w.Send("q", "k:a", "k:b", "k:c", "k:d", "k:e")
 		c := startCrew(w, queue.WorkOptions{Concurrency: 3}, 90*time.Second)
 		<-c.started
@@ -105,8 +105,8 @@ func TestWork_HoldsOnlyWhatItRunsAndFinishesThatOnAStop(t *testing.T) {
 func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 	for _, fault := range []string{"move", "stop"} {
 		t.Run(fault, func(t *testing.T) {
-			queuetest.Run(t, 3, func(w *queuetest.World) {
-				w.Create(queue.Spec{Name: "q", Partitions: 1, Replicas: 3})
+			brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q", Partitions: 1, Replicas: 3})
 				w.Send("q", "a", "b")
 				topics, err := w.Admin.ListTopics(w.Context(), "q")
 				w.Must(err)
@@ -114,9 +114,9 @@ func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 				c := startCrew(w, queue.WorkOptions{Max: 3}, 10*time.Second)
 				<-c.started
 				if fault == "move" {
-					w.Must(w.Cluster.Controls().MoveLeader(w.Context(), "q", 0, leader%3+1))
+					w.Must(w.Controls.MoveLeader(w.Context(), "q", 0, leader%3+1))
 				} else {
-					w.Must(w.Cluster.Controls().StopNode(w.Context(), leader))
+					w.Must(w.Controls.StopNode(w.Context(), leader))
 				}
 				done := c.wait(w)
 				// Whether the interrupted delivery counts depends on what the old leader had saved.
@@ -125,7 +125,7 @@ func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 				}
 				// franz-go asks any broker that it knows for the coordinator, and does not try another.
 				fresh := w.Client()
-				w.Must(fresh.UpdateSeedBrokers(w.Cluster.Addresses()[leader%3]))
+				w.Must(fresh.UpdateSeedBrokers(w.Addresses()[leader%3]))
 				w.Queues = queue.NewClient(fresh)
 				w.Counts("q", "")
 			})
@@ -134,11 +134,11 @@ func TestWork_LeaderChangeDuringAJob(t *testing.T) {
 }
 
 func TestWork_AFailedHandlerStopsItAndKeepsTheJobs(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		broken := errors.New("broken")
 		options := queue.WorkOptions{Handle: func(queue.Job) (queue.Outcome, error) { return queue.Outcome{}, broken }}
 		wantError(w, queue.ErrNotFound)(nil, w.Queues.Work(w.Context(), "q", options))
-		w.Create(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "a", "b")
 		wantError(w, broken)(nil, w.Queues.Work(w.Context(), "q", options))
 		w.Equal(startCrew(w, queue.WorkOptions{Max: 2}, 0).wait(w), "[a/2 b/1]")
@@ -146,7 +146,7 @@ func TestWork_AFailedHandlerStopsItAndKeepsTheJobs(t *testing.T) {
 }
 
 func TestWork_NeedsOnlyRead(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		// A resource without ACLs allows everything, so the first grant takes all other rights away.
 		allow := func(on *kadm.ACLBuilder, operation kadm.ACLOperation) {
 			results, err := w.Admin.CreateACLs(w.Context(), on.Allow("User:ANONYMOUS").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operation))
@@ -157,7 +157,7 @@ func TestWork_NeedsOnlyRead(t *testing.T) {
 			w.Helper()
 			wantError(w, want)(nil, <-startCrew(w, queue.WorkOptions{}, 0).result)
 		}
-		w.Create(queue.Spec{Name: "q"})
+		w.CreateQueue(queue.Spec{Name: "q"})
 		w.Send("q", "a", "bad")
 		allow(kadm.NewACLs().Topics("q", "dlq.q"), kadm.OpAlterConfigs)
 		allow(kadm.NewACLs().Groups("q"), kadm.OpDescribe)

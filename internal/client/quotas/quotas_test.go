@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/quotas"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestAlterAndDescribe(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		alice := quotas.Entity{"user": new("alice")}
 		anyClient := quotas.Entity{"user": new("alice"), "client-id": nil}

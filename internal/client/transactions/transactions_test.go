@@ -12,26 +12,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/transactions"
-	"sluice/internal/queue/queuetest"
 )
 
 // begin leaves a transaction open in partition 0 of the topic t.
-func begin(w *queuetest.World, id string) *kgo.Client {
+func begin(w *brokertest.Cluster, id string) *kgo.Client {
 	producer := w.Client(kgo.TransactionalID(id), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	w.Must(producer.BeginTransaction())
 	w.Must(producer.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 	return producer
 }
 
-func lastStableOffset(w *queuetest.World) int64 {
+func lastStableOffset(w *brokertest.Cluster) int64 {
 	listed, err := w.Admin.ListCommittedOffsets(w.Context(), "t")
 	w.Must(err)
 	return listed["t"][0].Offset
 }
 
 func TestAbortEndsOnlyAnOpenTransaction(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 3, nil, "t"))
 		idle := begin(w, "idle")
@@ -61,7 +61,7 @@ func TestAbortEndsOnlyAnOpenTransaction(t *testing.T) {
 }
 
 // hang writes a transactional batch that no coordinator knows of.
-func hang(w *queuetest.World, producerID int64) {
+func hang(w *brokertest.Cluster, producerID int64) {
 	batch := kmsg.RecordBatch{
 		Magic: 2, Attributes: 0x10, ProducerID: producerID, NumRecords: 1, Records: []byte{12, 0, 0, 0, 1, 1, 0},
 		FirstTimestamp: time.Now().UnixMilli(), MaxTimestamp: time.Now().UnixMilli(),
@@ -81,7 +81,7 @@ func hang(w *queuetest.World, producerID int64) {
 }
 
 func TestOnlyATransactionWithoutACoordinatorHangs(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		w.Must(w.Admin.CreateTopic(ctx, 1, 1, nil, "t"))
 		hang(w, 4711)

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/users"
-	"sluice/internal/queue/queuetest"
 )
 
 func TestSetListAndDelete(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
 		ctx := w.Context()
 		for _, name := range []string{"bob", "alice"} {
 			w.Must(users.Set(ctx, w.Kafka, users.Credential{User: name, Mechanism: kadm.ScramSha256, Iterations: 4096}, "secret"))

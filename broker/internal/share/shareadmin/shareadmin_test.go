@@ -9,16 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
-	"sluice/internal/queue/queuetest"
 )
 
 func at(offset int64) kadm.Offsets { return kadm.Offsets{"t": {0: {Topic: "t", At: offset}}} }
 
 // A queue stays loaded without members, and its timers must not overwrite a reset.
 func TestOffsets_ResetFencesAnIdleQueue(t *testing.T) {
-	queuetest.Run(t, 1, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "t", NoDeadLetters: true}, "sluice.share.ttl.header=ttl")
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "t", NoDeadLetters: true}, "sluice.share.ttl.header=ttl")
 		w.Send("t", "0")
 		w.Must(w.Queues.Purge(w.Context(), "t"))
 		w.Send("t", "1 ttl=100")
@@ -33,8 +33,8 @@ func TestOffsets_ResetFencesAnIdleQueue(t *testing.T) {
 }
 
 func TestAddedPartitions_AreCountedAndPurgedWithoutWorkers(t *testing.T) {
-	queuetest.Run(t, 3, func(w *queuetest.World) {
-		w.Create(queue.Spec{Name: "t", Partitions: 1})
+	brokertest.Run(t, 3, func(w *brokertest.Cluster) {
+		w.CreateQueue(queue.Spec{Name: "t", Partitions: 1})
 		w.AddPartitions("t", 3)
 		for partition := range int32(3) {
 			w.SendTo("t", partition, "job")

@@ -1,0 +1,159 @@
+// Package brokertest starts the clusters of this module's tests. By default a cluster keeps its data
+// in memory, uses an in-memory network and runs in a testing/synctest bubble, so that delays and
+// timeouts take no real time:
+//
+//	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
+//		c.CreateTopic("orders", 1)
+//		c.Send("orders", "key:value")
+//		c.Restart(2)
+//	}, "min.insync.replicas=2")
+//
+// Importing this package links the whole broker, which takes seconds for each test binary. Add such
+// tests to a package that imports it already.
+package brokertest
+
+import (
+	"context"
+	"maps"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+	"sluice/internal/client/queue"
+	"sluice/internal/queue/jobtext"
+)
+
+// Cluster is one node or several, with clients. Its methods fail the test on an error, and all that
+// they start or open ends with the test.
+type Cluster struct {
+	*testing.T
+	Nodes    []*broker.Broker // in order of id
+	Controls *broker.Controls
+	Network  *memnet.Network        // nil on loopback
+	Logs     *observer.ObservedLogs // the nodes' warnings and errors, unless the config has a Log
+
+	// Kafka is a Client without options. Admin and Queues use it.
+	Kafka  *kgo.Client
+	Admin  *kadm.Client
+	Queues *queue.Client
+
+	users []broker.User
+	stop  func(context.Context) error
+}
+
+// smallTopics replace the 50 partitions of each internal topic, which dominate the cost of a test.
+var smallTopics = map[string]string{
+	"offsets.topic.num.partitions":                 "3",
+	"share.coordinator.state.topic.num.partitions": "3",
+	"transaction.state.log.num.partitions":         "1",
+}
+
+// Run runs a test in virtual time, on a cluster with broker configs of the form KEY=VALUE.
+func Run(t *testing.T, nodes int, test func(*Cluster), configs ...string) {
+	RunWith(t, nodes, broker.Config{Overrides: jobtext.Pairs(configs...)}, test)
+}
+
+// RunWith is Run with a whole config, which it completes as Start does.
+func RunWith(t *testing.T, nodes int, config broker.Config, test func(*Cluster)) {
+	synctest.Test(t, func(t *testing.T) { test(Start(t, nodes, config)) })
+}
+
+// Start starts a cluster on an in-memory network, inside or outside a bubble. It selects the dev
+// profile unless config has AutoFormat, keeps the data in memory unless config has a DataDir, and
+// gives the internal topics few partitions unless config sets their number.
+func Start(t *testing.T, nodes int, config broker.Config) *Cluster {
+	t.Helper()
+	c, err := TryStart(t, nodes, config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// TryStart is Start for a start that may fail.
+func TryStart(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
+	if config.Network == nil {
+		config.Network = new(memnet.Network)
+	}
+	return start(t, nodes, config)
+}
+
+// StartOnLoopback is Start with real sockets on free ports, and therefore in real time. It is for
+// clients that cannot take a dialer, such as other processes.
+func StartOnLoopback(t *testing.T, nodes int, config broker.Config) *Cluster {
+	t.Helper()
+	if config.Listen == "" && config.Overrides["listeners"] == "" && config.Properties["listeners"] == "" {
+		config.Listen = "127.0.0.1:0"
+	}
+	c, err := start(t, nodes, config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
+	c := &Cluster{T: t, Network: config.Network, users: config.Users}
+	if config.Log == nil {
+		config.Log = c.observe()
+	}
+	config = withDefaults(config)
+	if nodes == 1 {
+		node, err := broker.Start(t.Context(), config)
+		if err != nil {
+			return nil, err
+		}
+		c.Nodes, c.stop = []*broker.Broker{node}, node.Stop
+	} else {
+		cluster, err := broker.StartCluster(t.Context(), config, nodes)
+		if err != nil {
+			return nil, err
+		}
+		c.Nodes, c.stop = cluster.Nodes(), cluster.Stop
+	}
+	t.Cleanup(c.Stop)
+	c.Controls = c.Nodes[0].Controls()
+	c.connect()
+	return c, nil
+}
+
+func withDefaults(config broker.Config) broker.Config {
+	config.Dev = !config.AutoFormat
+	config.Ephemeral = config.DataDir == ""
+	overrides := maps.Clone(smallTopics)
+	maps.DeleteFunc(overrides, func(key, _ string) bool { return config.Properties[key] != "" })
+	maps.Copy(overrides, config.Overrides)
+	config.Overrides = overrides
+	return config
+}
+
+// observe returns the logger that feeds c.Logs.
+func (c *Cluster) observe() *zap.Logger {
+	core, logs := observer.New(zap.WarnLevel)
+	c.Logs = logs
+	return zap.New(core)
+}
+
+// Stop stops all nodes before the test ends. It is harmless twice.
+func (c *Cluster) Stop() {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := c.stop(ctx); err != nil {
+		c.Errorf("stop the cluster: %v", err)
+	}
+}
+
+// Restart stops a node and starts it again with its data.
+func (c *Cluster) Restart(node int32) {
+	c.Helper()
+	c.Must(c.Controls.StopNode(c.Context(), node))
+	c.Must(c.Controls.StartNode(c.Context(), node))
+}

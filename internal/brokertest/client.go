@@ -1,0 +1,88 @@
+package brokertest
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"sluice/broker"
+	"sluice/internal/client/queue"
+)
+
+// connect sets the standing clients, which send nothing until a test uses them.
+func (c *Cluster) connect() {
+	c.Kafka = c.Client()
+	c.Admin = kadm.NewClient(c.Kafka)
+	c.Queues = queue.NewClient(c.Kafka)
+}
+
+// Addresses returns the client HOST:PORT of each broker.
+func (c *Cluster) Addresses() (addresses []string) {
+	for _, node := range c.Nodes {
+		if node != nil && node.Address() != "" {
+			addresses = append(addresses, node.Address())
+		}
+	}
+	return addresses
+}
+
+// Client returns a client that logs in as the first of the config's Users, if there is one.
+func (c *Cluster) Client(options ...kgo.Opt) *kgo.Client {
+	c.Helper()
+	if len(c.users) == 0 {
+		return c.BareClient(options...)
+	}
+	return c.ClientAs(c.users[0].Name, options...)
+}
+
+// ClientAs returns a client that logs in as one of the config's Users.
+func (c *Cluster) ClientAs(user string, options ...kgo.Opt) *kgo.Client {
+	c.Helper()
+	i := slices.IndexFunc(c.users, func(u broker.User) bool { return u.Name == user })
+	if i < 0 {
+		c.Fatalf("the config has no user %s", user)
+	}
+	login := kgo.SASL(plain.Auth{User: user, Pass: c.users[i].Password}.AsMechanism())
+	return c.BareClient(append([]kgo.Opt{login}, options...)...)
+}
+
+// BareClient returns a client that logs in only if its options say so. They can also replace the
+// seed brokers and the dialer.
+func (c *Cluster) BareClient(options ...kgo.Opt) *kgo.Client {
+	c.Helper()
+	defaults := []kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.MetadataMinAge(100 * time.Millisecond)}
+	if c.Network != nil {
+		defaults = append(defaults, kgo.Dialer(c.Network.DialContext))
+	}
+	client, err := kgo.NewClient(append(defaults, options...)...)
+	c.Must(err)
+	c.Cleanup(client.Close)
+	return client
+}
+
+// HTTP returns a client for the admin port, the schema registry and the SQS endpoint.
+func (c *Cluster) HTTP() *http.Client {
+	return &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
+}
+
+// Dial returns a connection to a listener.
+func (c *Cluster) Dial(address string) net.Conn {
+	c.Helper()
+	conn, err := c.dial(c.Context(), "tcp", address)
+	c.Must(err)
+	c.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+func (c *Cluster) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.Network == nil {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	return c.Network.DialContext(ctx, network, address)
+}

@@ -1,0 +1,59 @@
+package brokertest
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/queue/jobtext"
+)
+
+// CreateTopic creates a topic with the default replication factor and configs of the form KEY=VALUE.
+func (c *Cluster) CreateTopic(name string, partitions int32, configs ...string) {
+	c.Helper()
+	values := map[string]*string{}
+	for key, value := range jobtext.Pairs(configs...) {
+		values[key] = &value
+	}
+	c.Must(c.Admin.CreateTopic(c.Context(), partitions, -1, values, name))
+}
+
+// AddPartitions raises a topic's number of partitions, and lets every broker learn of it.
+func (c *Cluster) AddPartitions(topic string, total int) {
+	c.Helper()
+	updated, err := c.Admin.UpdatePartitions(c.Context(), total, topic)
+	c.Must(err)
+	c.Must(updated.Error())
+	c.Pass(100 * time.Millisecond)
+}
+
+// Set sets a config of a group or a topic.
+func (c *Cluster) Set(kind kmsg.ConfigResourceType, name, key, value string) {
+	c.Helper()
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kind, ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}},
+	}}}
+	response, err := request.RequestWith(c.Context(), c.Kafka)
+	c.Must(err)
+	c.Must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
+}
+
+// Send produces jobtext.Records.
+func (c *Cluster) Send(topic string, jobs ...string) {
+	c.Helper()
+	c.Must(c.Kafka.ProduceSync(c.Context(), jobtext.Records(topic, jobs...)...).FirstErr())
+}
+
+// SendTo is Send to one partition.
+func (c *Cluster) SendTo(topic string, partition int32, jobs ...string) {
+	c.Helper()
+	records := jobtext.Records(topic, jobs...)
+	for _, r := range records {
+		r.Partition = partition
+	}
+	producer := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	defer producer.Close()
+	c.Must(producer.ProduceSync(c.Context(), records...).FirstErr())
+}
