@@ -19,7 +19,6 @@ import (
 	"sluice/broker/memnet"
 	"sluice/internal/kerberos"
 	"sluice/internal/kerberos/kerberostest"
-	"sluice/internal/kerberos/krb5conf"
 )
 
 // startKerberosCluster starts three nodes that use only GSSAPI, by Kafka's defaults, on every listener.
@@ -47,7 +46,7 @@ func TestKerberos_Cluster(t *testing.T) {
 	kdc, _ := realm.StartKDC()
 	environ := []string{realm.Config(kdc)}
 	network := startKerberosCluster(ctx, t, realm, environ)
-	config, _ := krb5conf.Load(environ)
+	config, _ := kerberos.LoadConfig(environ)
 	alice, err := kerberos.NewClient(config, kerberos.Login{Principal: "alice", Keytab: realm.Keytab("alice", realm.Add("alice"))}, nil)
 	if err != nil {
 		t.Fatal(err)

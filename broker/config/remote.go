@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/bucket"
 )
 
 // TieredStorageKey is the config that names the object store.
@@ -29,7 +29,7 @@ const (
 // Remote holds a broker's settings for tiered storage, each with the meaning of its key.
 type Remote struct {
 	// Store is nil if the broker has no tiered storage.
-	Store *objstore.Location
+	Store *bucket.Location
 
 	IntervalMs, BackoffMs, MaxBackoffMs       int64 // remote.log.manager.task.*
 	CopyThreads, DeleteThreads, ReadThreads   int
@@ -94,7 +94,7 @@ func (b *Broker) fillRemote(problem problemFunc) {
 	case text != "" && !enabled:
 		problem(remoteSystemKey, "must not be false when %s is set", TieredStorageKey)
 	case text != "":
-		location, err := objstore.ParseLocation(text)
+		location, err := bucket.ParseLocation(text)
 		if err != nil {
 			problem(TieredStorageKey, "%s", err)
 		}
@@ -126,7 +126,7 @@ func (b *Broker) pluginSetting(name string) string {
 }
 
 // pluginStore returns the store that the settings of Aiven's plugin describe, or why there is none.
-func (b *Broker) pluginStore() (store *objstore.Location, unusable string) {
+func (b *Broker) pluginStore() (store *bucket.Location, unusable string) {
 	const metadataClassKey = "remote.log.metadata.manager.class.name"
 	switch {
 	case b.values.text(remoteClassKey) != aivenPlugin:
@@ -136,7 +136,7 @@ func (b *Broker) pluginStore() (store *objstore.Location, unusable string) {
 	case strings.EqualFold(b.pluginSetting("encryption.enabled"), "true"):
 		return nil, "segments that the plugin has encrypted cannot be read"
 	}
-	l := &objstore.Location{Prefix: b.pluginSetting("key.prefix")}
+	l := &bucket.Location{Prefix: b.pluginSetting("key.prefix")}
 	switch backend := b.pluginSetting("storage.backend.class"); backend {
 	case aivenDirectory:
 		l.Dir = filepath.ToSlash(b.pluginSetting("storage.root"))

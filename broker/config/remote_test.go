@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/internal/bucket/objstore"
+	"sluice/internal/bucket"
 )
 
 func aivenSettings(changes map[string]string) map[string]string {
@@ -20,7 +20,7 @@ func aivenSettings(changes map[string]string) map[string]string {
 }
 
 func TestRemote_TakesTheStoreFromThePluginsSettings(t *testing.T) {
-	want := &objstore.Location{Bucket: "b", Prefix: "k-", Region: "r", PathStyle: new(true)}
+	want := &bucket.Location{Bucket: "b", Prefix: "k-", Region: "r", PathStyle: new(true)}
 	if diff := cmp.Diff(want, load(t, aivenSettings(nil)).Remote().Store); diff != "" {
 		t.Error(diff)
 	}

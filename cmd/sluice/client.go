@@ -3,7 +3,6 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/acl"
 	"sluice/cmd/sluice/internal/cli/apply"
 	"sluice/cmd/sluice/internal/cli/cluster"
 	"sluice/cmd/sluice/internal/cli/config"
@@ -11,14 +10,13 @@ import (
 	"sluice/cmd/sluice/internal/cli/doctor"
 	"sluice/cmd/sluice/internal/cli/group"
 	"sluice/cmd/sluice/internal/cli/migrate"
+	"sluice/cmd/sluice/internal/cli/probe"
 	"sluice/cmd/sluice/internal/cli/queue"
-	"sluice/cmd/sluice/internal/cli/quota"
 	"sluice/cmd/sluice/internal/cli/record"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/cmd/sluice/internal/cli/security"
 	"sluice/cmd/sluice/internal/cli/topic"
 	"sluice/cmd/sluice/internal/cli/transaction"
-	"sluice/cmd/sluice/internal/cli/user"
-	"sluice/cmd/sluice/internal/cli/wait"
 )
 
 // The groups of commands in `sluice --help`.
@@ -38,16 +36,16 @@ func newClientCommands() []*cobra.Command {
 		queue.NewCommand(),
 		schema.NewCommand(),
 		config.NewCommand(),
-		quota.NewCommand(),
-		user.NewCommand(),
-		acl.NewCommand(),
+		security.NewQuotaCommand(),
+		security.NewUserCommand(),
+		security.NewACLCommand(),
 		apply.NewApplyCommand(),
 		apply.NewExportCommand(),
 		cluster.NewCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(programVersion()),
-		wait.NewCommand(),
+		probe.NewWaitCommand(),
 		connect.NewContextCommand(),
 	}
 	for _, cmd := range commands {

@@ -19,7 +19,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
 	"sluice/cmd/sluice/internal/cli/kubernetes"
-	"sluice/cmd/sluice/internal/cli/reset"
 	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/cli/rpk"
 )
@@ -82,7 +81,7 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 	// sixth of the binary.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
 	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "Broker commands:"}, &cobra.Group{ID: clusterGroup, Title: "Client commands:"}, &cobra.Group{Title: "Other commands:"})
-	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), newRecoverQuorumCommand(), restore.NewCommand(), reset.NewCommand()}
+	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), newRecoverQuorumCommand(), restore.NewCommand(), control.NewResetCommand()}
 	for _, cmd := range append(own, control.NewCommands()...) {
 		cmd.GroupID = brokerGroup
 		root.AddCommand(cmd)

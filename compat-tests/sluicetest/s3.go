@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/bucket"
 	"sluice/internal/bucket/objstore"
 	"sluice/storage/vfs"
 )
@@ -71,7 +72,7 @@ func (s *S3) URL(prefix string) string {
 // OpenStore returns a client of the store at a URL.
 func OpenStore(t testing.TB, url string) objstore.Store {
 	t.Helper()
-	location, err := objstore.ParseLocation(url)
+	location, err := bucket.ParseLocation(url)
 	if err != nil {
 		t.Fatal(err)
 	}

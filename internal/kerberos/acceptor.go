@@ -15,8 +15,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
-
-	"sluice/internal/kerberos/krb5conf"
 )
 
 // maxTokenBytes is twice the largest token that Windows makes.
@@ -25,7 +23,7 @@ const maxTokenBytes = 128 << 10
 // An Acceptor verifies the tickets for one service. It never contacts a KDC.
 type Acceptor struct {
 	Keytab  *Keytab // of the service
-	Config  *krb5conf.Config
+	Config  *Config
 	Replays *ReplayCache // shared by all acceptors of a node, which may have the same keys
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"sluice/internal/kerberos/kerberostest"
-	"sluice/internal/kerberos/krb5conf"
 )
 
 const (
@@ -37,7 +36,7 @@ func must[T any](value T, err error) T {
 }
 
 func newAcceptor(realm *kerberostest.Realm, keys ...kerberostest.Key) *Acceptor {
-	config := must(krb5conf.Load([]string{realm.Config()}))
+	config := must(LoadConfig([]string{realm.Config()}))
 	keytab := must(Login{Principal: service, Keytab: realm.Keytab("broker.keytab", keys...)}.OpenKeytab(config, nil))
 	return &Acceptor{Keytab: keytab, Config: config, Replays: new(ReplayCache)}
 }

@@ -14,8 +14,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/twmb/franz-go/pkg/sasl"
-
-	"sluice/internal/kerberos/krb5conf"
 )
 
 const (
@@ -37,7 +35,7 @@ var ErrNoTicket = errors.New("no Kerberos ticket")
 //  2. A login waits for the fetch only if it has no unexpired ticket.
 //  3. A failed fetch keeps the previous ticket.
 type Client struct {
-	config    *krb5conf.Config
+	config    *Config
 	service   string
 	keytab    *Keytab   // nil if the tickets come from cache
 	cache     string    // the name of a ticket cache
@@ -61,7 +59,7 @@ type hostTicket struct {
 }
 
 // NewClient checks the credentials' files, but contacts no KDC. warn is as for OpenKeytab.
-func NewClient(config *krb5conf.Config, l Login, warn func(error)) (*Client, error) {
+func NewClient(config *Config, l Login, warn func(error)) (*Client, error) {
 	c := &Client{
 		config: config, service: cmp.Or(l.Service, defaultService), cache: cmp.Or(l.TicketCache, config.TicketCache),
 		resolver: net.DefaultResolver, hosts: map[string]*hostTicket{},

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 
 	"sluice/internal/kerberos/kerberostest"
-	"sluice/internal/kerberos/krb5conf"
 )
 
 type fixture struct {
@@ -37,7 +36,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) use(l Login, kdcs ...string) {
-	f.client = must(NewClient(must(krb5conf.Load([]string{f.realm.Config(kdcs...)})), l, nil))
+	f.client = must(NewClient(must(LoadConfig([]string{f.realm.Config(kdcs...)})), l, nil))
 }
 
 func (f *fixture) logIn(address string) error {

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-
-	"sluice/internal/kerberos/krb5conf"
 )
 
 // A Login names the credentials of a node or a command. Every field may be empty.
@@ -35,7 +33,7 @@ func FromJAAS(options map[string]string, service string) (Login, error) {
 }
 
 // OpenKeytab opens the login's keytab. warn is as for the function OpenKeytab.
-func (l Login) OpenKeytab(config *krb5conf.Config, warn func(error)) (*Keytab, error) {
+func (l Login) OpenKeytab(config *Config, warn func(error)) (*Keytab, error) {
 	if l.Keytab == "" || l.Principal == "" {
 		return nil, errors.New("Krb5LoginModule needs useKeyTab=true with keyTab and principal")
 	}

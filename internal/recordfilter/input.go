@@ -7,7 +7,8 @@ import (
 	"math/big"
 	"strconv"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"sluice/internal/acl"
-	"sluice/internal/client/acls"
+	"sluice/internal/client/access"
 	"sluice/internal/client/schemas"
 	"sluice/internal/schema"
 	"sluice/internal/textfile"
@@ -128,7 +128,7 @@ func (c *checker) schema(s *Schema) {
 }
 
 func (c *checker) acl(a *ACL) {
-	grant := acls.Grant{Principal: a.User, Operations: a.Allow, Hosts: a.Hosts, Prefixed: a.Prefixed}
+	grant := access.Grant{Principal: a.User, Operations: a.Allow, Hosts: a.Hosts, Prefixed: a.Prefixed}
 	if len(a.Deny) > 0 {
 		grant.Operations, grant.Deny = a.Deny, true
 	}
@@ -137,12 +137,12 @@ func (c *checker) acl(a *ACL) {
 	}
 	for t := acl.Topic; t <= acl.User; t++ {
 		if t == acl.Cluster && a.Cluster {
-			grant.Resources = append(grant.Resources, acls.Resource{Type: t, Name: acl.ClusterName})
+			grant.Resources = append(grant.Resources, access.Resource{Type: t, Name: acl.ClusterName})
 		}
 		for _, name := range *cmp.Or(a.Names()[t], new(List)) {
 			c.forbid(a.Place, name == "", "a resource's name is empty")
 			c.forbid(a.Place, name != acl.Wildcard && strings.HasSuffix(name, "*"), `ACLs have no patterns: remove the *, and add "prefixed: true"`)
-			grant.Resources = append(grant.Resources, acls.Resource{Type: t, Name: name})
+			grant.Resources = append(grant.Resources, access.Resource{Type: t, Name: name})
 		}
 	}
 	c.forbid(a.Place, (len(a.Allow) == 0) == (len(a.Deny) == 0), "an ACL needs either allow or deny")

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/acl"
+	"sluice/internal/client/access"
 	"sluice/internal/client/queue"
-	"sluice/internal/client/quotas"
 	"sluice/internal/client/schemas"
 )
 
@@ -226,8 +226,8 @@ func (q *Quota) Limits() map[string]*Limit {
 }
 
 // Entry returns the quota as its client takes it.
-func (q *Quota) Entry() quotas.Entry {
-	entry := quotas.Entry{Entity: quotas.Entity{}, Quotas: map[string]float64{}}
+func (q *Quota) Entry() access.Quota {
+	entry := access.Quota{Entity: access.Entity{}, Quotas: map[string]float64{}}
 	for entityType, name := range q.Names() {
 		switch *name {
 		case "":

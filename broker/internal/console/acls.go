@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	access "sluice/internal/acl"
-	"sluice/internal/client/acls"
+	rules "sluice/internal/acl"
+	"sluice/internal/client/access"
 )
 
 type acl struct {
@@ -34,15 +34,15 @@ type aclList struct {
 	ACLs    []acl `json:"acls"`
 }
 
-func (a acl) binding() access.Binding {
-	return access.Binding{
-		Type: access.ResourceType(a.ResourceType), Pattern: access.PatternType(a.Pattern), Name: a.Resource,
-		Principal: a.Principal, Host: a.Host, Operation: access.Operation(a.Operation), Permission: access.Permission(a.Permission),
+func (a acl) binding() rules.Binding {
+	return rules.Binding{
+		Type: rules.ResourceType(a.ResourceType), Pattern: rules.PatternType(a.Pattern), Name: a.Resource,
+		Principal: a.Principal, Host: a.Host, Operation: rules.Operation(a.Operation), Permission: rules.Permission(a.Permission),
 	}
 }
 
 func (c *call) listACLs(empty) (aclList, error) {
-	bindings, err := acls.Describe(c, c.home, access.Everything())
+	bindings, err := access.DescribeACLs(c, c.home, rules.Everything())
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return aclList{}, nil
 	}
@@ -58,7 +58,7 @@ func (c *call) createACL(a acl) (empty, error) {
 	if err := a.validate(); err != nil {
 		return empty{}, err
 	}
-	_, err := acls.Create(c, c.home, []access.Binding{a.binding()})
+	_, err := access.CreateACLs(c, c.home, []rules.Binding{a.binding()})
 	return empty{}, refusal(err)
 }
 
@@ -66,6 +66,6 @@ func (c *call) deleteACL(a acl) (empty, error) {
 	if err := a.validate(); err != nil {
 		return empty{}, err
 	}
-	_, err := acls.Delete(c, c.home, []access.Filter{a.binding().Filter()})
+	_, err := access.DeleteACLs(c, c.home, []rules.Filter{a.binding().Filter()})
 	return empty{}, refusal(err)
 }

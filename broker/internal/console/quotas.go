@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"sluice/internal/client/quotas"
+	"sluice/internal/client/access"
 )
 
 type quota struct {
@@ -19,10 +19,10 @@ type quotaEntity struct {
 }
 
 func (c *call) listQuotas(empty) (list []quota, err error) {
-	entries, err := quotas.Describe(c, c.client, quotas.Filter{})
+	entries, err := access.DescribeQuotas(c, c.client, access.QuotaFilter{})
 	for _, e := range entries {
 		var entity []quotaEntity
-		for _, t := range quotas.Types {
+		for _, t := range access.EntityTypes {
 			if name, has := e.Entity[t]; has {
 				entity = append(entity, quotaEntity{t, name})
 			}
@@ -35,7 +35,7 @@ func (c *call) listQuotas(empty) (list []quota, err error) {
 }
 
 func (c *call) alterQuota(q quota) (empty, error) {
-	entity := quotas.Entity{}
+	entity := access.Entity{}
 	for _, part := range q.Entity {
 		entity[part.Type] = part.Name
 	}
@@ -43,7 +43,7 @@ func (c *call) alterQuota(q quota) (empty, error) {
 		return empty{}, badRequest("the entity names a type twice")
 	}
 	if q.Value == nil {
-		return empty{}, refusal(quotas.Alter(c, c.client, entity, nil, []string{q.Key}))
+		return empty{}, refusal(access.AlterQuotas(c, c.client, entity, nil, []string{q.Key}))
 	}
-	return empty{}, refusal(quotas.Alter(c, c.client, entity, map[string]float64{q.Key: *q.Value}, nil))
+	return empty{}, refusal(access.AlterQuotas(c, c.client, entity, map[string]float64{q.Key: *q.Value}, nil))
 }

@@ -1,7 +1,7 @@
 package console
 
 import (
-	"sluice/internal/client/users"
+	"sluice/internal/client/access"
 	"sluice/internal/scram"
 )
 
@@ -16,7 +16,7 @@ type credential struct {
 }
 
 func (c *call) listUsers(empty) (credentials []credential, err error) {
-	all, err := users.List(c, c.client)
+	all, err := access.ListCredentials(c, c.client)
 	for _, u := range all {
 		credentials = append(credentials, credential{credentialName{u.User, u.Mechanism.String()}, u.Iterations})
 	}
@@ -29,15 +29,15 @@ type passwordChange struct {
 }
 
 func (c *call) setUser(q passwordChange) (empty, error) {
-	mechanism, known := users.Mechanism(q.Mechanism)
+	mechanism, known := access.Mechanism(q.Mechanism)
 	if !known || q.Password == "" {
 		return empty{}, badRequest("a user needs a password and the mechanism SCRAM-SHA-256 or SCRAM-SHA-512")
 	}
-	wanted := users.Credential{User: q.User, Mechanism: mechanism, Iterations: scram.MinIterations}
-	return empty{}, refusal(users.Set(c, c.client, wanted, q.Password))
+	wanted := access.Credential{User: q.User, Mechanism: mechanism, Iterations: scram.MinIterations}
+	return empty{}, refusal(access.SetCredential(c, c.client, wanted, q.Password))
 }
 
 func (c *call) deleteUser(q credentialName) (empty, error) {
-	mechanism, _ := users.Mechanism(q.Mechanism) // the broker refuses an unknown one
-	return empty{}, refusal(users.Delete(c, c.client, q.User, mechanism))
+	mechanism, _ := access.Mechanism(q.Mechanism) // the broker refuses an unknown one
+	return empty{}, refusal(access.DeleteCredential(c, c.client, q.User, mechanism))
 }

@@ -5,9 +5,9 @@ import (
 
 	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/registry"
-	"sluice/broker/internal/registry/parsecache"
 	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/registry/validate"
+	"sluice/internal/schema/format"
 	"sluice/replication/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +24,7 @@ func (n *Node) openSchemas() {
 		},
 		Controller: n.channel, Reads: n.newBrokers("schema-reads"), Writes: n.newBrokers("schema-writes"),
 	}
-	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: new(parsecache.Cache)}
+	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: new(format.Cache)}
 	n.closers = append(n.closers, func() error {
 		n.schemas.Store.Close()
 		return nil

@@ -18,13 +18,13 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/registry/parsecache"
 	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
+	"sluice/internal/schema/format"
 )
 
 // PortName names the registry in logs, metrics and the audit log.
@@ -33,7 +33,7 @@ const PortName = "schema-registry"
 // Options are the dependencies of a Server.
 type Options struct {
 	Store         *store.Store
-	Schemas       *parsecache.Cache
+	Schemas       *format.Cache
 	Config        func() *config.Broker
 	Authenticator *authn.Authenticator
 	Authorizer    *authz.Authorizer // nil allows everything

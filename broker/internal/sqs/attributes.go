@@ -10,7 +10,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	"sluice/internal/queue/queuewire"
 )
@@ -96,14 +96,14 @@ func (c *call) count(q *queue) (total queuewire.Counts, err error) {
 func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 	return none{}, c.change(in.target, func(q *queue) (map[string]string, error) {
 		if len(in.Attributes) == 0 {
-			return nil, sqserr.Missing("Attributes")
+			return nil, sqswire.Missing("Attributes")
 		}
 		settings, err := q.With(in.Attributes)
 		switch {
 		case err != nil:
 			return nil, err
 		case settings.FIFO != q.FIFO:
-			return nil, sqserr.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
+			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
 		case in.Attributes["RedrivePolicy"] != "":
 			err = c.prepareDeadLetters(q.name, settings)
 		}
@@ -138,7 +138,7 @@ func (c *call) prepareDeadLetters(source string, settings attribute.Settings) er
 	if name == "" {
 		return nil
 	}
-	invalid := func(reason string) error { return sqserr.Invalid("RedrivePolicy", c.arn(name), reason) }
+	invalid := func(reason string) error { return sqswire.Invalid("RedrivePolicy", c.arn(name), reason) }
 	if err := c.requireSight(name); err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@ package sqs
 import (
 	"regexp"
 
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 )
 
 const maxBatchEntries = 10
@@ -22,17 +22,17 @@ func (e entryID) id() string { return e.ID }
 func checkBatch[E interface{ id() string }](kind string, entries []E) error {
 	switch {
 	case len(entries) == 0:
-		return sqserr.EmptyBatchRequest.Errorf("There should be at least one %s in the request.", kind)
+		return sqswire.EmptyBatchRequest.Errorf("There should be at least one %s in the request.", kind)
 	case len(entries) > maxBatchEntries:
-		return sqserr.TooManyEntries.Errorf("Maximum number of entries per request are %d. You have sent %d.", maxBatchEntries, len(entries))
+		return sqswire.TooManyEntries.Errorf("Maximum number of entries per request are %d. You have sent %d.", maxBatchEntries, len(entries))
 	}
 	seen := map[string]bool{}
 	for _, e := range entries {
 		if !plainName.MatchString(e.id()) {
-			return sqserr.InvalidBatchEntryID.Errorf("A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.")
+			return sqswire.InvalidBatchEntryID.Errorf("A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.")
 		}
 		if seen[e.id()] {
-			return sqserr.BatchEntryIDsNotUnique.Errorf("Id %s repeated.", e.id())
+			return sqswire.BatchEntryIDsNotUnique.Errorf("Id %s repeated.", e.id())
 		}
 		seen[e.id()] = true
 	}
@@ -60,10 +60,10 @@ func collect[E interface{ id() string }, R any](entries []E, results []R, errs [
 			out.Successful = append(out.Successful, results[i])
 			continue
 		}
-		e := sqserr.From(err)
+		e := sqswire.ErrorFrom(err)
 		out.Failed = append(out.Failed, failedEntry{entryID{entries[i].id()}, e.SenderFault(), e.Code, e.Message})
 		switch e.Kind {
-		case sqserr.Unavailable, sqserr.RequestThrottled, sqserr.AccessDenied, sqserr.QueueDoesNotExist, sqserr.UnsupportedOperation:
+		case sqswire.Unavailable, sqswire.RequestThrottled, sqswire.AccessDenied, sqswire.QueueDoesNotExist, sqswire.UnsupportedOperation:
 			general = err
 		}
 	}

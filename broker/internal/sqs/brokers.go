@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/share/jobcall"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
@@ -90,7 +90,7 @@ func (c *call) callPartition(q *queue, topic uuid.UUID, index int32, op kmsg.Key
 	err = c.retry(q, func() error {
 		t, exists := c.Image().TopicByID(topic)
 		if !exists || int(index) >= len(t.Partitions) {
-			return sqserr.ErrNoQueue
+			return sqswire.ErrNoQueue
 		}
 		result, _, err = c.callShard(q, shard{t, t.Partitions[index].Leader, []int32{index}}, op, request, batch)
 		return err
@@ -104,11 +104,11 @@ func (c *call) retry(q *queue, step func() error) error {
 	var giveUp time.Duration
 	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := step()
-		if err == nil || sqserr.From(err).SenderFault() {
+		if err == nil || sqswire.ErrorFrom(err).SenderFault() {
 			return err
 		}
 		if c.lookUp(q.name) == nil {
-			return sqserr.ErrNoQueue
+			return sqswire.ErrNoQueue
 		}
 		giveUp = cmp.Or(giveUp, c.Clock.Elapsed()+patience)
 		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil || clock.Sleep(c.ctx, c.Clock, backoff) != nil {
@@ -168,7 +168,7 @@ func (c *call) alterGroup(name string, configs map[string]string) error {
 func checkLengths(configs map[string]string) error {
 	for _, value := range configs {
 		if len(value) > math.MaxInt16 {
-			return sqserr.InvalidAttributeValue.Errorf("A queue's tags, and its attributes, may each take %d bytes as JSON.", math.MaxInt16)
+			return sqswire.InvalidAttributeValue.Errorf("A queue's tags, and its attributes, may each take %d bytes as JSON.", math.MaxInt16)
 		}
 	}
 	return nil

@@ -10,8 +10,7 @@ import (
 	"sluice/broker/internal/peer/localclient"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/sigv4"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
 	"sluice/internal/acl"
@@ -36,16 +35,16 @@ type call struct {
 
 // admit authenticates a request as the endpoint's Kafka listener would a client.
 func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call, error) {
-	signature, malformed := sigv4.Parse(r.Header.Get("Authorization"))
+	signature, malformed := sqswire.ParseAuthorization(r.Header.Get("Authorization"))
 	var found login.Login
 	var err error
 	switch {
 	case !s.logins.Listener().SecurityProtocol.UsesSASL():
 		found, err = s.identifyWithoutSASL(r)
 	case r.Header.Get("Authorization") == "":
-		err = sqserr.MissingSignature.Errorf("The request must be signed with Signature Version 4.")
+		err = sqswire.MissingSignature.Errorf("The request must be signed with Signature Version 4.")
 	case malformed != nil:
-		err = sqserr.IncompleteSignature.Errorf("The signature is incomplete: %v.", malformed)
+		err = sqswire.IncompleteSignature.Errorf("The signature is incomplete: %v.", malformed)
 	default:
 		found, err = s.checkSignature(r, signature, body)
 	}
@@ -64,13 +63,13 @@ func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call
 	return c, nil
 }
 
-func (s *Server) checkSignature(r *http.Request, signature sigv4.Authorization, body []byte) (login.Login, error) {
+func (s *Server) checkSignature(r *http.Request, signature sqswire.Authorization, body []byte) (login.Login, error) {
 	if err := signature.CheckTime(r, time.UnixMilli(s.Clock.NowMs())); err != nil {
-		return login.Login{}, sqserr.RequestExpired.Errorf("Signature expired: %v.", err)
+		return login.Login{}, sqswire.RequestExpired.Errorf("Signature expired: %v.", err)
 	}
 	found, err := s.logins.CheckSignature(r, signature.KeyID, signature.Verifier(r, body))
 	if errors.Is(err, login.ErrInvalid) {
-		return found, sqserr.SignatureDoesNotMatch.Errorf("The signature does not match. The access key must be a PLAIN user or the ID of a delegation token, and the secret key its password or HMAC.")
+		return found, sqswire.SignatureDoesNotMatch.Errorf("The signature does not match. The access key must be a PLAIN user or the ID of a delegation token, and the secret key its password or HMAC.")
 	}
 	return found, denial(err)
 }
@@ -79,14 +78,14 @@ func (s *Server) checkSignature(r *http.Request, signature sigv4.Authorization, 
 func (s *Server) identifyWithoutSASL(r *http.Request) (login.Login, error) {
 	// A web page could otherwise use its visitor's network position or client certificate.
 	if web.FromBrowser(r) {
-		return login.Login{}, sqserr.AccessDenied.Errorf("A web page may use this endpoint only if it requires signatures.")
+		return login.Login{}, sqswire.AccessDenied.Errorf("A web page may use this endpoint only if it requires signatures.")
 	}
 	found, err := s.logins.Identify(r)
 	if err != nil || found.User != "" {
 		return found, denial(err)
 	}
 	if !s.logins.AdmitsAnonymous(s.Config().SQSListenerName() != "") {
-		return found, sqserr.AccessDenied.Errorf("The broker requires https:// and a client certificate.")
+		return found, sqswire.AccessDenied.Errorf("The broker requires https:// and a client certificate.")
 	}
 	found.User = anonymous
 	return found, nil
@@ -97,7 +96,7 @@ func denial(err error) error {
 	if err == nil {
 		return nil
 	}
-	return sqserr.AccessDenied.Errorf("Access denied: %v.", err)
+	return sqswire.AccessDenied.Errorf("Access denied: %v.", err)
 }
 
 // may reports whether the caller's ACLs allow an action, without auditing a denial.
@@ -114,7 +113,7 @@ func (c *call) require(op acl.Operation, queue string) error {
 }
 
 func (c *call) lacks(op acl.Operation, kind, name string) error {
-	return sqserr.AccessDenied.Errorf("%s lacks the %s permission on %s %s.", c.actor.Principal, op, kind, name)
+	return sqswire.AccessDenied.Errorf("%s lacks the %s permission on %s %s.", c.actor.Principal, op, kind, name)
 }
 
 // requireSight is maySee with an audited denial.
@@ -122,7 +121,7 @@ func (c *call) requireSight(queue string) error {
 	if c.maySee(queue) || c.require(acl.Describe, queue) == nil {
 		return nil
 	}
-	return sqserr.AccessDenied.Errorf("%s has no permission on topic %s or group %[2]s.", c.actor.Principal, queue)
+	return sqswire.AccessDenied.Errorf("%s has no permission on topic %s or group %[2]s.", c.actor.Principal, queue)
 }
 
 // maySee reports whether the caller may know that a queue exists. A sender has rights only on its topic.

@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/strictjson"
 )
 
@@ -77,16 +77,16 @@ func serve[In, Out any](handle func(*call, *In) (Out, error)) action {
 }
 
 func refusePermissions(*call, []byte) (any, error) {
-	return nil, sqserr.UnsupportedOperation.Errorf("Sluice has no IAM permissions. Grant access with Kafka ACLs: sluice acl --help.")
+	return nil, sqswire.UnsupportedOperation.Errorf("Sluice has no IAM permissions. Grant access with Kafka ACLs: sluice acl --help.")
 }
 
 // decode refuses the text that package json would replace with U+FFFD, and so change a message.
 func decode(body []byte, in any) error {
 	if !utf8.Valid(body) || hasLoneSurrogate(body) {
-		return sqserr.InvalidMessageContents.Errorf("The request is not valid Unicode.")
+		return sqswire.InvalidMessageContents.Errorf("The request is not valid Unicode.")
 	}
 	if err := json.Unmarshal(body, in); err != nil && len(body) > 0 {
-		return sqserr.Serialization.Errorf("The request is not the JSON of this action: %v.", err)
+		return sqswire.Serialization.Errorf("The request is not the JSON of this action: %v.", err)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out, err := s.handle(ctx, r, body)
 	if err != nil {
 		s.Log.Debug("SQS request failed", zap.String("target", r.Header.Get("X-Amz-Target")), zap.Error(err))
-		sqserr.From(err).Write(w)
+		sqswire.ErrorFrom(err).Write(w)
 		return
 	}
 	encoder := json.NewEncoder(w)
@@ -143,14 +143,14 @@ func (s *Server) handle(ctx context.Context, r *http.Request, from io.Reader) (a
 	name, isSQS := strings.CutPrefix(target, targetPrefix)
 	act := actions[name]
 	if !isSQS || act == nil {
-		return nil, sqserr.InvalidAction.Errorf("The action %s is not valid for this endpoint, which serves only Amazon SQS.", target)
+		return nil, sqswire.InvalidAction.Errorf("The action %s is not valid for this endpoint, which serves only Amazon SQS.", target)
 	}
 	body, err := io.ReadAll(bodyLimits.Reader(from))
 	if _, exceeded := errors.AsType[*strictjson.LimitError](err); exceeded {
-		return nil, sqserr.RequestTooLarge.Errorf("The request is too large: %v.", err)
+		return nil, sqswire.RequestTooLarge.Errorf("The request is too large: %v.", err)
 	}
 	if err != nil && err != errBusy {
-		err = sqserr.Unavailable.Errorf("The request's body did not arrive whole and in time.")
+		err = sqswire.Unavailable.Errorf("The request's body did not arrive whole and in time.")
 	}
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (s *Server) handle(ctx context.Context, r *http.Request, from io.Reader) (a
 	return act(c, body)
 }
 
-var errBusy = sqserr.Unavailable.Errorf("The broker is busy with other large requests.")
+var errBusy = sqswire.Unavailable.Errorf("The broker is busy with other large requests.")
 
 // meteredBody charges a body to Server.bodyBytes as it arrives, so a client cannot reserve memory by
 // merely announcing a length.
@@ -193,7 +193,7 @@ func refuseQueryProtocol(w http.ResponseWriter) {
 		Code    string   `xml:"Error>Code"`
 		Message string   `xml:"Error>Message"`
 	}{
-		Type: "Sender", Code: sqserr.UnsupportedOperation.Code,
+		Type: "Sender", Code: sqswire.UnsupportedOperation.Code,
 		Message: "Sluice serves only the JSON protocol of Amazon SQS, which AWS SDKs use since November 2023. It serves neither the Query protocol nor SNS.",
 	}
 	w.Header().Set("Content-Type", "text/xml")

@@ -9,8 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	queueclient "sluice/internal/client/queue"
 	"sluice/internal/queue/queuewire"
@@ -20,7 +19,7 @@ const (
 	maxNameBytes = 80
 	// maxBatchBytes is max.message.bytes of a new queue's topic: the largest batch, and room for the
 	// headers that do not count towards its size.
-	maxBatchBytes = message.MaxBytes + 128<<10
+	maxBatchBytes = sqswire.MaxBytes + 128<<10
 )
 
 type createInput struct {
@@ -50,7 +49,7 @@ func (c *call) createQueue(in *createInput) (target, error) {
 		if q := c.lookUp(name); q != nil { // another node was faster
 			return c.checkSame(q, in.Attributes)
 		}
-		return sqserr.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
+		return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
 	})
 	return target{c.url(name)}, err
 }
@@ -70,7 +69,7 @@ func (c *call) checkSame(q *queue, attributes map[string]string) error {
 	had, wants := q.Values(c.region), wanted.Values(c.region)
 	for name := range attributes {
 		if had[name] != wants[name] {
-			return sqserr.QueueNameExists.Errorf("A queue already exists with the same name and a different value for attribute %s", name)
+			return sqswire.QueueNameExists.Errorf("A queue already exists with the same name and a different value for attribute %s", name)
 		}
 	}
 	return nil
@@ -80,11 +79,11 @@ func checkName(name string, fifo bool) error {
 	base, hasSuffix := strings.CutSuffix(name, attribute.FIFOSuffix)
 	switch {
 	case !plainName.MatchString(base) || len(name) > maxNameBytes || hasSuffix && !fifo:
-		return sqserr.InvalidParameterValue.Errorf("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
+		return sqswire.InvalidParameterValue.Errorf("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
 	case fifo && !hasSuffix:
-		return sqserr.InvalidParameterValue.Errorf("The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length.")
+		return sqswire.InvalidParameterValue.Errorf("The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length.")
 	case strings.HasPrefix(name, "__"):
-		return sqserr.InvalidParameterValue.Errorf("Names that start with two underscores are reserved for Kafka's internal topics.")
+		return sqswire.InvalidParameterValue.Errorf("Names that start with two underscores are reserved for Kafka's internal topics.")
 	}
 	return nil
 }
@@ -168,5 +167,5 @@ func (c *call) withQueues(use func(*queueclient.Client) error) error {
 	if err == nil || errors.Is(err, queueclient.ErrExists) || errors.As(err, new(*kerr.Error)) {
 		return err
 	}
-	return sqserr.Unavailable.Errorf("%v", err) // the client words its errors for users
+	return sqswire.Unavailable.Errorf("%v", err) // the client words its errors for users
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
@@ -39,7 +39,7 @@ type sourcesOutput struct {
 
 func (c *call) getQueueURL(in *struct{ QueueName string }) (target, error) {
 	if in.QueueName == "" {
-		return target{}, sqserr.Missing("QueueName")
+		return target{}, sqswire.Missing("QueueName")
 	}
 	_, err := c.find(in.QueueName)
 	return target{c.url(in.QueueName)}, err
@@ -70,7 +70,7 @@ func (c *call) list(p page, matches func(*queue) bool) (urls []string, nextToken
 	}
 	after, err := base64.RawURLEncoding.DecodeString(p.NextToken)
 	if err != nil {
-		return nil, "", sqserr.InvalidParameterValue.Errorf("Invalid NextToken value.")
+		return nil, "", sqswire.InvalidParameterValue.Errorf("Invalid NextToken value.")
 	}
 	urls = []string{}
 	last := ""

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	"sluice/internal/queue/queuewire"
 )
@@ -75,11 +75,11 @@ func (q *queue) tasks(nowMs int64) []moveTask {
 func (c *call) findByARN(parameter, arn string) (*queue, error) {
 	name, ok := attribute.QueueOfARN(arn)
 	if !ok {
-		return nil, sqserr.Invalid(parameter, arn, "It must be the ARN of a queue.")
+		return nil, sqswire.Invalid(parameter, arn, "It must be the ARN of a queue.")
 	}
 	q, err := c.find(name)
-	if err == sqserr.ErrNoQueue {
-		return nil, sqserr.ResourceNotFound.Errorf("The resource that you specified for the %s parameter doesn't exist.", parameter)
+	if err == sqswire.ErrNoQueue {
+		return nil, sqswire.ResourceNotFound.Errorf("The resource that you specified for the %s parameter doesn't exist.", parameter)
 	}
 	return q, err
 }
@@ -135,13 +135,13 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 	}
 	switch earlier := source.tasks(nowMs); {
 	case !slices.ContainsFunc(c.allQueues(), func(q *queue) bool { return q.Redrive.Target == source.name }):
-		return task, sqserr.InvalidParameterValue.Errorf("Source queue must be configured as a Dead Letter Queue.")
+		return task, sqswire.InvalidParameterValue.Errorf("Source queue must be configured as a Dead Letter Queue.")
 	case len(earlier) > 0 && earlier[0].active():
-		return task, sqserr.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
+		return task, sqswire.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 	case c.moving.Load() >= maxRunningTasks:
-		return task, sqserr.OverLimit.Errorf("The broker already runs %d move tasks.", maxRunningTasks)
+		return task, sqswire.OverLimit.Errorf("The broker already runs %d move tasks.", maxRunningTasks)
 	case c.stopping.Err() != nil:
-		return task, sqserr.Unavailable.Errorf("The broker is stopping.")
+		return task, sqswire.Unavailable.Errorf("The broker is stopping.")
 	}
 	counts, err := c.count(source)
 	task.ToMove = visible(counts)
@@ -150,7 +150,7 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 
 func checkDestination(source, destination *queue) error {
 	if destination.name == source.name || destination.FIFO != source.FIFO {
-		return sqserr.InvalidParameterValue.Errorf("The destination %s must be another queue of the same type as the source.", destination.name)
+		return sqswire.InvalidParameterValue.Errorf("The destination %s must be another queue of the same type as the source.", destination.name)
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ type cancelMoveOutput struct{ ApproximateNumberOfMessagesMoved int64 }
 func (c *call) cancelMessageMoveTask(in *taskHandle) (out cancelMoveOutput, err error) {
 	id, name, ok := strings.Cut(in.TaskHandle, ":")
 	if !ok {
-		return out, sqserr.Invalid("TaskHandle", in.TaskHandle, "It is not the handle of a task.")
+		return out, sqswire.Invalid("TaskHandle", in.TaskHandle, "It is not the handle of a task.")
 	}
 	q, err := c.findByARN("TaskHandle", c.arn(name))
 	if err != nil {
@@ -171,7 +171,7 @@ func (c *call) cancelMessageMoveTask(in *taskHandle) (out cancelMoveOutput, err 
 	}
 	tasks := q.tasks(c.Clock.NowMs())
 	if len(tasks) == 0 || tasks[0].ID != id || !tasks[0].active() {
-		return out, sqserr.ResourceNotFound.Errorf("Task does not exist.")
+		return out, sqswire.ResourceNotFound.Errorf("Task does not exist.")
 	}
 	return cancelMoveOutput{tasks[0].Moved}, c.alterGroup(name, map[string]string{queuewire.SQSCancelMove: id})
 }

@@ -10,8 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/share/jobcall"
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/clock"
 	"sluice/internal/queue/queuewire"
 	"sluice/protocol/record"
@@ -116,7 +115,7 @@ func (m *mover) finish(err error) {
 		m.task.Failure = errMoverStopped.Error()
 	default:
 		m.task.Status = failed
-		m.task.Failure = fmt.Sprintf("%.300s", sqserr.From(err).Error())
+		m.task.Failure = fmt.Sprintf("%.300s", sqswire.ErrorFrom(err).Error())
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.ctx), lastReportTimeout)
 	defer cancel()
@@ -148,11 +147,11 @@ func (m *mover) move(deliveries []delivery) (err error) {
 func (m *mover) forward(d *delivery) error {
 	name := cmp.Or(m.task.Destination, d.SourceQueue)
 	if name == "" {
-		return sqserr.InvalidParameterValue.Errorf("CouldNotDetermineMessageSource: message %s is not a dead letter. Name a destination.", d.Origin.ID())
+		return sqswire.InvalidParameterValue.Errorf("CouldNotDetermineMessageSource: message %s is not a dead letter. Name a destination.", d.Origin.ID())
 	}
 	destination, err := m.find(name)
-	if errors.Is(err, sqserr.ErrNoQueue) {
-		return sqserr.QueueDoesNotExist.Errorf("The destination %s does not exist. Create it, or name another.", name)
+	if errors.Is(err, sqswire.ErrNoQueue) {
+		return sqswire.QueueDoesNotExist.Errorf("The destination %s does not exist. Create it, or name another.", name)
 	}
 	if err != nil {
 		return err
@@ -164,6 +163,6 @@ func (m *mover) forward(d *delivery) error {
 	if destination.FIFO {
 		dedupID = d.Origin.ID() // its own may still be in the window, and this one makes a second move harmless
 	}
-	_, errs := m.produce(destination, []record.Record{message.Moved(destination.headers, &d.record, dedupID)})
+	_, errs := m.produce(destination, []record.Record{sqswire.Moved(destination.headers, &d.record, dedupID)})
 	return errs[0]
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	queueclient "sluice/internal/client/queue"
 	"sluice/internal/queue/queuewire"
 	"sluice/replication/metadata"
@@ -23,7 +22,7 @@ import (
 type queue struct {
 	name string
 	attribute.Settings
-	headers message.Headers
+	headers sqswire.Headers
 	configs map[string]string // of its group
 	// own is the topic with its name, to which messages are sent. It is nil if the queue only reads
 	// topics that it shares with others.
@@ -42,12 +41,12 @@ func (c *call) url(queue string) string {
 // resolve finds a queue by the last segment of its URL, because frameworks build URLs themselves.
 func (c *call) resolve(t target) (*queue, error) {
 	if t.QueueURL == "" {
-		return nil, sqserr.Missing("QueueUrl")
+		return nil, sqswire.Missing("QueueUrl")
 	}
 	path := strings.TrimSuffix(t.QueueURL, "/")
 	name, err := url.PathUnescape(path[strings.LastIndexByte(path, '/')+1:])
 	if err != nil {
-		return nil, sqserr.ErrNoQueue
+		return nil, sqswire.ErrNoQueue
 	}
 	return c.find(name)
 }
@@ -60,7 +59,7 @@ func (c *call) find(name string) (*queue, error) {
 	if q := c.lookUp(name); q != nil {
 		return q, nil
 	}
-	return nil, sqserr.ErrNoQueue
+	return nil, sqswire.ErrNoQueue
 }
 
 func groupConfigs(image *metadata.Image, name string) map[string]string {
@@ -88,7 +87,7 @@ func (s *Server) lookUp(name string) *queue {
 	if q.own == nil && q.Created != 0 {
 		return nil // CreateQueue or DeleteQueue is under way, or was interrupted
 	}
-	q.headers = message.Headers{Delay: features.DelayHeader, Dedup: features.DedupHeader, TTL: features.TTLHeader}
+	q.headers = sqswire.Headers{Delay: features.DelayHeader, Dedup: features.DedupHeader, TTL: features.TTLHeader}
 	if q.FIFO {
 		q.headers.Dedup = cmp.Or(q.headers.Dedup, queueclient.DedupHeader)
 	}
@@ -110,7 +109,7 @@ func (c *call) topics(q *queue) (topics []*metadata.Topic, err error) {
 		}
 	}
 	if len(topics) == 0 {
-		return nil, cmp.Or(err, sqserr.ErrNoQueue)
+		return nil, cmp.Or(err, sqswire.ErrNoQueue)
 	}
 	return topics, nil
 }

@@ -11,9 +11,7 @@ import (
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/receipt"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/clock"
 	"sluice/protocol/record"
 )
@@ -36,15 +34,15 @@ type receivedMessage struct {
 	MD5OfBody, Body        string
 	Attributes             map[string]string  `json:",omitempty"`
 	MD5OfMessageAttributes string             `json:",omitempty"`
-	MessageAttributes      message.Attributes `json:",omitempty"`
+	MessageAttributes      sqswire.Attributes `json:",omitempty"`
 }
 
 // delivery is a leased record.
 type delivery struct {
-	handle          receipt.Handle
+	handle          sqswire.Receipt
 	firstReceivedMs int64
 	record          record.Record
-	message.Incoming
+	sqswire.Incoming
 }
 
 // bounded returns a numeric parameter, or its default.
@@ -53,7 +51,7 @@ func bounded(name string, value *int64, otherwise, low, high int64) (int64, erro
 	case value == nil:
 		return otherwise, nil
 	case *value < low || *value > high:
-		return 0, sqserr.Invalid(name, *value, "Must be between "+strconv.FormatInt(low, 10)+" and "+strconv.FormatInt(high, 10)+", if provided.")
+		return 0, sqswire.Invalid(name, *value, "Must be between "+strconv.FormatInt(low, 10)+" and "+strconv.FormatInt(high, 10)+", if provided.")
 	}
 	return *value, nil
 }
@@ -74,7 +72,7 @@ func (c *call) receiveMessage(in *receiveInput) (out receiveOutput, err error) {
 	for _, d := range deliveries {
 		attributes := d.Attributes.Select(in.MessageAttributeNames)
 		out.Messages = append(out.Messages, receivedMessage{
-			MessageID: d.Origin.ID(), ReceiptHandle: d.handle.Encode(q.name), Body: d.Body, MD5OfBody: message.BodyMD5(d.Body),
+			MessageID: d.Origin.ID(), ReceiptHandle: d.handle.Encode(q.name), Body: d.Body, MD5OfBody: sqswire.BodyMD5(d.Body),
 			Attributes: c.systemAttributes(q, &d, systemNames), MessageAttributes: attributes, MD5OfMessageAttributes: attributes.MD5(),
 		})
 	}
@@ -92,7 +90,7 @@ func (c *call) systemAttributes(q *queue, d *delivery, names []string) map[strin
 		"ApproximateFirstReceiveTimestamp": strconv.FormatInt(d.firstReceivedMs, 10),
 		"MessageGroupId":                   d.GroupID,
 		"MessageDeduplicationId":           d.DedupID,
-		message.TraceHeader:                d.TraceHeader,
+		sqswire.TraceHeader:                d.TraceHeader,
 	}
 	if q.FIFO {
 		values["SequenceNumber"] = sequenceNumber(d.handle.Offset)
@@ -155,7 +153,7 @@ func (c *call) poll(q *queue, request jobcall.Call, wait time.Duration) ([]deliv
 	case !responded:
 		return nil, err
 	case full && waitMs == 0 && !q.FIFO:
-		return nil, sqserr.OverLimit.Errorf("The queue has %d messages in flight on a partition. Delete some before you receive more.", jobcall.MaxLeases)
+		return nil, sqswire.OverLimit.Errorf("The queue has %d messages in flight on a partition. Delete some before you receive more.", jobcall.MaxLeases)
 	case len(shards) > 1 && waitMs > 0:
 		c.awaitDeliverable(q, shards, waitMs)
 	}
@@ -196,10 +194,10 @@ func (q *queue) deliveries(s shard, result jobcall.Result, batches []byte) (foun
 				continue
 			}
 			found = append(found, delivery{
-				handle:          receipt.Handle{Topic: s.topic.ID, Partition: result.Partition, Lease: leases[i].Lease},
+				handle:          sqswire.Receipt{Topic: s.topic.ID, Partition: result.Partition, Lease: leases[i].Lease},
 				firstReceivedMs: leases[i].FirstReceivedMs,
 				record:          r,
-				Incoming:        message.FromRecord(q.headers, s.topic.Name, result.Partition, &r),
+				Incoming:        sqswire.FromRecord(q.headers, s.topic.Name, result.Partition, &r),
 			})
 			leases = leases[i+1:]
 		}

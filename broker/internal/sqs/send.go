@@ -11,14 +11,13 @@ import (
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/protocol/record"
 )
 
 type sendInput struct {
 	target
-	message.Outgoing
+	sqswire.Outgoing
 }
 
 type sendOutput struct {
@@ -33,7 +32,7 @@ type sendBatchInput struct {
 	target
 	Entries []struct {
 		entryID
-		message.Outgoing
+		sqswire.Outgoing
 	}
 }
 
@@ -50,7 +49,7 @@ func (c *call) sendMessage(in *sendInput) (sendOutput, error) {
 	if err := q.checkType(&in.Outgoing); err != nil {
 		return sendOutput{}, err
 	}
-	outputs, errs := c.send(q, []*message.Outgoing{&in.Outgoing})
+	outputs, errs := c.send(q, []*sqswire.Outgoing{&in.Outgoing})
 	return outputs[0], errs[0]
 }
 
@@ -62,7 +61,7 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 	if err := checkBatch("SendMessageBatchRequestEntry", in.Entries); err != nil {
 		return out, err
 	}
-	var messages []*message.Outgoing
+	var messages []*sqswire.Outgoing
 	size := 0
 	for i := range in.Entries {
 		m := &in.Entries[i].Outgoing
@@ -72,8 +71,8 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 		messages = append(messages, m)
 		size += m.Size()
 	}
-	if size > message.MaxBytes {
-		return out, sqserr.BatchRequestTooLong.Errorf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", message.MaxBytes, size)
+	if size > sqswire.MaxBytes {
+		return out, sqswire.BatchRequestTooLong.Errorf("Batch requests cannot be longer than %d bytes. You have sent %d bytes.", sqswire.MaxBytes, size)
 	}
 	outputs, errs := c.send(q, messages)
 	results := make([]sentEntry, len(outputs))
@@ -84,30 +83,30 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 }
 
 // checkType checks that a message suits the type of queue. A mistake here fails a whole batch.
-func (q *queue) checkType(m *message.Outgoing) error {
+func (q *queue) checkType(m *sqswire.Outgoing) error {
 	const wrongType = "The request include parameter that is not valid for this queue type."
 	switch {
 	case m.DelaySeconds != nil && *m.DelaySeconds != 0 && (q.FIFO || q.headers.Delay == ""):
-		return sqserr.Invalid("DelaySeconds", *m.DelaySeconds, wrongType)
+		return sqswire.Invalid("DelaySeconds", *m.DelaySeconds, wrongType)
 	case !q.FIFO && m.MessageDeduplicationID != "":
-		return sqserr.Invalid("MessageDeduplicationId", m.MessageDeduplicationID, wrongType)
+		return sqswire.Invalid("MessageDeduplicationId", m.MessageDeduplicationID, wrongType)
 	case q.FIFO && m.MessageGroupID == "":
-		return sqserr.Missing("MessageGroupId")
+		return sqswire.Missing("MessageGroupId")
 	case q.FIFO && m.MessageDeduplicationID == "" && !q.ContentDedup:
-		return sqserr.InvalidParameterValue.Errorf("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
+		return sqswire.InvalidParameterValue.Errorf("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
 	}
 	return nil
 }
 
 // send returns an output or an error for each message.
-func (c *call) send(q *queue, messages []*message.Outgoing) ([]sendOutput, []error) {
+func (c *call) send(q *queue, messages []*sqswire.Outgoing) ([]sendOutput, []error) {
 	outputs, errs := make([]sendOutput, len(messages)), make([]error, len(messages))
 	var records []record.Record
 	var sources []int // the index of each record's message
 	for i, m := range messages {
 		errs[i] = m.Check()
 		if errs[i] == nil && int64(m.Size()) > q.MaxBytes {
-			errs[i] = sqserr.InvalidParameterValue.Errorf("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", q.MaxBytes)
+			errs[i] = sqswire.InvalidParameterValue.Errorf("One or more parameters are invalid. Reason: Message must be shorter than %d bytes.", q.MaxBytes)
 		}
 		if errs[i] == nil {
 			records = append(records, c.recordOf(q, *m))
@@ -119,7 +118,7 @@ func (c *call) send(q *queue, messages []*message.Outgoing) ([]sendOutput, []err
 		m := messages[i]
 		errs[i] = failures[n]
 		outputs[i] = sendOutput{
-			MessageID: positions[n].ID(), MD5OfMessageBody: message.BodyMD5(m.MessageBody),
+			MessageID: positions[n].ID(), MD5OfMessageBody: sqswire.BodyMD5(m.MessageBody),
 			MD5OfMessageAttributes: m.MessageAttributes.MD5(), MD5OfMessageSystemAttributes: m.MessageSystemAttributes.MD5(),
 		}
 		if q.FIFO {
@@ -132,7 +131,7 @@ func (c *call) send(q *queue, messages []*message.Outgoing) ([]sendOutput, []err
 // sequenceNumber has a fixed width, so that it also sorts as text.
 func sequenceNumber(offset int64) string { return fmt.Sprintf("1%019d", offset) }
 
-func (c *call) recordOf(q *queue, m message.Outgoing) record.Record {
+func (c *call) recordOf(q *queue, m sqswire.Outgoing) record.Record {
 	if !q.FIFO {
 		return m.Record(q.headers, c.senderID(), "")
 	}
@@ -143,18 +142,18 @@ func (c *call) recordOf(q *queue, m message.Outgoing) record.Record {
 		id = hex.EncodeToString(sum[:])
 	}
 	if q.DedupScope == attribute.ScopeGroup {
-		id = message.ScopedDedupID(m.MessageGroupID, id)
+		id = sqswire.ScopedDedupID(m.MessageGroupID, id)
 	}
 	return m.Record(q.headers, c.senderID(), id)
 }
 
 // produce appends records to a queue's own topic, and returns a position or an error for each. The
 // records of one partition succeed or fail together, so a message group keeps its order.
-func (c *call) produce(q *queue, records []record.Record) ([]message.Position, []error) {
-	positions, errs := make([]message.Position, len(records)), make([]error, len(records))
+func (c *call) produce(q *queue, records []record.Record) ([]sqswire.Position, []error) {
+	positions, errs := make([]sqswire.Position, len(records)), make([]error, len(records))
 	if q.own == nil {
 		for i := range errs {
-			errs[i] = sqserr.UnsupportedOperation.Errorf("Queue %s reads a topic that it shares with others. Produce to that topic with a Kafka client.", q.name)
+			errs[i] = sqswire.UnsupportedOperation.Errorf("Queue %s reads a topic that it shares with others. Produce to that topic with a Kafka client.", q.name)
 		}
 		return positions, errs
 	}
@@ -169,7 +168,7 @@ func (c *call) produce(q *queue, records []record.Record) ([]message.Position, [
 		for n, i := range indexes {
 			errs[i] = err
 			if err == nil {
-				positions[i] = message.Position{Topic: q.name, Partition: partition, Offset: sent[n].Offset, TimestampMs: sent[n].TimestampMs}
+				positions[i] = sqswire.Position{Topic: q.name, Partition: partition, Offset: sent[n].Offset, TimestampMs: sent[n].TimestampMs}
 			}
 		}
 	}

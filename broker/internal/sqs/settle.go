@@ -5,8 +5,7 @@ import (
 
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/attribute"
-	"sluice/broker/internal/sqs/receipt"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/protocol/uuid"
 )
 
@@ -106,20 +105,20 @@ func (c *call) settle(q *queue, settlements []settlement, finish bool) []error {
 	return errs
 }
 
-func (c *call) parseSettlement(q *queue, s settlement, finish bool) (h receipt.Handle, change jobcall.Change, err error) {
+func (c *call) parseSettlement(q *queue, s settlement, finish bool) (h sqswire.Receipt, change jobcall.Change, err error) {
 	if s.ReceiptHandle == "" {
-		return h, change, sqserr.Missing("ReceiptHandle")
+		return h, change, sqswire.Missing("ReceiptHandle")
 	}
-	h, ok := receipt.Parse(q.name, s.ReceiptHandle)
+	h, ok := sqswire.ParseReceipt(q.name, s.ReceiptHandle)
 	t, exists := c.Image().TopicByID(h.Topic) // it does not if the queue has been deleted and created again
 	if !ok || !exists || int(h.Partition) >= len(t.Partitions) {
-		return h, change, sqserr.ReceiptHandleIsInvalid.Errorf("The input receipt handle \"%.600s\" is not a valid receipt handle.", s.ReceiptHandle)
+		return h, change, sqswire.ReceiptHandleIsInvalid.Errorf("The input receipt handle \"%.600s\" is not a valid receipt handle.", s.ReceiptHandle)
 	}
 	if finish {
 		return h, jobcall.Change{Lease: h.Lease, Finish: true}, nil
 	}
 	if s.VisibilityTimeout == nil {
-		return h, change, sqserr.Missing("VisibilityTimeout")
+		return h, change, sqswire.Missing("VisibilityTimeout")
 	}
 	seconds, err := bounded("VisibilityTimeout", s.VisibilityTimeout, 0, 0, attribute.MaxVisibility)
 	return h, jobcall.Change{Lease: h.Lease, LeaseMs: seconds * 1000}, err
@@ -130,9 +129,9 @@ func (s settlement) errorOf(outcome jobcall.Outcome, finish bool) error {
 	case outcome == jobcall.Done, outcome == jobcall.Gone && finish:
 		return nil
 	case outcome == jobcall.TooLong:
-		return sqserr.Invalid("VisibilityTimeout", *s.VisibilityTimeout, "Total VisibilityTimeout for the message is beyond the limit [43200 seconds].")
+		return sqswire.Invalid("VisibilityTimeout", *s.VisibilityTimeout, "Total VisibilityTimeout for the message is beyond the limit [43200 seconds].")
 	case finish:
-		return sqserr.Invalid("ReceiptHandle", s.ReceiptHandle, "The receipt handle has expired.")
+		return sqswire.Invalid("ReceiptHandle", s.ReceiptHandle, "The receipt handle has expired.")
 	}
-	return sqserr.Invalid("ReceiptHandle", s.ReceiptHandle, "Message does not exist or is not available for visibility timeout change.")
+	return sqswire.Invalid("ReceiptHandle", s.ReceiptHandle, "Message does not exist or is not available for visibility timeout change.")
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"unicode/utf8"
 
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
 	"sluice/internal/queue/queuewire"
 )
@@ -51,18 +51,18 @@ func (q *queue) tags() map[string]string {
 	return tags
 }
 
-var errTagKey = sqserr.InvalidParameterValue.Errorf("Tag keys must be between 1 and %d characters in length.", maxTagKeyLength)
+var errTagKey = sqswire.InvalidParameterValue.Errorf("Tag keys must be between 1 and %d characters in length.", maxTagKeyLength)
 
 func checkTags(queue string, tags map[string]string) error {
 	if len(tags) > maxTags {
-		return sqserr.InvalidParameterValue.Errorf("Too many tags added for queue %s.", queue)
+		return sqswire.InvalidParameterValue.Errorf("Too many tags added for queue %s.", queue)
 	}
 	for key, value := range tags {
 		if key == "" || utf8.RuneCountInString(key) > maxTagKeyLength {
 			return errTagKey
 		}
 		if utf8.RuneCountInString(value) > maxTagValueLength {
-			return sqserr.InvalidParameterValue.Errorf("Tag values must be between 0 and %d characters in length.", maxTagValueLength)
+			return sqswire.InvalidParameterValue.Errorf("Tag values must be between 0 and %d characters in length.", maxTagValueLength)
 		}
 	}
 	return nil
@@ -71,7 +71,7 @@ func checkTags(queue string, tags map[string]string) error {
 func (c *call) tagQueue(in *tagInput) (none, error) {
 	return none{}, c.change(in.target, func(q *queue) (map[string]string, error) {
 		if len(in.Tags) == 0 {
-			return nil, sqserr.Missing("Tags")
+			return nil, sqswire.Missing("Tags")
 		}
 		tags := q.tags()
 		maps.Copy(tags, in.Tags)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
+
+	"sluice/internal/bucket"
 )
 
 const credentialsTimeout = 10 * time.Second
@@ -26,7 +28,7 @@ var errProfileRole = errors.New("Sluice does not assume a profile's role_arn; " 
 // failure is the request's failure. The client's own chain would try the next one instead, and so act
 // as somebody else. credentials.Credentials serializes the calls of the Provider methods.
 type identity struct {
-	location Location
+	location bucket.Location
 	getenv   func(string) string
 
 	// current is the source that was configured at the start, or else the first to give credentials.
@@ -45,7 +47,7 @@ type source struct {
 }
 
 // newIdentity refuses a configuration that can never work. It contacts nothing.
-func newIdentity(l Location, getenv func(string) string) (*identity, error) {
+func newIdentity(l bucket.Location, getenv func(string) string) (*identity, error) {
 	i := &identity{location: l, getenv: getenv}
 	s, err := i.choose()
 	if errors.Is(err, errProfileRole) {

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"sluice/internal/bucket"
 )
 
 // fakeS3 serves one bucket, in path style. Like a bucket with Object Lock, it demands a checksum.
@@ -121,7 +123,7 @@ func (e env) get(name string) string {
 var validKeys = env{"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
 
 // open returns a client with more URL parameters. A nil environment has valid keys.
-func (f *fakeS3) open(parameters string, e env) *bucket {
+func (f *fakeS3) open(parameters string, e env) *s3Store {
 	f.t.Helper()
 	if e == nil {
 		e = validKeys
@@ -134,8 +136,8 @@ func (f *fakeS3) open(parameters string, e env) *bucket {
 	return b
 }
 
-func openURL(url string, e env) (*bucket, error) {
-	l, err := ParseLocation(url)
+func openURL(url string, e env) (*s3Store, error) {
+	l, err := bucket.ParseLocation(url)
 	if err != nil {
 		return nil, err
 	}
@@ -143,5 +145,5 @@ func openURL(url string, e env) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return store.(*bucket), nil
+	return store.(*s3Store), nil
 }

@@ -13,6 +13,7 @@ import (
 	"io"
 	"iter"
 
+	"sluice/internal/bucket"
 	"sluice/storage/vfs"
 )
 
@@ -55,7 +56,7 @@ type Object struct {
 
 // Open returns the store at a location, without contacting it. fsys holds a directory store. getenv
 // supplies the AWS_ variables of an S3 store.
-func Open(l Location, fsys vfs.FS, getenv func(string) string) (Store, error) {
+func Open(l bucket.Location, fsys vfs.FS, getenv func(string) string) (Store, error) {
 	if l.Dir != "" {
 		return NewDirectory(fsys, l.Dir, l.Prefix), nil
 	}

@@ -64,7 +64,7 @@ func Probe(ctx context.Context, store Store) (Capabilities, error) {
 		}
 		return Capabilities{}, fmt.Errorf("cannot %s in %s: %w", check.action, store.URL(""), err)
 	}
-	if b, ok := store.(*bucket); ok {
+	if b, ok := store.(*s3Store); ok {
 		return b.capabilities(ctx)
 	}
 	return Capabilities{ConditionalWrites: Honoured}, nil
@@ -120,7 +120,7 @@ func (p *probe) readBack(ctx context.Context) error {
 	if err := p.expectRead(ctx, 0, ToEnd, probeContent); err != nil {
 		return err
 	}
-	if b, ok := p.store.(*bucket); ok {
+	if b, ok := p.store.(*s3Store); ok {
 		return b.checkEncrypted(ctx, p.key)
 	}
 	return nil

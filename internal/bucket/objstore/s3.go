@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/bucket"
+
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -28,8 +30,8 @@ const (
 	idleConnections = 128
 )
 
-// bucket is a Store with the S3 API.
-type bucket struct {
+// s3Store is a Store with the S3 API.
+type s3Store struct {
 	client       minio.Core
 	transport    *http.Transport
 	name, prefix string
@@ -42,8 +44,8 @@ type bucket struct {
 	known atomic.Pointer[Capabilities]
 }
 
-func openS3(l Location, getenv func(string) string) (Store, error) {
-	endpoint, err := parseEndpoint(cmp.Or(l.Endpoint, getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), awsEndpoint))
+func openS3(l bucket.Location, getenv func(string) string) (Store, error) {
+	endpoint, err := bucket.ParseEndpoint(cmp.Or(l.Endpoint, getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), awsEndpoint))
 	if err != nil {
 		return nil, err
 	}
@@ -77,39 +79,39 @@ func openS3(l Location, getenv func(string) string) (Store, error) {
 	}
 	// By default the client turns Amazon's hosts into dual-stack ones, which bypass a VPC endpoint.
 	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.") || strings.EqualFold(getenv("AWS_USE_DUALSTACK_ENDPOINT"), "true"))
-	return &bucket{
+	return &s3Store{
 		client: minio.Core{Client: client}, transport: transport, name: l.Bucket, prefix: l.Prefix,
 		identity: identity, credentials: o.Creds, encryption: encryption, settle: defaultSettle,
 	}, nil
 }
 
-func serverSideEncryption(l Location) (encrypt.ServerSide, error) {
+func serverSideEncryption(l bucket.Location) (encrypt.ServerSide, error) {
 	switch l.Encryption {
-	case sseS3:
+	case bucket.EncryptionS3:
 		return encrypt.NewSSE(), nil
-	case sseKMS:
+	case bucket.EncryptionKMS:
 		return encrypt.NewSSEKMS(l.KMSKeyID, nil)
 	}
 	return nil, nil
 }
 
 // Close closes the idle connections.
-func (b *bucket) Close() error {
+func (b *s3Store) Close() error {
 	b.transport.CloseIdleConnections()
 	return nil
 }
 
-func (b *bucket) URL(key string) string { return "s3://" + b.name + "/" + b.prefix + key }
+func (b *s3Store) URL(key string) string { return "s3://" + b.name + "/" + b.prefix + key }
 
 // Put sends one request even for a large object. An interrupted multipart upload would leave parts
 // that are billed, but that no listing shows.
-func (b *bucket) Put(ctx context.Context, key string, content io.ReaderAt, size int64) error {
+func (b *s3Store) Put(ctx context.Context, key string, content io.ReaderAt, size int64) error {
 	_, err := b.put(ctx, key, content, size, minio.PutObjectOptions{})
 	return b.translate(err)
 }
 
 // put returns the client's own error.
-func (b *bucket) put(ctx context.Context, key string, content io.ReaderAt, size int64, o minio.PutObjectOptions) (minio.UploadInfo, error) {
+func (b *s3Store) put(ctx context.Context, key string, content io.ReaderAt, size int64, o minio.PutObjectOptions) (minio.UploadInfo, error) {
 	checksum, err := b.contentMD5(ctx, content, size)
 	if err != nil {
 		return minio.UploadInfo{}, err
@@ -121,7 +123,7 @@ func (b *bucket) put(ctx context.Context, key string, content io.ReaderAt, size 
 
 // contentMD5 returns the checksum that a bucket with Object Lock demands. It costs a second pass over
 // the content, but unlike a checksum in a trailer, other servers understand it too.
-func (b *bucket) contentMD5(ctx context.Context, content io.ReaderAt, size int64) (string, error) {
+func (b *s3Store) contentMD5(ctx context.Context, content io.ReaderAt, size int64) (string, error) {
 	if s3utils.IsS3ExpressBucket(b.name) { // supports neither Content-MD5 nor Object Lock
 		return "", nil
 	}
@@ -130,12 +132,12 @@ func (b *bucket) contentMD5(ctx context.Context, content io.ReaderAt, size int64
 	return base64.StdEncoding.EncodeToString(hash.Sum(nil)), err
 }
 
-func (b *bucket) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
+func (b *s3Store) Get(ctx context.Context, key string, position, length int64) (io.ReadCloser, error) {
 	body, _, err := b.get(ctx, key, position, length)
 	return body, err
 }
 
-func (b *bucket) get(ctx context.Context, key string, position, length int64) (io.ReadCloser, http.Header, error) {
+func (b *s3Store) get(ctx context.Context, key string, position, length int64) (io.ReadCloser, http.Header, error) {
 	var o minio.GetObjectOptions
 	ranged := length != ToEnd || position > 0
 	if length != ToEnd {
@@ -157,7 +159,7 @@ func (b *bucket) get(ctx context.Context, key string, position, length int64) (i
 }
 
 // checkEncrypted fails if the server has stored an object without the encryption that the URL asks for.
-func (b *bucket) checkEncrypted(ctx context.Context, key string) error {
+func (b *s3Store) checkEncrypted(ctx context.Context, key string) error {
 	if b.encryption == nil {
 		return nil
 	}
@@ -174,7 +176,7 @@ func (b *bucket) checkEncrypted(ctx context.Context, key string) error {
 	return nil
 }
 
-func (b *bucket) Delete(ctx context.Context, key string) error {
+func (b *s3Store) Delete(ctx context.Context, key string) error {
 	err := b.client.RemoveObject(ctx, b.name, b.prefix+key, minio.RemoveObjectOptions{})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return nil
@@ -182,7 +184,7 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 	return b.translate(err)
 }
 
-func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
+func (b *s3Store) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
 			more := yield(Object{Key: strings.TrimPrefix(o.Key, b.prefix), Bytes: o.Size}, b.translate(o.Err))
@@ -197,7 +199,7 @@ func (b *bucket) List(ctx context.Context, prefix string) iter.Seq2[Object, erro
 }
 
 // translate turns an error of the client into one of this package.
-func (b *bucket) translate(err error) error {
+func (b *s3Store) translate(err error) error {
 	response := minio.ToErrorResponse(err)
 	code, status := response.Code, response.StatusCode
 	unsigned := b.identity.unsigned.Load()

@@ -26,7 +26,7 @@ const (
 )
 
 // Create is atomic if the server honours If-None-Match. See createUnconditionally for other servers.
-func (b *bucket) Create(ctx context.Context, key string, content []byte) error {
+func (b *s3Store) Create(ctx context.Context, key string, content []byte) error {
 	server, err := b.capabilities(ctx)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func (b *bucket) Create(ctx context.Context, key string, content []byte) error {
 
 // creation is one call of Create.
 type creation struct {
-	bucket     *bucket
+	bucket     *s3Store
 	key, token string
 	content    []byte
 }
@@ -118,7 +118,7 @@ func (c creation) read(ctx context.Context) (token string, sameContent bool, err
 
 // capabilities asks the server on first use, and again after a failure. Concurrent first calls each
 // ask, so that none waits beyond its own deadline.
-func (b *bucket) capabilities(ctx context.Context) (Capabilities, error) {
+func (b *s3Store) capabilities(ctx context.Context) (Capabilities, error) {
 	if known := b.known.Load(); known != nil {
 		return *known, nil
 	}

@@ -11,7 +11,6 @@ import (
 
 	"sluice/internal/balance"
 	"sluice/internal/client"
-	"sluice/internal/zookeeper"
 )
 
 // check is a row of the table.
@@ -32,7 +31,7 @@ func checks() []check {
 		{configs: []string{tieredLagBytes, tieredStalledMs}, run: checkUploads},
 		{configs: []string{tieredRestorable}, run: checkRestorable},
 		{run: checkDirectories},
-		{configs: []string{zookeeper.BrokersConfig}, run: checkZooKeeper},
+		{configs: []string{ZooKeeperBrokersConfig}, run: checkZooKeeper},
 		{configs: []string{capConfig}, run: checkCap},
 		replicaCount{
 			config: "offsets.topic.replication.factor", topic: "__consumer_offsets", severity: Error, code: "offsets-replication",

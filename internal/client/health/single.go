@@ -3,8 +3,6 @@ package health
 import (
 	"fmt"
 	"strconv"
-
-	"sluice/internal/zookeeper"
 )
 
 // capConfig lowers the replication factor of new topics to the number of brokers.
@@ -19,13 +17,13 @@ func checkZooKeeper(c Cluster, f *findings) {
 		return
 	}
 	b := c.Brokers[0]
-	switch expected, _ := strconv.Atoi(b.Configs[zookeeper.BrokersConfig]); { // 0 for any other node
+	switch expected, _ := strconv.Atoi(b.Configs[ZooKeeperBrokersConfig]); { // 0 for any other node
 	case expected > 1:
-		f.add(Error, "zookeeper-cluster", zookeeper.Alone(expected), zookeeper.JoinOrCap)
+		f.add(Error, "zookeeper-cluster", ZooKeeperAlone(expected), ZooKeeperJoinOrCap)
 	case expected == 1 && b.ID > 1 && b.ID <= maxSiblingID:
 		f.add(Warning, "zookeeper-cluster",
 			fmt.Sprintf("the broker id %d suggests other brokers, but ZooKeeper is not used, so each node is a cluster of its own", b.ID),
-			"if there are others, "+zookeeper.Join)
+			"if there are others, "+ZooKeeperJoin)
 	}
 }
 

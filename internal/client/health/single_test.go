@@ -3,8 +3,6 @@ package health
 import (
 	"fmt"
 	"testing"
-
-	"sluice/internal/zookeeper"
 )
 
 func TestCheck_SingleBroker(t *testing.T) {
@@ -15,10 +13,10 @@ func TestCheck_SingleBroker(t *testing.T) {
 		want    string
 	}{
 		{2, nil, "[]"},
-		{1, map[string]string{zookeeper.BrokersConfig: "1"}, "[]"},
-		{1001, map[string]string{zookeeper.BrokersConfig: "1"}, "[]"},
-		{2, map[string]string{zookeeper.BrokersConfig: "1"}, "[warning zookeeper-cluster]"},
-		{1, map[string]string{zookeeper.BrokersConfig: "3", offsets: "3"}, "[error zookeeper-cluster error offsets-replication]"},
+		{1, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
+		{1001, map[string]string{ZooKeeperBrokersConfig: "1"}, "[]"},
+		{2, map[string]string{ZooKeeperBrokersConfig: "1"}, "[warning zookeeper-cluster]"},
+		{1, map[string]string{ZooKeeperBrokersConfig: "3", offsets: "3"}, "[error zookeeper-cluster error offsets-replication]"},
 		{1, map[string]string{capConfig: "true", offsets: "3"}, "[warning replication-capped]"},
 	} {
 		var got []string

@@ -15,10 +15,8 @@ import (
 
 	"sluice/internal/acl"
 	"sluice/internal/client"
-	"sluice/internal/client/acls"
+	"sluice/internal/client/access"
 	"sluice/internal/client/queue"
-	"sluice/internal/client/quotas"
-	"sluice/internal/client/users"
 	"sluice/internal/owntopic"
 	"sluice/internal/queue/queuewire"
 	"sluice/internal/setup"
@@ -96,7 +94,7 @@ var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
 
 func (c Cluster) exportUsers(ctx context.Context, f *setup.File) error {
 	return c.retry(ctx, func(ctx context.Context) error {
-		credentials, err := users.List(ctx, c.Kafka)
+		credentials, err := access.ListCredentials(ctx, c.Kafka)
 		f.Users = nil
 		for i, credential := range credentials {
 			if i == 0 || credentials[i-1].User != credential.User {
@@ -117,7 +115,7 @@ func (c Cluster) exportUsers(ctx context.Context, f *setup.File) error {
 func (c Cluster) exportACLs(ctx context.Context, f *setup.File) error {
 	var bindings []acl.Binding
 	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		bindings, err = acls.Describe(ctx, c.Kafka, acl.Everything())
+		bindings, err = access.DescribeACLs(ctx, c.Kafka, acl.Everything())
 		return ignore(err, kerr.SecurityDisabled)
 	})
 	entries := map[acl.Binding]int{}
@@ -153,9 +151,9 @@ func aclOf(b acl.Binding) setup.ACL {
 }
 
 func (c Cluster) exportQuotas(ctx context.Context, f *setup.File) error {
-	var entries []quotas.Entry
+	var entries []access.Quota
 	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		entries, err = quotas.Describe(ctx, c.Kafka, quotas.Filter{})
+		entries, err = access.DescribeQuotas(ctx, c.Kafka, access.QuotaFilter{})
 		return err
 	})
 	for _, entry := range entries {

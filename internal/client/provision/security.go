@@ -8,9 +8,7 @@ import (
 	"strings"
 
 	"sluice/internal/acl"
-	"sluice/internal/client/acls"
-	"sluice/internal/client/quotas"
-	"sluice/internal/client/users"
+	"sluice/internal/client/access"
 	"sluice/internal/scram"
 	"sluice/internal/setup"
 )
@@ -18,7 +16,7 @@ import (
 var allMechanisms = setup.List{"SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 func (p *planner) user(ctx context.Context, u setup.User) error {
-	existing, err := users.List(ctx, p.Kafka, u.Name)
+	existing, err := access.ListCredentials(ctx, p.Kafka, u.Name)
 	if err != nil {
 		return err
 	}
@@ -26,12 +24,12 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 	if len(wanted) == 0 {
 		wanted = allMechanisms
 	}
-	var pending []users.Credential
+	var pending []access.Credential
 	var names []string
 	for _, name := range wanted {
-		credential := users.Credential{User: u.Name, Iterations: scram.MinIterations}
-		credential.Mechanism, _ = users.Mechanism(name) // the file allows no other
-		i := slices.IndexFunc(existing, func(c users.Credential) bool { return c.Mechanism == credential.Mechanism })
+		credential := access.Credential{User: u.Name, Iterations: scram.MinIterations}
+		credential.Mechanism, _ = access.Mechanism(name) // the file allows no other
+		i := slices.IndexFunc(existing, func(c access.Credential) bool { return c.Mechanism == credential.Mechanism })
 		if i >= 0 {
 			credential = existing[i]
 		}
@@ -49,7 +47,7 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 	}
 	p.add(u.Place, step, func(ctx context.Context) error {
 		for _, credential := range pending {
-			if err := users.Set(ctx, p.Kafka, credential, password); err != nil {
+			if err := access.SetCredential(ctx, p.Kafka, credential, password); err != nil {
 				return err
 			}
 		}
@@ -61,7 +59,7 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 	filter := acl.Everything()
 	filter.Principal = &a.Bindings[0].Principal
-	existing, err := acls.Describe(ctx, p.Kafka, filter)
+	existing, err := access.DescribeACLs(ctx, p.Kafka, filter)
 	if err != nil {
 		return err
 	}
@@ -74,7 +72,7 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 		rights = append(rights, b.Permission.String()+" "+b.Operation.On(b.Type, b.Name).String())
 	}
 	p.add(a.Place, Step{Action: "create", Kind: "acl", Name: *filter.Principal, Detail: strings.Join(slices.Compact(rights), ", ")}, func(ctx context.Context) error {
-		_, err := acls.Create(ctx, p.Kafka, missing)
+		_, err := access.CreateACLs(ctx, p.Kafka, missing)
 		return err
 	})
 	return nil
@@ -82,7 +80,7 @@ func (p *planner) acl(ctx context.Context, a setup.ACL) error {
 
 func (p *planner) quota(ctx context.Context, q setup.Quota) error {
 	wanted := q.Entry()
-	existing, err := quotas.Describe(ctx, p.Kafka, quotas.Filter{Entity: wanted.Entity, Strict: true})
+	existing, err := access.DescribeQuotas(ctx, p.Kafka, access.QuotaFilter{Entity: wanted.Entity, Strict: true})
 	for _, entry := range existing {
 		maps.DeleteFunc(wanted.Quotas, func(key string, limit float64) bool { return entry.Quotas[key] == limit })
 	}
@@ -94,6 +92,8 @@ func (p *planner) quota(ctx context.Context, q setup.Quota) error {
 		limits[key] = strconv.FormatFloat(limit, 'f', -1, 64)
 	}
 	p.add(q.Place, Step{Action: "update", Kind: "quota", Name: wanted.Entity.String(), Detail: pairs(limits)},
-		func(ctx context.Context) error { return quotas.Alter(ctx, p.Kafka, wanted.Entity, wanted.Quotas, nil) })
-	return quotas.Validate(ctx, p.Kafka, wanted.Entity, wanted.Quotas)
+		func(ctx context.Context) error {
+			return access.AlterQuotas(ctx, p.Kafka, wanted.Entity, wanted.Quotas, nil)
+		})
+	return access.ValidateQuotas(ctx, p.Kafka, wanted.Entity, wanted.Quotas)
 }

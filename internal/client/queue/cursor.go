@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/client/batches"
+	"sluice/internal/client"
 )
 
 const fetchBytes = 1 << 20
@@ -87,7 +87,7 @@ func (r *cursor) fetch(ctx context.Context, offset int64) (next int64, err error
 		return 0, errors.Join(kerr.NetworkException, err) // a throttled response is empty
 	}
 	options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: r.topic, Partition: r.partition}
-	records, next, err := batches.Decode(options, &response.Topics[0].Partitions[0])
+	records, next, err := client.DecodeBatches(options, &response.Topics[0].Partitions[0])
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		starts, err := offsetsOf(r.client.admin.ListStartOffsets(ctx, r.topic))
 		return starts[r.topic][r.partition].At, err

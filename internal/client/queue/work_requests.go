@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-	"sluice/internal/client/batches"
 )
 
 const (
@@ -119,7 +118,7 @@ func (s *session) decode(from source, p *kmsg.ShareFetchResponseTopicPartition) 
 		for offset := acquired.FirstOffset; offset <= acquired.LastOffset; {
 			if offset >= decoded {
 				options := kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: from.topic, Partition: from.partition}
-				records, decoded, err = batches.Decode(options, &kmsg.FetchResponseTopicPartition{Partition: from.partition, RecordBatches: p.Records})
+				records, decoded, err = client.DecodeBatches(options, &kmsg.FetchResponseTopicPartition{Partition: from.partition, RecordBatches: p.Records})
 				if err != nil {
 					return jobs, gaps, err
 				}

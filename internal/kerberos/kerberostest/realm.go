@@ -18,7 +18,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 
-	"sluice/internal/javaclass"
+	"sluice/internal/java"
 )
 
 // Name is the name of the realm.
@@ -102,7 +102,7 @@ dns_canonicalize_hostname = false
 
 // JAAS returns the login module for a keytab.
 func JAAS(principal, keytab string) string {
-	return fmt.Sprintf(`%s required useKeyTab=true storeKey=true keyTab=%q principal="%s@%s";`, javaclass.KerberosModule, keytab, principal, Name)
+	return fmt.Sprintf(`%s required useKeyTab=true storeKey=true keyTab=%q principal="%s@%s";`, java.KerberosModule, keytab, principal, Name)
 }
 
 func (r *Realm) write(name string, content []byte) string {

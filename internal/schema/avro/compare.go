@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"sluice/internal/schema"
-	"sluice/internal/schema/comparison"
 )
 
 // Reads implements schema.Schema with the specification's rules of schema resolution. As in Java,
@@ -16,12 +15,12 @@ func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Diffe
 	if !ok {
 		return nil, fmt.Errorf("cannot compare an Avro schema with one of type %s", writer.Type())
 	}
-	c := comparer{comparison.New[*node](rules)}
+	c := comparer{schema.NewWalk[*node](rules)}
 	c.compare(s.root, other.root)
 	return c.Result()
 }
 
-type comparer struct{ *comparison.Walk[*node] }
+type comparer struct{ *schema.Walk[*node] }
 
 func (c comparer) compare(reader, writer *node) {
 	c.Visit(reader, writer, func() {

@@ -1,4 +1,4 @@
-// Package format selects the implementation of a schema by its type.
+// Package format selects the implementation of a schema by its type, and caches parsed schemas.
 package format
 
 import (

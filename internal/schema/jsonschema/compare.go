@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"sluice/internal/schema"
-	"sluice/internal/schema/comparison"
 )
 
 // Reads implements schema.Schema with the rules of Confluent's registry. The comparison is
@@ -17,13 +16,13 @@ func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Diffe
 	if !ok {
 		return nil, fmt.Errorf("cannot compare a JSON Schema with a schema of type %s", writer.Type())
 	}
-	c := comparer{comparison.New[shape](rules), rules.Lenient, map[*node]shape{}}
+	c := comparer{schema.NewWalk[shape](rules), rules.Lenient, map[*node]shape{}}
 	c.compareNodes(s.root, other.root)
 	return c.Result()
 }
 
 type comparer struct {
-	*comparison.Walk[shape]
+	*schema.Walk[shape]
 	lenient bool
 	shapes  map[*node]shape // caches shapeOf
 }

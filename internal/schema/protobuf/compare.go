@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"sluice/internal/schema"
-	"sluice/internal/schema/comparison"
 )
 
 // Reads implements schema.Schema with the rules of Confluent's registry. Messages are matched by
@@ -18,7 +17,7 @@ func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Diffe
 	if !ok {
 		return nil, fmt.Errorf("cannot compare a Protobuf schema with one of type %s", writer.Type())
 	}
-	c := comparer{comparison.New[protoreflect.MessageDescriptor](rules), s.file, other.file}
+	c := comparer{schema.NewWalk[protoreflect.MessageDescriptor](rules), s.file, other.file}
 	if s.file.Package() != other.file.Package() {
 		c.Report("PACKAGE_CHANGED", "the package is %q in {reader} and %q in {writer}", s.file.Package(), other.file.Package())
 	}
@@ -27,7 +26,7 @@ func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Diffe
 }
 
 type comparer struct {
-	*comparison.Walk[protoreflect.MessageDescriptor]
+	*schema.Walk[protoreflect.MessageDescriptor]
 	readerFile, writerFile protoreflect.FileDescriptor
 }
 

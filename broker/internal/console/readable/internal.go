@@ -6,8 +6,9 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/protocol/logrecord"

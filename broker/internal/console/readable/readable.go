@@ -5,7 +5,8 @@ package readable
 import (
 	"bytes"
 
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 

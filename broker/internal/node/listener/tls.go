@@ -12,7 +12,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/node/kraft"
-	"sluice/broker/internal/security/jvm"
+	"sluice/broker/internal/security/authn"
 	"sluice/broker/server"
 	"sluice/broker/ssl"
 )
@@ -48,7 +48,7 @@ func OpenTLS(current func() *config.Broker, environ []string, nowMs func() int64
 }
 
 func (s TLS) settings(c *config.Broker, listener string) config.SSLSettings {
-	return jvm.WithDefaultTrust(c.SSL(listener), s.environ)
+	return authn.WithDefaultTrust(c.SSL(listener), s.environ)
 }
 
 // Watch reloads changed stores until ctx ends.

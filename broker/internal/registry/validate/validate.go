@@ -15,9 +15,9 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/registry/catalog"
-	"sluice/broker/internal/registry/parsecache"
 	"sluice/broker/internal/registry/store"
 	"sluice/internal/schema"
+	"sluice/internal/schema/format"
 	"sluice/internal/schema/wire"
 	"sluice/protocol/record"
 )
@@ -38,7 +38,7 @@ var ErrUnavailable = errors.New("the schemas cannot be read")
 // Validator checks the batches of one broker.
 type Validator struct {
 	Store   *store.Store
-	Schemas *parsecache.Cache
+	Schemas *format.Cache
 }
 
 // Check checks a well-formed batch, and calls beforeWait if it needs the latest catalog. The error is
@@ -97,7 +97,7 @@ func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.Schema
 
 // A part checks the keys or the values of one batch.
 type part struct {
-	schemas      *parsecache.Cache
+	schemas      *format.Cache
 	catalog      *catalog.Catalog
 	topic        string
 	rule         config.SchemaRule

@@ -23,10 +23,10 @@ import (
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn/bearer"
-	"sluice/broker/internal/security/authn/certname"
 	"sluice/internal/clock"
 	"sluice/internal/kerberos"
 	"sluice/internal/scram"
+	"sluice/internal/username"
 )
 
 const (
@@ -60,8 +60,8 @@ type Options struct {
 // Authenticator holds the authentication settings of a node.
 type Authenticator struct {
 	listeners   map[string]*listener
-	logins      map[string]sasl.Mechanism // by the listener that this node dials
-	mappings    map[string]certname.Rules // by SSL listener
+	logins      map[string]sasl.Mechanism            // by the listener that this node dials
+	mappings    map[string]username.CertificateRules // by SSL listener
 	credentials func() Credentials
 	clock       clock.Clock
 	audit       *audit.Log
@@ -107,7 +107,7 @@ type exchange interface {
 
 // New validates the settings of every listener that the node serves or dials, and loads the JWKS.
 func New(ctx context.Context, o Options) (*Authenticator, error) {
-	a := &Authenticator{listeners: map[string]*listener{}, logins: map[string]sasl.Mechanism{}, mappings: map[string]certname.Rules{}, clock: o.Clock}
+	a := &Authenticator{listeners: map[string]*listener{}, logins: map[string]sasl.Mechanism{}, mappings: map[string]username.CertificateRules{}, clock: o.Clock}
 	a.audit = o.Audit
 	if a.audit == nil { // failed logins are always logged
 		a.audit = audit.New(o.Log, o.Clock)

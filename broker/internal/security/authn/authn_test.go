@@ -20,8 +20,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/clock"
-	"sluice/internal/jaas"
-	"sluice/internal/javaopts"
+	"sluice/internal/java"
 	"sluice/internal/scram"
 	"sluice/protocol/logrecord"
 )
@@ -114,13 +113,13 @@ func TestJAASFile(t *testing.T) {
 }
 
 func TestJAASFile_AsUsersWriteIt(t *testing.T) {
-	if sections, err := jaas.Parse(strings.ReplaceAll(jaasFile, "\n", "\r")); len(sections) != 2 {
+	if sections, err := java.ParseJAAS(strings.ReplaceAll(jaasFile, "\n", "\r")); len(sections) != 2 {
 		t.Errorf("CR line ends: %v, %v", sections, err)
 	}
-	if _, err := jaas.Parse("# users\n" + jaasFile); !strings.Contains(fmt.Sprint(err), "comments start with //") {
+	if _, err := java.ParseJAAS("# users\n" + jaasFile); !strings.Contains(fmt.Sprint(err), "comments start with //") {
 		t.Errorf("shell comment: %v", err)
 	}
-	if path := javaopts.JAASFile([]string{`KAFKA_OPTS=-Djava.security.auth.login.config="/my files/jaas.conf" -Da="b"`}); path != "/my files/jaas.conf" {
+	if path := java.JAASFile([]string{`KAFKA_OPTS=-Djava.security.auth.login.config="/my files/jaas.conf" -Da="b"`}); path != "/my files/jaas.conf" {
 		t.Errorf("quoted path: %q", path)
 	}
 }
@@ -249,9 +248,9 @@ func FuzzExchange(f *testing.F) {
 func FuzzJAAS(f *testing.F) {
 	f.Add(jaasFile)
 	f.Fuzz(func(t *testing.T, text string) {
-		_, _ = jaas.Parse(text)
+		_, _ = java.ParseJAAS(text)
 		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(text)
-		if modules, err := jaas.ParseInline(`M required a="` + quoted + `";`); err != nil || modules[0].Options["a"] != text {
+		if modules, err := java.ParseInlineJAAS(`M required a="` + quoted + `";`); err != nil || modules[0].Options["a"] != text {
 			t.Fatalf("round trip: %v, %v", modules, err)
 		}
 	})

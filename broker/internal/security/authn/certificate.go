@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/security/authn/certname"
+	"sluice/internal/username"
 )
 
 // addMappingRules loads the rules of an SSL listener. On any listener, it refuses Java classes that
@@ -23,7 +23,7 @@ func (a *Authenticator) addMappingRules(c *config.Broker, l config.Listener) (er
 		}
 	}
 	if l.SecurityProtocol == config.SSL {
-		a.mappings[l.Name], err = certname.Parse(settings.MappingRules)
+		a.mappings[l.Name], err = username.ParseCertificateRules(settings.MappingRules)
 		if err != nil {
 			return fmt.Errorf("ssl.principal.mapping.rules: %w", err)
 		}
@@ -34,7 +34,7 @@ func (a *Authenticator) addMappingRules(c *config.Broker, l config.Listener) (er
 // CertificateUser returns the user of a verified client certificate on an SSL listener. With an
 // error, it returns the subject.
 func (a *Authenticator) CertificateUser(listener string, certificate *x509.Certificate) (string, error) {
-	subject, err := certname.Subject(certificate)
+	subject, err := username.Subject(certificate)
 	if err != nil {
 		return "", err
 	}

@@ -17,7 +17,7 @@ import (
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/ssl"
 	"sluice/internal/clock"
-	"sluice/internal/jaas"
+	"sluice/internal/java"
 	"sluice/internal/scram"
 	"sluice/protocol/frame"
 )
@@ -58,7 +58,7 @@ func (o Options) newLogin(listener, mechanism string) (sasl.Mechanism, error) {
 }
 
 // ownAccount returns the account of the mechanism's module, or else the first that any module has.
-func ownAccount(modules []jaas.Module, mechanism string) (user, password string) {
+func ownAccount(modules []java.LoginModule, mechanism string) (user, password string) {
 	class := scramModule
 	if mechanism == mechanismPlain {
 		class = plainModule

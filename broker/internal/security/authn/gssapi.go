@@ -11,29 +11,27 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/clock"
-	"sluice/internal/jaas"
-	"sluice/internal/javaclass"
+	"sluice/internal/java"
 	"sluice/internal/kerberos"
-	"sluice/internal/kerberos/krb5conf"
-	"sluice/internal/kerberos/krbname"
+	"sluice/internal/username"
 )
 
 // kerberosLogin returns a listener's Krb5LoginModule, and the configuration that goes with it.
-func (o Options) kerberosLogin(listener string) (kerberos.Login, *krb5conf.Config, error) {
+func (o Options) kerberosLogin(listener string) (kerberos.Login, *kerberos.Config, error) {
 	modules, err := o.loginModules(listener, mechanismKerberos)
 	if err != nil {
 		return kerberos.Login{}, nil, err
 	}
-	at := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == javaclass.KerberosModule })
+	at := slices.IndexFunc(modules, func(m java.LoginModule) bool { return m.Class == java.KerberosModule })
 	if at < 0 {
 		return kerberos.Login{}, nil, fmt.Errorf(`set %s=%s required useKeyTab=true keyTab="FILE" principal="kafka/HOST@REALM"; or use another mechanism`,
-			o.Config.Mechanism(listener, mechanismKerberos).JAASKey, javaclass.KerberosModule)
+			o.Config.Mechanism(listener, mechanismKerberos).JAASKey, java.KerberosModule)
 	}
 	login, err := kerberos.FromJAAS(modules[at].Options, o.Config.Kerberos(listener).ServiceName)
 	if err != nil {
 		return login, nil, err
 	}
-	config, err := krb5conf.Load(o.Environ)
+	config, err := kerberos.LoadConfig(o.Environ)
 	return login, config, err
 }
 
@@ -53,9 +51,9 @@ func (o Options) newKerberosMechanism(listener string) (*mechanism, error) {
 	if err != nil {
 		return nil, err
 	}
-	rules, err := krbname.Parse(o.Config.Kerberos(listener).Rules)
+	rules, err := username.ParseKerberosRules(o.Config.Kerberos(listener).Rules)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", krbname.Key, err)
+		return nil, fmt.Errorf("%s: %w", username.KerberosKey, err)
 	}
 	acceptor := &kerberos.Acceptor{Keytab: keytab, Config: config, Replays: o.replays}
 	return &mechanism{
@@ -86,7 +84,7 @@ func (o Options) newKerberosLogin(listener string) (sasl.Mechanism, error) {
 // kerberosExchange implements GSSAPI (RFC 4752). As in Kafka, a session may outlive its ticket.
 type kerberosExchange struct {
 	*kerberos.Exchange
-	rules        krbname.Rules
+	rules        username.KerberosRules
 	defaultRealm string
 	clock        clock.Clock
 

@@ -10,10 +10,9 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"sluice/internal/javaclass"
+	"sluice/internal/java"
 	"sluice/internal/kerberos"
 	"sluice/internal/kerberos/kerberostest"
-	"sluice/internal/kerberos/krb5conf"
 )
 
 const gssapiKey = "listener.name.s.gssapi.sasl.jaas.config"
@@ -41,7 +40,7 @@ func (r testRealm) options(settings ...string) (Options, *observer.ObservedLogs)
 // begin returns the first token of a new principal.
 func (r testRealm) begin(principal string) (sasl.Session, []byte) {
 	r.t.Helper()
-	config, _ := krb5conf.Load(r.environ)
+	config, _ := kerberos.LoadConfig(r.environ)
 	client, err := kerberos.NewClient(config, kerberos.Login{Principal: principal, Keytab: r.Keytab("client", r.Add(principal))}, nil)
 	if err != nil {
 		r.t.Fatal(err)
@@ -127,10 +126,10 @@ func TestGSSAPI_FaultsStopOnlyAListenerWithoutAnotherMechanism(t *testing.T) {
 		gssapiKey + "=":                    "set " + gssapiKey,
 		gssapiKey + "=nonsense":            "invalid JAAS",
 		gssapiKey + "=my.Module required;": "cannot run Java",
-		gssapiKey + "=" + javaclass.KerberosModule + " required useTicketCache=true;": "needs useKeyTab=true",
-		gssapiKey + "=" + kerberostest.JAAS("kafka/host", "missing"):                  "cannot read the keytab",
-		gssapiKey + "=" + strings.Replace(r.jaas, "kafka/host", "kafka/other", 1):     "no AES key of kafka/other",
-		"sasl.kerberos.principal.to.local.rules=RULE:[1]":                             "rule 1",
+		gssapiKey + "=" + java.KerberosModule + " required useTicketCache=true;":  "needs useKeyTab=true",
+		gssapiKey + "=" + kerberostest.JAAS("kafka/host", "missing"):              "cannot read the keytab",
+		gssapiKey + "=" + strings.Replace(r.jaas, "kafka/host", "kafka/other", 1): "no AES key of kafka/other",
+		"sasl.kerberos.principal.to.local.rules=RULE:[1]":                         "rule 1",
 	} {
 		o, logs := r.options(setting)
 		if got := newSession(t, o).Mechanisms(); len(got) != 1 || got[0] != "PLAIN" || logs.FilterMessage("disabling SASL mechanism").Len() != 1 {

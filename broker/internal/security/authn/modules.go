@@ -6,21 +6,19 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/jaas"
-	"sluice/internal/javaclass"
-	"sluice/internal/javaopts"
+	"sluice/internal/java"
 	"sluice/internal/scram"
 )
 
 const (
-	plainModule        = javaclass.PlainModule
-	scramModule        = javaclass.ScramModule
-	bearerModule       = javaclass.BearerModule
-	unsecuredValidator = javaclass.UnsecuredValidator
+	plainModule        = java.PlainModule
+	scramModule        = java.ScramModule
+	bearerModule       = java.BearerModule
+	unsecuredValidator = java.UnsecuredValidator
 )
 
 func checkClass(key, class string) error {
-	if class != "" && !javaclass.BuiltIn(class) {
+	if class != "" && !java.IsBuiltInClass(class) {
 		return fmt.Errorf("%s=%s: Sluice cannot run Java classes", key, class)
 	}
 	return nil
@@ -38,7 +36,7 @@ func checkResolved(name, secret string) error {
 }
 
 // loginModules checks that a mechanism is supported as configured, and returns its JAAS modules.
-func (o Options) loginModules(listener, mechanism string) (modules []jaas.Module, err error) {
+func (o Options) loginModules(listener, mechanism string) (modules []java.LoginModule, err error) {
 	if mechanism != mechanismPlain && mechanism != mechanismBearer && mechanism != mechanismKerberos && !scram.Named(mechanism).Valid() {
 		return nil, fmt.Errorf("SASL mechanism %s is not supported: use %s", mechanism, supported)
 	}
@@ -50,15 +48,15 @@ func (o Options) loginModules(listener, mechanism string) (modules []jaas.Module
 	}
 	source := settings.JAASKey
 	if settings.JAAS != "" {
-		modules, err = jaas.ParseInline(settings.JAAS)
-	} else if source = javaopts.JAASFile(o.Environ); source != "" {
+		modules, err = java.ParseInlineJAAS(settings.JAAS)
+	} else if source = java.JAASFile(o.Environ); source != "" {
 		modules, err = readJAASFile(source, listener)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
 	}
 	for _, m := range modules {
-		if !javaclass.BuiltIn(m.Class) {
+		if !java.IsBuiltInClass(m.Class) {
 			return nil, fmt.Errorf("%s: login module %s: Sluice cannot run Java classes", source, m.Class)
 		}
 		for name, value := range m.Options {
@@ -74,6 +72,6 @@ func (o Options) loginModules(listener, mechanism string) (modules []jaas.Module
 }
 
 // readJAASFile returns the section LISTENER.KafkaServer, or else KafkaServer.
-func readJAASFile(path, listener string) ([]jaas.Module, error) {
-	return jaas.ReadSection(path, strings.ToLower(listener)+".KafkaServer", "KafkaServer")
+func readJAASFile(path, listener string) ([]java.LoginModule, error) {
+	return java.ReadJAASSection(path, strings.ToLower(listener)+".KafkaServer", "KafkaServer")
 }

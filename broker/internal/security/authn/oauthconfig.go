@@ -18,9 +18,8 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/internal/security/authn/bearer"
-	"sluice/broker/internal/security/jvm"
 	"sluice/broker/ssl"
-	"sluice/internal/jaas"
+	"sluice/internal/java"
 	"sluice/internal/oauth"
 )
 
@@ -31,7 +30,7 @@ const (
 
 // newValidator returns a listener's token validator. Kafka falls back to the unsecured one; here it
 // must be named, or selected by its JAAS options where no JWKS is configured.
-func (o Options) newValidator(ctx context.Context, listener string, modules []jaas.Module) (*bearer.Validator, error) {
+func (o Options) newValidator(ctx context.Context, listener string, modules []java.LoginModule) (*bearer.Validator, error) {
 	s, options := o.Config.OAuth(listener), bearerOptions(modules)
 	if err := checkClass("sasl.oauthbearer.jwt.validator.class", s.ValidatorClass); err != nil {
 		return nil, err
@@ -89,7 +88,7 @@ func newUnsecuredValidator(options map[string]string) (*bearer.Validator, error)
 }
 
 // newBearerLogin returns this node's OAUTHBEARER login to other nodes.
-func (o Options) newBearerLogin(listener string, modules []jaas.Module) (sasl.Mechanism, error) {
+func (o Options) newBearerLogin(listener string, modules []java.LoginModule) (sasl.Mechanism, error) {
 	options := bearerOptions(modules)
 	source, err := o.tokenSource(o.Config.OAuth(listener), options)
 	if err != nil {
@@ -132,15 +131,15 @@ func (o Options) providerClient(endpoint string, options map[string]string) (*ht
 		}
 		return fallback
 	})
-	stores, err := ssl.Load(jvm.WithDefaultTrust(settings, o.Environ))
+	stores, err := ssl.Load(WithDefaultTrust(settings, o.Environ))
 	if err != nil {
 		return nil, fmt.Errorf("JAAS option %w", err)
 	}
 	return oauth.NewHTTPClient(stores.Client(u.Hostname())), nil
 }
 
-func bearerOptions(modules []jaas.Module) map[string]string {
-	if i := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == bearerModule }); i >= 0 {
+func bearerOptions(modules []java.LoginModule) map[string]string {
+	if i := slices.IndexFunc(modules, func(m java.LoginModule) bool { return m.Class == bearerModule }); i >= 0 {
 		return modules[i].Options
 	}
 	return nil

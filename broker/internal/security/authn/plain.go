@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/jaas"
+	"sluice/internal/java"
 )
 
 // passwords holds digests by user name, so that a comparison does not reveal a password's length.
@@ -20,7 +20,7 @@ func (p passwords) match(user, password string) bool {
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1 && known
 }
 
-func plainUsers(modules []jaas.Module) passwords {
+func plainUsers(modules []java.LoginModule) passwords {
 	users := passwords{}
 	for user, password := range plainPasswords(modules) {
 		users[user] = sha256.Sum256([]byte(password))
@@ -29,7 +29,7 @@ func plainUsers(modules []jaas.Module) passwords {
 }
 
 // plainPasswords collects the user_NAME options. The first module that names a user wins.
-func plainPasswords(modules []jaas.Module) map[string]string {
+func plainPasswords(modules []java.LoginModule) map[string]string {
 	users := map[string]string{}
 	for _, m := range slices.Backward(modules) {
 		for option, password := range m.Options {

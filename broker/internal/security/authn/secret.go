@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 
-	"sluice/internal/jaas"
+	"sluice/internal/java"
 	"sluice/internal/scram"
 )
 
@@ -12,7 +12,7 @@ import (
 // has none: the node stores only one-way derivatives of the password.
 type secrets func(name string) (secret string, id Identity, known bool)
 
-func plainSecrets(modules []jaas.Module) secrets {
+func plainSecrets(modules []java.LoginModule) secrets {
 	users := plainPasswords(modules)
 	return func(user string) (string, Identity, bool) {
 		return users[user], Identity{User: user}, users[user] != ""

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/jaas"
+	"sluice/internal/java"
 	"sluice/internal/scram"
 	"sluice/protocol/logrecord"
 )
@@ -39,12 +39,12 @@ func RequireLogin(sources config.Sources) error {
 }
 
 // staticModule returns the static users as JAAS. The first one is also the node's own account.
-func (o Options) staticModule() jaas.Module {
+func (o Options) staticModule() java.LoginModule {
 	options := map[string]string{"username": o.Users[0].Name, "password": o.Users[0].Password}
 	for _, u := range o.Users {
 		options["user_"+u.Name] = u.Password
 	}
-	return jaas.Module{Class: plainModule, Options: options}
+	return java.LoginModule{Class: plainModule, Options: options}
 }
 
 // staticCredentials adds the static users to the metadata's, which take precedence.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/sqs/message"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -65,7 +65,7 @@ const ScopeGroup = "messageGroup"
 
 // Defaults returns the settings of a new standard queue.
 func Defaults() Settings {
-	return Settings{Visibility: 30, Retention: 4 * 24 * 60 * 60, Own: Own{MaxBytes: message.MaxBytes, DedupScope: "queue", ThroughputLimit: "perQueue"}}
+	return Settings{Visibility: 30, Retention: 4 * 24 * 60 * 60, Own: Own{MaxBytes: sqswire.MaxBytes, DedupScope: "queue", ThroughputLimit: "perQueue"}}
 }
 
 // FromConfigs returns the settings of a group that is a queue. Its dead-letter topic counts as a
@@ -73,7 +73,7 @@ func Defaults() Settings {
 func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(name string) bool) Settings {
 	features, delivery := broker.Queue(configs), broker.ShareDelivery(configs)
 	s := Defaults()
-	if json.Unmarshal([]byte(configs[queuewire.SQSAttributes]), &s.Own) != nil || s.MaxBytes > message.MaxBytes || s.Wait > MaxWait {
+	if json.Unmarshal([]byte(configs[queuewire.SQSAttributes]), &s.Own) != nil || s.MaxBytes > sqswire.MaxBytes || s.Wait > MaxWait {
 		s.Own = Defaults().Own // unset, or edited by hand
 	}
 	s.FIFO = features.KeyOrder

@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/broker/internal/sqs/message"
-	"sluice/broker/internal/sqs/sqserr"
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -28,9 +27,9 @@ type row struct {
 // table is the only list of the attributes that Settings holds.
 var table = map[string]row{
 	"VisibilityTimeout":             number(func(s *Settings) *int64 { return &s.Visibility }, 0, MaxVisibility).storedBy(storeVisibility),
-	"DelaySeconds":                  number(func(s *Settings) *int64 { return &s.Delay }, 0, message.MaxDelaySeconds).storedBy(storeDelay),
+	"DelaySeconds":                  number(func(s *Settings) *int64 { return &s.Delay }, 0, sqswire.MaxDelaySeconds).storedBy(storeDelay),
 	"MessageRetentionPeriod":        number(func(s *Settings) *int64 { return &s.Retention }, 60, maxRetention).storedBy(storeRetention),
-	"MaximumMessageSize":            number(func(s *Settings) *int64 { return &s.MaxBytes }, 1024, message.MaxBytes),
+	"MaximumMessageSize":            number(func(s *Settings) *int64 { return &s.MaxBytes }, 1024, sqswire.MaxBytes),
 	"ReceiveMessageWaitTimeSeconds": number(func(s *Settings) *int64 { return &s.Wait }, 0, MaxWait),
 	"CreatedTimestamp":              {get: func(s *Settings, _ string) string { return fmt.Sprint(s.Created) }},
 	"LastModifiedTimestamp":         {get: func(s *Settings, _ string) string { return fmt.Sprint(s.Modified) }},
@@ -160,7 +159,7 @@ func Known(name string) bool {
 
 // Unknown returns the error for the name of an attribute.
 func Unknown(name string) error {
-	return sqserr.InvalidAttributeName.Errorf("Unknown Attribute %s.", name)
+	return sqswire.InvalidAttributeName.Errorf("Unknown Attribute %s.", name)
 }
 
 // Values returns the attributes that the queue has.
@@ -183,7 +182,7 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 			return s, Unknown(name)
 		}
 		if err := set(&s, values[name]); err != nil {
-			return s, sqserr.InvalidAttributeValue.Errorf("Invalid value for the parameter %s. Reason: %v.", name, err)
+			return s, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter %s. Reason: %v.", name, err)
 		}
 	}
 	for _, name := range names { // only now is the type of queue known
@@ -194,7 +193,7 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 	_, newRetention := values["MessageRetentionPeriod"]
 	_, newDelay := values["DelaySeconds"]
 	if (newRetention || newDelay) && s.Retention <= s.Delay {
-		return s, sqserr.InvalidAttributeValue.Errorf("Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
+		return s, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
 	}
 	s.NoVisibility = s.Visibility == 0
 	return s, nil

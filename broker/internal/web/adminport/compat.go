@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"sluice/broker/internal/web"
-	"sluice/internal/zookeeper"
+	"sluice/internal/client/health"
 )
 
 // ready is the node's readiness for health checks. A node that waits for ZooKeeper siblings fails
@@ -16,7 +16,7 @@ func (p *Port) ready() error {
 		return err
 	}
 	if expected := n.Settings().ZooKeeperBrokers; expected > 1 {
-		return fmt.Errorf("%s: %s", zookeeper.Alone(expected), zookeeper.JoinOrCap)
+		return fmt.Errorf("%s: %s", health.ZooKeeperAlone(expected), health.ZooKeeperJoinOrCap)
 	}
 	return nil
 }

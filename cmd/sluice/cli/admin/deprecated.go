@@ -7,15 +7,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/cluster"
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/group"
+	"sluice/cmd/sluice/internal/cli/security"
 	"sluice/cmd/sluice/internal/cli/topic"
-	"sluice/cmd/sluice/internal/cli/user"
 )
 
-func CompleteTopics(f *connect.Flags) cobra.CompletionFunc { return complete.Topics(f) }
+func CompleteTopics(f *connect.Flags) cobra.CompletionFunc { return connect.CompleteTopics(f) }
 
 func NewClusterCommand() *cobra.Command { return cluster.NewCommand() }
 
@@ -25,4 +24,4 @@ func NewGroupCommand() *cobra.Command { return group.NewCommand() }
 
 func NewTopicCommand() *cobra.Command { return topic.NewCommand() }
 
-func NewUserCommand() *cobra.Command { return user.NewCommand() }
+func NewUserCommand() *cobra.Command { return security.NewUserCommand() }

@@ -6,9 +6,9 @@ package reset
 import (
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/reset"
+	"sluice/cmd/sluice/internal/cli/control"
 )
 
 func NewCommand() *cobra.Command {
-	return reset.NewCommand()
+	return control.NewResetCommand()
 }

@@ -6,9 +6,9 @@ package wait
 import (
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/wait"
+	"sluice/cmd/sluice/internal/cli/probe"
 )
 
 func NewCommand() *cobra.Command {
-	return wait.NewCommand()
+	return probe.NewWaitCommand()
 }

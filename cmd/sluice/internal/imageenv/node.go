@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/zookeeper"
+	"sluice/internal/client/health"
 )
 
 // zooKeeperAuthorizers are Kafka's predecessors of StandardAuthorizer, which takes the same configs.
@@ -34,7 +34,7 @@ func (t *translation) configureNode() error {
 		return nil
 	}
 	t.setDefault("sluice.dynamic.advertised.listeners", "true")
-	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, %s", zookeeper.Join)
+	t.warnf("ZooKeeper is not used: this node runs alone, as a cluster of one broker. To form a cluster, %s", health.ZooKeeperJoin)
 	if class := t.get("authorizer.class.name"); slices.Contains(zooKeeperAuthorizers, class) {
 		t.configs["authorizer.class.name"] = config.StandardAuthorizer
 		t.warnf("StandardAuthorizer replaces %s: ACLs stored in ZooKeeper do not apply", class)
@@ -44,7 +44,7 @@ func (t *translation) configureNode() error {
 			t.setDefault(key, config.DevProfile()[key])
 		}
 	}
-	t.setDefault(zookeeper.BrokersConfig, strconv.Itoa(t.expectedBrokers()))
+	t.setDefault(health.ZooKeeperBrokersConfig, strconv.Itoa(t.expectedBrokers()))
 	return nil
 }
 

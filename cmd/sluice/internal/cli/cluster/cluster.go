@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/canstop"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/probe"
 )
 
 // NewCommand is `sluice cluster`.
@@ -26,7 +26,7 @@ func NewCommand() *cobra.Command {
 		Args:  exit.Args(cobra.NoArgs),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newDescribeCommand(), canstop.NewCommand(), newLogDirsCommand(), newReassignCommand(), newBalanceCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
+	cmd.AddCommand(newDescribeCommand(), probe.NewCanStopCommand(), newLogDirsCommand(), newReassignCommand(), newBalanceCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
 	return cmd
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/voters"
 )
 
 // quorumFlags selects how a quorum command reaches the active controller.
@@ -21,23 +20,23 @@ func (f *quorumFlags) Add(cmd *cobra.Command) {
 	f.Flags.Add(cmd)
 }
 
-func (f *quorumFlags) open(cmd *cobra.Command) (_ voters.Client, _ context.Context, done func(), _ error) {
+func (f *quorumFlags) open(cmd *cobra.Command) (_ connect.VoterClient, _ context.Context, done func(), _ error) {
 	if !cmd.Flags().Changed("bootstrap-controller") {
 		c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
-		return voters.Through(c), ctx, done, err
+		return connect.VotersThrough(c), ctx, done, err
 	}
 	if len(f.Bootstrap) > 0 || len(f.controllers) == 0 {
-		return voters.Client{}, nil, nil, exit.Usagef("--bootstrap-controller needs HOST:PORT and excludes --bootstrap-server")
+		return connect.VoterClient{}, nil, nil, exit.Usagef("--bootstrap-controller needs HOST:PORT and excludes --bootstrap-server")
 	}
 	f.Bootstrap = f.controllers
 	target, err := f.Target()
 	if err != nil {
-		return voters.Client{}, nil, nil, err
+		return connect.VoterClient{}, nil, nil, err
 	}
 	target.Source = "--bootstrap-controller"
-	c, err := voters.Direct(cmd.Context(), target, func(t connect.Target) (*connect.Client, error) { return t.Client(f.Timeout) })
+	c, err := connect.DirectController(cmd.Context(), target, func(t connect.Target) (*connect.Client, error) { return t.Client(f.Timeout) })
 	if err != nil {
-		return voters.Client{}, nil, nil, err
+		return connect.VoterClient{}, nil, nil, err
 	}
 	ctx, cancel := c.Bound(cmd.Context())
 	return c, ctx, func() { cancel(); c.Close() }, nil

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -86,7 +85,7 @@ without --accept-loss. --unclean requires TOPIC.`,
 		Example: `  sluice cluster elect
   sluice cluster elect orders:0,3 audit
   sluice cluster elect orders:3 --unclean`,
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if unclean && len(args) == 0 {
 				return exit.Usagef("an unclean election loses records: name the topics")

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
 )
@@ -45,7 +44,7 @@ func newLogDirsCommand() *cobra.Command {
 of each replica.`,
 		Example: `  sluice cluster log-dirs
   sluice cluster log-dirs orders`,
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			c, ctx, done, err := connect.ForCommand(cmd, &f)
 			if err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/client/quorum"
 )
 
 func newQuorumCommand() *cobra.Command {
@@ -73,10 +73,10 @@ BEHIND is the time since the node was last caught up with the leader.`,
 	return cmd
 }
 
-func describeQuorum(q voters.Quorum) describedQuorum {
+func describeQuorum(q quorum.Quorum) describedQuorum {
 	d := describedQuorum{Leader: q.LeaderID, LeaderEpoch: q.LeaderEpoch, HighWatermark: q.HighWatermark}
 	leader := q.Leader()
-	add := func(role string, replicas []voters.Replica) {
+	add := func(role string, replicas []quorum.Replica) {
 		for _, r := range replicas {
 			m := quorumMember{ID: r.ReplicaID, Role: role, DirectoryID: output.UUID(r.ReplicaDirectoryID), LogEndOffset: r.LogEndOffset, Lag: max(leader.LogEndOffset-max(r.LogEndOffset, 0), 0), BehindMs: -1}
 			if r.LastCaughtUpTimestamp >= 0 && leader.LastCaughtUpTimestamp >= 0 { // by the leader's clock, both

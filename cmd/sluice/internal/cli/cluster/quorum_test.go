@@ -5,12 +5,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/client/quorum"
 )
 
 func TestQuorumAdd_IgnoresAReplacedDirectory(t *testing.T) {
-	var q voters.Quorum
-	q.Observers = []voters.Replica{
+	var q quorum.Quorum
+	q.Observers = []quorum.Replica{
 		{ReplicaID: 3, ReplicaDirectoryID: [16]byte{1}, LastFetchTimestamp: -1},
 		{ReplicaID: 3, ReplicaDirectoryID: [16]byte{2}, LastFetchTimestamp: 200},
 		{ReplicaID: 3, ReplicaDirectoryID: [16]byte{3}, LastFetchTimestamp: 100},
@@ -22,10 +22,10 @@ func TestQuorumAdd_IgnoresAReplacedDirectory(t *testing.T) {
 }
 
 func TestDescribeQuorum_ReplacedNode(t *testing.T) {
-	var q voters.Quorum
+	var q quorum.Quorum
 	q.LeaderID = 1
-	q.CurrentVoters = []voters.Replica{{ReplicaID: 1, LogEndOffset: 50}, {ReplicaID: 3, LogEndOffset: -1}}
-	q.Observers = []voters.Replica{{ReplicaID: 3, LogEndOffset: 50}}
+	q.CurrentVoters = []quorum.Replica{{ReplicaID: 1, LogEndOffset: 50}, {ReplicaID: 3, LogEndOffset: -1}}
+	q.Observers = []quorum.Replica{{ReplicaID: 3, LogEndOffset: 50}}
 	q.Nodes = []kmsg.DescribeQuorumResponseNode{{NodeID: 3, Listeners: []kmsg.DescribeQuorumResponseNodeListener{{Host: "old", Port: 9093}}}}
 	nodes := describeQuorum(q).Nodes
 	if lost, fresh := nodes[1], nodes[2]; lost.Lag != 50 || len(lost.Addresses) != 1 || len(fresh.Addresses) != 0 {

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -60,7 +59,7 @@ when the reassignment completes.`,
   sluice cluster reassign start orders --replicas 3 --throttle 50000000
   sluice cluster reassign start orders --dry-run -o json > plan.json
   sluice cluster reassign start --plan plan.json`,
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			switch {
 			case (len(topics) > 0) == all && file == "", file != "" && (len(topics) > 0 || all):
@@ -360,7 +359,7 @@ func newReassignCancelCommand() *cobra.Command {
 throttle is removed once no reassignment remains.`,
 		Example: `  sluice cluster reassign cancel
   sluice cluster reassign cancel orders`,
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			c, ctx, done, err := connect.ForCommand(cmd, &f)
 			if err != nil {

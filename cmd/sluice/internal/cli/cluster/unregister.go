@@ -12,7 +12,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/voters"
 )
 
 func newUnregisterCommand() *cobra.Command {
@@ -83,7 +82,7 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 // refuseVoter fails if the controller is a voter. Feature upgrades and clients that look for the
 // active controller need its registration.
 func refuseVoter(ctx context.Context, c *connect.Client, id int32) error {
-	q, err := voters.Through(c).Describe(ctx)
+	q, err := connect.VotersThrough(c).Describe(ctx)
 	if err != nil {
 		return err
 	}

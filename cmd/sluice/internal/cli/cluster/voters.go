@@ -14,8 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/client/quorum"
 )
 
 func newQuorumAddCommand() *cobra.Command {
@@ -44,7 +45,7 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 			if err != nil {
 				return err
 			}
-			is := func(r voters.Replica) bool { return r.ReplicaID == v.id }
+			is := func(r quorum.Replica) bool { return r.ReplicaID == v.id }
 			if v.directory == ([16]byte{}) {
 				if slices.ContainsFunc(q.CurrentVoters, is) && !slices.ContainsFunc(q.Observers, is) {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is already a voter\n", v.id)
@@ -92,7 +93,7 @@ func (v voter) advise(err error) error {
 
 // currentObservers returns the observer that fetched last for each node id. The leader keeps
 // listing a replaced node's old directory for some minutes.
-func currentObservers(q voters.Quorum) (current []voters.Replica) {
+func currentObservers(q quorum.Quorum) (current []quorum.Replica) {
 	latest := map[int32]int64{}
 	for _, o := range q.Observers {
 		if at, seen := latest[o.ReplicaID]; !seen || o.LastFetchTimestamp > at {
@@ -108,7 +109,7 @@ func currentObservers(q voters.Quorum) (current []voters.Replica) {
 }
 
 // voterListenerName returns the listener name that the voters use, which a new voter must also have.
-func voterListenerName(q voters.Quorum) string {
+func voterListenerName(q quorum.Quorum) string {
 	for _, n := range q.Nodes {
 		if n.NodeID == q.LeaderID && len(n.Listeners) > 0 {
 			return n.Listeners[0].Name
@@ -180,11 +181,11 @@ the quorum could neither commit nor undo the change.`,
 
 // requireMajorityWithout fails unless a majority of the other voters is caught up. The leader uses
 // a new voter set as soon as it appends it, so it would lose the quorum.
-func requireMajorityWithout(ctx context.Context, c voters.Client, id int32, directory [16]byte) error {
-	others := func(replicas []voters.Replica) voters.Lagging {
-		return slices.DeleteFunc(slices.Clone(replicas), func(r voters.Replica) bool { return r.ReplicaID == id && r.ReplicaDirectoryID == directory })
+func requireMajorityWithout(ctx context.Context, c connect.VoterClient, id int32, directory [16]byte) error {
+	others := func(replicas []quorum.Replica) quorum.Lagging {
+		return slices.DeleteFunc(slices.Clone(replicas), func(r quorum.Replica) bool { return r.ReplicaID == id && r.ReplicaDirectoryID == directory })
 	}
-	safe := func(q voters.Quorum, lagging voters.Lagging) bool {
+	safe := func(q quorum.Quorum, lagging quorum.Lagging) bool {
 		down := len(others(lagging))
 		return down == 0 || 2*down < len(others(q.CurrentVoters))
 	}
@@ -241,7 +242,7 @@ func parseDirectoryID(text string) (id [16]byte, err error) {
 }
 
 // findDirectory returns the directory id of the replica with this node id, which must be unique.
-func findDirectory(replicas []voters.Replica, id int32, role string) (directory [16]byte, err error) {
+func findDirectory(replicas []quorum.Replica, id int32, role string) (directory [16]byte, err error) {
 	found := 0
 	for _, r := range replicas {
 		if r.ReplicaID == id {

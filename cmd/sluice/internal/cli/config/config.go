@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -300,9 +299,9 @@ func completeEntities(f *connect.Flags) cobra.CompletionFunc {
 		case len(args) == 0:
 			return []string{"topic", "group", "broker"}, cobra.ShellCompDirectiveNoFileComp
 		case len(args) == 1 && args[0] == "topic":
-			return complete.Topics(f)(cmd, args, toComplete)
+			return connect.CompleteTopics(f)(cmd, args, toComplete)
 		case len(args) == 1 && args[0] == "group":
-			return complete.Groups(f)(cmd, args, toComplete)
+			return connect.CompleteGroups(f)(cmd, args, toComplete)
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -14,7 +14,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/kerberos"
-	"sluice/internal/kerberos/krb5conf"
 	"sluice/internal/oauth"
 	"sluice/internal/textfile"
 )
@@ -100,7 +99,7 @@ func (s Security) mechanism() (sasl.Mechanism, error) {
 }
 
 func (s Security) kerberosClient() (sasl.Mechanism, error) {
-	config, err := krb5conf.Load(os.Environ())
+	config, err := kerberos.LoadConfig(os.Environ())
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
-	"sluice/cmd/sluice/internal/cli/voters"
 )
 
 const (
@@ -110,7 +109,7 @@ func (b *bundler) describeQuorum(ctx context.Context) ([]byte, error) {
 	defer c.Close()
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
-	q, err := voters.Through(c).Describe(ctx)
+	q, err := connect.VotersThrough(c).Describe(ctx)
 	if err != nil {
 		return nil, err
 	}

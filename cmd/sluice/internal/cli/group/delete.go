@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -36,7 +35,7 @@ func newDeleteCommand() *cobra.Command {
 		Example: `  sluice group delete readers
   sluice group delete readers --topic orders`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: complete.Groups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f),
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			if slices.Contains(topics, "") {
 				return exit.Usagef("the name of the topic is empty")
@@ -82,7 +81,7 @@ func newDeleteCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVarP(&topics, "topic", "t", nil, "keep the group, and delete only its offsets in `TOPIC`; may be given several times")
-	_ = cmd.RegisterFlagCompletionFunc("topic", complete.Topics(&f)) // the flag exists
+	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f)) // the flag exists
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -72,7 +71,7 @@ partitions, compare the group's rate with the producers' and estimate the time t
   sluice group describe readers --observe 15s
   sluice group describe readers -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: complete.Groups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			if period != 0 && period < groups.MinPeriod {
 				return exit.Usagef("--observe %s: want at least %s, because consumers commit only every few seconds", period, groups.MinPeriod)

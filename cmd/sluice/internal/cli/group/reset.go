@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -44,7 +43,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
   sluice group reset readers --to 2026-01-31T08:00:00Z --topic orders --dry-run
   sluice group reset readers --to 1200 --topic orders:0,2`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: complete.Groups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return exit.Usagef("the name of the group is empty")
@@ -86,7 +85,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 	flags.StringVar(&to, "to", "", "the new `POSITION`")
 	flags.StringArrayVarP(&topics, "topic", "t", nil, "reset only `TOPIC`, or TOPIC:PARTITION,PARTITION…; may be given several times")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
-	_ = cmd.RegisterFlagCompletionFunc("topic", complete.Topics(&f)) // the flag exists
+	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f)) // the flag exists
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd

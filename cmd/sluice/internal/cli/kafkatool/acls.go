@@ -8,16 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	aclcmd "sluice/cmd/sluice/internal/cli/acl"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/security"
 	"sluice/internal/acl"
-	"sluice/internal/client/acls"
+	"sluice/internal/client/access"
 )
 
 type aclsTool struct {
 	*invocation
-	aclcmd.ResourceFlags
+	security.ResourceFlags
 	pattern            string
 	operations, listed []string
 	principals, hosts  [acl.Allow + 1][]string // by permission
@@ -66,9 +66,9 @@ func (t *aclsTool) add(ctx context.Context, c *connect.Client) error {
 		if p := target.filter.Pattern; p != acl.Literal && p != acl.Prefixed || len(target.bindings) == 0 {
 			return errors.New("--add needs --allow-principal or --deny-principal, and a literal or prefixed pattern")
 		}
-		existing, err := acls.Describe(ctx, c, target.filter)
+		existing, err := access.DescribeACLs(ctx, c, target.filter)
 		if err != nil {
-			return aclcmd.Failure(c, err)
+			return security.ACLFailure(c, err)
 		}
 		var missing []acl.Binding
 		for _, b := range target.bindings {
@@ -81,8 +81,8 @@ func (t *aclsTool) add(ctx context.Context, c *connect.Client) error {
 		if missing != nil {
 			t.printf("Adding ACLs for resource `%s`: \n %s\n", patternText(target.filter), entryLines(missing))
 		}
-		if _, err := acls.Create(ctx, c, missing); err != nil {
-			return aclcmd.Failure(c, err)
+		if _, err := access.CreateACLs(ctx, c, missing); err != nil {
+			return security.ACLFailure(c, err)
 		}
 	}
 	return nil
@@ -112,8 +112,8 @@ func (t *aclsTool) remove(ctx context.Context, c *connect.Client) error {
 			filters = append(filters, b.Filter())
 		}
 	}
-	_, err = acls.Delete(ctx, c, filters)
-	return aclcmd.Failure(c, err)
+	_, err = access.DeleteACLs(ctx, c, filters)
+	return security.ACLFailure(c, err)
 }
 
 func (t aclTarget) question() string {
@@ -132,9 +132,9 @@ func (t *aclsTool) list(ctx context.Context, c *connect.Client) error {
 	if filters == nil {
 		filters = []acl.Filter{acl.Everything()}
 	}
-	bindings, err := acls.Matching(ctx, c, filters)
+	bindings, err := access.MatchingACLs(ctx, c, filters)
 	if err != nil {
-		return aclcmd.Failure(c, err)
+		return security.ACLFailure(c, err)
 	}
 	if t.listed == nil {
 		t.printCurrent(bindings)

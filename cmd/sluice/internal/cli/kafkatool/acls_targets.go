@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	aclcmd "sluice/cmd/sluice/internal/cli/acl"
+	"sluice/cmd/sluice/internal/cli/security"
 	"sluice/internal/acl"
 )
 
@@ -41,7 +41,7 @@ func (t *aclsTool) resourceFilters() (filters []acl.Filter, err error) {
 		}
 	}
 	if cluster {
-		filters = append(filters, aclcmd.Resource{Type: acl.Cluster, Name: acl.ClusterName}.Filter(acl.Literal))
+		filters = append(filters, security.Resource{Type: acl.Cluster, Name: acl.ClusterName}.Filter(acl.Literal))
 	}
 	return filters, nil
 }

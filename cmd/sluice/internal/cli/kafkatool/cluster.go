@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/voters"
 	"sluice/internal/client"
 )
 
@@ -40,7 +39,7 @@ func cluster(ctx context.Context, in *invocation) error {
 	case selected == "api-versions":
 		return conn.admin(ctx, in.printAPIVersions)
 	}
-	return conn.quorum(ctx, func(ctx context.Context, c voters.Client) error {
+	return conn.quorum(ctx, func(ctx context.Context, c connect.VoterClient) error {
 		described, err := describeCluster(ctx, c, kmsg.DescribeClusterRequest{EndpointType: conn.endpointType(), IncludeFencedBrokers: *fenced})
 		switch {
 		case err != nil:
@@ -53,7 +52,7 @@ func cluster(ctx context.Context, in *invocation) error {
 	})
 }
 
-func describeCluster(ctx context.Context, c voters.Client, request kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
+func describeCluster(ctx context.Context, c connect.VoterClient, request kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
 	response, err := request.RequestWith(ctx, c.Route)
 	if err != nil {
 		return nil, c.Explain(err)

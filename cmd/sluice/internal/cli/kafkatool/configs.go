@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/quota"
+	"sluice/cmd/sluice/internal/cli/security"
 )
 
 // entityType is a kind of resource with dynamic configs.
@@ -202,7 +202,7 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 	} else if t.countScram(added) > 0 {
 		err = t.alterScram(ctx, c, added)
 	} else {
-		err = quota.Alter(ctx, c, t.quotaFilter().Entity, added, t.remove)
+		err = security.AlterQuotas(ctx, c, t.quotaFilter().Entity, added, t.remove)
 	}
 	switch i := t.reported(t.invocation); {
 	case err != nil:

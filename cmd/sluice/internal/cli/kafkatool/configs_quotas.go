@@ -10,15 +10,15 @@ import (
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/client/quotas"
+	"sluice/internal/client/access"
 )
 
 // quotaTypes maps the tool's entity types to the protocol's.
 var quotaTypes = map[string]string{"users": "user", "clients": "client-id", "ips": "ip"}
 
 // quotaFilter pairs the entity types with the names, in order.
-func (t *configsTool) quotaFilter() quotas.Filter {
-	filter := quotas.Filter{Entity: quotas.Entity{}, Strict: true}
+func (t *configsTool) quotaFilter() access.QuotaFilter {
+	filter := access.QuotaFilter{Entity: access.Entity{}, Strict: true}
 	for i, typeName := range t.types {
 		switch entityType := quotaTypes[typeName]; {
 		case i >= len(t.names):
@@ -33,10 +33,10 @@ func (t *configsTool) quotaFilter() quotas.Filter {
 }
 
 func (t *configsTool) describeQuotas(ctx context.Context, c *connect.Client) error {
-	entries, err := quotas.Describe(ctx, c.Client, t.quotaFilter())
+	entries, err := access.DescribeQuotas(ctx, c.Client, t.quotaFilter())
 	for _, entry := range entries {
 		var parts, values []string
-		for _, entityType := range quotas.Types {
+		for _, entityType := range access.EntityTypes {
 			noun := strings.Replace(entityType, "user", "user-principal", 1)
 			if name, has := entry.Entity[entityType]; name != nil {
 				parts = append(parts, fmt.Sprintf("%s '%s'", noun, *name))

@@ -13,7 +13,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client"
-	"sluice/internal/client/users"
+	"sluice/internal/client/access"
 	"sluice/internal/scram"
 )
 
@@ -28,7 +28,7 @@ func (t *configsTool) describeScram(ctx context.Context, c *connect.Client) erro
 	if !t.selectsUsers() {
 		return nil
 	}
-	credentials, err := users.List(ctx, c.Client, t.names...)
+	credentials, err := access.ListCredentials(ctx, c.Client, t.names...)
 	byUser := map[string][]string{}
 	for _, credential := range credentials {
 		text := fmt.Sprintf("%s=iterations=%d", credential.Mechanism, credential.Iterations)
@@ -64,7 +64,7 @@ func (t *configsTool) alterScram(ctx context.Context, c *connect.Client, added m
 		return errors.New("SCRAM credentials belong to one named user, and cannot be altered together with quotas")
 	}
 	user := t.names[0]
-	passwords := map[users.Credential]string{}
+	passwords := map[access.Credential]string{}
 	for name, value := range added {
 		m := scramValue.FindStringSubmatch(strings.TrimSpace(value))
 		if m == nil {
@@ -74,17 +74,17 @@ func (t *configsTool) alterScram(ctx context.Context, c *connect.Client, added m
 		if err != nil || iterations < scram.MinIterations || iterations > scram.MaxIterations {
 			return fmt.Errorf("%s: iterations must be from %d to %d", name, scram.MinIterations, scram.MaxIterations)
 		}
-		mechanism, _ := users.Mechanism(name) // checked by countScram
-		passwords[users.Credential{User: user, Mechanism: mechanism, Iterations: int32(iterations)}] = m[2]
+		mechanism, _ := access.Mechanism(name) // checked by countScram
+		passwords[access.Credential{User: user, Mechanism: mechanism, Iterations: int32(iterations)}] = m[2]
 	}
 	for _, name := range t.remove {
-		mechanism, _ := users.Mechanism(strings.TrimSpace(name))
-		if err := users.Delete(ctx, c.Client, user, mechanism); err != nil {
+		mechanism, _ := access.Mechanism(strings.TrimSpace(name))
+		if err := access.DeleteCredential(ctx, c.Client, user, mechanism); err != nil {
 			return brokerMessage(err)
 		}
 	}
 	for credential, password := range passwords {
-		if err := users.Set(ctx, c.Client, credential, password); err != nil {
+		if err := access.SetCredential(ctx, c.Client, credential, password); err != nil {
 			return brokerMessage(err)
 		}
 	}

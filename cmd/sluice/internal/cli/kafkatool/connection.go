@@ -14,7 +14,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/voters"
 	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 )
@@ -87,9 +86,11 @@ func (c *connection) admin(ctx context.Context, run func(context.Context, *conne
 }
 
 // quorum is admin for requests that a controller serves too.
-func (c *connection) quorum(ctx context.Context, run func(context.Context, voters.Client) error) error {
+func (c *connection) quorum(ctx context.Context, run func(context.Context, connect.VoterClient) error) error {
 	if c.controllers == "" {
-		return c.admin(ctx, func(ctx context.Context, client *connect.Client) error { return run(ctx, voters.Through(client)) })
+		return c.admin(ctx, func(ctx context.Context, client *connect.Client) error {
+			return run(ctx, connect.VotersThrough(client))
+		})
 	}
 	s, fileErr := c.properties()
 	_, flagErr := c.in.oneOf("bootstrap-server", "bootstrap-controller")
@@ -100,9 +101,9 @@ func (c *connection) quorum(ctx context.Context, run func(context.Context, voter
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	var client voters.Client
+	var client connect.VoterClient
 	if err := retry(ctx, func(ctx context.Context) (err error) {
-		client, err = voters.Direct(ctx, target, opener)
+		client, err = connect.DirectController(ctx, target, opener)
 		return err
 	}); err != nil {
 		return err
@@ -114,7 +115,7 @@ func (c *connection) quorum(ctx context.Context, run func(context.Context, voter
 // endpointType returns the kind of node that DescribeCluster must ask for.
 func (c *connection) endpointType() int8 {
 	if c.controllers != "" {
-		return voters.ControllerEndpoints
+		return connect.ControllerEndpoints
 	}
 	return brokerEndpoints
 }
@@ -150,7 +151,7 @@ func splitServers(list string) (servers []string) {
 }
 
 // configure consumes the properties of every kind of client, and completes the target.
-func (c *connection) configure(s settings, target *connect.Target, options ...kgo.Opt) (voters.Opener, error) {
+func (c *connection) configure(s settings, target *connect.Target, options ...kgo.Opt) (connect.Opener, error) {
 	if len(target.Seeds) == 0 {
 		return nil, errors.New(target.Source + " is required")
 	}

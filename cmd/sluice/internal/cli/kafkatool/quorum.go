@@ -12,16 +12,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client/quorum"
 	"sluice/protocol/uuid"
 )
 
-type quorumReplica = voters.Replica
-
-// quorum is the active controller's view of the metadata quorum.
-type quorum struct {
-	voters.Quorum
-	leader quorumReplica
+// quorumView is the active controller's view of the metadata quorum.
+type quorumView struct {
+	quorum.Quorum
+	leader quorum.Replica
 }
 
 func metadataQuorum(ctx context.Context, in *invocation) error {
@@ -42,13 +41,13 @@ func metadataQuorum(ctx context.Context, in *invocation) error {
 	if *relative && view == "status" {
 		return errors.New("--human-readable needs --replication")
 	}
-	return conn.quorum(ctx, func(ctx context.Context, c voters.Client) error {
+	return conn.quorum(ctx, func(ctx context.Context, c connect.VoterClient) error {
 		described, err := c.Describe(ctx)
-		leader := slices.IndexFunc(described.CurrentVoters, func(r quorumReplica) bool { return r.ReplicaID == described.LeaderID })
+		leader := slices.IndexFunc(described.CurrentVoters, func(r quorum.Replica) bool { return r.ReplicaID == described.LeaderID })
 		if err != nil || leader < 0 {
 			return cmp.Or(err, errors.New("the leader is not a voter"))
 		}
-		q := quorum{described, described.CurrentVoters[leader]}
+		q := quorumView{described, described.CurrentVoters[leader]}
 		if view == "replication" {
 			in.printReplication(q, *relative)
 			return nil
@@ -61,8 +60,8 @@ func metadataQuorum(ctx context.Context, in *invocation) error {
 	})
 }
 
-func (in *invocation) printQuorumStatus(clusterID string, q quorum) {
-	slowest := slices.MinFunc(q.CurrentVoters, func(a, b quorumReplica) int { return cmp.Compare(a.LogEndOffset, b.LogEndOffset) })
+func (in *invocation) printQuorumStatus(clusterID string, q quorumView) {
+	slowest := slices.MinFunc(q.CurrentVoters, func(a, b quorum.Replica) int { return cmp.Compare(a.LogEndOffset, b.LogEndOffset) })
 	lagMs := q.leader.LastCaughtUpTimestamp - slowest.LastCaughtUpTimestamp
 	if slowest.LastCaughtUpTimestamp < 0 {
 		lagMs = -1
@@ -78,7 +77,7 @@ func (in *invocation) printQuorumStatus(clusterID string, q quorum) {
 	field("CurrentObservers", q.formatReplicas(q.Observers))
 }
 
-func (q quorum) formatReplicas(replicas []quorumReplica) string {
+func (q quorumView) formatReplicas(replicas []quorum.Replica) string {
 	var objects []string
 	for _, r := range replicas {
 		object := fmt.Sprintf(`{"id": %d`, r.ReplicaID)
@@ -93,7 +92,7 @@ func (q quorum) formatReplicas(replicas []quorumReplica) string {
 	return "[" + strings.Join(objects, ", ") + "]"
 }
 
-func (q quorum) endpoints(id int32) (endpoints []string) {
+func (q quorumView) endpoints(id int32) (endpoints []string) {
 	for _, node := range q.Nodes {
 		for _, l := range node.Listeners {
 			if node.NodeID == id && l.Port != 0 { // a single node needs no controller listener
@@ -104,7 +103,7 @@ func (q quorum) endpoints(id int32) (endpoints []string) {
 	return endpoints
 }
 
-func (in *invocation) printReplication(q quorum, relative bool) {
+func (in *invocation) printReplication(q quorumView, relative bool) {
 	when := func(unixMs int64) any {
 		if relative && unixMs >= 0 {
 			return fmt.Sprintf("%d ms ago", time.Now().UnixMilli()-unixMs)
@@ -112,14 +111,14 @@ func (in *invocation) printReplication(q quorum, relative bool) {
 		return unixMs
 	}
 	var rows [][]any
-	add := func(status string, replicas ...quorumReplica) {
+	add := func(status string, replicas ...quorum.Replica) {
 		for _, r := range replicas {
 			rows = append(rows, []any{r.ReplicaID, uuid.UUID(r.ReplicaDirectoryID), r.LogEndOffset,
 				q.leader.LogEndOffset - r.LogEndOffset, when(r.LastFetchTimestamp), when(r.LastCaughtUpTimestamp), status})
 		}
 	}
 	add("Leader", q.leader)
-	add("Follower", slices.DeleteFunc(slices.Clone(q.CurrentVoters), func(r quorumReplica) bool { return r.ReplicaID == q.LeaderID })...)
+	add("Follower", slices.DeleteFunc(slices.Clone(q.CurrentVoters), func(r quorum.Replica) bool { return r.ReplicaID == q.LeaderID })...)
 	add("Observer", q.Observers...)
 	in.printTabbed("NodeId DirectoryId LogEndOffset Lag LastFetchTimestamp LastCaughtUpTimestamp Status", rows)
 }

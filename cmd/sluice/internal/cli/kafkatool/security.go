@@ -16,9 +16,7 @@ import (
 
 	"sluice/broker/ssl"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/internal/jaas"
-	"sluice/internal/javaclass"
-	"sluice/internal/javaopts"
+	"sluice/internal/java"
 	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 )
@@ -38,7 +36,7 @@ func takeSecurity(s settings, environ []string, login *connect.Security) ([]kgo.
 	if err != nil || !login.TLS {
 		return options, err
 	}
-	if location, password := javaopts.TrustStore(environ); location != "" && stores.Truststore.Location+stores.Truststore.Certificates == "" {
+	if location, password := java.TrustStore(environ); location != "" && stores.Truststore.Location+stores.Truststore.Certificates == "" {
 		stores.Truststore.Type = "JKS"
 		stores.Truststore.Location = location
 		stores.Truststore.Password = password
@@ -111,14 +109,14 @@ func takeTokenSource(s settings, options map[string]string) (oauth.Source, error
 // loginOptions returns the options of sasl.jaas.config, or else of the JAAS file's KafkaClient
 // section. Of several modules, it prefers the mechanism's own.
 func loginOptions(inline string, environ []string, mechanism string) (map[string]string, error) {
-	var modules []jaas.Module
+	var modules []java.LoginModule
 	var err error
-	source := javaopts.JAASFile(environ)
+	source := java.JAASFile(environ)
 	if inline != "" {
 		source = "sasl.jaas.config"
-		modules, err = jaas.ParseInline(strings.TrimSuffix(inline, ";") + ";") // the semicolon is often lost in a shell
+		modules, err = java.ParseInlineJAAS(strings.TrimSuffix(inline, ";") + ";") // the semicolon is often lost in a shell
 	} else if source != "" {
-		modules, err = jaas.ReadSection(source, "KafkaClient")
+		modules, err = java.ReadJAASSection(source, "KafkaClient")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)
@@ -126,9 +124,9 @@ func loginOptions(inline string, environ []string, mechanism string) (map[string
 	if len(modules) == 0 {
 		return nil, nil
 	}
-	classes := map[string]string{"PLAIN": javaclass.PlainModule, "OAUTHBEARER": javaclass.BearerModule, kerberos.Mechanism: javaclass.KerberosModule}
-	own := cmp.Or(classes[mechanism], javaclass.ScramModule)
-	at := slices.IndexFunc(modules, func(m jaas.Module) bool { return m.Class == own })
+	classes := map[string]string{"PLAIN": java.PlainModule, "OAUTHBEARER": java.BearerModule, kerberos.Mechanism: java.KerberosModule}
+	own := cmp.Or(classes[mechanism], java.ScramModule)
+	at := slices.IndexFunc(modules, func(m java.LoginModule) bool { return m.Class == own })
 	return modules[max(at, 0)].Options, nil
 }
 

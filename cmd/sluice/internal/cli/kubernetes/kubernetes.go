@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/internal/cli/canstop"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/probe"
 	"sluice/internal/client/stopcheck"
 )
 
@@ -109,7 +109,7 @@ func newPreStopCommand() *cobra.Command {
 }
 
 func checkNode(ctx context.Context, query stopcheck.Query) error {
-	v, err := canstop.Check(ctx, hookFlags(), query)
+	v, err := probe.CanStop(ctx, hookFlags(), query)
 	if err == nil && !v.Safe {
 		return refusal(v.String())
 	}

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"sluice/broker/config"
-	"sluice/internal/javaclass"
+	"sluice/internal/java"
 	"sluice/internal/kerberos"
-	"sluice/internal/kerberos/krbname"
 	"sluice/internal/scram"
+	"sluice/internal/username"
 )
 
 // safeguardPlugins are the configs whose Java classes decide what a client may do. A key may have a
@@ -30,7 +30,7 @@ func (r *report) checkNode(n node) {
 		if strings.HasSuffix(key, "sasl.jaas.config") {
 			r.add(blocker, n.name, key, "Sluice reads JAAS only from static configs: move it to the properties file")
 		}
-		if strings.HasSuffix(key, krbname.Key) {
+		if strings.HasSuffix(key, username.KerberosKey) {
 			r.add(blocker, n.name, key, "Sluice reads these rules only from static configs: move them to the properties file")
 		}
 	}
@@ -60,7 +60,7 @@ func (r *report) checkSetting(resource, key, value string) {
 	is := func(base string) bool { return key == base || strings.HasSuffix(key, "."+base) }
 	switch {
 	case value == "":
-	case slices.ContainsFunc(safeguardPlugins, is) && !javaclass.BuiltIn(value):
+	case slices.ContainsFunc(safeguardPlugins, is) && !java.IsBuiltInClass(value):
 		r.add(blocker, resource, key, "Sluice cannot run the Java plugin "+value+": replace it with built-in logins, ACLs or quotas")
 	case is("metric.reporters"), is("kafka.metrics.reporters"):
 		r.add(warning, resource, key, "Sluice runs no reporters and has no JMX: scrape /metrics on the admin port")
@@ -77,8 +77,8 @@ func (r *report) checkKerberos(resource string, b *config.Broker) {
 		if !l.SecurityProtocol.UsesSASL() || !slices.Contains(b.SASL(l.Name).EnabledMechanisms, kerberos.Mechanism) {
 			continue
 		}
-		if _, err := krbname.Parse(b.Kerberos(l.Name).Rules); err != nil {
-			r.add(blocker, resource, krbname.Key, "Sluice would disable Kerberos: "+err.Error())
+		if _, err := username.ParseKerberosRules(b.Kerberos(l.Name).Rules); err != nil {
+			r.add(blocker, resource, username.KerberosKey, "Sluice would disable Kerberos: "+err.Error())
 		}
 		r.add(warning, resource, "sasl.enabled.mechanisms", "Kerberos is not checked: Sluice needs AES keys in the keytab and a KDC that serves TCP, "+
 			"and refuses tickets with RC4 or DES")

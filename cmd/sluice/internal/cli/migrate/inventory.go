@@ -13,7 +13,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
-	"sluice/cmd/sluice/internal/cli/voters"
+	"sluice/internal/client/quorum"
 	"sluice/replication/metadata"
 )
 
@@ -24,7 +24,7 @@ const topicsPerRequest = 500
 type inventory struct {
 	features map[string]int16 // finalized levels
 	voters   []int32
-	lagging  voters.Lagging
+	lagging  quorum.Lagging
 	nodes    []node
 	topics   []topic
 }
@@ -103,7 +103,7 @@ func (inv *inventory) readFeatures(ctx context.Context, c *connect.Client) error
 func (inv *inventory) readVoters(ctx context.Context, c *connect.Client) error {
 	ctx, cancel := c.Bound(ctx)
 	defer cancel()
-	q, lagging, err := voters.Through(c).Watch(ctx, voters.None)
+	q, lagging, err := connect.VotersThrough(c).Watch(ctx, quorum.None)
 	for _, voter := range q.CurrentVoters {
 		inv.voters = append(inv.voters, voter.ReplicaID)
 	}

@@ -16,7 +16,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/client/queue"
-	"sluice/internal/client/queue/command"
 )
 
 var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a shell. The job's value is on standard input, and its lock
@@ -34,7 +33,7 @@ retried like one that has failed. If the registry fails, the worker stops.
   SLUICE_JOB_HEADER_NAME  NAME is in upper case, with _ for all but ASCII letters and digits; the last header counts
   SLUICE_JOB_BASE64_KEY, SLUICE_JOB_BASE64_HEADER_NAME
                           set instead if the bytes are not UTF-8 or contain NUL
-  SLUICE_JOB_OMITTED      how many of these did not fit the %d KiB for the key and headers`, command.RejectCode, command.MaxMetadataBytes>>10)
+  SLUICE_JOB_OMITTED      how many of these did not fit the %d KiB for the key and headers`, rejectCode, maxMetadataBytes>>10)
 
 func newWork() *cobra.Command {
 	cmd := &cobra.Command{
@@ -64,8 +63,8 @@ func newWork() *cobra.Command {
 		if cmd.Flags().Changed("max") && options.Max < 1 {
 			return exit.Usagef("--max must be at least 1")
 		}
-		program := command.Command{Args: args[1:], Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr()}
-		if err := program.Check(); err != nil {
+		handler := program{Args: args[1:], Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr()}
+		if err := handler.Check(); err != nil {
 			return exit.With(exit.Usage, err)
 		}
 		decoder, err := decoding.Open(cmd, &flags)
@@ -78,13 +77,13 @@ func newWork() *cobra.Command {
 		}
 		defer c.Close()
 		options.StartTimeout = c.Timeout()
-		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, program, decoder))
+		return explain(c, work(cmd.Context(), queue.NewClient(c.Client), args[0], options, handler, decoder))
 	}
 	return cmd
 }
 
-func work(ctx context.Context, c *queue.Client, name string, options queue.WorkOptions, program command.Command, decoder *schema.Decoder) error {
-	log := program.Stderr
+func work(ctx context.Context, c *queue.Client, name string, options queue.WorkOptions, handler program, decoder *schema.Decoder) error {
+	log := handler.Stderr
 	running, kill := context.WithCancel(ctx)
 	defer kill()
 	fetching, drain := context.WithCancel(running)
@@ -119,7 +118,7 @@ func work(ctx context.Context, c *queue.Client, name string, options queue.WorkO
 			return queue.Outcome{Verdict: queue.Retry, Reason: fault.Error()}, nil //nolint:nilerr // the job fails, not the worker
 		}
 		job.Record = decoded.Record
-		return program.Run(running, job)
+		return handler.Run(running, job)
 	}
 	options.Done = func(job queue.Job, outcome queue.Outcome, lost error) { writeOutcome(log, job, outcome, lost) }
 	options.Warn = func(err error) { fmt.Fprintln(log, output.Clean(err.Error()+"; retrying")) }

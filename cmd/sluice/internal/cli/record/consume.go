@@ -18,7 +18,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -79,7 +78,7 @@ does. --max counts the printed records, and a group also commits those that are 
   sluice consume orders --group readers --from beginning --max 100
   sluice consume orders --until-end --decode --filter '.value.total > 100 and .headers.region == "eu"'`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE:              func(cmd *cobra.Command, topics []string) error { return consume(cmd, &f, o, topics) },
 	}
 	flags := cmd.Flags()

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/bucket"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/objstore"
 	"sluice/internal/clock"
@@ -102,7 +103,7 @@ func (c *command) run(cmd *cobra.Command) (err error) {
 }
 
 func (c *command) survey(ctx context.Context) (*backup.Report, error) {
-	location, err := objstore.ParseLocation(c.from)
+	location, err := bucket.ParseLocation(c.from)
 	if err != nil {
 		return nil, exit.Usagef("--from: %w", err)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -38,7 +37,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 		Example: `  sluice topic alter orders --partitions 6
   sluice topic alter orders --set retention.ms=86400000 --unset cleanup.policy`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic := args[0]
 			changes, err := parseChanges(set, unset)

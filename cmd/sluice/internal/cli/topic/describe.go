@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -54,7 +53,7 @@ leader does not respond.`,
 		Example: `  sluice topic describe orders
   sluice topic describe orders audit -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			c, ctx, done, err := connect.ForCommand(cmd, &f)
 			if err != nil {

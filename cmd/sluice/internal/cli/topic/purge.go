@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/cmd/sluice/internal/cli/complete"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -47,7 +46,7 @@ POSITION is:
 		Example: `  sluice topic purge orders
   sluice topic purge orders:0,2 --before 24h --dry-run`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: complete.Topics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			selection, selectionErr := connect.ParsePartitions("purge", args)
 			position, positionErr := connect.ParsePosition(before, time.Now())

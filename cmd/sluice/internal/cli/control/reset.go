@@ -1,0 +1,48 @@
+package control
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/adminport"
+	"sluice/cmd/sluice/internal/cli/exit"
+)
+
+// NewResetCommand is `sluice reset`.
+func NewResetCommand() *cobra.Command {
+	var f adminport.Flags
+	cmd := &cobra.Command{
+		Use:   "reset",
+		Short: "Empty a Sluice broker of the dev profile, without a restart",
+		Long: `Empty a Sluice broker of the dev profile, without a restart. It deletes topics, groups,
+transactions, producer state, dynamic configs, quotas, ACLs and stored SCRAM users. Clients stay
+connected. Restart consumers: one may otherwise continue at its old offset in a new topic of the
+same name.
+
+The broker refuses if it runs with Kafka's defaults. A secured broker needs a login and, with ACLs, ALTER on the cluster.
+
+It is POST /reset on the admin port, for programs in any language.`,
+		Example: `  sluice reset
+  sluice reset -b localhost:19092
+  sluice reset --admin localhost:19644
+  curl -fsS -X POST localhost:9644/reset`,
+		Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			admin, err := f.Open(cmd)
+			if err != nil {
+				return err
+			}
+			began := time.Now()
+			if _, err := admin.Ask(cmd.Context(), http.MethodPost, "/reset"); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin.Address, time.Since(began).Round(time.Millisecond))
+			return err
+		},
+	}
+	f.Add(cmd)
+	return cmd
+}

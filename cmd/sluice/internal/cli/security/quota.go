@@ -1,0 +1,189 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/access"
+)
+
+// NewQuotaCommand returns `sluice quota`.
+func NewQuotaCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "quota",
+		Short: "List, set and delete quotas of users, client ids and addresses",
+		Args:  exit.Args(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newListQuotasCommand(), newSetQuotaCommand(), newDeleteQuotaCommand())
+	return cmd
+}
+
+// A quotaCall is one run of a subcommand.
+type quotaCall struct {
+	client *connect.Client
+	entity access.Entity
+	args   []string
+	out    io.Writer
+}
+
+// withEntity adds the entity and connection flags to cmd and sets its action.
+func withEntity(cmd *cobra.Command, required bool, run func(context.Context, quotaCall) error) *cobra.Command {
+	var connection connect.Flags
+	connection.Add(cmd)
+	for _, t := range access.EntityTypes {
+		cmd.Flags().String(t, "", "select the "+t+" `NAME`")
+		cmd.Flags().Bool("default-"+t, false, "select the default for every "+t)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		entity, err := selectedEntity(cmd)
+		if err != nil {
+			return err
+		}
+		if required && len(entity) == 0 {
+			return exit.Usagef("select an entity with --user, --client-id, --ip or their --default-* forms")
+		}
+		client, ctx, done, err := connect.ForCommand(cmd, &connection)
+		if err != nil {
+			return err
+		}
+		defer done()
+		return run(ctx, quotaCall{client, entity, args, cmd.OutOrStdout()})
+	}
+	return cmd
+}
+
+func selectedEntity(cmd *cobra.Command) (access.Entity, error) {
+	entity := access.Entity{}
+	for _, t := range access.EntityTypes {
+		switch name, isDefault := cmd.Flag(t), cmd.Flag("default-"+t).Value.String() == "true"; {
+		case name.Changed && isDefault:
+			return nil, exit.Usagef("--%s excludes --default-%[1]s", t)
+		case name.Changed:
+			entity[t] = new(name.Value.String())
+		case isDefault:
+			entity[t] = nil
+		}
+	}
+	if _, hasIP := entity["ip"]; hasIP && len(entity) > 1 {
+		return nil, exit.Usagef("an address cannot be combined with a user or a client id")
+	}
+	return entity, nil
+}
+
+func newListQuotasCommand() *cobra.Command {
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List all quotas, or those whose entity includes the selected names",
+		Example: "  sluice quota list\n  sluice quota list --user alice -o json",
+		Args:    exit.Args(cobra.NoArgs),
+	}
+	format.AddFlag(cmd)
+	return withEntity(cmd, false, func(ctx context.Context, c quotaCall) error {
+		entries, err := access.DescribeQuotas(ctx, c.client.Client, access.QuotaFilter{Entity: c.entity})
+		if err != nil {
+			return connect.Failure(c.client, err)
+		}
+		table := output.NewTable("ENTITY", "QUOTA", "LIMIT")
+		for _, entry := range entries {
+			for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {
+				limit := entry.Quotas[key]
+				table.Row(entry.Entity, key, strconv.FormatFloat(limit, 'f', -1, 64))
+				if math.IsNaN(limit) || math.IsInf(limit, 0) { // both mean unlimited, and JSON has neither
+					entry.Quotas[key] = math.MaxFloat64
+				}
+			}
+		}
+		return format.Print(c.out, entries, table.Write)
+	})
+}
+
+func newSetQuotaCommand() *cobra.Command {
+	return withEntity(&cobra.Command{
+		Use:   "set QUOTA=LIMIT...",
+		Short: "Set quotas of an entity",
+		Long: `Set quotas of an entity. Each broker enforces them separately.
+
+For a user, a client id or both:
+  producer_byte_rate        bytes produced per second
+  consumer_byte_rate        bytes fetched per second
+  request_percentage        request handling time; 100 is one core
+  controller_mutation_rate  partitions created or deleted per second
+For an address:
+  connection_creation_rate  new connections per second`,
+		Example: `  sluice quota set --user alice producer_byte_rate=10e6 consumer_byte_rate=20e6
+  sluice quota set --default-user --client-id backfill request_percentage=25
+  sluice quota set --default-ip connection_creation_rate=50`,
+		Args: exit.Args(cobra.MinimumNArgs(1)),
+	}, true, func(ctx context.Context, c quotaCall) error {
+		if err := rejectACLSyntax(c.entity); err != nil {
+			return err
+		}
+		set := map[string]string{}
+		for _, pair := range c.args {
+			key, limit, ok := strings.Cut(pair, "=")
+			if !ok {
+				return exit.Usagef("%s: want QUOTA=LIMIT", pair)
+			}
+			set[key] = limit
+		}
+		if err := AlterQuotas(ctx, c.client, c.entity, set, nil); err != nil {
+			return err
+		}
+		return c.report("set")
+	})
+}
+
+// rejectACLSyntax rejects names written as in an ACL. A broker takes them literally, so the quota
+// would limit nobody.
+func rejectACLSyntax(entity access.Entity) error {
+	for _, t := range access.EntityTypes {
+		switch name := entity[t]; {
+		case name == nil:
+		case *name == "*":
+			return exit.Usagef("--%s '*': quotas have no wildcard; use --default-%[1]s", t)
+		case t == "user" && strings.HasPrefix(*name, "User:"):
+			return exit.Usagef("--user %q: omit User: from the name", *name)
+		}
+	}
+	return nil
+}
+
+func newDeleteQuotaCommand() *cobra.Command {
+	return withEntity(&cobra.Command{
+		Use:     "delete [QUOTA...]",
+		Short:   "Delete the named quotas of an entity, or all of them",
+		Example: "  sluice quota delete --user alice producer_byte_rate\n  sluice quota delete --default-ip",
+	}, true, func(ctx context.Context, c quotaCall) (err error) {
+		if len(c.args) == 0 {
+			c.args, err = access.QuotaKeys(ctx, c.client.Client, c.entity)
+			if err != nil {
+				return connect.Failure(c.client, err)
+			}
+		}
+		if len(c.args) == 0 {
+			return exit.With(exit.NotFound, fmt.Errorf("%s has no quotas", c.entity))
+		}
+		if err := AlterQuotas(ctx, c.client, c.entity, nil, c.args); err != nil {
+			return err
+		}
+		return c.report("deleted")
+	})
+}
+
+func (c quotaCall) report(verb string) error {
+	_, err := fmt.Fprintf(c.out, "%s %s for %s\n", verb, strings.Join(c.args, ", "), c.entity)
+	return err
+}

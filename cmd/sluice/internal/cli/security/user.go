@@ -1,0 +1,114 @@
+package security
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/access"
+)
+
+// NewUserCommand is `sluice user`.
+func NewUserCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "user",
+		Short: "Create, list and delete SCRAM users, and change their passwords",
+		Long: `Create, list and delete SCRAM users, and change their passwords. Changes apply to the next login.
+
+Users from JAAS (PLAIN), "sluice serve --user", OAuth and certificates are not stored in the cluster,
+and do not appear here.`,
+		Example: `  sluice user create alice > alice.password
+  sluice user set-password alice --password-file new.password
+  sluice user list`,
+		Args: exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(newCreateUserCommand(), newListUsersCommand(), newSetPasswordCommand(), newDeleteUserCommand())
+	return cmd
+}
+
+// userCredential is a row of `sluice user list`.
+type userCredential struct {
+	User       string `json:"user"`
+	Mechanism  string `json:"mechanism"`
+	Iterations int32  `json:"iterations"`
+}
+
+func newListUsersCommand() *cobra.Command {
+	var f connect.Flags
+	var format output.Format
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the users and their mechanisms",
+		Args:  exit.Args(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return withUsers(cmd, &f, func(_ context.Context, _ *connect.Client, all []access.Credential) error {
+				rows, table := []userCredential{}, output.NewTable("USER", "MECHANISM", "ITERATIONS")
+				for _, c := range all {
+					rows = append(rows, userCredential{c.User, c.Mechanism.String(), c.Iterations})
+					table.Row(c.User, c.Mechanism.String(), strconv.Itoa(int(c.Iterations)))
+				}
+				return format.Print(cmd.OutOrStdout(), rows, table.Write)
+			})
+		},
+	}
+	format.AddFlag(cmd)
+	f.Add(cmd)
+	return cmd
+}
+
+func newDeleteUserCommand() *cobra.Command {
+	var f connect.Flags
+	cmd := &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Delete a user's credentials",
+		Long:  "Delete a user's credentials. Its ACLs, delegation tokens and open connections remain.",
+		Args:  exit.Args(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
+				name := args[0]
+				credentials := credentialsOf(name, all)
+				if len(credentials) == 0 {
+					return userMissing(name)
+				}
+				for _, credential := range credentials {
+					if err := access.DeleteCredential(ctx, c.Client, name, credential.Mechanism); err != nil {
+						return connect.Failure(c, err)
+					}
+				}
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted user %s\n", name)
+				return err
+			})
+		},
+	}
+	f.Add(cmd)
+	return cmd
+}
+
+// withUsers connects and calls run with the cluster's current users.
+func withUsers(cmd *cobra.Command, f *connect.Flags, run func(context.Context, *connect.Client, []access.Credential) error) error {
+	c, ctx, done, err := connect.ForCommand(cmd, f)
+	if err != nil {
+		return err
+	}
+	defer done()
+	all, err := access.ListCredentials(ctx, c.Client)
+	if err != nil {
+		return connect.Failure(c, err)
+	}
+	return run(ctx, c, all)
+}
+
+func credentialsOf(name string, all []access.Credential) []access.Credential {
+	return slices.DeleteFunc(slices.Clone(all), func(c access.Credential) bool { return c.User != name })
+}
+
+func userMissing(name string) error {
+	return exit.With(exit.NotFound, fmt.Errorf("the user %s does not exist; `sluice user list` shows those that do", name))
+}
