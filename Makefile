@@ -385,7 +385,7 @@ full-damage: ## every cell of the damage matrix, 300 models of an operator, 3000
 	go test -count=1 -timeout 30m ./broker -run TestOperatorModel -operator.seeds 300
 	go test -count=1 -timeout 30m ./broker/internal/sim -run TestDamage -damage-seeds 3000
 	go test -count=1 -timeout 30m ./broker/internal/sim -run 'TestTiered$$' -tiered-seeds 2000
-	go test -count=1 -timeout 30m ./broker/internal/service/restore -run TestOperator -operator.seeds 100 -operator.steps 25
+	go test -count=1 -timeout 30m ./broker/internal/tests -run TestOperator -operator.seeds 100 -operator.steps 25
 
 full-balance: ## 2000 models of the planner, 300 simulations of the balancer under faults, and up to 100 brokers
 	go test -count=1 -timeout 30m ./internal/balance -seeds 2000
@@ -422,7 +422,7 @@ full-operations: compat-operations proof-migration ## the cluster and migration 
 
 full-queues: build ## queue models, the example workers, SQS clients, and comparisons with RabbitMQ and Kafka
 	go test -count=1 ./broker/internal/share/delivery -run TestQueueModel -seeds 1024
-	go test -count=1 ./broker/internal/share -run TestQueue_Failovers -seeds 25
+	go test -count=1 ./broker/internal/tests -run TestQueue_Failovers -seeds 25
 	go test -count=1 -timeout 30m ./broker -run TestQueueRule -queue.seeds 24 -queue.steps 150
 	$(COMPAT) go test -count=1 -timeout 30m ./queues/... ./sqs/...
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestSQSUnderFaults -v -args -rounds 10
@@ -441,7 +441,7 @@ bench-schemas: build ## the schema registry's benchmarks that match BENCH
 	$(COMPAT) go test -timeout 30m ./registry -run '^$$' -bench '$(or $(BENCH),.)' -benchtime 1x
 
 full-tiered: build ## tiered storage with an S3 server, also under faults, and beside Kafka's
-	go test -count=1 -timeout 30m ./broker/internal/service/restore -run TestCopies_Model -args -copies.seeds 200
+	go test -count=1 -timeout 30m ./broker/internal/tests -run TestCopies_Model -args -copies.seeds 200
 	$(COMPAT) go test -count=1 -timeout 30m ./tiered
 	$(COMPAT) go test -count=1 -timeout 30m ./cluster -run TestTieredUnderFaults -v -args -rounds 12
 

@@ -44,8 +44,9 @@ type Cluster struct {
 	Admin  *kadm.Client
 	Queues *queue.Client
 
-	users []broker.User
-	stop  func(context.Context) error
+	active func() *broker.Broker
+	users  []broker.User
+	stop   func(context.Context) error
 }
 
 // smallTopics replace the 50 partitions of each internal topic, which dominate the cost of a test.
@@ -111,12 +112,14 @@ func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 			return nil, err
 		}
 		c.Nodes, c.stop = []*broker.Broker{node}, node.Stop
+		c.active = func() *broker.Broker { return node }
 	} else {
 		cluster, err := broker.StartCluster(t.Context(), config, nodes)
 		if err != nil {
 			return nil, err
 		}
 		c.Nodes, c.stop = cluster.Nodes(), cluster.Stop
+		c.active = cluster.ActiveController
 	}
 	t.Cleanup(c.Stop)
 	c.Controls = c.Nodes[0].Controls()
@@ -150,6 +153,10 @@ func (c *Cluster) Stop() {
 		c.Errorf("stop the cluster: %v", err)
 	}
 }
+
+// ActiveController returns the active controller, or nil if there is none. A Separate cluster cannot
+// tell.
+func (c *Cluster) ActiveController() *broker.Broker { return c.active() }
 
 // Restart stops a node and starts it again with its data.
 func (c *Cluster) Restart(node int32) {

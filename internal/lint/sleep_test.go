@@ -23,7 +23,7 @@ var allowedSleeps = map[string]int{
 	"compat-tests/cluster/sqs_nemesis_test.go":  2, // the pace of the clients' requests and retries
 	"compat-tests/tiered/bench_test.go":         1, // the store's latency
 	"compat-tests/tiered/bench_latency_test.go": 2, // the pace of a consumer, and a measurement without load
-	"internal/client/queue/work_test.go":        1, // the duration of a job, in brokertest's bubble
+	"internal/client/tests/queue_work_test.go":  1, // the duration of a job, in brokertest's bubble
 }
 
 // TestNoSleepingTests rejects tests that sleep on the real clock. Files that import

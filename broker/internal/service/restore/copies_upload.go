@@ -26,8 +26,8 @@ import (
 // copyTimeout leaves a round the time to store its state.
 const copyTimeout = uploadTimeout / 2
 
-// pruneDelay outlasts any round. Only tests change it.
-var pruneDelay = 3 * uploadTimeout
+// PruneDelay outlasts any round. Only tests change it.
+var PruneDelay = 3 * uploadTimeout
 
 // errOvertaken fails a round whose state a restore would pass over for an incomplete one. The next round
 // has a later time, and keeps the work.
@@ -73,7 +73,7 @@ func (s *Service) startIfAsked(ctx context.Context, image *metadata.Image) {
 // but its state may be worth storing. After err, it must not be stored.
 func (s *Service) addCopies(ctx context.Context, admin *kadm.Client, image *metadata.Image, stored backup.Stored, state *backup.State) (behind, err error) {
 	own, store := tier.Generation(image), s.Tiered.Store()
-	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: pruneDelay, Pace: s.pace, Clock: s.Clock}
+	round := &logcopy.Round{Store: store, Prefix: backup.CopiesPrefix(own), PruneDelay: PruneDelay, Pace: s.pace, Clock: s.Clock}
 	if stored.Latest.History == state.History { // the copies of another history may have other records
 		round.Stored = stored.Latest.Copies()
 	}

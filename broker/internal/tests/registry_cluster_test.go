@@ -1,0 +1,170 @@
+package tests
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
+	"sluice/internal/clock"
+)
+
+func (w *registryWorld) pass(d time.Duration) { w.Must(clock.Sleep(w.Context(), clock.System(), d)) }
+
+func (w *registryWorld) schemasPartition() kadm.PartitionDetail {
+	topics, err := w.Admin.ListTopics(w.Context(), "_schemas")
+	w.Must(err)
+	return topics["_schemas"].Partitions[0]
+}
+
+func TestCluster_ConcurrentWritersGetDistinctIDsThroughFailovers(t *testing.T) {
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/first/versions", avroRecord("First"), `"id":1,`)
+		if replicas := w.schemasPartition().Replicas; len(replicas) != 3 {
+			t.Fatalf("replicas %v", replicas)
+		}
+		const perWriter = 15
+		var writers sync.WaitGroup
+		responses := make([]string, len(w.urls)*perWriter)
+		for node, url := range w.urls {
+			writers.Go(func() {
+				for i := node * perWriter; i < (node+1)*perWriter; {
+					response, err := w.try(url, fmt.Sprintf("POST /subjects/s%d/versions", i), avroRecord(fmt.Sprintf("R%d", i)))
+					if err == nil && strings.HasPrefix(response, "200") {
+						responses[i] = response
+						i++
+					}
+					w.pass(300 * time.Millisecond)
+				}
+			})
+		}
+		for range 2 {
+			leader := w.schemasPartition().Leader
+			w.Must(w.Controls.StopNode(w.Context(), leader))
+			w.pass(time.Second)
+			w.Must(w.Controls.StartNode(w.Context(), leader))
+			w.pass(time.Second)
+		}
+		writers.Wait()
+		for i, response := range responses {
+			var id int
+			w.Must(fmt.Sscanf(response, `200 {"id":%d`, &id))
+			w.expect(fmt.Sprintf("GET /schemas/ids/%d/versions", id), "", fmt.Sprintf(`200 [{"subject":"s%d","version":1}]`, i))
+		}
+		w.expect("POST /subjects/last/versions", avroRecord("Last"), fmt.Sprintf(`"id":%d,`, len(responses)+2))
+	})
+}
+
+func TestCluster_ReadsByIDOutliveTheLeader(t *testing.T) {
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/a/versions", avroRecord("R"), "200")
+		survivor := w.schemasPartition().Leader%3 + 1
+		w.urls = w.urls[survivor-1 : survivor]
+		w.expect("GET /subjects", "", `200 ["a"]`)
+		w.Must(w.Controls.IsolateNode(w.Context(), survivor))
+		w.expect("GET /schemas/ids/1", "", "200")
+		w.expect("GET /schemas/ids/2", "", `500 {"error_code":50001,`)
+		w.expect("POST /subjects/b/versions", avroRecord("B"), `500 {"error_code":50001,`)
+		w.Must(w.Controls.HealNode(w.Context(), survivor))
+		w.expect("POST /subjects/b/versions", avroRecord("B"), `200 {"id":2,`)
+	})
+}
+
+func TestCluster_ResetAndSnapshots(t *testing.T) {
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/saved/versions", avroRecord("Saved"), `"id":1,`)
+		w.Must(w.Controls.SaveSnapshot(w.Context(), "s"))
+		w.Must(w.Nodes[0].Reset(w.Context()))
+		for range w.urls {
+			w.expect("GET /schemas/ids/1", "", "40403")
+		}
+		w.expect("POST /subjects/later/versions", avroRecord("Later"), `"id":1,`)
+		w.Must(w.Controls.RestoreSnapshot(w.Context(), "s"))
+		for range w.urls {
+			w.expect("GET /subjects", "", `200 ["saved"]`)
+		}
+	})
+}
+
+func TestTopic_RecordsOfOtherWritersCount(t *testing.T) {
+	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
+		// The client's request creates the topic, which must then be the registry's kind.
+		producer := w.Client(kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("_schemas"))
+		w.Must(producer.ProduceSync(w.Context(),
+			kgo.KeyStringRecord("not", "ours"),
+			kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}`, `{"subject":"a","version":1,"id":41,"schema":"unparsable"}`),
+		).FirstErr())
+		w.expect("GET /schemas/ids/41/schema", "", "200 unparsable")
+		w.expect("POST /subjects/a/versions", avroRecord("R"), "Cannot parse the stored version 1")
+		w.expect("POST /subjects/b/versions", avroRecord("R"), `200 {"id":42,`)
+	})
+}
+
+func TestTopic_WithRetentionIsRefused(t *testing.T) {
+	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
+		w.CreateTopic("_schemas", 1)
+		w.expect("POST /subjects/a/versions", avroRecord("R"), "cleanup.policy=compact")
+	})
+}
+
+func TestTopic_LostHistoryIsNotANewRegistry(t *testing.T) {
+	runRegistry(t, 1, broker.Config{}, func(w *registryWorld) {
+		admin := w.Admin
+		set := func(key, value string) {
+			results, err := admin.AlterTopicConfigs(w.Context(), []kadm.AlterConfig{{Name: key, Value: &value}}, "_schemas")
+			w.Must(err)
+			w.Must(results[0].Err)
+		}
+		w.expect("POST /subjects/a/versions", avroRecord("A"), `200 {"id":1,`)
+		// The purge that release b3d8959f allowed.
+		set("sluice.protection.enable", "false")
+		set("cleanup.policy", "compact,delete")
+		purged, err := admin.DeleteRecords(w.Context(), kadm.Offsets{"_schemas": {0: {Topic: "_schemas", At: -1}}})
+		w.Must(err)
+		w.Must(purged.Error())
+		set("cleanup.policy", "compact")
+		set("sluice.protection.enable", "true")
+
+		w.expect("POST /subjects/b/versions", avroRecord("B"), "has lost its records before offset 1")
+		set("sluice.protection.enable", "false")
+		w.expect("POST /subjects/b/versions", avroRecord("B"), "200")
+	})
+}
+
+func TestTopic_CompactionIsNoLoss(t *testing.T) {
+	c := broker.Config{Overrides: map[string]string{"log.cleaner.backoff.ms": "100", "log.initial.task.delay.ms": "0"}}
+	runRegistry(t, 1, c, func(w *registryWorld) {
+		w.CreateTopic("_schemas", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0")
+		for _, level := range []string{"NONE", "FULL", "NONE", "FULL"} {
+			w.expect("PUT /config", `{"compatibility":"`+level+`"}`, "200")
+			w.Must(clock.Sleep(w.Context(), clock.System(), time.Minute))
+		}
+		first := w.Client(kgo.ConsumeTopics("_schemas")).PollRecords(w.Context(), 1).Records()[0]
+		if first.Offset == 0 {
+			w.Fatal("nothing was compacted")
+		}
+		w.expect("POST /subjects/a/versions", avroRecord("A"), "200")
+	})
+}
+
+func TestTopic_IsNotSharedWithConfluentsServer(t *testing.T) {
+	runRegistry(t, 3, broker.Config{Overrides: map[string]string{"offsets.topic.num.partitions": "2"}}, func(w *registryWorld) {
+		w.expect("POST /subjects/a/versions", avroRecord("A"), "200")
+		joined := make(chan struct{})
+		other := w.Client(kgo.ConsumerGroup("schema-registry"), kgo.GroupProtocol("sr"), kgo.ConsumeTopics("_schemas"), kgo.DisableAutoCommit(),
+			kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { close(joined) }))
+		<-joined
+		for range w.urls {
+			w.expect("POST /subjects/b/versions", avroRecord("B"), "Another registry writes")
+		}
+		w.expect("POST /subjects/a/versions", avroRecord("A"), "200")
+		other.Close()
+		w.expect("POST /subjects/b/versions", avroRecord("B"), "200")
+	})
+}

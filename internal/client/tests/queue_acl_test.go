@@ -1,0 +1,83 @@
+package tests
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/broker/config"
+	"sluice/internal/brokertest"
+	"sluice/internal/client/queue"
+	"sluice/internal/queue/queuewire"
+)
+
+func TestDelete_ChangesNothingUnlessAllIsAllowed(t *testing.T) {
+	for name, withheld := range map[string]*kadm.ACLBuilder{
+		"topic":             kadm.NewACLs().Topics("q").Operations(kadm.OpDelete),
+		"dead-letter topic": kadm.NewACLs().Topics("dlq.q").Operations(kadm.OpDelete),
+		"redrive group":     kadm.NewACLs().Groups("q.redrive").Operations(kadm.OpDelete),
+		"configs":           kadm.NewACLs().Groups("q").Operations(kadm.OpAlterConfigs),
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+				w.CreateQueue(queue.Spec{Name: "q"})
+				w.Must(w.Queues.PurgeDead(w.Context(), "q")) // creates the redrive group
+				w.Send("q", "job")
+				all := kadm.NewACLs().Topics("*").Groups("*").Allow("User:ANONYMOUS").Operations(kadm.OpAll)
+				cluster := kadm.NewACLs().Clusters().Allow("User:ANONYMOUS").Operations(kadm.OpAlter) // and so no DELETE
+				for _, acls := range []*kadm.ACLBuilder{all, cluster, withheld.Deny("User:ANONYMOUS")} {
+					w.Must(w.Admin.CreateACLs(w.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral)))
+				}
+				w.Pass(time.Second)
+				_, err := w.Queues.Delete(w.Context(), "q")
+				if !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
+					t.Fatalf("got %v, want a denial", err)
+				}
+				w.Counts("q", "ready=1")
+			}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+		})
+	}
+}
+
+func TestACLs(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		ctx := w.Context()
+		// A resource without ACLs allows everything, so the first grant takes all other rights away.
+		allow := func(on *kadm.ACLBuilder, operations ...kadm.ACLOperation) {
+			results, err := w.Admin.CreateACLs(ctx, on.Allow("User:ANONYMOUS").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operations...))
+			w.Must(err)
+			w.Must(results[0].Err)
+		}
+		w.CreateQueue(queue.Spec{Name: "q", TTL: time.Second})
+		w.Send("q", "secret")
+		allow(kadm.NewACLs().Topics("q"), kadm.OpAlterConfigs)
+		w.Equal(w.Counts("q", "").Topics, "[]")
+
+		allow(kadm.NewACLs().Topics("q"), kadm.OpDescribe)
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Peek(ctx, "q", 1))
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Purge(ctx, "q"))
+		w.Pass(2 * time.Second)
+		w.Take(w.Worker("q", "q"), "", 0)
+		w.Counts("q", "dying=1")
+
+		allow(kadm.NewACLs().Topics("q"), kadm.OpRead)
+		w.Take(w.Worker("q", "q"), "", 0)
+		w.Counts("q", "dead=1")
+		wantError(w, kerr.TopicAuthorizationFailed)(w.Queues.Redrive(ctx, "q", queue.RedriveOptions{}))
+		w.Counts("q", "dead=1")
+
+		allow(kadm.NewACLs().Groups("q"), kadm.OpDescribeConfigs)
+		wantError(w, kerr.GroupAuthorizationFailed)(w.Queues.Describe(ctx, "q"))
+
+		// Even with CLUSTER_ACTION, a client cannot make the call that brokers of an earlier release make.
+		call := kmsg.NewPtrReadShareGroupStateSummaryRequest()
+		queuewire.Put(&call.UnknownTags, struct{}{})
+		response, err := call.RequestWith(ctx, w.Kafka.Broker(1))
+		w.Must(err)
+		w.Equal(response.UnknownTags.Len(), "0")
+	}, "authorizer.class.name="+config.StandardAuthorizer, "allow.everyone.if.no.acl.found=true")
+}
