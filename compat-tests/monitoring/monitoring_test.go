@@ -57,6 +57,9 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: []string{
 		"offsets.topic.replication.factor=2", "share.coordinator.state.topic.replication.factor=2",
 		"offsets.topic.num.partitions=2", "share.coordinator.state.topic.num.partitions=2",
+		// Some alerts use metrics that exist only for a tiered topic.
+		"sluice.tiered.storage=file://" + t.TempDir(),
+		"rlmm.config.remote.log.metadata.topic.replication.factor=2", "rlmm.config.remote.log.metadata.topic.num.partitions=2",
 	}})
 	cluster.Launch()
 	cluster.WaitReady()
@@ -139,7 +142,7 @@ func startTraffic(t *testing.T, cluster *sluicetest.Cluster) {
 		must(t, err)
 		t.Cleanup(cl.Close)
 		if i == 0 {
-			_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 2, 1, nil, "orders")
+			_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 2, 1, map[string]*string{"remote.storage.enable": new("true")}, "orders")
 			must(t, err)
 		}
 		go func() {
