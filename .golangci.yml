@@ -1,7 +1,5 @@
 # An explicit list: each linter is here for a fault that it has found in code like this. Style is gofmt's; layering is internal/lint's.
 version: "2"
-run:
-  timeout: 10m
 linters:
   default: none
   enable:

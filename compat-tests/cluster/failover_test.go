@@ -24,7 +24,7 @@ var failovers = flag.Int("failovers", 0, "how often each node is killed to measu
 // measures for how long a producer with acks=all makes no progress: with Kafka's default times, for Sluice and for Apache Kafka.
 func TestFailover(t *testing.T) {
 	if *failovers == 0 {
-		t.Skip("not asked for: make proof-failover")
+		t.Skip("not asked for: make test-full PART=bench-failover")
 	}
 	script, err := filepath.Abs("../reference/kafka")
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 func TestRollingUpgrade(t *testing.T) {
 	release := os.Getenv("SLUICE_RELEASE")
 	if release == "" {
-		t.Fatal("SLUICE_RELEASE must name the last release's binary: run make proof-rolling")
+		t.Fatal("SLUICE_RELEASE must name the last release's binary: run make test-full PART=rolling")
 	}
 	consumers := installReaders(t)
 	n := begin(t, sluicetest.Layout{

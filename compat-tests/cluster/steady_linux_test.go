@@ -64,7 +64,7 @@ func leaderChanges(t *testing.T, adm *kadm.Client) (sum int32) {
 // may be fenced, and only once. No acknowledged record may be lost.
 func TestSteady(t *testing.T) {
 	if !*vanish {
-		t.Skip("not asked for: make proof-steady")
+		t.Skip("not asked for: make test-full PART=steady")
 	}
 	network := newNetwork(t, 3)
 	hosts := network.hosts()
@@ -120,7 +120,7 @@ func TestSteady(t *testing.T) {
 // collection does. It keeps its session, while a Sluice broker in the same cluster is fenced.
 func TestSteady_KafkaBroker(t *testing.T) {
 	if !*vanish {
-		t.Skip("not asked for: make proof-steady")
+		t.Skip("not asked for: make test-full PART=steady")
 	}
 	run(t, "ip", "link", "set", "lo", "up")
 	script, err := filepath.Abs("../reference/kafka")

@@ -110,7 +110,7 @@ func untilWritable(t *testing.T, c *sluicetest.Cluster, gone int, began time.Tim
 // TestVanish_Cluster measures how long partitions take no writes after a node has vanished.
 func TestVanish_Cluster(t *testing.T) {
 	if !*vanish {
-		t.Skip("not asked for: make proof-vanish")
+		t.Skip("not asked for: make test-full PART=vanish")
 	}
 	network := newNetwork(t, 3)
 	c := startWithTopic(t, network.hosts())
@@ -141,7 +141,7 @@ func TestVanish_Cluster(t *testing.T) {
 // TestVanish_Clients measures how long running producers wait for a partition whose leader is frozen.
 func TestVanish_Clients(t *testing.T) {
 	if !*vanish {
-		t.Skip("not asked for: make proof-vanish")
+		t.Skip("not asked for: make test-full PART=vanish")
 	}
 	programs := installWriters(t)
 	c := startWithTopic(t, sluicetest.LoopbackHosts(t, 3))

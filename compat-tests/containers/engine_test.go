@@ -41,7 +41,7 @@ func startEngine(t *testing.T) *engine {
 	t.Helper()
 	for _, program := range []string{"podman", "crun", "docker-compose", "debootstrap", "busybox", "kcat"} {
 		if _, err := exec.LookPath(program); err != nil {
-			sluicetest.SkipMissing(t, "%v. `make full-containers` installs it.", err)
+			sluicetest.SkipMissing(t, "%v. `make test-full PART=containers` installs it.", err)
 		}
 	}
 	if out, err := exec.CommandContext(t.Context(), "unshare", "--net", "--mount", "true").CombinedOutput(); err != nil {

@@ -29,7 +29,7 @@ func startKubernetes(t *testing.T) kubernetes {
 	t.Helper()
 	for _, program := range []string{"containerd", "runc", "dnsmasq", "nft", "openssl", "/usr/lib/cni/bridge"} {
 		if _, err := exec.LookPath(program); err != nil {
-			sluicetest.SkipMissing(t, "%v. `make full-kubernetes` installs it.", err)
+			sluicetest.SkipMissing(t, "%v. `make test-full PART=kubernetes` installs it.", err)
 		}
 	}
 	cgroup := fmt.Sprint("sluice-test-", os.Getpid())

@@ -18,7 +18,7 @@ var withClusters = flag.Bool("cluster", false, "compare clusters of three nodes"
 // several brokers do. The latter come one after the other: they end nodes and start them again, on both sides at once.
 func TestSameAnswers_Cluster(t *testing.T) {
 	if !*withClusters {
-		t.Skip("not asked for: make diff-cluster")
+		t.Skip("not asked for: make test-full PART=diff-cluster")
 	}
 	if os.Getenv("DIFF_KAFKA") != "" || os.Getenv("DIFF_SLUICE") != "" {
 		t.Fatal("it ends nodes and starts them again, and so needs clusters of its own")

@@ -39,7 +39,7 @@ type step struct {
 var steps = []step{
 	{line: "make run", serves: true},
 	{line: "make test", elsewhere: "the first step of .ci/run"},
-	{line: "make install", elsewhere: "make full-packaging"},
+	{line: "make install", elsewhere: "make test-full PART=packaging"},
 
 	{line: `echo "hello" | kcat -P -b localhost:9092 -t greetings`},
 	{line: "kcat -C -b localhost:9092 -t greetings -o beginning -e", want: `(?m)^hello$`},
@@ -153,17 +153,14 @@ type claim struct {
 // claims are looked into at the end, when the last broker of the steps is still there.
 var claims = []claim{
 	{"`make help` lists", func(u *user) {
-		if common := u.must("make help"); !strings.Contains(common, "  test ") || !strings.Contains(common, "make help-all") {
-			u.t.Errorf("make help lacks a common target or the pointer to the rest:\n%s", common)
-		}
-		help := u.must("make help-all")
+		help := u.must("make help")
 		makefile, err := os.ReadFile(filepath.Join(u.dir, "Makefile"))
 		if err != nil {
 			u.t.Fatal(err)
 		}
 		for _, target := range regexp.MustCompile(`(?m)^\.PHONY: ([a-z-]+)$`).FindAllStringSubmatch(string(makefile), -1) {
 			if !regexp.MustCompile(`(?m)^  ` + target[1] + `\s`).MatchString(help) {
-				u.t.Errorf("make help-all does not list %s", target[1])
+				u.t.Errorf("make help does not list %s", target[1])
 			}
 		}
 	}},

@@ -1,4 +1,4 @@
-// Package registry measures the schema registry of the built broker. Run it with `make bench-schemas`.
+// Package registry measures the schema registry of the built broker. Run it with `make test-full PART=bench-schemas`.
 package registry
 
 import (

@@ -187,10 +187,13 @@ func (s site) overHex(driver ...string) client {
 	}
 }
 
+// Each client is installed by its own subtest, so that -run installs only those it selects.
 func TestClients(t *testing.T) {
-	python := sluicetest.InstallPython(t, "out/python", "confluent-kafka[avro,json,protobuf]==2.16.2", "kaskade==5.1.0", "chdb-core==26.11.1")
-	sluicetest.Install(t, "the JavaScript clients", "drivers/node", "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefer-offline")
-	flink := sluicetest.InstallJava(t, "drivers/flink/pom.xml", "out/flink", "drivers/flink/FlinkClient.java")
+	const confluentPython = "confluent-kafka[avro,json,protobuf]==2.16.2"
+	python := sluicetest.InstallPython(t, "out/confluent", confluentPython, "grpcio-tools==1.86.0")
+	pythonTools := func(t *testing.T) string {
+		return sluicetest.InstallPython(t, "out/python", confluentPython, "kaskade==5.1.0", "chdb-core==26.11.1")
+	}
 
 	// Some of these packages hold cloud SDKs. In a namespace they can reach nothing but the broker.
 	s := site{sluicetest.NewNamespace(t, "schemas").Exec(), "127.0.0.1:9092", "http://127.0.0.1:8081"}
@@ -203,32 +206,43 @@ func TestClients(t *testing.T) {
 		descriptors = append(descriptors, filepath.Join(t.TempDir(), "order.pb"))
 		s.run(t, "", python, "-m", "grpc_tools.protoc", "-Itestdata", "--include_imports", "-o"+descriptors[i], fmt.Sprintf("order%d.proto", i+1))
 	}
+	node := func(t *testing.T, library string) client {
+		sluicetest.Install(t, "the JavaScript clients", "drivers/node", "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefer-offline")
+		return s.overKafka("node", "drivers/node/client.js", library)
+	}
+	flink := func(t *testing.T) client {
+		classPath := sluicetest.InstallJava(t, "drivers/flink/pom.xml", "out/flink", "drivers/flink/FlinkClient.java")
+		return s.overHex(sluicetest.Java(classPath, "FlinkClient")...)
+	}
 	usual := []string{"avro", "protobuf", "json"}
 	withHeaders := append([]string{"avro-header", "protobuf-header", "json-header"}, usual...)
 	for _, c := range []struct {
 		name     string
-		perform  client
+		install  func(*testing.T) client
 		writes   bool
 		variants []string
 	}{
-		{"python", s.overKafka(python, "drivers/python_client.py"), true, withHeaders},
-		{"confluent-js", s.overKafka("node", "drivers/node/client.js", "confluent"), true, withHeaders},
-		{"kafkajs", s.overKafka("node", "drivers/node/client.js", "kafkajs"), true, usual},
-		{"flink", s.overHex(sluicetest.Java(flink, "FlinkClient")...), true, []string{"avro-inline"}},
-		{"clickhouse", s.overHex(python, "drivers/clickhouse.py"), false, []string{"avro-inline"}},
-		{"kaskade", s.overKafka(python, "drivers/kaskade_ui.py"), false, usual},
+		{"python", func(*testing.T) client { return s.overKafka(python, "drivers/python_client.py") }, true, withHeaders},
+		{"confluent-js", func(t *testing.T) client { return node(t, "confluent") }, true, withHeaders},
+		{"kafkajs", func(t *testing.T) client { return node(t, "kafkajs") }, true, usual},
+		{"flink", flink, true, []string{"avro-inline"}},
+		{"clickhouse", func(t *testing.T) client { return s.overHex(pythonTools(t), "drivers/clickhouse.py") }, false, []string{"avro-inline"}},
+		{"kaskade", func(t *testing.T) client { return s.overKafka(pythonTools(t), "drivers/kaskade_ui.py") }, false, usual},
 	} {
-		for _, variant := range c.variants {
-			t.Run(c.name+"/"+variant, func(t *testing.T) {
-				j := newJob(t, c.name+"-"+variant, variant)
-				for i := range j.Versions {
-					j.Versions[i].Descriptors = descriptors[i]
-				}
-				if c.name == "kafkajs" && variant == "protobuf" { // it writes no message indexes
-					j.validation = "confluent.value.schema.validation"
-				}
-				s.roundTrip(t, j, c.perform, c.writes)
-			})
-		}
+		t.Run(c.name, func(t *testing.T) {
+			perform := c.install(t)
+			for _, variant := range c.variants {
+				t.Run(variant, func(t *testing.T) {
+					j := newJob(t, c.name+"-"+variant, variant)
+					for i := range j.Versions {
+						j.Versions[i].Descriptors = descriptors[i]
+					}
+					if c.name == "kafkajs" && variant == "protobuf" { // it writes no message indexes
+						j.validation = "confluent.value.schema.validation"
+					}
+					s.roundTrip(t, j, perform, c.writes)
+				})
+			}
+		})
 	}
 }

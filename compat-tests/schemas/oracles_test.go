@@ -1,5 +1,5 @@
 // Package schemas compares the schema formats with other implementations on seeded random cases, and
-// runs real clients against the registry. Run it with `make full-schemas`.
+// runs real clients against the registry. Run it with `make test-full PART=schemas`.
 package schemas
 
 import (

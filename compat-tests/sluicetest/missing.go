@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// strictVariable turns a missing prerequisite into a failure when it is not empty. .ci/run,
-// `make test-full` and the full-* targets set it, because nobody reads the skips of a passing run.
+// strictVariable turns a missing prerequisite into a failure when it is not empty. .ci/run and
+// `make test-full` set it, because nobody reads the skips of a passing run.
 const strictVariable = "SLUICE_TEST_STRICT"
 
 // Missing reports that a part of the test cannot run because the machine lacks a prerequisite, such

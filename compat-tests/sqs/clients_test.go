@@ -66,8 +66,10 @@ func must[T any](value T, err error) func(testing.TB) T {
 	}
 }
 
+const boto3 = "boto3==1.45.8"
+
 func python(t testing.TB) string {
-	return sluicetest.InstallPython(t, "out/python", "boto3==1.45.8", "celery[sqs]==5.7.0", "moto==5.2.7", "pytest==9.2.0", "freezegun==1.5.5")
+	return sluicetest.InstallPython(t, "out/python", boto3, "celery[sqs]==5.7.0", "moto==5.2.7", "pytest==9.2.0", "freezegun==1.5.5")
 }
 
 func succeed(t *testing.T, p sluicetest.Program) {
@@ -78,7 +80,7 @@ func succeed(t *testing.T, p sluicetest.Program) {
 }
 
 func TestBoto3(t *testing.T) {
-	command := []string{python(t), "python/boto3_jobs.py"}
+	command := []string{sluicetest.InstallPython(t, "out/boto3", boto3), "python/boto3_jobs.py"}
 	succeed(t, sluicetest.Program{Name: "boto3", Command: command, Env: startSecured(t).environment(t)})
 }
 

@@ -178,20 +178,3 @@ func TestTable(t *testing.T) {
 		}
 	}
 }
-
-// TestTargets: make has a target for each suite.
-func TestTargets(t *testing.T) {
-	text, err := os.ReadFile("../../Makefile")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, names, _ := strings.Cut(string(text), "SUITES := $(addprefix compat-,")
-	names, _, _ = strings.Cut(names, ")")
-	var want []string
-	for _, s := range table {
-		want = append(want, s.name)
-	}
-	if got := strings.Fields(strings.ReplaceAll(names, "\\", "")); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		t.Errorf("the Makefile names %q, the table %q", got, want)
-	}
-}

@@ -118,7 +118,7 @@ func runCommand(ctx context.Context, here string, args []string) error {
 		}
 	}
 	if len(left) > 0 {
-		fmt.Printf("\nNOT RUN, left to `make compat-all`: %s\n", strings.Join(left, ", "))
+		fmt.Printf("\nNOT RUN, left to `make test-full PART=record-suites`: %s\n", strings.Join(left, ", "))
 	}
 	fmt.Printf("suites: %d passed, %d failed\n", len(chosen)-len(bad), len(bad))
 	if len(bad) > 0 {

@@ -14,7 +14,7 @@ type suite struct {
 	client, version, source string
 	// own marks a suite written for this project; its source is a path below compat-tests.
 	own bool
-	// core suites run in `make compat-core`, the others are left to `make compat-all`.
+	// core suites run in `make test-full PART=suites`, the others are left to `make test-full PART=record-suites`.
 	core bool
 	// budget is how long the tests may take; what has not ended by then is ended, and counts as not run. Installing is not in it.
 	budget time.Duration

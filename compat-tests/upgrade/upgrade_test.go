@@ -1,5 +1,5 @@
 // Package upgrade checks that data written by each release opens whole in the current build.
-// `make compat-upgrade` builds the releases from git history and lists them in $SLUICE_RELEASES.
+// `make test-full PART=upgrade` builds the releases from git history and lists them in $SLUICE_RELEASES.
 package upgrade
 
 import (
@@ -36,7 +36,7 @@ func releases(t *testing.T) []release {
 		all = append(all, release{revision, binary})
 	}
 	if len(all) == 0 {
-		t.Fatal("$SLUICE_RELEASES is not set: run `make compat-upgrade`")
+		t.Fatal("$SLUICE_RELEASES is not set: run `make test-full PART=upgrade`")
 	}
 	return all
 }

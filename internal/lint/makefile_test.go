@@ -1,27 +1,84 @@
 package lint
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
-// TestNoOrphanedTests checks that a make target runs each test package of compat-tests. That module
-// is outside `go test ./...`, so a new package would otherwise never run.
-func TestNoOrphanedTests(t *testing.T) {
-	makefile, err := os.ReadFile(filepath.Join(root(t), "Makefile"))
+const partsTable = "tools/parts/table"
+
+func repositoryFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(root(t), name))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return string(text)
+}
+
+// captures returns the first group of each match.
+func captures(pattern, text string) (found []string) {
+	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+		found = append(found, match[1])
+	}
+	return found
+}
+
+// The compat-tests module is outside `go test ./...`, so a new package would otherwise never run.
+func TestParts_RunEveryCompatPackage(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(root(t), "compat-tests", "*", "*_test.go"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %d test files: %v", len(files), err)
 	}
+	commands := captures(`(?m)\b(?:compat|gotest|benchmark) (.*)`, repositoryFile(t, partsTable))
+	run := captures(`(?:^| )\./(\w+)`, strings.Join(commands, " "))
 	for _, file := range files {
-		name := regexp.QuoteMeta(filepath.Base(filepath.Dir(file)))
-		if !regexp.MustCompile(`\bgo .*\btest .*\./` + name + `[/\s]`).Match(makefile) {
-			t.Errorf("no make target runs %s: add its package to a full-* target", file)
+		if !slices.Contains(run, filepath.Base(filepath.Dir(file))) {
+			t.Errorf("no part of %s runs %s", partsTable, file)
+		}
+	}
+}
+
+// A part with a mistyped tier, or one of CI's without a step, would never run.
+func TestParts_HaveATierThatRuns(t *testing.T) {
+	table := repositoryFile(t, partsTable)
+	tiered := captures(`(?m)^part_([\w-]+)\(\) \{ # (?:ci|full|manual): `, table)
+	if all := captures(`(?m)^part_([\w-]+)`, table); len(all) == 0 || !slices.Equal(all, tiered) {
+		t.Errorf("the parts are %q, but those with a tier are %q", all, tiered)
+	}
+	steps := captures(`(?m)^step_.* part ([\w-]+)`, repositoryFile(t, ".ci/run"))
+	for _, part := range captures(`(?m)^part_([\w-]+)\(\) \{ # ci: `, table) {
+		if !slices.Contains(steps, part) {
+			t.Errorf(".ci/run has no step for the part %s", part)
+		}
+	}
+}
+
+func TestManual_NamesTargetsAndPartsThatExist(t *testing.T) {
+	targets := captures(`(?m)^([a-z-]+):`, repositoryFile(t, "Makefile"))
+	parts := captures(`(?m)^part_([\w-]+)`, repositoryFile(t, partsTable))
+	for _, pattern := range []string{"*.md", "docs/*/*.md", "docs/*/*/*.md", "compat-tests/*.md", "compat-tests/*/*.md"} {
+		pages, err := fs.Glob(os.DirFS(root(t)), pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("no page matches %s: %v", pattern, err)
+		}
+		for _, page := range pages {
+			text := repositoryFile(t, page)
+			for _, target := range captures("`make ([a-z-]+)", text) {
+				if !slices.Contains(targets, target) {
+					t.Errorf("%s names `make %s`, which is not a target", page, target)
+				}
+			}
+			for _, part := range captures(`\bPART=([a-z][a-z0-9-]*)`, text) {
+				if !slices.Contains(parts, part) {
+					t.Errorf("%s names the part %s, which is not in %s", page, part, partsTable)
+				}
+			}
 		}
 	}
 }
