@@ -36,6 +36,8 @@ const (
 	BalanceStatusKey = "sluice.balance.status"
 	// QueueFailuresKey is the JSON of this broker's queuewire.Failures.
 	QueueFailuresKey = "sluice.queue.failures"
+	// ServicesKey lists, as JSON, the background services that this broker runs, with their errors.
+	ServicesKey = "sluice.services"
 )
 
 // AdminLookupClientID is the client ID with which commands request these facts. Faults and the trace
@@ -50,6 +52,7 @@ type Runtime struct {
 	Tiered        func() TieredFacts
 	BalanceStatus func() string
 	QueueFailures func() string
+	Services      func() string
 }
 
 // TieredFacts holds the values of the keys about tiered storage.
@@ -113,14 +116,13 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	add := func(key, value string) {
 		entries = append(entries, Entry{Name: key, Value: &value, Type: String, Source: SourceStatic, ReadOnly: true})
 	}
-	if r.AdminAddress != nil && slices.Contains(wanted, AdminAddressKey) {
-		add(AdminAddressKey, r.AdminAddress())
-	}
-	if r.BalanceStatus != nil && slices.Contains(wanted, BalanceStatusKey) {
-		add(BalanceStatusKey, r.BalanceStatus())
-	}
-	if r.QueueFailures != nil && slices.Contains(wanted, QueueFailuresKey) {
-		add(QueueFailuresKey, r.QueueFailures())
+	for _, fact := range []struct {
+		key  string
+		read func() string
+	}{{AdminAddressKey, r.AdminAddress}, {BalanceStatusKey, r.BalanceStatus}, {QueueFailuresKey, r.QueueFailures}, {ServicesKey, r.Services}} {
+		if fact.read != nil && slices.Contains(wanted, fact.key) {
+			add(fact.key, fact.read())
+		}
 	}
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)

@@ -21,12 +21,19 @@ type State struct {
 	Tiered      func() Tiered
 	Balancer    func() *Balancer // nil while balancing is off
 	Replication func() Replication
+	Services    func(yield func(Service) bool) // the background services that this node runs
 	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
 	TransactionalIDs func(yield func(state string, ids int) bool)
 	// Rebalances counts the rebalances since the start, by group type.
 	Rebalances func(yield func(groupType string, n int64) bool)
 	// Loads yields each coordinator's load statistics.
 	Loads func(yield func(coordinator string, l Loads) bool)
+}
+
+// Service is the state of a background service.
+type Service struct {
+	Name      string
+	FailingMs int64 // 0 if its last step succeeded
 }
 
 // Loads summarizes a coordinator's partition loads since the start.
@@ -174,6 +181,11 @@ func (s *State) collect(emit page) {
 	}
 	if s.Scrubber != nil {
 		s.Scrubber().collect(emit)
+	}
+	if s.Services != nil {
+		for service := range s.Services {
+			emit.send(serviceFailing, float64(service.FailingMs)/1000, service.Name)
+		}
 	}
 	if s.Balancer != nil {
 		s.Balancer().collect(emit)

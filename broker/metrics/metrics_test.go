@@ -77,6 +77,7 @@ func populated() *Broker {
 		Scrubber: func() Scrubber {
 			return Scrubber{Passes: 1, Damaged: []DamagedFile{{Topic: "orders", File: "/d1/orders-0/0.log", Offsets: 1}}}
 		},
+		Services: func(yield func(Service) bool) { yield(Service{Name: "backup", FailingMs: 1500}) },
 		Balancer: func() *Balancer { return &Balancer{InCharge: true, Started: map[string]int64{"load": 1}} },
 		Tiered:   func() Tiered { return Tiered{Uploads: 1, Partitions: []TieredPartition{{Topic: "orders"}}} },
 		Cleaner: func() Cleaner {

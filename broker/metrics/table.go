@@ -107,6 +107,7 @@ const (
 	scrubRepairs
 	damagedSegments
 	damagedOffsets
+	serviceFailing
 	balanceInCharge
 	balancePaused
 	balanceMoving
@@ -314,6 +315,8 @@ var table = [rowCount]Row{
 		"Segments with damage that is not yet repaired.", ""},
 	damagedOffsets: {"sluice_damaged_offsets", Gauge, "offsets", []string{"topic", "partition", "file", "first_offset", "last_offset"},
 		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
+	serviceFailing: {"sluice_service_failing_seconds", Gauge, "seconds", []string{"service"},
+		"Time for which a background service has been failing; 0 while it works. A node lists only the services that it runs.", ""},
 	balanceInCharge: {"sluice_balance_in_charge", Gauge, "boolean", nil,
 		"1 on the broker that runs automatic balancing. The sluice_balance metrics exist only while that is on.", ""},
 	balancePaused: {"sluice_balance_paused", Gauge, "boolean", nil,

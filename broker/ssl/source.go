@@ -79,20 +79,14 @@ func (s *Source) install(c *Context) {
 	s.current.Store(c)
 }
 
-// Watch checks the files until ctx ends. Connections do so too, but a quiet listener should report
-// a bad renewal while the old certificate is still valid.
-func (s *Source) Watch(ctx context.Context) {
-	ticker := time.NewTicker(pollIntervalMs * time.Millisecond)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			s.recheck.Store(true)
-			s.context()
-		case <-ctx.Done():
-			return
-		}
-	}
+// CheckInterval is how often Refresh should be called.
+const CheckInterval = pollIntervalMs * time.Millisecond
+
+// Refresh checks the files. Connections do so too, but a quiet listener should report a bad renewal
+// while the old certificate is still valid.
+func (s *Source) Refresh() {
+	s.recheck.Store(true)
+	s.context()
 }
 
 func originOf(settings config.SSLSettings) origin {

@@ -107,10 +107,10 @@ func TestSource_Watch_RenewsAnExpiredCertificate(t *testing.T) {
 		core, logged := observer.New(zap.WarnLevel)
 		source, err := NewSource(Use{Listener: "SSL", Served: true, Brokers: true}, func() config.SSLSettings { return s }, func() int64 { return time.Now().UnixMilli() }, zap.New(core))
 		must(err)
-		go source.Watch(t.Context())
 		time.Sleep(2 * time.Hour)
+		source.Refresh()
 		renew()
-		time.Sleep(time.Minute)
+		source.Refresh()
 		if expires := source.current.Load().certificates[0].Leaf.NotAfter; expires.Before(time.Now()) || logged.Len() > 0 {
 			t.Errorf("the certificate expires at %v; logged %v", expires, logged.All())
 		}

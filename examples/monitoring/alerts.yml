@@ -126,6 +126,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no complete backup newer than {{ $value | humanizeDuration }}."
 
+      - alert: SluiceServiceFailing
+        expr: sluice_service_failing_seconds{service!="backup"} > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "The service {{ $labels.service }} on {{ $labels.instance }} has been failing for {{ $value | humanizeDuration }}."
+
       - alert: SluiceTieredUnreachable
         expr: sluice_tiered_unreachable == 1
         for: 10m

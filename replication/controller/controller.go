@@ -158,7 +158,7 @@ func (c *Controller) Do(ctx context.Context, op metadata.Op) (kmsg.Response, err
 	if o.err != nil || forNode(o.response) {
 		return o.response, o.err
 	}
-	if err := c.subscribers.await(ctx, c.stopped, c.image.Load().Offset()); err != nil {
+	if err := c.AwaitApplied(ctx, c.image.Load().Offset()); err != nil {
 		return nil, err
 	}
 	return o.response, nil

@@ -134,6 +134,12 @@ func (c *Controller) AppliedOffset() int64 {
 	return applied
 }
 
+// AwaitApplied returns nil once AppliedOffset has reached offset, or the controller has stopped. There
+// must be a subscriber.
+func (c *Controller) AwaitApplied(ctx context.Context, offset int64) error {
+	return c.subscribers.await(ctx, c.stopped, offset)
+}
+
 // await waits until all subscribers have applied offset, or the controller stops. It skips those in
 // their initial delivery, which may include recovering all logs.
 func (s *subscribers) await(ctx context.Context, stopped <-chan struct{}, offset int64) error {

@@ -92,6 +92,16 @@ func (i *Image) Controller(id BrokerID) (*Controller, bool) { return i.controlle
 // Brokers yields all registered brokers by id, ascending.
 func (i *Image) Brokers() iter.Seq[*Broker] { return valuesOf(&i.brokers) }
 
+// ActiveBrokers returns the brokers that are neither fenced nor in a controlled shutdown, by ID.
+func (i *Image) ActiveBrokers() (ids []BrokerID) {
+	for b := range i.Brokers() {
+		if !b.Fenced && !b.InControlledShutdown {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
 // Configs returns a resource's overrides, or nil. The map must not be modified.
 func (i *Image) Configs(r ConfigResource) map[string]string {
 	c, _ := i.configs.get(r.key())

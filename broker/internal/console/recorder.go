@@ -8,6 +8,7 @@ import (
 
 	coordinator "sluice/broker/coordinator/group"
 	"sluice/broker/internal/console/history"
+	"sluice/broker/internal/service"
 	"sluice/broker/metrics"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -24,27 +25,17 @@ type Recorder struct {
 	Shares   func() metrics.Share
 }
 
-// Run takes a sample at each tick until ctx ends. The first is taken at once, and stands for the
-// tick that has just passed.
-func (r Recorder) Run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
-		tick := history.TickAt(time.Now())
-		commits, shares := r.Commits(), r.Shares() // these can wait, which Record does not allow
-		r.History.Record(tick, func(yield func(history.Key, int64) bool) {
-			s := sample(func(key history.Key, value int64) { yield(key, value) }) // Record takes everything
-			r.sampleTopics(s)
-			r.sampleRequests(s)
-			s.addGroups(commits, shares)
-		})
-		timer.Reset(time.Until((tick + 1).Time()))
-	}
+// Step takes the sample of the tick that has just passed.
+func (r Recorder) Step(context.Context) (service.Due, error) {
+	tick := history.TickAt(time.Now())
+	commits, shares := r.Commits(), r.Shares() // these can wait, which Record does not allow
+	r.History.Record(tick, func(yield func(history.Key, int64) bool) {
+		s := sample(func(key history.Key, value int64) { yield(key, value) }) // Record takes everything
+		r.sampleTopics(s)
+		r.sampleRequests(s)
+		s.addGroups(commits, shares)
+	})
+	return service.After(time.Until((tick + 1).Time())), nil
 }
 
 // sample adds a value to the sample being taken.

@@ -67,7 +67,8 @@ func newSlot(h *Host, spec Spec) *Slot {
 	spec.AdminAddress = s.AdminAddress
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
-		Tiered: s.tieredFacts, BalanceStatus: s.balanceStatus, QueueFailures: s.queueFailures,
+		Tiered: ofNode(s, (*node.Node).TieredFacts), BalanceStatus: ofNode(s, (*node.Node).BalanceStatus),
+		QueueFailures: ofNode(s, (*node.Node).QueueFailures), Services: ofNode(s, (*node.Node).ServiceStatuses),
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -85,25 +86,14 @@ func (s *Slot) SetAdmin(a Admin) { s.admin = a }
 // AdminAddress returns the HOST:PORT of the admin port, or "" if it is off.
 func (s *Slot) AdminAddress() string { return s.admin.Address() }
 
-func (s *Slot) tieredFacts() config.TieredFacts {
-	if n := s.started.Load(); n != nil {
-		return n.TieredFacts()
+// ofNode returns a reader of a fact about the slot's node. The fact is zero until one has started.
+func ofNode[T any](s *Slot, read func(*node.Node) T) func() T {
+	return func() (fact T) {
+		if n := s.started.Load(); n != nil {
+			return read(n)
+		}
+		return fact
 	}
-	return config.TieredFacts{}
-}
-
-func (s *Slot) balanceStatus() string {
-	if n := s.started.Load(); n != nil {
-		return n.BalanceStatus()
-	}
-	return ""
-}
-
-func (s *Slot) queueFailures() string {
-	if n := s.started.Load(); n != nil {
-		return n.QueueFailures()
-	}
-	return ""
 }
 
 // ID is the node's id in the cluster.

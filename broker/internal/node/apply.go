@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"sluice/broker/delayed"
 	"sluice/broker/internal/node/listener"
@@ -10,7 +9,8 @@ import (
 	"sluice/replication/metadata"
 )
 
-// apply applies a metadata delta. Settings go first because the other components read them.
+// apply applies a metadata delta. Settings go first because the other components read them, and services
+// last because they use the others.
 func (n *Node) apply(d *metadata.Delta) {
 	n.applied.Lock()
 	defer n.applied.Unlock()
@@ -29,7 +29,6 @@ func (n *Node) apply(d *metadata.Delta) {
 	}
 	if brokerChanged {
 		n.registration.HeartbeatNow() // cordoned.log.dirs may have changed
-		n.balancer.Reconfigured()
 	}
 	n.replicas.Apply(d)
 	n.applyTiered(d)
@@ -41,6 +40,8 @@ func (n *Node) apply(d *metadata.Delta) {
 	}
 	n.waiting.Changed(delayed.Metadata)
 	n.replication.Run(d.Next, n.log)
+	n.balancer.Apply(d.Next)
+	n.services.Apply(d.Next)
 }
 
 // followReplicas applies a delta to the components that need open replicas: fetchers and
@@ -68,31 +69,7 @@ func (n *Node) followOpened(opened []metadata.TopicChange) {
 
 // AwaitMetadata returns when the node has applied the metadata up to offset, or has stopped.
 func (n *Node) AwaitMetadata(ctx context.Context, offset int64) error {
-	for n.ready.Load() && n.controller.AppliedOffset() < offset {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-	return nil
-}
-
-// awaitPublished returns when a starting broker has applied the metadata that it has. Unfencing makes
-// it a leader, but the heartbeat's response does not wait for the replicas to learn that.
-func (n *Node) awaitPublished(ctx context.Context) error {
-	published := n.controller.Image().Offset()
-	for n.controller.AppliedOffset() < published {
-		if err := n.options.Failure.Err(); err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(time.Millisecond):
-		}
-	}
-	return nil
+	return n.controller.AwaitApplied(ctx, offset)
 }
 
 // ForgetDeletedTopics lets clients recreate the recently deleted topics by using them.

@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	"go.uber.org/zap"
-
 	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/service"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )
@@ -19,23 +18,14 @@ func (n *Node) newAuthenticator(ctx context.Context) (*authn.Authenticator, erro
 	})
 }
 
-// maintainCredentials refreshes key sets and removes expired delegation tokens in the background.
-func (n *Node) maintainCredentials(background context.Context) {
-	n.goRun(background, "JWKS refresh", n.sasl.Run)
-	if n.static.IsController && n.static.DelegationTokens().Secret != "" {
-		n.goRun(background, "delegation token expiry", n.removeExpiredTokens)
-	}
+func (n *Node) tokenCheckInterval() time.Duration {
+	return time.Duration(n.static.DelegationTokens().CheckIntervalMs) * time.Millisecond
 }
 
-func (n *Node) removeExpiredTokens(ctx context.Context) error {
-	interval := time.Duration(n.static.DelegationTokens().CheckIntervalMs) * time.Millisecond
-	for clock.Sleep(ctx, n.clock, interval) == nil {
-		if !n.controller.Active() {
-			continue
-		}
-		if _, err := n.controller.Do(ctx, metadata.RemoveExpiredDelegationTokens()); err != nil && ctx.Err() == nil {
-			n.log.Warn("cannot remove expired delegation tokens", zap.Error(err))
-		}
+// removeExpiredTokens runs on every controller. Only the active one can commit, so it needs no placement.
+func (n *Node) removeExpiredTokens(ctx context.Context) (_ service.Due, err error) {
+	if n.controller.Active() {
+		_, err = n.controller.Do(ctx, metadata.RemoveExpiredDelegationTokens())
 	}
-	return nil
+	return service.After(n.tokenCheckInterval()), err
 }

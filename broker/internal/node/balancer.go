@@ -6,8 +6,7 @@ import (
 	"sluice/broker/internal/service/balancer"
 )
 
-// newBalancer precedes the first metadata delta, which already notifies it. It runs only once the
-// broker serves clients.
+// newBalancer precedes the first metadata delta, which it follows.
 func (n *Node) newBalancer() *balancer.Balancer {
 	return balancer.New(balancer.Options{
 		NodeID: n.ID(), Config: n.settings.Broker, Image: n.controller.Image,

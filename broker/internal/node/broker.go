@@ -11,6 +11,7 @@ import (
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
 	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/console/history"
 	"sluice/broker/internal/node/advertise"
 	"sluice/broker/internal/node/coordhost"
 	"sluice/broker/internal/node/feature"
@@ -53,8 +54,9 @@ type role struct {
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
 	waiting      *delayed.Purgatory
-	recording    recording
+	history      history.Store // behind the console's charts; stays empty if the console is off
 	telemetry    *telemetry.Service
+	forwarder    *telemetry.Forwarder // nil without a collector
 }
 
 // openBroker registers the broker, opens its logs and serves clients. ctx bounds the start, and
@@ -82,32 +84,33 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	}
 	n.goRun(background, "broker heartbeats", n.registration.Run)
 	n.goRun(background, "log maintenance", n.replicas.Run)
-	n.goRun(background, "the scrubber", n.scrubber.Run)
-	n.running.Go(func() { n.quotas.ResolveHosts(background, n.log) })
-	if n.options.Dev {
-		upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: n.controller.Image, Controller: n.channel, Log: n.log}
-		if !upgrade.Try(ctx) { // before the first client reads the features
-			n.goRun(background, "feature upgrade", upgrade.Run)
-		}
-	}
+	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
 	n.openSchemas()
 	n.openRestore()
-	n.openTelemetry(background)
+	n.openTelemetry()
 	if err := n.openRegistry(); err != nil {
 		return err
 	}
-	if err := n.serveClients(quorum); err != nil {
+	inspected := n.inspect(quorum)
+	if err := n.serveClients(inspected); err != nil {
 		return err
 	}
-	n.running.Go(func() { n.balancer.Run(background) })
-	if n.tiered != nil && !n.tiered.ReadOnly() {
-		n.running.Go(func() { n.restore.Run(background) })
-		if n.static.Remote().Store.Bucket != "" { // a probe would create a directory that is not mounted
-			n.running.Go(func() { n.probeStore(background) })
-		}
+	n.startServices(n.brokerServices(inspected, upgrade))
+	// Unfencing has made the broker a leader, but the heartbeat's response does not wait for the replicas to
+	// learn that. The wait comes last, because the controller fences a broker that refuses connections.
+	if err := n.AwaitMetadata(ctx, n.controller.Image().Offset()); err != nil {
+		return err
 	}
-	// Last, because the controller fences a broker that refuses connections.
-	return n.awaitPublished(ctx)
+	return n.options.Failure.Err()
+}
+
+// upgradeFeatures gives a dev broker the features of a new cluster. It returns nil unless some remain.
+func (n *Node) upgradeFeatures(ctx context.Context) *lifecycle.FeatureUpgrade {
+	upgrade := &lifecycle.FeatureUpgrade{Features: feature.Automatic(), Image: n.controller.Image, Controller: n.channel, Log: n.log}
+	if !n.options.Dev || upgrade.Try(ctx) {
+		return nil
+	}
+	return upgrade
 }
 
 // openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
@@ -138,7 +141,6 @@ func (n *Node) openPartitions() {
 	n.openCoordinators()
 }
 
-// newScrubber uses the system clock: its rate limit protects a real disk.
 func (n *Node) newScrubber() *replica.Scrubber {
 	return replica.AttachScrubber(n.replicas, replica.ScrubOptions{
 		Request: n.newPeers("repair").Request,
@@ -194,7 +196,6 @@ func (n *Node) openShares(node coordhost.Node) {
 }
 
 func (r *role) closeCoordinators() error {
-	r.recording.stop() // it reads them
 	r.shares.Close()
 	r.shareStates.Close()
 	r.transactions.Close()
@@ -202,8 +203,18 @@ func (r *role) closeCoordinators() error {
 	return nil
 }
 
+func (n *Node) inspect(quorum inspect.Quorum) *inspect.Node {
+	return &inspect.Node{
+		ID: n.nodeID(), Ready: n.Ready, Config: n.settings.Broker, Image: n.controller.Image,
+		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber,
+		Quorum: quorum, Peers: n.newPeers("metrics"),
+		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
+		Clock: n.clock, Log: n.log,
+	}
+}
+
 // serveClients creates the client handlers and starts accepting connections.
-func (n *Node) serveClients(quorum inspect.Quorum) error {
+func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps := n.sharedDeps()
 	deps.Channel = n.channel
 	deps.Telemetry = n.telemetry
@@ -228,26 +239,15 @@ func (n *Node) serveClients(quorum inspect.Quorum) error {
 		n.waiting.Close()
 		return nil
 	})
-	node := &inspect.Node{
-		ID: n.nodeID(), Ready: n.Ready, Config: n.settings.Broker, Image: n.controller.Image,
-		Replicas: n.replicas, Fetchers: n.fetchers, Scrubber: n.scrubber,
-		Quorum: quorum, Peers: n.newPeers("metrics"),
-		Groups: n.groups.Runtime, Rebalances: n.groups.Rebalances, Transactions: n.transactions.Runtime,
-		Clock: n.clock, Log: n.log,
-	}
-	state := node.Metrics()
+	state := inspected.Metrics()
 	state.Share = n.shares.Metrics
 	state.Balancer = n.balancer.Metrics
 	state.Tiered = inspect.TieredMetrics(n.tiered, n.restore)
+	state.Services = n.serviceMetrics
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {
 		return err
 	}
 	n.clients.server.Serve()
-	n.shares.Go(n.shareOffsets.Queues.Sweep)
-	n.recordHistory(node)
-	if n.tiered != nil { // only now can it send requests to this broker
-		n.tiered.Start()
-	}
 	return nil
 }

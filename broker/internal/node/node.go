@@ -29,6 +29,7 @@ import (
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
 	"sluice/broker/internal/security/quota"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/sqs"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
@@ -73,6 +74,7 @@ type Node struct {
 	hasStarted atomic.Bool                     // set with ready, and never cleared
 	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
 
+	services       *service.Frame
 	cancel         context.CancelFunc // stops the goroutines in running
 	running        sync.WaitGroup
 	closers        []func() error // appended to by Start, and run in reverse order
@@ -91,6 +93,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
 	n.settings = liveconfig.New(n.static, o.Log)
+	n.services = service.New(service.Options{Self: n.nodeID(), CatchUp: n.catchUp, Clock: n.clock, Log: n.log})
 	n.warnAboutProfile()
 	n.openAuthorizer()
 	var err error
@@ -126,7 +129,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// goRun runs a component in the background. An error from it fails the broker.
+// goRun runs a part of failure detection or replication until the node closes. An error from it fails
+// the node. Other background work belongs in services.go.
 func (n *Node) goRun(ctx context.Context, name string, run func(context.Context) error) {
 	n.running.Go(func() {
 		if err := run(ctx); err != nil && ctx.Err() == nil {

@@ -56,8 +56,6 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	n.dirs, n.clusterID = dirs, dirs[0].ClusterID()
 	n.closers = append(n.closers, dirs.Close) // skips directories that the replicas closed
-	n.goRun(background, "the disk reserve", n.disk.Run)
-	n.running.Go(func() { n.tls.Watch(background) })
 	n.localClients = n.newLocalClients()
 	n.closers = append(n.closers, n.localClients.Close, func() error {
 		n.activity.Stop()
@@ -82,7 +80,7 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	quorum := inspect.Quorum{Controller: n.controller, FS: n.fs, Dir: metadataDir}
-	n.metrics.SetState(metrics.State{Ready: n.Ready, Quorum: quorum.Metrics})
+	n.metrics.SetState(metrics.State{Ready: n.Ready, Quorum: quorum.Metrics, Services: n.serviceMetrics})
 	if n.role == nil {
 		n.controller.Subscribe(n.apply)
 		return nil
@@ -143,7 +141,7 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		n.channel.Local = handlers.Call
 	}
 	n.goRun(background, "the metadata log", n.controller.Run)
-	n.maintainCredentials(background)
+	n.startServices(n.nodeServices())
 	if pulses != nil {
 		n.running.Go(func() { pulses.Run(background, n.controller) })
 	}

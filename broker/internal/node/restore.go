@@ -24,7 +24,7 @@ func (n *Node) openRestore() {
 		return
 	}
 	n.restore = restore.New(restore.Options{
-		NodeID: n.nodeID(), Tiered: n.tiered, Config: n.settings.Broker, Image: n.controller.Image,
+		Tiered: n.tiered, Config: n.settings.Broker, Image: n.controller.Image,
 		Controller: n.channel, Brokers: n.newBrokers("restore"), Schemas: n.schemaLog, CreateCatalog: n.createRemoteLogMetadata,
 		Client: func(ctx context.Context) (*kgo.Client, error) {
 			user, almighty := n.superUser()

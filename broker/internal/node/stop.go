@@ -23,6 +23,7 @@ func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 		if n.registry != nil {
 			err = errors.Join(err, n.registry.Shutdown(ctx))
 		}
+		n.services.Stop() // likewise, and so that none overlaps with its successor on another broker
 		n.ready.Store(false)
 		if n.role != nil {
 			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))
@@ -44,6 +45,7 @@ func (n *Node) Close(handover error) (err error) {
 // close ends the background goroutines, which use the components, and then closes those in reverse
 // order of opening.
 func (n *Node) close() (err error) {
+	n.services.Stop()
 	n.cancel()
 	n.running.Wait()
 	for _, closer := range slices.Backward(n.closers) {

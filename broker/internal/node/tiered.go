@@ -17,6 +17,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/catalog"
@@ -103,7 +104,7 @@ func (n *Node) checkStoreOwner(ctx context.Context) (err error) {
 }
 
 // probeStore tells the operator at the start what a store lacks, instead of at the first upload.
-func (n *Node) probeStore(ctx context.Context) {
+func (n *Node) probeStore(ctx context.Context) (service.Due, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	store := n.tiered.Store()
@@ -119,6 +120,7 @@ func (n *Node) probeStore(ctx context.Context) {
 	if capabilities.Versioned {
 		log.Info("the bucket keeps deleted objects as versions; a lifecycle rule for noncurrent versions frees their space")
 	}
+	return service.Due{}, nil
 }
 
 func (r *role) closeTiered() error {

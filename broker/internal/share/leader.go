@@ -26,6 +26,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/excerpt"
 	"sluice/broker/internal/share/persister"
@@ -73,7 +74,7 @@ type Leader struct {
 	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter
 	excerpts         excerpt.Cache
-	queuesConfigured chan struct{} // holds one signal, so that Apply never blocks
+	queuesConfigured service.Signal
 
 	mu                sync.Mutex
 	groups            map[string]*shareGroup // those with a session or a share partition
@@ -95,16 +96,13 @@ const firstKey delayed.Key = 1 << 63
 
 // NewLeader returns a Leader without sessions.
 func NewLeader(o Options) *Leader {
-	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: make(chan struct{}, 1)}
+	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: service.NewSignal()}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
 // Lifetime returns a context that ends with Close.
 func (l *Leader) Lifetime() context.Context { return l.ctx }
-
-// Go runs background work that Close cancels and waits for.
-func (l *Leader) Go(work func(context.Context)) { l.workers.Go(func() { work(l.ctx) }) }
 
 // QueuesConfigured signals that a group may have become a queue, or a topic may delete finished
 // records.
@@ -238,9 +236,9 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 			all = true
 		case r.Type == metadata.GroupResource:
 			groups[r.Name] = true
-			l.signalQueuesConfigured()
+			l.queuesConfigured.Notify()
 		case l.Config().DeletesFinished(d.Next.Configs(r)):
-			l.signalQueuesConfigured()
+			l.queuesConfigured.Notify()
 		}
 	}
 	if !all && len(groups) == 0 {
@@ -252,13 +250,6 @@ func (l *Leader) reconfigure(d *metadata.Delta) {
 			p.wake()
 			l.evict(p) // it may have stayed loaded only because it was a queue
 		}
-	}
-}
-
-func (l *Leader) signalQueuesConfigured() {
-	select {
-	case l.queuesConfigured <- struct{}{}:
-	default:
 	}
 }
 

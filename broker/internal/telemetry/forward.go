@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/service"
 	"sluice/internal/clock"
 )
 
@@ -34,7 +35,7 @@ type Forwarder struct {
 	client   *http.Client
 	clock    clock.Clock
 	log      *zap.Logger
-	wake     chan struct{} // holds a token if queued may not be empty
+	wake     service.Signal // queued may not be empty
 
 	mu      sync.Mutex
 	queued  []byte // joined payloads, which form one MetricsData
@@ -43,9 +44,9 @@ type Forwarder struct {
 	logAt   time.Duration
 }
 
-// NewForwarder returns a Forwarder. Run makes it send.
+// NewForwarder returns a Forwarder. Step makes it send.
 func NewForwarder(endpoint string, nodeID int32, client *http.Client, c clock.Clock, log *zap.Logger) *Forwarder {
-	return &Forwarder{endpoint: endpoint, nodeID: nodeID, client: client, clock: c, log: log, wake: make(chan struct{}, 1)}
+	return &Forwarder{endpoint: endpoint, nodeID: nodeID, client: client, clock: c, log: log, wake: service.NewSignal()}
 }
 
 // send queues a payload with the labels that KIP-714 recommends, since it does not name its sender.
@@ -71,10 +72,7 @@ func (f *Forwarder) send(c Client, payload []byte) {
 	}
 	f.queued = append(f.queued, labelled...)
 	f.pushes++
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	f.wake.Notify()
 }
 
 func (f *Forwarder) dropLocked(pushes int, cause error) {
@@ -85,18 +83,14 @@ func (f *Forwarder) dropLocked(pushes int, cause error) {
 	}
 }
 
-// Run sends until ctx ends.
-func (f *Forwarder) Run(ctx context.Context) {
-	defer f.client.CloseIdleConnections()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-f.wake:
-			f.flush(ctx)
-		}
-	}
+// Step sends what is queued.
+func (f *Forwarder) Step(ctx context.Context) (service.Due, error) {
+	f.flush(ctx)
+	return service.On(f.wake), nil
 }
+
+// Close follows the last Step.
+func (f *Forwarder) Close() { f.client.CloseIdleConnections() }
 
 func (f *Forwarder) flush(ctx context.Context) {
 	f.mu.Lock()

@@ -235,3 +235,11 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceTieredStateStale",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_service_failing_seconds{cluster="ok",service="queue-sweep"}', values: 0 5 0x28}
+      - {series: 'sluice_service_failing_seconds{cluster="bad",service="queue-sweep"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceServiceFailing",cluster="bad"}', value: 1}]

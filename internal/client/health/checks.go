@@ -57,6 +57,7 @@ func checks() []check {
 		{configs: []string{queueFailures}, run: checkQueues},
 		{configs: []string{balance.StatusConfig}, run: checkBalancer},
 		{run: checkDrains},
+		{configs: []string{services}, run: checkServices},
 	}
 }
 

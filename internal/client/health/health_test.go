@@ -31,6 +31,9 @@ func TestCheck(t *testing.T) {
 		"[no-leader out-of-sync drain-unfinished]": {HasController: true, Topics: []kmsg.MetadataResponseTopic{offsets}, Brokers: []Broker{
 			{ID: 1, Directories: []Directory{cordoned}}, {ID: 2, Directories: []Directory{cordoned}}, {ID: 3, Directories: []Directory{cordoned, {FreeBytes: -1}}},
 		}},
+		"[service-failing]": {HasController: true, Brokers: []Broker{{Configs: map[string]string{
+			services: `[{"name":"queue-sweep","failingMs":60000},{"name":"quota-hosts","failingMs":1},{"name":"backup","failingMs":60000}]`,
+		}}}},
 		"[disk-full directory-offline]": {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {
 		var codes []string

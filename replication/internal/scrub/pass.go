@@ -72,7 +72,7 @@ func (s *Scrubber) stepPass(ctx context.Context) {
 	if len(p.remaining) == 0 {
 		s.finishPass()
 	} else if s.nowMs()-p.savedMs >= cursorIntervalMs {
-		s.saveCursor()
+		s.SaveCursor()
 	}
 }
 
@@ -112,7 +112,8 @@ func (s *Scrubber) finishPass() {
 	})
 }
 
-func (s *Scrubber) saveCursor() {
+// SaveCursor stores the position of an unfinished pass. Call it on the goroutine of Step.
+func (s *Scrubber) SaveCursor() {
 	if len(s.pass.remaining) == 0 {
 		return
 	}

@@ -123,7 +123,7 @@ func New(o Options) *Scrubber {
 // maxSleepMs bounds how long a config change goes unnoticed.
 const maxSleepMs = 30_000
 
-// Run calls Step until ctx ends, then saves the position of an unfinished pass.
+// Run calls Step until ctx ends, and then SaveCursor.
 func (s *Scrubber) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if sleep := s.Step(ctx); sleep > 0 {
@@ -135,7 +135,7 @@ func (s *Scrubber) Run(ctx context.Context) error {
 			timer.Stop()
 		}
 	}
-	s.saveCursor()
+	s.SaveCursor()
 	return nil
 }
 
@@ -178,6 +178,9 @@ func (s *Scrubber) SuspectLog(r Replica) {
 	s.probes.push(probe{probeKey{r, true}, 0, math.MaxInt64})
 	s.signal()
 }
+
+// Suspected delivers when a suspicion has made the next Step due at once.
+func (s *Scrubber) Suspected() <-chan struct{} { return s.wake }
 
 // Stats returns the counters and the damage that is not yet repaired.
 func (s *Scrubber) Stats() Stats {

@@ -210,7 +210,7 @@ func TestScrub_ResumesAfterRestarts(t *testing.T) {
 	a.edit(logFile(0), flip(11<<20))
 	for range 5 {
 		a.run(13 * time.Second) // a quarter of a pass
-		a.restart(a.scrubber.saveCursor)
+		a.restart(a.scrubber.SaveCursor)
 	}
 	if len(a.log.Quarantined()) != 1 {
 		t.Error("the end of the log was never verified")

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/broker/internal/service"
 	"sluice/storage/logdir"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -26,13 +27,14 @@ import (
 //   - The other files of partitions leave a quarter, so that the node can still start.
 //   - The metadata log and the checkpoints may use all of it.
 //
-// Writers release space on their own goroutines, and Run takes it back. Until then Usage counts the
+// Writers release space on their own goroutines, and Step takes it back. Until then Usage counts the
 // missing part as used, so that producers do not resume before the reserve is whole.
 type Disk struct {
 	vfs.FS
 	isInternal func(topic string) bool
-	reserves   []*reserve    // set by Hold
-	released   chan struct{} // wakes Run
+	reserves   []*reserve     // set by Hold
+	released   service.Signal // space has been released
+	idle       bool           // the last Step found the reserves whole; only Step uses it
 }
 
 // refillInterval is the time between attempts to refill a reserve.
@@ -40,7 +42,7 @@ const refillInterval = time.Second
 
 // NewDisk returns fsys without any reserve yet. isInternal names the coordinators' topics.
 func NewDisk(fsys vfs.FS, isInternal func(topic string) bool) *Disk {
-	return &Disk{FS: fsys, isInternal: isInternal, released: make(chan struct{}, 1)}
+	return &Disk{FS: fsys, isInternal: isInternal, released: service.NewSignal()}
 }
 
 // Hold creates or completes the reserves of dirs. Call it once, after locking the directories and
@@ -67,22 +69,17 @@ func (d *Disk) Refill() (whole bool) {
 	return whole
 }
 
-// Run refills the reserves until ctx ends. It has no timer while they are whole.
-func (d *Disk) Run(ctx context.Context) error {
-	for {
-		if d.Refill() {
-			select {
-			case <-d.released:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-		select {
-		case <-time.After(refillInterval):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+// Step refills the reserves. It has no timer while they are whole.
+func (d *Disk) Step(context.Context) (service.Due, error) {
+	if d.idle { // the writer that has released space gets it first
+		d.idle = false
+		return service.After(refillInterval), nil
 	}
+	d.idle = d.Refill()
+	if d.idle {
+		return service.On(d.released), nil
+	}
+	return service.After(refillInterval), nil // a full disk has its own findings
 }
 
 // reserveOf returns the reserve of the innermost directory that is or contains name, or nil.
@@ -122,10 +119,7 @@ func (d *Disk) retry(name string, op func() error) error {
 	}
 	r := d.reserveOf(name)
 	for r != nil && vfs.OutOfSpace(err) && r.release(d.floor(r, name)) {
-		select {
-		case d.released <- struct{}{}:
-		default:
-		}
+		d.released.Notify()
 		err = op()
 	}
 	return err

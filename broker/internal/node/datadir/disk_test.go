@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"context"
 	"os"
 	"path"
 	"path/filepath"
@@ -10,6 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/service"
+	"sluice/internal/clock"
 	"sluice/storage/vfs"
 )
 
@@ -67,9 +70,9 @@ func TestDisk_SharesOfTheReserve(t *testing.T) {
 func TestDisk_RefillsBeforeItReportsFreeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, mem := fullDisk(t)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go d.Run(ctx)
+		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
+		defer frame.Stop()
+		frame.Start(service.Service{Step: d.Step})
 		synctest.Wait()
 		fill(t, d, "/data/checkpoint")
 		mem.SetFreeBytes(3 * testReserveBytes)

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -62,6 +63,25 @@ func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Respo
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// HighWatermark returns the end of what the active controller has committed.
+func (c *Channel) HighWatermark(ctx context.Context) (int64, error) {
+	response, err := c.Request(ctx, &kmsg.DescribeQuorumRequest{Version: 2, Topics: []kmsg.DescribeQuorumRequestTopic{{
+		Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1),
+	}}})
+	if err != nil {
+		return 0, err
+	}
+	described := response.(*kmsg.DescribeQuorumResponse)
+	if len(described.Topics) != 1 || len(described.Topics[0].Partitions) != 1 {
+		return 0, cmp.Or(kerr.ErrorForCode(described.ErrorCode), errNoController)
+	}
+	p := described.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 || p.HighWatermark < 0 { // a new leader has yet to commit a record
+		return 0, cmp.Or(kerr.ErrorForCode(p.ErrorCode), errNoController)
+	}
+	return p.HighWatermark, nil
 }
 
 // MaxVersion returns the newest version of an API that a remote active controller supports, or -1

@@ -8,13 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/service"
 	"sluice/replication/metadata"
 )
 
+// UpgradeRetry is the time between two attempts of a FeatureUpgrade.
+const UpgradeRetry = 5 * time.Second
+
 const (
 	upgradeTimeout = 5 * time.Second // of one attempt
-	upgradeRetry   = 5 * time.Second
-	upgradeOnly    = 1 // the UpdateFeatures type that never lowers a level
+	upgradeOnly    = 1               // the UpdateFeatures type that never lowers a level
 )
 
 // FeatureUpgrade raises features of an existing cluster to the levels of a new one. The active
@@ -44,18 +47,12 @@ func (u *FeatureUpgrade) Try(ctx context.Context) (done bool) {
 	return done
 }
 
-// Run retries until the upgrade is done or ctx ends.
-func (u *FeatureUpgrade) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(upgradeRetry):
-		}
-		if u.Try(ctx) {
-			return nil
-		}
+// Step repeats Try until the upgrade is done. A refusal is no failure: an old node may run for long.
+func (u *FeatureUpgrade) Step(ctx context.Context) (service.Due, error) {
+	if u.Try(ctx) {
+		return service.Due{}, nil
 	}
+	return service.After(UpgradeRetry), nil
 }
 
 func (u *FeatureUpgrade) request(ctx context.Context, f metadata.Feature) error {

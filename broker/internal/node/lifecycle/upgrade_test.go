@@ -4,11 +4,14 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/service"
+	"sluice/internal/clock"
 	"sluice/replication/metadata"
 )
 
@@ -34,8 +37,12 @@ func TestFeatureUpgrade_WaitsForEveryNode(t *testing.T) {
 		if u.Try(t.Context()) {
 			t.Fatal("a refused upgrade counts as done")
 		}
-		if err := u.Run(t.Context()); err != nil || cluster.upgrades != 1 {
-			t.Errorf("%d upgrades, %v", cluster.upgrades, err)
+		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
+		frame.Start(service.Service{Step: u.Step})
+		time.Sleep(time.Hour)
+		frame.Stop()
+		if cluster.upgrades != 1 {
+			t.Errorf("%d upgrades", cluster.upgrades)
 		}
 	})
 }

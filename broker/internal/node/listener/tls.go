@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net"
 	"strings"
-	"sync"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/node/kraft"
 	"sluice/broker/internal/security/authn"
+	"sluice/broker/internal/service"
 	"sluice/broker/server"
 	"sluice/broker/ssl"
 )
@@ -51,13 +51,15 @@ func (s TLS) settings(c *config.Broker, listener string) config.SSLSettings {
 	return authn.WithDefaultTrust(c.SSL(listener), s.environ)
 }
 
-// Watch reloads changed stores until ctx ends.
-func (s TLS) Watch(ctx context.Context) {
-	var wait sync.WaitGroup
+// InUse reports whether the node has any certificate or trust store.
+func (s TLS) InUse() bool { return len(s.sources) > 0 }
+
+// Step reloads the stores that have changed.
+func (s TLS) Step(context.Context) (service.Due, error) {
 	for _, source := range s.sources {
-		wait.Go(func() { source.Watch(ctx) })
+		source.Refresh()
 	}
-	wait.Wait()
+	return service.After(ssl.CheckInterval), nil
 }
 
 // Secure sets the TLS configuration of each listener that has one.

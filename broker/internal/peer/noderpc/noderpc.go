@@ -128,7 +128,7 @@ var nodeAPIs = map[kmsg.Key]int16{
 
 	kmsg.CreateTopics:              7, // the coordinators' topics and dead-letter topics
 	kmsg.DescribeGroups:            5, // whether another schema registry is running
-	kmsg.DescribeQuorum:            2, // whether this node can stop
+	kmsg.DescribeQuorum:            2, // whether this node can stop, and whether its metadata is current
 	kmsg.UpdateFeatures:            2, // the upgrade of a dev broker
 	kmsg.ElectLeaders:              2, // the test controls and the balancer
 	kmsg.AlterPartitionAssignments: 1, // the test controls and the balancer

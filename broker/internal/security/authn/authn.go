@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -148,16 +147,15 @@ func New(ctx context.Context, o Options) (*Authenticator, error) {
 	return a, nil
 }
 
-// Run refreshes the listeners' key sets until ctx ends.
-func (a *Authenticator) Run(ctx context.Context) error {
-	var running sync.WaitGroup
-	for _, l := range a.listeners {
+// KeySets returns the key sets that need refreshing, by the name of their listener.
+func (a *Authenticator) KeySets() map[string]*bearer.KeySet {
+	all := map[string]*bearer.KeySet{}
+	for name, l := range a.listeners {
 		if m := l.mechanisms[mechanismBearer]; m != nil && m.validator.Keys != nil {
-			running.Go(func() { m.validator.Keys.Run(ctx) })
+			all[name] = m.validator.Keys
 		}
 	}
-	running.Wait()
-	return nil
+	return all
 }
 
 // LogFailure records a failed login.

@@ -2,18 +2,16 @@ package quota
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
+	"sluice/broker/internal/service"
 )
 
-const (
-	resolveTimeout = 10 * time.Second // for all names of one call
-	resolveRetry   = time.Minute
-)
+const resolveTimeout = 10 * time.Second // for all names of one call
 
 // Resolve returns the addresses of the names of IP entities, which may be host names. It omits a
 // name that does not resolve.
@@ -31,22 +29,14 @@ func Resolve(ctx context.Context, names []string) map[string][]string {
 	return resolved
 }
 
-// ResolveHosts resolves the host names of IP rules after each Apply, until ctx ends. It runs on its
-// own goroutine so that a slow DNS server delays neither metadata nor connections.
-func (e *Enforcer) ResolveHosts(ctx context.Context, log *zap.Logger) {
-	var retry <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-e.rulesChanged:
-		case <-retry:
-		}
-		if failed := e.refreshHosts(ctx); len(failed) > 0 && ctx.Err() == nil {
-			log.Warn("cannot resolve the hosts of connection quotas; retrying", zap.Strings("hosts", failed))
-			retry = time.After(resolveRetry)
-		}
+// ResolveHosts is the step of the service that resolves the host names of IP rules after each Apply. A
+// slow DNS server thus delays neither metadata nor connections.
+func (e *Enforcer) ResolveHosts(ctx context.Context) (service.Due, error) {
+	var err error
+	if failed := e.refreshHosts(ctx); len(failed) > 0 {
+		err = fmt.Errorf("cannot resolve the hosts %q of connection quotas", failed)
 	}
+	return service.On(e.rulesChanged), err
 }
 
 func (e *Enforcer) refreshHosts(ctx context.Context) (failed []string) {

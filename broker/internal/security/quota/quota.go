@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"sluice/broker/config"
+	"sluice/broker/internal/service"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
@@ -45,7 +46,7 @@ var keys = [kinds]string{
 type Enforcer struct {
 	limiters     [kinds]limiter
 	hosts        atomic.Pointer[map[string]string] // address to the host name of an IP rule
-	rulesChanged chan struct{}                     // wakes ResolveHosts
+	rulesChanged service.Signal                    // wakes ResolveHosts
 }
 
 // New returns an Enforcer without quotas. The clock must run in real time, as muting does.
@@ -54,7 +55,7 @@ func New(s config.QuotaSettings, c clock.Clock) (*Enforcer, error) {
 		return nil, fmt.Errorf("client.quota.callback.class=%s: Java classes cannot be loaded, so its quotas "+
 			"would not be enforced; remove the setting and define quotas with `sluice quota set`", s.CallbackClass)
 	}
-	e := &Enforcer{rulesChanged: make(chan struct{}, 1)}
+	e := &Enforcer{rulesChanged: service.NewSignal()}
 	e.hosts.Store(new(map[string]string))
 	for kind := range kinds {
 		l := &e.limiters[kind]
@@ -76,10 +77,7 @@ func (e *Enforcer) Apply(quotas iter.Seq[*metadata.ClientQuota]) {
 	for kind, key := range keys {
 		e.limiters[kind].setRules(newRules(quotas, key))
 	}
-	select {
-	case e.rulesChanged <- struct{}{}:
-	default:
-	}
+	e.rulesChanged.Notify()
 }
 
 // Meters reports whether any client has a byte-rate or request quota.

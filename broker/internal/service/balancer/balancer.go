@@ -1,12 +1,13 @@
 // Package balancer is the driver of automatic balancing. Package auto has the rules.
 //
-// It sends its requests as the node, so it needs no right besides CLUSTER_ACTION. One goroutine runs
-// Run, which has no timer while balancing is off. The other methods are safe for concurrent use.
+// It sends its requests as the node, so it needs no right besides CLUSTER_ACTION. One goroutine calls
+// Step and EndTurn. The other methods are safe for concurrent use.
 package balancer
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -17,11 +18,13 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/backend"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/balancer/auto"
 	"sluice/broker/metrics"
 	"sluice/internal/balance"
 	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
+	"sluice/internal/retry"
 	"sluice/replication/metadata"
 )
 
@@ -46,25 +49,33 @@ type Options struct {
 // Balancer runs a broker's auto.Machine.
 type Balancer struct {
 	Options
-	clock   clock.Clock   // the system's: advancing a test's clock must not make a broker gone
-	changed chan struct{} // holds a token if the broker configs have changed
-	machine auto.Machine  // only Run uses it
+	clock   clock.Clock  // the system's
+	machine auto.Machine // only the steps use it; EndTurn resets it
 
-	mu      sync.Mutex
-	status  balance.Status   // the machine's, as of its last step
-	started map[string]int64 // the moves since the start, by reason
+	mu       sync.Mutex
+	absences auto.Absences    // as of the last Apply; nil while the balancer is not needed
+	status   balance.Status   // the machine's, as of its last step
+	started  map[string]int64 // the moves since the start, by reason
 }
 
-// New returns a Balancer that does nothing until Run.
+// New returns a Balancer that does nothing until Step.
 func New(o Options) *Balancer {
-	return &Balancer{Options: o, clock: clock.System(), changed: make(chan struct{}, 1), machine: auto.Machine{Self: o.NodeID}, started: map[string]int64{}}
+	return &Balancer{Options: o, clock: clock.System(), machine: auto.Machine{Self: o.NodeID}, started: map[string]int64{}}
 }
 
-// Reconfigured tells Run that the broker configs have changed.
-func (b *Balancer) Reconfigured() {
-	select {
-	case b.changed <- struct{}{}:
-	default:
+// Needed reports whether any broker should be in charge.
+func (b *Balancer) Needed(image *metadata.Image) bool {
+	return auto.Needed(image, b.Config().Balance().Enable)
+}
+
+// Apply follows the absences of brokers, for the time when this one is in charge.
+func (b *Balancer) Apply(image *metadata.Image) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.Needed(image) {
+		b.absences = b.absences.Next(image, b.nowMs())
+	} else {
+		b.absences = nil
 	}
 }
 
@@ -78,27 +89,31 @@ func (b *Balancer) settings() auto.Settings {
 
 func (b *Balancer) nowMs() int64 { return b.clock.Elapsed().Milliseconds() }
 
-// Run balances until ctx ends.
-func (b *Balancer) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		image, settings := b.Image(), b.settings()
-		active := b.machine.Observe(image, settings, b.nowMs())
-		if b.machine.Due(image, settings, b.nowMs()) {
-			if err := b.round(ctx); err != nil && ctx.Err() == nil {
-				b.machine.Failed(err)
-				b.Log.Warn("balancing failed; will retry", zap.Error(err))
-			}
-		}
-		b.publish()
-		if active {
-			_ = clock.Sleep(ctx, b.clock, tickInterval) // the loop's condition sees the error
-			continue
-		}
-		select {
-		case <-b.changed:
-		case <-ctx.Done():
+// Step runs a round if one is due. It reports the error of a round until the next.
+func (b *Balancer) Step(ctx context.Context) (_ service.Due, err error) {
+	if b.machine.Absences == nil { // the turn has just begun
+		b.mu.Lock()
+		b.machine.Absences = b.absences
+		b.mu.Unlock()
+	}
+	image, settings := b.Image(), b.settings()
+	b.machine.Observe(image, settings, b.nowMs())
+	if b.machine.Due(image, settings, b.nowMs()) {
+		if err := b.round(ctx); err != nil {
+			b.machine.Failed(err)
 		}
 	}
+	b.publish()
+	if failure := b.machine.Status().Error; failure != "" {
+		err = errors.New("cannot " + failure)
+	}
+	return service.After(tickInterval), err
+}
+
+// EndTurn forgets what only the broker in charge knows.
+func (b *Balancer) EndTurn() {
+	b.machine = auto.Machine{Self: b.NodeID}
+	b.publish()
 }
 
 func (b *Balancer) publish() {
@@ -168,10 +183,10 @@ func (b *Balancer) record(ctx context.Context, round auto.Round) error {
 	for _, r := range response.(*kmsg.IncrementalAlterConfigsResponse).Resources {
 		err = cmp.Or(err, kafkaerr.FromResponse(r.ErrorCode, r.ErrorMessage))
 	}
-	for err == nil && !round.Recorded(b.Image()) {
-		err = clock.Sleep(ctx, b.clock, 10*time.Millisecond)
+	if err != nil {
+		return err
 	}
-	return err
+	return retry.Every(10*time.Millisecond).Until(ctx, func() bool { return round.Recorded(b.Image()) })
 }
 
 func refused(response kmsg.Response, err error) error {

@@ -13,13 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/logcopy"
-	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
@@ -47,23 +45,15 @@ func topicConfigs(image *metadata.Image, name string) map[string]string {
 }
 
 // startIfAsked lets a cluster that has tiered nothing begin its backups, once a topic asks for them.
-func (s *Service) startIfAsked(ctx context.Context, image *metadata.Image) {
-	brokers := activeBrokers(image)
-	if tier.Generation(image) != (uuid.UUID{}) || len(brokers) == 0 || brokers[0].ID != s.NodeID {
-		return
-	}
+func (s *Service) startIfAsked(ctx context.Context, image *metadata.Image) error {
+	ctx, cancel := context.WithTimeout(ctx, lookInterval)
+	defer cancel()
 	for t := range image.Topics() {
-		if !s.Config().AsksForBackup(topicConfigs(image, t.Name)) {
-			continue
+		if s.Config().AsksForBackup(topicConfigs(image, t.Name)) {
+			return s.CreateCatalog(ctx)
 		}
-		ctx, cancel := context.WithTimeout(ctx, lookInterval)
-		err := s.CreateCatalog(ctx)
-		cancel()
-		if err != nil {
-			s.Log.Warn("failed to start the backups; will retry", zap.String("topic", t.Name), zap.Error(err))
-		}
-		return
 	}
+	return nil
 }
 
 // addCopies brings the copies of a state's topics up to date, and puts them in the state. It follows the

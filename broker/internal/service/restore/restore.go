@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -38,7 +39,6 @@ const (
 
 // Options are the dependencies of a Service.
 type Options struct {
-	NodeID     metadata.BrokerID
 	Tiered     *tier.Service
 	Config     func() *config.Broker
 	Image      func() *metadata.Image
@@ -56,12 +56,12 @@ type Options struct {
 // Service is one broker's part in backups and restores.
 type Service struct {
 	Options
-	restoring chan struct{} // holds a token during a restore or an upload, which must not record half of one
-	turn      turn
+	restoring chan struct{}            // holds a token during a restore or an upload, which must not record half of one
+	schedule  atomic.Pointer[schedule] // nil outside this broker's turn, and while the cluster has no backups
 	copying   copying
 }
 
-// New returns a Service. Run makes it upload.
+// New returns a Service. Step makes it upload.
 func New(o Options) *Service { return &Service{Options: o, restoring: make(chan struct{}, 1)} }
 
 // Restore brings back what the store has and the cluster lacks. progress is called on one goroutine.
@@ -155,7 +155,7 @@ func (r *run) awaitBrokers(ctx context.Context) {
 // compareWithCluster drops the topics whose names are taken, and fits the others to the brokers.
 func (r *run) compareWithCluster() {
 	image := r.Image()
-	brokers := int16(len(activeBrokers(image)))
+	brokers := int16(len(image.ActiveBrokers()))
 	var reduced []string
 	r.survey.Topics = slices.DeleteFunc(r.survey.Topics, func(t *backup.Recoverable) bool {
 		existing, exists := image.Topic(t.Name)
@@ -175,10 +175,6 @@ func (r *run) compareWithCluster() {
 	if len(reduced) > 0 {
 		r.report.Losses = append(r.report.Losses, fmt.Sprintf("the replication factor falls to %d, because no more brokers are running, in: %s", brokers, strings.Join(reduced, ", ")))
 	}
-}
-
-func activeBrokers(image *metadata.Image) []*metadata.Broker {
-	return slices.DeleteFunc(slices.Collect(image.Brokers()), func(b *metadata.Broker) bool { return b.Fenced || b.InControlledShutdown })
 }
 
 // all restores in this order:

@@ -8,38 +8,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"go.uber.org/zap"
 
+	"sluice/broker/config"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/backup"
-	"sluice/internal/clock"
 	"sluice/protocol/uuid"
 )
 
 const (
-	// lookInterval is how often a broker checks whether an upload is due, and so the delay of a retry.
+	// lookInterval is how often a broker checks whether an upload is due.
 	lookInterval  = 10 * time.Second
 	uploadTimeout = 5 * time.Minute
 )
 
-// turn is the time in which a broker is the one that uploads.
-type turn struct {
-	mu sync.Mutex
-	// completeMs is when the store last had the cluster's complete state, as far as this broker knows. It
-	// is 0 outside its turn.
+// schedule is what a broker remembers during its turn to upload.
+type schedule struct {
+	// completeMs is when the store last had the cluster's complete state, as far as this broker knows.
 	completeMs int64
-	err        error // of the turn's last round
-}
-
-func (t *turn) set(completeMs int64, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.completeMs = completeMs
-	t.err = err
+	dueAt      time.Duration // of the next round, on Options.Clock; only a success advances it
+	err        error         // of the last round
 }
 
 // Status describes the backups. It is zero on a broker whose turn it is not.
@@ -50,50 +41,47 @@ type Status struct {
 
 // Status returns the state of this broker's uploads.
 func (s *Service) Status() Status {
-	s.turn.mu.Lock()
-	defer s.turn.mu.Unlock()
-	if s.turn.completeMs == 0 {
+	plan := s.schedule.Load()
+	if plan == nil {
 		return Status{}
 	}
-	return Status{AgeMs: max(s.Clock.NowMs()-s.turn.completeMs, 1), Err: s.turn.err}
+	return Status{AgeMs: max(s.Clock.NowMs()-plan.completeMs, 1), Err: plan.err}
 }
 
-// Run uploads the cluster's state until ctx ends, while this broker has the lowest ID of the active
-// ones and some topic has been tiered. Two brokers that both think so only upload twice.
-func (s *Service) Run(ctx context.Context) {
-	var completeMs int64    // as in turn
-	var dueAt time.Duration // of the next round
-	for {
-		interval := time.Duration(s.Config().StateUploadIntervalMs()) * time.Millisecond
-		if err := clock.Sleep(ctx, s.Clock, min(interval, lookInterval)); err != nil {
-			return
-		}
-		image := s.Image()
-		s.startIfAsked(ctx, image)
-		brokers := activeBrokers(image)
-		if tier.Generation(image).IsZero() || len(brokers) == 0 || brokers[0].ID != s.NodeID {
-			completeMs = 0
-			s.turn.set(0, nil)
-			continue
-		}
-		if completeMs == 0 {
-			completeMs = s.lastStoredMs(ctx, tier.Generation(image))
-			dueAt = 0
-		}
-		if now := s.Clock.Elapsed(); now < dueAt && dueAt-now <= interval { // the interval may have been lowered
-			continue
-		}
-		beganMs := s.Clock.NowMs()
-		err := s.uploadUnlessRestoring(ctx)
-		if err == nil {
-			completeMs = beganMs
-			dueAt = s.Clock.Elapsed() + interval
-		} else if ctx.Err() == nil {
-			s.Log.Warn("failed to upload the cluster's state; will retry", zap.Error(err))
-		}
-		s.turn.set(completeMs, err)
-	}
+// StepInterval returns the time between two steps.
+func StepInterval(c *config.Broker) time.Duration { return min(uploadInterval(c), lookInterval) }
+
+func uploadInterval(c *config.Broker) time.Duration {
+	return time.Duration(c.StateUploadIntervalMs()) * time.Millisecond
 }
+
+// Step uploads the cluster's state if that is due, once some topic has been tiered or asks for backups.
+// Two brokers that both have the turn only upload twice.
+func (s *Service) Step(ctx context.Context) (service.Due, error) {
+	next, image := service.After(StepInterval(s.Config())), s.Image()
+	if tier.Generation(image).IsZero() {
+		s.EndTurn()
+		return next, s.startIfAsked(ctx, image)
+	}
+	if s.schedule.Load() == nil {
+		s.schedule.Store(&schedule{completeMs: s.lastStoredMs(ctx, tier.Generation(image))})
+	}
+	plan, interval := *s.schedule.Load(), uploadInterval(s.Config())
+	if left := plan.dueAt - s.Clock.Elapsed(); left > 0 && left <= interval { // the interval may have been lowered
+		return next, nil
+	}
+	beganMs := s.Clock.NowMs()
+	plan.err = s.uploadUnlessRestoring(ctx)
+	if plan.err == nil {
+		plan.completeMs = beganMs
+		plan.dueAt = s.Clock.Elapsed() + interval
+	}
+	s.schedule.Store(&plan)
+	return next, plan.err
+}
+
+// EndTurn forgets the schedule, which another broker now keeps.
+func (s *Service) EndTurn() { s.schedule.Store(nil) }
 
 // lastStoredMs returns the time of the newest complete state, so that a restart does not make a failing
 // backup look new. Without one, it returns the present time.

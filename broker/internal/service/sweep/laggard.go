@@ -35,7 +35,7 @@ func findLaggard(topic string, positions []position) (last laggard, found bool) 
 }
 
 // noteLaggards compares a sweep's laggards with the last one's, and reports those that stand still.
-func (s *sweeper) noteLaggards(current map[share.ID]laggard) {
+func (s *Sweeper) noteLaggards(current map[share.ID]laggard) {
 	l := s.leader
 	now := l.Clock.Elapsed()
 	holds := map[share.ID]share.Hold{}

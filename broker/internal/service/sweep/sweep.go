@@ -6,19 +6,18 @@
 // Invariant: a record is deleted only if every group coordinator has answered, and no group that
 // they listed and that the topic waits for can still read it.
 //
-// Concurrency: Run uses one goroutine, and more only within a sweep.
+// Concurrency: a Sweeper is for one goroutine, and starts more only within a sweep.
 package sweep
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
-
 	"sluice/broker/coordinator/group"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/share"
-	"sluice/internal/clock"
 	"sluice/internal/owntopic"
 	"sluice/replication/metadata"
 )
@@ -29,7 +28,8 @@ const readersTimeout = 10 * time.Second
 // After an error the list is incomplete.
 type ListReaders func(ctx context.Context, topics []string) ([]group.Reader, error)
 
-type sweeper struct {
+// Sweeper is the service on one broker.
+type Sweeper struct {
 	leader      *share.Leader
 	listReaders ListReaders
 	// laggards holds, for each partition, the group that delete on ack waited for in the last
@@ -37,31 +37,27 @@ type sweeper struct {
 	laggards map[share.ID]laggard
 }
 
-// Run sweeps periodically until ctx ends. It has no timer while no group or topic uses the features.
-func Run(ctx context.Context, l *share.Leader, listReaders ListReaders) {
-	s := &sweeper{leader: l, listReaders: listReaders}
-	var previous error
-	for ctx.Err() == nil {
-		trimmed, queues := s.configured()
-		if len(trimmed) == 0 && !queues {
-			s.noteLaggards(nil)
-			select {
-			case <-l.QueuesConfigured():
-			case <-ctx.Done():
-			}
-			continue
-		}
-		err := s.sweep(ctx, trimmed)
-		if err != nil && previous != nil && ctx.Err() == nil { // a single failure is usually a leader change
-			l.Log.Warn("queue sweep failed; idle queues and the deletion of finished records are delayed", zap.Error(err))
-		}
-		previous = err
-		_ = clock.Sleep(ctx, l.Clock, time.Duration(l.Config().QueueSweepIntervalMs())*time.Millisecond) // the loop checks ctx
+// New returns the Sweeper of the partitions that l leads.
+func New(l *share.Leader, listReaders ListReaders) *Sweeper {
+	return &Sweeper{leader: l, listReaders: listReaders}
+}
+
+// Step sweeps once. It has no timer while no group or topic uses the features.
+func (s *Sweeper) Step(ctx context.Context) (service.Due, error) {
+	trimmed, queues := s.configured()
+	if len(trimmed) == 0 && !queues {
+		s.noteLaggards(nil)
+		return service.On(s.leader.QueuesConfigured()), nil
 	}
+	err := s.sweep(ctx, trimmed)
+	if err != nil {
+		err = fmt.Errorf("idle queues and the deletion of finished records are delayed: %w", err)
+	}
+	return service.After(time.Duration(s.leader.Config().QueueSweepIntervalMs()) * time.Millisecond), err
 }
 
 // configured returns the sorted topics that delete finished records, and whether any group is a queue.
-func (s *sweeper) configured() (trimmed []string, queues bool) {
+func (s *Sweeper) configured() (trimmed []string, queues bool) {
 	broker := s.leader.Config()
 	for r, configs := range s.leader.Image().ConfigResources() {
 		if r.Type == metadata.TopicResource && broker.DeletesFinished(configs) && !owntopic.Is(r.Name) {
@@ -82,7 +78,7 @@ type led struct {
 	readers []group.Reader
 }
 
-func (s *sweeper) sweep(ctx context.Context, trimmed []string) error {
+func (s *Sweeper) sweep(ctx context.Context, trimmed []string) error {
 	l := s.leader
 	l.Refresh()
 	image := l.Image() // before the readers, so that they are never those of a deleted namesake

@@ -14,7 +14,7 @@ import (
 	"sluice/replication/partition"
 )
 
-func (s *sweeper) trimAll(ctx context.Context, partitions []led) error {
+func (s *Sweeper) trimAll(ctx context.Context, partitions []led) error {
 	var mu sync.Mutex // guards the next two
 	moved, laggards := false, map[share.ID]laggard{}
 	calls, ctx, cancel := persister.FanOut(ctx)
@@ -49,7 +49,7 @@ type position struct {
 
 // trim deletes what the topic's configs allow. It returns the groups' positions if the topic deletes
 // on ack.
-func (s *sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []position, err error) {
+func (s *Sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []position, err error) {
 	l := s.leader
 	replica, err := l.Replicas.Get(p.name, p.Index)
 	if err != nil || replica.TopicID() != p.Topic {
@@ -91,7 +91,7 @@ func (s *sweeper) trim(ctx context.Context, p led) (deleted bool, awaited []posi
 
 // locate finds a group's position. A consumer group without one may need every record, since the
 // broker does not know its auto.offset.reset.
-func (s *sweeper) locate(ctx context.Context, p led, replica backend.Replica, r group.Reader) (at position, err error) {
+func (s *Sweeper) locate(ctx context.Context, p led, replica backend.Replica, r group.Reader) (at position, err error) {
 	l, logStart := s.leader, replica.LogStartOffset()
 	at = position{Reader: r, start: r.Committed[p.Index]}
 	if r.Share {
@@ -113,7 +113,7 @@ func (s *sweeper) locate(ctx context.Context, p led, replica backend.Replica, r 
 	return at, err
 }
 
-func (s *sweeper) shareStart(ctx context.Context, p led, replica backend.Replica, groupID string) (int64, error) {
+func (s *Sweeper) shareStart(ctx context.Context, p led, replica backend.Replica, groupID string) (int64, error) {
 	l := s.leader
 	// The leader is asked before the coordinator. A partition that saves its first start offset and
 	// is unloaded in between would otherwise be found in neither place.

@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/tier/reader"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/objstore"
@@ -85,7 +86,7 @@ type Service struct {
 	reader  *reader.Reader
 	journal journal
 	pacer   rate.Pacer
-	wake    chan struct{} // capacity 1; makes Run tick
+	wake    service.Signal // a Tick is due
 	counts  counts
 
 	// renewed is set once a term has begun since the service was created. Until then the cluster's claim
@@ -120,7 +121,7 @@ func New(o Options) *Service {
 	if o.ReadOnly {
 		o.Store = objstore.ReadOnly(o.Store)
 	}
-	s := &Service{o: o, wake: make(chan struct{}, 1), tiered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
+	s := &Service{o: o, wake: service.NewSignal(), tiered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.journal.service = s
 	s.copies = pool{task: s.upload, threads: func(c Config) int { return c.CopyThreads }}
@@ -155,31 +156,13 @@ func (s *Service) Close() {
 	s.running.Wait()
 }
 
-// Start runs the service until Close. It must follow the first Apply, and Options.Request must work.
-func (s *Service) Start() { s.spawn(s.run) }
-
-func (s *Service) run() {
-	for s.ctx.Err() == nil {
-		wait, idle := s.Tick()
-		var timer clock.Timer
-		if !idle {
-			timer = s.o.Clock.AfterFunc(wait, s.notify)
-		}
-		select {
-		case <-s.wake:
-		case <-s.ctx.Done():
-		}
-		if timer != nil {
-			timer.Stop()
-		}
+// Step is Tick for the frame. It must follow the first Apply, and Options.Request must work.
+func (s *Service) Step(context.Context) (service.Due, error) {
+	wait, idle := s.Tick()
+	if idle {
+		return service.On(s.wake), nil
 	}
-}
-
-func (s *Service) notify() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	return service.After(wait).OrOn(s.wake), nil
 }
 
 // Apply takes a metadata delta that the replicas have applied.
@@ -218,7 +201,7 @@ func (s *Service) Apply(d *metadata.Delta) {
 	if due {
 		s.reviewAt = 0
 		s.refreshAt = 0
-		s.notify()
+		s.wake.Notify()
 	}
 }
 
@@ -291,7 +274,7 @@ func (s *Service) refreshSoon() {
 	defer s.mu.Unlock()
 	if soon := s.refreshedAt + minRefreshPause; soon < s.refreshAt {
 		s.refreshAt = soon
-		s.notify()
+		s.wake.Notify()
 	}
 }
 
@@ -301,7 +284,7 @@ func (s *Service) catalogLoaded() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reviewAt = 0
-	s.notify()
+	s.wake.Notify()
 }
 
 func (s *Service) createTopic() {

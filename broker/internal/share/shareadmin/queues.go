@@ -12,7 +12,6 @@ import (
 	"sluice/broker/coordinator/machine"
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/peer/noderpc"
-	"sluice/broker/internal/service/sweep"
 	"sluice/broker/internal/share"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
@@ -130,11 +129,8 @@ func (q *Queues) localReaders(c *Call) (all []group.Reader, err error) {
 	return all, nil
 }
 
-// Sweep runs the periodic work of queues on this broker until ctx ends.
-func (q *Queues) Sweep(ctx context.Context) { sweep.Run(ctx, q.Leader, q.readers) }
-
-// readers asks every group coordinator. After an error the list is incomplete.
-func (q *Queues) readers(ctx context.Context, topics []string) (all []group.Reader, err error) {
+// Readers implements sweep.ListReaders. It asks every group coordinator. After an error the list is incomplete.
+func (q *Queues) Readers(ctx context.Context, topics []string) (all []group.Reader, err error) {
 	led := map[metadata.BrokerID][]int32{}
 	if t, ok := q.Leader.Image().Topic(group.Topic); ok {
 		for index, p := range t.Partitions {

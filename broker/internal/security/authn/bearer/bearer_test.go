@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"sluice/broker/internal/service"
 	"sluice/internal/clock"
 	"sluice/internal/oauth"
 	"sluice/internal/oauth/oauthtest"
@@ -110,7 +111,9 @@ func TestKeySet_RefreshesAFile(t *testing.T) {
 		}
 		publish("\ufeff" + string(p.KeySet()))
 		v, token := newValidator(t, "file:"+filepath.ToSlash(path), clock.System()), p.Token("alice", nil)
-		go v.Keys.Run(t.Context())
+		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
+		defer frame.Stop()
+		frame.Start(service.Service{Delay: v.Keys.Interval(), Step: v.Keys.Step})
 		publish(`{"keys":[`)
 		expect(t, v, token, "")
 		publish(`{"keys":[]}`)

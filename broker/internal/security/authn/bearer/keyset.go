@@ -13,6 +13,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"go.uber.org/zap"
 
+	"sluice/broker/internal/service"
 	"sluice/internal/clock"
 	"sluice/internal/oauth"
 	"sluice/internal/textfile"
@@ -73,18 +74,19 @@ func OpenKeySet(ctx context.Context, o KeySetOptions) (*KeySet, error) {
 	return s, nil
 }
 
-// Run refreshes the keys until ctx ends.
-func (s *KeySet) Run(ctx context.Context) {
-	for failed := false; ; {
-		interval := max(s.options.Refresh, time.Second)
-		if failed || s.path != "" {
-			interval = min(interval, minReloadInterval)
-		}
-		if clock.Sleep(ctx, s.options.Clock, interval) != nil {
-			return
-		}
-		s.locked(ctx, func() { failed = !s.reload(ctx) })
+// Interval is the time between two refreshes.
+func (s *KeySet) Interval() time.Duration {
+	interval := max(s.options.Refresh, time.Second)
+	if s.path != "" {
+		return min(interval, minReloadInterval)
 	}
+	return interval
+}
+
+// Step refreshes the keys.
+func (s *KeySet) Step(ctx context.Context) (_ service.Due, err error) {
+	s.locked(ctx, func() { err = s.reload(ctx) })
+	return service.After(s.Interval()), err
 }
 
 // find returns the keys with the given id. An unknown id may mean a rotation, so it reloads.
@@ -94,7 +96,10 @@ func (s *KeySet) find(ctx context.Context, id string) []jose.JSONWebKey {
 	}
 	s.locked(ctx, func() {
 		if s.options.Clock.Elapsed() >= s.nextOnDemand {
-			s.reload(context.WithoutCancel(ctx)) // a client must not use up the attempt by disconnecting
+			// A client must not use up the attempt by disconnecting.
+			if err := s.reload(context.WithoutCancel(ctx)); err != nil {
+				s.options.Log.Warn("token has an unknown key id", zap.Error(err))
+			}
 			s.nextOnDemand = s.options.Clock.Elapsed() + minReloadInterval
 		}
 	})
@@ -115,16 +120,15 @@ func (s *KeySet) locked(ctx context.Context, f func()) {
 	}
 }
 
-func (s *KeySet) reload(ctx context.Context) (ok bool) {
+func (s *KeySet) reload(ctx context.Context) error {
 	hadKeys := s.whyEmpty == nil
-	err := s.load(ctx)
-	if err != nil && ctx.Err() == nil {
-		s.options.Log.Warn("cannot reload JWKS; keeping the previous keys", zap.Error(err))
+	if err := s.load(ctx); err != nil {
+		return fmt.Errorf("cannot reload JWKS; keeping the previous keys: %w", err)
 	}
 	if hadKeys && s.whyEmpty != nil {
 		s.options.Log.Warn("JWKS has no usable key; refusing all access tokens", zap.Error(s.whyEmpty))
 	}
-	return err == nil
+	return nil
 }
 
 func (s *KeySet) load(ctx context.Context) error {

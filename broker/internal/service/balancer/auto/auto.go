@@ -1,7 +1,7 @@
 // Package auto is the core of automatic balancing: it decides which broker balances, when, and which
 // moves of package balance it starts.
 //
-// Every broker runs a Machine, and the serving one with the lowest ID is in charge. It works in rounds:
+// The active broker with the lowest ID is in charge. Its Machine works in rounds:
 //
 //  1. It asks the serving brokers for their log directories, and Decide returns a Round.
 //  2. It stores the new Journal, and waits until its own metadata has that. The brokers thus throttle
@@ -45,10 +45,25 @@ const (
 type Machine struct {
 	Self int32
 
-	// fencedMs has the time at which this broker first saw each fenced broker so. Every broker keeps
-	// it, so a change of the one in charge does not restart the wait. A restart only prolongs it.
-	fencedMs map[int32]int64
-	inCharge *term // nil on the other brokers
+	Absences Absences // as of the last Observe
+	inCharge *term    // nil on the other brokers
+}
+
+// Absences has the time at which a broker first saw each fenced broker so. Every broker keeps them, so a
+// change of the one in charge does not restart the wait. A restart only prolongs it.
+type Absences map[int32]int64
+
+// Next returns the absences in a newer image. It does not change a.
+func (a Absences) Next(image *metadata.Image, nowMs int64) Absences {
+	next := Absences{}
+	for b := range image.Brokers() {
+		if sinceMs, known := a[int32(b.ID)]; b.Fenced && known {
+			next[int32(b.ID)] = sinceMs
+		} else if b.Fenced {
+			next[int32(b.ID)] = nowMs
+		}
+	}
+	return next
 }
 
 // term is the state of the broker in charge.
@@ -61,29 +76,22 @@ type term struct {
 	status       balance.Status
 }
 
-// Observe follows the metadata. It reports whether there is anything to follow: balancing is on, or
-// moves remain from when it was.
-func (m *Machine) Observe(image *metadata.Image, s Settings, nowMs int64) (active bool) {
-	if !s.Enabled && len(ReadJournal(image)) == 0 {
+// Needed reports whether there is anything to follow: balancing is on, or moves remain from when it was.
+func Needed(image *metadata.Image, enabled bool) bool { return enabled || len(ReadJournal(image)) > 0 }
+
+// Observe follows the metadata.
+func (m *Machine) Observe(image *metadata.Image, s Settings, nowMs int64) {
+	if !Needed(image, s.Enabled) {
 		*m = Machine{Self: m.Self}
-		return false
+		return
 	}
-	fencedMs := map[int32]int64{}
-	for b := range image.Brokers() {
-		if sinceMs, known := m.fencedMs[int32(b.ID)]; b.Fenced && known {
-			fencedMs[int32(b.ID)] = sinceMs
-		} else if b.Fenced {
-			fencedMs[int32(b.ID)] = nowMs
-		}
-	}
-	m.fencedMs = fencedMs
+	m.Absences = m.Absences.Next(image, nowMs)
 	switch {
 	case !m.isInCharge(image):
 		m.inCharge = nil
 	case m.inCharge == nil: // the first round waits an interval, while a starting cluster assembles
 		m.inCharge = &term{roundMs: nowMs, progressMs: nowMs, status: balance.Status{InCharge: true}}
 	}
-	return true
 }
 
 func (m *Machine) isInCharge(image *metadata.Image) bool {
@@ -134,8 +142,8 @@ func (m *Machine) Decide(image *metadata.Image, dirs LogDirs, s Settings, nowMs 
 	s.Policy.Hold = holdFor(&cluster, r.journal)
 	plan := balance.Next(cluster, s.Policy)
 	if plan.Paused { // the last broker to return from an outage gets the full time too
-		for id := range m.fencedMs {
-			m.fencedMs[id] = nowMs
+		for id := range m.Absences {
+			m.Absences[id] = nowMs
 		}
 	}
 	stalls := balance.Stalls(cluster, func(b balance.Broker) bool { return b.State == balance.Gone && !plan.Paused })
@@ -175,9 +183,9 @@ func (m *Machine) Status() balance.Status {
 }
 
 func (m *Machine) gone(image *metadata.Image, s Settings, nowMs int64) (gone []int32) {
-	for _, id := range slices.Sorted(maps.Keys(m.fencedMs)) {
+	for _, id := range slices.Sorted(maps.Keys(m.Absences)) {
 		b, registered := image.Broker(metadata.BrokerID(id))
-		if registered && b.Fenced && s.GoneMs >= 0 && nowMs-m.fencedMs[id] >= s.GoneMs {
+		if registered && b.Fenced && s.GoneMs >= 0 && nowMs-m.Absences[id] >= s.GoneMs {
 			gone = append(gone, id)
 		}
 	}

@@ -12,14 +12,11 @@ import (
 // LogDirs are the brokers' responses to DescribeLogDirs for all partitions.
 type LogDirs map[int32]*kmsg.DescribeLogDirsResponse
 
-// Serving returns the brokers that are neither fenced nor stopping, by ID. The first one is in charge.
+// Serving returns the active brokers as the planner names them. The first one is in charge.
 func Serving(image *metadata.Image) (ids []int32) {
-	for b := range image.Brokers() {
-		if !b.Fenced && !b.InControlledShutdown {
-			ids = append(ids, int32(b.ID))
-		}
+	for _, id := range image.ActiveBrokers() {
+		ids = append(ids, int32(id))
 	}
-	slices.Sort(ids)
 	return ids
 }
 
