@@ -81,7 +81,9 @@ func (n *trial) grantAccess(t *testing.T) {
 	// The nodes' ACL comes first, so that a broker that serves app also serves its peers.
 	nodes := kadm.NewACLs().Allow("User:node").Clusters().Operations(kadm.OpClusterAction).ResourcePatternType(kadm.ACLPatternLiteral)
 	acls := kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
-	for _, grant := range []*kadm.ACLBuilder{nodes, acls} {
+	// The nemesis asks for the active controller.
+	quorum := kadm.NewACLs().Allow("User:app").Clusters().Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
+	for _, grant := range []*kadm.ACLBuilder{nodes, quorum, acls} {
 		if _, err := kadm.NewClient(admin).CreateACLs(t.Context(), grant); err != nil {
 			t.Fatal(err)
 		}
