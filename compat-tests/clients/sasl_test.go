@@ -31,13 +31,11 @@ const tokenKey = "token-key"
 // with the password "secret" or with the provider's tokens.
 func startSASL(t *testing.T, kafka bool, provider *oauthtest.Provider) string {
 	t.Helper()
-	at, open, controller := sluicetest.FreeAddress(t), sluicetest.FreeAddress(t), sluicetest.FreeAddress(t)
+	at, host := sluicetest.FreeAddress(t), sluicetest.LocalHost(t, "127.0.0.1")
 	const module = ".sasl.jaas.config=org.apache.kafka.common.security."
-	config := t.TempDir() + "/server.properties"
-	err := os.WriteFile(config, []byte(strings.Join([]string{
-		"process.roles=broker,controller", "node.id=1", "controller.listener.names=C", "controller.quorum.voters=1@" + controller,
-		"log.dirs=" + t.TempDir(), fmt.Sprintf("listeners=PLAINTEXT://%s,S://%s,C://%s", open, at, controller),
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_PLAINTEXT,C:PLAINTEXT",
+	layout := sluicetest.Layout{Hosts: []sluicetest.Host{host}, Properties: []string{
+		fmt.Sprintf("listeners=PLAINTEXT://%s,S://%s,CONTROLLER://%s", host.Broker(), at, host.Controller()),
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER", "connections.max.reauth.ms=600000",
 		"listener.name.s.plain" + module + `plain.PlainLoginModule required user_alice="secret" user_b="c";`,
 		"listener.name.s.scram-sha-256" + module + "scram.ScramLoginModule required;",
@@ -48,22 +46,18 @@ func startSASL(t *testing.T, kafka bool, provider *oauthtest.Provider) string {
 		"sasl.oauthbearer.expected.audience=" + oauthtest.Audience, "sasl.oauthbearer.expected.issuer=" + oauthtest.Issuer,
 		"delegation.token.secret.key=" + tokenKey,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:alice",
-	}, "\n")), 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	}}
 	// Sluice formats for both, which shows that Kafka accepts its credential records.
-	if out, code := sluicetest.Run(t, nil, "format", "-c", config, "-t", "c2x1aWNlLWludGVyY2hnZQ", "--add-scram", "SCRAM-SHA-256=[name=alice,password=secret]"); code != 0 {
-		t.Fatal(out)
-	}
-	program := []string{sluicetest.Binary(t), "serve", "--config", config, "--admin", sluicetest.FreeAddress(t)}
+	layout.Format = func(int) []string { return []string{"--add-scram", "SCRAM-SHA-256=[name=alice,password=secret]"} }
+	node := sluicetest.NewCluster(t, layout).Nodes[0]
 	if kafka {
-		program = []string{reference(), "tool", "server", config}
+		sluicetest.StartProgram(t, sluicetest.Program{Name: "Apache Kafka", Command: []string{reference(), "tool", "server", node.Config}, Env: []string{
+			"KAFKA_REF_OPTS=-Xmx512m -XX:TieredStopAtLevel=1 -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + provider.JWKSURL,
+		}})
+	} else {
+		node.Launch()
 	}
-	sluicetest.StartProgram(t, sluicetest.Program{Name: "broker", Command: program, Env: []string{
-		"KAFKA_REF_OPTS=-Xmx512m -XX:TieredStopAtLevel=1 -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + provider.JWKSURL,
-	}})
-	cl, err := kgo.NewClient(kgo.SeedBrokers(open))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Address))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -61,7 +61,7 @@ func TestCompaction_LeavesWhatApacheKafkasDoes(t *testing.T) {
 			sameLog(t, fmt.Sprintf("%s, round %d", topic, round+1), got[round][topic], want[round][topic])
 		}
 	}
-	verify(t, &kafka{t: t, properties: ours})
+	verify(t, &kafka{properties: ours})
 }
 
 // fillCompacted makes topics, one for each codec, that are not compacted yet and returns their names.

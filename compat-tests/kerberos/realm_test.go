@@ -167,41 +167,44 @@ func (r *realm) jaas(name string) string {
 	return fmt.Sprintf(`com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="%s" principal="%s@%s";`, r.keytab(name), name, home)
 }
 
-func localhostAddress(t *testing.T) string {
-	return strings.Replace(sluicetest.FreeAddress(t), "127.0.0.1", "localhost", 1)
-}
-
-// startNode starts Sluice or Apache Kafka with GSSAPI on every listener. Its first listener is for clients.
-func (r *realm) startNode(kafka bool, id int, roles, listeners, voters string) *sluicetest.Program {
+// format returns a node for each value of process.roles, with GSSAPI on every listener.
+func (r *realm) format(roles ...string) []*sluicetest.Process {
 	r.t.Helper()
-	config := r.write(fmt.Sprint(id, ".properties"), strings.Join([]string{
-		"process.roles=" + roles, fmt.Sprint("node.id=", id), "controller.quorum.voters=" + voters, "log.dirs=" + r.t.TempDir(),
-		"listeners=" + listeners, "inter.broker.listener.name=B", "controller.listener.names=C",
-		"listener.security.protocol.map=B:SASL_PLAINTEXT,C:SASL_PLAINTEXT", "sasl.kerberos.service.name=kafka",
-		"listener.name.b.gssapi.sasl.jaas.config=" + r.jaas("kafka/localhost"), "listener.name.c.gssapi.sasl.jaas.config=" + r.jaas("kafka/localhost"),
+	login := ".gssapi.sasl.jaas.config=" + r.jaas("kafka/localhost")
+	layout := sluicetest.Layout{Properties: []string{
+		"inter.broker.listener.name=PLAINTEXT", "listener.name.plaintext" + login, "listener.name.controller" + login,
+		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.kerberos.service.name=kafka",
 		"sasl.kerberos.principal.to.local.rules=RULE:[1:$1@$0](.*@PARTNER.TEST)s/@.*/-partner//L,DEFAULT",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:kafka;User:alice;User:bob-partner",
 		"connections.max.reauth.ms=3600000",
-	}, "\n"))
-	const cluster = "c2x1aWNlLWludGVyY2hnZQ"
-	format := []string{sluicetest.Binary(r.t), "format", "-c", config, "-t", cluster}
-	serve := []string{sluicetest.Binary(r.t), "serve", "--config", config, "--admin", "off"}
+	}}
+	for _, role := range roles {
+		host := sluicetest.LocalHost(r.t, "localhost")
+		host.Roles = role
+		layout.Hosts = append(layout.Hosts, host)
+	}
+	return sluicetest.NewCluster(r.t, layout).Nodes
+}
+
+// startNode runs Sluice or Apache Kafka on a node's configuration and data.
+func (r *realm) startNode(kafka bool, node *sluicetest.Process) *sluicetest.Program {
+	r.t.Helper()
+	serve := []string{sluicetest.Binary(r.t), "serve", "--config", node.Config, "--admin", "off"}
 	if kafka {
 		sluicetest.Install(r.t, "Apache Kafka", ".", reference, "install")
-		serve = []string{reference, "tool", "server", config}
+		serve = []string{reference, "tool", "server", node.Config}
 	}
-	r.must(format...)
-	return sluicetest.StartProgram(r.t, sluicetest.Program{Name: fmt.Sprint("node ", id), Command: serve, Env: r.env})
+	return sluicetest.StartProgram(r.t, sluicetest.Program{Name: node.Config, Command: serve, Env: r.env})
 }
 
 // startBroker starts a realm with the user alice, and a cluster of one node with the topic "orders".
 func startBroker(t *testing.T, kafka bool) (r *realm, address string, node *sluicetest.Program) {
 	t.Helper()
-	r, address = startRealm(t), localhostAddress(t)
+	r = startRealm(t)
 	r.add("kafka/localhost@" + home)
 	r.add("alice@" + home)
-	controller := localhostAddress(t)
-	node = r.startNode(kafka, 1, "broker,controller", "B://"+address+",C://"+controller, "1@"+controller)
+	formatted := r.format("broker,controller")[0]
+	address, node = formatted.Address, r.startNode(kafka, formatted)
 	awaitListener(t, address)
 	r.must(r.sluice(address, "topic", "create", "orders")...)
 	return r, address, node

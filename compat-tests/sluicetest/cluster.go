@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// The ports of a cluster's nodes, the same at every node: each has an address of its own.
+// The ports of a node that has an address of its own.
 const (
 	clusterBrokerPort     = 23092
 	clusterControllerPort = 23093
@@ -52,13 +52,27 @@ type Host struct {
 	Under []string
 	// Records and Metadata are directories in which the node makes its log directory and the one of its metadata log; empty for a single temporary one.
 	Records, Metadata string
+
+	// The ports of a host from LocalHost; zero for a host that has an address of its own.
+	brokerPort, controllerPort, adminPort int
+}
+
+// LocalHost returns a host with free ports at a shared address: 127.0.0.1, or localhost if the
+// clients need a name.
+func LocalHost(t testing.TB, address string) Host {
+	t.Helper()
+	return Host{IP: address, brokerPort: FreePorts(t, 0), controllerPort: FreePorts(t, 0), adminPort: FreePorts(t, 0)}
 }
 
 // Controller is the address of the node's controller listener.
-func (h Host) Controller() string { return fmt.Sprintf("%s:%d", h.IP, clusterControllerPort) }
+func (h Host) Controller() string { return h.at(cmp.Or(h.controllerPort, clusterControllerPort)) }
 
 // Broker is the address at which the node serves clients.
-func (h Host) Broker() string { return fmt.Sprintf("%s:%d", h.IP, clusterBrokerPort) }
+func (h Host) Broker() string { return h.at(cmp.Or(h.brokerPort, clusterBrokerPort)) }
+
+func (h Host) admin() string { return h.at(cmp.Or(h.adminPort, clusterAdminPort)) }
+
+func (h Host) at(port int) string { return fmt.Sprintf("%s:%d", h.IP, port) }
 
 func (h Host) is(role string) bool { return h.Roles == "" || strings.Contains(h.Roles, role) }
 
@@ -166,7 +180,7 @@ func (l Layout) format(id int, config string) []string {
 func newNode(t testing.TB, l Layout, id int) *Process {
 	t.Helper()
 	dir, host := t.TempDir(), l.Hosts[id-1]
-	p := &Process{t: t, Binary: l.Binary, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: fmt.Sprintf("%s:%d", host.IP, clusterAdminPort)}
+	p := &Process{t: t, Binary: l.Binary, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: host.admin()}
 	if host.is("broker") {
 		p.Address = host.Broker()
 	}

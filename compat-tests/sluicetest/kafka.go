@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -31,41 +30,27 @@ type Broker interface {
 // Kafka is Apache Kafka in one process, broker and controller, with a directory that outlives it.
 type Kafka struct {
 	*Program
-	// Config is the server.properties of a node of a cluster.
-	Config string
-
-	address string
+	// Config is its server.properties, and Address where WaitReady connects to it.
+	Config, Address string
 }
 
-// StartKafka starts Apache Kafka on free loopback ports, as the script at the path given assembles it. properties are lines added to its
-// server.properties.
+// NewKafka formats a single node of Apache Kafka on free loopback ports, as the script at the path given assembles it. properties are lines added to
+// its server.properties.
+func NewKafka(t testing.TB, script string, properties ...string) *Kafka {
+	t.Helper()
+	host := LocalHost(t, "127.0.0.1")
+	single := []string{
+		"advertised.listeners=PLAINTEXT://" + host.Broker(), "inter.broker.listener.name=PLAINTEXT", "group.initial.rebalance.delay.ms=0",
+		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+	}
+	return NewKafkaCluster(t, script, Layout{Hosts: []Host{host}, Properties: append(single, properties...)})[0]
+}
+
+// StartKafka is NewKafka, Launch, WaitReady.
 func StartKafka(t testing.TB, script string, properties ...string) *Kafka {
 	t.Helper()
-	dir := t.TempDir()
-	address, controller, config := FreeAddress(t), FreeAddress(t), filepath.Join(dir, "server.properties")
-	content := fmt.Sprintf(`process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@%[2]s
-listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
-advertised.listeners=PLAINTEXT://%[1]s
-controller.listener.names=CONTROLLER
-inter.broker.listener.name=PLAINTEXT
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
-log.dirs=%[3]s
-offsets.topic.replication.factor=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-group.initial.rebalance.delay.ms=0
-%[4]s
-`, address, controller, filepath.Join(dir, "data"), strings.Join(properties, "\n"))
-	if err := os.WriteFile(config, []byte(content), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	format := StartProgram(t, Program{Name: "format", Command: []string{script, "tool", "storage", "format", "-t", "c2x1aWNlLWludGVyY2hnZQ", "-c", config}})
-	if code := format.Wait(5 * time.Minute); code != 0 {
-		t.Fatalf("format for Apache Kafka: exit code %d\n%s", code, format.Output())
-	}
-	k := &Kafka{address: address, Program: StartProgram(t, Program{Name: "Apache Kafka", Command: []string{script, "tool", "server", config}})}
+	k := NewKafka(t, script, properties...)
+	k.Launch()
 	k.WaitReady()
 	return k
 }
@@ -85,7 +70,7 @@ func NewKafkaCluster(t testing.TB, script string, l Layout) []*Kafka {
 			t.Fatalf("format for Apache Kafka: exit code %d\n%s", code, format.Output())
 		}
 		nodes = append(nodes, &Kafka{
-			address: host.Broker(), Config: config,
+			Address: host.Broker(), Config: config,
 			Program: NewProgram(t, Program{Name: fmt.Sprintf("Apache Kafka %d", i+1), Command: []string{script, "tool", "server", config}}),
 		})
 	}
@@ -96,7 +81,7 @@ func NewKafkaCluster(t testing.TB, script string, l Layout) []*Kafka {
 func (k *Kafka) Stop() { k.t.Helper(); k.Terminate(time.Minute) }
 
 // Bootstrap implements Broker.
-func (k *Kafka) Bootstrap() string { return k.address }
+func (k *Kafka) Bootstrap() string { return k.Address }
 
 // WaitReady waits until the broker accepts connections.
 func (k *Kafka) WaitReady() {
@@ -105,7 +90,7 @@ func (k *Kafka) WaitReady() {
 		if !k.Running() {
 			k.t.Fatalf("Apache Kafka ended\n%s", k.Output())
 		}
-		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", k.address)
+		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", k.Address)
 		if err != nil {
 			return err
 		}
