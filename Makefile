@@ -60,7 +60,8 @@ lint: bin/golangci-lint ## run golangci-lint, which includes go vet, on the main
 check: test lint ## run test and lint; use it before a commit
 
 RACE_PACKAGES := ./...
-CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ { print $$1 }')
+# The packages that import sync or context, and those named "tests", which start whole brokers.
+CONCURRENT = $(shell go list -f '{{.ImportPath}} {{join .Imports " "}}' ./... | awk '/ (sync|context)/ || $$1 ~ /\/tests$$/ { print $$1 }')
 # By default a race-enabled process sleeps for 1 s at exit, and the CLI tests start hundreds.
 race: export GORACE ?= atexit_sleep_ms=0
 .PHONY: race
