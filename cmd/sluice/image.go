@@ -17,6 +17,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/imageenv"
+	"sluice/internal/retry"
 )
 
 const (
@@ -133,14 +134,12 @@ func printZooKeeperLogLines(nodeID int32) {
 func retryTopics(ctx context.Context, b *broker.Broker, pending []imageenv.Topic, log *zap.Logger) {
 	ctx, cancel := context.WithTimeout(ctx, createTopicsTimeout)
 	defer cancel()
-	for len(pending) > 0 {
-		select {
-		case <-ctx.Done():
-			log.Error("KAFKA_CREATE_TOPICS: too few brokers joined", zap.Any("topics", pending))
-			return
-		case <-time.After(createTopicsBackoff):
-			pending = createTopics(ctx, b, pending, log)
-		}
+	err := retry.Every(createTopicsBackoff).Until(ctx, func() bool {
+		pending = createTopics(ctx, b, pending, log)
+		return len(pending) == 0
+	})
+	if err != nil {
+		log.Error("KAFKA_CREATE_TOPICS: too few brokers joined", zap.Any("topics", pending))
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
 	"sluice/internal/queue/queuewire"
+	"sluice/internal/retry"
 	"sluice/protocol/compress"
 	"sluice/protocol/record"
 	"sluice/replication/metadata"
@@ -141,18 +142,15 @@ func (w *letterWriter) missing(due []delivery.Dead) int64 {
 // scheduleLocked retries them without a limit.
 func (w *letterWriter) retry(step func(context.Context) error) error {
 	p := w.source
-	for attempt := 0; ; attempt++ {
-		ctx, cancel := context.WithTimeout(p.ctx, 2*deadLetterTimeout)
-		err := step(ctx)
-		cancel()
-		if !kerr.IsRetriable(err) || w.lossless || attempt+1 == deadLetterAttempts {
-			return err
-		}
-		closed := clock.Sleep(p.ctx, p.leader.Clock, deadLetterBackoff<<attempt)
-		if closed != nil {
-			return err
-		}
+	backoff := retry.Policy{First: deadLetterBackoff, Max: deadLetterBackoff << deadLetterAttempts, Attempts: deadLetterAttempts, Clock: p.leader.Clock}
+	if w.lossless {
+		backoff.Attempts = 1
 	}
+	return backoff.Do(p.ctx, kerr.IsRetriable, func() error {
+		ctx, cancel := context.WithTimeout(p.ctx, 2*deadLetterTimeout)
+		defer cancel()
+		return step(ctx)
+	})
 }
 
 // prepare checks the target, so that a group cannot make the broker write to an arbitrary topic.

@@ -25,6 +25,7 @@ import (
 	"sluice/broker/internal/testctl/trace"
 	"sluice/broker/internal/web"
 	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 // ErrDisabled is returned by the methods of Controls unless they are enabled.
@@ -107,17 +108,10 @@ func (c *Controls) reachable() []*node.Node {
 
 // pollUntil retries check until it returns nil or ctx ends.
 func pollUntil(ctx context.Context, check func() error) error {
-	for pause := time.Millisecond; ; pause = min(2*pause, 20*time.Millisecond) {
-		err := check()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", err, ctx.Err())
-		case <-time.After(pause):
-		}
+	if err := (retry.Policy{First: time.Millisecond, Max: 20 * time.Millisecond}).Do(ctx, nil, check); err != nil {
+		return fmt.Errorf("%w: %w", err, ctx.Err())
 	}
+	return nil
 }
 
 func invalidf(format string, args ...any) error {

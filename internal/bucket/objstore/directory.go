@@ -15,7 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/clock"
+	"cmp"
+
+	"sluice/internal/retry"
 	"sluice/storage/vfs"
 )
 
@@ -113,16 +115,14 @@ func fill(ctx context.Context, f vfs.File, content io.ReaderAt, size int64) erro
 }
 
 // lock waits for other callers of Create, in any process.
-func (d *directory) lock(ctx context.Context) (io.Closer, error) {
-	for waited := time.Duration(0); ; waited += lockRetry {
-		lock, err := d.fs.Lock(path.Join(d.root, lockFile))
-		if !errors.Is(err, vfs.ErrLocked) || waited >= lockTimeout {
+func (d *directory) lock(ctx context.Context) (lock io.Closer, err error) {
+	for range (retry.Policy{First: lockRetry, Patience: lockTimeout}).Loop(ctx) {
+		lock, err = d.fs.Lock(path.Join(d.root, lockFile))
+		if !errors.Is(err, vfs.ErrLocked) {
 			return lock, err
 		}
-		if err := clock.Sleep(ctx, clock.System(), lockRetry); err != nil {
-			return nil, err
-		}
 	}
+	return nil, cmp.Or(ctx.Err(), err)
 }
 
 func (d *directory) Create(ctx context.Context, key string, content []byte) error {

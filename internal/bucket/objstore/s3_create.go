@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 const (
@@ -46,7 +47,7 @@ type creation struct {
 }
 
 func (c creation) createConditionally(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
+	for attempt := range retry.Every(conflictBackoff).Loop(ctx) {
 		_, err := c.put(ctx, true)
 		status := minio.ToErrorResponse(err).StatusCode
 		if status != http.StatusPreconditionFailed && status != http.StatusConflict {
@@ -64,10 +65,8 @@ func (c creation) createConditionally(ctx context.Context) error {
 		case attempt == attempts:
 			return fmt.Errorf("%d conditional writes met other requests for the object: %w", attempts, c.bucket.translate(err))
 		}
-		if err := clock.Sleep(ctx, clock.System(), conflictBackoff); err != nil {
-			return err
-		}
 	}
+	return ctx.Err()
 }
 
 // createUnconditionally checks, writes, waits and reads back. Of the callers that pass the check

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 // protocol holds the requests that describe one type of group.
@@ -48,13 +48,12 @@ const coordinatorBackoff = 250 * time.Millisecond
 
 // describe waits for the coordinator until ctx ends. A cluster creates its offsets topic on first
 // use, so the first request about any group may find none.
-func describe(ctx context.Context, cl *kgo.Client, id string, newerTypes ...Type) (*Group, error) {
-	for {
-		g, err := tryDescribe(ctx, cl, id, newerTypes)
-		if !kerr.IsRetriable(err) || clock.Sleep(ctx, clock.System(), coordinatorBackoff) != nil {
-			return g, err
-		}
-	}
+func describe(ctx context.Context, cl *kgo.Client, id string, newerTypes ...Type) (g *Group, err error) {
+	err = retry.Every(coordinatorBackoff).Do(ctx, kerr.IsRetriable, func() error {
+		g, err = tryDescribe(ctx, cl, id, newerTypes)
+		return err
+	})
+	return g, err
 }
 
 // tryDescribe tries the classic type first. Every broker has DescribeGroups and kgo routes it, so

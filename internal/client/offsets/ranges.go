@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 // electionBackoff is the delay between lookups while a partition has no leader.
@@ -52,16 +52,15 @@ func (e *NoLeaderError) Unwrap() error { return e.Code }
 // Select returns the range of every selected partition, or an error. It waits for elections until
 // ctx ends. Partitions that are not selected may be offline.
 func Select(ctx context.Context, cl *kgo.Client, selection Selection, isolation Isolation) (Ranges, error) {
-	for {
+	var code *kerr.Error
+	for range retry.Every(electionBackoff).Loop(ctx) {
 		ranges, err := trySelect(ctx, cl, selection, isolation)
-		code := electionCode(err)
+		code = electionCode(err)
 		if code == nil {
 			return ranges, err
 		}
-		if clock.Sleep(ctx, clock.System(), electionBackoff) != nil {
-			return nil, &NoLeaderError{code}
-		}
 	}
+	return nil, &NoLeaderError{code}
 }
 
 // electionCode returns the code in err if a leader election explains it, or else nil.

@@ -22,7 +22,7 @@ import (
 
 	"sluice/internal/client/queue"
 	"sluice/internal/client/schemas"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 	"sluice/internal/setup"
 )
 
@@ -145,12 +145,7 @@ func (p *Plan) Apply(ctx context.Context, done func(Step)) error {
 func (c Cluster) retry(ctx context.Context, operation func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	for {
-		err := operation(ctx)
-		if !kerr.IsRetriable(err) || clock.Sleep(ctx, clock.System(), retryBackoff) != nil {
-			return err
-		}
-	}
+	return retry.Every(retryBackoff).Do(ctx, kerr.IsRetriable, func() error { return operation(ctx) })
 }
 
 func ignore(err, harmless error) error {

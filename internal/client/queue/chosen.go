@@ -156,9 +156,9 @@ func (r *redrive) commitFenced(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	addErr := retry(ctx, func() error { return r.addOffsets(ctx) })
+	addErr := retryStep(ctx, func() error { return r.addOffsets(ctx) })
 	end := kmsg.EndTxnRequest{TransactionalID: id, ProducerID: producerID, ProducerEpoch: epoch, Commit: addErr == nil}
-	endErr := retry(ctx, func() error {
+	endErr := retryStep(ctx, func() error {
 		ended, err := end.RequestWith(ctx, producer)
 		if err != nil {
 			return err
@@ -171,7 +171,7 @@ func (r *redrive) commitFenced(ctx context.Context) error {
 // conclude waits until the last transaction's progress is visible, so that the next count agrees,
 // and then deletes what it can.
 func (r *redrive) conclude(ctx context.Context) error {
-	err := retry(ctx, func() error {
+	err := retryStep(ctx, func() error {
 		_, err := r.client.deadLetters(kadm.RequireStable(ctx), r.queue, r.topic)
 		return err
 	})

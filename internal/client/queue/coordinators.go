@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 const (
@@ -33,15 +33,15 @@ var coordinatorTopics = []struct{ topic, replicasKey string }{
 const brokerGrace = 10 * time.Second
 
 // awaitCoordinators repeats checkCoordinators until it passes, or brokerGrace or ctx ends.
-func (c *Client) awaitCoordinators(ctx context.Context) error {
-	err := c.checkCoordinators(ctx)
-	for waited := clock.System(); err != nil && waited.Elapsed() < brokerGrace; {
-		_ = clock.Sleep(ctx, waited, 5*retryBackoff) // ctx is checked below
-		again := c.checkCoordinators(ctx)
-		if ctx.Err() != nil { // the last check saw nothing
+func (c *Client) awaitCoordinators(ctx context.Context) (err error) {
+	for attempt := range (retry.Policy{First: 5 * retryBackoff, Patience: brokerGrace}).Loop(ctx) {
+		found := c.checkCoordinators(ctx)
+		if attempt == 1 || ctx.Err() == nil { // an interrupted check saw nothing
+			err = found
+		}
+		if err == nil {
 			break
 		}
-		err = again
 	}
 	return err
 }

@@ -166,7 +166,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 	steps := &creation{Client: c, group: s.Name, applied: configs, previous: previous}
 	err = steps.createSource(ctx, &s, q.Topic)
 	if err == nil && q.DeadLetterTopic != "" && !s.DeadLettersReady {
-		err = retry(ctx, func() error { return steps.createDeadLetters(ctx, q, s.Replicas) })
+		err = retryStep(ctx, func() error { return steps.createDeadLetters(ctx, q, s.Replicas) })
 	}
 	if err == nil {
 		err = steps.start(ctx, &s, q.Topic)
@@ -175,7 +175,7 @@ func (c *Client) Create(ctx context.Context, s Spec) (Created, error) {
 		return q, errors.Join(err, steps.rollback(ctx))
 	}
 	// The queue is whole, so it stays even if its leaders are slow to serve it.
-	return q, retry(ctx, func() error { return c.checkServed(ctx, s.Name) })
+	return q, retryStep(ctx, func() error { return c.checkServed(ctx, s.Name) })
 }
 
 // start creates the group by setting its offsets.
@@ -185,7 +185,7 @@ func (c *creation) start(ctx context.Context, s *Spec, topic string) error {
 	if s.startsAtEnd() {
 		list = c.admin.ListCommittedOffsets
 	}
-	err := retry(ctx, func() error {
+	err := retryStep(ctx, func() error {
 		offsets, err := offsetsOf(list(ctx, topic))
 		if err != nil {
 			return err

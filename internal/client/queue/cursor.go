@@ -47,7 +47,7 @@ func (r *cursor) seek(ctx context.Context, offset, end int64) (*kgo.Record, erro
 	r.from = offset
 	for len(r.records) == 0 && offset < end {
 		var next int64
-		err := retry(ctx, func() (err error) {
+		err := retryStep(ctx, func() (err error) {
 			next, err = r.fetch(ctx, offset)
 			return err
 		})

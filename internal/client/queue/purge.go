@@ -28,7 +28,7 @@ func (c *Client) Purge(ctx context.Context, name string) (purged int64, err erro
 		offsets.Add(ends[p.Topic][p.Partition])
 		purged += p.Total() - p.Uncommitted
 	}
-	return purged, retry(ctx, func() error { return c.moveStart(ctx, name, offsets, true) })
+	return purged, retryStep(ctx, func() error { return c.moveStart(ctx, name, offsets, true) })
 }
 
 // PurgeDead discards a queue's dead letters and returns their number.

@@ -23,8 +23,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-	"sluice/internal/clock"
 	"sluice/internal/queue/queuewire"
+	"sluice/internal/retry"
 )
 
 // Errors of the operations, besides Kafka's.
@@ -55,14 +55,9 @@ func refusal(action string, err error, message *string) error {
 	return client.Failed(action, err, client.Text(message))
 }
 
-// retry repeats a step while metadata propagates or a leader moves.
-func retry(ctx context.Context, step func() error) error {
-	for attempt := 1; ; attempt++ {
-		err := step()
-		if !kerr.IsRetriable(err) || attempt == maxAttempts || clock.Sleep(ctx, clock.System(), retryBackoff) != nil {
-			return err
-		}
-	}
+// retryStep repeats a step while metadata propagates or a leader moves.
+func retryStep(ctx context.Context, step func() error) error {
+	return retry.Policy{First: retryBackoff, Attempts: maxAttempts}.Do(ctx, kerr.IsRetriable, step)
 }
 
 // configs returns all configs of a topic, or those that are set on a group.

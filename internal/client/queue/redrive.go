@@ -118,7 +118,7 @@ func (c *Client) openRedrive(ctx context.Context, name string, o RedriveOptions)
 	if err != nil {
 		return nil, err
 	}
-	err = retry(ctx, func() (err error) {
+	err = retryStep(ctx, func() (err error) {
 		r.backlog, err = NewClient(producer).deadLetters(kadm.RequireStable(ctx), name, topic)
 		return err
 	})
@@ -263,7 +263,7 @@ func (r *redrive) transact(ctx context.Context) error {
 	}
 	err := refusal("produce to the queue", producer.ProduceSync(ctx, r.records...).FirstErr(), nil)
 	if err == nil {
-		err = refusal("commit the offsets of group "+redriveID(r.queue), retry(ctx, func() error { return r.addOffsets(ctx) }), nil)
+		err = refusal("commit the offsets of group "+redriveID(r.queue), retryStep(ctx, func() error { return r.addOffsets(ctx) }), nil)
 	}
 	endErr := producer.EndTransaction(ctx, err == nil)
 	if endErr != nil && isRefusal(err) {

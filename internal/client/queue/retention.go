@@ -50,7 +50,7 @@ func (c *Client) checkRetention(ctx context.Context, s *Spec, topic string) erro
 		return nil
 	}
 	var configs map[string]string
-	err := retry(ctx, func() (err error) {
+	err := retryStep(ctx, func() (err error) {
 		configs, err = c.configs(ctx, kmsg.ConfigResourceTypeTopic, topic)
 		return err
 	})

@@ -60,7 +60,7 @@ func (c *creation) removeGroup(ctx context.Context) error {
 
 // removeIfEmpty keeps a topic with records, since producers may have been waiting for it.
 func (c *creation) removeIfEmpty(ctx context.Context, topic string) error {
-	err := retry(ctx, func() error { // a new topic takes a moment to reach every broker
+	err := retryStep(ctx, func() error { // a new topic takes a moment to reach every broker
 		ends, err := offsetsOf(c.admin.ListEndOffsets(ctx, topic))
 		if err != nil {
 			return err

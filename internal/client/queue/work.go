@@ -127,7 +127,7 @@ func (c *Client) workTopics(ctx context.Context, name string, timeout time.Durat
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	err = retry(ctx, func() (err error) {
+	err = retryStep(ctx, func() (err error) {
 		topics, err = c.topics(ctx, name)
 		return err
 	})

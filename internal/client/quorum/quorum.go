@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
+	"sluice/internal/retry"
 )
 
 const (
@@ -99,28 +100,26 @@ func (l Lagging) String() string {
 // voter that has just died does not count as healthy. It polls until enough accepts the result, for
 // a few seconds at most, and then returns the last result.
 func Watch(ctx context.Context, describe func(context.Context) (Quorum, error), enough func(Quorum, Lagging) bool) (Quorum, Lagging, error) {
-	q, err := describe(ctx)
-	if err != nil {
-		return Quorum{}, nil, err
-	}
-	for since, end := q, time.Now().Add(patience); ; {
-		if q.LeaderEpoch != since.LeaderEpoch { // another leader has another clock
+	var q, since Quorum
+	var lagging Lagging
+	var end time.Time
+	for attempt := range retry.Every(pollInterval).Loop(ctx) {
+		next, err := describe(ctx)
+		if err != nil && attempt > 1 && ctx.Err() != nil {
+			break // after the deadline, the last result stands
+		}
+		if err != nil {
+			return Quorum{}, nil, err
+		}
+		q = next
+		if attempt == 1 || q.LeaderEpoch != since.LeaderEpoch { // another leader has another clock
 			since, end = q, time.Now().Add(patience)
 		}
 		q.sinceMs = since.Leader().LastCaughtUpTimestamp
-		lagging := slices.DeleteFunc(slices.Clone(q.CurrentVoters), q.KeepsUp)
+		lagging = slices.DeleteFunc(slices.Clone(q.CurrentVoters), q.KeepsUp)
 		if enough(q, lagging) || time.Now().After(end) {
-			return q, lagging, nil
-		}
-		select {
-		case <-ctx.Done():
-			return q, lagging, nil
-		case <-time.After(pollInterval):
-		}
-		if next, err := describe(ctx); err == nil {
-			q = next
-		} else if ctx.Err() == nil { // after the deadline, the last result stands
-			return Quorum{}, nil, err
+			break
 		}
 	}
+	return q, lagging, nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/internal/client"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 // moveBackoff is the delay between attempts to move a replica that its broker does not have yet.
@@ -64,14 +64,15 @@ func Locate(ctx context.Context, cl *kgo.Client, partitions kadm.TopicsSet) (map
 // to the current directory cancels the replica's move in progress.
 func StartMove(ctx context.Context, cl *kgo.Client, m Move) error {
 	request := kadm.AlterReplicaLogDirsReq{m.Dir: {m.Topic: {m.Partition: {}}}}
-	for {
+	absent := func(err error) bool {
+		return errors.Is(err, kerr.ReplicaNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition)
+	}
+	err := retry.Every(moveBackoff).Do(ctx, absent, func() error {
 		results, err := kadm.NewClient(cl).AlterBrokerReplicaLogDirs(ctx, m.Broker, request)
 		for _, result := range results.Sorted() {
 			err = cmp.Or(err, result.Err)
 		}
-		absent := errors.Is(err, kerr.ReplicaNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition)
-		if !absent || clock.Sleep(ctx, clock.System(), moveBackoff) != nil {
-			return client.Failed(fmt.Sprintf("move the replica %s to %s", m.Replica, m.Dir), err, "")
-		}
-	}
+		return err
+	})
+	return client.Failed(fmt.Sprintf("move the replica %s to %s", m.Replica, m.Dir), err, "")
 }

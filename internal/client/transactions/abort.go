@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/client"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 )
 
 // completionBackoff is the delay between looks at a transaction whose markers are being written.
@@ -43,7 +43,14 @@ func Abort(ctx context.Context, cl *kgo.Client, id string) (Transaction, error) 
 	}
 	// Only the transaction seen first is fenced. Repeating InitProducerId until it succeeds, as a
 	// producer does, would also fence an application that has restarted meanwhile.
-	for now := target; ; {
+	now := target
+	for attempt := range retry.Every(completionBackoff).Loop(ctx) {
+		if attempt > 1 {
+			now, err = Describe(ctx, cl, id)
+			if err != nil {
+				return target, err
+			}
+		}
 		switch {
 		case now.StartMs != target.StartMs || now.ProducerID != target.ProducerID:
 			return target, nil
@@ -56,14 +63,8 @@ func Abort(ctx context.Context, cl *kgo.Client, id string) (Transaction, error) 
 				return target, err
 			}
 		}
-		if err := clock.Sleep(ctx, clock.System(), completionBackoff); err != nil {
-			return target, client.Failed("complete the abort", err, "")
-		}
-		now, err = Describe(ctx, cl, id)
-		if err != nil {
-			return target, err
-		}
 	}
+	return target, client.Failed("complete the abort", ctx.Err(), "")
 }
 
 // fence makes the coordinator begin the abort, which it reports as CONCURRENT_TRANSACTIONS. Success

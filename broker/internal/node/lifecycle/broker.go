@@ -22,6 +22,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/retry"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"
@@ -99,16 +100,10 @@ func (b *Broker) Register(ctx context.Context, c *config.Broker, listeners []con
 	if err := b.tryRegister(ctx, req); err != nil {
 		return err
 	}
-	for {
-		if self, known := b.image().Broker(b.nodeID); known && self.Epoch >= b.Epoch() {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(catchUpInterval):
-		}
-	}
+	return retry.Every(catchUpInterval).Until(ctx, func() bool {
+		self, known := b.image().Broker(b.nodeID)
+		return known && self.Epoch >= b.Epoch()
+	})
 }
 
 func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterID string, random io.Reader) (*kmsg.BrokerRegistrationRequest, error) {
@@ -164,15 +159,15 @@ func (b *Broker) tryRegister(ctx context.Context, req *kmsg.BrokerRegistrationRe
 	refused := fmt.Errorf("no controller responded: are the controllers in controller.quorum.voters or "+
 		"controller.quorum.bootstrap.servers running, and do they have the cluster.id in %s/%s?", b.dirs[0].Path(), checkpoint.MetaPropertiesFile)
 	longest := min(b.interval, b.session/4)
-	for pause, logged := min(registrationBackoff, longest), false; ; pause = min(2*pause, longest) {
+	backoff := retry.Policy{First: min(registrationBackoff, longest), Max: longest}
+	logged := false
+	for attempt := range backoff.Loop(trying) {
 		req.Version = 0
 		reply, err := b.controller.Request(trying, req)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case trying.Err() != nil:
-			return fmt.Errorf("this broker could not join the cluster within %s: %w", b.registrationTimeout, refused)
-		case err != nil:
+		if trying.Err() != nil {
+			break
+		}
+		if err != nil {
 			return fmt.Errorf("this broker cannot join the cluster: %w", err)
 		}
 		resp := reply.(*kmsg.BrokerRegistrationResponse)
@@ -185,15 +180,15 @@ func (b *Broker) tryRegister(ctx context.Context, req *kmsg.BrokerRegistrationRe
 		if final {
 			return fmt.Errorf("this broker cannot join the cluster: %w", refused)
 		}
-		if pause == longest && !logged {
+		if !logged && backoff.First<<(attempt-1) >= longest { // a short wait is normal
 			logged = true
 			b.log.Warn("waiting to join the cluster", zap.Error(refused))
 		}
-		select {
-		case <-time.After(pause):
-		case <-trying.Done():
-		}
 	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return fmt.Errorf("this broker could not join the cluster within %s: %w", b.registrationTimeout, refused)
 }
 
 // refusal explains a registration error to the operator and reports whether it is permanent.

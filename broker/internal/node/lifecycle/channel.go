@@ -13,6 +13,7 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/wire/codec"
+	"sluice/internal/retry"
 	"sluice/protocol/record"
 	"sluice/replication/transport"
 )
@@ -43,7 +44,7 @@ const (
 // Request implements backend.Channel.
 func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
 	wanted := request.GetVersion()
-	for {
+	for range retry.Every(retryBackoff).Loop(ctx) {
 		request.SetVersion(wanted)
 		response, err := c.attempt(ctx, request)
 		switch {
@@ -55,14 +56,8 @@ func (c *Channel) Request(ctx context.Context, request kmsg.Request) (kmsg.Respo
 			return nil, err
 		}
 		c.Log.Debug("request to the active controller", zap.String("api", kmsg.NameForKey(request.Key())), zap.Error(err))
-		timer := time.NewTimer(retryBackoff)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return nil, ctx.Err()
-		}
 	}
+	return nil, ctx.Err()
 }
 
 // HighWatermark returns the end of what the active controller has committed.

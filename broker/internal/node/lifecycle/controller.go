@@ -12,6 +12,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
+	"sluice/internal/retry"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -65,16 +66,15 @@ func (r *Controller) Run(ctx context.Context) error {
 			return nil
 		case <-r.changed:
 		}
-		for r.missing.Load() && ctx.Err() == nil {
-			if err := r.register(ctx); err == nil {
+		for range retry.Every(registrationRetry).Loop(ctx) {
+			if !r.missing.Load() || ctx.Err() != nil {
+				break
+			}
+			err := r.register(ctx)
+			if err == nil || ctx.Err() != nil {
 				break // Apply clears missing
-			} else if ctx.Err() == nil {
-				r.log.Warn("cannot register this controller", zap.Error(err))
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(registrationRetry):
-			}
+			r.log.Warn("cannot register this controller", zap.Error(err))
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
+
+	"sluice/internal/retry"
 )
 
 // errLeaving rejects an ordinary heartbeat after shutdown was requested.
@@ -77,7 +79,7 @@ const catchUpInterval = 10 * time.Millisecond
 
 // Unfence sends heartbeats until the controller unfences the broker.
 func (b *Broker) Unfence(ctx context.Context) error {
-	for {
+	for range retry.Every(catchUpInterval).Loop(ctx) {
 		_, err := b.beat(ctx, false)
 		switch {
 		case ctx.Err() != nil:
@@ -87,12 +89,8 @@ func (b *Broker) Unfence(ctx context.Context) error {
 		case b.unfenced.Load():
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(catchUpInterval):
-		}
 	}
+	return ctx.Err()
 }
 
 // checkFailuresReported fails if a log directory failure has gone unreported for
@@ -144,7 +142,10 @@ const leaveTimeout = 3 * time.Second
 
 // Leave performs a controlled shutdown, if enabled: the controller moves leadership elsewhere.
 func (b *Broker) Leave(ctx context.Context) error {
-	for b.controlledShutdown {
+	if !b.controlledShutdown {
+		return nil
+	}
+	for range retry.Every(catchUpInterval).Loop(ctx) {
 		attempt, cancel := context.WithTimeout(ctx, leaveTimeout)
 		resp, err := b.beat(attempt, true)
 		cancel()
@@ -160,11 +161,6 @@ func (b *Broker) Leave(ctx context.Context) error {
 		if resp.ShouldShutdown {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("controlled shutdown: %w", ctx.Err())
-		case <-time.After(catchUpInterval):
-		}
 	}
-	return nil
+	return fmt.Errorf("controlled shutdown: %w", ctx.Err())
 }

@@ -10,7 +10,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"sluice/internal/clock"
+	"errors"
+
+	"sluice/internal/retry"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -38,15 +40,13 @@ func (n Node) CheckDiscard(ctx context.Context, consent controller.Consent) erro
 	var reports map[metadata.BrokerID]*Report
 	var silent map[metadata.BrokerID]error
 	var fetchable bool
-	for until := time.Now().Add(controllerWait); ; {
+	err = retry.Policy{First: time.Second, Patience: controllerWait}.Until(ctx, func() bool {
 		reports, silent = n.askAll(ctx, all, query{ClusterID: own.ClusterID, From: own.Node, Discarding: logs})
 		fetchable = slices.ContainsFunc(slices.Collect(maps.Values(reports)), func(r *Report) bool { return r.Controller && r.Metadata.EndOffset > 0 })
-		if fetchable || consent.AcceptsLoss || time.Now().After(until) {
-			break
-		}
-		if err := clock.Sleep(ctx, clock.System(), time.Second); err != nil {
-			return err
-		}
+		return fetchable || consent.AcceptsLoss
+	})
+	if err != nil && !errors.Is(err, retry.ErrLimit) {
+		return err
 	}
 	lost := unkept(logs, reports)
 	if consent.AcceptsLoss {

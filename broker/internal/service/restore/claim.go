@@ -14,7 +14,7 @@ import (
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/catalog"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 	"sluice/replication/metadata"
 )
 
@@ -43,11 +43,6 @@ func ClaimSwapper(controller backend.Channel, image func() *metadata.Image) func
 		case err != nil && !errors.Is(err, kerr.InvalidUpdateVersion):
 			return err
 		}
-		for tier.StoredClaim(image()) == old {
-			if err := clock.Sleep(ctx, clock.System(), imagePause); err != nil {
-				return err
-			}
-		}
-		return nil
+		return retry.Every(imagePause).Until(ctx, func() bool { return tier.StoredClaim(image()) != old })
 	}
 }

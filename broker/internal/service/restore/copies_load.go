@@ -180,7 +180,7 @@ type load struct {
 // all reads the copy even if the partition has it, so that every run reports the same damage.
 func (l *load) all(ctx context.Context) error {
 	for loads := 0; ; loads++ {
-		if err := retry(ctx, l.prepare); err != nil {
+		if err := retryStep(ctx, l.prepare); err != nil {
 			return err
 		}
 		switch {
@@ -242,7 +242,7 @@ func (l *load) transfer(ctx context.Context) error {
 	store, from := l.Tiered.Store(), l.head.StartOffset
 	for _, part := range l.head.Copy.Parts {
 		var batches []byte
-		err := retry(ctx, func(ctx context.Context) (err error) {
+		err := retryStep(ctx, func(ctx context.Context) (err error) {
 			batches, err = part.Read(ctx, store)
 			if errors.Is(err, logcopy.ErrDamaged) {
 				l.lose(l.head.PartLoss(store, from, part))
@@ -266,7 +266,7 @@ func (l *load) toTargets(ctx context.Context, c copyCall, batches []byte) error 
 	var all errgroup.Group
 	for _, id := range l.targets {
 		all.Go(func() error {
-			return retry(ctx, func(ctx context.Context) error {
+			return retryStep(ctx, func(ctx context.Context) error {
 				p, err := l.registration()
 				if err == nil && p.LeaderEpoch != l.leaderEpoch {
 					return errElected
@@ -276,7 +276,7 @@ func (l *load) toTargets(ctx context.Context, c copyCall, batches []byte) error 
 				}
 				err = l.send(ctx, id, c, batches)
 				if errors.Is(err, kerr.KafkaStorageError) {
-					_ = clock.Sleep(ctx, clock.System(), fullDiskBackoff) // retry sees the cancellation
+					_ = clock.Sleep(ctx, clock.System(), fullDiskBackoff) // retryStep sees the cancellation
 				}
 				return err
 			})

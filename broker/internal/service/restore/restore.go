@@ -28,6 +28,7 @@ import (
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/objstore"
 	"sluice/internal/clock"
+	"sluice/internal/retry"
 	"sluice/replication/metadata"
 )
 
@@ -144,7 +145,7 @@ func (r *run) fail(format string, args ...any) {
 func (r *run) awaitBrokers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
 	defer cancel()
-	_ = retry(ctx, func(context.Context) error { // compareWithCluster reports those that are still missing
+	_ = retryStep(ctx, func(context.Context) error { // compareWithCluster reports those that are still missing
 		if slices.ContainsFunc(slices.Collect(r.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced }) {
 			return errPending
 		}
@@ -206,7 +207,7 @@ func (r *run) whole() bool { return r.survey.Selection.Whole() && r.survey.Sourc
 
 // createCatalog does not wait for a partition without a leader, which may have lost its files.
 func (s *Service) createCatalog(ctx context.Context) error {
-	return retry(ctx, func(ctx context.Context) error {
+	return retryStep(ctx, func(ctx context.Context) error {
 		t, exists := s.Image().Topic(catalog.Topic)
 		if !exists {
 			return errors.Join(fmt.Errorf("%s does not exist yet", catalog.Topic), s.CreateCatalog(ctx))
@@ -223,18 +224,11 @@ type refusal struct{ error }
 
 func (r refusal) Unwrap() error { return r.error }
 
-// retry repeats an idempotent step until it succeeds, is refused or times out. Most steps wait for
+// retryStep repeats an idempotent step until it succeeds, is refused or times out. Most steps wait for
 // metadata to reach some broker, which shows in many different errors.
-func retry(ctx context.Context, step func(context.Context) error) error {
+func retryStep(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	for {
-		err := step(ctx)
-		if _, refused := errors.AsType[refusal](err); err == nil || refused {
-			return err
-		}
-		if ended := clock.Sleep(ctx, clock.System(), retryBackoff); ended != nil {
-			return err
-		}
-	}
+	mayPass := func(err error) bool { return !errors.As(err, new(refusal)) }
+	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error { return step(ctx) })
 }

@@ -46,7 +46,7 @@ func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord)
 		for _, one := range part {
 			c.Records = append(c.Records, encodeRecord(one))
 		}
-		if err := retry(ctx, func(ctx context.Context) error { return r.toController(ctx, c) }); err != nil {
+		if err := retryStep(ctx, func(ctx context.Context) error { return r.toController(ctx, c) }); err != nil {
 			return fmt.Errorf("cannot restore the users, ACLs, quotas and configs: %w", err)
 		}
 	}
@@ -59,7 +59,7 @@ func (r *run) schemas(ctx context.Context) error {
 		return nil
 	}
 	r.progress("restoring the schemas")
-	if err := retry(ctx, r.appendSchemas); err != nil {
+	if err := retryStep(ctx, r.appendSchemas); err != nil {
 		r.fail("schemas: %v", err)
 	}
 	return ctx.Err()
@@ -133,7 +133,7 @@ func (r *run) groups(ctx context.Context) error {
 		if g.Share {
 			restore = startShareGroup
 		}
-		switch err := retry(ctx, func(ctx context.Context) error { return refuseIfActive(restore(ctx, admin, g.Group)) }); {
+		switch err := retryStep(ctx, func(ctx context.Context) error { return refuseIfActive(restore(ctx, admin, g.Group)) }); {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:

@@ -24,7 +24,7 @@ var errStillWriting = errors.New("another cluster has written to the store durin
 
 // standing returns nil if the cluster may write to the store, or else why not. It waits for the catalog.
 func (s *Service) standing(ctx context.Context) error {
-	return retry(ctx, func(ctx context.Context) error {
+	return retryStep(ctx, func(ctx context.Context) error {
 		err := s.Tiered.CheckOwner(ctx)
 		if tier.IsFenced(err) || errors.Is(err, tier.ErrCopiesElsewhere) {
 			return refusal{err}
@@ -50,7 +50,7 @@ func (s *Service) follow(ctx context.Context, seen term.Term, fork *backup.Fork,
 }
 
 func (s *Service) amend(ctx context.Context, succeeds func(term.Term) bool, change func(*term.Term)) error {
-	return retry(ctx, func(ctx context.Context) error {
+	return retryStep(ctx, func(ctx context.Context) error {
 		switch err := s.Tiered.Amend(ctx, succeeds, change); {
 		case tier.IsFenced(err) && succeeds != nil:
 			return refusal{errStillWriting}
@@ -120,7 +120,7 @@ func (s *Service) takeOver(ctx context.Context, request backup.Request) (*backup
 		return nil, err
 	}
 	var own []*catalog.Segment
-	if err := retry(ctx, func(ctx context.Context) (err error) {
+	if err := retryStep(ctx, func(ctx context.Context) (err error) {
 		own, err = s.Tiered.AllSegments(ctx)
 		return err
 	}); err != nil {

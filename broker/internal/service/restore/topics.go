@@ -56,7 +56,7 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable) error {
 	create.StartOffsets, create.UploadedEnds, create.Copies = nil, nil, nil
 	create.Configs = maps.Clone(t.Configs)
 	maps.DeleteFunc(create.Configs, func(key, _ string) bool { return slices.Contains(deferredKeys, key) })
-	err := retry(ctx, func(ctx context.Context) error {
+	err := retryStep(ctx, func(ctx context.Context) error {
 		if _, exists := r.Image().TopicByID(t.ID); exists {
 			return nil
 		}
@@ -73,7 +73,7 @@ func (r *run) topic(ctx context.Context, t *backup.Recoverable) error {
 			continue
 		}
 		all.Go(func() error {
-			if err := retry(ctx, func(ctx context.Context) error { return r.partition(ctx, t.Heads[index]) }); err != nil {
+			if err := retryStep(ctx, func(ctx context.Context) error { return r.partition(ctx, t.Heads[index]) }); err != nil {
 				return fmt.Errorf("partition %d: %w", index, err)
 			}
 			return nil

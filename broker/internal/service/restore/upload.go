@@ -112,7 +112,7 @@ func (s *Service) uploadWhole(ctx context.Context) error {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) || s.copying.bytes.Load() == before:
-			return retry(ctx, s.upload)
+			return retryStep(ctx, s.upload)
 		}
 	}
 }

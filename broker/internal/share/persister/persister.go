@@ -19,17 +19,18 @@ import (
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
 	"sluice/internal/owntopic"
+	"sluice/internal/retry"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
 const (
 	requestTimeout = 25 * time.Second
-	minBackoff     = 5 * time.Millisecond
-	maxBackoff     = 500 * time.Millisecond
-	maxAttempts    = 20 // about 7 s of backoff
 	maxParallel    = 64 // requests of one FanOut
 )
+
+// backoff pauses for about 6 s in all.
+var backoff = retry.Policy{First: 5 * time.Millisecond, Max: 500 * time.Millisecond, Attempts: 20}
 
 // Client sends the share state RPCs.
 type Client struct {
@@ -44,13 +45,10 @@ type Client struct {
 // Do runs one request. If retries do not help, the error is COORDINATOR_NOT_AVAILABLE, and the
 // request may still have taken effect.
 func (c *Client) Do(ctx context.Context, r sharestate.Request) (sharestate.State, error) {
-	for attempt := range maxAttempts {
+	for range backoff.On(c.Clock).Loop(ctx) {
 		state, err := c.try(ctx, r)
 		if !c.retriable(r.Key, err) {
 			return state, err
-		}
-		if clock.Sleep(ctx, c.Clock, min(minBackoff<<attempt, maxBackoff)) != nil {
-			break
 		}
 	}
 	return sharestate.State{}, kerr.CoordinatorNotAvailable

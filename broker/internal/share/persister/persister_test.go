@@ -61,7 +61,7 @@ func TestDo(t *testing.T) {
 		"its metadata lags":     {[]*kerr.Error{kerr.UnknownTopicOrPartition, nil}, 0, 2, nil},
 		"the partition is gone": {[]*kerr.Error{kerr.UnknownTopicOrPartition}, 1, 1, kerr.UnknownTopicOrPartition},
 		"the leader is fenced":  {[]*kerr.Error{kerr.FencedLeaderEpoch}, 0, 1, kerr.FencedLeaderEpoch},
-		"the attempts run out":  {[]*kerr.Error{kerr.NotCoordinator}, 0, maxAttempts - 1, kerr.CoordinatorNotAvailable},
+		"the attempts run out":  {[]*kerr.Error{kerr.NotCoordinator}, 0, backoff.Attempts - 1, kerr.CoordinatorNotAvailable},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			peer := &coordinator{script: c.script}

@@ -24,8 +24,8 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
-	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
+	"sluice/internal/retry"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
@@ -65,23 +65,21 @@ func (o *Offsets) submit(id string, op func(*group.Machine, int64) (machine.Effe
 
 // Change begins and completes a change. It returns the outcome for each of its topics.
 func (o *Offsets) Change(id string, begin Begin) (map[uuid.UUID]error, error) {
-	for attempt := 1; ; attempt++ {
+	var err error
+	for range (retry.Policy{First: busyBackoff, Attempts: busyAttempts, Clock: o.State.Clock}).Loop(o.Lifetime) {
 		var change *group.ShareChange
-		err := o.submit(id, func(m *group.Machine, nowMs int64) (effects machine.Effects, err error) {
+		err = o.submit(id, func(m *group.Machine, nowMs int64) (effects machine.Effects, err error) {
 			change, effects, err = begin(m, nowMs)
 			return effects, err
 		})
 		if change != nil {
 			return o.Complete(change, err)
 		}
-		if !errors.Is(err, kerr.CoordinatorLoadInProgress) || attempt == busyAttempts {
-			return nil, err
-		}
-		stopped := clock.Sleep(o.Lifetime, o.State.Clock, busyBackoff)
-		if stopped != nil {
-			return nil, err
+		if !errors.Is(err, kerr.CoordinatorLoadInProgress) {
+			break
 		}
 	}
+	return nil, err
 }
 
 // Complete carries out a change, unless its intent failed to commit, and reports to the group.

@@ -16,6 +16,7 @@ import (
 	"sluice/broker/internal/service"
 	"sluice/internal/clock"
 	"sluice/internal/oauth"
+	"sluice/internal/retry"
 	"sluice/internal/textfile"
 )
 
@@ -58,15 +59,10 @@ func OpenKeySet(ctx context.Context, o KeySetOptions) (*KeySet, error) {
 		return nil, err
 	}
 	s := &KeySet{options: o, path: path, loading: make(chan struct{}, 1)}
-	deadline := o.Clock.Elapsed() + o.MaxBackoff
-	for backoff := max(o.Backoff, time.Millisecond); ; backoff *= 2 {
-		if err = s.load(ctx); err == nil {
-			break
-		}
-		left := deadline - o.Clock.Elapsed()
-		if path != "" || left <= 0 || clock.Sleep(ctx, o.Clock, min(backoff, left)) != nil {
-			return nil, err
-		}
+	backoff := retry.Policy{First: max(o.Backoff, time.Millisecond), Max: o.MaxBackoff, Patience: o.MaxBackoff, Clock: o.Clock}
+	mayPass := func(error) bool { return path == "" && o.MaxBackoff > 0 }
+	if err := backoff.Do(ctx, mayPass, func() error { return s.load(ctx) }); err != nil {
+		return nil, err
 	}
 	if s.whyEmpty != nil {
 		return nil, s.whyEmpty

@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/retry"
 )
 
 const (
@@ -46,7 +47,7 @@ If a partition has no leader or its new broker is down, say so on standard error
 			defer c.Close()
 			began := time.Now()
 			reported, checked := "", began
-			for {
+			for range retry.Every(reassignPollInterval).Loop(cmd.Context()) {
 				expired := maxWait > 0 && time.Since(began) >= maxWait
 				moving, err := pollReassignments(cmd.Context(), c)
 				if err != nil {
@@ -66,12 +67,8 @@ If a partition has no leader or its new broker is down, say so on standard error
 				if expired {
 					return fmt.Errorf("%s still being reassigned after %v, and any throttle remains: see `sluice cluster reassign status`", output.Count(len(moving.Sorted()), "partition"), maxWait)
 				}
-				select {
-				case <-cmd.Context().Done():
-					return cmd.Context().Err()
-				case <-time.After(reassignPollInterval):
-				}
 			}
+			return cmd.Context().Err()
 		},
 	}
 	cmd.Flags().DurationVar(&maxWait, "max-wait", 0, "fail if reassignments remain after `TIME` (default no limit)")

@@ -102,7 +102,7 @@ func cub(ctx context.Context, in *invocation) error {
 	ctx, cancel := context.WithTimeout(ctx, conn.timeout)
 	defer cancel()
 	return conn.admin(ctx, func(ctx context.Context, c *connect.Client) error {
-		return retry(ctx, func(ctx context.Context) error {
+		return untilAnswered(ctx, func(ctx context.Context) error {
 			metadata, err := c.Admin.BrokerMetadata(ctx)
 			if err == nil && len(metadata.Brokers) < expected {
 				err = fmt.Errorf("expected %d brokers but found only %d", expected, len(metadata.Brokers))

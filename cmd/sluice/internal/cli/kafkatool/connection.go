@@ -16,6 +16,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
+	"sluice/internal/retry"
 )
 
 const (
@@ -102,7 +103,7 @@ func (c *connection) quorum(ctx context.Context, run func(context.Context, conne
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	var client connect.VoterClient
-	if err := retry(ctx, func(ctx context.Context) (err error) {
+	if err := untilAnswered(ctx, func(ctx context.Context) (err error) {
 		client, err = connect.DirectController(ctx, target, opener)
 		return err
 	}); err != nil {
@@ -133,7 +134,7 @@ func (c *connection) open(ctx context.Context, s settings, options ...kgo.Opt) (
 	}
 	ctx, cancel := client.Bound(ctx)
 	defer cancel()
-	if err := retry(ctx, client.Ping); err != nil {
+	if err := untilAnswered(ctx, client.Ping); err != nil {
 		client.Close()
 		return nil, client.Explain(err)
 	}
@@ -177,21 +178,16 @@ func (c *connection) configure(s settings, target *connect.Target, options ...kg
 	}, nil
 }
 
-// retry calls attempt until it succeeds, fails permanently or ctx ends. It returns the last error.
-func retry(ctx context.Context, attempt func(context.Context) error) error {
-	for {
-		err := attempt(ctx)
-		code, refused := errors.AsType[*kerr.Error](err)
-		if err == nil || refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) ||
-			errors.Is(err, kerberos.ErrNoTicket) || exit.Code(err) == exit.Usage {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryBackoff):
-		}
-	}
+// untilAnswered calls attempt until it succeeds, fails permanently or ctx ends. It returns the last error.
+func untilAnswered(ctx context.Context, attempt func(context.Context) error) error {
+	return retry.Every(retryBackoff).Do(ctx, mayPass, func() error { return attempt(ctx) })
+}
+
+func mayPass(err error) bool {
+	code, refused := errors.AsType[*kerr.Error](err)
+	permanent := refused && !code.Retriable || isCertificateError(err) || errors.Is(err, oauth.ErrNoToken) ||
+		errors.Is(err, kerberos.ErrNoTicket) || exit.Code(err) == exit.Usage
+	return !permanent
 }
 
 // withMessage prefers the broker's message to the generic text of an error code.

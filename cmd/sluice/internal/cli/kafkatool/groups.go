@@ -182,7 +182,7 @@ func (t *groupsTool) selected(ctx context.Context, c *connect.Client) ([]string,
 
 // load describes a group, and fails if one of its offsets could not be read.
 func (t *groupsTool) load(ctx context.Context, c *connect.Client, id string) (g *groups.Group, err error) {
-	err = retry(ctx, func(ctx context.Context) error { // a broker may be restarting
+	err = untilAnswered(ctx, func(ctx context.Context) error { // a broker may be restarting
 		g, err = t.kind.load(ctx, c.Client, id)
 		return err
 	})

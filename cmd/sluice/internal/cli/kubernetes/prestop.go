@@ -55,7 +55,7 @@ func (r refusal) Error() string { return string(r) }
 // run returns once the pod may stop, or when ctx ends.
 func (p *preStop) run(ctx context.Context) error {
 	p.turn = turn{api: p.api, name: p.set}
-	err := retry(ctx, p.log, func() error {
+	err := retryAloud(ctx, p.log, func() error {
 		reason, err := p.attempt(ctx)
 		if err == nil {
 			fmt.Fprintln(p.log, "stopping:", reason)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"sluice/internal/retry"
 )
 
 const (
@@ -13,30 +15,24 @@ const (
 	patience = 10 * time.Minute
 )
 
-// retry repeats attempt until it succeeds or ctx ends, and logs each new reason to wait.
-func retry(ctx context.Context, log io.Writer, attempt func() error) error {
-	for reported := ""; ; {
+// retryAloud repeats attempt until it succeeds or ctx ends, and logs each new reason to wait.
+func retryAloud(ctx context.Context, log io.Writer, attempt func() error) error {
+	reported := ""
+	return retry.Every(retryPause).Do(ctx, nil, func() error {
 		err := attempt()
-		if err == nil {
-			return nil
-		}
-		if err.Error() != reported {
+		if err != nil && err.Error() != reported {
 			reported = err.Error()
 			fmt.Fprintln(log, "waiting:", reported)
 		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(retryPause):
-		}
-	}
+		return err
+	})
 }
 
-// retryFor is retry with a limit, which does not interrupt an attempt: the error is then its own.
+// retryFor is retryAloud with a limit, which does not interrupt an attempt: the error is then its own.
 func retryFor(ctx context.Context, limit time.Duration, log io.Writer, attempt func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := retry(ctx, log, attempt); err != nil {
+	if err := retryAloud(ctx, log, attempt); err != nil {
 		return fmt.Errorf("gave up after %v: %w", limit, err)
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/quorum"
 	"sluice/internal/client/stopcheck"
+	"sluice/internal/retry"
 )
 
 // betweenStopChecks is the pause between two checks.
@@ -69,10 +70,11 @@ It needs Describe on the cluster, and Describe and DescribeConfigs on the nodes'
 }
 
 // awaitVerdict repeats the check while waiting can help, and reports each change on progress.
-func awaitVerdict(ctx context.Context, f *connect.Flags, query stopcheck.Query, wait time.Duration, progress io.Writer) (stopcheck.Verdict, error) {
+func awaitVerdict(ctx context.Context, f *connect.Flags, query stopcheck.Query, wait time.Duration, progress io.Writer) (v stopcheck.Verdict, err error) {
 	end := time.Now().Add(wait)
-	for reported := ""; ; {
-		v, err := CanStop(ctx, f, query)
+	reported := ""
+	for range retry.Every(betweenStopChecks).Loop(ctx) {
+		v, err = CanStop(ctx, f, query)
 		hopeless := v.Unavoidable() && !query.AllowUnavoidable || exit.Code(err) == exit.Usage || exit.Code(err) == exit.NotFound
 		if v.Safe || hopeless || !time.Now().Before(end) {
 			return v, err
@@ -85,12 +87,8 @@ func awaitVerdict(ctx context.Context, f *connect.Flags, query stopcheck.Query, 
 			fmt.Fprintln(progress, "waiting:", state)
 			reported = state
 		}
-		select {
-		case <-ctx.Done():
-			return v, ctx.Err()
-		case <-time.After(betweenStopChecks):
-		}
 	}
+	return v, ctx.Err()
 }
 
 // CanStop runs one check on a new connection, because brokers come and go between two checks.

@@ -19,6 +19,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/quorum"
+	"sluice/internal/retry"
 )
 
 // between is the pause between two attempts.
@@ -87,7 +88,7 @@ systemd and Kubernetes expect of a health check. A usage error exits 2.`,
 func untilReady(ctx context.Context, ask func() error) error {
 	var found error
 	end, _ := ctx.Deadline()
-	for {
+	for range retry.Every(between).Loop(ctx) {
 		err := ask()
 		if err == nil {
 			return nil
@@ -98,12 +99,8 @@ func untilReady(ctx context.Context, ask func() error) error {
 		if found == nil || time.Now().Before(end) {
 			found = err
 		}
-		select {
-		case <-ctx.Done():
-			return found
-		case <-time.After(between):
-		}
 	}
+	return found
 }
 
 func ready(ctx context.Context, f connect.Flags, admin string, onlyAdmin, inSync bool) error {

@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client"
+	"sluice/internal/retry"
 )
 
 const watchInterval = 200 * time.Millisecond
@@ -27,7 +28,7 @@ func clusterHealth(ctx context.Context, in *invocation) error {
 		return err
 	}
 	var printed []string
-	for {
+	for range retry.Every(watchInterval).Loop(ctx) {
 		_, problem := adminport.Ask(ctx, http.MethodGet, in.adminAddress(c), "/ready", timeout)
 		if code := exit.Code(problem); code == exit.Unreachable || code == exit.Usage {
 			return problem
@@ -47,12 +48,8 @@ func clusterHealth(ctx context.Context, in *invocation) error {
 		if !*watch && !*untilHealthy || *untilHealthy && problem == nil {
 			return problem
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(watchInterval):
-		}
 	}
+	return ctx.Err()
 }
 
 func clusterInfo(ctx context.Context, in *invocation) error {
