@@ -26,7 +26,7 @@ type Delta struct {
 }
 
 // Jumps reports whether a leader's snapshot lies between the images. Next then need not descend from Prev:
-// a quorum that was recovered or restored lacks topics that nobody has deleted.
+// a quorum that was recovered or restored lacks topics that were never deleted.
 func (d *Delta) Jumps() bool { return d.Prev != nil && d.Prev.jumps != d.Next.jumps }
 
 // A TopicChange names the partitions of a topic that are new or changed between Prev and Next,

@@ -68,7 +68,7 @@ func TestFutureLog_IsKeptWithoutItsSource(t *testing.T) {
 	}
 }
 
-// A recovered quorum lacks topics that nobody has deleted.
+// A recovered quorum lacks topics that were never deleted.
 func TestApply_KeepsWhatASnapshotLacks(t *testing.T) {
 	w, _ := formerLeader(t, vfs.NewMem())
 	before := w.machine.Image()

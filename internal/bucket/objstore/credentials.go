@@ -26,7 +26,7 @@ var errProfileRole = errors.New("Sluice does not assume a profile's role_arn; " 
 
 // identity is the provider of a bucket's credentials. The first source that is configured decides: its
 // failure is the request's failure. The client's own chain would try the next one instead, and so act
-// as somebody else. credentials.Credentials serializes the calls of the Provider methods.
+// as another identity. credentials.Credentials serializes the calls of the Provider methods.
 type identity struct {
 	location bucket.Location
 	getenv   func(string) string

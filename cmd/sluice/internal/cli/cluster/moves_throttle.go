@@ -70,7 +70,7 @@ func (m *mover) throttleMoves(ctx context.Context, moves []balance.Move) error {
 	return reassign.ThrottleMoves(ctx, m.c.Client, transfers, m.throttle)
 }
 
-// unthrottle removes the throttle of --throttle, unless somebody else's moves may depend on it.
+// unthrottle removes the throttle of --throttle, unless other moves may depend on it.
 func (m *mover) unthrottle(ctx context.Context) error {
 	if m.throttle == 0 {
 		return nil
