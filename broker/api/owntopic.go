@@ -14,6 +14,8 @@ const adminClient = "__admin_client"
 func (p *produceCall) checkOwnTopic(name string) error {
 	c, topic := p.context, owntopic.Find(name)
 	switch {
+	case topic.Sealed:
+		return &messageError{kerr.InvalidTopicException, "Only the brokers write to the topic " + name + "."}
 	case c.ClientID == adminClient:
 		return nil
 	case topic.Coordinated:

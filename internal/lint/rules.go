@@ -94,7 +94,7 @@ var systemTime = []string{
 	"internal/bucket/objstore", "internal/kerberos/...", "internal/oauth/...", "storage/vfs", "broker/ssl",
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server",
-	"broker/internal/node/...", "broker/internal/peer/localclient", "broker/internal/registry/store",
+	"broker/internal/node/...", "broker/internal/peer/localclient", "broker/internal/topiclog",
 	"broker/internal/service/balancer", "broker/internal/service/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.

@@ -3,6 +3,7 @@ package owntopic
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"sluice/internal/queue/queuewire"
@@ -14,7 +15,12 @@ const (
 	retentionBytes  = "retention.bytes"
 	uncleanElection = "unclean.leader.election.enable"
 	remoteStorage   = "remote.storage.enable"
+	maxMessageBytes = "max.message.bytes"
 )
+
+// minMessageBytes is the lowest max.message.bytes of a protected topic. The brokers size their batches
+// for Kafka's default, which has always been a little more.
+const minMessageBytes = 1_000_000
 
 // off has the other features that delete records, each with its default, which turns it off.
 var off = map[string]string{
@@ -33,6 +39,10 @@ func CheckConfigs(name string, before, after map[string]string) error {
 	}
 	if before[ClaimKey] != after[ClaimKey] { // the cluster would lose its tiered storage, or take another's
 		return Check(name, after, "have another "+ClaimKey+" than the brokers have set")
+	}
+	limit, err := strconv.Atoi(strings.TrimSpace(after[maxMessageBytes]))
+	if err == nil && limit < minMessageBytes && after[maxMessageBytes] != before[maxMessageBytes] {
+		return Check(name, after, "have a "+maxMessageBytes+" below "+strconv.Itoa(minMessageBytes))
 	}
 	needs := Find(name).needs
 	safe := maps.Clone(off)

@@ -20,6 +20,7 @@ const (
 	ShareState   = "__share_group_state"
 	Schemas      = "_schemas"
 	Catalog      = "__remote_log_metadata"
+	ServiceState = "__sluice_state"
 )
 
 // ProtectionKey is the topic config that, if false, leaves a topic as unprotected as in Kafka.
@@ -40,6 +41,9 @@ type Topic struct {
 	UsesReserve bool
 	// SurvivesReset keeps the topic when the test controls reset the cluster.
 	SurvivesReset bool
+	// Sealed refuses every Produce, whatever the client ID and ProtectionKey are. The records name users
+	// in whose name the brokers act, so the right to write them would be the right to be any user.
+	Sealed bool
 
 	shared      bool              // other programs write to the topic
 	kafkaClient string            // begins the client ID with which a Kafka broker produces to the topic
@@ -70,6 +74,11 @@ var table = []Topic{
 		Name: Catalog, Holds: "the list of remote segments, without which tiered records cannot be read",
 		UsesReserve: true, SurvivesReset: true, kafkaClient: "__remote_log_metadata_client",
 		needs: map[string]string{cleanupPolicy: "delete", retentionMs: "-1", retentionBytes: "-1", uncleanElection: "false"},
+	},
+	{
+		// A service must be able to record that a full disk has stopped it.
+		Name: ServiceState, Holds: "the progress of the brokers' services, such as SQS move tasks", UsesReserve: true, Sealed: true,
+		needs: map[string]string{cleanupPolicy: "compact", uncleanElection: "false"},
 	},
 }
 

@@ -32,7 +32,12 @@ func TestCheckConfigs(t *testing.T) {
 		{Catalog, "", "remote.storage.enable=true", "remote.storage.enable"},
 		{Catalog, "remote.storage.enable=false", "", ""},
 		{Catalog, "", "retention.ms=1 sluice.protection.enable=false", ""},
+		{Offsets, "", "max.message.bytes=999999", "max.message.bytes below 1000000"},
+		{ServiceState, "max.message.bytes=2000000", "max.message.bytes=1000012", ""},
+		{"orders", "", "max.message.bytes=1", ""},
 		// What an earlier release has stored may stay, or be corrected, but not be made worse.
+		{Schemas, "max.message.bytes=100", "max.message.bytes=100 segment.ms=5", ""},
+		{Schemas, "max.message.bytes=100", "", ""},
 		{Catalog, "retention.ms=1000", "retention.ms=1000 segment.ms=5", ""},
 		{Catalog, "retention.ms=1000", "retention.ms=-1", ""},
 		{Catalog, "retention.ms=1000", "", ""},

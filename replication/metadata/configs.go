@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/owntopic"
+	"sluice/internal/queue/queuewire"
 	"sluice/protocol/logrecord"
 )
 
@@ -259,6 +260,9 @@ func (m *Machine) incrementalEdits(r ConfigResource, ops []kmsg.IncrementalAlter
 	for i, op := range ops {
 		if at[op.Name] != i {
 			continue
+		}
+		if expected := queuewire.Get[queuewire.Expect](&op.UnknownTags); expected != nil && string(expected.Value) != before[op.Name] {
+			return nil, reject(kerr.InvalidUpdateVersion, "The config %s has another value.", op.Name)
 		}
 		value, rejected := m.applyOp(r, op, before)
 		if rejected != nil {

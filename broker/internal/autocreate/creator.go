@@ -1,11 +1,11 @@
 // Package autocreate creates topics on first use: those named in a Metadata request, and the
-// internal topics of coordinators.
+// internal topics of coordinators and services.
 //
 // Invariants: only the active controller creates a topic, and losing a race to create one counts
 // as success. A creation continues if its client disconnects. The first request for a deleted
 // topic does not recreate it.
 //
-// Concurrency: all methods are safe for concurrent use. Create and CreateInternal wait for the
+// Concurrency: all methods are safe for concurrent use. Those with a context wait for the
 // controller, so they must not run on a connection's reader goroutine.
 package autocreate
 
@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -69,7 +68,7 @@ func (c Creator) applied(topic string) bool {
 // Create creates topics and waits until this node has applied them. It only logs failures: the
 // client sees an unknown topic and retries.
 func (c Creator) Create(ctx context.Context, names []string, clientID string) {
-	results, err := c.request(ctx, names)
+	results, err := c.request(context.WithoutCancel(ctx), names)
 	if err != nil {
 		withRequest(c.Log.failures, names, clientID).Warn("automatic topic creation failed", zap.Error(err))
 		return
@@ -100,29 +99,6 @@ func (c Creator) Create(ctx context.Context, names []string, clientID string) {
 	<-wait.done
 }
 
-// CreateInternal creates a coordinator's topic. On failure it logs the cause and returns
-// COORDINATOR_NOT_AVAILABLE.
-func (c Creator) CreateInternal(ctx context.Context, name string) error {
-	message := "failed to create internal topic"
-	results, err := c.request(ctx, []string{name})
-	if err == nil {
-		result := &results[0]
-		switch result.ErrorCode {
-		case 0, kerr.TopicAlreadyExists.Code:
-			return nil
-		case kerr.InvalidReplicationFactor.Code:
-			message += "; its replication factor (offsets.topic.replication.factor, " +
-				"transaction.state.log.replication.factor, share.coordinator.state.topic.replication.factor) " +
-				"must not exceed the number of brokers"
-		}
-		if err = kerr.ErrorForCode(result.ErrorCode); result.ErrorMessage != nil {
-			err = fmt.Errorf("%w: %s", err, *result.ErrorMessage)
-		}
-	}
-	c.Log.failures.Warn(message, zap.String("topic", name), zap.Error(err))
-	return kerr.CoordinatorNotAvailable
-}
-
 // request creates topics with their default settings.
 func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopicsResponseTopic, error) {
 	cfg := scaled(c.Config(), c.expectedBrokers())
@@ -134,15 +110,15 @@ func (c Creator) request(ctx context.Context, names []string) ([]kmsg.CreateTopi
 			topics = append(topics, newTopic(name, cfg))
 		}
 	}
-	return c.send(ctx, topics)
+	return c.send(ctx, topics, false)
 }
 
-// send sends one CreateTopics request. It ignores the cancellation of ctx.
-func (c Creator) send(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) ([]kmsg.CreateTopicsResponseTopic, error) {
+// send sends one CreateTopics request.
+func (c Creator) send(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic, validateOnly bool) ([]kmsg.CreateTopicsResponseTopic, error) {
 	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Version, request.Topics = request.MaxVersion(), topics
+	request.Version, request.Topics, request.ValidateOnly = request.MaxVersion(), topics, validateOnly
 	timeout := time.Duration(c.Config().RequestTimeoutMs) * time.Millisecond
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	response, err := c.Channel.Request(ctx, request)
 	if err != nil {

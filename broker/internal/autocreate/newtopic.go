@@ -13,20 +13,15 @@ import (
 	"sluice/internal/owntopic"
 )
 
-// NewTopic returns the CreateTopics entry for a topic that the broker needs itself.
-func (c Creator) NewTopic(name string) kmsg.CreateTopicsRequestTopic {
-	b := scaled(c.Config(), c.expectedBrokers())
-	if name == owntopic.Schemas {
-		return schemasTopic(b)
-	}
-	return newTopic(name, b)
-}
+// stateSegmentBytes bounds the part of owntopic.ServiceState that is not compacted, which a node replays.
+const stateSegmentBytes = 8 << 20
 
-func schemasTopic(b *config.Broker) kmsg.CreateTopicsRequestTopic {
+// followedTopic returns the CreateTopics entry for a topic that package topiclog writes.
+func followedTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 	replicas := b.OffsetsTopicReplicationFactor
-	return kmsg.CreateTopicsRequestTopic{Topic: owntopic.Schemas, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
+	return kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: replicas, Configs: []kmsg.CreateTopicsRequestTopicConfig{
 		{Name: "cleanup.policy", Value: new("compact")},
-		{Name: "flush.messages", Value: new("1")}, // a power failure must not free an ID that records already carry
+		{Name: "flush.messages", Value: new("1")}, // a power failure must not undo a write, such as that of a schema ID
 		{Name: "min.insync.replicas", Value: new(strconv.Itoa(int(replicas+1) / 2))},
 		{Name: "unclean.leader.election.enable", Value: new("false")},
 	}}
@@ -44,7 +39,11 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 	}
 	switch {
 	case name == owntopic.Schemas && b.SchemaRegistryAddress() != "": // also if a client asks for it first
-		return schemasTopic(b)
+		return followedTopic(name, b)
+	case name == owntopic.ServiceState:
+		t = followedTopic(name, b)
+		set("segment.bytes", strconv.Itoa(stateSegmentBytes))
+		set("max.message.bytes", "1048588") // Kafka's default, whatever the brokers' is
 	case name == group.Topic:
 		t.NumPartitions, t.ReplicationFactor = b.OffsetsTopicNumPartitions, b.OffsetsTopicReplicationFactor
 		set("compression.type", "producer")

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/backend"
+	"sluice/internal/retry"
 	"sluice/replication/metadata"
 )
 
-const (
-	// propagationTimeout limits how long a stalled broker can delay a CreateTopics response.
-	propagationTimeout = 2 * time.Second
-	maxProbeBackoff    = 50 * time.Millisecond
-)
+// propagationTimeout limits how long a stalled broker can delay a CreateTopics response.
+const propagationTimeout = 2 * time.Second
+
+var probing = retry.Policy{First: time.Millisecond, Max: 50 * time.Millisecond}
 
 // AwaitPropagation waits until every unfenced broker serves the topics that a client's request
 // created, so that the client can use them immediately. It is best effort, as the topics exist
@@ -34,7 +34,7 @@ func (c Creator) AwaitPropagation(ctx context.Context, self metadata.BrokerID, p
 	var probes sync.WaitGroup
 	for broker := range c.Controller.Image().Brokers() {
 		if len(topics) > 0 && broker.ID != self && !broker.Fenced {
-			probes.Go(func() { poll(ctx, func() bool { return !lagging(ctx, peers, broker.ID, topics) }) })
+			probes.Go(func() { _ = probing.Until(ctx, func() bool { return !lagging(ctx, peers, broker.ID, topics) }) })
 		}
 	}
 	probes.Wait()
@@ -46,7 +46,7 @@ func (c Creator) awaitLocally(ctx context.Context, results []kmsg.CreateTopicsRe
 		if result.ErrorCode != 0 {
 			continue
 		}
-		poll(ctx, func() bool {
+		_ = probing.Until(ctx, func() bool {
 			topic, ok := c.Controller.Image().Topic(result.Topic)
 			// The id, present since version 7, distinguishes a deleted topic of the same name.
 			ok = ok && (result.TopicID == [16]byte{} || result.TopicID == topic.ID) && c.applied(topic.Name)
@@ -86,15 +86,4 @@ func lagging(ctx context.Context, peers backend.Peers, broker metadata.BrokerID,
 		}
 	}
 	return false
-}
-
-// poll calls done, with exponential backoff, until it returns true or ctx ends.
-func poll(ctx context.Context, done func() bool) {
-	for backoff := time.Millisecond; !done(); backoff = min(2*backoff, maxProbeBackoff) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(backoff):
-		}
-	}
 }

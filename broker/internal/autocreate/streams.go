@@ -84,7 +84,7 @@ func (c Creator) createForStreams(groupID string, topics []kmsg.TopicInfo) (fail
 		}
 		entries = append(entries, entry)
 	}
-	results, err := c.send(context.Background(), entries)
+	results, err := c.send(context.Background(), entries, false)
 	if err != nil {
 		return err.Error()
 	}

@@ -17,7 +17,6 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
-	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/service/balancer"
 	"sluice/broker/internal/service/restore"
@@ -26,6 +25,7 @@ import (
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/share/shareadmin"
 	"sluice/broker/internal/telemetry"
+	"sluice/broker/internal/topiclog"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
 	"sluice/protocol/uuid"
@@ -47,7 +47,7 @@ type role struct {
 	shares       *share.Leader
 	shareOffsets *shareadmin.Offsets
 	schemas      *validate.Validator
-	schemaLog    store.Log
+	schemaLog    topiclog.Log
 	restore      *restore.Service // nil without tiered storage
 	balancer     *balancer.Balancer
 	producerIDs  *txnflow.ProducerIDs
@@ -181,11 +181,7 @@ func (c sessionClock) NowMs() int64 { return c.wall.NowMs() }
 // openShares creates the share coordinator and the components that serve share groups.
 func (n *Node) openShares(node coordhost.Node) {
 	n.shareStates = coordhost.NewShareStates(node)
-	creator := autocreate.Creator{
-		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
-		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
-	}
-	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: creator.CreateInternal, Clock: n.clock}
+	state := &persister.Client{Image: node.Image, Brokers: n.newBrokers("share-state"), CreateTopic: n.topicCreator().CreateInternal, Clock: n.clock}
 	n.shares = share.NewLeader(share.Options{
 		NodeID: n.nodeID(), Config: n.settings.Broker, Image: node.Image, Replicas: replicaTable{n.replicas},
 		Waiting: n.waiting, State: state, Brokers: n.newBrokers("dead-letters"), Controller: n.channel,

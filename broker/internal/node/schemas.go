@@ -3,27 +3,16 @@ package node
 import (
 	"crypto/tls"
 
-	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/registry"
 	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/registry/validate"
 	"sluice/internal/schema/format"
-	"sluice/replication/metadata"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // openSchemas creates the broker's access to the schemas. It reads nothing until the registry or a
 // topic's validation asks, so every broker can have it.
 func (n *Node) openSchemas() {
-	n.schemaLog = &store.Partition{
-		Image: func() *metadata.Image { return n.controller.Image() }, Config: n.settings.Broker,
-		NewTopic: func(name string) kmsg.CreateTopicsRequestTopic {
-			creator := autocreate.Creator{Config: n.settings.Broker, Controller: clusterController{n.controller}, Uptime: n.clients.handlers.Uptime}
-			return creator.NewTopic(name)
-		},
-		Controller: n.channel, Reads: n.newBrokers("schema-reads"), Writes: n.newBrokers("schema-writes"),
-	}
+	n.schemaLog = store.Partition{Partition: n.newPartition(store.Topic, "schema"), Config: n.settings.Broker}
 	n.schemas = &validate.Validator{Store: store.New(n.schemaLog, n.clock.NowMs, n.log), Schemas: new(format.Cache)}
 	n.closers = append(n.closers, func() error {
 		n.schemas.Store.Close()

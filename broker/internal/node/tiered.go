@@ -11,19 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/autocreate"
 	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/tier"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/layout"
 	"sluice/internal/bucket/objstore"
-	"sluice/internal/kafkaerr"
 	"sluice/internal/owntopic"
 	"sluice/replication/metadata"
 	"sluice/storage/vfs"
@@ -60,19 +56,7 @@ func (n *Node) openTiered() error {
 }
 
 func (n *Node) createRemoteLogMetadata(ctx context.Context) error {
-	creator := autocreate.Creator{Config: n.settings.Broker, Controller: clusterController{n.controller}, Uptime: n.clients.handlers.Uptime}
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = append(request.Topics, creator.NewTopic(catalog.Topic))
-	response, err := n.channel.Request(ctx, request)
-	if err != nil {
-		return err
-	}
-	for _, t := range response.(*kmsg.CreateTopicsResponse).Topics {
-		if t.ErrorCode != kerr.TopicAlreadyExists.Code {
-			err = kafkaerr.FromResponse(t.ErrorCode, t.ErrorMessage)
-		}
-	}
-	return err
+	return n.topicCreator().Ensure(ctx, catalog.Topic)
 }
 
 // checkStoreOwner needs the current metadata. Only a store of another cluster stops the start: an outage

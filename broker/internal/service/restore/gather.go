@@ -17,6 +17,7 @@ import (
 	"sluice/broker/internal/service/balancer/auto"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/owntopic"
+	"sluice/internal/queue/queuewire"
 	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -50,7 +51,7 @@ func stateOf(image *metadata.Image) backup.State {
 			switch kind := metadata.ResourceType(r.ResourceType); {
 			case kind == metadata.BrokerResource && r.ResourceName != "": // they name that machine's files, and hold passwords
 				omitted["the dynamic configs of broker "+r.ResourceName] = true
-			case kind == metadata.BrokerResource && r.Name == auto.JournalConfig: // the moves of this cluster's replicas
+			case isProgress(r):
 			case kind != metadata.TopicResource:
 				state.Records = append(state.Records, encodeRecord(r))
 			}
@@ -58,6 +59,13 @@ func stateOf(image *metadata.Image) backup.State {
 	})
 	state.Omitted = slices.Sorted(maps.Keys(omitted))
 	return state
+}
+
+// isProgress reports whether a record is a config about work in this cluster, which a restored one must
+// not continue. No backup has owntopic.ServiceState either.
+func isProgress(r logrecord.ClusterRecord) bool {
+	config, isConfig := r.(*logrecord.ConfigRecord)
+	return isConfig && slices.Contains([]string{auto.JournalConfig, queuewire.SQSMoves, queuewire.SQSCancelMove}, config.Name)
 }
 
 // addOffsets records where the remote part of each tiered partition starts and ends. A partition that does

@@ -22,8 +22,8 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/service/tier"
+	"sluice/broker/internal/topiclog"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/objstore"
@@ -45,7 +45,7 @@ type Options struct {
 	Image      func() *metadata.Image
 	Controller backend.Channel
 	Brokers    backend.Peers // reaches this broker too
-	Schemas    store.Log
+	Schemas    topiclog.Log
 	// Client returns a client with every right, which the caller closes.
 	Client func(context.Context) (*kgo.Client, error)
 	// CreateCatalog creates catalog.Topic, unless it exists.

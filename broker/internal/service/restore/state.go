@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker/internal/registry/store"
 	"sluice/broker/internal/service/tier"
+	"sluice/broker/internal/topiclog"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/owntopic"
 	"sluice/protocol/logrecord"
@@ -41,6 +41,7 @@ func (r *run) security(ctx context.Context) error {
 }
 
 func (r *run) addRecords(ctx context.Context, records []logrecord.ClusterRecord) error {
+	records = slices.DeleteFunc(records, isProgress) // a state of release b3d8959f has them
 	for part := range slices.Chunk(records, recordsPerCall) {
 		var c call
 		for _, one := range part {
@@ -83,7 +84,7 @@ func (r *run) appendSchemas(ctx context.Context) error {
 		if r.survey.Source.Generation == tier.Generation(r.Image()) { // they have only changed since
 			return nil
 		}
-		return refusal{fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again", owntopic.ProtectionKey, store.Topic)}
+		return refusal{fmt.Errorf("the cluster has other schemas, whose IDs could collide: set %s=false on the topic %s, delete it, and restore again", owntopic.ProtectionKey, owntopic.Schemas)}
 	}
 	for wanted = wanted[common:]; len(wanted) > 0; {
 		batch, err := schemaBatch(wanted, r.Clock.NowMs())
@@ -111,8 +112,8 @@ func schemaBatch(records []backup.SchemaRecord, nowMs int64) (record.Batch, erro
 	return builder.Build()
 }
 
-func readSchemas(ctx context.Context, log store.Log, head store.Head) ([]backup.SchemaRecord, error) {
-	compacted, err := store.Compacted(ctx, log, head)
+func readSchemas(ctx context.Context, log topiclog.Log, head topiclog.Head) ([]backup.SchemaRecord, error) {
+	compacted, err := topiclog.Compacted(ctx, log, head)
 	records := make([]backup.SchemaRecord, len(compacted))
 	for i, r := range compacted {
 		records[i] = backup.SchemaRecord(r)

@@ -1,4 +1,4 @@
-package store
+package topiclog_test
 
 import (
 	"context"
@@ -14,6 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/registry/catalog"
+	"sluice/broker/internal/registry/store"
+	"sluice/broker/internal/topiclog"
 	"sluice/internal/clock"
 	"sluice/internal/schema/format"
 	"sluice/protocol/record"
@@ -48,32 +50,34 @@ func (l *faultyLog) travel() error {
 	return nil
 }
 
-func (*faultyLog) Topic() uuid.UUID { return uuid.UUID{1} }
+func (*faultyLog) Name() string { return "t" }
+
+func (*faultyLog) ID() uuid.UUID { return uuid.UUID{1} }
 
 func (*faultyLog) Prepare(context.Context) error { return nil }
 
-func (l *faultyLog) Head(context.Context) (Head, error) {
+func (l *faultyLog) Head(context.Context) (topiclog.Head, error) {
 	l.mu.Lock()
-	head := Head{Topic: l.Topic(), Epoch: l.epoch, End: l.end}
+	head := topiclog.Head{Topic: l.ID(), Epoch: l.epoch, End: l.end}
 	l.mu.Unlock()
 	return head, l.travel()
 }
 
-func (l *faultyLog) Read(_ context.Context, _ Head, offset int64, lastEpoch record.LeaderEpoch) (data []byte, err error) {
+func (l *faultyLog) Read(_ context.Context, _ topiclog.Head, offset int64, lastEpoch record.LeaderEpoch) (data []byte, err error) {
 	l.mu.Lock()
 	for _, b := range l.batches {
 		if b.NextOffset() > offset && len(data) < 1000 {
 			data = append(data, b...)
 		}
 		if b.NextOffset() == offset && b.LeaderEpoch() != lastEpoch {
-			err = ErrDiverged
+			err = topiclog.ErrDiverged
 		}
 	}
 	l.mu.Unlock()
 	return data, errors.Join(err, l.travel())
 }
 
-func (l *faultyLog) Append(_ context.Context, head Head, batch record.Batch) (bool, error) {
+func (l *faultyLog) Append(_ context.Context, head topiclog.Head, batch record.Batch) (bool, error) {
 	if l.travel() != nil { // the caller gives up, and the request arrives later
 		l.late.Go(func() {
 			_ = l.travel()
@@ -87,11 +91,11 @@ func (l *faultyLog) Append(_ context.Context, head Head, batch record.Batch) (bo
 	return false, l.travel()
 }
 
-func (l *faultyLog) append(head Head, batch record.Batch) error {
+func (l *faultyLog) append(head topiclog.Head, batch record.Batch) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if head.End != l.end {
-		return ErrConflict
+		return topiclog.ErrConflict
 	}
 	batch.SetBaseOffset(l.end)
 	batch.SetLeaderEpoch(l.epoch)
@@ -100,13 +104,13 @@ func (l *faultyLog) append(head Head, batch record.Batch) error {
 	return nil
 }
 
-func open(t testing.TB, l Log) *Store {
-	s := New(l, func() int64 { return 0 }, zap.NewNop())
+func open(t testing.TB, l topiclog.Log) *store.Store {
+	s := store.New(l, func() int64 { return 0 }, zap.NewNop())
 	t.Cleanup(s.Close)
 	return s
 }
 
-func register(t testing.TB, s *Store, subject string) (id int32) {
+func register(t testing.TB, s *store.Store, subject string) (id int32) {
 	err := s.Write(t.Context(), func(c *catalog.Catalog) ([]catalog.Record, error) {
 		text := `{"type":"fixed","size":1,"name":"` + subject + `"}`
 		v, records, err := c.Register(format.Parse, subject, catalog.Proposal{Definition: catalog.Definition{Text: text}})
@@ -121,7 +125,7 @@ func register(t testing.TB, s *Store, subject string) (id int32) {
 	return id
 }
 
-func remove(t testing.TB, s *Store, subject string, permanent bool) {
+func remove(t testing.TB, s *store.Store, subject string, permanent bool) {
 	err := s.Write(t.Context(), func(c *catalog.Catalog) ([]catalog.Record, error) {
 		_, records, err := c.DeleteSubject(subject, permanent)
 		return records, err
@@ -131,7 +135,7 @@ func remove(t testing.TB, s *Store, subject string, permanent bool) {
 	}
 }
 
-func subjects(t testing.TB, s *Store) []string {
+func subjects(t testing.TB, s *store.Store) []string {
 	c, err := s.Latest(t.Context())
 	if err != nil {
 		t.Error(err)
@@ -147,7 +151,7 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			log := &faultyLog{random: rand.New(rand.NewPCG(seed, 0)), lossRate: 0.2}
 			defer log.late.Wait()
-			stores := []*Store{open(t, log), open(t, log), open(t, log)}
+			stores := []*store.Store{open(t, log), open(t, log), open(t, log)}
 			ids := make([]int32, nodes*rounds)
 			var writers sync.WaitGroup
 			for node, s := range stores {
@@ -174,13 +178,13 @@ func TestWrites_HappenOnceAndAreReadEverywhere(t *testing.T) {
 }
 
 func TestIdleNode_NoticesWhatItMissed(t *testing.T) {
-	for name, alter := range map[string]func(*faultyLog, *Store){
-		"compaction removed a tombstone": func(log *faultyLog, busy *Store) {
+	for name, alter := range map[string]func(*faultyLog, *store.Store){
+		"compaction removed a tombstone": func(log *faultyLog, busy *store.Store) {
 			remove(t, busy, "old", false)
 			remove(t, busy, "old", true)
 			log.batches = nil
 		},
-		"an unclean election replaced a record": func(log *faultyLog, _ *Store) {
+		"an unclean election replaced a record": func(log *faultyLog, _ *store.Store) {
 			log.batches, log.end = nil, 0
 			log.epoch++
 		},

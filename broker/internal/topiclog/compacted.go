@@ -1,28 +1,27 @@
-package store
+package topiclog
 
 import (
 	"context"
 	"slices"
 
-	"sluice/broker/internal/registry/catalog"
 	"sluice/protocol/record"
 )
 
 // Compacted returns the records up to a head that compaction would leave, in their order. They give the
-// same catalog as the whole log.
-func Compacted(ctx context.Context, log Log, head Head) ([]catalog.Record, error) {
-	var records []catalog.Record
+// same state as the whole log.
+func Compacted(ctx context.Context, log Log, head Head) ([]Record, error) {
+	var records []Record
 	last := map[string]int{} // the index of each key's record
 	r := replay{lastEpoch: record.NoLeaderEpoch, apply: func(rec record.Record) {
 		if i, seen := last[string(rec.Key)]; seen {
-			records[i] = catalog.Record{}
+			records[i] = Record{}
 		}
 		last[string(rec.Key)] = len(records)
-		records = append(records, catalog.Record{Key: slices.Clone(rec.Key), Value: slices.Clone(rec.Value)})
+		records = append(records, Record{Key: slices.Clone(rec.Key), Value: slices.Clone(rec.Value)})
 	}}
 	if head.End == 0 {
 		return nil, nil
 	}
 	err := r.readTo(ctx, log, head)
-	return slices.DeleteFunc(records, func(rec catalog.Record) bool { return rec.Key == nil || rec.Value == nil }), err
+	return slices.DeleteFunc(records, func(rec Record) bool { return rec.Key == nil || rec.Value == nil }), err
 }

@@ -1,0 +1,24 @@
+package node
+
+import (
+	"time"
+
+	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/topiclog"
+)
+
+// topicCreator returns the means to create internal topics, for use once the broker serves clients.
+func (n *Node) topicCreator() autocreate.Creator {
+	return autocreate.Creator{
+		Config: n.settings.Broker, Controller: clusterController{n.controller}, Channel: n.channel, Log: autocreate.NewLog(n.log),
+		Uptime: func() time.Duration { return n.clients.handlers.Uptime() },
+	}
+}
+
+// newPartition returns the log in an internal topic. use names its connections.
+func (n *Node) newPartition(topic, use string) topiclog.Partition {
+	return topiclog.Partition{
+		Topic: topic, Image: n.controller.Image, Creator: n.topicCreator(),
+		Reads: n.newBrokers(use + "-reads"), Writes: n.newBrokers(use + "-writes"),
+	}
+}
