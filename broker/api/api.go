@@ -120,6 +120,9 @@ type Deps struct {
 	// Survey serves noderpc.Survey, and reads the disk. May be nil.
 	Survey func(payload []byte) ([]byte, error)
 
+	// AppendedAt follows each noderpc.AppendAt that has been committed or has timed out. It may be nil,
+	// and must not block.
+	AppendedAt func(topic string)
 	// Uptime is how long the node has been serving clients. May be nil.
 	Uptime func() time.Duration
 }

@@ -60,7 +60,11 @@ func (h *Handlers) appendAt(c *Context, call *noderpc.Append) (result noderpc.Ap
 	if err != nil {
 		return result, err
 	}
-	return noderpc.Appended{Contended: contended}, h.awaitCommit(c, replica, appended)
+	err = h.awaitCommit(c, replica, appended)
+	if h.AppendedAt != nil {
+		h.AppendedAt(topic.Name)
+	}
+	return noderpc.Appended{Contended: contended}, err
 }
 
 // append checks the leader epoch in both steps, so the log cannot have been truncated between them.

@@ -189,9 +189,32 @@ func (c *cluster) kill(node int, body string) {
 	})
 }
 
-// sqsQueues leaves a deleted, a dead, a waiting and a delayed message, and a deduplication ID.
+// moveBack returns a dead letter to its queue, takes it from there, and expects a number of completed tasks.
+func (c *cluster) moveBack(node int, body string, tasks int) {
+	c.t.Helper()
+	c.sqs(node, "StartMessageMoveTask", "failed", object{"SourceArn": deadLetterQueue})
+	c.take(node, "tasks", body)
+	c.wantMoves(node, tasks)
+}
+
+func (c *cluster) wantMoves(node, tasks int) {
+	c.t.Helper()
+	c.eventually(func(context.Context) error {
+		listed := c.sqs(node, "ListMessageMoveTasks", "failed", object{"SourceArn": deadLetterQueue, "MaxResults": 10})
+		if strings.Count(listed, `"COMPLETED"`) != tasks || strings.Count(listed, `"ApproximateNumberOfMessagesMoved":1,`) != tasks {
+			return fmt.Errorf("want %d completed move tasks, got %s", tasks, listed)
+		}
+		return nil
+	})
+}
+
+const deadLetterQueue = "arn:aws:sqs:us-east-1:000000000000:failed"
+
+// sqsQueues leaves a deleted, a dead, a waiting and a delayed message, a deduplication ID and a move task.
 func sqsQueues(c *cluster) func() {
 	checkSettings := c.writeSQSSettings()
+	c.kill(0, "moved")
+	c.moveBack(0, "moved", 1)
 	sendOrdered := func(body, id string) {
 		c.sqs(0, "SendMessage", "ordered.fifo", object{"MessageBody": body, "MessageGroupId": "g", "MessageDeduplicationId": id})
 	}
@@ -211,7 +234,8 @@ func sqsQueues(c *cluster) func() {
 		counts := c.sqs(0, "GetQueueAttributes", "tasks", object{"AttributeNames": []string{"All"}})
 		c.wantPart("the counts", counts, `"ApproximateNumberOfMessages":"0"`)
 		c.wantPart("the counts", counts, `"ApproximateNumberOfMessagesDelayed":"1"`)
-		c.take(0, "failed", "dead")
+		c.wantMoves(0, 1)
+		c.moveBack(0, "dead", 2)
 		sendOrdered("duplicate", "1")
 		sendOrdered("third", "3")
 		c.take(0, "ordered.fifo", "second")
@@ -232,6 +256,8 @@ func TestReleaseServicesSurviveARollingUpgrade(t *testing.T) {
 			c := connect(t, nodes)
 			c.writeTiered()
 			c.writeSQSSettings()
+			c.kill(1, "before")
+			c.moveBack(1, "before", 1)
 			records, schemas := tieredRecords, 0
 			for i, upgraded := range nodes.Nodes {
 				upgraded.Binary = sluicetest.Binary(t)
@@ -248,6 +274,8 @@ func TestReleaseServicesSurviveARollingUpgrade(t *testing.T) {
 				records += fmt.Sprintf(" step%d=1", i)
 				c.wantCommitted(tieredTopic, records)
 			}
+			c.kill(2, "after")
+			c.moveBack(2, "after", 2)
 		})
 	}
 }

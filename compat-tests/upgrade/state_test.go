@@ -75,7 +75,7 @@ func (c *cluster) addConfigs(ctx context.Context, s state, topics []string) erro
 
 // restless are the topics to which brokers add records, or from which they delete finished ones, in
 // the background. Their workloads check them.
-var restless = []string{"__remote_log_metadata", "tasks", "failed", "ordered.fifo"}
+var restless = []string{"__remote_log_metadata", "__sluice_state", "tasks", "failed", "ordered.fifo"}
 
 func (c *cluster) addLogs(ctx context.Context, s state, topics []string) error {
 	topics = slices.DeleteFunc(topics, func(name string) bool { return slices.Contains(restless, name) })

@@ -18,6 +18,7 @@ import (
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/internal/registry/validate"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/balancer"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/tier"
@@ -48,6 +49,8 @@ type role struct {
 	shareOffsets *shareadmin.Offsets
 	schemas      *validate.Validator
 	schemaLog    topiclog.Log
+	state        *topiclog.Table  // of the services
+	stateChanged service.Signal   // notified when this broker, as its leader, has updated state
 	restore      *restore.Service // nil without tiered storage
 	balancer     *balancer.Balancer
 	producerIDs  *txnflow.ProducerIDs
@@ -86,6 +89,7 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.goRun(background, "log maintenance", n.replicas.Run)
 	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
 	n.openSchemas()
+	n.openState()
 	n.openRestore()
 	n.openTelemetry()
 	if err := n.openRegistry(); err != nil {
@@ -229,6 +233,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	deps.Activity, deps.ConsoleReport = &n.activity, n.consoleReport()
 	deps.SetupDone = n.options.SetupDone
 	deps.SchemaValidator = n.schemas
+	deps.AppendedAt = n.appendedAt
 	deps.CheckSSL = n.tls.Check
 	n.clients.handlers.Handlers = api.New(deps)
 	n.closers = append(n.closers, func() error {

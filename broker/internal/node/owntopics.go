@@ -4,7 +4,9 @@ import (
 	"time"
 
 	"sluice/broker/internal/autocreate"
+	"sluice/broker/internal/service"
 	"sluice/broker/internal/topiclog"
+	"sluice/internal/owntopic"
 )
 
 // topicCreator returns the means to create internal topics, for use once the broker serves clients.
@@ -20,5 +22,22 @@ func (n *Node) newPartition(topic, use string) topiclog.Partition {
 	return topiclog.Partition{
 		Topic: topic, Image: n.controller.Image, Creator: n.topicCreator(),
 		Reads: n.newBrokers(use + "-reads"), Writes: n.newBrokers(use + "-writes"),
+	}
+}
+
+// openState creates the broker's access to the services' state. It reads nothing until a service asks.
+func (n *Node) openState() {
+	n.state = topiclog.NewTable(n.newPartition(owntopic.ServiceState, "state"), n.clock.NowMs, n.log)
+	n.stateChanged = service.NewSignal()
+	n.closers = append(n.closers, func() error {
+		n.state.Close()
+		return nil
+	})
+}
+
+// appendedAt wakes the services that run on the leader of their state.
+func (n *Node) appendedAt(topic string) {
+	if topic == owntopic.ServiceState {
+		n.stateChanged.Notify()
 	}
 }

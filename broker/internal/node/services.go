@@ -14,6 +14,7 @@ import (
 	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/sweep"
+	"sluice/broker/internal/sqs"
 	"sluice/broker/metrics"
 	"sluice/internal/client/health"
 	"sluice/internal/clock"
@@ -46,6 +47,7 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 	system := clock.System()
 	writesStore := n.tiered != nil && !n.tiered.ReadOnly()
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
+	movers := sqs.NewMovers(n.sqsOptions(), n.catchUp, n.stateChanged)
 	return []serviceRow{
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
 		// The scrubber's rate limit protects a real disk.
@@ -63,6 +65,8 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 		{true, service.Service{
 			Name: health.BalancerService, Where: service.OneBroker, If: n.balancer.Needed, Clock: system, Step: n.balancer.Step, End: n.balancer.EndTurn,
 		}},
+		// It stops before tiering, from which its last batch may have to read.
+		{true, service.Service{Name: "sqs-moves", Where: sqs.MoversPlacement, Step: movers.Step, End: movers.End}},
 	}
 }
 

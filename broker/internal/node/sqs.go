@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 
 	"sluice/broker/internal/sqs"
+	"sluice/broker/internal/topiclog"
 	"sluice/replication/metadata"
 )
 
@@ -15,19 +16,24 @@ func (n *Node) bindSQS() error {
 	if listener == nil {
 		return err
 	}
-	n.sqs, err = sqs.New(listener, sqs.Options{
-		NodeID: n.ID(), Config: n.settings.Broker, Image: func() *metadata.Image { return n.controller.Image() },
-		Brokers: n.localClients, Authenticator: n.sasl, Authorizer: n.authorizer,
-		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },
-		MaxConnections: maxEndpointConnections(),
-		Responded:      func(status int) { n.metrics.HTTPResponded("sqs", status) },
-		Clock:          n.clock, Log: n.log,
-	})
+	n.sqs, err = sqs.New(listener, n.sqsOptions())
 	if err != nil {
 		return err
 	}
 	n.closeEndpoint(n.sqs)
 	return nil
+}
+
+func (n *Node) sqsOptions() sqs.Options {
+	return sqs.Options{
+		NodeID: n.ID(), Config: n.settings.Broker, Image: func() *metadata.Image { return n.controller.Image() },
+		State:   func() *topiclog.Table { return n.state },
+		Brokers: n.localClients, Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit,
+		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },
+		MaxConnections: maxEndpointConnections(),
+		Responded:      func(status int) { n.metrics.HTTPResponded("sqs", status) },
+		Clock:          n.clock, Log: n.log,
+	}
 }
 
 // SQSAddress returns the HOST:PORT of the SQS endpoint, or "" if it is off.

@@ -1,10 +1,12 @@
 package sqs
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
@@ -113,9 +115,10 @@ func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 }
 
 // change alters the group configs that edit derives from a queue. The caller's right to do so is
-// checked first, so that edit's errors reveal nothing to others.
+// checked first, so that edit's errors reveal nothing to others. Tags and several attributes share a
+// config, so edit runs again if a change through another node has come first.
 func (c *call) change(t target, edit func(*queue) (map[string]string, error)) error {
-	return c.exclusively(func() error {
+	attempt := func() error {
 		q, err := c.resolve(t)
 		if err != nil {
 			return err
@@ -127,8 +130,10 @@ func (c *call) change(t target, edit func(*queue) (map[string]string, error)) er
 		if err != nil {
 			return err
 		}
-		return c.alterGroup(q.name, configs)
-	})
+		return c.alterGroup(q, configs)
+	}
+	overtaken := func(err error) bool { return errors.Is(err, kerr.InvalidUpdateVersion) }
+	return c.exclusively(func() error { return backoff.On(c.Clock).Do(c.ctx, overtaken, attempt) })
 }
 
 // prepareDeadLetters checks the target of a redrive policy, and makes its topic admit the source's dead

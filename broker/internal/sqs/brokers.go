@@ -16,19 +16,18 @@ import (
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
-	"sluice/internal/clock"
 	"sluice/internal/kafkaerr"
+	"sluice/internal/queue/queuewire"
+	"sluice/internal/retry"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
-const (
-	// patience is how long a request is retried while a leader moves or loads. It outlasts the default
-	// broker.session.timeout.ms, after which a crashed leader is replaced.
-	patience     = 15 * time.Second
-	firstBackoff = 5 * time.Millisecond
-	maxBackoff   = 250 * time.Millisecond
-)
+// patience is how long a request is retried while a leader moves or loads. It outlasts the default
+// broker.session.timeout.ms, after which a crashed leader is replaced.
+const patience = 15 * time.Second
+
+var backoff = retry.Policy{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}
 
 // A shard is some partitions of one topic that have the same leader.
 type shard struct {
@@ -100,10 +99,10 @@ func (c *call) callPartition(q *queue, topic uuid.UUID, index int32, op kmsg.Key
 
 // retry repeats a step on a queue until it succeeds, fails through the caller's fault, or has failed
 // for too long.
-func (c *call) retry(q *queue, step func() error) error {
-	var giveUp time.Duration
-	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
-		err := step()
+func (c *call) retry(q *queue, step func() error) (err error) {
+	var giveUp time.Duration // counted from the first failure, which may end a long poll
+	for range backoff.On(c.Clock).Loop(c.ctx) {
+		err = step()
 		if err == nil || sqswire.ErrorFrom(err).SenderFault() {
 			return err
 		}
@@ -111,10 +110,11 @@ func (c *call) retry(q *queue, step func() error) error {
 			return sqswire.ErrNoQueue
 		}
 		giveUp = cmp.Or(giveUp, c.Clock.Elapsed()+patience)
-		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil || clock.Sleep(c.ctx, c.Clock, backoff) != nil {
-			return err
+		if c.Clock.Elapsed() >= giveUp || c.stopping.Err() != nil {
+			break
 		}
 	}
+	return err
 }
 
 // withKafka calls use with a Kafka client that acts as the caller.
@@ -138,30 +138,31 @@ func (c *call) exclusively(change func() error) error {
 	}
 }
 
-// alterGroup sets configs of a queue's group, and removes those whose value is "". It returns once
-// this node's metadata has them, so that the caller's next request does too.
-func (c *call) alterGroup(name string, configs map[string]string) error {
+// alterGroup sets configs of a queue's group, and removes those whose value is "". It fails with
+// INVALID_UPDATE_VERSION if one of them is no longer as in q. It returns once this node's metadata has
+// the change, so that the caller's next request does too.
+func (c *call) alterGroup(q *queue, configs map[string]string) error {
 	if err := checkLengths(configs); err != nil {
 		return err
 	}
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: name}
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
+	keys := slices.Sorted(maps.Keys(configs))
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: q.name}
+	for _, key := range keys {
 		entry := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(configs[key])}
 		if configs[key] == "" {
 			entry = kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
 		}
+		queuewire.Put(&entry.UnknownTags, queuewire.Expect{Value: []byte(q.configs[key])})
 		resource.Configs = append(resource.Configs, entry)
 	}
-	if err := c.alter(resource); err != nil {
-		return err
+	differ := func(others map[string]string) bool {
+		return slices.ContainsFunc(keys, func(key string) bool { return others[key] != q.configs[key] })
 	}
-	c.awaitMetadata(func() bool {
-		current := groupConfigs(c.Image(), name)
-		return !slices.ContainsFunc(resource.Configs, func(e kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
-			return current[e.Name] != configs[e.Name]
-		})
-	})
-	return nil
+	err := c.alter(resource)
+	if err == nil && differ(configs) {
+		c.awaitMetadata(func() bool { return differ(groupConfigs(c.Image(), q.name)) })
+	}
+	return err
 }
 
 // checkLengths refuses a value that is too long for a config. Only JSON with many escapes can be.
@@ -191,9 +192,5 @@ func (c *call) alter(resource kmsg.IncrementalAlterConfigsRequestResource) error
 // awaitMetadata waits briefly for a committed change to reach this node. It does not fail: somebody
 // else may have changed the same thing since.
 func (c *call) awaitMetadata(arrived func() bool) {
-	for backoff := time.Millisecond; backoff < 2*time.Second && !arrived(); backoff *= 2 {
-		if clock.Sleep(c.ctx, c.Clock, backoff) != nil {
-			return
-		}
-	}
+	_ = retry.Policy{First: time.Millisecond, Max: backoff.Max, Patience: 2 * time.Second, Clock: c.Clock}.Until(c.ctx, arrived)
 }

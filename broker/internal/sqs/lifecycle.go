@@ -140,6 +140,7 @@ func (c *call) deleteQueue(in *target) (none, error) {
 		})
 		if err == nil {
 			c.awaitMetadata(func() bool { return len(groupConfigs(c.Image(), q.name)) == 0 })
+			c.forgetMoves(q)
 		}
 		return err
 	})

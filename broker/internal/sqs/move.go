@@ -1,11 +1,12 @@
 package sqs
 
+// The actions on move tasks. They only read and write the stored tasks, which Movers runs.
+
 import (
 	"cmp"
 	"crypto/rand"
 	"slices"
 	"strings"
-	"time"
 
 	"sluice/broker/internal/sqs/attribute"
 	"sluice/broker/internal/sqs/sqswire"
@@ -13,63 +14,13 @@ import (
 	"sluice/internal/queue/queuewire"
 )
 
-// A move task runs on the node that started it (mover.go), but any node must be able to list or cancel
-// it. So the tasks of a queue are kept in its config queuewire.SQSMoves, and the running one reports
-// its progress there. A cancellation has a config of its own, which a report cannot overwrite.
-
 const (
 	maxKeptTasks    = 10  // for a queue
-	maxRunningTasks = 100 // on a node
+	maxRunningTasks = 100 // in the cluster
 	maxMoveRate     = 500 // messages per second, if the caller sets a rate
-
-	// A running task reports every reportInterval. After abandonedAfter without a report, its node is
-	// taken to have stopped.
-	reportInterval = 5 * time.Second
-	abandonedAfter = time.Minute
 )
 
-// The statuses of a task.
-const (
-	running    = "RUNNING"
-	cancelling = "CANCELLING"
-	cancelled  = "CANCELLED"
-	completed  = "COMPLETED"
-	failed     = "FAILED"
-)
-
-// moveTask is stored as JSON, so its fields may be added to but not changed.
-type moveTask struct {
-	ID          string `json:"id"`
-	Status      string `json:"status"`
-	Destination string `json:"destination,omitempty"` // a queue; if empty, the source of each message
-	Rate        int64  `json:"rate,omitempty"`
-	Moved       int64  `json:"moved"`
-	ToMove      int64  `json:"toMove"`
-	Failure     string `json:"failure,omitempty"`
-	StartedMs   int64  `json:"startedMs"`
-	ReportedMs  int64  `json:"reportedMs"`
-}
-
-func (t *moveTask) active() bool { return t.Status == running || t.Status == cancelling }
-
-// handle names the task to any node. No ID has a colon.
-func (t *moveTask) handle(queue string) string { return t.ID + ":" + queue }
-
-// tasks returns a queue's tasks as they stand at a time, newest first. Only the first can be active.
-func (q *queue) tasks(nowMs int64) []moveTask {
-	tasks := decodeConfig[[]moveTask](q.configs[queuewire.SQSMoves])
-	for i := range tasks {
-		switch t := &tasks[i]; {
-		case !t.active():
-		case nowMs-t.ReportedMs > abandonedAfter.Milliseconds():
-			t.Status = failed
-			t.Failure = errMoverStopped.Error()
-		case q.configs[queuewire.SQSCancelMove] == t.ID:
-			t.Status = cancelling
-		}
-	}
-	return tasks
-}
+var errNoTask = sqswire.ResourceNotFound.Errorf("Task does not exist.")
 
 // findByARN is find for the ARN in a parameter.
 func (c *call) findByARN(parameter, arn string) (*queue, error) {
@@ -92,24 +43,31 @@ type startMoveInput struct {
 type taskHandle struct{ TaskHandle string }
 
 func (c *call) startMessageMoveTask(in *startMoveInput) (out taskHandle, err error) {
-	err = c.exclusively(func() error {
-		source, err := c.findByARN("SourceArn", in.SourceArn)
-		if err != nil {
-			return err
+	source, err := c.findByARN("SourceArn", in.SourceArn)
+	if err != nil {
+		return out, err
+	}
+	task, err := c.newTask(source, in)
+	if err != nil {
+		return out, err
+	}
+	err = c.moves().Update(c.ctx, source.name, func(stored *queueMoves) (*queueMoves, error) {
+		earlier := source.tasks(stored, task.StartedMs)
+		if slices.ContainsFunc(earlier, moveTask.active) {
+			return nil, sqswire.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 		}
-		task, err := c.newTask(source, in)
-		if err != nil {
-			return err
-		}
-		tasks := append([]moveTask{task}, source.tasks(task.StartedMs)...)
-		if err := c.alterGroup(source.name, map[string]string{queuewire.SQSMoves: encodeConfig(tasks[:min(len(tasks), maxKeptTasks)])}); err != nil {
-			return err
-		}
-		c.startMover(source, task)
-		out.TaskHandle = task.handle(source.name)
-		return nil
+		tasks := append([]moveTask{task}, earlier[:min(len(earlier), maxKeptTasks-1)]...)
+		return &queueMoves{Queue: source.identity(), User: moveUser(c.user), Tasks: tasks}, nil
 	})
-	return out, err
+	if err != nil {
+		return out, err
+	}
+	c.Audit.Change(c.actor, "Group:"+source.name, "started move task "+task.ID)
+	if source.configs[queuewire.SQSMoves] != "" {
+		// The stored tasks now include these. If the configs stay, the next task removes them.
+		_ = c.alterGroup(source, map[string]string{queuewire.SQSMoves: "", queuewire.SQSCancelMove: ""})
+	}
+	return taskHandle{task.handle(source.name)}, nil
 }
 
 // newTask checks that a task can start.
@@ -117,8 +75,7 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 	if err := cmp.Or(c.require(acl.Read, source.name), c.require(acl.AlterConfigs, source.name)); err != nil {
 		return task, err
 	}
-	nowMs := c.Clock.NowMs()
-	task = moveTask{ID: rand.Text(), Status: running, StartedMs: nowMs, ReportedMs: nowMs}
+	task = moveTask{ID: rand.Text(), Status: running, StartedMs: c.Clock.NowMs()}
 	task.Rate, err = bounded("MaxNumberOfMessagesPerSecond", in.MaxNumberOfMessagesPerSecond, 0, 1, maxMoveRate)
 	if err != nil {
 		return task, err
@@ -133,19 +90,30 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 		}
 		task.Destination = destination.name
 	}
-	switch earlier := source.tasks(nowMs); {
-	case !slices.ContainsFunc(c.allQueues(), func(q *queue) bool { return q.Redrive.Target == source.name }):
+	if !slices.ContainsFunc(c.allQueues(), func(q *queue) bool { return q.Redrive.Target == source.name }) {
 		return task, sqswire.InvalidParameterValue.Errorf("Source queue must be configured as a Dead Letter Queue.")
-	case len(earlier) > 0 && earlier[0].active():
-		return task, sqswire.InvalidParameterValue.Errorf("There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
-	case c.moving.Load() >= maxRunningTasks:
-		return task, sqswire.OverLimit.Errorf("The broker already runs %d move tasks.", maxRunningTasks)
-	case c.stopping.Err() != nil:
-		return task, sqswire.Unavailable.Errorf("The broker is stopping.")
+	}
+	if err := c.checkRoomForTask(); err != nil {
+		return task, err
 	}
 	counts, err := c.count(source)
 	task.ToMove = visible(counts)
 	return task, err
+}
+
+// checkRoomForTask does not reserve the room, so simultaneous starts can exceed the limit a little.
+func (c *call) checkRoomForTask() error {
+	all, err := c.moves().All(c.ctx)
+	active := 0
+	for _, stored := range all {
+		if stored.active() {
+			active++
+		}
+	}
+	if active >= maxRunningTasks {
+		return sqswire.OverLimit.Errorf("The cluster already runs %d move tasks.", maxRunningTasks)
+	}
+	return err
 }
 
 func checkDestination(source, destination *queue) error {
@@ -169,11 +137,23 @@ func (c *call) cancelMessageMoveTask(in *taskHandle) (out cancelMoveOutput, err 
 	if err := c.require(acl.AlterConfigs, name); err != nil {
 		return out, err
 	}
-	tasks := q.tasks(c.Clock.NowMs())
-	if len(tasks) == 0 || tasks[0].ID != id || !tasks[0].active() {
-		return out, sqswire.ResourceNotFound.Errorf("Task does not exist.")
+	var task *moveTask
+	err = c.moves().Update(c.ctx, name, func(stored *queueMoves) (*queueMoves, error) {
+		task = findTask(q.storedTasks(stored), id)
+		if task == nil || !task.active() {
+			return nil, errNoTask
+		}
+		task.Status = cancelling
+		return stored, nil
+	})
+	if old := findTask(q.configTasks(c.Clock.NowMs()), id); task == nil && old != nil && old.active() {
+		return cancelMoveOutput{old.Moved}, c.alterGroup(q, map[string]string{queuewire.SQSCancelMove: id})
 	}
-	return cancelMoveOutput{tasks[0].Moved}, c.alterGroup(name, map[string]string{queuewire.SQSCancelMove: id})
+	if err != nil {
+		return out, err
+	}
+	c.Audit.Change(c.actor, "Group:"+name, "cancelled move task "+id)
+	return cancelMoveOutput{task.Moved}, nil
 }
 
 type listMovesInput struct {
@@ -203,7 +183,11 @@ func (c *call) listMessageMoveTasks(in *listMovesInput) (out listMovesOutput, er
 	if err := cmp.Or(err, c.require(acl.DescribeConfigs, q.name)); err != nil {
 		return out, err
 	}
-	tasks := q.tasks(c.Clock.NowMs())
+	stored, err := c.moves().Get(c.ctx, q.name)
+	if err != nil {
+		return out, err
+	}
+	tasks := q.tasks(stored, c.Clock.NowMs())
 	out.Results = []listedTask{}
 	for _, t := range tasks[:min(len(tasks), int(limit))] {
 		listed := listedTask{

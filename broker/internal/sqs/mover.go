@@ -2,127 +2,145 @@ package sqs
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
-	"go.uber.org/zap"
-
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sqs/sqswire"
+	"sluice/internal/acl"
 	"sluice/internal/clock"
-	"sluice/internal/queue/queuewire"
 	"sluice/protocol/record"
+	"sluice/replication/metadata"
 )
 
 const (
-	// moveLeaseMs is how long a message stays hidden if its mover stops before it has deleted it.
-	moveLeaseMs = 60_000
-	// lastReportTimeout bounds the final report of a task, which may hold up a shutdown.
-	lastReportTimeout = 2 * time.Second
-)
-
-var (
-	errMoverStopped = errors.New("the broker that ran the task stopped; start another to move the rest")
-	errCancelled    = errors.New("cancelled")
+	// moveLease is how long a message stays hidden if its mover stops before it has deleted it.
+	moveLease = time.Minute
+	// reportInterval is how often a mover stores its progress.
+	reportInterval = 5 * time.Second
 )
 
 // mover runs a move task as the user who started it. It receives each message, sends it and only then
-// deletes it, so a failure can duplicate a message but not lose one.
+// deletes it, so a failure or a second mover can duplicate a message but not lose one.
 type mover struct {
 	*call
 	source *queue
-	task   moveTask
+	task   moveTask // as last read
+	// unreported counts the moved messages that task.Moved lacks. A report adds them, because the mover
+	// on the previous broker may still add its own.
+	unreported int64
+	// leasedUntil is the Elapsed until which an earlier mover of the task may hide messages, or 0.
+	leasedUntil time.Duration
 }
 
-func (c *call) startMover(source *queue, task moveTask) {
-	m := &mover{call: c.within(c.stopping), source: source, task: task}
-	c.moving.Add(1)
-	c.moves.Go(func() {
-		defer c.moving.Add(-1)
-		m.finish(m.run())
+// run returns when the task has ended, or this broker's turn. Its errors are those of the stored state.
+func (m *mover) run() error {
+	if m.task.ReportedMs != 0 {
+		m.leasedUntil = m.Clock.Elapsed() + moveLease
+	}
+	for m.stopping.Err() == nil {
+		if active, err := m.checkIn(); err != nil || !active {
+			return err
+		}
+		if m.task.Status == cancelling {
+			return m.report(cancelled, "")
+		}
+		switch more, err := m.moveSome(); {
+		case m.stopping.Err() != nil: // that may be the cause of err
+		case err != nil:
+			return m.report(failed, fmt.Sprintf("%.300s", sqswire.ErrorFrom(err).Error()))
+		case !more:
+			return m.report(completed, "")
+		}
+	}
+	return m.report(running, "")
+}
+
+// checkIn reports the progress if that is due, and reads the task again. The task is no longer active if
+// its queue has been deleted or reset, or another mover has ended it.
+func (m *mover) checkIn() (active bool, err error) {
+	// The report may be that of a broker with another clock.
+	if age := time.Duration(m.Clock.NowMs()-m.task.ReportedMs) * time.Millisecond; age.Abs() >= reportInterval {
+		if err := m.report(running, ""); err != nil {
+			return false, err
+		}
+	}
+	stored, err := m.moves().Get(m.ctx, m.source.name)
+	task := findTask(m.lookUp(m.source.name).storedTasks(stored), m.task.ID)
+	if err != nil || task == nil {
+		return false, err
+	}
+	m.task = *task
+	return task.active(), nil
+}
+
+// report stores the progress. A status other than running ends the task, unless it has ended.
+func (m *mover) report(status, failure string) error {
+	moved := m.unreported
+	m.unreported = 0 // also if the update fails: counted twice, they would end the task too early
+	return m.moves().Update(m.ctx, m.source.name, func(stored *queueMoves) (*queueMoves, error) {
+		task := findTask(m.source.storedTasks(stored), m.task.ID)
+		if task == nil {
+			return stored, nil
+		}
+		task.Moved += moved
+		task.ReportedMs = m.Clock.NowMs()
+		// A broker that was cut off gets through only now, and its failure is not its successor's. It has
+		// learnt of that one from the metadata, but its turn may not have ended yet.
+		if status != running && task.active() && MoversPlacement(m.Image(), metadata.BrokerID(m.NodeID)) {
+			task.Status = status
+			task.Failure = failure
+		}
+		return stored, nil
 	})
 }
 
-// run moves no more messages than the source had at the start, since they may fail and come back.
-func (m *mover) run() error {
-	for m.task.Moved < m.task.ToMove {
-		began := m.Clock.Elapsed()
-		if err := m.checkIn(); err != nil {
-			return err
-		}
-		count := min(m.task.ToMove-m.task.Moved, cmp.Or(m.task.Rate, maxBatchEntries), maxBatchEntries)
-		deliveries, err := m.receive(m.source, jobcall.Call{MaxRecords: count, LeaseMs: moveLeaseMs}, 0)
-		if err != nil || len(deliveries) == 0 {
-			return err
-		}
-		if err := m.move(deliveries); err != nil {
-			return err
-		}
-		if m.task.Rate > 0 {
-			share := time.Duration(len(deliveries)) * time.Second / time.Duration(m.task.Rate)
-			_ = clock.Sleep(m.ctx, m.Clock, began+share-m.Clock.Elapsed()) // the next step fails if ctx has ended
-		}
+// moveSome moves one batch, and then pauses for the task's rate. A task moves no more messages than the
+// source had at its start, since they may fail and come back.
+func (m *mover) moveSome() (more bool, err error) {
+	began, left := m.Clock.Elapsed(), m.task.ToMove-m.task.Moved-m.unreported
+	if left <= 0 {
+		return false, nil
 	}
-	return nil
+	// The leaders check the user's other rights.
+	if err := m.require(acl.AlterConfigs, m.source.name); err != nil {
+		return false, err
+	}
+	count := min(left, cmp.Or(m.task.Rate, maxBatchEntries), maxBatchEntries)
+	deliveries, err := m.receive(m.source, jobcall.Call{MaxRecords: count, LeaseMs: moveLease.Milliseconds()}, 0)
+	if err != nil {
+		return false, err
+	}
+	if len(deliveries) == 0 {
+		return m.awaitLeased(began)
+	}
+	if err := m.move(deliveries); err != nil {
+		return false, err
+	}
+	if m.task.Rate > 0 {
+		m.pause(began + time.Duration(len(deliveries))*time.Second/time.Duration(m.task.Rate))
+	}
+	return true, nil
 }
 
-// checkIn returns errCancelled if the task must end, and reports its progress when that is due.
-func (m *mover) checkIn() error {
-	nowMs := m.Clock.NowMs()
-	if tasks := m.storedTasks(); tasks == nil || tasks[0].Status == cancelling {
-		return errCancelled
+// awaitLeased follows an empty receive at the given Elapsed. It reports whether an earlier mover may
+// have left messages, and if so pauses.
+func (m *mover) awaitLeased(received time.Duration) (more bool, err error) {
+	if received >= m.leasedUntil {
+		return false, nil
 	}
-	if nowMs-m.task.ReportedMs < reportInterval.Milliseconds() {
-		return nil
+	counts, err := m.count(m.source)
+	if err != nil || counts.InFlight+visible(counts) == 0 {
+		return false, err
 	}
-	return m.report()
+	m.pause(received + time.Second)
+	return true, nil
 }
 
-// storedTasks returns the source's tasks, or nil if this one is no longer the first: the queue has been
-// deleted or reset, or this task was thought abandoned.
-func (m *mover) storedTasks() []moveTask {
-	q := m.lookUp(m.source.name)
-	if q == nil {
-		return nil
-	}
-	tasks := q.tasks(m.Clock.NowMs())
-	if len(tasks) == 0 || tasks[0].ID != m.task.ID {
-		return nil
-	}
-	return tasks
-}
-
-func (m *mover) report() error {
-	tasks := m.storedTasks()
-	if tasks == nil {
-		return nil
-	}
-	m.task.ReportedMs = m.Clock.NowMs()
-	tasks[0] = m.task
-	return m.alterGroup(m.source.name, map[string]string{queuewire.SQSMoves: encodeConfig(tasks)})
-}
-
-func (m *mover) finish(err error) {
-	switch {
-	case err == nil:
-		m.task.Status = completed
-	case errors.Is(err, errCancelled):
-		m.task.Status = cancelled
-	case m.stopping.Err() != nil:
-		m.task.Status = failed
-		m.task.Failure = errMoverStopped.Error()
-	default:
-		m.task.Status = failed
-		m.task.Failure = fmt.Sprintf("%.300s", sqswire.ErrorFrom(err).Error())
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(m.ctx), lastReportTimeout)
-	defer cancel()
-	m.call = m.within(ctx)
-	if err := m.report(); err != nil {
-		m.Log.Warn("failed to record the end of an SQS move task; it will be listed as failed", zap.String("queue", m.source.name), zap.Error(err))
-	}
+// pause returns at an Elapsed, or at the end of the turn.
+func (m *mover) pause(until time.Duration) {
+	_ = clock.Sleep(m.stopping, m.Clock, until-m.Clock.Elapsed())
 }
 
 // move sends messages one by one, since each may have another destination, and deletes those that it
@@ -140,8 +158,13 @@ func (m *mover) move(deliveries []delivery) (err error) {
 			unsent = append(unsent, s)
 		}
 	}
-	m.task.Moved += int64(len(sent))
-	return cmp.Or(err, cmp.Or(m.settle(m.source, sent, deleting)...), cmp.Or(m.settle(m.source, unsent, postponing)...))
+	for _, undeleted := range m.settle(m.source, sent, deleting) {
+		if undeleted == nil { // otherwise the next mover may count the message
+			m.unreported++
+		}
+		err = cmp.Or(err, undeleted)
+	}
+	return cmp.Or(err, cmp.Or(m.settle(m.source, unsent, postponing)...))
 }
 
 func (m *mover) forward(d *delivery) error {

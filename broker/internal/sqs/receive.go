@@ -112,7 +112,7 @@ func (c *call) receive(q *queue, request jobcall.Call, wait time.Duration) (deli
 	deadline := c.Clock.Elapsed() + wait
 	for polls := 0; err == nil && len(deliveries) == 0; polls++ {
 		if polls > 1 { // other receivers are faster, or a leader cannot deliver what it has announced
-			_ = clock.Sleep(ctx, c.Clock, firstBackoff) // poll fails if ctx has ended
+			_ = clock.Sleep(ctx, c.Clock, backoff.First) // poll fails if ctx has ended
 		}
 		err = c.retry(q, func() error {
 			deliveries, err = c.poll(q, request, deadline-c.Clock.Elapsed())
@@ -169,7 +169,7 @@ func (c *call) awaitDeliverable(q *queue, shards []shard, waitMs int64) {
 		waits.Go(func() {
 			defer cancel()
 			if _, _, err := c.within(ctx).callShard(q, s, jobcall.Receive, jobcall.Call{WaitMs: waitMs}, nil); err != nil {
-				_ = clock.Sleep(ctx, c.Clock, maxBackoff) // then poll looks for the new leader
+				_ = clock.Sleep(ctx, c.Clock, backoff.Max) // then poll looks for the new leader
 			}
 		})
 	}

@@ -1,12 +1,13 @@
 // Package sqs serves the JSON protocol of Amazon SQS on a broker's queues (docs/guides/sqs.md).
 //
-// The endpoint stores nothing. A queue's attributes are the configs of its share group, which it reads
-// from this node's metadata. Messages go to their partition's leader as calls of package jobcall, and
-// changes to queues are Kafka requests of a local client. Both run as the caller, so the brokers apply
-// its ACLs and quotas; the endpoint itself authorizes only what it reveals from the metadata. Any broker
-// can thus serve any request, with a receipt handle from any other.
+// The endpoint stores nothing. A queue's attributes and tags are the configs of its share group, which it
+// reads from this node's metadata. Messages go to their partition's leader as calls of package jobcall,
+// and changes to queues are Kafka requests of a local client. Both run as the caller, so the brokers apply
+// its ACLs and quotas. The endpoint itself authorizes only what it reveals from the metadata, and the move
+// tasks, which are in the services' state. Any broker can thus serve any request, with a receipt handle
+// from any other.
 //
-// Concurrency: each request runs on its own goroutine, and so does each move task.
+// Concurrency: each request runs on its own goroutine, and so does each move task (see Movers).
 package sqs
 
 import (
@@ -14,15 +15,16 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/peer/localclient"
+	"sluice/broker/internal/security/audit"
 	"sluice/broker/internal/security/authn"
 	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/topiclog"
 	"sluice/broker/internal/web"
 	"sluice/broker/internal/web/login"
 	"sluice/internal/clock"
@@ -41,6 +43,8 @@ type Options struct {
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
 	Brokers       *localclient.Brokers
+	State         func() *topiclog.Table
+	Audit         *audit.Log
 	Authenticator *authn.Authenticator
 	Authorizer    *authz.Authorizer // nil allows everything
 	// TLS returns the TLS of a Kafka listener, or nil.
@@ -58,15 +62,13 @@ type Server struct {
 	logins *login.Checker
 	queues queueCache
 
-	// stopping ends with Shutdown. Long polls and move tasks end with it.
+	// stopping ends with Shutdown. Long polls and retries end with it.
 	stopping context.Context
 	stop     context.CancelFunc
 
 	bodyBytes atomic.Int64 // read for the requests in progress; see maxBufferedBytes
-	// changing holds a token during each change to a queue. Most read a config and write it back.
+	// changing holds a token during each change to a queue. Only other nodes can then conflict with it.
 	changing chan struct{}
-	moves    sync.WaitGroup
-	moving   atomic.Int64 // the goroutines in moves
 }
 
 // New returns a server that owns listener, unless it fails. Serve starts it.
@@ -95,13 +97,9 @@ func (s *Server) Addr() net.Addr { return s.http.Addr() }
 // Serve starts serving in the background. The broker must already serve Kafka clients.
 func (s *Server) Serve() { s.http.Serve() }
 
-// Shutdown ends the long polls and the move tasks, and waits for the other requests until ctx ends. It
-// may be called again, and without Serve.
+// Shutdown ends the long polls, and waits for the other requests until ctx ends. It may be called again,
+// and without Serve.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
-	err := s.http.Shutdown(ctx)
-	s.changing <- struct{}{} // a request that outlives ctx may be starting a move task
-	defer func() { <-s.changing }()
-	s.moves.Wait()
-	return err
+	return s.http.Shutdown(ctx)
 }

@@ -1,11 +1,10 @@
-package restore_test
+package tests
 
 import (
 	"fmt"
 	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/service/balancer/auto"
@@ -20,8 +19,8 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 	const group, cluster = kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigResourceTypeBroker
 	watched := []string{queuewire.SQSAttributes, queuewire.SQSTags, queuewire.SQSMoves, queuewire.SQSCancelMove, auto.JournalConfig}
 	want := fmt.Sprint(watched[:2])
-	// stored uploads a state, and returns it with the watched configs that it has.
-	stored := func(w *world) (state backup.State, names []string) {
+	// stored waits for a state, and returns it with the watched configs that it has.
+	stored := func(w *restoreWorld) (state backup.State, names []string) {
 		w.settle()
 		survey, _ := w.surveyOfBucket()
 		for _, encoded := range survey.State.Records {
@@ -32,20 +31,15 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 		}
 		return *survey.State, names
 	}
-	run(t, 1, func(w *world) {
+	runRestore(t, 1, func(w *restoreWorld) {
 		w.apply(`queues: [{name: jobs, topic-configs: {` + tiered + `}, values: [a]}]`)
-		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: group, ResourceName: "jobs"}
 		for _, key := range watched[:4] {
-			resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new("{}")})
+			w.Set(group, "jobs", key, "{}")
 		}
-		request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-		response, err := request.RequestWith(w.Context(), w.kafka)
-		w.must(err)
-		w.must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
-		w.must(w.admin.CreateTopic(w.Context(), 1, 1, nil, owntopic.ServiceState))
+		w.Must(w.Admin.CreateTopic(w.Context(), 1, 1, nil, owntopic.ServiceState))
 		state, names := stored(w)
-		w.equal(names, want)
-		w.equal(slices.ContainsFunc(state.Topics, func(t backup.Topic) bool { return t.Name == owntopic.ServiceState }), "false")
+		w.Equal(names, want)
+		w.Equal(slices.ContainsFunc(state.Topics, func(t backup.Topic) bool { return t.Name == owntopic.ServiceState }), "false")
 
 		// Release b3d8959f has uploaded these too.
 		for _, r := range []*logrecord.ConfigRecord{
@@ -58,14 +52,14 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 		survey, store := w.surveyOfBucket()
 		w.loseDisks(1)
 		state.TakenMs = clock.System().NowMs()
-		w.must(backup.PutState(w.Context(), store, survey.Source.Generation, state))
-		w.equal(w.restore().Failures, "[]")
+		w.Must(backup.PutState(w.Context(), store, survey.Source.Generation, state))
+		w.Equal(w.restore().Failures, "[]")
 
 		describe := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: group, ResourceName: "jobs"}, {ResourceType: cluster},
 		}}
-		described, err := describe.RequestWith(w.Context(), w.kafka)
-		w.must(err)
+		described, err := describe.RequestWith(w.Context(), w.Kafka)
+		w.Must(err)
 		names = nil
 		for _, r := range described.Resources {
 			for _, config := range r.Configs {
@@ -75,6 +69,6 @@ func TestProgress_StaysWithItsCluster(t *testing.T) {
 			}
 		}
 		slices.Sort(names)
-		w.equal(names, want)
+		w.Equal(names, want)
 	})
 }

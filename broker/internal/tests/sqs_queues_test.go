@@ -123,12 +123,6 @@ func TestMoveTask_IsControlledFromAnyNode(t *testing.T) {
 		other.do("CancelMessageMoveTask", "", object{"TaskHandle": task.TaskHandle})
 		w.Pass(2 * time.Second)
 		c.Equal(other.lastTask("dead")+", "+c.counts("q")+", "+c.counts("dead"), "CANCELLED 3 of 8, 3 0 0, 5 0 0")
-
-		c.do("StartMessageMoveTask", "", start)
-		w.Pass(500 * time.Millisecond)
-		w.Must(w.Controls.StopNode(w.Context(), 1))
-		w.Pass(time.Second)
-		c.Equal(other.lastTask("dead"), "FAILED 1 of 5")
 	})
 }
 

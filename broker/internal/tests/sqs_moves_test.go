@@ -1,0 +1,266 @@
+package tests
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/acl"
+	"sluice/internal/brokertest"
+	"sluice/internal/owntopic"
+	"sluice/internal/queue/queuewire"
+)
+
+// slowMove moves one message a second.
+var slowMove = object{"SourceArn": arn("dead"), "DestinationArn": arn("q"), "MaxNumberOfMessagesPerSecond": 1}
+
+// fillDeadLetterQueue creates the queues of slowMove.
+func (c sqsClient) fillDeadLetterQueue(messages int) {
+	c.create("dead")
+	c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+	for i := range messages {
+		c.send("dead", strconv.Itoa(i))
+	}
+}
+
+func (c sqsClient) taskStatuses() (statuses []any) {
+	for _, task := range c.do("ListMessageMoveTasks", "", object{"SourceArn": arn("dead"), "MaxResults": 10}).Results {
+		statuses = append(statuses, task["Status"])
+	}
+	return statuses
+}
+
+// moveConfigs returns the configs in which release b3d8959f keeps the tasks of the queue "dead".
+func (c sqsClient) moveConfigs() (set []string) {
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "dead"}}}
+	response, err := request.RequestWith(c.Context(), c.Kafka)
+	c.Must(err)
+	for _, config := range response.Resources[0].Configs {
+		if (config.Name == queuewire.SQSMoves || config.Name == queuewire.SQSCancelMove) && config.Source != kmsg.ConfigSourceDefaultConfig {
+			set = append(set, config.Name)
+		}
+	}
+	return set
+}
+
+// stateLeader returns the broker that runs the move tasks, or 0 if the topic does not exist.
+func stateLeader(w *brokertest.Cluster) int32 {
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(owntopic.ServiceState)}}}
+	response, err := request.RequestWith(w.Context(), w.Kafka)
+	w.Must(err)
+	for _, p := range response.Topics[0].Partitions {
+		return p.Leader
+	}
+	return 0
+}
+
+func TestMoveTask_ContinuesOnAnotherBroker(t *testing.T) {
+	const messages = 40
+	for name, lose := range map[string]func(*brokertest.Cluster, int32) error{
+		"stopped":  func(w *brokertest.Cluster, node int32) error { return w.Controls.StopNode(w.Context(), node) },
+		"isolated": func(w *brokertest.Cluster, node int32) error { return w.Controls.IsolateNode(w.Context(), node) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+				c.fillDeadLetterQueue(messages)
+				c.Equal(c.taskStatuses(), "[]")
+				c.Equal(stateLeader(w), "0") // a read does not create the topic
+				c.do("StartMessageMoveTask", "", slowMove)
+				w.Pass(2500 * time.Millisecond)
+				runner := stateLeader(w)
+				w.Must(lose(w, runner))
+				c = sqsClientOf(w, int(runner%3+1))
+				w.Pass(35 * time.Second)
+				if name == "isolated" { // its mover has given up by now, which must not end the task
+					w.Must(w.Controls.HealNode(w.Context(), runner))
+				}
+				for waited := 0; waited < 20 && c.taskStatuses()[0] == "RUNNING"; waited++ {
+					w.Pass(5 * time.Second)
+				}
+				c.Equal(fmt.Sprint(c.taskStatuses(), c.counts("dead"), c.moveConfigs()), "[COMPLETED]0 0 0[]")
+				if name == "stopped" { // an isolated mover may send a message that it cannot delete
+					c.Equal(c.lastTask("dead")+", "+c.counts("q"), "COMPLETED 40 of 40, 40 0 0")
+				}
+				moved := map[string]bool{}
+				for range messages {
+					for _, m := range c.do("ReceiveMessage", "q", object{"MaxNumberOfMessages": 10}).Messages {
+						moved[m.Body] = true
+					}
+				}
+				c.Equal(len(moved), strconv.Itoa(messages))
+			})
+		})
+	}
+}
+
+// A mover that has crashed leaves its batch hidden, as this test's receive does.
+func TestMoveTask_WaitsForTheMessagesOfItsPredecessor(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(4)
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(500 * time.Millisecond)
+		c.receiveWith("dead", object{"MaxNumberOfMessages": 1, "VisibilityTimeout": 61}, "1")
+		w.Pass(time.Second)
+		w.Must(w.Controls.StopNode(w.Context(), 1))
+		w.Pass(30 * time.Second)
+		w.Must(w.Controls.StartNode(w.Context(), 1))
+		w.Pass(10 * time.Second)
+		c.Equal(c.lastTask("dead"), "RUNNING 3 of 4")
+		w.Pass(30 * time.Second)
+		c.Equal(c.lastTask("dead")+", "+c.counts("q"), "COMPLETED 4 of 4, 4 0 0")
+	})
+}
+
+func TestMoveTask_HasOnlyItsStartersRights(t *testing.T) {
+	for revoked, filter := range map[string]*kadm.ACLBuilder{
+		"WRITE permission on topic q":            kadm.NewACLs().Topics("q").Operations(kadm.OpWrite),
+		"READ permission on topic dead":          kadm.NewACLs().Topics("dead").Operations(kadm.OpRead),
+		"ALTER_CONFIGS permission on group dead": kadm.NewACLs().Groups("dead").Operations(kadm.OpAlterConfigs),
+	} {
+		runSecuredSQS(t, func(s securedSQS) {
+			admin := s.as("admin")
+			admin.fillDeadLetterQueue(8)
+			s.grant("bob", acl.Group, "dead", acl.Read, acl.AlterConfigs)
+			s.grant("bob", acl.Topic, "dead", acl.Read)
+			s.grant("bob", acl.Topic, "q", acl.Write, acl.Describe)
+			s.as("bob").do("StartMessageMoveTask", "", slowMove)
+			s.Pass(500 * time.Millisecond)
+			s.Restart(1)
+			s.Pass(1500 * time.Millisecond)
+			admin.Equal(admin.taskStatuses(), "[RUNNING]")
+			s.Must(s.Admin.DeleteACLs(s.Context(), filter.Allow("User:bob").AllowHosts().ResourcePatternType(kadm.ACLPatternLiteral)))
+			s.Pass(2 * time.Second)
+			admin.Contains(admin.do("ListMessageMoveTasks", "", slowMove).Results[0]["FailureReason"], "User:bob lacks the "+revoked)
+		})
+	}
+}
+
+func TestServiceState_TakesNoClientsRecords(t *testing.T) {
+	brokertest.Run(t, 1, func(w *brokertest.Cluster) {
+		w.CreateTopic(owntopic.ServiceState, 1, owntopic.ProtectionKey+"=false")
+		written := w.Client(kgo.ClientID("__admin_client")).ProduceSync(w.Context(), &kgo.Record{Topic: owntopic.ServiceState, Key: []byte("k")})
+		if err := written.FirstErr(); !errors.Is(err, kerr.InvalidTopicException) {
+			t.Errorf("got %v, want INVALID_TOPIC_EXCEPTION", err)
+		}
+	})
+}
+
+func TestMoveTasks_OfReleaseB3d8959f(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(2)
+		now := time.Now().UnixMilli()
+		w.Set(kmsg.ConfigResourceTypeGroupConfig, "dead", queuewire.SQSMoves, fmt.Sprintf(`[
+			{"id":"B","status":"RUNNING","destination":"q","rate":1,"moved":3,"toMove":5,"startedMs":%d,"reportedMs":%[1]d},
+			{"id":"A","status":"COMPLETED","moved":1,"toMove":1,"startedMs":1,"reportedMs":2}]`, now))
+		w.Pass(time.Second)
+
+		// A broker of that release may be running the first.
+		c.Equal(c.lastTask("dead"), "RUNNING 3 of 5")
+		c.refused("InvalidParameterValue", "StartMessageMoveTask", "", slowMove)
+		c.do("CancelMessageMoveTask", "", object{"TaskHandle": "B:dead"})
+		c.refused("ResourceNotFoundException", "CancelMessageMoveTask", "", object{"TaskHandle": "A:dead"})
+		c.Equal(fmt.Sprint(c.taskStatuses(), len(c.moveConfigs())), "[CANCELLING COMPLETED] 2")
+
+		w.Pass(time.Minute)
+		c.Equal(c.counts("dead"), "2 0 0")
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(3 * time.Second)
+		w.Restart(1)
+		c.Equal(fmt.Sprint(c.taskStatuses(), c.moveConfigs()), "[COMPLETED FAILED COMPLETED] []")
+	})
+}
+
+func TestMoveTasks_EndWithTheirQueue(t *testing.T) {
+	for name, remove := range map[string]func(*brokertest.Cluster, sqsClient){
+		// The queue q keeps the topic, and the new queue is created within the same second.
+		"DeleteQueue": func(_ *brokertest.Cluster, c sqsClient) { c.do("DeleteQueue", "dead", nil) },
+		"Kafka's protocol": func(w *brokertest.Cluster, _ sqsClient) {
+			w.Must(w.Queues.Delete(w.Context(), "q"))
+			w.Must(w.Queues.Delete(w.Context(), "dead"))
+		},
+		"reset": func(w *brokertest.Cluster, _ sqsClient) { w.Must(w.Nodes[0].Reset(w.Context())) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+				c.fillDeadLetterQueue(4)
+				c.do("StartMessageMoveTask", "", slowMove)
+				w.Pass(100 * time.Millisecond)
+				remove(w, c)
+				c.fillDeadLetterQueue(3)
+				c.Equal(c.taskStatuses(), "[]")
+				w.Pass(5 * time.Second)
+				c.Equal(c.counts("dead"), "3 0 0")
+				c.do("StartMessageMoveTask", "", slowMove)
+				w.Pass(5 * time.Second)
+				c.Equal(fmt.Sprint(c.taskStatuses(), c.counts("dead")), "[COMPLETED]0 0 0")
+			})
+		})
+	}
+}
+
+func TestMoveTasks_OfADeletedQueueAreRemoved(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(0)
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(time.Second)
+		w.Must(w.Queues.Delete(w.Context(), "dead"))
+		w.Pass(time.Minute)
+		w.Pass(time.Second)
+		records := w.Client(kgo.ConsumeTopics(owntopic.ServiceState)).PollFetches(w.Context()).Records()
+		last := records[len(records)-1]
+		c.Equal(fmt.Sprintf("%s %t", last.Key, last.Value == nil), "sqs.moves/dead true")
+	})
+}
+
+func TestMoveTask_ContinuesFromASnapshot(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(6)
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(1500 * time.Millisecond)
+		w.Must(w.Controls.SaveSnapshot(w.Context(), "moving"))
+		w.Must(w.Nodes[0].Reset(w.Context()))
+		w.Must(w.Controls.RestoreSnapshot(w.Context(), "moving"))
+		w.Pass(10 * time.Second)
+		c.Equal(c.lastTask("dead")+", "+c.counts("q"), "COMPLETED 6 of 6, 6 0 0")
+	})
+}
+
+func TestSimultaneousChanges_ThroughAllNodes(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(4)
+		w.Pass(time.Second)
+		attributes := []texts{{"MaximumMessageSize": "2048"}, {"ReceiveMessageWaitTimeSeconds": "7"}, {"Policy": "{}"}}
+		var started atomic.Int32
+		var all sync.WaitGroup
+		for node := range 3 {
+			all.Go(func() {
+				c := sqsClientOf(w, node+1)
+				c.do("SetQueueAttributes", "q", object{"Attributes": attributes[node]})
+				for i := range 4 {
+					c.do("TagQueue", "q", object{"Tags": texts{fmt.Sprint(node, "-", i): "x"}})
+				}
+				c.do("UntagQueue", "q", object{"TagKeys": []string{fmt.Sprint(node, "-0")}})
+				if c.try("StartMessageMoveTask", "", slowMove).code == "" {
+					started.Add(1)
+				}
+			})
+		}
+		all.Wait()
+		w.Pass(time.Second)
+		got := c.attributes("q")
+		c.Equal(got["MaximumMessageSize"]+" "+got["ReceiveMessageWaitTimeSeconds"]+" "+got["Policy"], "2048 7 {}")
+		tags := fmt.Sprint(c.do("ListQueueTags", "q", nil).Tags)
+		c.Equal(strings.ReplaceAll(tags, ":x", ""), "map[0-1 0-2 0-3 1-1 1-2 1-3 2-1 2-2 2-3]")
+		c.Equal(started.Load(), "1")
+	})
+}
