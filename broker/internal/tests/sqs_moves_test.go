@@ -264,3 +264,14 @@ func TestSimultaneousChanges_ThroughAllNodes(t *testing.T) {
 		c.Equal(started.Load(), "1")
 	})
 }
+
+func TestMoveTask_FailsOnAFullDisk(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(0)
+		body := strings.Repeat("x", 900_000)
+		c.send("dead", body, body, body, body)
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(time.Minute)
+		c.Equal(c.lastTask("dead")+", "+c.counts("q")+", "+c.counts("dead"), "FAILED 0 of 4, 0 0 0, 4 0 0")
+	}, "sluice.ephemeral.max.bytes=4194304")
+}
