@@ -1,14 +1,11 @@
 package api
 
 import (
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/coordinator/group"
-	"sluice/broker/coordinator/machine"
 	"sluice/internal/acl"
 )
 
@@ -25,34 +22,16 @@ import (
 
 func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
+	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
 	reply, complete := c.Pending()
-	partitions := h.Groups.Partitions()
-	listed := make([][]kmsg.ListGroupsResponseGroup, len(partitions))
-	failed := make([]error, len(partitions))
-	all := newCountdown(len(partitions), func() {
+	listAll(h.Groups.Partitions(), h.Groups.Submit, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
 		response := request.ResponseKind().(*kmsg.ListGroupsResponse)
-		if i := slices.IndexFunc(failed, func(err error) bool { return err != nil }); i >= 0 {
-			response.ErrorCode = c.code(failed[i])
-		} else {
-			seesAll := c.mayCluster(acl.Describe)
-			response.Groups = slices.DeleteFunc(slices.Concat(listed...), func(g kmsg.ListGroupsResponseGroup) bool {
-				return !seesAll && !c.may(acl.Describe, acl.Group, g.Group)
-			})
+		response.ErrorCode = c.code(err)
+		response.Groups = listed
+		if err == nil && !c.mayCluster(acl.Describe) {
+			response.Groups = slices.DeleteFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return !c.may(acl.Describe, acl.Group, g.Group) })
 		}
 		complete(response)
 	})
-	for i, partition := range partitions {
-		h.Groups.Submit(partition, func(m *group.Machine, nowMs int64) (machine.Effects, error) {
-			listed[i] = m.ListGroups(filter)
-			return machine.Effects{}, nil
-		}, func(err error) {
-			if err = machine.OperationError(err); errors.Is(err, kerr.NotCoordinator) {
-				listed[i] = nil // it has moved; its new coordinator lists it
-			} else {
-				failed[i] = err
-			}
-			all.done()
-		})
-	}
 	return reply
 }

@@ -1,13 +1,10 @@
 package api
 
 import (
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker/coordinator/machine"
 	"sluice/broker/coordinator/txn"
 	"sluice/internal/acl"
 )
@@ -30,31 +27,12 @@ func (h *Handlers) listTransactions(c *Context, request *kmsg.ListTransactionsRe
 	}
 	response.UnknownStateFilters = unknown
 	reply, complete := c.Pending()
-	partitions := h.Transactions.Partitions()
-	listed := make([][]kmsg.ListTransactionsResponseTransactionState, len(partitions))
-	failed := make([]error, len(partitions))
-	all := newCountdown(len(partitions), func() {
-		if i := slices.IndexFunc(failed, func(err error) bool { return err != nil }); i >= 0 {
-			response.ErrorCode = c.code(failed[i])
-		} else {
-			response.TransactionStates = slices.DeleteFunc(slices.Concat(listed...), func(t kmsg.ListTransactionsResponseTransactionState) bool {
-				return !c.may(acl.Describe, acl.TransactionalID, t.TransactionalID)
-			})
-		}
+	type state = kmsg.ListTransactionsResponseTransactionState
+	list := func(m *txn.Machine, nowMs int64) []state { return m.List(nowMs, filter) }
+	listAll(h.Transactions.Partitions(), h.Transactions.Submit, list, func(listed []state, err error) {
+		response.ErrorCode = c.code(err)
+		response.TransactionStates = slices.DeleteFunc(listed, func(t state) bool { return !c.may(acl.Describe, acl.TransactionalID, t.TransactionalID) })
 		complete(response)
 	})
-	for i, index := range partitions {
-		h.Transactions.Submit(index, func(m *txn.Machine, nowMs int64) (machine.Effects, error) {
-			listed[i] = m.List(nowMs, filter)
-			return machine.Effects{}, nil
-		}, func(err error) {
-			if err = machine.OperationError(err); errors.Is(err, kerr.NotCoordinator) {
-				listed[i] = nil // it has moved; its new coordinator lists it
-			} else {
-				failed[i] = err
-			}
-			all.done()
-		})
-	}
 	return reply
 }

@@ -39,15 +39,36 @@ type alteration struct {
 	resources    []alteredResource
 	incremental  bool // single configs; otherwise all configs of each resource are replaced
 	validateOnly bool
+	// remainder returns the request without the resources that have a verdict, and its operation.
+	remainder func([]*verdict) (kmsg.Request, metadata.Op)
+}
+
+// mentions counts how often the request names each resource.
+func (a *alteration) mentions() map[metadata.ConfigResource]int {
+	named := make(map[metadata.ConfigResource]int, len(a.resources))
+	for i := range a.resources {
+		named[a.resources[i].ConfigResource]++
+	}
+	return named
+}
+
+func undecided[R any](resources []R, verdicts []*verdict) (left []R) {
+	for i, v := range verdicts {
+		if v == nil {
+			left = append(left, resources[i])
+		}
+	}
+	return left
+}
+
+func (h *Handlers) alterOnBroker(c *Context, a *alteration) Reply {
+	return a.finish(c, h.preprocess(c, a), func(left kmsg.Request, _ metadata.Op) (kmsg.Response, error) { return h.pass(c, left) })
 }
 
 // preprocess returns a verdict for each resource that is rejected or, for a logger, applied locally.
 // Resources with a nil verdict go to the controller.
 func (h *Handlers) preprocess(c *Context, a *alteration) []*verdict {
-	named := make(map[metadata.ConfigResource]int, len(a.resources))
-	for i := range a.resources {
-		named[a.resources[i].ConfigResource]++
-	}
+	named := a.mentions()
 	verdicts := make([]*verdict, len(a.resources))
 	for i := range a.resources {
 		r := &a.resources[i]

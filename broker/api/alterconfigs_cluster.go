@@ -6,30 +6,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"errors"
+	"slices"
+
 	"sluice/internal/acl"
 	"sluice/replication/metadata"
 )
 
 // The controller side of altering configs: it applies its own log levels and runs the rest as one
-// operation. The forwarding broker has already done the broker-side validation.
+// operation. The forwarding broker has already done the broker-side validation. Both sides build their
+// response here.
 
-func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.IncrementalAlterConfigsRequest) Reply {
-	named := make(map[metadata.ConfigResource]int, len(request.Resources))
-	for i := range request.Resources {
-		named[metadata.ConfigResource{Type: metadata.ResourceType(request.Resources[i].ResourceType), Name: request.Resources[i].ResourceName}]++
-	}
-	verdicts := make([]*verdict, len(request.Resources))
-	left := *request
-	left.Resources = nil
-	for i := range request.Resources {
-		in := &request.Resources[i]
-		r := alteredResource{ConfigResource: metadata.ConfigResource{Type: metadata.ResourceType(in.ResourceType), Name: in.ResourceName}}
-		for _, e := range in.Configs {
-			r.edits = append(r.edits, configEdit{name: e.Name, op: e.Op, value: e.Value})
-		}
-		switch {
-		case r.Type == metadata.BrokerLoggerResource:
-			verdicts[i] = &verdict{h.alterLoggers(c, acl.ClusterAction, &r, request.ValidateOnly)}
+func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
+	named := a.mentions()
+	verdicts := make([]*verdict, len(a.resources))
+	for i := range a.resources {
+		switch r := &a.resources[i]; {
+		case r.Type == metadata.BrokerLoggerResource && a.incremental:
+			verdicts[i] = &verdict{h.alterLoggers(c, acl.ClusterAction, r, a.validateOnly)}
 		case !r.known():
 			verdicts[i] = &verdict{&metadata.Error{Code: kerr.UnsupportedVersion.Code, Message: fmt.Sprintf("Unknown resource type %d.", int8(r.Type))}}
 		case named[r.ConfigResource] > 1:
@@ -37,65 +31,76 @@ func (h *Handlers) incrementalAlterConfigsOfCluster(c *Context, request *kmsg.In
 		default:
 			if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
 				verdicts[i] = &verdict{denied}
-				continue
 			}
-			left.Resources = append(left.Resources, *in)
 		}
 	}
-	answer := func(changed []kmsg.IncrementalAlterConfigsResponseResource, err error) kmsg.Response {
-		return h.incrementalResponse(c, request, verdicts, changed, err)
+	return a.finish(c, verdicts, func(_ kmsg.Request, op metadata.Op) (kmsg.Response, error) { return h.do(c, defaultTimeoutMs, op) })
+}
+
+// finish has the controller change the resources that have no verdict, if any, and responds.
+func (a *alteration) finish(c *Context, verdicts []*verdict, change func(kmsg.Request, metadata.Op) (kmsg.Response, error)) Reply {
+	switch left := undecided(a.resources, verdicts); {
+	case len(left) == 0:
+		return Respond(a.response(c, verdicts, nil, nil))
+	case slices.ContainsFunc(left, alteredResource.hasUnknownOperation): // as in Kafka, it fails them all
+		return Respond(a.response(c, verdicts, nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
 	}
-	switch {
-	case len(left.Resources) == 0:
-		return Respond(answer(nil, nil))
-	case hasUnknownOperation(left.Resources):
-		return Respond(answer(nil, &metadata.Error{Code: kerr.UnknownServerError.Code}))
-	}
+	request, op := a.remainder(verdicts)
 	return c.async(func() kmsg.Response {
-		response, err := h.do(c, defaultTimeoutMs, metadata.IncrementalAlterConfigs(&left))
-		if err != nil {
-			return answer(nil, err)
-		}
-		return answer(response.(*kmsg.IncrementalAlterConfigsResponse).Resources, nil)
+		changed, err := change(request, op)
+		return a.response(c, verdicts, changed, err)
 	})
 }
 
-func (h *Handlers) alterConfigsOfCluster(c *Context, request *kmsg.AlterConfigsRequest) Reply {
-	named := make(map[metadata.ConfigResource]int, len(request.Resources))
-	for i := range request.Resources {
-		named[metadata.ConfigResource{Type: metadata.ResourceType(request.Resources[i].ResourceType), Name: request.Resources[i].ResourceName}]++
-	}
-	verdicts := make([]*verdict, len(request.Resources))
-	left := *request
-	left.Resources = nil
-	for i := range request.Resources {
-		r := alteredResource{ConfigResource: metadata.ConfigResource{Type: metadata.ResourceType(request.Resources[i].ResourceType), Name: request.Resources[i].ResourceName}}
-		switch {
-		case !r.known():
-			verdicts[i] = &verdict{&metadata.Error{Code: kerr.UnsupportedVersion.Code, Message: fmt.Sprintf("Unknown resource type %d.", int8(r.Type))}}
-		case named[r.ConfigResource] > 1:
-			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
-		default:
-			if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
-				verdicts[i] = &verdict{denied}
-				continue
-			}
-			left.Resources = append(left.Resources, request.Resources[i])
-		}
-	}
-	answer := func(changed []kmsg.AlterConfigsResponseResource, err error) kmsg.Response {
-		return h.alterResponse(c, request, verdicts, changed, err)
-	}
-	if len(left.Resources) == 0 {
-		return Respond(answer(nil, nil))
-	}
-	return c.async(func() kmsg.Response {
-		response, err := h.do(c, defaultTimeoutMs, metadata.AlterConfigs(&left))
-		if err != nil {
-			return answer(nil, err)
-		}
-		return answer(response.(*kmsg.AlterConfigsResponse).Resources, nil)
+func (r alteredResource) hasUnknownOperation() bool {
+	return slices.ContainsFunc(r.edits, func(e configEdit) bool {
+		return e.op < kmsg.IncrementalAlterConfigOpSet || e.op > kmsg.IncrementalAlterConfigOpSubtract
 	})
+}
+
+// alterResult has the fields of a resource in the responses of both APIs.
+type alterResult = kmsg.IncrementalAlterConfigsResponseResource
+
+// response merges the local verdicts with the controller's response or error.
+func (a *alteration) response(c *Context, verdicts []*verdict, fromController kmsg.Response, err error) kmsg.Response {
+	var changed, results []alterResult
+	if err == nil {
+		changed = alterResultsOf(fromController)
+	}
+	for i, v := range verdicts {
+		out := alterResult{ResourceType: kmsg.ConfigResourceType(a.resources[i].Type), ResourceName: a.resources[i].Name}
+		switch {
+		case v != nil:
+			out.ErrorCode, out.ErrorMessage = v.answer()
+		case err != nil:
+			out.ErrorCode, out.ErrorMessage = c.errorFor(err)
+		case len(changed) > 0: // the controller's results are in request order
+			out, changed = changed[0], changed[1:]
+		default:
+			out.ErrorCode, out.ErrorMessage = c.errorFor(errors.New("the controller's response is missing a resource"))
+		}
+		results = append(results, out)
+	}
+	if a.incremental {
+		return &kmsg.IncrementalAlterConfigsResponse{Resources: results}
+	}
+	response := kmsg.NewPtrAlterConfigsResponse()
+	for _, r := range results {
+		response.Resources = append(response.Resources, kmsg.AlterConfigsResponseResource(r))
+	}
+	return response
+}
+
+func alterResultsOf(response kmsg.Response) (results []alterResult) {
+	switch response := response.(type) {
+	case *kmsg.IncrementalAlterConfigsResponse:
+		return response.Resources
+	case *kmsg.AlterConfigsResponse:
+		for _, r := range response.Resources {
+			results = append(results, alterResult(r))
+		}
+	}
+	return results
 }
 
 // known reports whether resources of that type exist.

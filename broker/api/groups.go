@@ -4,6 +4,12 @@ import (
 	"crypto/rand"
 	"sync/atomic"
 
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
 	"sluice/protocol/uuid"
@@ -69,4 +75,33 @@ func (h *Handlers) streamsGroupsEnabled() bool {
 func newMemberID() string {
 	id, _ := uuid.New(rand.Reader) // crypto/rand never fails
 	return id.String()
+}
+
+// listAll collects what list returns in each of the partitions, and calls done once with all of it or
+// with the first error. A partition that has moved is left to its new coordinator.
+func listAll[M, E any](
+	partitions []int32, submit func(int32, func(M, int64) (machine.Effects, error), func(error)),
+	list func(m M, nowMs int64) []E, done func([]E, error),
+) {
+	listed, failed := make([][]E, len(partitions)), make([]error, len(partitions))
+	all := newCountdown(len(partitions), func() {
+		if err := cmp.Or(failed...); err != nil {
+			done(nil, err)
+			return
+		}
+		done(slices.Concat(listed...), nil)
+	})
+	for i, partition := range partitions {
+		submit(partition, func(m M, nowMs int64) (machine.Effects, error) {
+			listed[i] = list(m, nowMs)
+			return machine.Effects{}, nil
+		}, func(err error) {
+			if err = machine.OperationError(err); errors.Is(err, kerr.NotCoordinator) {
+				listed[i] = nil
+			} else {
+				failed[i] = err
+			}
+			all.done()
+		})
+	}
 }
