@@ -25,10 +25,7 @@ var references = []struct {
 }
 
 func newDocsCommand() *cobra.Command {
-	docs := &cobra.Command{
-		Use: "docs", Short: "Print the generated reference pages", Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	docs := exit.Parent(&cobra.Command{Use: "docs", Short: "Print the generated reference pages"})
 	for _, page := range references {
 		docs.AddCommand(&cobra.Command{
 			Use: page.name, Short: page.short, Args: exit.Args(cobra.NoArgs),

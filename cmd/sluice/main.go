@@ -20,7 +20,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/kafkatool"
 	"sluice/cmd/sluice/internal/cli/kubernetes"
 	"sluice/cmd/sluice/internal/cli/restore"
-	"sluice/cmd/sluice/internal/cli/rpk"
+	"sluice/cmd/sluice/internal/redpanda"
 )
 
 // version is set when a release is built.
@@ -32,8 +32,8 @@ func main() {
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
 		os.Exit(code)
 	}
-	redpanda := rpk.Process{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
-	if code, isRPK := rpk.Run(context.Background(), os.Args, redpanda); isRPK {
+	rpk := redpanda.Process{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
+	if code, isRPK := redpanda.RunRPK(context.Background(), os.Args, rpk); isRPK {
 		os.Exit(code)
 	}
 	if err := execute(os.Args[1:]...); err != nil {
@@ -102,8 +102,7 @@ func addGenerated(root *cobra.Command) {
 	for _, cmd := range root.Commands() {
 		switch cmd.Name() {
 		case "completion":
-			cmd.Args = exit.Args(cobra.NoArgs)
-			cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+			exit.Parent(cmd)
 		case "help":
 			cmd.Run = nil
 			cmd.RunE = func(_ *cobra.Command, args []string) error {

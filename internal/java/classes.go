@@ -1,6 +1,6 @@
 // Package java reads the notations that Kafka's configuration takes from Java: class names, system
-// properties, login configuration (JAAS) and regular expressions. It has no state, and its values are
-// immutable.
+// properties, login configuration (JAAS), regular expressions and numbers. It has no state, and its
+// values are immutable.
 package java
 
 import "slices"

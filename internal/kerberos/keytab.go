@@ -51,9 +51,6 @@ func OpenKeytab(path string, principal Principal, warn func(error)) (*Keytab, er
 	return k, nil
 }
 
-// Principal returns the owner of the keys.
-func (k *Keytab) Principal() Principal { return k.principal }
-
 func (k *Keytab) errNoKey() error {
 	return fmt.Errorf("%s has no AES key of %s: `klist -ke` lists its keys", k.path, k.principal)
 }

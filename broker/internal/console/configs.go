@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	kafkaclient "sluice/internal/client"
 )
 
 // configKinds maps a kind of resource to its type, and to the source of values set on the resource.
@@ -72,19 +74,9 @@ func (c *call) alterConfig(q configChange) (empty, error) {
 	if !known {
 		return empty{}, errConfigKind
 	}
-	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: q.Key, Value: q.Value, Op: kmsg.IncrementalAlterConfigOpSet}
+	change := kafkaclient.ConfigChange{Name: q.Key, Value: q.Value, Op: kmsg.IncrementalAlterConfigOpSet}
 	if q.Value == nil {
 		change.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kind.resource, ResourceName: q.Name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
-	}}}
-	response, err := request.RequestWith(c, c.client)
-	if err != nil {
-		return empty{}, err
-	}
-	for _, r := range response.Resources {
-		err = cmp.Or(err, errorOf(r.ErrorCode, r.ErrorMessage))
-	}
-	return empty{}, err
+	return empty{}, refusal(kafkaclient.AlterConfigs(c, c.client, kind.resource, q.Name, change))
 }

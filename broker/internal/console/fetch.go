@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/scan"
-	kafka "sluice/internal/client"
+	kafkaclient "sluice/internal/client"
 )
 
 const (
@@ -61,7 +61,7 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fe
 			starts, err := c.listOffsets(t, []int32{r.Partition}, earliestOffset, false)
 			return nil, max(r.Start, starts[r.Partition]), err
 		}
-		return kafka.DecodeBatches(options, fetched)
+		return kafkaclient.DecodeBatches(options, fetched)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"path"
 	"strings"
 
+	"slices"
+
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
 	"sluice/storage/logdir"
@@ -64,14 +66,7 @@ func suffix(s string) func(string) bool {
 }
 
 func exactly(names ...string) func(string) bool {
-	return func(base string) bool {
-		for _, n := range names {
-			if base == n {
-				return true
-			}
-		}
-		return false
-	}
+	return func(base string) bool { return slices.Contains(names, base) }
 }
 
 // formats lists the files that are known; the first match counts.

@@ -19,28 +19,12 @@ func (p *printer) log() error { return p.batches(decoderFor(p.topic())) }
 // metadataSnapshot prints a snapshot of the cluster's metadata, which is a log of its own.
 func (p *printer) metadataSnapshot() error { return p.batches(decoderFor(logdir.MetadataTopic)) }
 
-func (p *printer) batches(decode decoder) (err error) {
-	f, err := p.fs.Open(p.path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
+func (p *printer) batches(decode decoder) error {
 	next, known := p.baseOffset() // the lowest valid next offset
 	if !known {
 		next = math.MinInt64
 	}
-	var buffer []byte
-	for position := int64(0); position < size; position += int64(len(buffer)) {
-		var ok bool
-		buffer, ok, err = p.readBatch(f, buffer, position, size)
-		if err != nil || !ok {
-			return err
-		}
-		b := record.Batch(buffer)
+	_, _, err := p.eachBatch(new([]byte), func(b record.Batch, position int64) {
 		p.batch(b, position)
 		if first := b.BaseOffset(); first < next {
 			p.damageAt(position, "the batch begins at offset %d, expected at least %d", first, next)
@@ -49,8 +33,29 @@ func (p *printer) batches(decode decoder) (err error) {
 		if p.o.Records {
 			p.records(b, position, decode)
 		}
+	})
+	return err
+}
+
+// eachBatch reads the file's batches into buffer one by one, as far as they are readable. It returns
+// the position at which they end, and the size of the file.
+func (p *printer) eachBatch(buffer *[]byte, visit func(b record.Batch, position int64)) (position, size int64, err error) {
+	f, err := p.fs.Open(p.path)
+	if err != nil {
+		return 0, 0, err
 	}
-	return nil
+	defer func() { err = errors.Join(err, f.Close()) }()
+	size, err = f.Size()
+	for err == nil && position < size {
+		var ok bool
+		*buffer, ok, err = p.readBatch(f, *buffer, position, size)
+		if !ok {
+			break
+		}
+		visit(*buffer, position)
+		position += int64(len(*buffer))
+	}
+	return position, size, err
 }
 
 // readBatch reads the batch at position. ok is false at the end of the readable data; any fault

@@ -1,7 +1,6 @@
 package dump
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -160,31 +159,11 @@ type segmentVerifier struct {
 	aborted *abortedVerifier
 }
 
-func (s *segmentVerifier) scan() (err error) {
-	f, err := s.fs.Open(s.p.path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
+func (s *segmentVerifier) scan() error {
 	s.maxMs = record.NoTimestamp
-	position := int64(0)
-	for position < size {
-		var ok bool
-		s.buffer, ok, err = s.p.readBatch(f, s.buffer, position, size)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			break
-		}
-		s.batch(record.Batch(s.buffer), position)
-		position += int64(len(s.buffer))
-	}
-	switch {
+	switch position, size, err := s.p.eachBatch(&s.buffer, s.batch); {
+	case err != nil:
+		return err
 	case position < size && s.p.damaged.Places > 0:
 		s.torn = true
 	case position < size && (s.found.Clean || s.following >= 0): // otherwise the zeros may come from Kafka's log.preallocate
@@ -257,25 +236,9 @@ func (s *segmentVerifier) records(b record.Batch, position int64) (marker *recor
 }
 
 // metadataSnapshot checks a metadata snapshot, including its header and footer.
-func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
-	f, err := p.fs.Open(p.path)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	var buffer []byte
+func (l *logVerifier) metadataSnapshot(p *printer) error {
 	header, footer := false, false
-	for position := int64(0); position < size; position += int64(len(buffer)) {
-		var ok bool
-		buffer, ok, err = p.readBatch(f, buffer, position, size)
-		if err != nil || !ok {
-			return err
-		}
-		b := record.Batch(buffer)
+	end, size, err := p.eachBatch(&l.buffer, func(b record.Batch, position int64) {
 		if !b.ValidCRC() {
 			p.damageAt(position, "batch checksum mismatch")
 		}
@@ -297,9 +260,9 @@ func (l *logVerifier) metadataSnapshot(p *printer) (err error) {
 				break
 			}
 		}
-	}
-	if !header || !footer {
+	})
+	if err == nil && end == size && (!header || !footer) {
 		p.damage(wholeFile, "the snapshot header or footer is missing")
 	}
-	return nil
+	return err
 }

@@ -184,26 +184,21 @@ func topicNames(ctx context.Context, broker kmsg.Requestor, fetched *kmsg.Offset
 			}
 		}
 	}
-	var wanted []kmsg.MetadataRequestTopic
-	for id := range names {
-		wanted = append(wanted, kmsg.MetadataRequestTopic{TopicID: id})
-	}
-	topics, err := metadataOf(ctx, broker, wanted)
-	for _, t := range topics {
-		names[t.TopicID] = client.Text(t.Topic)
-	}
-	return names, err
-}
-
-func metadataOf(ctx context.Context, broker kmsg.Requestor, topics []kmsg.MetadataRequestTopic) ([]kmsg.MetadataResponseTopic, error) {
-	if len(topics) == 0 { // a request without topics would ask for all of them
+	if len(names) == 0 {
 		return nil, nil
 	}
-	response, err := (&kmsg.MetadataRequest{Topics: topics}).RequestWith(ctx, broker)
+	var request kmsg.MetadataRequest
+	for id := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{TopicID: id})
+	}
+	response, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
-	return response.Topics, nil
+	for _, t := range response.Topics {
+		names[t.TopicID] = client.Text(t.Topic)
+	}
+	return names, nil
 }
 
 func (b batch) fetchShareOffsets(ctx context.Context, coordinator kmsg.Requestor) error {

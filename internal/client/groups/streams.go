@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"maps"
+
 	"sluice/internal/client"
 )
 
@@ -69,11 +71,7 @@ func inputSizes(ctx context.Context, broker kmsg.Requestor, groups []kmsg.Stream
 			}
 		}
 	}
-	var wanted []kmsg.MetadataRequestTopic
-	for name := range sizes {
-		wanted = append(wanted, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	topics, err := metadataOf(ctx, broker, wanted)
+	topics, err := client.DescribeTopics(ctx, broker, slices.Collect(maps.Keys(sizes))...)
 	for _, t := range topics {
 		sizes[client.Text(t.Topic)] = len(t.Partitions)
 	}

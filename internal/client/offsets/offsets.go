@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
 )
 
 // The timestamps by which ListOffsets asks for the ends of a log.
@@ -71,20 +73,15 @@ type layout struct {
 
 // layoutsOf returns an entry for each name. It neither creates topics nor uses the client's cache.
 func layoutsOf(ctx context.Context, cl *kgo.Client, names []string) (map[string]layout, error) {
-	if len(names) == 0 { // a request without topics would ask for all of them
-		return nil, nil
-	}
-	layouts := map[string]layout{}
-	var request kmsg.MetadataRequest
-	for _, name := range names {
-		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-		layouts[name] = layout{err: kerr.UnknownTopicOrPartition}
-	}
-	response, err := request.RequestWith(ctx, cl)
+	topics, err := client.DescribeTopics(ctx, cl, names...)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range response.Topics {
+	layouts := map[string]layout{}
+	for _, name := range names {
+		layouts[name] = layout{err: kerr.UnknownTopicOrPartition}
+	}
+	for _, t := range topics {
 		l := layout{err: kerr.ErrorForCode(t.ErrorCode)}
 		for _, p := range t.Partitions {
 			l.partitions = append(l.partitions, p.Partition)

@@ -18,17 +18,16 @@ import (
 	"sluice/internal/setup"
 )
 
-// describeTopic returns nil for a topic that does not exist. It bypasses the client's cache, which would
-// not show what a step has just changed.
+// describeTopic returns nil for a topic that does not exist.
 func (c Cluster) describeTopic(ctx context.Context, name string) (*kmsg.MetadataResponseTopic, error) {
-	response, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(ctx, c.Kafka)
+	topics, err := client.DescribeTopics(ctx, c.Kafka, name)
 	if err != nil {
 		return nil, client.Failed("describe topic "+name, err, "")
 	}
-	if len(response.Topics) != 1 {
+	if len(topics) != 1 {
 		return nil, errors.New("the Metadata response lacks the topic")
 	}
-	t := &response.Topics[0]
+	t := &topics[0]
 	if t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code { // creating it explains the latter
 		return nil, nil
 	}

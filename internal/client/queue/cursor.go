@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"cmp"
+
 	"sluice/internal/client"
 )
 
@@ -16,15 +18,11 @@ const fetchBytes = 1 << 20
 
 // layout returns a topic's current metadata, bypassing the client's cache.
 func (c *Client) layout(ctx context.Context, topic string) (*kmsg.MetadataResponseTopic, error) {
-	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
-	response, err := request.RequestWith(ctx, c.kafka)
-	if err != nil {
-		return nil, err
+	topics, err := client.DescribeTopics(ctx, c.kafka, topic)
+	if err != nil || len(topics) != 1 {
+		return nil, cmp.Or[error](err, kerr.UnknownTopicOrPartition)
 	}
-	if len(response.Topics) != 1 {
-		return nil, kerr.UnknownTopicOrPartition
-	}
-	return &response.Topics[0], kerr.ErrorForCode(response.Topics[0].ErrorCode)
+	return &topics[0], kerr.ErrorForCode(topics[0].ErrorCode)
 }
 
 // cursor reads a partition at chosen offsets, without a group. It keeps its last fetch.

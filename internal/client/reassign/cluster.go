@@ -106,21 +106,14 @@ func refuseHiddenTopics(ctx context.Context, cl *kgo.Client, c balance.Cluster) 
 	for _, p := range c.Partitions {
 		delete(unknown, p.ID.Topic)
 	}
-	if len(unknown) == 0 {
-		return nil
-	}
-	request := kmsg.NewPtrMetadataRequest()
-	for _, topic := range slices.Sorted(maps.Keys(unknown)) {
-		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
-	}
-	response, err := request.RequestWith(ctx, cl)
+	topics, err := client.DescribeTopics(ctx, cl, slices.Sorted(maps.Keys(unknown))...)
 	if err != nil {
 		return client.Failed("describe the topics", err, "")
 	}
-	if slices.ContainsFunc(response.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode == kerr.TopicAuthorizationFailed.Code }) {
+	if slices.ContainsFunc(topics, func(t kmsg.MetadataResponseTopic) bool { return t.ErrorCode == kerr.TopicAuthorizationFailed.Code }) {
 		return client.Failed("plan for the whole cluster", kerr.TopicAuthorizationFailed, "This needs DESCRIBE on every topic")
 	}
-	return nil // they were created or deleted meanwhile
+	return nil // any unknown ones were created or deleted meanwhile
 }
 
 // ErrOldCluster means that the cluster cannot guard the replication factor during a reassignment.

@@ -59,23 +59,20 @@ func refuseHiddenTopics(ctx context.Context, c *kgo.Client, broker int32, visibl
 	if err := client.Refused(attempt, resp.ErrorCode, nil); err != nil {
 		return err
 	}
-	var unlisted []kmsg.MetadataRequestTopic
+	var unlisted []string
 	for _, dir := range resp.Dirs {
 		for _, t := range dir.Topics {
 			if !visible[t.Topic] {
-				unlisted = append(unlisted, kmsg.MetadataRequestTopic{Topic: new(t.Topic)})
+				unlisted = append(unlisted, t.Topic)
 			}
 		}
 	}
-	if len(unlisted) == 0 {
-		return nil
-	}
 	// A topic may also be unlisted because it has just been created or deleted.
-	named, err := (&kmsg.MetadataRequest{Topics: unlisted}).RequestWith(ctx, c)
+	named, err := client.DescribeTopics(ctx, c, unlisted...)
 	if err != nil {
 		return client.Failed(attempt, err, "")
 	}
-	for _, t := range named.Topics {
+	for _, t := range named {
 		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 			return client.Refused("describe topic "+client.Text(t.Topic), t.ErrorCode, nil)
 		}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/java"
 	"sluice/internal/schema"
 	"sluice/internal/schema/jsontree"
 )
@@ -163,7 +164,7 @@ func unquoteFloat(typ *node, value *jsontree.Value) *jsontree.Value {
 	if err != nil || math.IsNaN(number) || math.IsInf(number, 0) {
 		return value
 	}
-	return &jsontree.Value{Kind: jsontree.Number, Offset: value.Offset, Text: javaDouble(number)}
+	return &jsontree.Value{Kind: jsontree.Number, Offset: value.Offset, Text: java.FormatDouble(number)}
 }
 
 func (p *parser) parseEnum(v *jsontree.Value, space string) (*node, error) {

@@ -1,11 +1,11 @@
 package avro
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"sluice/internal/java"
 	"sluice/internal/schema/jsontree"
 )
 
@@ -173,21 +173,5 @@ func javaNumber(spelling string) string {
 	if err != nil {
 		return spelling
 	}
-	return javaDouble(number)
-}
-
-// javaDouble is Java's Double.toString for a finite number.
-func javaDouble(number float64) string {
-	withFraction := func(digits string) string {
-		if strings.Contains(digits, ".") {
-			return digits
-		}
-		return digits + ".0"
-	}
-	if size := math.Abs(number); size == 0 || size >= 1e-3 && size < 1e7 {
-		return withFraction(strconv.FormatFloat(number, 'f', -1, 64))
-	}
-	digits, exponent, _ := strings.Cut(strconv.FormatFloat(number, 'e', -1, 64), "e")
-	power, _ := strconv.Atoi(exponent)
-	return withFraction(digits) + "E" + strconv.Itoa(power)
+	return java.FormatDouble(number)
 }

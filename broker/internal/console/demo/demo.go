@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/internal/client"
 	"sluice/internal/client/schemas"
 )
 
@@ -149,8 +150,9 @@ func (d *Demo) consumeLocked(ctx context.Context, t topic, process processor) (m
 		}
 		if g.share {
 			options = []kgo.Opt{kgo.ShareGroup(g.name), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict()}
-			if err := shareFromEarliest(ctx, d.admin, g.name); err != nil {
-				return members, fmt.Errorf("configuring group %s: %w", g.name, err)
+			earliest := client.ConfigChange{Name: "share.auto.offset.reset", Value: new("earliest")}
+			if err := client.AlterConfigs(ctx, d.admin, kmsg.ConfigResourceTypeGroupConfig, g.name, earliest); err != nil {
+				return members, err
 			}
 		}
 		for i := range g.members {
@@ -178,18 +180,6 @@ func (d *Demo) poll(client *kgo.Client, id string, work time.Duration, process p
 			r.Ack(process(id, r))
 		})
 	}
-}
-
-func shareFromEarliest(ctx context.Context, client *kgo.Client, group string) error {
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
-	}}}
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return err
-	}
-	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
 }
 
 // pause returns false if the demo stops first.

@@ -1,6 +1,8 @@
-// Package redpanda translates the settings of `redpanda start` into Kafka configs: its flags, its
-// variables, redpanda.yaml and .bootstrap.yaml. docs/start/redpanda.md describes them for users.
+// Package redpanda lets Sluice replace Redpanda in a container. It translates the settings of `redpanda
+// start` into Kafka configs, and serves the commands of rpk that health checks and init steps use.
+// docs/start/redpanda.md describes both for users.
 //
+// The settings come from flags, variables, redpanda.yaml and .bootstrap.yaml.
 // Every source becomes a Redpanda property first. Each step then takes the properties that it
 // honours. One that no step has taken stops the start if it may concern security, and is otherwise
 // ignored. Messages never repeat a property's value, which may be a secret.

@@ -16,18 +16,15 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/probe"
+	"sluice/internal/client"
 )
 
 // NewCommand is `sluice cluster`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "cluster",
 		Short: "Inspect and manage nodes, replica placement, leaders and features",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newDescribeCommand(), probe.NewCanStopCommand(), newLogDirsCommand(), newReassignCommand(), newBalanceCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
-	return cmd
+	}, newDescribeCommand(), probe.NewCanStopCommand(), newLogDirsCommand(), newReassignCommand(), newBalanceCommand(), newDrainCommand(), newElectCommand(), newQuorumCommand(), newFeaturesCommand(), newUnregisterCommand())
 }
 
 // describedCluster is what `sluice cluster describe` prints.
@@ -94,10 +91,7 @@ but not serving.`,
 			}
 			d.Leaderless = leads[-1]
 			for _, b := range m.Brokers {
-				row := describedBroker{ID: b.NodeID, Host: b.Host, Port: b.Port, Leads: leads[b.NodeID], Holds: holds[b.NodeID]}
-				if b.Rack != nil {
-					row.Rack = *b.Rack
-				}
+				row := describedBroker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: client.Text(b.Rack), Leads: leads[b.NodeID], Holds: holds[b.NodeID]}
 				if v, ok := versions[b.NodeID]; ok && v.Err == nil {
 					row.Release = connect.Release(v.Raw().ApiKeys)
 				}
@@ -131,7 +125,7 @@ func fencedBrokers(ctx context.Context, c *connect.Client, versions kadm.Brokers
 	if err != nil {
 		return nil, c.Explain(err)
 	}
-	if err := c.Refused("list the brokers", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+	if err := c.Refused("list the brokers", kerr.ErrorForCode(resp.ErrorCode), client.Text(resp.ErrorMessage)); err != nil {
 		return nil, err
 	}
 	var fenced []kmsg.DescribeClusterResponseBroker
@@ -141,14 +135,6 @@ func fencedBrokers(ctx context.Context, c *connect.Client, versions kadm.Brokers
 		}
 	}
 	return fenced, nil
-}
-
-// messageOf dereferences a response's optional error message.
-func messageOf(message *string) string {
-	if message == nil {
-		return ""
-	}
-	return *message
 }
 
 func (d describedCluster) write(w io.Writer) error {

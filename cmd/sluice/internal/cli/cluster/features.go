@@ -15,17 +15,14 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
 )
 
 func newFeaturesCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "features",
 		Short: "Describe, upgrade and downgrade feature levels",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newFeaturesDescribeCommand(), newFeaturesUpgradeCommand(), newFeaturesDowngradeCommand())
-	return cmd
+	}, newFeaturesDescribeCommand(), newFeaturesUpgradeCommand(), newFeaturesDowngradeCommand())
 }
 
 // feature is a row of `sluice cluster features describe`.
@@ -237,11 +234,11 @@ func updateFeatures(cmd *cobra.Command, f *connect.Flags, format *output.Format,
 		if err != nil {
 			return c.Explain(err)
 		}
-		if err := c.Refused("change the features", kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+		if err := c.Refused("change the features", kerr.ErrorForCode(resp.ErrorCode), client.Text(resp.ErrorMessage)); err != nil {
 			return err
 		}
 		for _, r := range resp.Results { // before Kafka 4.0 each feature has an error of its own
-			if err := c.Refused("change "+r.Feature, kerr.ErrorForCode(r.ErrorCode), messageOf(r.ErrorMessage)); err != nil {
+			if err := c.Refused("change "+r.Feature, kerr.ErrorForCode(r.ErrorCode), client.Text(r.ErrorMessage)); err != nil {
 				return err
 			}
 		}

@@ -15,14 +15,10 @@ import (
 )
 
 func newQuorumCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "quorum",
 		Short: "Describe the metadata quorum, add and remove voters",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newQuorumDescribeCommand(), newQuorumAddCommand(), newQuorumRemoveCommand())
-	return cmd
+	}, newQuorumDescribeCommand(), newQuorumAddCommand(), newQuorumRemoveCommand())
 }
 
 // describedQuorum is what `sluice cluster quorum describe` prints.

@@ -19,14 +19,10 @@ import (
 )
 
 func newReassignCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "reassign",
 		Short: "Move partitions between brokers or change their replication factor",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newReassignStartCommand(), newReassignStatusCommand(), newReassignWaitCommand(), newReassignCancelCommand())
-	return cmd
+	}, newReassignStartCommand(), newReassignStatusCommand(), newReassignWaitCommand(), newReassignCancelCommand())
 }
 
 // reassignment is a plan in the JSON format of kafka-reassign-partitions.

@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 )
 
 func newUnregisterCommand() *cobra.Command {
@@ -67,7 +68,7 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 			if err != nil {
 				return c.Explain(err)
 			}
-			if err := c.Refused(fmt.Sprintf("unregister %s %d", kind, id), kerr.ErrorForCode(code), messageOf(message)); err != nil {
+			if err := c.Refused(fmt.Sprintf("unregister %s %d", kind, id), kerr.ErrorForCode(code), client.Text(message)); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %d is no longer registered\n", kind, id)

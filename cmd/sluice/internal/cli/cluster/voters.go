@@ -16,6 +16,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 	"sluice/internal/client/quorum"
 )
 
@@ -69,7 +70,7 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 			if err != nil {
 				return c.Explain(err)
 			}
-			if err := c.Refused(fmt.Sprintf("add controller %d", v.id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+			if err := c.Refused(fmt.Sprintf("add controller %d", v.id), kerr.ErrorForCode(resp.ErrorCode), client.Text(resp.ErrorMessage)); err != nil {
 				return v.advise(err)
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is now a voter\n", v.id)
@@ -168,7 +169,7 @@ the quorum could neither commit nor undo the change.`,
 			if err != nil {
 				return c.Explain(err)
 			}
-			if err := c.Refused(fmt.Sprintf("remove controller %d", id), kerr.ErrorForCode(resp.ErrorCode), messageOf(resp.ErrorMessage)); err != nil {
+			if err := c.Refused(fmt.Sprintf("remove controller %d", id), kerr.ErrorForCode(resp.ErrorCode), client.Text(resp.ErrorMessage)); err != nil {
 				return err
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "controller %d is no longer a voter\n", id)

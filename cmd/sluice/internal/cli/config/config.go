@@ -24,14 +24,10 @@ import (
 
 // NewCommand is `sluice config`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "config",
 		Short: "Get, set and delete configs of topics, groups and brokers",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newGetCommand(), newSetCommand(), newDeleteCommand())
-	return cmd
+	}, newGetCommand(), newSetCommand(), newDeleteCommand())
 }
 
 // shownConfig is a row of `sluice config get`.
@@ -223,7 +219,7 @@ func Alter(ctx context.Context, c *connect.Client, kind, name string, changes []
 	case "topic":
 		altered, err = c.Admin.AlterTopicConfigs(ctx, changes, name)
 	case "group":
-		altered, err = alterGroupConfigs(ctx, c, name, changes)
+		return alterGroupConfigs(ctx, c, name, changes)
 	default:
 		if err := checkBroker(ctx, c, name); err != nil {
 			return err

@@ -7,11 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"errors"
+
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 )
 
-// kadm has no calls for group configs, and cannot ask for configs by name. These two return the
-// same types as its calls.
+// kadm has no calls for group configs, and cannot ask for configs by name.
 
 // describeResourceConfigs returns the named configs, or all listed ones if there are no keys.
 func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, name string, keys []string) (kadm.ResourceConfigs, error) {
@@ -29,9 +31,7 @@ func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.C
 		d := &described[i]
 		d.Name = r.ResourceName
 		d.Err = kerr.ErrorForCode(r.ErrorCode)
-		if r.ErrorMessage != nil {
-			d.ErrMessage = *r.ErrorMessage
-		}
+		d.ErrMessage = client.Text(r.ErrorMessage)
 		for _, config := range r.Configs {
 			d.Configs = append(d.Configs, kadm.Config{Key: config.Name, Value: config.Value, Sensitive: config.IsSensitive, Source: config.Source})
 		}
@@ -40,28 +40,18 @@ func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.C
 }
 
 // alterGroupConfigs sets or deletes configs.
-func alterGroupConfigs(ctx context.Context, c *connect.Client, group string, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
+func alterGroupConfigs(ctx context.Context, c *connect.Client, group string, changes []kadm.AlterConfig) error {
+	var edits []client.ConfigChange
 	for _, change := range changes {
 		op := kmsg.IncrementalAlterConfigOpSet
 		if change.Op == kadm.DeleteConfig {
 			op = kmsg.IncrementalAlterConfigOpDelete
 		}
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
+		edits = append(edits, client.ConfigChange{Name: change.Name, Op: op, Value: change.Value})
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return nil, err
+	err := client.AlterConfigs(ctx, c, kmsg.ConfigResourceTypeGroupConfig, group, edits...)
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		return refusedEntity(c, "alter", "group", group, refusal.Err, refusal.Message)
 	}
-	altered := make(kadm.AlterConfigsResponses, len(resp.Resources))
-	for i, r := range resp.Resources {
-		altered[i].Name = r.ResourceName
-		altered[i].Err = kerr.ErrorForCode(r.ErrorCode)
-		if r.ErrorMessage != nil {
-			altered[i].ErrMessage = *r.ErrorMessage
-		}
-	}
-	return altered, nil
+	return c.Explain(err)
 }

@@ -14,7 +14,7 @@ import (
 
 // NewContextCommand is `sluice context`.
 func NewContextCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "context",
 		Short: "Show the named connections of your contexts file",
 		Long: `Show the named connections of your contexts file.
@@ -36,11 +36,7 @@ Paths are relative to the file's directory. The current context applies unless -
 $SLUICE_CONTEXT, -b or $SLUICE_BOOTSTRAP selects a cluster.`,
 		Example: `  sluice context list
   sluice topic list --context prod`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newContextListCommand())
-	return cmd
+	}, newContextListCommand())
 }
 
 func wrapKeys() string {

@@ -173,13 +173,14 @@ func DialSentence(address string, err error) string {
 		return fmt.Sprintf("%s does not speak TLS", address)
 	case errors.Is(err, io.EOF):
 		return fmt.Sprintf("%s closed the connection in the TLS handshake, as a listener without TLS does", address)
-	case errors.Is(err, context.DeadlineExceeded), timedOut(err):
+	case errors.Is(err, context.DeadlineExceeded), TimedOut(err):
 		return fmt.Sprintf("%s does not respond: a firewall may drop packets, or the host is down", address)
 	}
 	return fmt.Sprintf("cannot connect to %s (%v)", address, err)
 }
 
-func timedOut(err error) bool {
+// TimedOut reports whether a network operation ran out of time.
+func TimedOut(err error) bool {
 	timeout, ok := errors.AsType[net.Error](err)
 	return ok && timeout.Timeout()
 }

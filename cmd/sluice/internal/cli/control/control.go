@@ -39,12 +39,7 @@ func NewCommands() []*cobra.Command {
 }
 
 func parent(use, short string, children ...*cobra.Command) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: use, Short: short, Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(children...)
-	return cmd
+	return exit.Parent(&cobra.Command{Use: use, Short: short}, children...)
 }
 
 // A request is a route, such as "GET /faults", and its body or nil.

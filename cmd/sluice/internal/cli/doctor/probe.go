@@ -132,7 +132,7 @@ func (p *prober) reach(ctx context.Context, e *endpoint, port string) bool {
 		return true
 	case connect.Refused(last):
 		e.failed(refused, last)
-	case timedOut(last):
+	case connect.TimedOut(last):
 		e.failed(silentHost, last)
 	default:
 		e.failed(unconnectable, last)
@@ -158,9 +158,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 		return nil
 	}
 	config := p.tls.Clone()
-	if config.ServerName == "" {
-		config.ServerName = host
-	}
+	config.ServerName = cmp.Or(config.ServerName, host)
 	// Verify after the handshake, so that the report can show an untrusted certificate.
 	verify := !config.InsecureSkipVerify
 	config.InsecureSkipVerify = true //nolint:gosec // verified below
@@ -168,7 +166,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 	if err != nil {
 		if _, plainErr := p.plainAPIs(ctx, at); plainErr == nil {
 			e.failed(wantsNoTLS, nil)
-		} else if timedOut(err) || connect.WantsCertificate(err) {
+		} else if connect.TimedOut(err) || connect.WantsCertificate(err) {
 			e.failed(unanswered(err), err)
 		} else {
 			e.failed(badTLS, err)
@@ -195,7 +193,7 @@ func (p *prober) apis(ctx context.Context, e *endpoint, host, port string) []kms
 // unanswered classifies a failed ApiVersions request.
 func unanswered(err error) trouble {
 	switch {
-	case timedOut(err):
+	case connect.TimedOut(err):
 		return silent
 	case errors.Is(err, errHangUp):
 		return hangsUp
@@ -203,11 +201,6 @@ func unanswered(err error) trouble {
 		return wantsClientCert
 	}
 	return notKafka
-}
-
-func timedOut(err error) bool {
-	timeout, ok := errors.AsType[net.Error](err)
-	return ok && timeout.Timeout()
 }
 
 func (p *prober) plainAPIs(ctx context.Context, at string) ([]kmsg.ApiVersionsResponseApiKey, error) {
@@ -322,7 +315,7 @@ func (p *prober) ask(ctx context.Context, e *endpoint, apis []kmsg.ApiVersionsRe
 		e.failed(noTicket, err)
 	case errors.As(err, new(*kgo.ErrFirstReadEOF)), errors.Is(err, io.EOF):
 		e.failed(wantsLogin, err).login = p.examineLogin(ctx, there, err)
-	case timedOut(err):
+	case connect.TimedOut(err):
 		e.failed(silent, err)
 	default:
 		e.failed(fails, err)

@@ -14,7 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"slices"
+
 	"sluice/internal/acl"
+	"sluice/internal/client"
 	"sluice/internal/client/health"
 )
 
@@ -88,28 +91,15 @@ func fetchAPIs(conn net.Conn, deadline time.Time) ([]kmsg.ApiVersionsResponseApi
 }
 
 func offers(apis []kmsg.ApiVersionsResponseApiKey, key kmsg.Key) bool {
-	for _, api := range apis {
-		if api.ApiKey == key.Int16() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(apis, func(api kmsg.ApiVersionsResponseApiKey) bool { return api.ApiKey == key.Int16() })
 }
 
 func fetchMetadata(ctx context.Context, b *kgo.Broker) (*answer, error) {
-	request := kmsg.NewPtrMetadataRequest() // no topics named: all of them
-	response, err := b.Request(ctx, request)
+	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, b) // no topics named: all of them
 	if err != nil {
 		return nil, err
 	}
-	m, ok := response.(*kmsg.MetadataResponse)
-	if !ok {
-		return nil, fmt.Errorf("the Metadata response has type %T", response)
-	}
-	a := &answer{controller: m.ControllerID, topics: m.Topics}
-	if m.ClusterID != nil {
-		a.clusterID = *m.ClusterID
-	}
+	a := &answer{clusterID: client.Text(m.ClusterID), controller: m.ControllerID, topics: m.Topics}
 	for _, b := range m.Brokers {
 		a.brokers = append(a.brokers, member{b.NodeID, b.Host, b.Port})
 	}

@@ -84,3 +84,11 @@ func Args(check cobra.PositionalArgs) cobra.PositionalArgs {
 func Flags(cmd *cobra.Command, err error) error {
 	return Usagef("%w\nSee: %s --help", err, cmd.CommandPath())
 }
+
+// Parent makes cmd a group of commands. Alone it prints its help, and an unknown command is a usage error.
+func Parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
+	cmd.Args = Args(cobra.NoArgs)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	cmd.AddCommand(children...)
+	return cmd
+}

@@ -21,14 +21,10 @@ import (
 
 // NewCommand is `sluice group`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "group",
 		Short: "List, describe, reset and delete consumer, share and streams groups",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newListCommand(), newDescribeCommand(), newResetCommand(), newDeleteCommand())
-	return cmd
+	}, newListCommand(), newDescribeCommand(), newResetCommand(), newDeleteCommand())
 }
 
 // listedGroup is a row of `sluice group list`.

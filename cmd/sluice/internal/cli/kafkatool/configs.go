@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/security"
+	"sluice/internal/client"
 )
 
 // entityType is a kind of resource with dynamic configs.
@@ -96,7 +98,7 @@ func (kind entityType) list(ctx context.Context, c *connect.Client) ([]string, e
 	}
 	metadata, err := c.Admin.Metadata(ctx)
 	if kind.resource == kmsg.ConfigResourceTypeBroker {
-		return append(strings.Split(joinIDs(metadata.Brokers.NodeIDs()), ","), ""), err
+		return append(strings.Split(output.JoinIDs(metadata.Brokers.NodeIDs()), ","), ""), err
 	}
 	return metadata.Topics.Names(), err
 }
@@ -215,23 +217,12 @@ func (t *configsTool) alter(ctx context.Context, c *connect.Client) error {
 }
 
 func alterConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, entity string, added map[string]string, removed []string) error {
-	type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: entity}
+	var changes []client.ConfigChange
 	for name, value := range added {
-		resource.Configs = append(resource.Configs, change{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
+		changes = append(changes, client.ConfigChange{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}
 	for _, name := range removed {
-		resource.Configs = append(resource.Configs, change{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})
+		changes = append(changes, client.ConfigChange{Name: strings.TrimSpace(name), Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	response, err := request.RequestWith(ctx, c)
-	if err != nil {
-		return err
-	}
-	for _, result := range response.Resources {
-		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-			return withMessage(err, *cmp.Or(result.ErrorMessage, new("")))
-		}
-	}
-	return nil
+	return brokerMessage(client.AlterConfigs(ctx, c, kind, entity, changes...))
 }

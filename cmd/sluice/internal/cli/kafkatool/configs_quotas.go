@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client/access"
+	"sluice/internal/java"
 )
 
 // quotaTypes maps the tool's entity types to the protocol's.
@@ -45,28 +44,9 @@ func (t *configsTool) describeQuotas(ctx context.Context, c *connect.Client) err
 			}
 		}
 		for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {
-			values = append(values, key+"="+javaDouble(entry.Quotas[key]))
+			values = append(values, key+"="+java.FormatDouble(entry.Quotas[key]))
 		}
 		t.printf("Quota configs for %s are %s\n", strings.Join(parts, ", "), strings.Join(values, ", "))
 	}
 	return connect.Failure(c, err)
-}
-
-// javaDouble formats a positive number like Java's Double.toString.
-func javaDouble(v float64) string {
-	digits, suffix := strconv.FormatFloat(v, 'f', -1, 64), ""
-	switch {
-	case math.IsInf(v, 1):
-		return "Infinity"
-	case math.IsNaN(v):
-		return digits
-	case v < 1e-3 || v >= 1e7:
-		digits, suffix, _ = strings.Cut(strconv.FormatFloat(v, 'E', -1, 64), "E")
-		exponent, _ := strconv.Atoi(suffix) // formatted above
-		suffix = fmt.Sprint("E", exponent)
-	}
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	return digits + suffix
 }

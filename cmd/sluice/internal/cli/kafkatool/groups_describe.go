@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/groups"
 )
 
@@ -123,7 +124,7 @@ func orDash[N int32 | int64](n N) string {
 func formatAssignment(assigned kadm.TopicsSet) string {
 	var topics []string
 	for _, topic := range assigned.Sorted() {
-		topics = append(topics, topic.Topic+":"+joinIDs(topic.Partitions))
+		topics = append(topics, topic.Topic+":"+output.JoinIDs(topic.Partitions))
 	}
 	return cmp.Or(strings.Join(topics, ";"), "-")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // The JSON of kafka-log-dirs, with the fields in the order in which Kafka prints them.
@@ -53,7 +54,7 @@ func logDirs(ctx context.Context, in *invocation) error {
 			}
 			report.Brokers = append(report.Brokers, brokerDirs{id, reportDirs(dirs, splitList(*topicList))})
 		}
-		in.printf("Received log directory information from brokers %s\n", joinIDs(brokers.NodeIDs()))
+		in.printf("Received log directory information from brokers %s\n", output.JoinIDs(brokers.NodeIDs()))
 		return in.printJSON(report)
 	}
 	return in.runAction(ctx, in.connectionFlags("", ""), map[string]action{"describe": {run: describe}})
@@ -74,7 +75,7 @@ func liveBrokers(ctx context.Context, c *connect.Client, list string) (kadm.Brok
 	}
 	for _, id := range ids {
 		if !slices.Contains(live.NodeIDs(), id) {
-			return nil, fmt.Errorf("--broker-list: the cluster has no broker %d at the moment; it has %s", id, joinIDs(live.NodeIDs()))
+			return nil, fmt.Errorf("--broker-list: the cluster has no broker %d at the moment; it has %s", id, output.JoinIDs(live.NodeIDs()))
 		}
 	}
 	return slices.DeleteFunc(live, func(b kadm.BrokerDetail) bool { return !slices.Contains(ids, b.NodeID) }), nil

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/balance"
 	"sluice/internal/client/reassign"
 )
@@ -95,12 +96,12 @@ func (t *reassignTool) list(ctx context.Context, c *connect.Client) error {
 	}
 	t.printf("Current partition reassignments:\n")
 	for _, p := range moving.Sorted() {
-		t.printf("%s: replicas: %s.", partitionName(p.Topic, p.Partition), joinIDs(p.Replicas))
+		t.printf("%s: replicas: %s.", partitionName(p.Topic, p.Partition), output.JoinIDs(p.Replicas))
 		if len(p.AddingReplicas) > 0 {
-			t.printf(" adding: %s.", joinIDs(p.AddingReplicas))
+			t.printf(" adding: %s.", output.JoinIDs(p.AddingReplicas))
 		}
 		if len(p.RemovingReplicas) > 0 {
-			t.printf(" removing: %s.", joinIDs(p.RemovingReplicas))
+			t.printf(" removing: %s.", output.JoinIDs(p.RemovingReplicas))
 		}
 		t.printf("\n")
 	}

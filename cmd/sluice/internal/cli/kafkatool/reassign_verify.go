@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/reassign"
 )
 
@@ -23,7 +24,7 @@ func (t *reassignTool) verify(ctx context.Context, c *connect.Client, moving rea
 		case slices.Equal(p.Before, p.Replicas):
 			t.printf("Reassignment of partition %s is completed.\n", name)
 		default:
-			t.printf("There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", name, joinIDs(p.Before), joinIDs(p.Replicas))
+			t.printf("There is no active reassignment of partition %s, but replica set is %s rather than %s.\n", name, output.JoinIDs(p.Before), output.JoinIDs(p.Replicas))
 		}
 	}
 	locations, err := t.locateMoves(ctx, c)
@@ -110,7 +111,7 @@ func (t *reassignTool) removeThrottles(ctx context.Context, c *connect.Client) e
 		return err
 	}
 	brokers, topics := live.NodeIDs(), reassign.Topics(t.plan)
-	t.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), joinIDs(brokers))
+	t.printf("Clearing broker-level throttles on broker%s %s\n", plural(len(brokers)), output.JoinIDs(brokers))
 	t.printf("Clearing topic-level throttles on topic%s %s\n", plural(len(topics)), strings.Join(topics, ","))
 	return cmp.Or(reassign.RemoveThrottle(ctx, c.Client, brokers, topics), reassign.RemoveMoveThrottle(ctx, c.Client, brokers))
 }

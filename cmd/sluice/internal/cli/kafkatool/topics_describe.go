@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/protocol/uuid"
 )
 
@@ -73,7 +74,7 @@ func (t *topicsTool) printPartition(topic string, p partitionState) {
 		leader = "none"
 	}
 	t.printf("\tTopic: %s\tPartition: %d\tLeader: %s\tReplicas: %s\tIsr: %s\tElr: %s\tLastKnownElr: %s\n",
-		topic, p.Partition, leader, joinIDs(p.Replicas), joinIDs(p.ISR), joinIDs(p.EligibleLeaderReplicas), joinIDs(p.LastKnownELR))
+		topic, p.Partition, leader, output.JoinIDs(p.Replicas), output.JoinIDs(p.ISR), output.JoinIDs(p.EligibleLeaderReplicas), output.JoinIDs(p.LastKnownELR))
 }
 
 // describePartitions collects all pages of one topic's description.
@@ -116,8 +117,4 @@ func (t *topicsTool) printSummary(name string, topic kmsg.DescribeTopicPartition
 	}
 	t.printf("Topic: %s\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d\tConfigs: %s\n",
 		name, uuid.UUID(topic.TopicID), len(topic.Partitions), replicas, strings.Join(overrides, ","))
-}
-
-func joinIDs(ids []int32) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ",")
 }

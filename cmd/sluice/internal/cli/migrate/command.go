@@ -15,14 +15,10 @@ import (
 
 // NewCommand returns `sluice migrate`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "migrate",
 		Short: "Prepare to replace the nodes of an Apache Kafka cluster",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCheckCommand())
-	return cmd
+	}, newCheckCommand())
 }
 
 func newCheckCommand() *cobra.Command {

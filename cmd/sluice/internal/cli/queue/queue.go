@@ -17,16 +17,12 @@ import (
 
 // NewCommand is `sluice queue`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "queue",
 		Short: "Create, inspect, work on, purge, redrive and delete job queues",
 		Long: `A queue is a share group with retries, delays, ordering, routing and dead letters. Producers write to its topic,
 and workers are ordinary share consumers whose group ID is the queue's name.`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCreate(), newList(), newDescribe(), newPeek(), newWork(), newPurge(), newRedrive(), newDelete())
-	return cmd
+	}, newCreate(), newList(), newDescribe(), newPeek(), newWork(), newPurge(), newRedrive(), newDelete())
 }
 
 // operation is the body of a subcommand.
@@ -52,13 +48,11 @@ func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
 				return err
 			}
 		}
-		c, err := flags.Open(cmd.Context())
+		c, ctx, done, err := connect.ForCommand(cmd, &flags)
 		if err != nil {
 			return err
 		}
-		defer c.Close()
-		ctx, cancel := c.Bound(cmd.Context())
-		defer cancel()
+		defer done()
 		result, err := o.run(ctx, queue.NewClient(c.Client), cmd.Flags().Arg(0))
 		if err != nil {
 			return explain(c, err)

@@ -22,16 +22,12 @@ import (
 
 // NewPerfCommand is `sluice perf`.
 func NewPerfCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "perf",
 		Short: "Measure produce and consume performance",
 		Long: `Measure produce and consume performance. The client may be the bottleneck, so compare runs on the
 same machine and check the broker's metrics too.`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newPerfProduceCommand(), newPerfConsumeCommand())
-	return cmd
+	}, newPerfProduceCommand(), newPerfConsumeCommand())
 }
 
 // measured is the result of a run.

@@ -19,7 +19,7 @@ import (
 
 // NewCommand is `sluice schema`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "schema",
 		Short: "List, get, register, check and delete schemas, and set their compatibility",
 		Long: `Manage the Avro, Protobuf and JSON schemas of a registry: the one of "sluice serve --schema-registry",
@@ -30,11 +30,7 @@ The registry has its own login flags. The login for the brokers is never sent to
 		Example: `  sluice schema register orders-value order.avsc
   sluice schema check orders-value order.avsc
   sluice schema list --schema-registry https://schemas.example.com`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newList(), newGet(), newRegister(), newCheck(), newDelete(), newCompatibility())
-	return cmd
+	}, newList(), newGet(), newRegister(), newCheck(), newDelete(), newCompatibility())
 }
 
 // operation is the body of a subcommand.

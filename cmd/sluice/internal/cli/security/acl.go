@@ -19,7 +19,7 @@ import (
 
 // NewACLCommand returns `sluice acl`.
 func NewACLCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "acl",
 		Short: "Allow, deny, list and check access to topics, groups and the cluster",
 		Long: `Allow, deny, list and check access to topics, groups and the cluster.
@@ -29,11 +29,7 @@ PRINCIPAL is a user name, User:NAME, or * for all users. OPERATIONS is a comma-s
   idempotent-write, create-tokens, describe-tokens, two-phase-commit, all
   produce   write on the named topics and transactional IDs
   consume   read on the named topics and groups`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newListACLsCommand(), newAllowCommand(), newDenyCommand(), newRemoveCommand(), newCheckCommand())
-	return cmd
+	}, newListACLsCommand(), newAllowCommand(), newDenyCommand(), newRemoveCommand(), newCheckCommand())
 }
 
 // options are the flags that all subcommands have.

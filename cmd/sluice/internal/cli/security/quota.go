@@ -20,14 +20,10 @@ import (
 
 // NewQuotaCommand returns `sluice quota`.
 func NewQuotaCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "quota",
 		Short: "List, set and delete quotas of users, client ids and addresses",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newListQuotasCommand(), newSetQuotaCommand(), newDeleteQuotaCommand())
-	return cmd
+	}, newListQuotasCommand(), newSetQuotaCommand(), newDeleteQuotaCommand())
 }
 
 // A quotaCall is one run of a subcommand.

@@ -16,7 +16,7 @@ import (
 
 // NewUserCommand is `sluice user`.
 func NewUserCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "user",
 		Short: "Create, list and delete SCRAM users, and change their passwords",
 		Long: `Create, list and delete SCRAM users, and change their passwords. Changes apply to the next login.
@@ -26,11 +26,7 @@ and do not appear here.`,
 		Example: `  sluice user create alice > alice.password
   sluice user set-password alice --password-file new.password
   sluice user list`,
-		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCreateUserCommand(), newListUsersCommand(), newSetPasswordCommand(), newDeleteUserCommand())
-	return cmd
+	}, newCreateUserCommand(), newListUsersCommand(), newSetPasswordCommand(), newDeleteUserCommand())
 }
 
 // userCredential is a row of `sluice user list`.

@@ -18,14 +18,10 @@ import (
 
 // NewCommand is `sluice topic`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "topic",
 		Short: "Create, list, describe, alter, purge and delete topics",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCreateCommand(), newListCommand(), newDescribeCommand(), newAlterCommand(), newPurgeCommand(), newDeleteCommand())
-	return cmd
+	}, newCreateCommand(), newListCommand(), newDescribeCommand(), newAlterCommand(), newPurgeCommand(), newDeleteCommand())
 }
 
 // changedTopic is the result of creating or deleting one topic.

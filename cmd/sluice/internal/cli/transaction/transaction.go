@@ -19,14 +19,10 @@ import (
 
 // NewCommand is `sluice transaction`.
 func NewCommand() *cobra.Command {
-	cmd := &cobra.Command{
+	return exit.Parent(&cobra.Command{
 		Use:   "transaction",
 		Short: "List, describe and abort transactions",
-		Args:  exit.Args(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newListCommand(), newDescribeCommand(), newAbortCommand())
-	return cmd
+	}, newListCommand(), newDescribeCommand(), newAbortCommand())
 }
 
 // described is the JSON form of a transactional ID.

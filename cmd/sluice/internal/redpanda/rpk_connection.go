@@ -1,4 +1,4 @@
-package rpk
+package redpanda
 
 import (
 	"cmp"

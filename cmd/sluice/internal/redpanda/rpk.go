@@ -1,6 +1,4 @@
-// Package rpk lets the binary stand in for Redpanda's rpk in health checks and init steps. It
-// reproduces the text that such steps search for. Every other command names its Sluice equivalent.
-package rpk
+package redpanda
 
 import (
 	"context"
@@ -14,6 +12,9 @@ import (
 
 	"github.com/spf13/pflag"
 )
+
+// The binary stands in for Redpanda's rpk in health checks and init steps. It reproduces the text that
+// such steps search for. Every other command names its Sluice equivalent.
 
 // Process is the environment that rpk runs in.
 type Process struct {
@@ -40,9 +41,9 @@ var commands = map[string]func(context.Context, *invocation) error{
 
 const supported = "redpanda start, cluster health, cluster info, topic create and topic list"
 
-// Run runs rpk if argv[0] (a link to the binary) or argv[1] (`sluice rpk`) is rpk or redpanda. It
+// RunRPK runs rpk if argv[0] (a link to the binary) or argv[1] (`sluice rpk`) is rpk or redpanda. It
 // reports false otherwise.
-func Run(ctx context.Context, argv []string, p Process) (exitCode int, isRPK bool) {
+func RunRPK(ctx context.Context, argv []string, p Process) (exitCode int, isRPK bool) {
 	args, isRPK := arguments(argv)
 	if !isRPK {
 		return 0, false

@@ -1,0 +1,41 @@
+package client
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DescribeTopics returns the metadata of the named topics, each with its own error code. Unlike kadm
+// it bypasses the client's cache, which would not show a recent change. It creates no topic.
+func DescribeTopics(ctx context.Context, to kmsg.Requestor, names ...string) ([]kmsg.MetadataResponseTopic, error) {
+	if len(names) == 0 { // a request without topics would ask for all of them
+		return nil, nil
+	}
+	var request kmsg.MetadataRequest
+	for _, name := range names {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, err := request.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return response.Topics, nil
+}
+
+// A ConfigChange is an operation on one config. The zero Op sets it.
+type ConfigChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// AlterConfigs changes configs of one resource of any type, all or none. A refusal is an *Error.
+func AlterConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, changes ...ConfigChange) error {
+	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kind, ResourceName: name, Configs: changes}}}
+	response, err := request.RequestWith(ctx, to)
+	if err != nil {
+		return err
+	}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, Refused("configure "+name, r.ErrorCode, r.ErrorMessage))
+	}
+	return err
+}
