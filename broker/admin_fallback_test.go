@@ -4,19 +4,16 @@ import (
 	"testing"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 func TestAdminFallback(t *testing.T) {
-	c := broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", AdminFallback: true}
+	c := broker.Config{Admin: "127.0.0.1:0", AdminFallback: true}
 	for range 2 { // the second broker asks for the first one's port
-		b, err := broker.Start(t.Context(), c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer b.Stop(t.Context())
-		if got := b.AdminAddress(); got == "" || got == c.Admin {
+		b := brokertest.StartOnLoopback(t, 1, c)
+		if got := b.Nodes[0].AdminAddress(); got == "" || got == c.Admin {
 			t.Fatalf("asked for %s, got %q", c.Admin, got)
 		}
-		c.Admin = b.AdminAddress()
+		c.Admin = b.Nodes[0].AdminAddress()
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"sluice/broker"
 	"sluice/internal/balance"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/health"
 	queues "sluice/internal/client/queue"
 	"sluice/internal/client/reassign"
@@ -27,15 +28,8 @@ import (
 
 // balanceLab watches the balancer of a cluster that runs in virtual time.
 type balanceLab struct {
-	*testing.T
+	*brokertest.Cluster
 	cl *kgo.Client
-}
-
-func (l balanceLab) must(_ any, err error) {
-	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
 }
 
 // set changes cluster-wide broker configs, as KEY=VALUE without the prefix sluice.balance.
@@ -46,8 +40,8 @@ func (l balanceLab) set(text string) {
 		changes = append(changes, kadm.AlterConfig{Name: "sluice.balance." + key, Value: value})
 	}
 	altered, err := kadm.NewClient(l.cl).AlterBrokerConfigs(l.Context(), changes)
-	l.must(nil, err)
-	l.must(nil, altered[0].Err)
+	l.Must(err)
+	l.Must(altered[0].Err)
 }
 
 func (l balanceLab) create(topic string, replicas ...[]int32) {
@@ -57,8 +51,8 @@ func (l balanceLab) create(topic string, replicas ...[]int32) {
 		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: brokers})
 	}
 	response, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 10_000}).RequestWith(l.Context(), l.cl)
-	l.must(nil, err)
-	l.must(nil, kerr.ErrorForCode(response.Topics[0].ErrorCode))
+	l.Must(err)
+	l.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
 }
 
 // await polls until the cluster, the balancer's status and its plan satisfy done.
@@ -88,9 +82,9 @@ func (l balanceLab) awaitBalanced() {
 // dynamicConfigs returns the names of all dynamic configs of a broker and a topic.
 func (l balanceLab) dynamicConfigs(id int32, topic string) (names []string) {
 	ofBroker, err := kadm.NewClient(l.cl).DescribeBrokerConfigs(l.Context(), id)
-	l.must(nil, err)
+	l.Must(err)
 	ofTopic, err := kadm.NewClient(l.cl).DescribeTopicConfigs(l.Context(), topic)
-	l.must(nil, err)
+	l.Must(err)
 	for _, c := range slices.Concat(ofBroker[0].Configs, ofTopic[0].Configs) {
 		if strings.HasPrefix(c.Source.String(), "DYNAMIC") {
 			names = append(names, c.Key)
@@ -102,7 +96,7 @@ func (l balanceLab) dynamicConfigs(id int32, topic string) (names []string) {
 
 func (l balanceLab) findings(id int32) (codes []string) {
 	b, err := health.ReadBroker(l.Context(), l.cl.Broker(int(id)), id, health.Reading{Configs: true})
-	l.must(nil, err)
+	l.Must(err)
 	for _, f := range health.Check(health.Cluster{Brokers: []health.Broker{b}}) {
 		codes = append(codes, f.Code)
 	}
@@ -115,13 +109,13 @@ var quickBalancer = map[string]string{"sluice.balance.interval.ms": "1000", "slu
 // The brokers have only CLUSTER_ACTION.
 func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 	withLeastPrivilegeAnd(t, quickBalancer, func(c *leastPrivilege) {
-		l := balanceLab{c.T, c.cl}
+		l := balanceLab{c.Cluster, c.Kafka}
 		l.create("t", []int32{1, 2}, []int32{1, 2}, []int32{1, 2})
 		for i := range int32(90) {
-			c.check(c.cl.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Partition: i % 3, Value: make([]byte, 10_000)}).First())
+			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Partition: i % 3, Value: make([]byte, 10_000)}).First())
 		}
 		var plan struct{ Partitions int }
-		c.check(nil, json.Unmarshal([]byte(c.get(2, "/api/v1/console/balance")), &plan))
+		c.Must(json.Unmarshal([]byte(c.get(2, "/api/v1/console/balance")), &plan))
 		if plan.Partitions < 2 || strings.Contains(c.get(1, "/metrics"), "sluice_balance") {
 			t.Errorf("while off, the console plans %d moves, or there are metrics", plan.Partitions)
 		}
@@ -131,7 +125,7 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 		l.set("enable=true bytes.per.second=1000")
 		l.await("the copies start", func(_ balance.Cluster, s balance.Status, _ balance.Plan) bool { return s.Moving == 2 })
 		// An operator's clean-up must not lift the balancer's throttle.
-		c.check(nil, reassign.RemoveThrottle(c.Context(), c.cl, []int32{1, 2, 3}, []string{"t"}))
+		c.Must(reassign.RemoveThrottle(c.Context(), c.Kafka, []int32{1, 2, 3}, []string{"t"}))
 		elapse(10 * time.Second)
 		if metrics := c.get(1, "/metrics"); !strings.Contains(metrics, "sluice_balance_moving_partitions 2\n") {
 			t.Error("600 kB were copied within 10 s at 1 kB/s")
@@ -145,7 +139,7 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 		if got := l.dynamicConfigs(1, "t"); !slices.Equal(got, want) {
 			t.Errorf("dynamic configs: %v, want %v", got, want)
 		}
-		if n := c.sumOf(c.adm.ListEndOffsets(c.Context(), "t")); n != 90 {
+		if n := c.sumOf(c.Admin.ListEndOffsets(c.Context(), "t")); n != 90 {
 			t.Errorf("%d records remain", n)
 		}
 	})
@@ -153,14 +147,14 @@ func TestBalancer_FillsABrokerUnderItsThrottle(t *testing.T) {
 
 func TestBalancer_GivesWayToAnOperator(t *testing.T) {
 	withLeastPrivilegeAnd(t, quickBalancer, func(c *leastPrivilege) {
-		l := balanceLab{c.T, c.cl}
+		l := balanceLab{c.Cluster, c.Kafka}
 		l.create("t", []int32{1}, []int32{1}, []int32{1}, []int32{1})
 		for range 30 {
-			c.check(c.cl.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}).First())
+			c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}).First())
 		}
 		own := balance.Move{Placement: balance.Placement{Topic: "t", Before: []int32{1}, Replicas: []int32{2}}}
-		c.check(nil, reassign.Throttle(c.Context(), c.cl, []balance.Placement{own.Placement}, 1))
-		c.check(nil, reassign.Start(c.Context(), c.cl, []balance.Move{own}))
+		c.Must(reassign.Throttle(c.Context(), c.Kafka, []balance.Placement{own.Placement}, 1))
+		c.Must(reassign.Start(c.Context(), c.Kafka, []balance.Move{own}))
 		l.set("enable=true")
 		elapse(5 * time.Second)
 		want := l.dynamicConfigs(1, "t")
@@ -168,7 +162,7 @@ func TestBalancer_GivesWayToAnOperator(t *testing.T) {
 			return strings.Contains(s.Waiting, "somebody else is moving t-0") && p.Brokers[0].Before.Replicas == 3 && len(c.Copying()) == 1
 		})
 
-		c.check(nil, reassign.Throttle(c.Context(), c.cl, []balance.Placement{own.Placement}, 1<<30))
+		c.Must(reassign.Throttle(c.Context(), c.Kafka, []balance.Placement{own.Placement}, 1<<30))
 		l.awaitBalanced()
 		if got := l.dynamicConfigs(1, "t"); !slices.Equal(got, want) {
 			t.Errorf("dynamic configs: %v, want %v", got, want)
@@ -183,14 +177,14 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 		"offsets.topic.replication.factor": "2", "share.coordinator.state.topic.replication.factor": "2", "share.coordinator.state.topic.min.isr": "1",
 	}
 	withLeastPrivilegeAnd(t, extra, func(c *leastPrivilege) {
-		survivor := c.client(2) // a client returns to its seed now and then, and that of c.cl is to stop
-		l, client := balanceLab{c.T, survivor}, queues.NewClient(survivor)
-		c.check(client.Create(c.Context(), queues.Spec{Name: "t", Partitions: 3, Replicas: 2}))
+		survivor := c.client(2) // a client returns to its seed now and then, and that of c.Kafka is to stop
+		l, client := balanceLab{c.Cluster, survivor}, queues.NewClient(survivor)
+		c.Must(client.Create(c.Context(), queues.Spec{Name: "t", Partitions: 3, Replicas: 2}))
 		l.create("wide", []int32{1, 2, 3})
-		c.fill(c.Context(), c.cl)
+		c.fill(c.Context(), c.Kafka)
 		l.awaitBalanced()
 
-		c.check(nil, c.nodes[1].Stop(context.Background()))
+		c.Must(c.Nodes[1].Stop(context.Background()))
 		elapse(10 * time.Second)
 		l.await("it is only down", func(_ balance.Cluster, s balance.Status, p balance.Plan) bool {
 			return s.InCharge && p.Brokers[0].State == balance.Down && p.Brokers[0].Before.Replicas > 4
@@ -204,14 +198,14 @@ func TestBalancer_RecreatesTheReplicasOfAGoneBroker(t *testing.T) {
 		if messages, err := client.Peek(c.Context(), "t", 10); err != nil || len(messages) != 3 {
 			t.Errorf("peeked at %d messages: %v", len(messages), err)
 		}
-		c.start(1) // with an empty disk
+		c.startEmpty(1)
 		l.awaitBalanced()
 	})
 }
 
 // The defaults of the configs are those with which the commands plan for Apache Kafka.
 func TestBalancer_DefaultPolicy(t *testing.T) {
-	cl := client(t, start(t, broker.Config{Dev: true, Ephemeral: true}))
+	cl := brokertest.StartOnLoopback(t, 1, broker.Config{}).Client()
 	c, err := reassign.ReadCluster(t.Context(), cl)
 	status, statusErr := reassign.ReadBalancer(t.Context(), cl, &c)
 	if diff := cmp.Diff(balance.Status{Policy: balance.DefaultPolicy()}, status, cmpopts.EquateEmpty()); diff != "" || err != nil || statusErr != nil {
@@ -222,14 +216,14 @@ func TestBalancer_DefaultPolicy(t *testing.T) {
 func TestBalancer_MovesTieredPartitions(t *testing.T) {
 	adjust := func(c *broker.Config) { c.Overrides["sluice.balance.interval.ms"] = "1000" }
 	inTierLab(t, 3, adjust, "", func(tiers *tierLab) {
-		l := balanceLab{tiers.T, tiers.cl}
+		l := balanceLab{tiers.Cluster, tiers.cl}
 		tiers.write(60)
 		_, err := tiers.adm.AlterPartitionAssignments(l.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1}}})
-		l.must(nil, err)
+		l.Must(err)
 		l.create("pinned", []int32{1}, []int32{1})
 		tiers.awaitOffloaded()
 		l.set("enable=true excluded.topics=pinned")
-		tiers.eventually("the partition has moved", func() bool { return !slices.Contains(tiers.partition().Replicas, 1) })
+		tiers.Eventually("the partition has moved", func() bool { return !slices.Contains(tiers.partition().Replicas, 1) })
 		tiers.write(30)
 		tiers.wantValues(0)
 	})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,19 +19,8 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
-
-func start(t *testing.T, c broker.Config) *broker.Broker {
-	t.Helper()
-	c.Dev = true
-	c.Listen = "127.0.0.1:0"
-	b, err := broker.Start(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stop(t, b) })
-	return b
-}
 
 func stop(t *testing.T, b *broker.Broker) {
 	t.Helper()
@@ -41,27 +31,17 @@ func stop(t *testing.T, b *broker.Broker) {
 	}
 }
 
-func client(t *testing.T, b *broker.Broker, opts ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Address())}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
-	return cl
-}
-
 // Records and group offsets survive a restart on the same directory.
 func TestStart_ServesAndForgetsNothing(t *testing.T) {
 	dir := t.TempDir()
-	first := start(t, broker.Config{DataDir: dir})
-	cl := client(t, first, kgo.DefaultProduceTopic("kept"), kgo.AllowAutoTopicCreation())
+	first := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir})
+	cl := first.Client(kgo.DefaultProduceTopic("kept"), kgo.AllowAutoTopicCreation())
 	for i := range 10 {
 		if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	readers := client(t, first, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("kept"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
+	readers := first.Client(kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("kept"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
 	for seen := 0; seen < 10; {
 		fetches := readers.PollFetches(t.Context())
 		if err := fetches.Err(); err != nil {
@@ -72,16 +52,16 @@ func TestStart_ServesAndForgetsNothing(t *testing.T) {
 	if err := readers.CommitUncommittedOffsets(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	cluster := first.ClusterID()
+	cluster := first.Nodes[0].ClusterID()
 	readers.Close()
 	cl.Close()
-	stop(t, first)
+	first.Stop()
 
-	second := start(t, broker.Config{DataDir: dir})
-	if second.ClusterID() != cluster {
-		t.Errorf("cluster %s after the restart, %s before", second.ClusterID(), cluster)
+	second := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir})
+	if second.Nodes[0].ClusterID() != cluster {
+		t.Errorf("cluster %s after the restart, %s before", second.Nodes[0].ClusterID(), cluster)
 	}
-	adm := kadm.NewClient(client(t, second))
+	adm := kadm.NewClient(second.Client())
 	offsets, err := adm.FetchOffsets(t.Context(), "readers")
 	if err != nil {
 		t.Fatal(err)
@@ -102,28 +82,27 @@ func TestStart_ServesAndForgetsNothing(t *testing.T) {
 func TestStart_LogsOneLine(t *testing.T) {
 	core, lines := observer.New(zap.InfoLevel)
 	dir := t.TempDir()
-	b := start(t, broker.Config{DataDir: dir, Admin: "127.0.0.1:0", Log: zap.New(core)})
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir, Admin: "127.0.0.1:0", Log: zap.New(core)})
 	if lines.Len() != 1 {
 		t.Fatalf("%d lines: %v", lines.Len(), lines.All())
 	}
 	said := lines.All()[0].ContextMap()
-	if said["address"] != b.Address() || said["data"] != dir || said["durability"] == "" || said["admin"] == "" {
+	if said["address"] != b.Nodes[0].Address() || said["data"] != dir || said["durability"] == "" || said["admin"] == "" {
 		t.Errorf("%v", said)
 	}
 }
 
 // Each reason not to start has a clear error.
 func TestStart_Refuses(t *testing.T) {
-	taken := start(t, broker.Config{DataDir: t.TempDir()})
+	taken := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: t.TempDir()})
 	dir := t.TempDir()
-	locked := start(t, broker.Config{DataDir: dir})
-	_ = locked
+	brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}) // locks it
 	for _, test := range []struct {
 		name   string
 		config broker.Config
 		want   []string
 	}{
-		{"address in use", broker.Config{Dev: true, Ephemeral: true, Listen: taken.Address()}, []string{"in use", taken.Address()}},
+		{"address in use", broker.Config{Dev: true, Ephemeral: true, Listen: taken.Nodes[0].Address()}, []string{"in use", taken.Nodes[0].Address()}},
 		{"directory locked", broker.Config{Dev: true, DataDir: dir, Listen: "127.0.0.1:0"}, []string{"in use", dir}},
 		{"unknown key", broker.Config{Dev: true, Ephemeral: true, Overrides: map[string]string{"num.partition": "3"}}, []string{"num.partition", "num.partitions"}},
 		{"bad value", broker.Config{Dev: true, Ephemeral: true, Overrides: map[string]string{"num.partitions": "many"}}, []string{"num.partitions", "many"}},
@@ -134,7 +113,7 @@ func TestStart_Refuses(t *testing.T) {
 		{"a custom authorizer", broker.Config{Dev: true, Ephemeral: true, Properties: map[string]string{"authorizer.class.name": "com.example.Authorizer"}}, []string{"authorizer.class.name", "StandardAuthorizer"}},
 		{"nowhere to put data", broker.Config{Dev: true, Listen: "127.0.0.1:0"}, []string{"no data directory"}},
 		{"bad address", broker.Config{Dev: true, Ephemeral: true, Listen: "localhost:70000"}, []string{"listeners", "(from --listen)", "65535"}},
-		{"admin address in use", broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: taken.Address()}, []string{"the admin address " + taken.Address() + " is in use by another program", "--admin"}},
+		{"admin address in use", broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: taken.Nodes[0].Address()}, []string{"the admin address " + taken.Nodes[0].Address() + " is in use by another program", "--admin"}},
 		{"two listen settings", broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Overrides: map[string]string{"listeners": "PLAINTEXT://:1"}}, []string{"listeners"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -154,16 +133,16 @@ func TestStart_Refuses(t *testing.T) {
 
 // TestAdmin_ReadyFollowsTheBroker asks the admin server before and after the broker stops.
 func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
-	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
-	if err := b.Ready(); err != nil {
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
+	if err := b.Nodes[0].Ready(); err != nil {
 		t.Errorf("ready: %v", err)
 	}
-	cl := client(t, b, kgo.DefaultProduceTopic("counted"), kgo.AllowAutoTopicCreation())
+	cl := b.Client(kgo.DefaultProduceTopic("counted"), kgo.AllowAutoTopicCreation())
 	if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: []byte("v")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{"/ready": "", "/healthz": "", "/metrics": `topic="counted"`, "/version": `"kafka":"4.4"`} {
-		resp, err := http.Get("http://" + b.AdminAddress() + path)
+		resp, err := http.Get("http://" + b.Nodes[0].AdminAddress() + path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -173,8 +152,8 @@ func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
 			t.Errorf("%s: %d, %v, without %q:\n%.500s", path, resp.StatusCode, err, want, body)
 		}
 	}
-	stop(t, b)
-	if err := b.Ready(); err == nil {
+	b.Stop()
+	if err := b.Nodes[0].Ready(); err == nil {
 		t.Error("a stopped broker is ready")
 	}
 }
@@ -182,10 +161,10 @@ func TestAdmin_ReadyFollowsTheBroker(t *testing.T) {
 // A failed start keeps the clean shutdown marker, so the next one needs no recovery and reports no
 // possible loss.
 func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
-	taken := start(t, broker.Config{Ephemeral: true})
+	taken := brokertest.StartOnLoopback(t, 1, broker.Config{})
 	dir := t.TempDir()
-	stop(t, start(t, broker.Config{DataDir: dir}))
-	if b, err := broker.Start(t.Context(), broker.Config{Dev: true, DataDir: dir, Listen: taken.Address()}); err == nil {
+	brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}).Stop()
+	if b, err := broker.Start(t.Context(), broker.Config{Dev: true, DataDir: dir, Listen: taken.Nodes[0].Address()}); err == nil {
 		stop(t, b)
 		t.Fatal("started on an address that is taken")
 	}
@@ -196,15 +175,17 @@ func TestStart_ThatFails_LeavesTheMarkOfACleanStop(t *testing.T) {
 
 // An unregistered broker leads nothing and reports that it is not ready.
 func TestReady_Unregistered(t *testing.T) {
-	b := start(t, broker.Config{Ephemeral: true})
-	if err := b.Ready(); err != nil {
-		t.Fatal(err)
-	}
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = b.NodeID()
-	resp, err := req.RequestWith(t.Context(), client(t, b))
-	if err != nil || resp.ErrorCode != 0 {
-		t.Fatal(resp, err)
-	}
-	until(t, "be not ready", func(context.Context) (bool, error) { return b.Ready() != nil, nil })
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, 1, broker.Config{})
+		if err := b.Nodes[0].Ready(); err != nil {
+			t.Fatal(err)
+		}
+		req := kmsg.NewPtrUnregisterBrokerRequest()
+		req.BrokerID = b.Nodes[0].NodeID()
+		resp, err := req.RequestWith(t.Context(), b.Client())
+		if err != nil || resp.ErrorCode != 0 {
+			t.Fatal(resp, err)
+		}
+		brokertest.Until(t, "be not ready", func(context.Context) (bool, error) { return b.Nodes[0].Ready() != nil, nil })
+	})
 }

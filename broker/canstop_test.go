@@ -18,7 +18,7 @@ func TestCanStop_Routes(t *testing.T) {
 				t.Errorf("node %d, %s: got %q, want %q", id, path, got, text)
 			}
 		}
-		c.check(c.adm.CreateTopic(c.Context(), 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders"))
+		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders"))
 		time.Sleep(time.Second)
 		want(1, "/can-stop", "node 1 can stop")
 		want(1, "/in-sync", "in sync")
@@ -26,26 +26,26 @@ func TestCanStop_Routes(t *testing.T) {
 		want(0, "/can-stop?allow-unavoidable=true", "node 0 can stop")
 		want(1, "/can-stop?wait=1m", "the only parameter is")
 
-		c.check(nil, c.nodes[3].Stop(c.Context()))
+		c.Must(c.Nodes[3].Stop(c.Context()))
 		want(1, "/can-stop?allow-unavoidable=true", "orders-0 needs 2 in sync and would have 1; down or behind: replica 3")
 
 		// A broker that is back counts only once it has caught up.
-		for _, leader := range c.nodes[1:3] {
-			c.check(leader.Controls().AddFault(broker.Fault{API: "Fetch", ClientID: "broker-3-fetcher-0", DelayMs: 5000}))
+		for _, leader := range c.Nodes[1:3] {
+			c.Must(leader.Controls().AddFault(broker.Fault{API: "Fetch", ClientID: "broker-3-fetcher-0", DelayMs: 5000}))
 		}
-		c.start(3)
+		c.startEmpty(3)
 		time.Sleep(time.Second) // without the fault it would have rejoined by now
 		want(3, "/in-sync", "outside the ISR of 1 of its partitions, such as orders-0")
 		want(1, "/can-stop", "down or behind: replica 3")
-		for _, leader := range c.nodes[1:3] {
+		for _, leader := range c.Nodes[1:3] {
 			leader.Controls().ClearFaults()
 		}
 		time.Sleep(10 * time.Second)
 		want(3, "/in-sync", "in sync")
 		want(1, "/can-stop", "node 1 can stop")
 
-		c.check(nil, c.nodes[0].Stop(c.Context()))
+		c.Must(c.Nodes[0].Stop(c.Context()))
 		want(1, "/can-stop?allow-unavoidable=true", "no active controller responded")
-		c.nodes[0] = c.nodes[1] // withLeastPrivilege ends by scraping every node
+		c.Nodes[0] = c.Nodes[1] // withLeastPrivilege ends by scraping every node
 	})
 }

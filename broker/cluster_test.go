@@ -7,156 +7,118 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
-
-// until repeats do until it is done or a minute has passed. It does not sleep: do's own requests pace it.
-func until(t *testing.T, what string, do func(ctx context.Context) (done bool, err error)) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var last error
-	for ctx.Err() == nil {
-		done, err := do(ctx)
-		if done && err == nil {
-			return
-		}
-		last = err
-	}
-	t.Fatalf("%s: %v", what, last)
-}
-
-func startCluster(t *testing.T, c broker.Config, n int) *broker.Cluster {
-	t.Helper()
-	c.Dev, c.Listen = true, "127.0.0.1:0"
-	cluster, err := broker.StartCluster(t.Context(), c, n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-		defer cancel()
-		if err := cluster.Stop(ctx); err != nil {
-			t.Errorf("stop: %v", err)
-		}
-	})
-	return cluster
-}
-
-func clusterClient(t *testing.T, c *broker.Cluster, opts ...kgo.Opt) *kgo.Client {
-	t.Helper()
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.Addresses()...), kgo.MetadataMinAge(50 * time.Millisecond)}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(cl.Close)
-	return cl
-}
 
 // Three nodes survive the loss of the active controller. Any broker forwards to the new one,
 // partitions get new leaders, and acknowledged records remain.
 func TestCluster_SurvivesTheActiveController(t *testing.T) {
-	cluster := startCluster(t, broker.Config{Ephemeral: true, Overrides: map[string]string{"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}}, 3)
-	cl := clusterClient(t, cluster, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	adm := kadm.NewClient(cl)
-	minISR := "2"
-	if _, err := adm.CreateTopic(t.Context(), 6, 3, map[string]*string{"min.insync.replicas": &minISR}, "t"); err != nil {
-		t.Fatal(err)
-	}
-	for i := range 60 {
-		if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200"}})
+		cl := cluster.Client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+		adm := kadm.NewClient(cl)
+		minISR := "2"
+		if _, err := adm.CreateTopic(t.Context(), 6, 3, map[string]*string{"min.insync.replicas": &minISR}, "t"); err != nil {
 			t.Fatal(err)
 		}
-	}
+		for i := range 60 {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
 
-	active := cluster.ActiveController()
-	if active == nil {
-		t.Fatal("no node is the active controller")
-	}
-	gone, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := active.Stop(gone); err != nil && !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
-
-	until(t, "create a topic through what is left", func(ctx context.Context) (bool, error) {
-		resp, err := adm.CreateTopic(ctx, 3, 2, nil, "afterwards")
-		return err == nil || resp.Err != nil && resp.Err.Error() == "TOPIC_ALREADY_EXISTS", err
-	})
-	for i := range 60 {
-		if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, 60+i)}).FirstErr(); err != nil {
+		active := cluster.ActiveController()
+		if active == nil {
+			t.Fatal("no node is the active controller")
+		}
+		gone, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := active.Stop(gone); err != nil && !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-	}
-	readers := clusterClient(t, cluster, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	seen := map[string]int{}
-	until(t, "read what was acknowledged", func(ctx context.Context) (bool, error) {
-		fetches := readers.PollFetches(ctx)
-		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
-		return len(seen) == 120, fetches.Err0()
-	})
-	for value, n := range seen {
-		if n != 1 {
-			t.Errorf("record %s was read %d times", value, n)
-		}
-	}
 
-	var metadata kadm.Metadata
-	until(t, "fence the node that has gone", func(ctx context.Context) (done bool, err error) {
-		metadata, err = adm.Metadata(ctx, "t")
-		return len(metadata.Brokers) == 2 && !slices.Contains(metadata.Brokers.NodeIDs(), active.NodeID()), err
-	})
-	for _, p := range metadata.Topics["t"].Partitions {
-		if p.Leader == active.NodeID() || len(p.Replicas) != 3 || slices.Contains(p.ISR, active.NodeID()) {
-			t.Errorf("partition %d: leader %d, replicas %v, in sync %v", p.Partition, p.Leader, p.Replicas, p.ISR)
+		brokertest.Until(t, "create a topic through what is left", func(ctx context.Context) (bool, error) {
+			resp, err := adm.CreateTopic(ctx, 3, 2, nil, "afterwards")
+			return err == nil || resp.Err != nil && resp.Err.Error() == "TOPIC_ALREADY_EXISTS", err
+		})
+		for i := range 60 {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, 60+i)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
+		readers := cluster.Client(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		seen := map[string]int{}
+		brokertest.Until(t, "read what was acknowledged", func(ctx context.Context) (bool, error) {
+			fetches := readers.PollFetches(ctx)
+			fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)]++ })
+			return len(seen) == 120, fetches.Err0()
+		})
+		for value, n := range seen {
+			if n != 1 {
+				t.Errorf("record %s was read %d times", value, n)
+			}
+		}
+
+		var metadata kadm.Metadata
+		brokertest.Until(t, "fence the node that has gone", func(ctx context.Context) (done bool, err error) {
+			metadata, err = adm.Metadata(ctx, "t")
+			return len(metadata.Brokers) == 2 && !slices.Contains(metadata.Brokers.NodeIDs(), active.NodeID()), err
+		})
+		for _, p := range metadata.Topics["t"].Partitions {
+			if p.Leader == active.NodeID() || len(p.Replicas) != 3 || slices.Contains(p.ISR, active.NodeID()) {
+				t.Errorf("partition %d: leader %d, replicas %v, in sync %v", p.Partition, p.Leader, p.Replicas, p.ISR)
+			}
+		}
+	})
 }
 
 // A partition is reassigned and moved back under writes, with the expected leader each time.
 func TestCluster_Reassignment(t *testing.T) {
-	cluster := startCluster(t, broker.Config{Ephemeral: true}, 3)
-	cl := clusterClient(t, cluster, kgo.DefaultProduceTopic("moving"))
-	adm := kadm.NewClient(cl)
-	create := kmsg.NewPtrCreateTopicsRequest()
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "moving", -1, -1
-	assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-	assignment.Replicas = []int32{1, 2}
-	topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
-	create.Topics = append(create.Topics, topic)
-	if _, err := create.RequestWith(t.Context(), cl); err != nil {
-		t.Fatal(err)
-	}
-	for i := range 100 {
-		if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, 3, broker.Config{})
+		cl := cluster.Client(kgo.DefaultProduceTopic("moving"))
+		adm := kadm.NewClient(cl)
+		create := kmsg.NewPtrCreateTopicsRequest()
+		topic := kmsg.NewCreateTopicsRequestTopic()
+		topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "moving", -1, -1
+		assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
+		assignment.Replicas = []int32{1, 2}
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
+		create.Topics = append(create.Topics, topic)
+		if _, err := create.RequestWith(t.Context(), cl); err != nil {
 			t.Fatal(err)
 		}
-	}
-	for _, target := range [][]int32{{3, 2}, {1}} {
-		moves := kadm.AlterPartitionAssignmentsReq{}
-		moves.Assign("moving", 0, target)
-		if resp, err := adm.AlterPartitionAssignments(t.Context(), moves); err != nil || resp.Error() != nil {
-			t.Fatalf("%v: %v %v", target, err, resp.Error())
+		for i := range 100 {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: fmt.Append(nil, i)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		until(t, fmt.Sprint("move to ", target), func(ctx context.Context) (bool, error) {
-			if err := cl.ProduceSync(ctx, &kgo.Record{Value: []byte("more")}).FirstErr(); err != nil {
-				return false, err
+		for _, target := range [][]int32{{3, 2}, {1}} {
+			moves := kadm.AlterPartitionAssignmentsReq{}
+			moves.Assign("moving", 0, target)
+			if resp, err := adm.AlterPartitionAssignments(t.Context(), moves); err != nil || resp.Error() != nil {
+				t.Fatalf("%v: %v %v", target, err, resp.Error())
 			}
-			list, err := adm.ListPartitionReassignments(ctx, kadm.TopicsSet{"moving": {0: {}}})
-			if err != nil || len(list) > 0 {
-				return false, err
-			}
-			m, err := adm.Metadata(ctx, "moving")
-			return slices.Equal(m.Topics["moving"].Partitions[0].Replicas, target), err
-		})
-	}
+			brokertest.Until(t, fmt.Sprint("move to ", target), func(ctx context.Context) (bool, error) {
+				if err := cl.ProduceSync(ctx, &kgo.Record{Value: []byte("more")}).FirstErr(); err != nil {
+					return false, err
+				}
+				list, err := adm.ListPartitionReassignments(ctx, kadm.TopicsSet{"moving": {0: {}}})
+				if err != nil || len(list) > 0 {
+					return false, err
+				}
+				m, err := adm.Metadata(ctx, "moving")
+				return slices.Equal(m.Topics["moving"].Partitions[0].Replicas, target), err
+			})
+		}
+	})
 }
 
 // A duplicate node id and a wrong cluster id fail the start with a clear error.
@@ -172,39 +134,33 @@ func TestStart_RefusalsOfACluster(t *testing.T) {
 // A cluster on disk survives a restart, even if its controllers get other ports.
 func TestCluster_Restarts(t *testing.T) {
 	dir := t.TempDir()
-	first := startCluster(t, broker.Config{DataDir: dir}, 3)
-	if _, err := kadm.NewClient(clusterClient(t, first)).CreateTopic(t.Context(), 2, -1, nil, "kept"); err != nil {
+	first := brokertest.StartOnLoopback(t, 3, broker.Config{DataDir: dir})
+	if _, err := kadm.NewClient(first.Client()).CreateTopic(t.Context(), 2, -1, nil, "kept"); err != nil {
 		t.Fatal(err)
 	}
-	if err := clusterClient(t, first, kgo.DefaultProduceTopic("kept")).ProduceSync(t.Context(), &kgo.Record{Value: []byte("kept")}).FirstErr(); err != nil {
+	if err := first.Client(kgo.DefaultProduceTopic("kept")).ProduceSync(t.Context(), &kgo.Record{Value: []byte("kept")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	id := first.Nodes()[0].ClusterID()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := first.Stop(ctx); err != nil {
-		t.Fatal(err)
-	}
+	id := first.Nodes[0].ClusterID()
+	first.Stop()
 	// A single node keeps separate data in the same directory.
-	alone := start(t, broker.Config{DataDir: dir})
-	if _, err := kadm.NewClient(client(t, alone)).CreateTopic(t.Context(), 4, -1, nil, "node"); err != nil {
+	alone := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir})
+	if _, err := kadm.NewClient(alone.Client()).CreateTopic(t.Context(), 4, -1, nil, "node"); err != nil {
 		t.Fatal(err)
 	}
-	if err := alone.Stop(ctx); err != nil {
-		t.Fatal(err)
-	}
-	second := startCluster(t, broker.Config{DataDir: dir}, 3)
-	for _, node := range second.Nodes() {
+	alone.Stop()
+	second := brokertest.StartOnLoopback(t, 3, broker.Config{DataDir: dir})
+	for _, node := range second.Nodes {
 		if node.ClusterID() != id {
 			t.Errorf("node %d is of cluster %s, was of %s", node.NodeID(), node.ClusterID(), id)
 		}
 	}
-	topics, err := kadm.NewClient(clusterClient(t, second)).ListTopics(t.Context(), "kept")
+	topics, err := kadm.NewClient(second.Client()).ListTopics(t.Context(), "kept")
 	if err != nil || len(topics["kept"].Partitions) != 2 || len(topics["kept"].Partitions[0].Replicas) != 3 {
 		t.Errorf("%v %v", topics, err)
 	}
-	readers := clusterClient(t, second, kgo.ConsumeTopics("kept"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	until(t, "read the record again", func(ctx context.Context) (bool, error) {
+	readers := second.Client(kgo.ConsumeTopics("kept"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	brokertest.Until(t, "read the record again", func(ctx context.Context) (bool, error) {
 		fetches := readers.PollFetches(ctx)
 		return fetches.NumRecords() == 1, fetches.Err0()
 	})

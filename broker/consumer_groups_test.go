@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,6 +17,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 type heartbeat = kmsg.ConsumerGroupHeartbeatRequest
@@ -42,7 +44,7 @@ func beat(t *testing.T, cl *kgo.Client, member string, epoch int32, want error, 
 
 func TestV23_ConsumerProtocolBasics(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
-	cl := client(t, start(t, broker.Config{Ephemeral: true, Log: zap.New(core), Overrides: map[string]string{"group.consumer.assignment.interval.ms": "0"}}))
+	cl := brokertest.StartOnLoopback(t, 1, broker.Config{Log: zap.New(core), Overrides: map[string]string{"group.consumer.assignment.interval.ms": "0"}}).Client()
 	adm := kadm.NewClient(cl)
 	topic, err := adm.CreateTopic(t.Context(), 4, 1, nil, "t")
 	if err != nil {
@@ -110,54 +112,56 @@ func TestV23_ConsumerProtocolBasics(t *testing.T) {
 
 func TestConsumerGroups_DevProfileEnablesTheFeature(t *testing.T) {
 	c := broker.Config{DataDir: t.TempDir()}
-	b := start(t, c)
+	b := brokertest.StartOnLoopback(t, 1, c)
 	downgrade := kmsg.NewPtrUpdateFeaturesRequest()
 	downgrade.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "group.version", UpgradeType: 2}}
-	if resp, err := downgrade.RequestWith(t.Context(), client(t, b)); err != nil || resp.ErrorCode != 0 {
+	if resp, err := downgrade.RequestWith(t.Context(), b.Client()); err != nil || resp.ErrorCode != 0 {
 		t.Fatal(resp, err)
 	}
-	beat(t, client(t, b), "a", 0, kerr.UnsupportedVersion)
-	stop(t, b)
-	beat(t, client(t, start(t, c)), "a", 0, nil)
+	beat(t, b.Client(), "a", 0, kerr.UnsupportedVersion)
+	b.Stop()
+	beat(t, brokertest.StartOnLoopback(t, 1, c).Client(), "a", 0, nil)
 }
 
 func TestConsumerGroups_SurviveTheirCoordinator(t *testing.T) {
-	cluster := startCluster(t, broker.Config{Ephemeral: true, Overrides: map[string]string{
-		"offsets.topic.num.partitions": "1", "group.consumer.heartbeat.interval.ms": "100", "group.consumer.session.timeout.ms": "60000",
-	}}, 3)
-	adm := kadm.NewClient(clusterClient(t, cluster))
-	if _, err := adm.CreateTopic(t.Context(), 6, 3, nil, "t"); err != nil {
-		t.Fatal(err)
-	}
-	for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.ServerSideBalancer(), kgo.ConsumeRegex(), kgo.ConsumeTopics("^t$")}, nil} {
-		common := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.HeartbeatInterval(100 * time.Millisecond)}
-		// franz-go's ConsumerGroupHeartbeat keeps dialing a stopped coordinator until a metadata
-		// refresh removes that broker.
-		common = append(common, kgo.MetadataMaxAge(time.Second))
-		clusterClient(t, cluster, append(common, opts...)...)
-	}
-	balanced := func(each int) (coordinator int32, members string) {
-		t.Helper()
-		until(t, "three balanced members", func(ctx context.Context) (bool, error) {
-			described, err := adm.DescribeConsumerGroups(ctx, "g")
-			g := described["g"]
-			coordinator, members = g.Coordinator.NodeID, ""
-			done := g.State == "Stable" && len(g.Members) == 3
-			for _, m := range g.Members {
-				members, done = members+" "+m.MemberID, done && len(m.Assignment["t"]) == each
-			}
-			return done, err
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{
+			"offsets.topic.num.partitions": "1", "group.consumer.heartbeat.interval.ms": "100", "group.consumer.session.timeout.ms": "60000",
+		}})
+		adm := kadm.NewClient(cluster.Client())
+		if _, err := adm.CreateTopic(t.Context(), 6, 3, nil, "t"); err != nil {
+			t.Fatal(err)
+		}
+		for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.ServerSideBalancer(), kgo.ConsumeRegex(), kgo.ConsumeTopics("^t$")}, nil} {
+			common := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.HeartbeatInterval(100 * time.Millisecond)}
+			// franz-go's ConsumerGroupHeartbeat keeps dialing a stopped coordinator until a metadata
+			// refresh removes that broker.
+			common = append(common, kgo.MetadataMaxAge(time.Second))
+			cluster.Client(append(common, opts...)...)
+		}
+		balanced := func(each int) (coordinator int32, members string) {
+			t.Helper()
+			brokertest.Until(t, "three balanced members", func(ctx context.Context) (bool, error) {
+				described, err := adm.DescribeConsumerGroups(ctx, "g")
+				g := described["g"]
+				coordinator, members = g.Coordinator.NodeID, ""
+				done := g.State == "Stable" && len(g.Members) == 3
+				for _, m := range g.Members {
+					members, done = members+" "+m.MemberID, done && len(m.Assignment["t"]) == each
+				}
+				return done, err
+			})
+			return coordinator, members
+		}
+		coordinator, before := balanced(2)
+		stop(t, cluster.Nodes[coordinator-1])
+		brokertest.Until(t, "more partitions", func(ctx context.Context) (bool, error) {
+			resp, err := adm.UpdatePartitions(ctx, 9, "t")
+			return resp.Error() == nil || errors.Is(resp.Error(), kerr.InvalidPartitions), err
 		})
-		return coordinator, members
-	}
-	coordinator, before := balanced(2)
-	stop(t, cluster.Nodes()[coordinator-1])
-	until(t, "more partitions", func(ctx context.Context) (bool, error) {
-		resp, err := adm.UpdatePartitions(ctx, 9, "t")
-		return resp.Error() == nil || errors.Is(resp.Error(), kerr.InvalidPartitions), err
+		adm = kadm.NewClient(cluster.Client()) // the first one has cached the stopped coordinator
+		if next, after := balanced(3); next == coordinator || after != before {
+			t.Errorf("broker %d has members%s; broker %d had%s", next, after, coordinator, before)
+		}
 	})
-	adm = kadm.NewClient(clusterClient(t, cluster)) // the first one has cached the stopped coordinator
-	if next, after := balanced(3); next == coordinator || after != before {
-		t.Errorf("broker %d has members%s; broker %d had%s", next, after, coordinator, before)
-	}
 }

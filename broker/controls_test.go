@@ -18,22 +18,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 )
 
-// lab is a cluster with the two-partition topic "t", and its controls.
+// lab is a cluster with the two-partition topic "t", and an admin port.
 type lab struct {
-	*testing.T
-	*broker.Controls
-	ctx     context.Context
-	first   *broker.Broker
-	network *memnet.Network
+	*brokertest.Cluster
+	ctx context.Context
 }
 
 func inLab(t *testing.T, nodes int, f func(l lab)) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startLab(t, nodes, broker.Config{Dev: true, Ephemeral: true})
-		l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: "t", Partitions: 2}))
+		l := startLab(t, nodes, broker.Config{})
+		l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "t", Partitions: 2}))
 		f(l)
 	})
 }
@@ -41,31 +38,11 @@ func inLab(t *testing.T, nodes int, f func(l lab)) {
 func startLab(t *testing.T, nodes int, c broker.Config) lab {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
-	l := lab{T: t, ctx: ctx, network: new(memnet.Network)}
-	c.Network, c.Listen, c.Admin = l.network, "localhost:0", "localhost:0"
+	c.Listen, c.Admin = "localhost:0", "localhost:0"
 	if c.Overrides == nil {
 		c.Overrides = map[string]string{"offsets.topic.num.partitions": "2", "transaction.state.log.num.partitions": "2"}
 	}
-	if nodes == 1 {
-		b, err := broker.Start(ctx, c)
-		l.ok(err)
-		l.first = b
-		t.Cleanup(func() { l.ok(b.Stop(context.Background())) })
-	} else {
-		cluster, err := broker.StartCluster(ctx, c, nodes)
-		l.ok(err)
-		l.first = cluster.Nodes()[0]
-		t.Cleanup(func() { l.ok(cluster.Stop(context.Background())) })
-	}
-	l.Controls = l.first.Controls()
-	return l
-}
-
-func (l lab) ok(err error) {
-	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
+	return lab{brokertest.Start(t, nodes, c), ctx}
 }
 
 func (l lab) want(what string, got any, want string) {
@@ -75,42 +52,28 @@ func (l lab) want(what string, got any, want string) {
 	}
 }
 
-func (l lab) eventually(what string, done func() bool) {
-	l.Helper()
-	ticker := time.NewTicker(200 * time.Millisecond)
-	defer ticker.Stop()
-	for ; !done(); <-ticker.C {
-		if l.ctx.Err() != nil {
-			l.Fatal("timed out: " + what)
-		}
-	}
-}
-
 func (l lab) client(options ...kgo.Opt) *kgo.Client {
 	var seeds []string
-	for _, n := range l.Nodes() {
+	for _, n := range l.Controls.Nodes() {
 		if n.Running && !n.Isolated {
 			seeds = append(seeds, n.Address)
 		}
 	}
-	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.Dialer(l.network.DialContext),
-		kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
-	l.ok(err)
-	l.Cleanup(cl.Close)
-	return cl
+	return l.Client(append(options, kgo.SeedBrokers(seeds...), kgo.DefaultProduceTopic("t"),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
 }
 
 func (l lab) admin() *kadm.Client { return kadm.NewClient(l.client()) }
 
 func (l lab) inject(f broker.Fault) {
 	l.Helper()
-	_, err := l.AddFault(f)
-	l.ok(err)
+	_, err := l.Controls.AddFault(f)
+	l.Must(err)
 }
 
 func (l lab) send(cl *kgo.Client, records ...*kgo.Record) {
 	l.Helper()
-	l.ok(cl.ProduceSync(l.ctx, records...).FirstErr())
+	l.Must(cl.ProduceSync(l.ctx, records...).FirstErr())
 }
 
 // values reads partition 0.
@@ -118,12 +81,12 @@ func (l lab) values(topic string) (values []string) {
 	l.Helper()
 	starts, err1 := l.admin().ListStartOffsets(l.ctx, topic)
 	ends, err2 := l.admin().ListEndOffsets(l.ctx, topic)
-	l.ok(errors.Join(err1, err2, ends.Error()))
+	l.Must(errors.Join(err1, err2, ends.Error()))
 	cl := l.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}))
 	defer cl.Close()
 	for next := starts[topic][0].Offset; next < ends[topic][0].Offset; {
 		fetches := cl.PollFetches(l.ctx)
-		l.ok(fetches.Err())
+		l.Must(fetches.Err())
 		for r := range fetches.RecordsAll() {
 			values, next = append(values, string(r.Value)), r.Offset+1
 		}
@@ -136,15 +99,15 @@ func (l lab) partition() kmsg.MetadataResponseTopicPartition {
 	cl := l.client()
 	defer cl.Close()
 	r, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}).RequestWith(l.ctx, cl.SeedBrokers()[0])
-	l.ok(err)
+	l.Must(err)
 	return r.Topics[0].Partitions[0]
 }
 
 func (l lab) http(request, body string) string {
 	method, path, _ := strings.Cut(request, " ")
-	r, _ := http.NewRequest(method, "http://"+l.first.AdminAddress()+path, strings.NewReader(body))
-	response, err := (&http.Transport{DialContext: l.network.DialContext, DisableKeepAlives: true}).RoundTrip(r)
-	l.ok(err)
+	r, _ := http.NewRequest(method, "http://"+l.Nodes[0].AdminAddress()+path, strings.NewReader(body))
+	response, err := l.HTTP().Transport.RoundTrip(r)
+	l.Must(err)
 	defer response.Body.Close()
 	text, _ := io.ReadAll(response.Body)
 	return fmt.Sprintf("%d %s", response.StatusCode, text)
@@ -167,14 +130,14 @@ func TestControls_ErrorHitsOnlyItsTargets(t *testing.T) {
 		l.send(producer, &kgo.Record{}, &kgo.Record{Partition: 1})
 		for _, partition := range []string{"1", "0"} {
 			var records []*kgo.Record
-			l.eventually("a record", func() bool { records = consumer.PollFetches(l.ctx).Records(); return len(records) > 0 })
+			l.Eventually("a record", func() bool { records = consumer.PollFetches(l.ctx).Records(); return len(records) > 0 })
 			l.want("records and their partition", fmt.Sprint(len(records), records[0].Partition), "1 "+partition)
-			l.ClearFaults()
+			l.Controls.ClearFaults()
 		}
 
 		l.inject(broker.Fault{API: "CreateTopics", Topic: "bad", Error: "POLICY_VIOLATION"})
 		created, err := l.admin().CreateTopics(l.ctx, 1, 1, nil, "bad", "good")
-		l.ok(errors.Join(err, created["good"].Err))
+		l.Must(errors.Join(err, created["good"].Err))
 		l.want("error", created["bad"].Err, kerr.PolicyViolation.Error())
 		topics, _ := l.admin().ListTopics(l.ctx)
 		l.want("topics", topics.Names(), "[good t]")
@@ -193,7 +156,7 @@ func TestControls_Drop(t *testing.T) {
 		l.inject(broker.Fault{API: "Produce", Drop: broker.DropAfter, Count: 1})
 		l.send(l.client(), kgo.StringRecord("idempotent"))
 		l.want("values", l.values("t"), "[once twice twice idempotent]")
-		for _, f := range l.Faults() {
+		for _, f := range l.Controls.Faults() {
 			l.want("hits", f.Hits, "1")
 		}
 	})
@@ -201,8 +164,8 @@ func TestControls_Drop(t *testing.T) {
 
 func TestControls_TraceShowsDelayAndThrottle(t *testing.T) {
 	inLab(t, 1, func(l lab) {
-		events, err := l.Trace(l.ctx, broker.TraceFilter{APIs: []string{"produce", "fetch"}, Topic: "t", Bodies: true})
-		l.ok(err)
+		events, err := l.Controls.Trace(l.ctx, broker.TraceFilter{APIs: []string{"produce", "fetch"}, Topic: "t", Bodies: true})
+		l.Must(err)
 		l.inject(broker.Fault{API: "Produce", DelayMs: 700, ThrottleMs: 50})
 		l.send(l.client(), kgo.StringRecord("private"))
 		l.values("t")
@@ -216,11 +179,11 @@ func TestControls_TraceShowsDelayAndThrottle(t *testing.T) {
 
 func TestControls_Nodes(t *testing.T) {
 	inLab(t, 3, func(l lab) {
-		before, producer := fmt.Sprint(l.Nodes()), l.client()
+		before, producer := fmt.Sprint(l.Controls.Nodes()), l.client()
 		fullISR := func() bool { return len(l.partition().ISR) == 3 }
 		l.send(producer, kgo.StringRecord("a"))
 		for _, id := range []int32{2, 1} {
-			l.ok(l.MoveLeader(l.ctx, "t", 0, id))
+			l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, id))
 			l.want("leader", l.partition().Leader, fmt.Sprint(id))
 		}
 
@@ -230,34 +193,34 @@ func TestControls_Nodes(t *testing.T) {
 		l.send(producer, kgo.StringRecord("b"))
 		l.want("move to a stopped node", l.http("POST /api/v1/leader", `{"topic":"t","node":1}`)[:3], "409")
 		l.want("start", l.http("POST /api/v1/nodes/1/start", "")[:3], "200")
-		l.ok(l.first.Ready())
-		l.eventually("node 1 rejoins", fullISR)
+		l.Must(l.Nodes[0].Ready())
+		l.Eventually("node 1 rejoins", fullISR)
 
 		leader := l.partition().Leader
-		l.ok(l.IsolateNode(l.ctx, leader))
-		l.eventually("failover", func() bool { return l.partition().Leader != leader })
-		l.ok(l.HealNode(l.ctx, leader))
-		l.eventually("the isolated node rejoins", func() bool { return fullISR() && l.partition().Leader != leader })
+		l.Must(l.Controls.IsolateNode(l.ctx, leader))
+		l.Eventually("failover", func() bool { return l.partition().Leader != leader })
+		l.Must(l.Controls.HealNode(l.ctx, leader))
+		l.Eventually("the isolated node rejoins", func() bool { return fullISR() && l.partition().Leader != leader })
 
-		l.ok(l.SlowFollower(l.ctx, leader, 5*time.Minute))
+		l.Must(l.Controls.SlowFollower(l.ctx, leader, 5*time.Minute))
 		l.send(producer, kgo.StringRecord("c"))
-		l.eventually("the ISR shrinks", func() bool { return !slices.Contains(l.partition().ISR, leader) })
-		l.ok(l.SlowFollower(l.ctx, leader, 0))
-		l.eventually("the slow node rejoins", fullISR)
+		l.Eventually("the ISR shrinks", func() bool { return !slices.Contains(l.partition().ISR, leader) })
+		l.Must(l.Controls.SlowFollower(l.ctx, leader, 0))
+		l.Eventually("the slow node rejoins", fullISR)
 
-		for _, control := range []func(context.Context, int32) error{l.StopNode, l.StartNode} {
+		for _, control := range []func(context.Context, int32) error{l.Controls.StopNode, l.Controls.StartNode} {
 			for id := range int32(3) {
-				l.ok(control(l.ctx, id+1))
+				l.Must(control(l.ctx, id+1))
 			}
 		}
-		l.eventually("all rejoin", fullISR)
+		l.Eventually("all rejoin", fullISR)
 		l.want("values", l.values("t"), "[a b c]")
 
 		l.inject(broker.Fault{Drop: broker.DropBefore})
-		l.ok(errors.Join(l.IsolateNode(l.ctx, 2), l.StopNode(l.ctx, 1), l.first.Reset(l.ctx)))
-		l.want("nodes after a reset", l.Nodes(), before)
-		l.want("faults after a reset", l.Faults(), "[]")
-		l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: "t"}))
+		l.Must(errors.Join(l.Controls.IsolateNode(l.ctx, 2), l.Controls.StopNode(l.ctx, 1), l.Nodes[0].Reset(l.ctx)))
+		l.want("nodes after a reset", l.Controls.Nodes(), before)
+		l.want("faults after a reset", l.Controls.Faults(), "[]")
+		l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "t"}))
 	})
 }
 
@@ -266,11 +229,11 @@ func TestControls_Rebalance(t *testing.T) {
 		inLab(t, 1, func(l lab) {
 			l.send(l.client(), &kgo.Record{})
 			member := l.client(append(options, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))...)
-			l.ok(member.PollFetches(l.ctx).Err())
+			l.Must(member.PollFetches(l.ctx).Err())
 			id, generation := member.GroupMetadata()
-			l.ok(l.AdvanceClock(l.ctx, time.Hour)) // must not end the member's session
-			l.ok(l.Rebalance(l.ctx, "g"))
-			l.eventually("the next generation", func() bool { i, g := member.GroupMetadata(); return i == id && g == generation+1 })
+			l.Must(l.Controls.AdvanceClock(l.ctx, time.Hour)) // must not end the member's session
+			l.Must(l.Controls.Rebalance(l.ctx, "g"))
+			l.Eventually("the next generation", func() bool { i, g := member.GroupMetadata(); return i == id && g == generation+1 })
 		})
 	}
 }
@@ -279,7 +242,7 @@ func TestControls_Clock(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		inLab(t, nodes, func(l lab) {
 			const day = 24 * time.Hour
-			l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: "table", Configs: map[string]string{
+			l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "table", Configs: map[string]string{
 				"cleanup.policy": "compact", "min.compaction.lag.ms": "7200000", "min.cleanable.dirty.ratio": "0",
 			}}))
 			row := func(key string, value []byte) *kgo.Record {
@@ -287,15 +250,15 @@ func TestControls_Clock(t *testing.T) {
 			}
 			producer, txn := l.client(), l.client(kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Minute))
 			l.send(producer, kgo.StringRecord("old"), row("gone", nil), row("k", []byte("1")), row("k", []byte("2")))
-			l.ok(txn.BeginTransaction())
+			l.Must(txn.BeginTransaction())
 			l.send(txn, &kgo.Record{Partition: 1})
-			l.ok(l.admin().CommitAllOffsets(l.ctx, "g", offsetOfT(1)))
+			l.Must(l.admin().CommitAllOffsets(l.ctx, "g", offsetOfT(1)))
 			epoch := l.partition().LeaderEpoch
 			after := func(d time.Duration) string {
-				l.ok(l.AdvanceClock(l.ctx, d))
+				l.Must(l.Controls.AdvanceClock(l.ctx, d))
 				stable, err1 := l.admin().ListCommittedOffsets(l.ctx, "t")
 				offsets, err2 := l.admin().FetchOffsets(l.ctx, "g")
-				l.ok(errors.Join(err1, err2))
+				l.Must(errors.Join(err1, err2))
 				return fmt.Sprintf("%v %q stable=%d offsets=%d", l.values("t"), l.values("table"), stable["t"][1].Offset, len(offsets))
 			}
 			l.want("nothing is due", after(time.Minute), `[old] ["" "1" "2"] stable=0 offsets=1`)
@@ -312,25 +275,25 @@ func TestControls_Clock(t *testing.T) {
 
 func TestControls_ShareGroups(t *testing.T) {
 	inLab(t, 1, func(l lab) {
-		l.ok(l.first.Reset(l.ctx))
-		q := newQueue(l.T, l.client(), 1, "sluice.share.delay.ms=3600000")
-		q.produce(q.cl, 1)
-		l.ok(l.AdvanceClock(l.ctx, 50*time.Minute))
-		q.produce(q.cl, 1)
-		l.ok(l.AdvanceClock(l.ctx, 20*time.Minute))
+		l.Must(l.Nodes[0].Reset(l.ctx))
+		q := newQueue(l.Cluster, "sluice.share.delay.ms=3600000")
+		q.produce(q.Kafka, 1)
+		l.Must(l.Controls.AdvanceClock(l.ctx, 50*time.Minute))
+		q.produce(q.Kafka, 1)
+		l.Must(l.Controls.AdvanceClock(l.ctx, 20*time.Minute))
 		q.fetch("a", 9, "0-0x1") // the second record is only 20 minutes old
-		l.ok(l.AdvanceClock(l.ctx, time.Minute))
+		l.Must(l.Controls.AdvanceClock(l.ctx, time.Minute))
 		q.fetch("b", 9, "0-0x2") // a's lock has expired
 
 		l.inject(broker.Fault{API: "ShareFetch", Group: "g", Topic: "t", Error: "KAFKA_STORAGE_ERROR", Count: 1})
 		q.fetch("b", 9, "KAFKA_STORAGE_ERROR KAFKA_STORAGE_ERROR", acked(0, 0, 1))
 		q.fetch("b", 9, "", acked(0, 0, 1))
-		l.ok(l.AdvanceClock(l.ctx, 40*time.Minute))
+		l.Must(l.Controls.AdvanceClock(l.ctx, 40*time.Minute))
 		q.fetch("b", 9, "1-1x1")
 
 		joined, err := q.beat(0)
-		l.ok(errors.Join(err, l.Rebalance(l.ctx, "g")))
-		l.eventually("the next epoch", func() bool {
+		l.Must(errors.Join(err, l.Controls.Rebalance(l.ctx, "g")))
+		l.Eventually("the next epoch", func() bool {
 			r, err := q.beat(joined.MemberEpoch)
 			return err == nil && r.MemberEpoch > joined.MemberEpoch
 		})
@@ -342,24 +305,24 @@ func TestControls_Snapshots(t *testing.T) {
 		inLab(t, nodes, func(l lab) {
 			old := l.client()
 			l.send(old, kgo.StringRecord("saved"))
-			l.ok(l.admin().CommitAllOffsets(l.ctx, "g", offsetOfT(1)))
-			_, err := l.SaveSnapshot(l.ctx, "s")
-			l.ok(err)
+			l.Must(l.admin().CommitAllOffsets(l.ctx, "g", offsetOfT(1)))
+			_, err := l.Controls.SaveSnapshot(l.ctx, "s")
+			l.Must(err)
 			l.send(old, kgo.StringRecord("survives a save"))
 			ids := map[int64]bool{}
 			for range 3 {
 				later := kgo.StringRecord("later")
 				l.send(l.client(), later)
 				ids[later.ProducerID] = true
-				l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: "later"}))
-				l.ok(errors.Join(l.AdvanceClock(l.ctx, 1000*time.Hour), l.first.Reset(l.ctx), l.RestoreSnapshot(l.ctx, "s")))
+				l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "later"}))
+				l.Must(errors.Join(l.Controls.AdvanceClock(l.ctx, 1000*time.Hour), l.Nodes[0].Reset(l.ctx), l.Controls.RestoreSnapshot(l.ctx, "s")))
 
 				p := l.partition()
 				l.want("ISR and preferred leader", fmt.Sprint(len(p.ISR), p.Leader), fmt.Sprint(nodes, p.Replicas[0]))
 				offsets, err1 := l.admin().FetchOffsets(l.ctx, "g")
 				producers, err2 := l.admin().DescribeProducers(l.ctx, kadm.TopicsSet{"t": {0: {}}})
-				l.ok(errors.Join(err1, err2))
-				l.want("state", []any{l.values("t"), offsets["t"][0].At, len(producers.SortedProducers()), l.Clock().OffsetMs}, "[[saved] 1 1 0]")
+				l.Must(errors.Join(err1, err2))
+				l.want("state", []any{l.values("t"), offsets["t"][0].At, len(producers.SortedProducers()), l.Controls.Clock().OffsetMs}, "[[saved] 1 1 0]")
 			}
 			l.want("distinct producer IDs", len(ids), "3")
 		})
@@ -380,8 +343,8 @@ func TestControls_BadRequests(t *testing.T) {
 				l.Errorf("%v: %s", c, got)
 			}
 		}
-		l.ok(l.first.Stop(l.ctx))
-		l.want("start after Stop", l.StartNode(l.ctx, 1), "node 1 has failed or was stopped permanently")
+		l.Must(l.Nodes[0].Stop(l.ctx))
+		l.want("start after Stop", l.Controls.StartNode(l.ctx, 1), "node 1 has failed or was stopped permanently")
 	})
 }
 
@@ -389,10 +352,9 @@ func TestControls_OnlyWhereResetIsAllowed(t *testing.T) {
 	for c, want := range map[*broker.Config]string{
 		{AutoFormat: true}: "403",
 		{AutoFormat: true, Overrides: map[string]string{"sluice.controls.enable": "true"}}: "200",
-		{Dev: true, Overrides: map[string]string{"sluice.controls.enable": "false"}}:       "403",
-		{Dev: true, Overrides: map[string]string{"delete.topic.enable": "false"}}:          "403",
+		{Overrides: map[string]string{"sluice.controls.enable": "false"}}:                  "403",
+		{Overrides: map[string]string{"delete.topic.enable": "false"}}:                     "403",
 	} {
-		c.Ephemeral = true
 		l := startLab(t, 1, *c)
 		l.want(fmt.Sprint(c.Overrides), l.http("POST /api/v1/faults", `{"delay_ms":1}`)[:3], want)
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // Once CreateTopics has returned, every broker knows the topic and every partition has a leader
 // that serves it. The requests go to single brokers, so the client does not retry them.
 func TestCluster_CreatedTopicIsServedEverywhere(t *testing.T) {
-	cl := clusterClient(t, startCluster(t, broker.Config{Ephemeral: true}, 3))
+	cl := brokertest.StartOnLoopback(t, 3, broker.Config{}).Client()
 	const partitions = 6
 	for i := range 15 {
 		name := fmt.Sprint("t", i)

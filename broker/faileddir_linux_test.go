@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 func filesOpenUnder(dir string) (names []string) {
@@ -26,8 +27,8 @@ func filesOpenUnder(dir string) (names []string) {
 // An open file would keep the operator from unmounting the failed volume.
 func TestFailedLogDirectory_ClosesItsFiles(t *testing.T) {
 	good, bad := t.TempDir(), filepath.Join(t.TempDir(), "bad")
-	b := start(t, broker.Config{Overrides: map[string]string{"log.dirs": good + "," + bad, "replica.high.watermark.checkpoint.interval.ms": "10"}})
-	c := client(t, b, kgo.AllowAutoTopicCreation())
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"log.dirs": good + "," + bad, "replica.high.watermark.checkpoint.interval.ms": "10"}})
+	c := b.Client(kgo.AllowAutoTopicCreation())
 	for i := range 4 {
 		if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: fmt.Sprint("t", i)}).FirstErr(); err != nil {
 			t.Fatal(err)
@@ -42,7 +43,7 @@ func TestFailedLogDirectory_ClosesItsFiles(t *testing.T) {
 	for i := range 4 { // the next checkpoint fails
 		c.Produce(t.Context(), &kgo.Record{Topic: fmt.Sprint("t", i)}, nil)
 	}
-	until(t, "the directory is offline and closed", func(context.Context) (bool, error) {
-		return b.Ready() != nil && len(filesOpenUnder(bad)) == 0, nil
+	brokertest.Until(t, "the directory is offline and closed", func(context.Context) (bool, error) {
+		return b.Nodes[0].Ready() != nil && len(filesOpenUnder(bad)) == 0, nil
 	})
 }

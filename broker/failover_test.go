@@ -20,12 +20,12 @@ func TestFailover_IsolatedNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := startLab(t, 3, broker.Config{Dev: true, Ephemeral: true, Overrides: c.overrides})
-				l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: "t", Partitions: 1}))
+				l := startLab(t, 3, broker.Config{Overrides: c.overrides})
+				l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: "t", Partitions: 1}))
 				for node := int32(1); node <= 3; node++ {
-					l.eventually("the ISR is full", func() bool { return len(l.partition().ISR) == 3 })
+					l.Eventually("the ISR is full", func() bool { return len(l.partition().ISR) == 3 })
 					time.Sleep(3 * time.Second)
-					l.ok(l.IsolateNode(l.ctx, node))
+					l.Must(l.Controls.IsolateNode(l.ctx, node))
 					time.Sleep(c.after)
 					if p := l.partition(); len(p.ISR) < 3 {
 						t.Errorf("node %d: the ISR is %v after %v", node, p.ISR, c.after)
@@ -34,7 +34,7 @@ func TestFailover_IsolatedNode(t *testing.T) {
 					if p := l.partition(); slices.Contains(p.ISR, node) || len(p.ISR) != 2 {
 						t.Errorf("node %d: the ISR is %v after %v", node, p.ISR, c.within)
 					}
-					l.ok(l.HealNode(l.ctx, node))
+					l.Must(l.Controls.HealNode(l.ctx, node))
 				}
 			})
 		})

@@ -16,27 +16,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 	"sluice/internal/kerberos"
 	"sluice/internal/kerberos/kerberostest"
 )
 
 // startKerberosCluster starts three nodes that use only GSSAPI, by Kafka's defaults, on every listener.
-func startKerberosCluster(ctx context.Context, t *testing.T, realm *kerberostest.Realm, environ []string) *memnet.Network {
+func startKerberosCluster(t *testing.T, realm *kerberostest.Realm, environ []string) *brokertest.Separate {
 	t.Helper()
-	return startFormattedNodes(ctx, t, nil, func(i int) broker.Config {
-		host := fmt.Sprint("node", i+1)
-		jaas := kerberostest.JAAS("kafka/"+host, realm.Keytab(host, realm.Add("kafka/"+host)))
-		return broker.Config{Dev: true, Environment: environ, Overrides: map[string]string{
-			"node.id": fmt.Sprint(i + 1), "listeners": fmt.Sprintf("BROKER://%s:9092,CONTROLLER://%[1]s:9093", host),
-			"controller.quorum.voters": "1@node1:9093,2@node2:9093,3@node3:9093", "controller.listener.names": "CONTROLLER",
-			"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "inter.broker.listener.name": "BROKER",
-			"listener.name.broker.gssapi.sasl.jaas.config": jaas, "listener.name.controller.gssapi.sasl.jaas.config": jaas,
-			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:alice",
-			"delegation.token.secret.key": "key", "min.insync.replicas": "3", "broker.heartbeat.interval.ms": "200",
-			"controller.quorum.election.timeout.ms": "300", "controller.quorum.fetch.timeout.ms": "600", "broker.session.timeout.ms": "2000",
-		}}
+	c := threeNodes(t)
+	c.Configure(map[string]string{
+		"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "min.insync.replicas": "3",
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:kafka;User:alice",
+		"delegation.token.secret.key": "key",
 	})
+	for id := range c.Configs {
+		host := fmt.Sprint("node", id)
+		jaas := kerberostest.JAAS("kafka/"+host, realm.Keytab(host, realm.Add("kafka/"+host)))
+		c.Configs[id].Environment = environ
+		c.Configs[id].Overrides = map[string]string{"listener.name.broker.gssapi.sasl.jaas.config": jaas, "listener.name.controller.gssapi.sasl.jaas.config": jaas}
+	}
+	startFormatted(c)
+	return c
 }
 
 func TestKerberos_Cluster(t *testing.T) {
@@ -45,19 +46,14 @@ func TestKerberos_Cluster(t *testing.T) {
 	realm := kerberostest.NewRealm(t)
 	kdc, _ := realm.StartKDC()
 	environ := []string{realm.Config(kdc)}
-	network := startKerberosCluster(ctx, t, realm, environ)
+	c := startKerberosCluster(t, realm, environ)
 	config, _ := kerberos.LoadConfig(environ)
 	alice, err := kerberos.NewClient(config, kerberos.Login{Principal: "alice", Keytab: realm.Keytab("alice", realm.Add("alice"))}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	client := func(versions *kversion.Versions) *kgo.Client {
-		cl, err := kgo.NewClient(kgo.SeedBrokers("node1:9092"), kgo.SASL(alice), kgo.Dialer(network.DialContext), kgo.MaxVersions(versions))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cl.Close)
-		return cl
+		return c.BareClient(kgo.SASL(alice), kgo.MaxVersions(versions))
 	}
 	cl := client(kversion.Stable())
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
@@ -77,24 +73,15 @@ func TestKerberos_Cluster(t *testing.T) {
 }
 
 func TestSASL_RequestInTheMiddleOfALogin(t *testing.T) {
-	network := new(memnet.Network)
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{
+	c := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9094", "sasl.enabled.mechanisms": "OAUTHBEARER",
 		"connection.failed.authentication.delay.ms": "0",
 		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config": "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule " +
 			"required unsecuredLoginStringClaim_sub=node;",
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer b.Stop(context.Background())
 	// interrupt sends a request after a refused token, and returns its response or nil.
 	interrupt := func(request kmsg.Request) kmsg.Response {
-		conn, err := network.DialContext(t.Context(), "tcp", "localhost:9094")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
+		conn := c.Dial("localhost:9094")
 		exchangeFrame(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "OAUTHBEARER"})
 		exchangeFrame(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("n,,\x01auth=Bearer x\x01\x01")})
 		response := exchangeFrame(conn, request)

@@ -8,36 +8,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 )
 
 // When clients hold all of max.connections, the inter-broker listener still accepts its connections
 // and a client's is closed.
 func TestListeners_InterBrokerBypassesMaxConnections(t *testing.T) {
-	network := new(memnet.Network)
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{
+	c := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "BROKERS://brokers:9092,CLIENTS://clients:9093", "inter.broker.listener.name": "BROKERS",
 		"listener.security.protocol.map": "BROKERS:PLAINTEXT,CLIENTS:PLAINTEXT",
 		"max.connections":                "1", "listener.name.brokers.max.connections": "10",
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := b.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	}()
-	client, err := network.DialContext(t.Context(), "tcp", "clients:9093")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	other, err := kgo.NewClient(kgo.SeedBrokers("brokers:9092"), kgo.Dialer(network.DialContext), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
+	client := c.Dial("clients:9093")
+	other := c.Client(kgo.SeedBrokers("brokers:9092"), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic("t"))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	if err := other.ProduceSync(ctx, kgo.StringRecord("v")).FirstErr(); err != nil {

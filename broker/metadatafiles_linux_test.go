@@ -8,14 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 	"sluice/storage/vfs"
 )
 
 // Rolled segments that stayed open would use up the metadata log's descriptor reserve.
 func TestMetadataLog_StaysWithinItsReserve(t *testing.T) {
 	dir := t.TempDir()
-	b := start(t, broker.Config{DataDir: dir, Overrides: map[string]string{"metadata.log.segment.ms": "1"}})
-	admin := kadm.NewClient(client(t, b))
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir, Overrides: map[string]string{"metadata.log.segment.ms": "1"}})
+	admin := kadm.NewClient(b.Client())
 	var segments []string
 	for i := 0; len(segments) <= vfs.FilesOfMetadata(); i++ {
 		if _, err := admin.CreateTopic(t.Context(), 1, 1, nil, fmt.Sprint("t", i)); err != nil || i == 5000 {

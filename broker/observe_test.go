@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -12,21 +11,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 )
 
 // scrape returns the metrics whose lines begin with one of the names.
-func scrape(t *testing.T, b *broker.Broker, names ...string) map[string]string {
-	t.Helper()
-	resp, err := http.Get("http://" + b.AdminAddress() + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+func scrape(c *brokertest.Cluster, node *broker.Broker, names ...string) map[string]string {
+	c.Helper()
+	resp, err := c.HTTP().Get("http://" + node.AdminAddress() + "/metrics")
+	c.Must(err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c.Must(err)
 	found := map[string]string{}
 	for line := range strings.Lines(string(text)) {
 		for _, name := range names {
@@ -40,8 +36,8 @@ func scrape(t *testing.T, b *broker.Broker, names ...string) map[string]string {
 
 // The transaction metrics follow a transaction from its start to its end.
 func TestMetrics_Transactions(t *testing.T) {
-	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
-	cl := client(t, b, kgo.TransactionalID("observed"), kgo.DefaultProduceTopic("watched"), kgo.AllowAutoTopicCreation(), kgo.TransactionTimeout(time.Minute))
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
+	cl := b.Client(kgo.TransactionalID("observed"), kgo.DefaultProduceTopic("watched"), kgo.AllowAutoTopicCreation(), kgo.TransactionTimeout(time.Minute))
 	const (
 		ongoing, committed = `sluice_transactional_ids{state="Ongoing"}`, `sluice_transactional_ids{state="CompleteCommit"}`
 		lag                = `sluice_last_stable_offset_lag_records{partition="0",topic="watched"}`
@@ -51,7 +47,7 @@ func TestMetrics_Transactions(t *testing.T) {
 	)
 	want := func(when string, want map[string]string) {
 		t.Helper()
-		got := scrape(t, b, ongoing, committed, lag, late, failures)
+		got := scrape(b, b.Nodes[0], ongoing, committed, lag, late, failures)
 		for series, value := range want {
 			if got[series] != value {
 				t.Errorf("%s: %s is %q, want %s", when, series, got[series], value)
@@ -80,7 +76,7 @@ func TestMetrics_Transactions(t *testing.T) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis, req.TransactionID = -1, 1000, kmsg.StringPtr("observed")
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: "watched", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
-	resp, err := req.RequestWith(t.Context(), client(t, b, kgo.MaxVersions(kversion.V3_9_0()))) // topics by their names
+	resp, err := req.RequestWith(t.Context(), b.Client(kgo.MaxVersions(kversion.V3_9_0()))) // topics by their names
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +89,7 @@ func TestMetrics_Transactions(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("after the transaction", map[string]string{ongoing: "0", committed: "1", lag: "0"})
-	if got := scrape(t, b, loads)[loads]; got == "" || got == "0" {
+	if got := scrape(b, b.Nodes[0], loads)[loads]; got == "" || got == "0" {
 		t.Errorf("%s is %q after a transaction", loads, got)
 	}
 }
@@ -101,8 +97,8 @@ func TestMetrics_Transactions(t *testing.T) {
 // Unknown topic names get no series. Otherwise clients could exhaust memory, or corrupt the page
 // with invalid text.
 func TestMetrics_UnknownTopics(t *testing.T) {
-	b := start(t, broker.Config{Ephemeral: true, Admin: "127.0.0.1:0"})
-	cl := client(t, b, kgo.MaxVersions(kversion.V2_8_0())) // topics by their names
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"})
+	cl := b.Client(kgo.MaxVersions(kversion.V2_8_0())) // topics by their names
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Acks, produce.TimeoutMillis = -1, 1000
 	produce.Topics = []kmsg.ProduceRequestTopic{{Topic: "made-up", Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}
@@ -115,7 +111,7 @@ func TestMetrics_UnknownTopics(t *testing.T) {
 	if _, err := fetch.RequestWith(t.Context(), cl); err != nil {
 		t.Fatal(err)
 	}
-	if got := scrape(t, b, `sluice_topic_produce_failures_total{topic="made-up"}`, `sluice_topic_fetch_failures_total{topic="made-up"}`); len(got) > 0 {
+	if got := scrape(b, b.Nodes[0], `sluice_topic_produce_failures_total{topic="made-up"}`, `sluice_topic_fetch_failures_total{topic="made-up"}`); len(got) > 0 {
 		t.Error(got)
 	}
 }

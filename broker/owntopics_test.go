@@ -25,7 +25,7 @@ func (l *tierLab) changeConfigs(topic, text string, replace bool) (string, error
 		alter = l.adm.AlterTopicConfigsState
 	}
 	results, err := alter(l.ctx, changes, topic)
-	l.ok(err)
+	l.Must(err)
 	return results[0].ErrMessage, results[0].Err
 }
 
@@ -34,7 +34,7 @@ func (l *tierLab) purge(topic string) error {
 	var ends kadm.Offsets
 	ends.AddOffset(topic, 0, -1, -1)
 	results, err := l.adm.DeleteRecords(l.ctx, ends)
-	l.ok(err)
+	l.Must(err)
 	return results.Error()
 }
 
@@ -54,12 +54,12 @@ func TestOwnTopics_RefuseDestructiveRequests(t *testing.T) {
 				refused("create", created.ErrMessage, err)
 				policy := map[bool]string{true: "cleanup.policy=delete", false: "cleanup.policy=compact"}[name == owntopic.ShareState]
 				_, err = l.adm.CreateTopic(l.ctx, 1, 1, settings(policy), name)
-				l.ok(err)
+				l.Must(err)
 			}
 			deleted, err := l.adm.DeleteTopic(l.ctx, name)
 			refused("delete", deleted.ErrMessage, err)
 			grown, err := l.adm.UpdatePartitions(l.ctx, 9, name)
-			l.ok(err)
+			l.Must(err)
 			refused("grow", grown[name].ErrMessage, grown[name].Err)
 			for _, unsafe := range []string{"cleanup.policy=compact,delete", "remote.storage.enable=true"} {
 				message, err := l.changeConfigs(name, unsafe, false)
@@ -68,7 +68,7 @@ func TestOwnTopics_RefuseDestructiveRequests(t *testing.T) {
 			message, err := l.changeConfigs(name, "segment.ms=60000", true)
 			refused("replace the configs of", message, err)
 			_, err = l.changeConfigs(name, "segment.ms=60000", false)
-			l.ok(err)
+			l.Must(err)
 
 			purged, written := error(kerr.PolicyViolation), error(kerr.InvalidTopicException)
 			if owntopic.IsCoordinated(name) {
@@ -85,14 +85,14 @@ func TestOwnTopics_RefuseDestructiveRequests(t *testing.T) {
 			}
 		}
 		kafka := l.client(kgo.ClientID("__remote_log_metadata_client_1_producer"))
-		l.ok(kafka.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Catalog}).FirstErr())
+		l.Must(kafka.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Catalog}).FirstErr())
 		l.wantValues(0)
 
 		for _, name := range owntopic.Names() {
 			_, err := l.changeConfigs(name, owntopic.ProtectionKey+"=false", false)
-			l.ok(err)
+			l.Must(err)
 			_, err = l.adm.DeleteTopic(l.ctx, name)
-			l.ok(err)
+			l.Must(err)
 		}
 	})
 }
@@ -104,26 +104,26 @@ func TestOwnTopics_IgnoreStoredAndInheritedRetention(t *testing.T) {
 	}
 	inTierLab(t, 1, adjust, "retention.ms=-1 retention.bytes=-1", func(l *tierLab) {
 		// These steps leave the configs that release b3d8959f accepted. Nothing expires between them.
-		l.eventually("the catalog", func() bool { return l.offset(-5) == -1 })
+		l.Eventually("the catalog", func() bool { return l.offset(-5) == -1 })
 		for _, step := range []string{
 			owntopic.ProtectionKey + "=false retention.ms=1000 remote.storage.enable=true local.retention.ms=1",
 			owntopic.ProtectionKey + "=true",
 		} {
 			_, err := l.changeConfigs(owntopic.Catalog, step, false)
-			l.ok(err)
+			l.Must(err)
 		}
 		_, err := l.adm.CreateTopic(l.ctx, 1, 1, nil, owntopic.Schemas)
-		l.ok(err)
-		l.ok(l.cl.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Schemas, Value: []byte("kept")}).FirstErr())
+		l.Must(err)
+		l.Must(l.cl.ProduceSync(l.ctx, &kgo.Record{Topic: owntopic.Schemas, Value: []byte("kept")}).FirstErr())
 		l.write(30)
 		l.awaitOffloaded()
 		l.idle()
-		l.ok(errors.Join(l.StopNode(l.ctx, 1), l.StartNode(l.ctx, 1)))
+		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
 		l.wantValues(0)
 		l.want("the schemas", l.values(owntopic.Schemas), "[kept]")
 
 		described, err := l.adm.DescribeTopicConfigs(l.ctx, owntopic.Schemas)
-		l.ok(err)
+		l.Must(err)
 		shown := map[string]string{}
 		for _, c := range described[0].Configs {
 			shown[c.Key] = c.MaybeValue()

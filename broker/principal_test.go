@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 func TestTLS_PrincipalOnBothPorts(t *testing.T) {
@@ -29,38 +29,29 @@ func TestTLS_PrincipalOnBothPorts(t *testing.T) {
 		{mapping, "required", false, "no connection", "401 login required"},
 		{"RULE:^CN=other$/BROKER/", "requested", true, "no connection", "401 login failed"},
 	} {
-		b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Admin: "127.0.0.1:0", Overrides: map[string]string{
+		c := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0", Overrides: map[string]string{
 			"listeners": "SSL://127.0.0.1:0", "inter.broker.listener.name": "SSL",
 			"ssl.keystore.type": "PEM", "ssl.keystore.location": "ssl/testdata/broker.pem",
 			"ssl.truststore.type": "PEM", "ssl.truststore.location": "ssl/testdata/authority.pem",
 			"ssl.client.auth": test.clientAuth, "ssl.principal.mapping.rules": test.rules,
 			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:BROKER",
 		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = b.Stop(context.Background()) })
 		secure := clientTLS(t)
 		if !test.certificate {
 			secure.Certificates = nil
 		}
-		if kafka, admin := createOverTLS(t, b, secure), resetOverTLS(t, b, secure); !strings.Contains(kafka, test.kafka) || !strings.HasPrefix(admin, test.admin) {
+		if kafka, admin := createOverTLS(c, secure), resetOverTLS(t, c.Nodes[0], secure); !strings.Contains(kafka, test.kafka) || !strings.HasPrefix(admin, test.admin) {
 			t.Errorf("%+v: got %q and %q", test, kafka, admin)
 		}
 	}
 }
 
-func createOverTLS(t *testing.T, b *broker.Broker, secure *tls.Config) string {
-	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.DialTLSConfig(secure))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	if cl.Ping(t.Context()) != nil {
+func createOverTLS(c *brokertest.Cluster, secure *tls.Config) string {
+	cl := c.BareClient(kgo.DialTLSConfig(secure))
+	if cl.Ping(c.Context()) != nil {
 		return "no connection"
 	}
-	_, err = kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t")
+	_, err := kadm.NewClient(cl).CreateTopic(c.Context(), 1, 1, nil, "t")
 	return fmt.Sprint(err)
 }
 

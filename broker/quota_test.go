@@ -12,14 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // quotaBroker has topic t and share group g. Its windows outlast any test: a quota of 1 allows
 // 10,000 units at once.
-type quotaBroker struct {
-	*queue
-	b *broker.Broker
-}
+type quotaBroker struct{ *queue }
 
 func quotaConfig() broker.Config {
 	c := shareConfig()
@@ -28,33 +26,33 @@ func quotaConfig() broker.Config {
 }
 
 func startWithQuota(t *testing.T, c broker.Config, key string, limit float64) quotaBroker {
-	b := start(t, c)
-	q := quotaBroker{newQueue(t, client(t, b, kgo.ProducerBatchCompression(kgo.NoCompression())), 1), b}
+	q := quotaBroker{newQueue(brokertest.StartOnLoopback(t, 1, c))}
+	q.Kafka = q.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: key, Value: limit})
 	return q
 }
 
 func (q quotaBroker) alter(entityType, name string, op kadm.AlterClientQuotaOp) {
-	q.t.Helper()
-	results, err := q.adm.AlterClientQuotas(q.t.Context(), []kadm.AlterClientQuotaEntry{{
+	q.Helper()
+	results, err := q.Admin.AlterClientQuotas(q.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: entityType, Name: &name}}, Ops: []kadm.AlterClientQuotaOp{op},
 	}})
-	q.must(err)
-	q.must(results[0].Err)
+	q.Must(err)
+	q.Must(results[0].Err)
 }
 
 // send uses a new connection, so that it never waits for an earlier throttle.
 func (q quotaBroker) send(clientID string, request kmsg.Request) (response kmsg.Response, throttled bool) {
-	q.t.Helper()
-	response, err := client(q.t, q.b, kgo.ClientID(clientID)).SeedBrokers()[0].Request(q.t.Context(), request)
-	q.must(err)
+	q.Helper()
+	response, err := q.Client(kgo.ClientID(clientID)).SeedBrokers()[0].Request(q.Context(), request)
+	q.Must(err)
 	ms, _ := response.(kmsg.ThrottleResponse).Throttle()
 	return response, ms > 0
 }
 
 func (q quotaBroker) fill(sizes ...int) {
 	for _, size := range sizes {
-		q.must(q.cl.ProduceSync(q.t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, size)}).FirstErr())
+		q.Must(q.Kafka.ProduceSync(q.Context(), &kgo.Record{Topic: "t", Value: make([]byte, size)}).FirstErr())
 	}
 }
 
@@ -74,7 +72,7 @@ func fetchedBatches(response kmsg.Response) (batches []byte) {
 
 func TestV34_ProduceQuotaSpansConnectionsAndRestarts(t *testing.T) {
 	config := quotaConfig()
-	config.Ephemeral, config.DataDir = false, t.TempDir()
+	config.DataDir = t.TempDir()
 	q := startWithQuota(t, config, "producer_byte_rate", 1)
 	q.fill(7000)
 	fetched, _ := q.send("other", q.fetchRequest(0))
@@ -90,9 +88,8 @@ func TestV34_ProduceQuotaSpansConnectionsAndRestarts(t *testing.T) {
 	expect("slow", false)
 	expect("slow", true)
 	expect("other", false)
-	stop(t, q.b)
-	q.b = start(t, config)
-	q.adm = kadm.NewClient(client(t, q.b))
+	q.Stop()
+	q.Cluster = brokertest.StartOnLoopback(t, 1, config)
 	expect("slow", false)
 	expect("slow", true)
 	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Remove: true})
@@ -137,7 +134,7 @@ func TestQuota_ShareFetchAcquiresNothingWhileThrottled(t *testing.T) {
 		}
 		return records, throttled
 	}
-	until(t, "the first batch, with a throttle time", func(context.Context) (bool, error) {
+	brokertest.Until(t, "the first batch, with a throttle time", func(context.Context) (bool, error) {
 		records, throttled := acquire("slow") // the share partition may still be loading
 		return records == "0-0#1" && throttled, nil
 	})
@@ -162,8 +159,8 @@ func TestQuota_KeysHaveKafkasOrder(t *testing.T) {
 	q := startWithQuota(t, quotaConfig(), "producer_byte_rate", 1)
 	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "request_percentage", Value: 1})
 	q.alter("client-id", "slow", kadm.AlterClientQuotaOp{Key: "consumer_byte_rate", Value: 1})
-	described, err := q.adm.DescribeClientQuotas(t.Context(), false, nil)
-	q.must(err)
+	described, err := q.Admin.DescribeClientQuotas(t.Context(), false, nil)
+	q.Must(err)
 	if got := fmt.Sprint(described[0].Values); got != "[consumer_byte_rate=1.000000 request_percentage=1.000000 producer_byte_rate=1.000000]" {
 		t.Errorf("got %s", got)
 	}
@@ -194,8 +191,8 @@ func TestQuota_ControllerMutations(t *testing.T) {
 	}
 	auto := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("auto")}}}
 	q.send("slow", auto)
-	topics, err := kadm.NewClient(client(t, q.b)).ListTopics(t.Context())
-	if q.must(err); fmt.Sprint(topics.Names()) != "[a t]" || len(topics["a"].Partitions) != 2 {
+	topics, err := kadm.NewClient(q.Client()).ListTopics(t.Context())
+	if q.Must(err); fmt.Sprint(topics.Names()) != "[a t]" || len(topics["a"].Partitions) != 2 {
 		t.Errorf("a rejected change took effect: %v", topics)
 	}
 }
@@ -206,7 +203,7 @@ func TestQuota_ConnectionRate(t *testing.T) {
 	q := startWithQuota(t, config, "producer_byte_rate", 1)
 	q.alter("ip", "127.0.0.1", kadm.AlterClientQuotaOp{Key: "connection_creation_rate", Value: 1})
 	accepted := 0
-	for accepted < 200 && client(t, q.b).Ping(t.Context()) == nil {
+	for accepted < 200 && q.Client().Ping(t.Context()) == nil {
 		accepted++
 	}
 	if accepted == 0 || accepted == 200 {
@@ -215,8 +212,7 @@ func TestQuota_ConnectionRate(t *testing.T) {
 }
 
 func TestQuota_CallbackClassStopsTheStart(t *testing.T) {
-	_, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0",
-		Overrides: map[string]string{"client.quota.callback.class": "com.example.Tiers"}})
+	_, err := brokertest.TryStart(t, 1, broker.Config{Overrides: map[string]string{"client.quota.callback.class": "com.example.Tiers"}})
 	if err == nil || !strings.Contains(err.Error(), "client.quota.callback.class=com.example.Tiers") {
 		t.Errorf("got %v", err)
 	}

@@ -1,32 +1,21 @@
 package broker_test
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strings"
 	"testing"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 )
 
 // The settings that `redpanda start` relies on: a registry on two ports, and Redpanda's probes.
 func TestRedpandaPorts(t *testing.T) {
-	network := new(memnet.Network)
-	b, err := broker.Start(t.Context(), broker.Config{
-		Dev: true, Ephemeral: true, Network: network, Admin: "localhost:9644", SchemaRegistry: "localhost:8081,localhost:18081",
+	c := brokertest.Start(t, 1, broker.Config{
+		Admin: "localhost:9644", SchemaRegistry: "localhost:8081,localhost:18081",
 		Overrides: map[string]string{"sluice.console.browsers.only": "true"},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := b.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	client := &http.Client{Transport: &http.Transport{DialContext: network.DialContext, DisableKeepAlives: true}}
 	for _, test := range []struct {
 		url, agent string
 		status     int
@@ -43,7 +32,7 @@ func TestRedpandaPorts(t *testing.T) {
 			t.Fatal(err)
 		}
 		request.Header.Set("User-Agent", test.agent)
-		response, err := client.Do(request)
+		response, err := c.HTTP().Do(request)
 		if err != nil {
 			t.Fatal(err)
 		}

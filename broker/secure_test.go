@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
+	"net"
 	"os"
 	"strings"
 	"testing"
@@ -15,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 )
 
 // clientTLS returns the TLS config of a client that trusts the brokers and is trusted by them.
@@ -34,13 +36,47 @@ func clientTLS(t *testing.T) *tls.Config {
 	return &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}, ServerName: "localhost"}
 }
 
+// useCertificate gives every node the one certificate, which names the hosts node1 to node3.
+func useCertificate(c *brokertest.Separate) {
+	c.Configure(map[string]string{
+		"ssl.keystore.location": "ssl/testdata/broker.p12", "ssl.keystore.password": "opensesame",
+		"ssl.truststore.location": "ssl/testdata/trust.p12", "ssl.truststore.password": "opensesame",
+	})
+	for _, node := range c.Configs {
+		for _, key := range []string{"listeners", "controller.quorum.voters"} {
+			node.Properties[key] = strings.ReplaceAll(node.Properties[key], "node0", "node3")
+		}
+	}
+}
+
+func dialTLS(c *brokertest.Separate, secure *tls.Config) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := c.Network.DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return tls.Client(conn, secure), nil
+	})
+}
+
 // Three nodes use mutual TLS with clients, between brokers and in the quorum. Between brokers they
 // have only CLUSTER_ACTION.
 func TestSecure_Cluster(t *testing.T) {
-	c := startNodes(t, clientTLS(t))
+	c := threeNodes(t)
+	c.Configure(map[string]string{
+		"listener.security.protocol.map": "BROKER:SSL,CONTROLLER:SSL,NODES:SSL", "inter.broker.listener.name": "NODES", "ssl.client.auth": "required",
+		// There is one certificate. It stands for User:node between brokers, and for a super user elsewhere.
+		"ssl.principal.mapping.rules": "RULE:^.*$/admin/", "listener.name.nodes.ssl.principal.mapping.rules": "RULE:^.*$/node/",
+		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
+	})
+	for id, node := range c.Configs {
+		node.Properties["listeners"] += fmt.Sprintf(",NODES://node%d:9094", id)
+	}
+	useCertificate(c)
+	c.StartNodes()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cl := c.client(kgo.DefaultProduceTopic("t"), kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"), kgo.TransactionalID("x"))
+	cl := c.Client(dialTLS(c, clientTLS(t)), kgo.DefaultProduceTopic("t"), kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"), kgo.TransactionalID("x"))
 	nodes := kadm.NewACLs().Allow("User:node").Clusters().Operations(kadm.OpClusterAction).ResourcePatternType(kadm.ACLPatternLiteral)
 	if _, err := kadm.NewClient(cl).CreateACLs(ctx, nodes); err != nil {
 		t.Fatal(err)
@@ -87,10 +123,7 @@ func TestSecure_BadStart(t *testing.T) {
 				delete(settings, "security.inter.broker.protocol")
 				settings["inter.broker.listener.name"], settings["sasl.mechanism.inter.broker.protocol"] = "SSL", "GSSAPI"
 			}
-			b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: new(memnet.Network), Overrides: settings})
-			if err == nil {
-				_ = b.Stop(t.Context())
-			}
+			_, err := brokertest.TryStart(t, 1, broker.Config{Overrides: settings})
 			if err == nil || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("error %v, want %q", err, test.want)
 			}
@@ -100,41 +133,22 @@ func TestSecure_BadStart(t *testing.T) {
 
 // A dynamic config replaces a listener's certificate, as with Kafka's tools. An unusable one is rejected.
 func TestSecure_NewCertificate(t *testing.T) {
-	network := new(memnet.Network)
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: network, Overrides: map[string]string{
+	b := brokertest.Start(t, 1, broker.Config{Overrides: map[string]string{
 		"listeners": "PLAINTEXT://localhost:9092,SSL://localhost:9093", "ssl.keystore.location": "ssl/testdata/broker.p12", "ssl.keystore.password": "opensesame",
 		"listener.name.ssl.ssl.allow.dn.changes": "true", "listener.name.ssl.ssl.allow.san.changes": "true",
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := b.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	}()
-	cl, err := kgo.NewClient(kgo.SeedBrokers("localhost:9092"), kgo.Dialer(network.DialContext))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	use := func(file string) error {
 		const own = "listener.name.ssl.ssl.keystore.location"
-		r, err := kadm.NewClient(cl).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: own, Value: &file}}, b.NodeID())
+		r, err := b.Admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: own, Value: &file}}, b.Nodes[0].NodeID())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return r[0].Err
 	}
 	name := func() string {
-		conn, err := network.DialContext(ctx, "tcp", "localhost:9093")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		encrypted := tls.Client(conn, clientTLS(t))
+		encrypted := tls.Client(b.Dial("localhost:9093"), clientTLS(t))
 		if err := encrypted.HandshakeContext(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,50 +18,43 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/internal/share/delivery"
+	"sluice/internal/brokertest"
 )
 
 // queue is topic t and share group g, which starts at the earliest offset.
 type queue struct {
-	t      *testing.T
-	cl     *kgo.Client
-	adm    *kadm.Client
+	*brokertest.Cluster
 	topic  [16]byte
 	epochs map[string]int32
 }
 
 func shareConfig() broker.Config {
-	return broker.Config{Ephemeral: true, Overrides: map[string]string{
-		"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "3",
+	return broker.Config{Overrides: map[string]string{
+		"offsets.topic.num.partitions":            "1",
 		"group.share.min.record.lock.duration.ms": "1000", "errors.deadletterqueue.auto.create.topics.enable": "true",
 		"share.coordinator.snapshot.update.records.per.snapshot": "3", "share.coordinator.state.topic.prune.interval.ms": "50",
 	}}
 }
 
-func newQueue(t *testing.T, cl *kgo.Client, nodes int16, configs ...string) *queue {
-	q := &queue{t: t, cl: cl, adm: kadm.NewClient(cl), epochs: map[string]int32{}}
+// newQueue gives the topic a partition and a replica for each node.
+func newQueue(c *brokertest.Cluster, configs ...string) *queue {
+	q, nodes := &queue{Cluster: c, epochs: map[string]int32{}}, len(c.Nodes)
 	q.configure(append(configs, "share.auto.offset.reset=earliest")...)
-	topic, err := q.adm.CreateTopic(t.Context(), int32(nodes), nodes, nil, "t")
-	q.must(err)
+	topic, err := q.Admin.CreateTopic(c.Context(), int32(nodes), int16(nodes), nil, "t")
+	q.Must(err)
 	q.topic = topic.ID
-	until(t, "an assignment", func(context.Context) (bool, error) {
+	brokertest.Until(c.T, "an assignment", func(context.Context) (bool, error) {
 		resp, err := q.beat(0) // the coordinator may not exist yet
 		return err == nil && resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0, err
 	})
 	_, err = q.beat(-1)
-	q.must(err)
+	q.Must(err)
 	return q
-}
-
-func (q *queue) must(err error) {
-	q.t.Helper()
-	if err != nil {
-		q.t.Fatal(err)
-	}
 }
 
 func (q *queue) beat(epoch int32) (*kmsg.ShareGroupHeartbeatResponse, error) {
 	req := kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "m", MemberEpoch: epoch, SubscribedTopicNames: []string{"t"}}
-	return req.RequestWith(q.t.Context(), q.cl)
+	return req.RequestWith(q.Context(), q.Kafka)
 }
 
 func (q *queue) configure(configs ...string) {
@@ -70,9 +64,9 @@ func (q *queue) configure(configs ...string) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	resp, err := req.RequestWith(q.t.Context(), q.cl)
-	q.must(err)
-	q.must(kerr.ErrorForCode(resp.Resources[0].ErrorCode))
+	resp, err := req.RequestWith(q.Context(), q.Kafka)
+	q.Must(err)
+	q.Must(kerr.ErrorForCode(resp.Resources[0].ErrorCode))
 }
 
 func (q *queue) produce(cl *kgo.Client, n int) {
@@ -80,7 +74,7 @@ func (q *queue) produce(cl *kgo.Client, n int) {
 	for i := range n {
 		records = append(records, &kgo.Record{Topic: "t", Key: fmt.Append(nil, i), Value: fmt.Append(nil, i)})
 	}
-	q.must(cl.ProduceSync(q.t.Context(), records...).FirstErr())
+	q.Must(cl.ProduceSync(q.Context(), records...).FirstErr())
 }
 
 type shareAck = kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch
@@ -91,7 +85,7 @@ func acked(first, last int64, types ...int8) shareAck {
 
 // fetch checks a ShareFetch response: its errors, then its grants as FIRST-LASTxDELIVERIES.
 func (q *queue) fetch(member string, records int32, want string, acks ...shareAck) {
-	q.t.Helper()
+	q.Helper()
 	req := kmsg.ShareFetchRequest{
 		GroupID: new("g"), MemberID: &member, ShareSessionEpoch: q.epochs[member], MaxBytes: 1 << 20, MaxRecords: records, ShareAcquireMode: 1,
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: q.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{AcknowledgementBatches: acks}}}},
@@ -99,8 +93,8 @@ func (q *queue) fetch(member string, records int32, want string, acks ...shareAc
 	if want != "" {
 		req.MaxWaitMillis = 9000
 	}
-	resp, err := req.RequestWith(q.t.Context(), q.cl.Broker(1))
-	q.must(err)
+	resp, err := req.RequestWith(q.Context(), q.Kafka.Broker(1))
+	q.Must(err)
 	q.epochs[member]++
 	var got []string
 	note := func(code int16) {
@@ -117,7 +111,7 @@ func (q *queue) fetch(member string, records int32, want string, acks ...shareAc
 		}
 	}
 	if strings.Join(got, " ") != want {
-		q.t.Fatalf("%s got %q, want %q", member, got, want)
+		q.Fatalf("%s got %q, want %q", member, got, want)
 	}
 }
 
@@ -129,92 +123,98 @@ func (q *queue) closeSession(member string) {
 func offsetOfT(at int64) kadm.Offsets { return kadm.Offsets{"t": {0: {Topic: "t", At: at}}} }
 
 func TestV24_ShareGroups(t *testing.T) {
-	q := newQueue(t, client(t, start(t, shareConfig())), 1)
-	q.produce(q.cl, 2500)
-	q.fetch("a", 4, "0-3x1")
-	q.fetch("b", 4, "4-7x1")
-	q.fetch("a", 2, "1-1x2 8-8x1", acked(0, 2, delivery.Accept, delivery.Release, delivery.Reject))
-	q.epochs["a"], q.epochs["stranger"] = 0, 1
-	q.fetch("stranger", 1, "SHARE_SESSION_NOT_FOUND")
-	q.fetch("a", 1, "INVALID_REQUEST", acked(1, 1, delivery.Accept))
-	q.fetch("a", 1, "INVALID_SHARE_SESSION_EPOCH")
-	q.fetch("a", 0, "INVALID_REQUEST", acked(3, 3, delivery.Accept), acked(1, 1, delivery.Accept))
-	q.fetch("a", 0, "INVALID_RECORD_STATE", acked(3, 3, delivery.Accept), acked(3, 3, delivery.Release))
-	q.fetch("a", 0, "INVALID_RECORD_STATE", acked(3, 4, delivery.Accept))
-	q.fetch("a", 5000, "9-2000x1")
-	q.fetch("b", 1, "")
+	synctest.Test(t, func(t *testing.T) {
+		q := newQueue(brokertest.Start(t, 1, shareConfig()))
+		q.produce(q.Kafka, 2500)
+		q.fetch("a", 4, "0-3x1")
+		q.fetch("b", 4, "4-7x1")
+		q.fetch("a", 2, "1-1x2 8-8x1", acked(0, 2, delivery.Accept, delivery.Release, delivery.Reject))
+		q.epochs["a"], q.epochs["stranger"] = 0, 1
+		q.fetch("stranger", 1, "SHARE_SESSION_NOT_FOUND")
+		q.fetch("a", 1, "INVALID_REQUEST", acked(1, 1, delivery.Accept))
+		q.fetch("a", 1, "INVALID_SHARE_SESSION_EPOCH")
+		q.fetch("a", 0, "INVALID_REQUEST", acked(3, 3, delivery.Accept), acked(1, 1, delivery.Accept))
+		q.fetch("a", 0, "INVALID_RECORD_STATE", acked(3, 3, delivery.Accept), acked(3, 3, delivery.Release))
+		q.fetch("a", 0, "INVALID_RECORD_STATE", acked(3, 4, delivery.Accept))
+		q.fetch("a", 5000, "9-2000x1")
+		q.fetch("b", 1, "")
 
-	q.closeSession("b") // counts as a delivery
-	q.configure("share.record.lock.duration.ms=1000")
-	q.fetch("b", 10, "4-7x2")
-	q.configure("share.record.lock.duration.ms=60000")
-	q.fetch("a", 10, "4-7x3")
-	q.fetch("b", 0, "INVALID_RECORD_STATE", acked(4, 7, delivery.Accept))
-	q.fetch("a", 10, "4-5x4", acked(4, 7, delivery.Release))
-	q.fetch("a", 10, "4-4x5", acked(4, 5, delivery.Release))
-	q.fetch("a", 10, "5-5x5", acked(4, 4, delivery.Release))
+		q.closeSession("b") // counts as a delivery
+		q.configure("share.record.lock.duration.ms=1000")
+		q.fetch("b", 10, "4-7x2")
+		q.configure("share.record.lock.duration.ms=60000")
+		q.fetch("a", 10, "4-7x3")
+		q.fetch("b", 0, "INVALID_RECORD_STATE", acked(4, 7, delivery.Accept))
+		q.fetch("a", 10, "4-5x4", acked(4, 7, delivery.Release))
+		q.fetch("a", 10, "4-4x5", acked(4, 5, delivery.Release))
+		q.fetch("a", 10, "5-5x5", acked(4, 4, delivery.Release))
 
-	_, err := q.adm.DeleteRecords(t.Context(), offsetOfT(2400))
-	q.must(err)
-	q.fetch("b", 10, "2400-2409x1")
-	until(t, "pruned state", func(ctx context.Context) (pruned bool, err error) {
-		starts, err := q.adm.ListStartOffsets(ctx, "__share_group_state")
-		starts.Each(func(o kadm.ListedOffset) { pruned = pruned || o.Offset > 0 })
-		return pruned, err
+		_, err := q.Admin.DeleteRecords(t.Context(), offsetOfT(2400))
+		q.Must(err)
+		q.fetch("b", 10, "2400-2409x1")
+		brokertest.Until(t, "pruned state", func(ctx context.Context) (pruned bool, err error) {
+			starts, err := q.Admin.ListStartOffsets(ctx, "__share_group_state")
+			starts.Each(func(o kadm.ListedOffset) { pruned = pruned || o.Offset > 0 })
+			return pruned, err
+		})
 	})
 }
 
 func TestShareGroups_ReadCommittedSkipsAbortedRecords(t *testing.T) {
-	b := start(t, shareConfig())
-	q, producer := newQueue(t, client(t, b), 1, "share.isolation.level=read_committed"), client(t, b, kgo.TransactionalID("x"))
-	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit, kgo.TryAbort} {
-		q.must(producer.BeginTransaction())
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, 1, shareConfig())
+		q, producer := newQueue(b, "share.isolation.level=read_committed"), b.Client(kgo.TransactionalID("x"))
+		for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit, kgo.TryAbort} {
+			q.Must(producer.BeginTransaction())
+			q.produce(producer, 3)
+			q.Must(producer.EndTransaction(t.Context(), outcome))
+		}
+		q.Must(producer.BeginTransaction())
 		q.produce(producer, 3)
-		q.must(producer.EndTransaction(t.Context(), outcome))
-	}
-	q.must(producer.BeginTransaction())
-	q.produce(producer, 3)
-	q.fetch("a", 100, "3-7x1 11-11x1") // with the markers, which clients acknowledge as gaps
+		q.fetch("a", 100, "3-7x1 11-11x1") // with the markers, which clients acknowledge as gaps
+	})
 }
 
 func TestShareGroups_DeadLetters(t *testing.T) {
-	b := start(t, shareConfig())
-	q := newQueue(t, client(t, b), 1, "share.delivery.count.limit=2", "errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
-	q.produce(q.cl, 3)
-	q.fetch("a", 3, "0-2x1")
-	q.fetch("a", 3, "1-1x2", acked(0, 1, delivery.Reject, delivery.Release))
-	q.fetch("a", 0, "", acked(1, 1, delivery.Release))
-	q.awaitLag(1)
-	var got []string
-	reader := client(t, b, kgo.ConsumeTopics("dlq.t"))
-	until(t, "dead letters", func(ctx context.Context) (bool, error) {
-		reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			got = append(got, strings.ReplaceAll(fmt.Sprintf("%s=%s %s", r.Key, r.Value, r.Headers), "__dlq.errors", ""))
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, 1, shareConfig())
+		q := newQueue(b, "share.delivery.count.limit=2", "errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
+		q.produce(q.Kafka, 3)
+		q.fetch("a", 3, "0-2x1")
+		q.fetch("a", 3, "1-1x2", acked(0, 1, delivery.Reject, delivery.Release))
+		q.fetch("a", 0, "", acked(1, 1, delivery.Release))
+		q.awaitLag(1)
+		var got []string
+		reader := b.Client(kgo.ConsumeTopics("dlq.t"))
+		brokertest.Until(t, "dead letters", func(ctx context.Context) (bool, error) {
+			reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+				got = append(got, strings.ReplaceAll(fmt.Sprintf("%s=%s %s", r.Key, r.Value, r.Headers), "__dlq.errors", ""))
+			})
+			return len(got) >= 2, nil
 		})
-		return len(got) >= 2, nil
-	})
-	if !slices.Equal(got, []string{
-		"0=0 [{.topic t} {.partition 0} {.offset 0} {.group g} {.delivery.count 1} {.message Offset rejected by client.}]",
-		"1=1 [{.topic t} {.partition 0} {.offset 1} {.group g} {.delivery.count 2} {.message Offset delivery count exceeded the threshold.}]",
-	}) {
-		t.Errorf("dead letters %q", got)
-	}
+		if !slices.Equal(got, []string{
+			"0=0 [{.topic t} {.partition 0} {.offset 0} {.group g} {.delivery.count 1} {.message Offset rejected by client.}]",
+			"1=1 [{.topic t} {.partition 0} {.offset 1} {.group g} {.delivery.count 2} {.message Offset delivery count exceeded the threshold.}]",
+		}) {
+			t.Errorf("dead letters %q", got)
+		}
 
-	_, err := q.adm.CreateTopic(t.Context(), 1, 1, nil, "dlq.closed")
-	q.must(err)
-	q.configure("errors.deadletterqueue.topic.name=dlq.closed")
-	q.fetch("a", 0, "", acked(2, 2, delivery.Reject))
-	q.awaitLag(0)
-	if ends, err := q.adm.ListEndOffsets(t.Context(), "dlq.closed"); err != nil || ends["dlq.closed"][0].Offset != 0 {
-		t.Errorf("a topic that did not opt in has %v, %v", ends, err)
-	}
+		_, err := q.Admin.CreateTopic(t.Context(), 1, 1, nil, "dlq.closed")
+		q.Must(err)
+		q.configure("errors.deadletterqueue.topic.name=dlq.closed")
+		q.fetch("a", 0, "", acked(2, 2, delivery.Reject))
+		q.awaitLag(0)
+		if ends, err := q.Admin.ListEndOffsets(t.Context(), "dlq.closed"); err != nil || ends["dlq.closed"][0].Offset != 0 {
+			t.Errorf("a topic that did not opt in has %v, %v", ends, err)
+		}
+	})
 }
 
 func (q *queue) awaitLag(want int64) {
-	q.t.Helper()
-	until(q.t, fmt.Sprint("lag ", want), func(ctx context.Context) (bool, error) {
+	q.Helper()
+	brokertest.Until(q.T, fmt.Sprint("lag ", want), func(ctx context.Context) (bool, error) {
 		req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}}
-		resp, err := req.RequestWith(ctx, q.cl)
+		resp, err := req.RequestWith(ctx, q.Kafka)
 		if err != nil || len(resp.Groups[0].Topics) == 0 {
 			return false, err
 		}
@@ -224,71 +224,77 @@ func (q *queue) awaitLag(want int64) {
 }
 
 func TestShareGroups_StartOver(t *testing.T) {
-	b := start(t, shareConfig())
-	q := newQueue(t, client(t, b), 1)
-	drain := func(want string, first int64) {
-		t.Helper()
-		q.fetch("a", 5, want)
-		q.fetch("a", 0, "", acked(first, 4, delivery.Accept))
-		q.closeSession("a")
-	}
-	q.produce(q.cl, 5)
-	drain("0-4x1", 0)
-	_, err := q.adm.AlterShareGroupOffsets(t.Context(), "g", offsetOfT(2))
-	q.must(err)
-	drain("2-4x1", 2)
-	_, err = q.adm.DeleteGroup(t.Context(), "g")
-	q.must(err)
-	q.fetch("a", 5, "UNKNOWN_SERVER_ERROR")
-	for _, wipe := range []func() error{
-		func() error { return b.Reset(t.Context()) },
-		func() error { _, err := q.adm.DeleteTopic(t.Context(), "t"); return err },
-	} {
-		q.must(wipe())
-		q.fetch("a", 5, "UNKNOWN_TOPIC_ID")
-		q = newQueue(t, client(t, b), 1)
-		q.produce(q.cl, 5)
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, 1, shareConfig())
+		q := newQueue(b)
+		drain := func(want string, first int64) {
+			t.Helper()
+			q.fetch("a", 5, want)
+			q.fetch("a", 0, "", acked(first, 4, delivery.Accept))
+			q.closeSession("a")
+		}
+		q.produce(q.Kafka, 5)
 		drain("0-4x1", 0)
-	}
+		_, err := q.Admin.AlterShareGroupOffsets(t.Context(), "g", offsetOfT(2))
+		q.Must(err)
+		drain("2-4x1", 2)
+		_, err = q.Admin.DeleteGroup(t.Context(), "g")
+		q.Must(err)
+		q.fetch("a", 5, "UNKNOWN_SERVER_ERROR")
+		for _, wipe := range []func() error{
+			func() error { return b.Nodes[0].Reset(t.Context()) },
+			func() error { _, err := q.Admin.DeleteTopic(t.Context(), "t"); return err },
+		} {
+			q.Must(wipe())
+			q.fetch("a", 5, "UNKNOWN_TOPIC_ID")
+			b.Kafka = b.Client() // one that does not know the old topic
+			b.Admin = kadm.NewClient(b.Kafka)
+			q = newQueue(b)
+			q.produce(q.Kafka, 5)
+			drain("0-4x1", 0)
+		}
+	})
 }
 
 // Each node leads one partition of the topic and one of the share state.
 func TestShareGroups_SurviveALeaderChange(t *testing.T) {
-	cluster := startCluster(t, shareConfig(), 3)
-	q := newQueue(t, clusterClient(t, cluster), 3)
-	ctx, cancel := context.WithCancel(t.Context())
-	var workers sync.WaitGroup
-	defer workers.Wait()
-	defer cancel()
-	var mu sync.Mutex
-	deliveries, finished := map[[2]int64]int{}, map[[2]int64]int{}
-	for range 4 {
-		cl := clusterClient(t, cluster, kgo.ShareGroup("g"), kgo.ConsumeTopics("t"), kgo.ShareMaxRecords(20), kgo.ShareMaxRecordsStrict(),
-			kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
-		workers.Go(func() {
-			for ctx.Err() == nil {
-				cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-					mu.Lock()
-					defer mu.Unlock()
-					at := [2]int64{int64(r.Partition), r.Offset}
-					if deliveries[at]++; finished[at] > 0 {
-						t.Errorf("%v was delivered after its acknowledgement", at)
-					}
-					r.Ack(kgo.AckAccept)
-				})
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, 3, shareConfig())
+		q := newQueue(cluster)
+		ctx, cancel := context.WithCancel(t.Context())
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		defer cancel()
+		var mu sync.Mutex
+		deliveries, finished := map[[2]int64]int{}, map[[2]int64]int{}
+		for range 4 {
+			cl := cluster.Client(kgo.ShareGroup("g"), kgo.ConsumeTopics("t"), kgo.ShareMaxRecords(20), kgo.ShareMaxRecordsStrict(),
+				kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(100*time.Millisecond))
+			workers.Go(func() {
+				for ctx.Err() == nil {
+					cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+						mu.Lock()
+						defer mu.Unlock()
+						at := [2]int64{int64(r.Partition), r.Offset}
+						if deliveries[at]++; finished[at] > 0 {
+							t.Errorf("%v was delivered after its acknowledgement", at)
+						}
+						r.Ack(kgo.AckAccept)
+					})
+				}
+			})
+		}
+		for round := 1; round <= 3; round++ {
+			if q.produce(q.Kafka, 600); round == 2 {
+				stop(t, cluster.Nodes[0])
+				q.Kafka = cluster.Client()
 			}
-		})
-	}
-	for round := 1; round <= 3; round++ {
-		if q.produce(q.cl, 600); round == 2 {
-			stop(t, cluster.Nodes()[0])
-			q.cl = clusterClient(t, cluster)
+			q.awaitLag(0)
+			mu.Lock()
+			if finished = maps.Clone(deliveries); len(finished) != 600*round {
+				t.Errorf("%d records delivered after round %d", len(finished), round)
+			}
+			mu.Unlock()
 		}
-		q.awaitLag(0)
-		mu.Lock()
-		if finished = maps.Clone(deliveries); len(finished) != 600*round {
-			t.Errorf("%d records delivered after round %d", len(finished), round)
-		}
-		mu.Unlock()
-	}
+	})
 }

@@ -4,13 +4,15 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/brokertest"
 )
 
 func TestShareGroups_JoinIsAssignedAtOnceInTheDevProfile(t *testing.T) {
-	q := newQueue(t, client(t, start(t, shareConfig())), 1)
+	q := newQueue(brokertest.StartOnLoopback(t, 1, shareConfig()))
 	join := kmsg.ShareGroupHeartbeatRequest{GroupID: "new", MemberID: "m", SubscribedTopicNames: []string{"t"}}
-	resp, err := join.RequestWith(t.Context(), q.cl)
-	q.must(err)
+	resp, err := join.RequestWith(t.Context(), q.Kafka)
+	q.Must(err)
 	if resp.Assignment == nil || len(resp.Assignment.TopicPartitions) != 1 {
 		t.Errorf("no assignment in %+v", resp)
 	}

@@ -11,46 +11,50 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // max.decompressed.message.bytes limits single records. A search by time must not mistake a batch
 // that decompresses to more for a disk failure.
 func TestListOffsets_ByTime_OfARecordLimit(t *testing.T) {
-	b := start(t, broker.Config{Ephemeral: true})
-	cl := client(t, b, kgo.DefaultProduceTopic("limited"), kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerLinger(time.Second))
-	adm := kadm.NewClient(cl)
-	limit := "1000"
-	if _, err := adm.CreateTopic(t.Context(), 1, 1, map[string]*string{"max.decompressed.message.bytes": &limit}, "limited"); err != nil {
-		t.Fatal(err)
-	}
-	records := make([]*kgo.Record, 5)
-	for i := range records {
-		records[i] = &kgo.Record{Timestamp: time.UnixMilli(int64(100 + i)), Value: []byte(strings.Repeat("x", 900))}
-	}
-	if err := cl.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	for name, search := range map[string]func() (kadm.ListedOffsets, error){
-		"from a time on":    func() (kadm.ListedOffsets, error) { return adm.ListOffsetsAfterMilli(t.Context(), 103, "limited") },
-		"largest timestamp": func() (kadm.ListedOffsets, error) { return adm.ListMaxTimestampOffsets(t.Context(), "limited") },
-	} {
-		found, err := search()
-		if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		b := brokertest.Start(t, 1, broker.Config{})
+		cl := b.Client(kgo.DefaultProduceTopic("limited"), kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerLinger(time.Second))
+		adm := kadm.NewClient(cl)
+		limit := "1000"
+		if _, err := adm.CreateTopic(t.Context(), 1, 1, map[string]*string{"max.decompressed.message.bytes": &limit}, "limited"); err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := found.Lookup("limited", 0); got.Err != nil || got.Offset != map[string]int64{"from a time on": 3, "largest timestamp": 4}[name] {
-			t.Errorf("%s: offset %d, %v", name, got.Offset, got.Err)
+		records := make([]*kgo.Record, 5)
+		for i := range records {
+			records[i] = &kgo.Record{Timestamp: time.UnixMilli(int64(100 + i)), Value: []byte(strings.Repeat("x", 900))}
 		}
-	}
-	if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: []byte("more")}).FirstErr(); err != nil {
-		t.Error(err)
-	}
+		if err := cl.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		for name, search := range map[string]func() (kadm.ListedOffsets, error){
+			"from a time on":    func() (kadm.ListedOffsets, error) { return adm.ListOffsetsAfterMilli(t.Context(), 103, "limited") },
+			"largest timestamp": func() (kadm.ListedOffsets, error) { return adm.ListMaxTimestampOffsets(t.Context(), "limited") },
+		} {
+			found, err := search()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, _ := found.Lookup("limited", 0); got.Err != nil || got.Offset != map[string]int64{"from a time on": 3, "largest timestamp": 4}[name] {
+				t.Errorf("%s: offset %d, %v", name, got.Offset, got.Err)
+			}
+		}
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: []byte("more")}).FirstErr(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A missing or empty log directory may be an unmounted volume. Formatting it would leave its
@@ -131,17 +135,17 @@ func TestStart_WithMissingLogDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	open := func(t *testing.T, dirs ...string) (*broker.Broker, *kgo.Client, *kadm.Client) {
+	open := func(t *testing.T, dirs ...string) (*brokertest.Cluster, *kgo.Client, *kadm.Client) {
 		t.Helper()
-		started := start(t, broker.Config{Overrides: map[string]string{"log.dirs": strings.Join(dirs, ",")}})
-		cl := client(t, started, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("t"), kgo.RequestRetries(0), kgo.MetadataMinAge(10*time.Millisecond))
+		started := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"log.dirs": strings.Join(dirs, ",")}})
+		cl := started.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("t"), kgo.RequestRetries(0), kgo.MetadataMinAge(10*time.Millisecond))
 		return started, cl, kadm.NewClient(cl)
 	}
 	// wantEnds waits until the partitions with a leader have the expected end offsets.
 	wantEnds := func(t *testing.T, adm *kadm.Client, want map[int32]int64) {
 		t.Helper()
 		found := map[int32]int64{}
-		until(t, "end offsets", func(ctx context.Context) (bool, error) {
+		brokertest.Until(t, "end offsets", func(ctx context.Context) (bool, error) {
 			listed, _ := adm.ListEndOffsets(ctx, "t") // the error is about those without a leader
 			clear(found)
 			for i, o := range listed["t"] {
@@ -193,7 +197,7 @@ func TestStart_WithMissingLogDirectory(t *testing.T) {
 				}
 				all[i] = 1
 			}
-			described, err := adm.DescribeBrokerLogDirs(t.Context(), started.NodeID(), nil)
+			described, err := adm.DescribeBrokerLogDirs(t.Context(), started.Nodes[0].NodeID(), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -204,12 +208,12 @@ func TestStart_WithMissingLogDirectory(t *testing.T) {
 			for _, i := range missing {
 				delete(rest, i)
 			}
-			stop(t, started)
+			started.Stop()
 			rename(t, b, b+".away")
 			for range 2 {
 				started, _, adm := open(t, a, b)
 				wantEnds(t, adm, rest)
-				stop(t, started)
+				started.Stop()
 			}
 			goOn(t, a, b, missing, all)
 		})
@@ -220,7 +224,7 @@ func TestStart_WithMissingLogDirectory(t *testing.T) {
 func TestCompactedTopic_RollsByMaxCompactionLag(t *testing.T) {
 	for policy, want := range map[string]int{"compact": 2, "compact,delete": 2, "delete": 1} {
 		dir := t.TempDir()
-		cl := client(t, start(t, broker.Config{DataDir: dir}), kgo.DefaultProduceTopic("t"))
+		cl := brokertest.StartOnLoopback(t, 1, broker.Config{DataDir: dir}).Client(kgo.DefaultProduceTopic("t"))
 		lag := "60000"
 		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &policy, "max.compaction.lag.ms": &lag}, "t"); err != nil {
 			t.Fatal(err)

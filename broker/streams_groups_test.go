@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // streamsJoin joins group g with a topology that reads topic t and has one store.
@@ -29,7 +31,7 @@ func streamsJoin(replicationFactor int16) *kmsg.StreamsGroupHeartbeatRequest {
 // beatUntil sends heartbeats until the active tasks or statuses contain want.
 func beatUntil(t *testing.T, cl *kgo.Client, req *kmsg.StreamsGroupHeartbeatRequest, want string) (coordinator int32) {
 	t.Helper()
-	until(t, want, func(ctx context.Context) (bool, error) {
+	brokertest.Until(t, want, func(ctx context.Context) (bool, error) {
 		found := kadm.NewClient(cl).FindGroupCoordinators(ctx, req.Group)[req.Group]
 		if coordinator = found.NodeID; found.Err != nil {
 			return false, found.Err
@@ -47,26 +49,30 @@ func beatUntil(t *testing.T, cl *kgo.Client, req *kmsg.StreamsGroupHeartbeatRequ
 }
 
 func TestStreamsGroups_CreateTopicsAndSurviveTheirCoordinator(t *testing.T) {
-	cluster := startCluster(t, broker.Config{Ephemeral: true, Overrides: map[string]string{
-		"offsets.topic.num.partitions": "1", "group.streams.session.timeout.ms": "60000", "auto.create.topics.enable": "false",
-	}}, 3)
-	cl, req := clusterClient(t, cluster), streamsJoin(3)
-	beatUntil(t, cl, req, "Source topics t are missing")
-	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 3, 3, nil, "t"); err != nil {
-		t.Fatal(err)
-	}
-	coordinator := beatUntil(t, cl, req, "[0 1 2]")
-	epoch := req.MemberEpoch
-	stop(t, cluster.Nodes()[coordinator-1])
-	if next := beatUntil(t, clusterClient(t, cluster), req, "[0 1 2]"); next == coordinator || req.MemberEpoch != epoch {
-		t.Errorf("broker %d has epoch %d; broker %d had %d", next, req.MemberEpoch, coordinator, epoch)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cluster := brokertest.Start(t, 3, broker.Config{Overrides: map[string]string{
+			"offsets.topic.num.partitions": "1", "group.streams.session.timeout.ms": "60000", "auto.create.topics.enable": "false",
+		}})
+		cl, req := cluster.Client(), streamsJoin(3)
+		beatUntil(t, cl, req, "Source topics t are missing")
+		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 3, 3, nil, "t"); err != nil {
+			t.Fatal(err)
+		}
+		coordinator := beatUntil(t, cl, req, "[0 1 2]")
+		epoch := req.MemberEpoch
+		stop(t, cluster.Nodes[coordinator-1])
+		if next := beatUntil(t, cluster.Client(), req, "[0 1 2]"); next == coordinator || req.MemberEpoch != epoch {
+			t.Errorf("broker %d has epoch %d; broker %d had %d", next, req.MemberEpoch, coordinator, epoch)
+		}
+	})
 }
 
 func TestStreamsGroups_ReportAFailedCreation(t *testing.T) {
-	cl := client(t, start(t, broker.Config{Ephemeral: true}))
-	if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t"); err != nil {
-		t.Fatal(err)
-	}
-	beatUntil(t, cl, streamsJoin(-5), "Creation failed: changelog (Replication factor")
+	synctest.Test(t, func(t *testing.T) {
+		cl := brokertest.Start(t, 1, broker.Config{}).Client()
+		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, nil, "t"); err != nil {
+			t.Fatal(err)
+		}
+		beatUntil(t, cl, streamsJoin(-5), "Creation failed: changelog (Replication factor")
+	})
 }

@@ -30,20 +30,20 @@ import (
 func TestTiered_UncleanElection(t *testing.T) {
 	inTierLab(t, 3, nil, "", func(l *tierLab) {
 		_, err := l.adm.AlterPartitionAssignments(l.ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: {2, 3}}})
-		l.ok(err)
-		l.eventually("two replicas", func() bool { return len(l.partition().Replicas) == 2 && len(l.partition().ISR) == 2 })
-		l.ok(l.alter("min.insync.replicas=1 local.retention.ms=3600000"))
-		l.ok(l.MoveLeader(l.ctx, "t", 0, 2))
+		l.Must(err)
+		l.Eventually("two replicas", func() bool { return len(l.partition().Replicas) == 2 && len(l.partition().ISR) == 2 })
+		l.Must(l.alter("min.insync.replicas=1 local.retention.ms=3600000"))
+		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 2))
 		l.write(20)
-		l.ok(l.StopNode(l.ctx, 3))
+		l.Must(l.Controls.StopNode(l.ctx, 3))
 		for range 40 {
 			l.send(l.cl, kgo.StringRecord("lost"))
 		}
-		l.ok(l.alter("local.retention.ms=1000"))
+		l.Must(l.alter("local.retention.ms=1000"))
 		l.awaitOffloaded()
-		l.ok(errors.Join(l.SlowFollower(l.ctx, 3, time.Minute), l.StartNode(l.ctx, 3), l.StopNode(l.ctx, 2), l.HealNode(l.ctx, 3)))
-		l.ok(l.alter("unclean.leader.election.enable=true"))
-		l.eventually("the unclean election", func() bool {
+		l.Must(errors.Join(l.Controls.SlowFollower(l.ctx, 3, time.Minute), l.Controls.StartNode(l.ctx, 3), l.Controls.StopNode(l.ctx, 2), l.Controls.HealNode(l.ctx, 3)))
+		l.Must(l.alter("unclean.leader.election.enable=true"))
+		l.Eventually("the unclean election", func() bool {
 			_, _ = l.adm.ElectLeaders(l.ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
 			return l.partition().Leader == 3
 		})
@@ -52,9 +52,9 @@ func TestTiered_UncleanElection(t *testing.T) {
 		l.write(30)
 		l.awaitOffloaded()
 		l.wantValues(0)
-		l.ok(l.StartNode(l.ctx, 2))
-		l.eventually("the ISR", func() bool { return len(l.partition().ISR) == 2 })
-		l.ok(l.MoveLeader(l.ctx, "t", 0, 2))
+		l.Must(l.Controls.StartNode(l.ctx, 2))
+		l.Eventually("the ISR", func() bool { return len(l.partition().ISR) == 2 })
+		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 2))
 		l.write(30)
 		l.awaitOffloaded()
 		l.wantValues(0)
@@ -64,9 +64,9 @@ func TestTiered_UncleanElection(t *testing.T) {
 func TestTiered_ACopyThatVanishedIsUploadedAgain(t *testing.T) {
 	inTierLab(t, 1, onDisk(t), "local.retention.ms=-2", func(l *tierLab) {
 		l.write(50)
-		l.eventually("the uploads", func() bool { return l.offset(-5) > 40 })
-		l.ok(errors.Join(l.StopNode(l.ctx, 1), os.Remove(l.objects(".log")[1]), l.StartNode(l.ctx, 1)))
-		l.ok(l.alter("local.retention.ms=1000"))
+		l.Eventually("the uploads", func() bool { return l.offset(-5) > 40 })
+		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), os.Remove(l.objects(".log")[1]), l.Controls.StartNode(l.ctx, 1)))
+		l.Must(l.alter("local.retention.ms=1000"))
 		l.awaitOffloaded()
 		l.wantValues(0)
 	})
@@ -81,7 +81,7 @@ func randomRecord(size int) *kgo.Record {
 func TestTiered_UploadsFreeAFullDisk(t *testing.T) {
 	small := func(c *broker.Config) { c.Overrides["sluice.ephemeral.max.bytes"] = "8388608" }
 	inTierLab(t, 1, small, "internal.segment.bytes=1000000 local.retention.ms=-2", func(l *tierLab) {
-		l.ok(os.WriteFile(l.bucket, nil, 0o644)) // the store cannot create its directory
+		l.Must(os.WriteFile(l.bucket, nil, 0o644)) // the store cannot create its directory
 		produced := make(chan error, 40)
 		for range cap(produced) {
 			l.cl.Produce(l.ctx, randomRecord(300_000), func(_ *kgo.Record, err error) { produced <- err })
@@ -90,9 +90,9 @@ func TestTiered_UploadsFreeAFullDisk(t *testing.T) {
 		if end := l.offset(-1); end == 0 || end == 40 || l.offset(-4) != 0 {
 			l.Fatalf("a full disk holds offsets %d to %d", l.offset(-4), end)
 		}
-		l.ok(os.Remove(l.bucket))
+		l.Must(os.Remove(l.bucket))
 		for range cap(produced) {
-			l.ok(<-produced)
+			l.Must(<-produced)
 		}
 		l.want("the records", len(l.values("t")), "40")
 	})
@@ -120,11 +120,11 @@ func TestTiered_NodesNeedOnlyClusterAction(t *testing.T) {
 	c := tieredConfig(filepath.Join(t.TempDir(), "bucket"))
 	c.Overrides["sluice.tiered.storage"] = c.TieredStorage
 	withLeastPrivilegeAnd(t, c.Overrides, func(c *leastPrivilege) {
-		c.check(c.adm.CreateTopic(c.Context(), 1, 3, settings("remote.storage.enable=true local.retention.ms=1000"), "t"))
-		c.check(nil, c.cl.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, settings("remote.storage.enable=true local.retention.ms=1000"), "t"))
+		c.Must(c.Kafka.ProduceSync(c.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
 		defer cancel()
-		l := &tierLab{lab: lab{T: c.T, ctx: ctx}, cl: c.cl}
+		l := &tierLab{lab: lab{Cluster: c.Cluster, ctx: ctx}, cl: c.Kafka}
 		l.awaitOffloaded()
 	})
 }
@@ -180,7 +180,7 @@ func TestTiered_AHangingBucketDelaysNothingLocal(t *testing.T) {
 	l.cl = l.client(kgo.ProducerLinger(0))
 	l.adm = kadm.NewClient(l.cl)
 	topic, err := l.adm.CreateTopic(l.ctx, 2, 1, settings("remote.storage.enable=true local.retention.ms=1"), "t")
-	l.ok(err)
+	l.Must(err)
 	l.write(3)
 	l.awaitOffloaded()
 
@@ -191,13 +191,13 @@ func TestTiered_AHangingBucketDelaysNothingLocal(t *testing.T) {
 	request.MinBytes, request.MaxWaitMillis = 1, 60_000
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: "t", TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{remote, local}}}
 	response, err := request.RequestWith(l.ctx, l.cl.Broker(1))
-	l.ok(err)
+	l.Must(err)
 	if p := response.Topics[0].Partitions; p[0].ErrorCode != 0 || len(p[0].RecordBatches) > 0 || len(p[1].RecordBatches) == 0 {
 		t.Fatalf("a fetch of a remote and a local partition: %+v", p)
 	}
-	l.eventually("a timed out download", func() bool { return l.fetch(0).ErrorCode == kerr.KafkaStorageError.Code })
-	l.eventually("a timed out upload", func() bool { return l.metric(`sluice_tiered_upload_stalled_seconds{partition="1",topic="t"}`) > 1 })
+	l.Eventually("a timed out download", func() bool { return l.fetch(0).ErrorCode == kerr.KafkaStorageError.Code })
+	l.Eventually("a timed out upload", func() bool { return l.metric(`sluice_tiered_upload_stalled_seconds{partition="1",topic="t"}`) > 1 })
 	bucket.hangs.Store(false)
-	l.eventually("the retry", func() bool { return l.metric(`sluice_tiered_remote_segments{partition="1",topic="t"}`) == 1 })
+	l.Eventually("the retry", func() bool { return l.metric(`sluice_tiered_remote_segments{partition="1",topic="t"}`) == 1 })
 	l.wantValues(0)
 }

@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,6 +23,7 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/config"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/health"
 )
 
@@ -37,7 +37,7 @@ type tierLab struct {
 }
 
 func tieredConfig(bucket string) broker.Config {
-	return broker.Config{Dev: true, Ephemeral: true, TieredStorage: "file:///" + strings.TrimPrefix(filepath.ToSlash(bucket), "/"), Overrides: map[string]string{
+	return broker.Config{TieredStorage: "file:///" + strings.TrimPrefix(filepath.ToSlash(bucket), "/"), Overrides: map[string]string{
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
 		"rlmm.config.remote.log.metadata.topic.num.partitions": "2", "remote.log.manager.task.interval.ms": "200",
 		"log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "0", "sluice.tiered.timeout.ms": "2000", "sluice.tiered.delete.grace.ms": "0",
@@ -56,14 +56,14 @@ func inTierLab(t *testing.T, nodes int, adjust func(*broker.Config), configs str
 		l.cl = l.client(kgo.ProducerLinger(0))
 		l.adm = kadm.NewClient(l.cl)
 		_, err := l.adm.CreateTopic(l.ctx, 1, int16(nodes), settings("remote.storage.enable=true internal.segment.bytes=1000 local.retention.ms=1000 "+configs), "t")
-		l.ok(err)
+		l.Must(err)
 		f(l)
 	})
 }
 
 func onDisk(t *testing.T) func(*broker.Config) {
 	dir := t.TempDir()
-	return func(c *broker.Config) { c.Ephemeral, c.DataDir = false, dir }
+	return func(c *broker.Config) { c.DataDir = dir }
 }
 
 func settings(text string) map[string]*string {
@@ -81,7 +81,7 @@ func (l *tierLab) alter(text string) error {
 		changes = append(changes, kadm.AlterConfig{Name: key, Value: value})
 	}
 	results, err := l.adm.AlterTopicConfigs(l.ctx, changes, "t")
-	l.ok(err)
+	l.Must(err)
 	return results[0].Err
 }
 
@@ -108,32 +108,32 @@ func (l *tierLab) offset(timestampMs int64) int64 {
 		Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestampMs}},
 	}}}
 	var result kmsg.ListOffsetsResponseTopicPartition
-	l.eventually("a leader's response", func() bool { // after an election, some brokers name the old leader
+	l.Eventually("a leader's response", func() bool { // after an election, some brokers name the old leader
 		response, err := request.RequestWith(l.ctx, l.cl)
-		l.ok(err)
+		l.Must(err)
 		result = response.Topics[0].Partitions[0]
 		return !kerr.IsRetriable(kerr.ErrorForCode(result.ErrorCode))
 	})
-	l.ok(kerr.ErrorForCode(result.ErrorCode))
+	l.Must(kerr.ErrorForCode(result.ErrorCode))
 	return result.Offset
 }
 
 // awaitOffloaded waits until the leader has no local record.
 func (l *tierLab) awaitOffloaded() {
 	l.Helper()
-	l.eventually("the offload", func() bool { return l.offset(-4) == l.offset(-1) })
+	l.Eventually("the offload", func() bool { return l.offset(-4) == l.offset(-1) })
 }
 
 // fetch sends one Fetch that does not wait.
 func (l *tierLab) fetch(offset int64) kmsg.FetchResponseTopicPartition {
 	l.Helper()
 	topics, err := l.adm.ListTopics(l.ctx, "t")
-	l.ok(err)
+	l.Must(err)
 	request, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
 	p.FetchOffset, p.PartitionMaxBytes = offset, 1
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: "t", TopicID: topics["t"].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	response, err := request.RequestWith(l.ctx, l.cl.Broker(int(topics["t"].Partitions[0].Leader)))
-	l.ok(err)
+	l.Must(err)
 	return response.Topics[0].Partitions[0]
 }
 
@@ -160,7 +160,7 @@ func (l *tierLab) metric(series string) float64 {
 // idle lets several reviews and retention checks pass.
 func (l *tierLab) idle() {
 	until := time.Now().Add(3 * time.Second)
-	l.eventually("time", func() bool { return time.Now().After(until) })
+	l.Eventually("time", func() bool { return time.Now().After(until) })
 }
 
 func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
@@ -173,7 +173,7 @@ func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
 			l.written++
 		}
 		l.awaitOffloaded()
-		l.ok(l.alter("local.retention.ms=3600000"))
+		l.Must(l.alter("local.retention.ms=3600000"))
 		for _, pending := range []string{"-1", "60"} {
 			l.want("offsets -2, -4, -5 and -6", []int64{l.offset(-2), l.offset(-4), l.offset(-5), l.offset(-6)}, "[0 60 59 "+pending+"]")
 			l.want("offsets by time", []int64{l.offset(0), l.offset(began.UnixMilli() - 23), l.offset(-3), l.offset(began.UnixMilli() + 1e6)}, "[0 37 49 -1]")
@@ -183,8 +183,8 @@ func TestTiered_ReadsAcrossTheBoundaryAndARestart(t *testing.T) {
 			l.send(l.cl, &kgo.Record{Value: []byte(strconv.Itoa(l.written)), Timestamp: began.Add(-time.Second)})
 			l.written++
 			l.wantValues(0)
-			l.ok(errors.Join(l.StopNode(l.ctx, 1), l.StartNode(l.ctx, 1)))
-			l.eventually("the catalog", func() bool { return l.offset(-5) >= 0 })
+			l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
+			l.Eventually("the catalog", func() bool { return l.offset(-5) >= 0 })
 		}
 	})
 }
@@ -196,7 +196,7 @@ func TestTiered_OldClientsReadRemoteRecords(t *testing.T) {
 		cl := l.client(kgo.ConsumeTopics("t"), kgo.MaxVersions(kversion.V0_10_0()))
 		for next := 0; next < l.written; {
 			fetches := cl.PollFetches(l.ctx)
-			l.ok(fetches.Err())
+			l.Must(fetches.Err())
 			for r := range fetches.RecordsAll() {
 				l.want("value", string(r.Value), strconv.Itoa(next))
 				next++
@@ -212,15 +212,15 @@ func TestTiered_ReadCommittedSkipsAbortsInLaterSegments(t *testing.T) {
 		for round := range 3 {
 			if round == 2 { // the last marker stays local, and the records before it do not
 				l.awaitOffloaded()
-				l.ok(l.alter("local.retention.ms=3600000 local.retention.bytes=200"))
+				l.Must(l.alter("local.retention.ms=3600000 local.retention.bytes=200"))
 			}
-			l.ok(long.BeginTransaction())
+			l.Must(long.BeginTransaction())
 			l.send(long, kgo.StringRecord("aborted"))
 			for i := range 20 {
 				value := fmt.Sprint(round, "-", i)
-				l.ok(short.BeginTransaction())
+				l.Must(short.BeginTransaction())
 				l.send(short, kgo.StringRecord(value))
-				l.ok(short.EndTransaction(l.ctx, i%3 > 0))
+				l.Must(short.EndTransaction(l.ctx, i%3 > 0))
 				if i%3 > 0 {
 					want = append(want, value)
 				}
@@ -229,7 +229,7 @@ func TestTiered_ReadCommittedSkipsAbortsInLaterSegments(t *testing.T) {
 			if round == 0 {
 				l.want("the last tiered offset behind an open transaction", l.offset(-5), "-1")
 			}
-			l.ok(long.EndTransaction(l.ctx, kgo.TryAbort))
+			l.Must(long.EndTransaction(l.ctx, kgo.TryAbort))
 		}
 		l.idle()
 		if local, end := l.offset(-4), l.offset(-1); local < end-30 || local == end {
@@ -251,26 +251,26 @@ func TestTiered_RetentionAndDeletion(t *testing.T) {
 		segments := len(l.objects(".log"))
 
 		_, err := l.adm.DeleteRecords(l.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 20}}})
-		l.ok(err)
-		l.eventually("the deletion of the first segment", func() bool { return len(l.objects("")) == 3*(segments-1) })
+		l.Must(err)
+		l.Eventually("the deletion of the first segment", func() bool { return len(l.objects("")) == 3*(segments-1) })
 		l.wantValues(20)
 		l.want("a fetch below the log start", kerr.ErrorForCode(l.fetch(19).ErrorCode), kerr.OffsetOutOfRange.Error())
 
-		l.ok(l.alter("retention.bytes=2500"))
+		l.Must(l.alter("retention.bytes=2500"))
 		l.idle()
 		if bytes := l.metric(`sluice_tiered_remote_bytes{partition="0",topic="t"}`); bytes < 2500 || bytes > 3500 {
 			l.Fatalf("%v remote bytes", bytes)
 		}
 		l.wantValues(int(l.offset(-2)))
 
-		l.ok(l.AdvanceClock(l.ctx, 8*24*time.Hour))
+		l.Must(l.Controls.AdvanceClock(l.ctx, 8*24*time.Hour))
 		l.want("after retention.ms", fmt.Sprint(l.offset(-2), l.objects("")), "100 []")
 
 		l.write(30)
 		l.awaitOffloaded()
 		_, err = l.adm.DeleteTopic(l.ctx, "t")
-		l.ok(err)
-		l.eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
+		l.Must(err)
+		l.Eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
 	})
 }
 
@@ -290,19 +290,19 @@ func TestTiered_TurningItOff(t *testing.T) {
 		if err != nil || altered[0].Err == nil {
 			l.Errorf("deleting the claim: %v", err)
 		}
-		l.ok(l.alter("remote.log.copy.disable=true local.retention.ms=-2"))
+		l.Must(l.alter("remote.log.copy.disable=true local.retention.ms=-2"))
 		l.write(30)
 		l.idle()
 		l.want("the last tiered offset while frozen", l.offset(-5), "29")
 		l.wantValues(0)
 
-		l.ok(l.alter("remote.log.copy.disable=false"))
-		l.eventually("more uploads", func() bool { return l.offset(-5) > 29 })
-		l.ok(l.alter("remote.storage.enable=false remote.log.delete.on.disable=true"))
-		l.eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
+		l.Must(l.alter("remote.log.copy.disable=false"))
+		l.Eventually("more uploads", func() bool { return l.offset(-5) > 29 })
+		l.Must(l.alter("remote.storage.enable=false remote.log.delete.on.disable=true"))
+		l.Eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
 		l.wantValues(30)
 
-		l.ok(l.alter("remote.storage.enable=true local.retention.ms=1000"))
+		l.Must(l.alter("remote.storage.enable=true local.retention.ms=1000"))
 		l.awaitOffloaded()
 		l.wantValues(30)
 	})
@@ -313,7 +313,7 @@ func TestTiered_BoundsTheAgeBeforeUpload(t *testing.T) {
 		l.idle()
 		began := time.Now()
 		l.send(l.cl, &kgo.Record{Timestamp: began.Add(time.Hour / 2)}) // the broker's clock counts
-		l.eventually("the upload", func() bool { return l.offset(-5) == 0 })
+		l.Eventually("the upload", func() bool { return l.offset(-5) == 0 })
 		if took := time.Since(began); took < 4*time.Second || took > 5500*time.Millisecond {
 			l.Fatalf("uploaded after %v of virtual time", took)
 		}
@@ -324,8 +324,8 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 	inTierLab(t, 1, onDisk(t), "", func(l *tierLab) {
 		l.write(30)
 		l.awaitOffloaded()
-		l.ok(os.Rename(l.bucket, l.bucket+".away")) // as if unmounted; a restart must not start again in its place
-		l.ok(errors.Join(l.StopNode(l.ctx, 1), l.StartNode(l.ctx, 1)))
+		l.Must(os.Rename(l.bucket, l.bucket+".away")) // as if unmounted; a restart must not start again in its place
+		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
 		l.write(30)
 		l.idle()
 		l.want("the local log start", l.offset(-4), "30")
@@ -338,7 +338,7 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 		}
 		keys := []string{"sluice.tiered.lag.bytes", "sluice.tiered.stalled.ms"}
 		b, err := health.ReadBroker(l.ctx, l.cl.Broker(1), 1, health.Reading{Configs: true})
-		l.ok(err)
+		l.Must(err)
 		for _, key := range keys {
 			if n, _ := strconv.Atoi(b.Configs[key]); n <= 0 {
 				l.Errorf("the health checks see %s=%q", key, b.Configs[key])
@@ -349,14 +349,14 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 		}
 		l.want("a remote fetch", kerr.ErrorForCode(l.fetch(0).ErrorCode), kerr.KafkaStorageError.Error())
 		l.want("a local fetch", l.fetch(30).ErrorCode, "0")
-		l.ok(os.Rename(l.bucket+".away", l.bucket))
+		l.Must(os.Rename(l.bucket+".away", l.bucket))
 		l.awaitOffloaded()
 
 		last := slices.Max(l.objects(".log"))
 		content, err := os.ReadFile(last)
-		l.ok(errors.Join(err, os.WriteFile(last, append([]byte{1}, content[1:]...), 0o644)))
+		l.Must(errors.Join(err, os.WriteFile(last, append([]byte{1}, content[1:]...), 0o644)))
 		l.want("a damaged object", kerr.ErrorForCode(l.fetch(59).ErrorCode), kerr.CorruptMessage.Error())
-		l.ok(os.WriteFile(last, content, 0o644))
+		l.Must(os.WriteFile(last, content, 0o644))
 		l.idle()
 		l.wantValues(0)
 	})
@@ -364,12 +364,7 @@ func TestTiered_AFailingBucketLosesNothing(t *testing.T) {
 
 func TestTiered_AnotherClusterRefusesThePrefix(t *testing.T) {
 	inTierLab(t, 1, onDisk(t), "", func(l *tierLab) {
-		c := tieredConfig(l.bucket)
-		c.Network, c.Listen = l.network, "localhost:0"
-		other, err := broker.Start(l.ctx, c)
-		if err == nil {
-			_ = other.Stop(context.Background())
-		}
+		_, err := brokertest.TryStart(l.T, 1, tieredConfig(l.bucket))
 		if err == nil || !strings.Contains(err.Error(), "sluice-owner") {
 			l.Fatal(err)
 		}
@@ -381,16 +376,16 @@ func TestTiered_AFollowerCopiesOnlyTheLocalTail(t *testing.T) {
 		l.write(10)
 		leader := l.partition().Leader
 		follower := leader%3 + 1
-		l.ok(l.StopNode(l.ctx, follower))
+		l.Must(l.Controls.StopNode(l.ctx, follower))
 		l.write(50)
 		l.awaitOffloaded()
-		l.ok(l.alter("local.retention.ms=3600000"))
-		l.ok(l.StartNode(l.ctx, follower))
-		l.eventually("the ISR", func() bool { return len(l.partition().ISR) == 3 })
-		l.ok(l.MoveLeader(l.ctx, "t", 0, follower))
+		l.Must(l.alter("local.retention.ms=3600000"))
+		l.Must(l.Controls.StartNode(l.ctx, follower))
+		l.Eventually("the ISR", func() bool { return len(l.partition().ISR) == 3 })
+		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, follower))
 		l.want("the new leader's log starts", []int64{l.offset(-2), l.offset(-4)}, "[0 60]")
 		producers, err := l.adm.DescribeProducers(l.ctx, kadm.TopicsSet{"t": {0: {}}})
-		l.ok(err)
+		l.Must(err)
 		active := slices.Collect(maps.Values(producers["t"].Partitions[0].ActiveProducers))
 		if len(active) != 1 || active[0].LastSequence != 59 {
 			l.Fatalf("producers: %+v", active)
@@ -411,21 +406,21 @@ func TestTiered_ShareGroupsAndQueuesReadRemoteRecords(t *testing.T) {
 				resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: value})
 			}
 			response, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}).RequestWith(l.ctx, l.cl)
-			l.ok(err)
-			l.ok(kerr.ErrorForCode(response.Resources[0].ErrorCode))
+			l.Must(err)
+			l.Must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
 			cl, seen := l.client(kgo.ShareGroup(group), kgo.ConsumeTopics("t")), map[string]bool{}
 			for len(seen) < l.written {
 				fetches := cl.PollFetches(l.ctx)
-				l.ok(fetches.Err())
+				l.Must(fetches.Err())
 				fetches.EachRecord(func(r *kgo.Record) {
 					seen[string(r.Value)] = true
 					r.Ack(kgo.AckAccept)
 				})
 			}
-			l.ok(cl.FlushAcks(l.ctx))
+			l.Must(cl.FlushAcks(l.ctx))
 		}
-		l.ok(l.alter("sluice.delete.on.ack.enable=true"))
-		l.eventually("the deletion of finished records", func() bool { return len(l.objects("")) == 0 })
+		l.Must(l.alter("sluice.delete.on.ack.enable=true"))
+		l.Eventually("the deletion of finished records", func() bool { return len(l.objects("")) == 0 })
 	})
 }
 
@@ -434,21 +429,21 @@ func TestTiered_SnapshotsAndReset(t *testing.T) {
 		l.write(30)
 		l.awaitOffloaded()
 		saved := l.objects("")
-		_, err := l.SaveSnapshot(l.ctx, "before")
-		l.ok(err)
+		_, err := l.Controls.SaveSnapshot(l.ctx, "before")
+		l.Must(err)
 		l.write(30)
 		l.awaitOffloaded()
-		l.ok(l.first.Reset(l.ctx))
+		l.Must(l.Nodes[0].Reset(l.ctx))
 		l.idle()
-		l.ok(l.RestoreSnapshot(l.ctx, "before"))
+		l.Must(l.Controls.RestoreSnapshot(l.ctx, "before"))
 		l.written = 30
 		l.cl = l.client()
 		l.adm = kadm.NewClient(l.cl)
 		l.wantValues(0)
-		l.ok(l.DeleteSnapshot(l.ctx, "before"))
-		l.eventually("the deletion of the later uploads", func() bool { return slices.Equal(l.objects(""), saved) })
-		l.ok(l.first.Reset(l.ctx))
-		l.eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
+		l.Must(l.Controls.DeleteSnapshot(l.ctx, "before"))
+		l.Eventually("the deletion of the later uploads", func() bool { return slices.Equal(l.objects(""), saved) })
+		l.Must(l.Nodes[0].Reset(l.ctx))
+		l.Eventually("an empty bucket", func() bool { return len(l.objects("")) == 0 })
 	})
 }
 
@@ -459,14 +454,14 @@ func TestTiered_TheScrubberRepairsFromTheBucket(t *testing.T) {
 		c.Overrides["sluice.scrub.interval.ms"] = "1000"
 	}, "local.retention.ms=-2", func(l *tierLab) {
 		l.write(40)
-		l.eventually("the upload", func() bool { return l.offset(-5) > 20 })
+		l.Eventually("the upload", func() bool { return l.offset(-5) > 20 })
 		name := filepath.Join(dir, "t-0", "00000000000000000000.log")
 		content, err := os.ReadFile(name)
-		l.ok(err)
+		l.Must(err)
 		damaged := slices.Clone(content)
 		damaged[300]++
-		l.ok(os.WriteFile(name, damaged, 0o644))
-		l.eventually("the repair", func() bool {
+		l.Must(os.WriteFile(name, damaged, 0o644))
+		l.Eventually("the repair", func() bool {
 			now, _ := os.ReadFile(name)
 			return slices.Equal(now, content)
 		})
@@ -480,16 +475,16 @@ func TestTiered_HealthChecksNameATopicThatCanBeRestored(t *testing.T) {
 		restorable := func() string {
 			l.idle()
 			b, err := health.ReadBroker(l.ctx, l.cl.Broker(1), 1, health.Reading{Configs: true})
-			l.ok(err)
+			l.Must(err)
 			return b.Configs[config.TieredRestorableKey]
 		}
 		l.write(30)
 		l.awaitOffloaded()
 		l.want("the topics before the loss", restorable(), "")
-		l.ok(errors.Join(l.StopNode(l.ctx, 1), os.RemoveAll(filepath.Join(dir, "t-0")), l.StartNode(l.ctx, 1)))
+		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), os.RemoveAll(filepath.Join(dir, "t-0")), l.Controls.StartNode(l.ctx, 1)))
 		l.idle()
 		_, err := l.adm.ElectLeaders(l.ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
-		l.ok(err)
+		l.Must(err)
 		l.want("the topics after it", restorable(), "t")
 	})
 }
@@ -499,19 +494,19 @@ func TestTiered_TheAuditTellsLostSegmentsFromOffloadedOnes(t *testing.T) {
 	inTierLab(t, 1, func(c *broker.Config) { c.Ephemeral, c.DataDir = false, dir }, "", func(l *tierLab) {
 		l.write(30)
 		l.awaitOffloaded()
-		l.ok(l.alter("local.retention.ms=-2 remote.log.copy.disable=true"))
+		l.Must(l.alter("local.retention.ms=-2 remote.log.copy.disable=true"))
 		l.write(30)
-		l.ok(l.StopNode(l.ctx, 1))
+		l.Must(l.Controls.StopNode(l.ctx, 1))
 		files, err := filepath.Glob(filepath.Join(dir, "t-0", "00000000000000000030.*"))
-		l.ok(err)
+		l.Must(err)
 		for _, name := range files {
-			l.ok(os.Remove(name))
+			l.Must(os.Remove(name))
 		}
-		l.ok(l.StartNode(l.ctx, 1))
-		l.eventually("an offline partition", func() bool { return l.partition().Leader == -1 })
+		l.Must(l.Controls.StartNode(l.ctx, 1))
+		l.Eventually("an offline partition", func() bool { return l.partition().Leader == -1 })
 		_, err = l.adm.ElectLeaders(l.ctx, kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
-		l.ok(err)
-		l.eventually("a leader", func() bool { return l.partition().Leader == 1 })
+		l.Must(err)
+		l.Eventually("a leader", func() bool { return l.partition().Leader == 1 })
 		values := l.values("t")
 		if len(values) >= 60 || values[29] != "29" || values[30] != fmt.Sprint(l.offset(-4)) || values[len(values)-1] != "59" {
 			l.Fatalf("after accepting the loss: %v", values)

@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -12,48 +11,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
-	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
 	"sluice/internal/oauth"
 )
 
-// startWithLogins starts a cluster in memory, and returns a function that connects to it.
-func startWithLogins(t *testing.T, c broker.Config, nodes int) func(sasl.Mechanism) *kgo.Client {
-	t.Helper()
-	c.Dev, c.Ephemeral, c.Network = true, true, new(memnet.Network)
-	c.Users = []broker.User{{Name: "alice", Password: "secret"}}
-	cluster, err := broker.StartCluster(t.Context(), c, nodes)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cluster.Stop(context.Background()) })
-	return func(m sasl.Mechanism) *kgo.Client {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addresses()...), kgo.Dialer(c.Network.DialContext), kgo.SASL(m))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cl.Close)
-		return cl
-	}
+func startWithLogins(t *testing.T, overrides map[string]string) *brokertest.Cluster {
+	return brokertest.Start(t, 3, broker.Config{Overrides: overrides, Users: []broker.User{{Name: "alice", Password: "secret"}}})
 }
 
 func TestDelegationToken_Expires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		connect := startWithLogins(t, broker.Config{Overrides: map[string]string{
+		c := startWithLogins(t, map[string]string{
 			"delegation.token.secret.key": "key", "delegation.token.expiry.time.ms": "10000",
 			"delegation.token.max.lifetime.ms": "15000", "delegation.token.expiry.check.interval.ms": "40000",
-		}}, 3)
-		ctx, alice := t.Context(), kadm.NewClient(connect(scram.Auth{User: "alice", Pass: "secret"}.AsSha512Mechanism()))
+		})
+		ctx, alice := t.Context(), kadm.NewClient(c.BareClient(kgo.SASL(scram.Auth{User: "alice", Pass: "secret"}.AsSha512Mechanism())))
 		token, err := alice.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		holder := connect(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism())
+		holder := c.BareClient(kgo.SASL(scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism()))
 		for _, step := range []struct {
 			second       int
 			login, renew error
@@ -89,19 +69,19 @@ func TestV32_NodesAndClientsOutliveTheirTokens(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		core, logs := observer.New(zap.WarnLevel)
-		cl := startWithLogins(t, broker.Config{Overrides: settings, Log: zap.New(core)}, 3)(source.Mechanism(nil))
+		c := startWithLogins(t, settings)
+		cl := c.BareClient(kgo.SASL(source.Mechanism(nil)))
 		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil {
 			t.Fatal(err)
 		}
-		logs.TakeAll()
+		c.Logs.TakeAll()
 		for range 35 {
 			<-time.After(time.Second)
 			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		for _, line := range logs.All() {
+		for _, line := range c.Logs.All() {
 			t.Errorf("%s %v", line.Message, line.ContextMap())
 		}
 	})

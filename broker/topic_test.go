@@ -9,14 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 func TestCreateTopic(t *testing.T) {
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer b.Stop(t.Context())
+	node := brokertest.Start(t, 1, broker.Config{}).Nodes[0]
 	for _, step := range []struct {
 		topic broker.Topic
 		want  error
@@ -26,7 +23,7 @@ func TestCreateTopic(t *testing.T) {
 		{broker.Topic{Name: "b", Replicas: 2}, kerr.InvalidReplicationFactor},
 		{broker.Topic{Name: "b", Configs: map[string]string{"cleanup.policy": "never"}}, kerr.InvalidConfig},
 	} {
-		if err := b.CreateTopic(t.Context(), step.topic); !errors.Is(err, step.want) {
+		if err := node.CreateTopic(t.Context(), step.topic); !errors.Is(err, step.want) {
 			t.Errorf("%+v: got %v, want %v", step.topic, err, step.want)
 		}
 	}
@@ -37,10 +34,10 @@ func TestCreateTopic_EveryNodeServesItAtOnce(t *testing.T) {
 		nodes := l.client().SeedBrokers()
 		for i := range 20 {
 			name := fmt.Sprint("new", i)
-			l.ok(l.first.CreateTopic(l.ctx, broker.Topic{Name: name, Partitions: 3}))
+			l.Must(l.Nodes[0].CreateTopic(l.ctx, broker.Topic{Name: name, Partitions: 3}))
 			for _, node := range nodes {
 				r, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).RequestWith(l.ctx, node)
-				l.ok(err)
+				l.Must(err)
 				l.want("partitions of "+name, len(r.Topics[0].Partitions), "3")
 			}
 		}

@@ -37,14 +37,14 @@ func inFailoverLab(t *testing.T, f func(l failoverLab, producer *kgo.Client)) {
 		l.ctx = ctx
 		producer := l.producer()
 		l.commit(producer) // creates the transaction state topic
-		l.ok(l.MoveLeader(l.ctx, "t", 0, 1))
-		l.ok(l.MoveLeader(l.ctx, "t", 1, deposedNode))
-		l.ok(l.MoveLeader(l.ctx, txn.Topic, machine.PartitionFor(failoverID, 2), deposedNode))
+		l.Must(l.Controls.MoveLeader(l.ctx, "t", 0, 1))
+		l.Must(l.Controls.MoveLeader(l.ctx, "t", 1, deposedNode))
+		l.Must(l.Controls.MoveLeader(l.ctx, txn.Topic, machine.PartitionFor(failoverID, 2), deposedNode))
 		l.commit(producer)
 		// EndTxn returns before the last record commits. Isolating the node before then would make
 		// every request time out behind that record, whatever the coordinator decided.
 		admin := l.admin()
-		l.eventually("the transaction completes", func() bool {
+		l.Eventually("the transaction completes", func() bool {
 			described, err := admin.DescribeTransactions(l.ctx, failoverID)
 			return err == nil && described[failoverID].State == "CompleteCommit"
 		})
@@ -59,9 +59,9 @@ func (l failoverLab) producer() *kgo.Client {
 
 func (l failoverLab) commit(producer *kgo.Client) {
 	l.Helper()
-	l.ok(producer.BeginTransaction())
+	l.Must(producer.BeginTransaction())
 	l.send(producer, kgo.StringRecord("value"))
-	l.ok(producer.EndTransaction(l.ctx, kgo.TryCommit))
+	l.Must(producer.EndTransaction(l.ctx, kgo.TryCommit))
 }
 
 // An isolated coordinator does not learn that it has been replaced, and clients still reach it. It
@@ -70,9 +70,9 @@ func TestTransactions_DeposedCoordinator(t *testing.T) {
 	inFailoverLab(t, func(l failoverLab, producer *kgo.Client) {
 		// The partition's leader opens this transaction on the new coordinator, but the producer
 		// sends EndTxn to the one it has cached.
-		l.ok(l.IsolateNode(l.ctx, deposedNode))
+		l.Must(l.Controls.IsolateNode(l.ctx, deposedNode))
 		l.commit(producer)
-		l.ok(l.HealNode(l.ctx, deposedNode))
+		l.Must(l.Controls.HealNode(l.ctx, deposedNode))
 		l.commit(producer)
 	})
 }
@@ -88,7 +88,7 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 				TransactionalID: failoverID, ProducerID: id, ProducerEpoch: epoch, VerifyOnly: verifyOnly,
 				Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: "t", Partitions: []int32{0}}},
 			}}}).RequestWith(l.ctx, node)
-			l.ok(err)
+			l.Must(err)
 			return r.Transactions[0].Topics[0].Partitions[0].ErrorCode
 		}
 	}
@@ -100,14 +100,14 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 	}{
 		{"EndTxn", kversion.Stable(), func(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
 			r, err := (&kmsg.EndTxnRequest{TransactionalID: failoverID, ProducerID: id, ProducerEpoch: epoch}).RequestWith(l.ctx, node)
-			l.ok(err)
+			l.Must(err)
 			return r.ErrorCode
 		}, kerr.CoordinatorNotAvailable},
 		{"InitProducerId", kversion.Stable(), func(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
 			r, err := (&kmsg.InitProducerIDRequest{
 				TransactionalID: new(failoverID), TransactionTimeoutMillis: 60_000, ProducerID: id, ProducerEpoch: epoch,
 			}).RequestWith(l.ctx, node)
-			l.ok(err)
+			l.Must(err)
 			return r.ErrorCode
 		}, kerr.CoordinatorNotAvailable},
 		{"AddPartitionsToTxn", kversion.Stable(), addPartitions(false), kerr.CoordinatorNotAvailable},
@@ -117,14 +117,14 @@ func TestTransactions_DeposedCoordinatorErrors(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inFailoverLab(t, func(l failoverLab, _ *kgo.Client) {
 				node := l.client(kgo.MaxVersions(c.versions), kgo.RequestTimeoutOverhead(2*txnflow.CommitTimeout)).SeedBrokers()[deposedNode-1]
-				l.ok(l.IsolateNode(l.ctx, deposedNode))
+				l.Must(l.Controls.IsolateNode(l.ctx, deposedNode))
 				admin := l.admin()
-				l.eventually("a new coordinator", func() bool {
+				l.Eventually("a new coordinator", func() bool {
 					found := admin.FindTxnCoordinators(l.ctx, failoverID)[failoverID]
 					return found.Err == nil && found.NodeID != deposedNode
 				})
 				id, epoch, err := l.producer().ProducerID(l.ctx)
-				l.ok(err)
+				l.Must(err)
 				l.want("error", kerr.ErrorForCode(c.send(l.lab, node, id, epoch)), c.want.Error())
 			})
 		})
@@ -137,11 +137,11 @@ func produceUnverified(l lab, node *kgo.Broker, id int64, epoch int16) int16 {
 		ProducerID: record.ProducerID(id), ProducerEpoch: record.ProducerEpoch(epoch),
 		Transactional: true, LeaderEpoch: record.NoLeaderEpoch,
 	}).Add(record.Record{TimestampMs: time.Now().UnixMilli()}).Build()
-	l.ok(err)
+	l.Must(err)
 	r, err := (&kmsg.ProduceRequest{TransactionID: new(failoverID), Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
 		Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 1, Records: batch}},
 	}}}).RequestWith(l.ctx, node)
-	l.ok(err)
+	l.Must(err)
 	p := r.Topics[0].Partitions[0]
 	if p.ErrorMessage == nil || !strings.HasSuffix(*p.ErrorMessage, kerr.CoordinatorNotAvailable.Message) {
 		l.Errorf("the message does not name %s", kerr.CoordinatorNotAvailable.Message)

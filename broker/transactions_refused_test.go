@@ -13,6 +13,7 @@ import (
 
 	"sluice/broker"
 	"sluice/broker/coordinator/txn"
+	"sluice/internal/brokertest"
 	"sluice/protocol/record"
 )
 
@@ -20,9 +21,8 @@ import (
 // gets the reason, and an impossible producer id fences no producer. The coordinator's error takes
 // precedence over others.
 func TestTransactions_Refused(t *testing.T) {
-	b := start(t, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	defer stop(t, b)
-	cl := client(t, b, kgo.MaxVersions(kversion.V2_8_0())) // before transaction version 2
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{"transaction.state.log.num.partitions": "50"}})
+	cl := b.Client(kgo.MaxVersions(kversion.V2_8_0())) // before transaction version 2
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	if _, err := kadm.NewClient(cl).CreateTopic(ctx, 2, 1, nil, "t"); err != nil {

@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"errors"
@@ -17,6 +16,7 @@ import (
 	"testing"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // planted is part of every secret and record of the test.
@@ -26,8 +26,8 @@ func TestBundle_HasNoSecretsOrRecords(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("SLUICE_CONTEXTS", filepath.Join(dir, "none"))
 	t.Setenv("SLUICE_SASL_PASSWORD", planted+"-login")
-	b, err := broker.Start(t.Context(), broker.Config{
-		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Version: "v1.2.3",
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{
+		Admin: "127.0.0.1:0", Version: "v1.2.3",
 		Users: []broker.User{{Name: "admin", Password: planted + "-login"}},
 		Overrides: map[string]string{
 			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:admin",
@@ -36,11 +36,7 @@ func TestBundle_HasNoSecretsOrRecords(t *testing.T) {
 			"sasl.oauthbearer.token.endpoint.url":               "http://id:" + planted + "@127.0.0.1:1/token?key=" + planted,
 			"sasl.oauthbearer.client.credentials.client.secret": planted + "-client",
 		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	}).Nodes[0]
 	run := func(input, user string, args ...string) string {
 		t.Helper()
 		var stdout, stderr bytes.Buffer

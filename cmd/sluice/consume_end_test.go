@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/brokertest"
 )
 
 type writeFunc func([]byte) (int, error)
@@ -37,13 +38,10 @@ func startStallingBroker(t *testing.T) *stallingBroker {
 		t.Fatal(err)
 	}
 	b := &stallingBroker{t: t, address: l.Addr().String()}
-	b.Broker, err = broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Overrides: map[string]string{
+	b.Broker = brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: map[string]string{
 		"advertised.listeners": "PLAINTEXT://" + b.address, "fetch.max.bytes": "1024",
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _, _ = l.Close(), b.Stop(context.Background()) })
+	}}).Nodes[0]
+	t.Cleanup(func() { _ = l.Close() })
 	target := b.Address()
 	go func() {
 		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
@@ -174,16 +172,12 @@ func TestConsume_CommitsPastTransactionMarkers(t *testing.T) {
 func TestConsumeUntilEnd_FailsWithoutACoordinator(t *testing.T) {
 	t.Parallel()
 	// With Kafka's defaults, one node cannot create the offsets topic.
-	b, err := broker.Start(t.Context(), broker.Config{AutoFormat: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{AutoFormat: true}).Nodes[0]
 	direct := &stallingBroker{Broker: b, t: t, address: b.Address()}
 	direct.produce("", "unread")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	err = direct.consume(ctx, io.Discard, "--group", "g", "--timeout", "3s")
+	err := direct.consume(ctx, io.Discard, "--group", "g", "--timeout", "3s")
 	if exit.Code(err) != exit.Unreachable || !strings.Contains(err.Error(), "no coordinator") {
 		t.Fatalf("exit code %d: %v", exit.Code(err), err)
 	}

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"context"
 	"os"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 	"sluice/internal/kerberos/kerberostest"
 )
 
@@ -16,15 +16,11 @@ func TestKerberosCommands(t *testing.T) {
 	realm := kerberostest.NewRealm(t)
 	kdc, _ := realm.StartKDC()
 	config := realm.Config(kdc)
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Admin: "127.0.0.1:0", Environment: []string{config}, Overrides: map[string]string{
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0", Environment: []string{config}, Overrides: map[string]string{
 		"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "advertised.listeners": "SASL_PLAINTEXT://127.0.0.1:0", "inter.broker.listener.name": "SASL_PLAINTEXT",
 		"listener.name.sasl_plaintext.gssapi.sasl.jaas.config": kerberostest.JAAS("events/127.0.0.1", realm.Keytab("broker", realm.Add("events/127.0.0.1"))),
 		"sasl.kerberos.principal.to.local.rules":               "RULE:[1:$1](alice)", "connection.failed.authentication.delay.ms": "0",
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	}}).Nodes[0]
 	keytab := realm.Keytab("users", realm.Add("alice"), realm.Add("bob"))
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/kerberos", RequireExplicitExec: true,

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"regexp"
@@ -13,6 +12,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
+	"sluice/internal/brokertest"
 )
 
 // A group has read 3,000 of 20,000 records, all from one of six partitions.
@@ -24,9 +24,7 @@ func TestFrontEndsAgreeOnLag(t *testing.T) {
 		}
 	}
 	ctx := t.Context()
-	b, err := broker.Start(ctx, broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0"})
-	check(err)
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"}).Nodes[0]
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Address()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	check(err)
 	defer client.Close()

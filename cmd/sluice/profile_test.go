@@ -14,24 +14,22 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // wantInternalReplicas uses both coordinators and checks their topics.
-func wantInternalReplicas(ctx context.Context, t *testing.T, c *kgo.Client, want int) {
+func wantInternalReplicas(t *testing.T, c *kgo.Client, want int) {
 	t.Helper()
-	admin, retry := kadm.NewClient(c), time.NewTicker(200*time.Millisecond)
-	defer retry.Stop()
-	for !admin.FindGroupCoordinators(ctx, "g").Ok() || !admin.FindTxnCoordinators(ctx, "t").Ok() {
-		if <-retry.C; ctx.Err() != nil {
-			t.Fatal("no coordinator")
-		}
-	}
+	admin := kadm.NewClient(c)
+	brokertest.Until(t, "both coordinators", func(ctx context.Context) (bool, error) {
+		return admin.FindGroupCoordinators(ctx, "g").Ok() && admin.FindTxnCoordinators(ctx, "t").Ok(), nil
+	})
 	for _, name := range []string{"__consumer_offsets", "__transaction_state"} {
 		var topics kadm.TopicDetails
-		for !topics.Has(name) && ctx.Err() == nil { // another broker may not know it yet
-			<-retry.C
-			topics, _ = admin.ListTopicsWithInternal(ctx, name)
-		}
+		brokertest.Until(t, name, func(ctx context.Context) (known bool, err error) { // another broker may not know it yet
+			topics, err = admin.ListTopicsWithInternal(ctx, name)
+			return topics.Has(name), err
+		})
 		if got := len(topics[name].Partitions[0].Replicas); got != want {
 			t.Errorf("%s has %d replicas, want %d", name, got, want)
 		}
@@ -55,21 +53,18 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newSeparateNodes(t, test.roles...)
-				for i := range n.configs {
-					c := &n.configs[i]
-					if c.Ephemeral = true; test.set != "" {
-						c.Overrides = map[string]string{"offsets.topic.replication.factor": test.set, "transaction.state.log.replication.factor": test.set}
-					}
+				n := brokertest.NewSeparate(t, test.roles...)
+				if test.set != "" {
+					n.Configure(map[string]string{"offsets.topic.replication.factor": test.set, "transaction.state.log.replication.factor": test.set})
 				}
-				n.start(test.started...)
-				wantInternalReplicas(n.context(), t, n.client(0), test.want)
+				n.StartNodes(test.started...)
+				wantInternalReplicas(t, n.Client(), test.want)
 				synctest.Wait()
 				fix := zap.String("fix", "sluice cluster reassign start __consumer_offsets --replicas 3")
-				if warned := n.logs.FilterField(fix).Len() > 0; warned != (test.set != "") {
+				if warned := n.Logs.FilterField(fix).Len() > 0; warned != (test.set != "") {
 					t.Errorf("warned about replicas: %v", warned)
 				}
-				if warned := n.logs.FilterMessageSnippet("--profile kafka").Len() > 0; warned != (len(test.roles) > 1) {
+				if warned := n.Logs.FilterMessageSnippet("--profile kafka").Len() > 0; warned != (len(test.roles) > 1) {
 					t.Errorf("warned about the profile: %v", warned)
 				}
 			})
@@ -79,13 +74,13 @@ func TestDevProfile_InternalTopicsFitTheCluster(t *testing.T) {
 
 func TestDevProfile_InternalTopicsWaitForALateVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newSeparateNodes(t, combined, combined, combined)
-		n.start(0, 1)
+		n := brokertest.NewSeparate(t, combined, combined, combined)
+		n.StartNodes(0, 1)
 		early, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		kadm.NewClient(n.client(0)).FindGroupCoordinators(early, "g")
-		n.start(2)
-		wantInternalReplicas(n.context(), t, n.client(0), 3)
+		kadm.NewClient(n.Client()).FindGroupCoordinators(early, "g")
+		n.StartNodes(2)
+		wantInternalReplicas(t, n.Client(), 3)
 	})
 }
 
@@ -135,7 +130,7 @@ func TestServiceUnit_ServesGroupsAndRefusesReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	wantInternalReplicas(ctx, t, client, 1)
+	wantInternalReplicas(t, client, 1)
 	if err := b.Reset(ctx); !errors.Is(err, broker.ErrResetRefused) {
 		t.Errorf("reset: %v", err)
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // The brokers share a cluster id, as containers do, and all advertise the first one's address.
@@ -19,15 +19,10 @@ func TestReset_ActsOnTheNamedBroker(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	settings := map[string]string{}
 	start := func(name, admin string) *broker.Broker {
-		b, err := broker.Start(t.Context(), broker.Config{
-			Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: admin, ClusterID: "5L6g3nShT-eMCtK--X86sw",
+		return brokertest.StartOnLoopback(t, 1, broker.Config{
+			Admin: admin, ClusterID: "5L6g3nShT-eMCtK--X86sw",
 			Overrides: settings, Log: zap.New(core).Named(name),
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = b.Stop(context.Background()) })
-		return b
+		}).Nodes[0]
 	}
 	a := start("a", "127.0.0.1:0")
 	settings = map[string]string{"advertised.listeners": "PLAINTEXT://" + a.Address()}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -12,15 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/brokertest"
 )
 
 // No command joins a streams group, so a script cannot test this.
 func TestGroupCommandsOnAStreamsGroup(t *testing.T) {
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
 	run := func(line, want string) {
 		t.Helper()
 		var out strings.Builder

@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/brokertest"
 )
 
 // offlineCommands contact no broker, so they need no --timeout. The hooks of "kubernetes" run only in
@@ -72,11 +74,7 @@ func runWithTimeout(t *testing.T, timeout, path, flags, arguments string) error 
 
 // startBrokerWithFaults starts a broker that has one record in the topic t.
 func startBrokerWithFaults(t *testing.T, faults ...broker.Fault) *broker.Broker {
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
 	(&stallingBroker{Broker: b, t: t, address: b.Address()}).produce("", "value")
 	for _, f := range faults {
 		if _, err := b.Controls().AddFault(f); err != nil {
@@ -183,4 +181,21 @@ func TestConsumeUntilEnd_HonoursTimeoutAtEachStepOfAGroup(t *testing.T) {
 		})
 	}
 	running.Wait()
+}
+
+// Once a broker has responded, a timeout says nothing about the listener.
+func TestExplain_TimeoutAfterResponse(t *testing.T) {
+	t.Setenv("SLUICE_CONTEXT", "")
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
+	flags := connect.Flags{Bootstrap: []string{b.Address()}, Timeout: time.Minute}
+	c, err := flags.Open(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+
+	err = c.Explain(context.DeadlineExceeded)
+	if !strings.Contains(err.Error(), "no active controller") || exit.Code(err) != exit.Unreachable {
+		t.Errorf("got %q with exit code %d", err, exit.Code(err))
+	}
 }

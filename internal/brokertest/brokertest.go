@@ -67,8 +67,8 @@ func RunWith(t *testing.T, nodes int, config broker.Config, test func(*Cluster))
 }
 
 // Start starts a cluster on an in-memory network, inside or outside a bubble. It selects the dev
-// profile unless config has AutoFormat, keeps the data in memory unless config has a DataDir, and
-// gives the internal topics few partitions unless config sets their number.
+// profile unless config has AutoFormat, keeps the data in memory unless config names a directory,
+// and gives the internal topics few partitions unless config sets their number.
 func Start(t *testing.T, nodes int, config broker.Config) *Cluster {
 	t.Helper()
 	c, err := TryStart(t, nodes, config)
@@ -129,7 +129,7 @@ func start(t *testing.T, nodes int, config broker.Config) (*Cluster, error) {
 
 func withDefaults(config broker.Config) broker.Config {
 	config.Dev = !config.AutoFormat
-	config.Ephemeral = config.DataDir == ""
+	config.Ephemeral = config.DataDir == "" && config.Overrides["log.dirs"] == ""
 	overrides := maps.Clone(smallTopics)
 	maps.DeleteFunc(overrides, func(key, _ string) bool { return config.Properties[key] != "" })
 	maps.Copy(overrides, config.Overrides)

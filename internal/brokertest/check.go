@@ -1,8 +1,10 @@
 package brokertest
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"testing"
 	"time"
 
 	"sluice/internal/clock"
@@ -46,12 +48,26 @@ func (c *Cluster) Logged(text, field, want string) {
 // Pass lets virtual time pass. In real time, use Eventually.
 func (c *Cluster) Pass(d time.Duration) { c.Must(clock.Sleep(c.Context(), clock.System(), d)) }
 
-// Eventually waits until done is true, for at most three minutes. what names the awaited event.
+// Eventually is Until for a condition that cannot fail.
 func (c *Cluster) Eventually(what string, done func() bool) {
 	c.Helper()
+	Until(c.T, what, func(context.Context) (bool, error) { return done(), nil })
+}
+
+// Until repeats an attempt until it is done without an error. After three minutes it fails the test
+// with what, the awaited event, and the last error.
+func Until(t *testing.T, what string, attempt func(context.Context) (done bool, err error)) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
 	noJitter := func() float64 { return 0 }
-	polling := retry.Policy{First: 25 * time.Millisecond, Max: 200 * time.Millisecond, Patience: 3 * time.Minute, Random: noJitter}
-	if polling.Until(c.Context(), done) != nil {
-		c.Fatalf("timed out waiting for %s", what)
+	var last error
+	for range (retry.Policy{First: 25 * time.Millisecond, Max: 200 * time.Millisecond, Random: noJitter}).Loop(ctx) {
+		done, err := attempt(ctx)
+		if done && err == nil {
+			return
+		}
+		last = err
 	}
+	t.Fatalf("timed out: %s (last error: %v)", what, last)
 }

@@ -15,8 +15,11 @@ import (
 	"sluice/internal/client/queue"
 )
 
-// connect sets the standing clients, which send nothing until a test uses them.
+// connect sets the standing clients once there is a broker. They send nothing until a test uses them.
 func (c *Cluster) connect() {
+	if c.Kafka != nil || c.Addresses() == nil {
+		return
+	}
 	c.Kafka = c.Client()
 	c.Admin = kadm.NewClient(c.Kafka)
 	c.Queues = queue.NewClient(c.Kafka)

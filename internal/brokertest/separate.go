@@ -75,6 +75,7 @@ func (s *Separate) UseDisks() {
 		s.Configs[id].Ephemeral = false
 		s.Configs[id].Properties["log.dirs"] = filepath.ToSlash(filepath.Join(s.TempDir(), "data"))
 	}
+	s.Cleanup(s.Stop) // again, so that it precedes the removal of the directories
 }
 
 // Secure enables ACLs, and SASL PLAIN on both listeners. There are the super user admin, as which
@@ -111,9 +112,7 @@ func (s *Separate) TryStartNodes(ids ...int) error {
 		}
 	}
 	starting.Wait()
-	if s.Kafka == nil && s.Addresses() != nil {
-		s.connect()
-	}
+	s.connect()
 	return errors.Join(failures...)
 }
 

@@ -1,22 +1,17 @@
 package adminport
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/brokertest"
 )
 
 func TestCheckDefaults_RefusesTwoBrokers(t *testing.T) {
 	start := func() *broker.Broker {
-		b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Admin: "127.0.0.1:0"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = b.Stop(context.Background()) })
-		return b
+		return brokertest.StartOnLoopback(t, 1, broker.Config{Admin: "127.0.0.1:0"}).Nodes[0]
 	}
 	a, b := start(), start()
 	f := Flags{Flags: connect.Flags{Timeout: time.Minute}}

@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/exit"
 )
 
@@ -70,31 +69,6 @@ func TestExplain(t *testing.T) {
 				t.Errorf("explained twice it is %q", again)
 			}
 		})
-	}
-}
-
-// Once a broker has responded, a timeout says nothing about the listener.
-func TestExplain_TimeoutAfterResponse(t *testing.T) {
-	t.Setenv("SLUICE_CONTEXT", "")
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := b.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	flags := Flags{Bootstrap: []string{b.Address()}, Timeout: time.Minute}
-	c, err := flags.Open(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-
-	err = c.Explain(context.DeadlineExceeded)
-	if !strings.Contains(err.Error(), "no active controller") || exit.Code(err) != exit.Unreachable {
-		t.Errorf("got %q with exit code %d", err, exit.Code(err))
 	}
 }
 

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -26,6 +25,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/health"
 )
 
@@ -82,16 +82,7 @@ func closedPort(t *testing.T) string {
 // startBroker runs a real broker with settings that are wrong.
 func startBroker(t *testing.T, overrides map[string]string) *broker.Broker {
 	t.Helper()
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Overrides: overrides})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := b.Stop(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
-	return b
+	return brokertest.StartOnLoopback(t, 1, broker.Config{Overrides: overrides}).Nodes[0]
 }
 
 func at(address string) connect.Target { return connect.Target{Seeds: []string{address}} }

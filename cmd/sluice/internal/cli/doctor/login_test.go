@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"context"
 	"testing"
 
 	"go.uber.org/zap"
@@ -9,18 +8,15 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/brokertest"
 )
 
 func TestDoctor_LeavesOnlyTheRealReasonInTheBrokersLog(t *testing.T) {
 	core, logs := observer.New(zap.WarnLevel)
-	b, err := broker.Start(t.Context(), broker.Config{
-		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Log: zap.New(core), Users: []broker.User{{Name: "alice", Password: "secret"}},
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{
+		Log: zap.New(core), Users: []broker.User{{Name: "alice", Password: "secret"}},
 		Overrides: map[string]string{"sasl.enabled.mechanisms": "SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-256"},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	}).Nodes[0]
 	security := connect.Security{Mechanism: "SCRAM-SHA-256", User: "alice", Password: "wrong"}
 	_, report := codes(t, connect.Target{Seeds: []string{b.Address()}, Security: security}, step)
 	failures := logs.FilterMessage("login failed").All()

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/brokertest"
 )
 
 // A producer without DESCRIBE_CONFIGS must not fill the audit log with denials.
@@ -24,16 +24,14 @@ func TestLargestBatch(t *testing.T) {
 		}
 	}
 	core, logs := observer.New(zap.InfoLevel)
-	b, err := broker.Start(t.Context(), broker.Config{
-		Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", Log: zap.New(core),
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{
+		Log:   zap.New(core),
 		Users: []broker.User{{Name: "admin", Password: "secret"}, {Name: "shop", Password: "secret"}},
 		Overrides: map[string]string{
 			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 			"super.users":           "User:admin", "message.max.bytes": "3000",
 		},
-	})
-	check(b, err)
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
+	}).Nodes[0]
 	login := func(user string) *connect.Client {
 		auth := plain.Auth{User: user, Pass: "secret"}
 		c, err := connect.Target{Seeds: []string{b.Address()}}.Client(time.Minute, kgo.SASL(auth.AsMechanism()))

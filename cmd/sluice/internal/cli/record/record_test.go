@@ -18,6 +18,7 @@ import (
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/brokertest"
 	"sluice/internal/recordjson"
 )
 
@@ -189,10 +190,7 @@ func (endless) Read(p []byte) (int, error) {
 
 // TestMeasureConsume_BrokerGone: half of a measurement is none.
 func TestMeasureConsume_BrokerGone(t *testing.T) {
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{}).Nodes[0]
 	c, err := connect.Target{Seeds: []string{b.Address()}}.Client(time.Second, kgo.ConsumeTopics("load"))
 	if err != nil {
 		t.Fatal(err)

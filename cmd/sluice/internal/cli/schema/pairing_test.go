@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"sluice/broker"
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/brokertest"
 	"sluice/internal/client/schemas"
 )
 
@@ -16,12 +16,7 @@ func TestPairing_RefusesAnotherClustersRegistry(t *testing.T) {
 	t.Setenv("SLUICE_CONTEXTS", "")
 	var brokers [2]*broker.Broker
 	for i := range brokers {
-		b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", SchemaRegistry: "127.0.0.1:0"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = b.Stop(context.Background()) })
-		brokers[i] = b
+		brokers[i] = brokertest.StartOnLoopback(t, 1, broker.Config{SchemaRegistry: "127.0.0.1:0"}).Nodes[0]
 	}
 	for i, want := range []error{nil, ErrOtherCluster} {
 		options := schemas.Options{URL: brokers[0].SchemaRegistryURL()}
