@@ -45,8 +45,14 @@ func (c *Cluster) Logged(text, field, want string) {
 	c.Equal(strings.Join(values, " "), want)
 }
 
-// Pass lets virtual time pass. In real time, use Eventually.
-func (c *Cluster) Pass(d time.Duration) { c.Must(clock.Sleep(c.Context(), clock.System(), d)) }
+// Pass lets virtual time pass. Outside a bubble it fails the test, which should use Eventually.
+func (c *Cluster) Pass(d time.Duration) {
+	c.Helper()
+	if time.Now().Year() > 2020 { // a bubble's clock starts in 2000
+		c.Fatal("Pass would wait in real time")
+	}
+	c.Must(clock.Sleep(c.Context(), clock.System(), d))
+}
 
 // Eventually is Until for a condition that cannot fail.
 func (c *Cluster) Eventually(what string, done func() bool) {

@@ -15,7 +15,7 @@ type layer struct {
 // layers go from top to bottom. A package belongs to the first layer that lists it, and imports only
 // from that layer and those below.
 var layers = []layer{
-	{"test support", []string{"internal/brokertest"}},
+	{"test support", []string{"internal/brokertest", "broker/internal/golden"}},
 	{"programs", []string{"cmd/...", "examples/..."}},
 	{"broker", []string{"broker/..."}},
 	// Client-side code works with any cluster, or with a bucket alone.

@@ -2,46 +2,16 @@ package group
 
 import (
 	"bytes"
-	"encoding/hex"
-	"os"
-	"strings"
 	"testing"
 
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/golden"
 	"sluice/protocol/record"
 )
 
 // kafkaRecords are records that Apache Kafka 4.4.0 wrote.
-func kafkaRecords(t testing.TB) (records []record.Record) {
-	t.Helper()
-	text, err := os.ReadFile("testdata/kafka-4.4.0-batches.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if strings.HasPrefix(line, "#") {
-			continue
-		}
-		b, err := hex.DecodeString(line)
-		if err != nil {
-			t.Fatal(err)
-		}
-		batch, rest, err := record.Split(b)
-		if err != nil || len(rest) != 0 || !batch.ValidCRC() {
-			t.Fatalf("%s: %v", line, err)
-		}
-		for r, err := range batch.Records(0) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			records = append(records, r)
-		}
-	}
-	if len(records) < 10 {
-		t.Fatalf("%d records", len(records))
-	}
-	return records
+func kafkaRecords(t testing.TB) []record.Record {
+	return golden.Records(t, "testdata/kafka-4.4.0-batches.txt")
 }
 
 // Kafka's records are read, mean what they meant there, and are written again byte for byte.
