@@ -50,8 +50,7 @@ type describedBroker struct {
 }
 
 func newDescribeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:   "describe",
 		Short: "Show the cluster id, brokers and partition health",
@@ -61,12 +60,7 @@ but not serving.`,
 		Example: `  sluice cluster describe
   sluice cluster describe -b kafka.example.com:9092 -o json`,
 		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, _ []string) error {
 			m, err := c.Admin.Metadata(ctx)
 			if err != nil {
 				return c.Explain(err)
@@ -104,12 +98,10 @@ but not serving.`,
 			for _, b := range fenced {
 				d.Brokers = append(d.Brokers, describedBroker{ID: b.NodeID, Host: b.Host, Port: b.Port, Fenced: true, Holds: holds[b.NodeID]})
 			}
-			return format.Print(cmd.OutOrStdout(), d, d.write)
-		},
+			return f.Print(cmd.OutOrStdout(), d, d.write)
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // fencedBrokers lists the registered brokers that are not serving. It needs Kafka 4.0 or later.

@@ -70,8 +70,7 @@ func printRefusal(out io.Writer, format output.Format, choices []partitions.Choi
 }
 
 func newElectCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var unclean, acceptLoss bool
 	cmd := &cobra.Command{
 		Use:   "elect [TOPIC[:PARTITION,...]...]",
@@ -85,7 +84,7 @@ without --accept-loss. --unclean requires TOPIC.`,
 		Example: `  sluice cluster elect
   sluice cluster elect orders:0,3 audit
   sluice cluster elect orders:3 --unclean`,
-		ValidArgsFunction: connect.CompleteTopics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if unclean && len(args) == 0 {
 				return exit.Usagef("an unclean election loses records: name the topics")
@@ -97,7 +96,7 @@ without --accept-loss. --unclean requires TOPIC.`,
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -122,7 +121,7 @@ without --accept-loss. --unclean requires TOPIC.`,
 					return connect.Failure(c, err)
 				}
 				if !acceptLoss && slices.ContainsFunc(choices, func(c partitions.Choice) bool { return c.Loss != "" }) {
-					return errors.Join(printRefusal(cmd.OutOrStdout(), format, choices), errLoss)
+					return errors.Join(printRefusal(cmd.OutOrStdout(), f.Format, choices), errLoss)
 				}
 				elections, err = partitions.ElectChosen(ctx, c.Client, choices)
 			} else {
@@ -144,7 +143,7 @@ without --accept-loss. --unclean requires TOPIC.`,
 				}
 				results = append(results, e)
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				elected := 0
 				for _, e := range results {
 					if e.Elected {
@@ -161,7 +160,5 @@ without --accept-loss. --unclean requires TOPIC.`,
 	}
 	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect the most complete live replica if no ISR member is alive")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-loss", false, "with --unclean, go on although acknowledged records can be lost")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }

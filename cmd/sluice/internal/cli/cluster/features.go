@@ -35,8 +35,7 @@ type feature struct {
 }
 
 func newFeaturesDescribeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:   "describe",
 		Short: "Show the finalized and supported levels of each feature",
@@ -44,28 +43,21 @@ func newFeaturesDescribeCommand() *cobra.Command {
 last node, run "sluice cluster features upgrade" to enable the new release's features.`,
 		Example: `  sluice cluster features describe`,
 		Args:    exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, _ []string) error {
 			features, err := fetchFeatures(ctx, c)
 			if err != nil {
 				return err
 			}
-			return format.Print(cmd.OutOrStdout(), features, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), features, func(w io.Writer) error {
 				table := output.NewTable("FEATURE", "LEVEL", "SUPPORTED")
 				for _, f := range features {
 					table.Row(f.Name, levelText(f.Name, f.Level), fmt.Sprintf("%d to %s", f.Min, levelText(f.Name, f.Max)))
 				}
 				return table.Write(w)
 			})
-		},
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // fetchFeatures queries every broker, because brokers may run different releases.
@@ -131,8 +123,7 @@ const (
 )
 
 func newFeaturesUpgradeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "upgrade [FEATURE=LEVEL...]",
@@ -151,18 +142,15 @@ metadata format cannot be undone.`,
 			if err != nil {
 				return err
 			}
-			return updateFeatures(cmd, &f, &format, chosen, upgradeOnly, dryRun)
+			return updateFeatures(cmd, &f.Flags, &f.Format, chosen, upgradeOnly, dryRun)
 		},
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func newFeaturesDowngradeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var unsafe, dryRun bool
 	cmd := &cobra.Command{
 		Use:   "downgrade FEATURE=LEVEL...",
@@ -181,14 +169,12 @@ rejects a downgrade that would lose metadata.`,
 			if unsafe {
 				direction = unsafeDowngrade
 			}
-			return updateFeatures(cmd, &f, &format, chosen, direction, dryRun)
+			return updateFeatures(cmd, &f.Flags, &f.Format, chosen, direction, dryRun)
 		},
 	}
 	cmd.Flags().BoolVar(&unsafe, "unsafe", false, "downgrade even if metadata is lost")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the change without applying it")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // updatedFeature is the result of updating one feature.

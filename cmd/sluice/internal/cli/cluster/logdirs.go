@@ -35,8 +35,7 @@ type logDirReplica struct {
 }
 
 func newLogDirsCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:   "log-dirs [TOPIC...]",
 		Short: "Show the log directories of all brokers and their disk usage",
@@ -44,13 +43,8 @@ func newLogDirsCommand() *cobra.Command {
 of each replica.`,
 		Example: `  sluice cluster log-dirs
   sluice cluster log-dirs orders`,
-		ValidArgsFunction: connect.CompleteTopics(&f),
-		RunE: func(cmd *cobra.Command, topics []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
 			var chosen kadm.TopicsSet
 			for _, topic := range topics {
 				t, err := connect.FindTopic(ctx, c, topic)
@@ -60,17 +54,15 @@ of each replica.`,
 				chosen.Add(topic, t.Partitions.Numbers()...)
 			}
 			dirs, err := fetchLogDirs(ctx, c, chosen)
-			return errors.Join(format.Print(cmd.OutOrStdout(), dirs, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), dirs, func(w io.Writer) error {
 				if len(topics) > 0 {
 					return writeReplicas(w, dirs)
 				}
 				return writeLogDirs(w, dirs)
 			}), err)
-		},
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // fetchLogDirs describes every broker's directories, for the chosen partitions or all. If a broker

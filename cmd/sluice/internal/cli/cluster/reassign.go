@@ -32,8 +32,7 @@ type reassignment struct {
 }
 
 func newReassignStartCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var brokers []int
 	var replicas int
 	var throttle int64
@@ -55,7 +54,7 @@ when the reassignment completes.`,
   sluice cluster reassign start orders --replicas 3 --throttle 50000000
   sluice cluster reassign start orders --dry-run -o json > plan.json
   sluice cluster reassign start --plan plan.json`,
-		ValidArgsFunction: connect.CompleteTopics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			switch {
 			case (len(topics) > 0) == all && file == "", file != "" && (len(topics) > 0 || all):
@@ -69,7 +68,7 @@ when the reassignment completes.`,
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -102,7 +101,7 @@ when the reassignment completes.`,
 					return err
 				}
 			}
-			return format.Print(cmd.OutOrStdout(), plan, func(w io.Writer) error { return plan.write(w, throttle, dryRun) })
+			return f.Print(cmd.OutOrStdout(), plan, func(w io.Writer) error { return plan.write(w, throttle, dryRun) })
 		},
 	}
 	flags := cmd.Flags()
@@ -112,9 +111,7 @@ when the reassignment completes.`,
 	flags.StringVar(&file, "plan", "", "execute the plan in `FILE`")
 	flags.Int64Var(&throttle, "throttle", 0, "limit replication to and from each broker to `BYTES` per second (default no limit)")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 type placementKey struct {
@@ -275,19 +272,13 @@ type movingPartition struct {
 }
 
 func newReassignStatusCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:     "status",
 		Short:   "Show the progress of partition reassignments",
 		Example: `  sluice cluster reassign status`,
 		Args:    exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, _ []string) error {
 			moving, err := listReassignments(ctx, c)
 			if err != nil {
 				return err
@@ -296,7 +287,7 @@ func newReassignStatusCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return format.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
 				if len(rows) == 0 {
 					_, err := fmt.Fprintln(w, "no reassignments in progress")
 					return err
@@ -307,11 +298,9 @@ func newReassignStatusCommand() *cobra.Command {
 				}
 				return table.Write(w)
 			})
-		},
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // reassignmentProgress estimates progress by comparing each adding replica's size with the largest
@@ -356,12 +345,7 @@ throttle is removed once no reassignment remains.`,
 		Example: `  sluice cluster reassign cancel
   sluice cluster reassign cancel orders`,
 		ValidArgsFunction: connect.CompleteTopics(&f),
-		RunE: func(cmd *cobra.Command, topics []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
 			moving, err := listReassignments(ctx, c)
 			if err != nil {
 				return err
@@ -388,7 +372,7 @@ throttle is removed once no reassignment remains.`,
 				return err
 			}
 			return removeThrottle(ctx, c)
-		},
+		}),
 	}
 	f.Add(cmd)
 	return cmd

@@ -39,8 +39,7 @@ type shownConfig struct {
 }
 
 func newGetCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "get topic|group|broker NAME [KEY...]",
@@ -52,13 +51,13 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
   sluice config get topic orders retention.ms cleanup.policy
   sluice config get broker 1 --all -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(2)),
-		ValidArgsFunction: completeEntities(&f),
+		ValidArgsFunction: completeEntities(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			kind, name, keys := args[0], args[1], args[2:]
 			if err := checkEntity(kind, name); err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -78,7 +77,7 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 					shown = append(shown, shownConfig{config.Key, config.Value, sourceName(config.Source), config.Sensitive})
 				}
 			}
-			return format.Print(cmd.OutOrStdout(), shown, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), shown, func(w io.Writer) error {
 				table := output.NewTable("CONFIG", "VALUE", "SOURCE")
 				for _, s := range shown {
 					table.Row(s.Key, Value(kadm.Config{Value: s.Value, Sensitive: s.Secret}), s.Source)
@@ -88,9 +87,7 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 		},
 	}
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "include defaults")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func newSetCommand() *cobra.Command {

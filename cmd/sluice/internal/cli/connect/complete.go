@@ -34,10 +34,7 @@ func (of completer) function(f *Flags) cobra.CompletionFunc {
 // CompleteTopics completes names of topics, internal ones left out.
 func CompleteTopics(f *Flags) cobra.CompletionFunc {
 	return completer(func(ctx context.Context, c *Client) []string {
-		topics, err := c.Admin.ListTopics(ctx)
-		if err != nil {
-			return nil
-		}
+		topics, _ := c.Admin.ListTopics(ctx) // none after an error
 		return topics.Names()
 	}).function(f)
 }

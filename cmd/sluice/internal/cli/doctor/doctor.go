@@ -17,7 +17,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // stepTimeout limits each step of a probe.
@@ -28,9 +27,8 @@ const maxConcurrentProbes = 16
 
 // NewCommand is `sluice doctor`. A bundle records version as that of this program.
 func NewCommand(version string) *cobra.Command {
-	var f connect.Flags
-	bundle := bundler{version: version, flags: &f}
-	var format output.Format
+	var f connect.Options
+	bundle := bundler{version: version, flags: &f.Flags}
 	cmd := &cobra.Command{
 		Use:   "doctor [HOST:PORT]",
 		Short: "Diagnose connection and configuration problems",
@@ -69,7 +67,7 @@ records. With ACLs it needs Alter and DescribeConfigs on the cluster. It exits 0
 			if bundle.path != "" {
 				return bundle.save(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), target, r)
 			}
-			if err := format.Print(cmd.OutOrStdout(), r, r.write); err != nil {
+			if err := f.Print(cmd.OutOrStdout(), r, r.write); err != nil {
 				return err
 			}
 			if code := r.code(); code != 0 {
@@ -79,9 +77,7 @@ records. With ACLs it needs Alter and DescribeConfigs on the cluster. It exits 0
 		},
 	}
 	bundle.addFlags(cmd)
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // examine probes the bootstrap and advertised addresses. It fails only for local problems, such as

@@ -14,7 +14,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // deletedGroup is the output of `sluice group delete` for one group.
@@ -26,8 +25,7 @@ type deletedGroup struct {
 }
 
 func newDeleteCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var topics []string
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
@@ -35,12 +33,12 @@ func newDeleteCommand() *cobra.Command {
 		Example: `  sluice group delete readers
   sluice group delete readers --topic orders`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: connect.CompleteGroups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f.Flags),
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			if slices.Contains(topics, "") {
 				return exit.Usagef("the name of the topic is empty")
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -68,7 +66,7 @@ func newDeleteCommand() *cobra.Command {
 					report(g.Group, refusedGroup(c, "delete", g.Group, g.Err, g.ErrMessage))
 				}
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				for _, r := range results {
 					if r.Deleted && len(topics) > 0 {
 						fmt.Fprintf(w, "deleted the offsets of %s from %s\n", strings.Join(topics, ", "), r.Group)
@@ -81,10 +79,8 @@ func newDeleteCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVarP(&topics, "topic", "t", nil, "keep the group, and delete only its offsets in `TOPIC`; may be given several times")
-	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f)) // the flag exists
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f.Flags)) // the flag exists
+	return f.AddTo(cmd)
 }
 
 // deleteOffsets deletes a group's offsets in the topics. It deletes none if a topic has none.

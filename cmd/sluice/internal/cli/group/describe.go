@@ -56,8 +56,7 @@ type groupPartition struct {
 }
 
 func newDescribeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var period time.Duration
 	cmd := &cobra.Command{
 		Use:   "describe GROUP...",
@@ -71,16 +70,16 @@ partitions, compare the group's rate with the producers' and estimate the time t
   sluice group describe readers --observe 15s
   sluice group describe readers -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: connect.CompleteGroups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f.Flags),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			if period != 0 && period < groups.MinPeriod {
 				return exit.Usagef("--observe %s: want at least %s, because consumers commit only every few seconds", period, groups.MinPeriod)
 			}
-			earlier, err := observe(cmd, &f, ids, period)
+			earlier, err := observe(cmd, &f.Flags, ids, period)
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -95,7 +94,7 @@ partitions, compare the group's rate with the producers' and estimate the time t
 				}
 				described = append(described, d)
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
 				for i, d := range described {
 					if i > 0 {
 						fmt.Fprintln(w)
@@ -109,9 +108,7 @@ partitions, compare the group's rate with the producers' and estimate the time t
 		},
 	}
 	cmd.Flags().DurationVar(&period, "observe", 0, "watch the groups for `DURATION`, to measure their progress")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // sighting is an earlier description of a group, with its lag.

@@ -49,8 +49,7 @@ func checkGroupStates(states []string) error {
 }
 
 func newListCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var states []string
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -62,7 +61,7 @@ func newListCommand() *cobra.Command {
 			if err := checkGroupStates(states); err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -75,7 +74,7 @@ func newListCommand() *cobra.Command {
 			for _, g := range found.Sorted() {
 				listed = append(listed, listedGroup{g.Group, g.State, g.GroupType, g.ProtocolType, g.Coordinator})
 			}
-			return format.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
 				table := output.NewTable("GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
 				for _, g := range listed {
 					table.Row(g.Group, g.State, g.Type, g.Protocol, g.Coordinator)
@@ -85,9 +84,7 @@ func newListCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&states, "state", nil, "only groups in `STATE`: "+strings.Join(groupStates, ", ")+"; or several with commas")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // refusedGroup explains a failed group operation, with advice for the common errors.

@@ -25,8 +25,7 @@ type resetPartition struct {
 }
 
 func newResetCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var to string
 	var topics []string
 	var dryRun bool
@@ -43,7 +42,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
   sluice group reset readers --to 2026-01-31T08:00:00Z --topic orders --dry-run
   sluice group reset readers --to 1200 --topic orders:0,2`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: connect.CompleteGroups(&f),
+		ValidArgsFunction: connect.CompleteGroups(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return exit.Usagef("the name of the group is empty")
@@ -59,7 +58,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -68,7 +67,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 			if err != nil {
 				return err
 			}
-			return format.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error {
 				table := output.NewTable("TOPIC", "PARTITION", "BEFORE", "AFTER")
 				for _, r := range rows {
 					table.Row(r.Topic, r.Partition, output.OrNone(r.Before), r.After)
@@ -85,10 +84,8 @@ An out-of-range offset is clamped to the partition's start or end.`,
 	flags.StringVar(&to, "to", "", "the new `POSITION`")
 	flags.StringArrayVarP(&topics, "topic", "t", nil, "reset only `TOPIC`, or TOPIC:PARTITION,PARTITION…; may be given several times")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
-	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f)) // the flag exists
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f.Flags)) // the flag exists
+	return f.AddTo(cmd)
 }
 
 func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to connect.Position, dryRun bool) ([]resetPartition, error) {

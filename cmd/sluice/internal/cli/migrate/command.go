@@ -10,7 +10,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // NewCommand returns `sluice migrate`.
@@ -22,8 +21,7 @@ func NewCommand() *cobra.Command {
 }
 
 func newCheckCommand() *cobra.Command {
-	var flags connect.Flags
-	var format output.Format
+	var flags connect.Options
 	var files []string
 	cmd := &cobra.Command{
 		Use:   "check",
@@ -57,14 +55,12 @@ report the configs of dedicated controllers or of a tiered storage plugin; pass 
 			if err != nil {
 				return err
 			}
-			if err := format.Print(cmd.OutOrStdout(), r, r.write); err != nil || r.Blockers == 0 {
+			if err := flags.Print(cmd.OutOrStdout(), r, r.write); err != nil || r.Blockers == 0 {
 				return err
 			}
 			return exit.Silently(exit.Failed)
 		},
 	}
 	cmd.Flags().StringArrayVar(&files, "config", nil, "also check a node's properties `FILE`; repeatable")
-	format.AddFlag(cmd)
-	flags.Add(cmd)
-	return cmd
+	return flags.AddTo(cmd)
 }

@@ -26,8 +26,7 @@ const betweenStopChecks = time.Second
 
 // NewCanStopCommand is `sluice cluster can-stop`.
 func NewCanStopCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var query stopcheck.Query
 	var wait time.Duration
 	cmd := &cobra.Command{
@@ -52,11 +51,11 @@ It needs Describe on the cluster, and Describe and DescribeConfigs on the nodes'
 				query.Nodes = append(query.Nodes, int32(id))
 			}
 			query.Nodes = slices.Compact(slices.Sorted(slices.Values(query.Nodes)))
-			v, err := awaitVerdict(cmd.Context(), &f, query, wait, cmd.ErrOrStderr())
+			v, err := awaitVerdict(cmd.Context(), &f.Flags, query, wait, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
-			if err := format.Print(cmd.OutOrStdout(), v, func(w io.Writer) error { return writeVerdict(w, v, query) }); err != nil || v.Safe {
+			if err := f.Print(cmd.OutOrStdout(), v, func(w io.Writer) error { return writeVerdict(w, v, query) }); err != nil || v.Safe {
 				return err
 			}
 			return exit.Silently(exit.Failed)
@@ -64,9 +63,7 @@ It needs Describe on the cluster, and Describe and DescribeConfigs on the nodes'
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "repeat the check until it passes, for at most `TIME`")
 	cmd.Flags().BoolVar(&query.AllowUnavoidable, "allow-unavoidable", false, "accept the outage of partitions with too few replicas, and of a quorum with too few voters")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // awaitVerdict repeats the check while waiting can help, and reports each change on progress.

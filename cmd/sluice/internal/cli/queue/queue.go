@@ -11,7 +11,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/queue"
 )
 
@@ -37,18 +36,17 @@ type operation[R any] struct {
 
 // bind completes a command. Unless it sets Args, its argument is the name of a queue.
 func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
-	var flags connect.Flags
-	var format output.Format
+	var flags connect.Options
 	if cmd.Args == nil {
 		cmd.Args = exit.Args(cobra.ExactArgs(1))
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.prepare != nil {
-			if err := o.prepare(&flags); err != nil {
+			if err := o.prepare(&flags.Flags); err != nil {
 				return err
 			}
 		}
-		c, ctx, done, err := connect.ForCommand(cmd, &flags)
+		c, ctx, done, err := connect.ForCommand(cmd, &flags.Flags)
 		if err != nil {
 			return err
 		}
@@ -57,15 +55,13 @@ func (o operation[R]) bind(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return explain(c, err)
 		}
-		err = format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error { return o.text(w, result) })
+		err = flags.Print(cmd.OutOrStdout(), result, func(w io.Writer) error { return o.text(w, result) })
 		if err == nil && o.incomplete != nil {
 			return o.incomplete(result)
 		}
 		return err
 	}
-	format.AddFlag(cmd)
-	flags.Add(cmd)
-	return cmd
+	return flags.AddTo(cmd)
 }
 
 // explain gives an operation's error its advice and exit code. nil stays nil.

@@ -72,9 +72,8 @@ func (m *measured) write(w io.Writer) error {
 }
 
 func newPerfProduceCommand() *cobra.Command {
-	var f connect.Flags
+	var f connect.Options
 	var p producing
-	var format output.Format
 	var records int64
 	var size, batchBytes int32
 	var rate float64
@@ -87,7 +86,7 @@ measured from enqueueing to acknowledgement; without --rate it is mostly client-
 		Example: `  sluice perf produce load --records 1000000 --size 200
   sluice perf produce load --records 100000 --rate 5000 --acks 1 -o json`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: firstTopic(&f),
+		ValidArgsFunction: firstTopic(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if records < 1 || size < 0 || size > lineBytesMax || rate < 0 || linger < 0 || batchBytes < 1<<10 {
 				return exit.Usagef("want --records of 1 or more, --size of 0 to %d, --batch-bytes of 1024 or more, and neither --rate nor --linger below 0", lineBytesMax)
@@ -107,7 +106,7 @@ measured from enqueueing to acknowledgement; without --rate it is mostly client-
 			if err != nil {
 				return err
 			}
-			return format.Print(cmd.OutOrStdout(), m, m.write)
+			return f.Print(cmd.OutOrStdout(), m, m.write)
 		},
 	}
 	flags := cmd.Flags()
@@ -117,9 +116,7 @@ measured from enqueueing to acknowledgement; without --rate it is mostly client-
 	flags.DurationVar(&linger, "linger", 0, "wait for `TIME` for more records before a batch is sent")
 	flags.Int32Var(&batchBytes, "batch-bytes", 1_000_000, "send batches of at most `BYTES`")
 	p.add(cmd)
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // measureProduce returns a partial measurement if ctx is cancelled.
@@ -186,8 +183,7 @@ func measureProduce(ctx context.Context, stderr io.Writer, c *connect.Client, to
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func newPerfConsumeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var records int64
 	cmd := &cobra.Command{
 		Use:   "consume TOPIC",
@@ -196,7 +192,7 @@ func newPerfConsumeCommand() *cobra.Command {
 		Example: `  sluice perf consume load
   sluice perf consume load --records 1000000 -o json`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: firstTopic(&f),
+		ValidArgsFunction: firstTopic(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if records < 0 {
 				return exit.Usagef("--records %d: want 0 or more", records)
@@ -207,7 +203,7 @@ func newPerfConsumeCommand() *cobra.Command {
 			o := consumeFlags{untilEnd: true}
 			options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxBytes(64 << 20), kgo.FetchMaxPartitionBytes(16 << 20)}
 			began := time.Now()
-			c, err := openConsumer(ctx, &f, o, args, connect.Beginning, remaining, options)
+			c, err := openConsumer(ctx, &f.Flags, o, args, connect.Beginning, remaining, options)
 			if err != nil {
 				return err
 			}
@@ -216,13 +212,11 @@ func newPerfConsumeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return format.Print(cmd.OutOrStdout(), m, m.write)
+			return f.Print(cmd.OutOrStdout(), m, m.write)
 		},
 	}
 	cmd.Flags().Int64VarP(&records, "records", "n", 0, "stop after `N` records; 0 reads to the end")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func measureConsume(ctx context.Context, stderr io.Writer, c *connect.Client, topic string, records int64, remaining *remaining, began time.Time) (*measured, error) {

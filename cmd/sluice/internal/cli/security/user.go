@@ -37,26 +37,23 @@ type userCredential struct {
 }
 
 func newListUsersCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the users and their mechanisms",
 		Args:  exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return withUsers(cmd, &f, func(_ context.Context, _ *connect.Client, all []access.Credential) error {
+			return withUsers(cmd, &f.Flags, func(_ context.Context, _ *connect.Client, all []access.Credential) error {
 				rows, table := []userCredential{}, output.NewTable("USER", "MECHANISM", "ITERATIONS")
 				for _, c := range all {
 					rows = append(rows, userCredential{c.User, c.Mechanism.String(), c.Iterations})
 					table.Row(c.User, c.Mechanism.String(), strconv.Itoa(int(c.Iterations)))
 				}
-				return format.Print(cmd.OutOrStdout(), rows, table.Write)
+				return f.Print(cmd.OutOrStdout(), rows, table.Write)
 			})
 		},
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func newDeleteUserCommand() *cobra.Command {

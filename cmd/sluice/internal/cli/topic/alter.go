@@ -13,7 +13,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // alteredTopic is what `sluice topic alter` has done.
@@ -25,8 +24,7 @@ type alteredTopic struct {
 }
 
 func newAlterCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var partitions int
 	var set, unset []string
 	cmd := &cobra.Command{
@@ -37,7 +35,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 		Example: `  sluice topic alter orders --partitions 6
   sluice topic alter orders --set retention.ms=86400000 --unset cleanup.policy`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
-		ValidArgsFunction: connect.CompleteTopics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic := args[0]
 			changes, err := parseChanges(set, unset)
@@ -47,7 +45,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 			if partitions == 0 && len(changes) == 0 {
 				return exit.Usagef("nothing to alter: give --partitions N, --set KEY=VALUE or --unset KEY")
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -79,7 +77,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 					return c.Explain(err)
 				}
 			}
-			return format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
 				_, err := fmt.Fprintf(w, "altered %s\n", topic)
 				return err
 			})
@@ -89,9 +87,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 	flags.IntVarP(&partitions, "partitions", "p", 0, "increase the partition count to `N`")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config, `KEY=VALUE`; may be given several times")
 	flags.StringArrayVar(&unset, "unset", nil, "revert config `KEY` to the broker's default; may be given several times")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // parseChanges parses the --set and --unset flags.

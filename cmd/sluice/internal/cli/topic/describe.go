@@ -42,8 +42,7 @@ type describedPartition struct {
 }
 
 func newDescribeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:   "describe TOPIC...",
 		Short: "Show partitions, replicas, offsets and configs of topics",
@@ -53,13 +52,8 @@ leader does not respond.`,
 		Example: `  sluice topic describe orders
   sluice topic describe orders audit -o json`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: connect.CompleteTopics(&f),
-		RunE: func(cmd *cobra.Command, topics []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
 			described := []describedTopic{}
 			var errs []error
 			for _, topic := range topics {
@@ -73,7 +67,7 @@ leader does not respond.`,
 			if len(errs) == 0 && slices.ContainsFunc(described, describedTopic.troubled) {
 				errs = append(errs, exit.Silently(exit.Failed))
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), described, func(w io.Writer) error {
 				for i, d := range described {
 					if i > 0 {
 						fmt.Fprintln(w)
@@ -84,11 +78,9 @@ leader does not respond.`,
 				}
 				return nil
 			}), errors.Join(errs...))
-		},
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func describeTopic(ctx context.Context, c *connect.Client, topic string) (describedTopic, error) {

@@ -30,8 +30,7 @@ type purgedPartition struct {
 }
 
 func newPurgeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var before string
 	var dryRun bool
 	cmd := &cobra.Command{
@@ -46,7 +45,7 @@ POSITION is:
 		Example: `  sluice topic purge orders
   sluice topic purge orders:0,2 --before 24h --dry-run`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: connect.CompleteTopics(&f),
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			selection, selectionErr := connect.ParsePartitions("purge", args)
 			position, positionErr := connect.ParsePosition(before, time.Now())
@@ -59,7 +58,7 @@ POSITION is:
 					return fmt.Errorf("cannot purge %s: it holds %s", name, owntopic.Find(name).Holds)
 				}
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -76,14 +75,12 @@ POSITION is:
 			if !dryRun {
 				rows, err = purge(ctx, c, ranges, starts)
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error { return writePurged(w, rows, dryRun) }), err)
+			return errors.Join(f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error { return writePurged(w, rows, dryRun) }), err)
 		},
 	}
 	cmd.Flags().StringVar(&before, "before", "end", "delete only the records before `POSITION`")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func planPurge(ranges offsets.Ranges, starts map[string]map[int32]int64) (rows []purgedPartition) {

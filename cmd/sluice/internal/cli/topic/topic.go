@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"context"
+
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -36,8 +38,7 @@ type changedTopic struct {
 }
 
 func newCreateCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var partitions int32
 	var replicas int16
 	var set []string
@@ -56,7 +57,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 			if err != nil {
 				return err
 			}
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
+			c, ctx, done, err := connect.ForCommand(cmd, &f.Flags)
 			if err != nil {
 				return err
 			}
@@ -96,7 +97,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 				}
 				results = append(results, result)
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				for _, r := range results {
 					switch {
 					case r.Error != "":
@@ -118,9 +119,7 @@ default.replication.factor. On success, clients can produce immediately.`,
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config of the topics, `KEY=VALUE`; may be given several times")
 	flags.BoolVar(&ifNotExists, "if-not-exists", false, "succeed without changes if a topic already exists")
 	flags.BoolVar(&dryRun, "dry-run", false, "validate the request without creating topics")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 // listedTopic is a row of `sluice topic list`.
@@ -133,8 +132,7 @@ type listedTopic struct {
 }
 
 func newListCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var internal bool
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -142,12 +140,7 @@ func newListCommand() *cobra.Command {
 		Example: `  sluice topic list
   sluice topic list --internal -o json`,
 		Args: exit.Args(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, _ []string) error {
 			list := c.Admin.ListTopics
 			if internal {
 				list = c.Admin.ListTopicsWithInternal
@@ -160,24 +153,21 @@ func newListCommand() *cobra.Command {
 			for _, t := range topics.Sorted() {
 				listed = append(listed, listedTopic{t.Topic, output.UUID(t.ID), len(t.Partitions), t.Partitions.NumReplicas(), t.IsInternal})
 			}
-			return format.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), listed, func(w io.Writer) error {
 				table := output.NewTable("TOPIC", "PARTITIONS", "REPLICAS")
 				for _, t := range listed {
 					table.Row(t.Topic, t.Partitions, t.Replicas)
 				}
 				return table.Write(w)
 			})
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&internal, "internal", false, "include internal topics")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
 
 func newDeleteCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	var ifExists bool
 	cmd := &cobra.Command{
 		Use:   "delete TOPIC...",
@@ -186,13 +176,8 @@ func newDeleteCommand() *cobra.Command {
 		Example: `  sluice topic delete orders
   sluice topic delete orders audit --if-exists`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: connect.CompleteTopics(&f),
-		RunE: func(cmd *cobra.Command, topics []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
 			deleted, err := c.Admin.DeleteTopics(ctx, topics...)
 			if err != nil {
 				return c.Explain(err)
@@ -208,7 +193,7 @@ func newDeleteCommand() *cobra.Command {
 				}
 				results = append(results, result)
 			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
+			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				for _, r := range results {
 					switch {
 					case r.Changed:
@@ -219,10 +204,8 @@ func newDeleteCommand() *cobra.Command {
 				}
 				return nil
 			}), errors.Join(errs...))
-		},
+		}),
 	}
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed when a topic does not exist")
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"context"
+
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
@@ -71,25 +73,19 @@ func since(unixMs int64) string {
 }
 
 func newDescribeCommand() *cobra.Command {
-	var f connect.Flags
-	var format output.Format
+	var f connect.Options
 	cmd := &cobra.Command{
 		Use:     "describe TRANSACTIONAL_ID",
 		Short:   "Show a transaction's state, producer and partitions",
 		Example: `  sluice transaction describe payments-1`,
 		Args:    exit.Args(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, done, err := connect.ForCommand(cmd, &f)
-			if err != nil {
-				return err
-			}
-			defer done()
+		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, args []string) error {
 			t, err := transactions.Describe(ctx, c.Client, args[0])
 			if err != nil {
 				return connect.Failure(c, err)
 			}
 			d := describe(t)
-			return format.Print(cmd.OutOrStdout(), d, func(w io.Writer) error {
+			return f.Print(cmd.OutOrStdout(), d, func(w io.Writer) error {
 				fmt.Fprintf(w, "transactional id  %s\n", output.Clean(d.ID))
 				fmt.Fprintf(w, "state             %s\n", output.Clean(string(d.State)))
 				fmt.Fprintf(w, "coordinator       broker %d\n", d.Coordinator)
@@ -99,9 +95,7 @@ func newDescribeCommand() *cobra.Command {
 				fmt.Fprintf(w, "partitions        %s\n", cmp.Or(d.partitionsText(), "-"))
 				return nil
 			})
-		},
+		}),
 	}
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	return cmd
+	return f.AddTo(cmd)
 }
