@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/wake"
 	"sluice/replication/metadata"
 	"sluice/replication/pull"
 )
@@ -18,8 +19,8 @@ import (
 type Loop struct {
 	set    *Set
 	at     loopKey
-	client Client        // nil if driven externally
-	wake   chan struct{} // capacity 1; signals a plan change
+	client Client      // nil if driven externally
+	wake   wake.Signal // capacity 1; signals a plan change
 	cancel context.CancelFunc
 	done   chan struct{} // closed when its goroutine has ended
 
@@ -31,7 +32,7 @@ type Loop struct {
 }
 
 func (s *Set) startLoop(at loopKey) *Loop {
-	l := &Loop{set: s, at: at, wake: make(chan struct{}, 1)}
+	l := &Loop{set: s, at: at, wake: wake.NewSignal()}
 	l.mu.plan = pull.New(s.planSettings())
 	if s.options.Dial == nil {
 		return l
@@ -86,10 +87,7 @@ func (l *Loop) change(f func(p *pull.Plan)) {
 	l.mu.Lock()
 	f(l.mu.plan)
 	l.mu.Unlock()
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	l.wake.Notify()
 }
 
 func (l *Loop) run(ctx context.Context) {

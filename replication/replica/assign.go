@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/partition"
@@ -21,8 +22,8 @@ import (
 // assigner sends AssignReplicasToDirs requests.
 type assigner struct {
 	set  *Set
-	wake chan struct{} // capacity 1; signals pending work
-	mu   sync.Mutex    // guards move.asked and unopened
+	wake wake.Signal // capacity 1; signals pending work
+	mu   sync.Mutex  // guards move.asked and unopened
 	// unopened has an entry for each replica whose log could not be created or opened.
 	// checkPlan adds it, renews it in each leader epoch, and drops it when the log is open.
 	unopened map[isrKey]epochSeen
@@ -37,19 +38,12 @@ const (
 	maxAssignBackoffMs = 10_000
 )
 
-func (a *assigner) notify() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
-}
-
 // ask requests that the replica be assigned to the move's target directory.
 func (a *assigner) ask(m *move) {
 	a.mu.Lock()
 	m.asked = true
 	a.mu.Unlock()
-	a.notify()
+	a.wake.Notify()
 }
 
 func (a *assigner) asked(m *move) bool {
@@ -124,7 +118,7 @@ func othersInSync(p *metadata.Partition, self metadata.BrokerID) bool {
 // check schedules a request if r's assignment is out of date.
 func (a *assigner) check(r *Replica) {
 	if !a.registered(r, a.wanted(r)) {
-		a.notify()
+		a.wake.Notify()
 	}
 }
 
@@ -135,7 +129,7 @@ func (a *assigner) checkPlan(p *plan) {
 		for _, i := range c.partitions {
 			r := c.topic.replicas[i]
 			if r != nil && r.Gone() == nil && !a.registered(r, a.wanted(r)) || a.yieldsUnopened(c.topic, i) {
-				a.notify()
+				a.wake.Notify()
 				return
 			}
 		}

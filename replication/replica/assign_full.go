@@ -74,7 +74,7 @@ func (a *assigner) noteUnopened(p *plan) {
 				delete(a.unopened, key)
 			case !known || seen.epoch != epoch:
 				a.unopened[key] = epochSeen{epoch, nowMs}
-				a.notify() // starts the timer of unopenedDue
+				a.wake.Notify() // starts the timer of unopenedDue
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"sluice/internal/wake"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -32,7 +33,7 @@ type isrUpdater struct {
 		sync.Mutex
 		queued []isrChange
 	}
-	wake chan struct{} // capacity 1; signals pending work
+	wake wake.Signal // capacity 1; signals pending work
 
 	shrinks, expands, failures atomic.Int64
 }
@@ -59,10 +60,7 @@ func (r *Replica) propose(p *partition.Proposal) {
 	c.mu.Lock()
 	c.mu.queued = append(c.mu.queued, isrChange{replica: r, proposal: p})
 	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	c.wake.Notify()
 }
 
 // shrink proposes to remove the followers that have lagged for replica.lag.time.max.ms.

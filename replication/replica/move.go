@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"sluice/internal/wake"
 	"sluice/protocol/record"
 	"sluice/replication/partition"
 	"sluice/storage/logdir"
@@ -39,7 +40,7 @@ type move struct {
 type mover struct {
 	set      *Set
 	throttle Throttle
-	wake     chan struct{} // capacity 1; signals pending work
+	wake     wake.Signal // capacity 1; signals pending work
 	mu       struct {
 		sync.Mutex
 		due       []due                                // moves waiting for a thread, oldest first
@@ -247,7 +248,7 @@ func (mv *mover) abandonLocked(r *Replica) {
 	}
 	r.logger().Info("log directory move cancelled",
 		zap.String("to", m.dir.Path()))
-	mv.set.assigner.notify()
+	mv.set.assigner.wake.Notify()
 }
 
 // close closes the future log and ends the move.
@@ -275,10 +276,7 @@ func (mv *mover) put(m *move, atMs int64) {
 	mv.mu.Lock()
 	mv.mu.due = append(mv.mu.due, due{m, atMs})
 	mv.mu.Unlock()
-	select {
-	case mv.wake <- struct{}{}:
-	default:
-	}
+	mv.wake.Notify()
 }
 
 // take dequeues the first move that is due. waiting reports whether others remain.

@@ -179,7 +179,7 @@ func (mv *mover) leave(m *move) {
 		mv.set.checkpointer.stale = true
 		m.dir.leftCopy.Store(true)
 		m.close(r, (*partlog.Log).Discard)
-		mv.set.assigner.notify()
+		mv.set.assigner.wake.Notify()
 	}
 }
 

@@ -24,7 +24,7 @@ func (r *Replica) Resign(reason error) {
 func (r *Replica) Reinstate() {
 	if r.resigned.Swap(nil) != nil {
 		r.logger().Info("replica is electable again")
-		r.set.assigner.notify()
+		r.set.assigner.wake.Notify()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/internal/cleaner"
 	"sluice/replication/internal/scrub"
@@ -54,9 +55,9 @@ func NewSet(o Options) *Set {
 	}
 	o.Clock = clock.OrSystem(o.Clock)
 	s := &Set{options: o}
-	s.isr.wake = make(chan struct{}, 1)
-	s.mover.wake = make(chan struct{}, 1)
-	s.assigner.wake = make(chan struct{}, 1)
+	s.isr.wake = wake.NewSignal()
+	s.mover.wake = wake.NewSignal()
+	s.assigner.wake = wake.NewSignal()
 	s.placer.set, s.opener.set, s.checkpointer.set, s.janitor.set = s, s, s, s
 	s.isr.set, s.assigner.set, s.mover.set, s.suspects.set = s, s, s, s
 	s.cleaner = newCleaner(s)
@@ -141,7 +142,7 @@ func (s *Set) fail(d *directory, err error) {
 			r.leave(d.offlineError())
 		}
 	}
-	s.assigner.notify() // the metadata may name another directory for one of them
+	s.assigner.wake.Notify() // the metadata may name another directory for one of them
 	if s.options.Failed != nil {
 		s.options.Failed(d.Path(), err, online)
 	}

@@ -18,7 +18,6 @@ import (
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/internal/registry/validate"
-	"sluice/broker/internal/service"
 	"sluice/broker/internal/service/balancer"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/tier"
@@ -29,6 +28,7 @@ import (
 	"sluice/broker/internal/topiclog"
 	"sluice/broker/internal/txnflow"
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
 	"sluice/replication/replica"
@@ -50,7 +50,7 @@ type role struct {
 	schemas      *validate.Validator
 	schemaLog    topiclog.Log
 	state        *topiclog.Table  // of the services
-	stateChanged service.Signal   // notified when this broker, as its leader, has updated state
+	stateChanged wake.Signal      // notified when this broker, as its leader, has updated state
 	restore      *restore.Service // nil without tiered storage
 	balancer     *balancer.Balancer
 	producerIDs  *txnflow.ProducerIDs

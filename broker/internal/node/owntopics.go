@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"sluice/broker/internal/autocreate"
-	"sluice/broker/internal/service"
 	"sluice/broker/internal/topiclog"
 	"sluice/internal/owntopic"
+	"sluice/internal/wake"
 )
 
 // topicCreator returns the means to create internal topics, for use once the broker serves clients.
@@ -28,7 +28,7 @@ func (n *Node) newPartition(topic, use string) topiclog.Partition {
 // openState creates the broker's access to the services' state. It reads nothing until a service asks.
 func (n *Node) openState() {
 	n.state = topiclog.NewTable(n.newPartition(owntopic.ServiceState, "state"), n.clock.NowMs, n.log)
-	n.stateChanged = service.NewSignal()
+	n.stateChanged = wake.NewSignal()
 	n.closers = append(n.closers, func() error {
 		n.state.Close()
 		return nil

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/replication/metadata"
 )
 
@@ -35,7 +36,7 @@ func pass(d time.Duration) {
 
 func TestStep_IsDueAfterItsTimeOrSignal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodeClock, signal := clock.NewAdjustable(), NewSignal()
+		nodeClock, signal := clock.NewAdjustable(), wake.NewSignal()
 		f, _ := newFrame(t, nodeClock)
 		plan, steps := []Due{After(time.Hour), On(signal), After(time.Hour).OrOn(signal), {}}, 0
 		f.Start(Service{Delay: time.Minute, Step: func(context.Context) (Due, error) {

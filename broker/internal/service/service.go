@@ -109,17 +109,3 @@ func (d Due) wait(ctx context.Context, c clock.Clock) {
 	case <-ctx.Done():
 	}
 }
-
-// Signal tells a service that it has work. Several notifications before a step count as one.
-type Signal chan struct{}
-
-// NewSignal returns a Signal that has not been notified.
-func NewSignal() Signal { return make(Signal, 1) }
-
-// Notify never blocks, and is safe for concurrent use.
-func (s Signal) Notify() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}

@@ -26,12 +26,12 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/delayed"
 	"sluice/broker/internal/backend"
-	"sluice/broker/internal/service"
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/excerpt"
 	"sluice/broker/internal/share/persister"
 	"sluice/broker/internal/sharestate"
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -74,7 +74,7 @@ type Leader struct {
 	holds            atomic.Pointer[map[ID]Hold] // as of the last sweep; nil before it
 	hints            hintLimiter
 	excerpts         excerpt.Cache
-	queuesConfigured service.Signal
+	queuesConfigured wake.Signal
 
 	mu                sync.Mutex
 	groups            map[string]*shareGroup // those with a session or a share partition
@@ -96,7 +96,7 @@ const firstKey delayed.Key = 1 << 63
 
 // NewLeader returns a Leader without sessions.
 func NewLeader(o Options) *Leader {
-	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: service.NewSignal()}
+	l := &Leader{Options: o, groups: map[string]*shareGroup{}, lastKey: firstKey, queuesConfigured: wake.NewSignal()}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }

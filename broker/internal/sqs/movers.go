@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/service"
 	"sluice/internal/acl"
 	"sluice/internal/owntopic"
+	"sluice/internal/wake"
 )
 
 const (
@@ -31,7 +32,7 @@ var MoversPlacement = service.LeaderOf(owntopic.ServiceState)
 type Movers struct {
 	options Options
 	catchUp func(context.Context) error
-	changed service.Signal // the stored tasks, or running
+	changed wake.Signal // the stored tasks, or running
 
 	movers sync.WaitGroup
 
@@ -42,7 +43,7 @@ type Movers struct {
 
 // NewMovers returns the service. catchUp is that of service.Options, and changed must follow each update
 // of the state on this broker.
-func NewMovers(o Options, catchUp func(context.Context) error, changed service.Signal) *Movers {
+func NewMovers(o Options, catchUp func(context.Context) error, changed wake.Signal) *Movers {
 	return &Movers{options: o, catchUp: catchUp, changed: changed, running: map[string]bool{}}
 }
 

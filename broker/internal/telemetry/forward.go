@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker/internal/service"
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 )
 
 const (
@@ -35,7 +36,7 @@ type Forwarder struct {
 	client   *http.Client
 	clock    clock.Clock
 	log      *zap.Logger
-	wake     service.Signal // queued may not be empty
+	wake     wake.Signal // queued may not be empty
 
 	mu      sync.Mutex
 	queued  []byte // joined payloads, which form one MetricsData
@@ -46,7 +47,7 @@ type Forwarder struct {
 
 // NewForwarder returns a Forwarder. Step makes it send.
 func NewForwarder(endpoint string, nodeID int32, client *http.Client, c clock.Clock, log *zap.Logger) *Forwarder {
-	return &Forwarder{endpoint: endpoint, nodeID: nodeID, client: client, clock: c, log: log, wake: service.NewSignal()}
+	return &Forwarder{endpoint: endpoint, nodeID: nodeID, client: client, clock: c, log: log, wake: wake.NewSignal()}
 }
 
 // send queues a payload with the labels that KIP-714 recommends, since it does not name its sender.

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/wake"
 )
 
 // MaxConcurrency is the most jobs that one call of Work runs at a time.
@@ -79,7 +81,7 @@ type worker struct {
 	stopping context.Context
 	stop     context.CancelFunc
 	slots    chan struct{} // has a token for each job that may be fetched now
-	stale    chan struct{} // signalled by a session that doubts the leaders
+	stale    wake.Signal   // signalled by a session that doubts the leaders
 
 	mu          sync.Mutex // also held during Done and Warn
 	finished    int        // jobs whose slot has been given up
@@ -111,7 +113,7 @@ func (c *Client) Work(ctx context.Context, name string, o WorkOptions) error {
 	if err != nil {
 		return err
 	}
-	w := &worker{WorkOptions: o, client: c, queue: name, slots: make(chan struct{}, o.Concurrency), stale: make(chan struct{}, 1)}
+	w := &worker{WorkOptions: o, client: c, queue: name, slots: make(chan struct{}, o.Concurrency), stale: wake.NewSignal()}
 	w.stopping, w.stop = context.WithCancel(ctx)
 	defer w.stop()
 	w.returnSlots(o.Concurrency)
@@ -195,12 +197,4 @@ func (w *worker) trouble(err error) {
 		w.Warn(err)
 	}
 	w.lastWarning = err.Error()
-}
-
-// signal fills a channel of capacity one, unless it is full.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

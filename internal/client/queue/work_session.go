@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 )
 
 // maxRenewalInterval keeps the connection from being closed as idle, which would end the locks.
@@ -34,7 +35,7 @@ type session struct {
 
 	assignments chan []source // holds the newest assignment that run has not seen
 	ended       chan *held    // jobs whose handler has returned; has room for every slot
-	renewalDue  chan struct{} // signalled by renewal
+	renewalDue  wake.Signal   // signalled by renewal
 
 	sources []source // to fetch from
 	known   []source // in the broker's session, as of the last fetch; empty while epoch is 0
@@ -48,7 +49,7 @@ type session struct {
 func newSession(w *worker, member string, leader int32) *session {
 	return &session{
 		worker: w, member: member, leader: leader,
-		assignments: make(chan []source, 1), ended: make(chan *held, w.Concurrency), renewalDue: make(chan struct{}, 1),
+		assignments: make(chan []source, 1), ended: make(chan *held, w.Concurrency), renewalDue: wake.NewSignal(),
 	}
 }
 
@@ -101,7 +102,7 @@ func (s *session) fill(ctx context.Context, slots int) {
 	s.scheduleRenewal()
 	if err != nil {
 		s.worker.trouble(err)
-		signal(s.worker.stale)
+		s.worker.stale.Notify()
 		_ = clock.Sleep(s.worker.stopping, clock.System(), workBackoff) // run checks for a stop
 	}
 }
@@ -146,7 +147,7 @@ func (s *session) renew(ctx context.Context) {
 // scheduleRenewal renews after a third of a lock, which leaves the rest for slow requests.
 func (s *session) scheduleRenewal() {
 	if s.renewal == nil && len(s.jobs) > 0 {
-		s.renewal = clock.System().AfterFunc(min(s.lock/3, maxRenewalInterval), func() { signal(s.renewalDue) })
+		s.renewal = clock.System().AfterFunc(min(s.lock/3, maxRenewalInterval), func() { s.renewalDue.Notify() })
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 
 	"sluice/internal/batchscan"
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/compact"
@@ -97,7 +98,7 @@ type DamagedFile struct {
 // Scrubber verifies and repairs logs. Suspect, SuspectLog and Stats are safe for concurrent use.
 type Scrubber struct {
 	options Options
-	wake    chan struct{}
+	wake    wake.Signal
 
 	// Owned by the goroutine that calls Step.
 	started   bool
@@ -117,7 +118,7 @@ type Scrubber struct {
 // New returns a Scrubber. It reads nothing before the first Step.
 func New(o Options) *Scrubber {
 	o.Clock = clock.OrSystem(o.Clock)
-	return &Scrubber{options: o, wake: make(chan struct{}, 1)}
+	return &Scrubber{options: o, wake: wake.NewSignal()}
 }
 
 // maxSleepMs bounds how long a config change goes unnoticed.
@@ -127,7 +128,7 @@ const maxSleepMs = 30_000
 func (s *Scrubber) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if sleep := s.Step(ctx); sleep > 0 {
-			timer := s.options.Clock.AfterFunc(sleep, s.signal)
+			timer := s.options.Clock.AfterFunc(sleep, s.wake.Notify)
 			select {
 			case <-ctx.Done():
 			case <-s.wake:
@@ -170,13 +171,13 @@ func (s *Scrubber) Step(ctx context.Context) time.Duration {
 // One request per replica waits at a time. Suspect does not block.
 func (s *Scrubber) Suspect(r Replica, offset, bytes int64) {
 	s.probes.push(probe{probeKey{r, false}, offset, bytes})
-	s.signal()
+	s.wake.Notify()
 }
 
 // SuspectLog is Suspect for damage at an unknown offset.
 func (s *Scrubber) SuspectLog(r Replica) {
 	s.probes.push(probe{probeKey{r, true}, 0, math.MaxInt64})
-	s.signal()
+	s.wake.Notify()
 }
 
 // Suspected delivers when a suspicion has made the next Step due at once.
@@ -193,13 +194,6 @@ func (s *Scrubber) updateStats(update func(*Stats)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	update(&s.stats)
-}
-
-func (s *Scrubber) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
 }
 
 // nowMs returns monotonic milliseconds.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/broker/internal/service"
+	"sluice/internal/wake"
 	"sluice/storage/logdir"
 	"sluice/storage/segment"
 	"sluice/storage/vfs"
@@ -32,9 +33,9 @@ import (
 type Disk struct {
 	vfs.FS
 	isInternal func(topic string) bool
-	reserves   []*reserve     // set by Hold
-	released   service.Signal // space has been released
-	idle       bool           // the last Step found the reserves whole; only Step uses it
+	reserves   []*reserve  // set by Hold
+	released   wake.Signal // space has been released
+	idle       bool        // the last Step found the reserves whole; only Step uses it
 }
 
 // refillInterval is the time between attempts to refill a reserve.
@@ -42,7 +43,7 @@ const refillInterval = time.Second
 
 // NewDisk returns fsys without any reserve yet. isInternal names the coordinators' topics.
 func NewDisk(fsys vfs.FS, isInternal func(topic string) bool) *Disk {
-	return &Disk{FS: fsys, isInternal: isInternal, released: service.NewSignal()}
+	return &Disk{FS: fsys, isInternal: isInternal, released: wake.NewSignal()}
 }
 
 // Hold creates or completes the reserves of dirs. Call it once, after locking the directories and

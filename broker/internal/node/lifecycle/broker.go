@@ -23,6 +23,7 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/internal/retry"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/storage/checkpoint"
@@ -44,7 +45,7 @@ type Broker struct {
 	registrationTimeout time.Duration
 	failureTimeout      time.Duration // deadline for reporting a failed log directory
 	controlledShutdown  bool
-	kick                chan struct{} // requests an immediate heartbeat
+	kick                wake.Signal // requests an immediate heartbeat
 
 	epoch    atomic.Int64 // metadata.NoBrokerEpoch until a registration succeeds, then the latest one's
 	unfenced atomic.Bool  // as the latest heartbeat response said; cleared if the registration is gone
@@ -75,7 +76,7 @@ func NewBroker(
 		registrationTimeout: time.Duration(c.InitialRegistrationTimeoutMs) * time.Millisecond,
 		failureTimeout:      time.Duration(min(c.LogDirFailureTimeoutMs, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond,
 		controlledShutdown:  c.ControlledShutdownEnable,
-		kick:                make(chan struct{}, 1),
+		kick:                wake.NewSignal(),
 	}
 	b.epoch.Store(int64(metadata.NoBrokerEpoch))
 	b.beating.turn, b.beating.failed = make(chan struct{}, 1), map[*logdir.Dir]time.Time{}

@@ -13,6 +13,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
 	"sluice/internal/retry"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
@@ -26,8 +27,8 @@ type Controller struct {
 	controller  Requester
 	log         *zap.Logger
 
-	missing atomic.Bool   // the metadata lacks this incarnation
-	changed chan struct{} // signalled when missing becomes true
+	missing atomic.Bool // the metadata lacks this incarnation
+	changed wake.Signal // signalled when missing becomes true
 }
 
 // NewController returns an unregistered controller with a new incarnation id.
@@ -36,7 +37,7 @@ func NewController(id metadata.BrokerID, endpoints []config.Listener, controller
 	if err != nil {
 		return nil, err
 	}
-	return &Controller{nodeID: id, incarnation: incarnation, endpoints: endpoints, controller: controller, log: log, changed: make(chan struct{}, 1)}, nil
+	return &Controller{nodeID: id, incarnation: incarnation, endpoints: endpoints, controller: controller, log: log, changed: wake.NewSignal()}, nil
 }
 
 // Apply triggers a registration if the new metadata lacks this incarnation.
@@ -49,10 +50,7 @@ func (r *Controller) Apply(d *metadata.Delta) {
 	if r.missing.Swap(missing) == missing || !missing {
 		return
 	}
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
+	r.changed.Notify()
 }
 
 // registrationRetry is the delay after a failed registration.

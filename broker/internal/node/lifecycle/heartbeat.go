@@ -131,10 +131,7 @@ func (b *Broker) Run(ctx context.Context) error {
 
 // HeartbeatNow makes Run send the next heartbeat immediately.
 func (b *Broker) HeartbeatNow() {
-	select {
-	case b.kick <- struct{}{}:
-	default:
-	}
+	b.kick.Notify()
 }
 
 // leaveTimeout bounds the wait for an active controller during a controlled shutdown.

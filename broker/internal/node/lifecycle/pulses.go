@@ -14,6 +14,7 @@ import (
 
 	"sluice/broker/internal/node/liveness"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/wake"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/transport"
@@ -31,7 +32,7 @@ type Pulses struct {
 	client    *transport.Client
 	nowMs     func() int64
 	log       *zap.Logger
-	wake      chan struct{} // capacity 1; makes Run tick early
+	wake      wake.Signal // capacity 1; makes Run tick early
 
 	mu struct {
 		sync.Mutex
@@ -54,7 +55,7 @@ type pulseCall struct {
 func NewPulses(id metadata.BrokerID, clusterID string, timeoutMs int64, client *transport.Client, nowMs func() int64, log *zap.Logger) *Pulses {
 	p := &Pulses{
 		id: id, clusterID: clusterID, timeout: time.Duration(timeoutMs) * time.Millisecond,
-		client: client, nowMs: nowMs, log: log, wake: make(chan struct{}, 1),
+		client: client, nowMs: nowMs, log: log, wake: wake.NewSignal(),
 	}
 	p.mu.detector = liveness.New(id, timeoutMs)
 	return p
@@ -70,7 +71,7 @@ func (p *Pulses) SetVoters(voters []transport.Node) {
 	defer p.mu.Unlock()
 	p.mu.voters = voters
 	p.mu.detector.SetVoters(ids, p.nowMs())
-	p.wakeRun()
+	p.wake.Notify()
 }
 
 // Silent implements controller.Watcher.
@@ -92,13 +93,6 @@ func (p *Pulses) Serve(payload []byte) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return json.Marshal(p.mu.detector.Receive(call.Pulse, p.nowMs()))
-}
-
-func (p *Pulses) wakeRun() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
 }
 
 // A Fencer is the node's controller, as Pulses.Run uses it.
@@ -169,7 +163,7 @@ func (p *Pulses) send(ctx context.Context, to transport.Node, e liveness.Envelop
 		p.mu.detector.Failed(e)
 	}
 	if p.mu.detector.NextMs() <= nowMs {
-		p.wakeRun()
+		p.wake.Notify()
 	}
 	return witnessed
 }

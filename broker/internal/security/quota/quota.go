@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"sluice/broker/config"
-	"sluice/broker/internal/service"
 	"sluice/broker/metrics"
 	"sluice/internal/clock"
+	"sluice/internal/wake"
 	"sluice/replication/metadata"
 )
 
@@ -46,7 +46,7 @@ var keys = [kinds]string{
 type Enforcer struct {
 	limiters     [kinds]limiter
 	hosts        atomic.Pointer[map[string]string] // address to the host name of an IP rule
-	rulesChanged service.Signal                    // wakes ResolveHosts
+	rulesChanged wake.Signal                       // wakes ResolveHosts
 }
 
 // New returns an Enforcer without quotas. The clock must run in real time, as muting does.
@@ -55,7 +55,7 @@ func New(s config.QuotaSettings, c clock.Clock) (*Enforcer, error) {
 		return nil, fmt.Errorf("client.quota.callback.class=%s: Java classes cannot be loaded, so its quotas "+
 			"would not be enforced; remove the setting and define quotas with `sluice quota set`", s.CallbackClass)
 	}
-	e := &Enforcer{rulesChanged: service.NewSignal()}
+	e := &Enforcer{rulesChanged: wake.NewSignal()}
 	e.hosts.Store(new(map[string]string))
 	for kind := range kinds {
 		l := &e.limiters[kind]

@@ -31,6 +31,7 @@ import (
 	"sluice/internal/bucket/term"
 	"sluice/internal/clock"
 	"sluice/internal/rate"
+	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -86,7 +87,7 @@ type Service struct {
 	reader  *reader.Reader
 	journal journal
 	pacer   rate.Pacer
-	wake    service.Signal // a Tick is due
+	wake    wake.Signal // a Tick is due
 	counts  counts
 
 	// renewed is set once a term has begun since the service was created. Until then the cluster's claim
@@ -121,7 +122,7 @@ func New(o Options) *Service {
 	if o.ReadOnly {
 		o.Store = objstore.ReadOnly(o.Store)
 	}
-	s := &Service{o: o, wake: service.NewSignal(), tiered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
+	s := &Service{o: o, wake: wake.NewSignal(), tiered: map[uuid.UUID]bool{}, partitions: map[catalog.Key]*tracked{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.journal.service = s
 	s.copies = pool{task: s.upload, threads: func(c Config) int { return c.CopyThreads }}
