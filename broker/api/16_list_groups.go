@@ -24,7 +24,7 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
 	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
 	reply, complete := c.Pending()
-	listAll(h.Groups.Partitions(), h.Groups.Submit, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
+	listAll(h.Groups, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
 		response := request.ResponseKind().(*kmsg.ListGroupsResponse)
 		response.ErrorCode = c.code(err)
 		response.Groups = listed

@@ -29,7 +29,7 @@ func (h *Handlers) listTransactions(c *Context, request *kmsg.ListTransactionsRe
 	reply, complete := c.Pending()
 	type state = kmsg.ListTransactionsResponseTransactionState
 	list := func(m *txn.Machine, nowMs int64) []state { return m.List(nowMs, filter) }
-	listAll(h.Transactions.Partitions(), h.Transactions.Submit, list, func(listed []state, err error) {
+	listAll(h.Transactions, list, func(listed []state, err error) {
 		response.ErrorCode = c.code(err)
 		response.TransactionStates = slices.DeleteFunc(listed, func(t state) bool { return !c.may(acl.Describe, acl.TransactionalID, t.TransactionalID) })
 		complete(response)

@@ -12,6 +12,7 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"
+	"sluice/broker/internal/backend"
 	"sluice/protocol/uuid"
 )
 
@@ -77,12 +78,10 @@ func newMemberID() string {
 	return id.String()
 }
 
-// listAll collects what list returns in each of the partitions, and calls done once with all of it or
+// listAll collects what list returns in each partition of a coordinator, and calls done once with all of it or
 // with the first error. A partition that has moved is left to its new coordinator.
-func listAll[M, E any](
-	partitions []int32, submit func(int32, func(M, int64) (machine.Effects, error), func(error)),
-	list func(m M, nowMs int64) []E, done func([]E, error),
-) {
+func listAll[M, E any](coordinator backend.Coordinator[M], list func(m M, nowMs int64) []E, done func([]E, error)) {
+	partitions := coordinator.Partitions()
 	listed, failed := make([][]E, len(partitions)), make([]error, len(partitions))
 	all := newCountdown(len(partitions), func() {
 		if err := cmp.Or(failed...); err != nil {
@@ -92,7 +91,7 @@ func listAll[M, E any](
 		done(slices.Concat(listed...), nil)
 	})
 	for i, partition := range partitions {
-		submit(partition, func(m M, nowMs int64) (machine.Effects, error) {
+		coordinator.Submit(partition, func(m M, nowMs int64) (machine.Effects, error) {
 			listed[i] = list(m, nowMs)
 			return machine.Effects{}, nil
 		}, func(err error) {

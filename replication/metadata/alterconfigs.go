@@ -14,25 +14,13 @@ import (
 // *kmsg.IncrementalAlterConfigsResponse with one result per resource, in request order.
 func IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
-		alter := newAlteration(len(req.Resources))
-		for i := range req.Resources {
-			alter.count(ConfigResource{ResourceType(req.Resources[i].ResourceType), req.Resources[i].ResourceName})
-		}
+		var wanted []wantedConfigs
 		for _, in := range req.Resources {
 			r := ConfigResource{ResourceType(in.ResourceType), in.ResourceName}
-			rejected, answered := alter.run(m, r, func() ([]configEdit, *Error) { return m.incrementalEdits(r, in.Configs) })
-			if answered {
-				continue
-			}
-			out := kmsg.NewIncrementalAlterConfigsResponseResource()
-			out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
-			if rejected != nil {
-				out.ErrorCode, out.ErrorMessage = rejected.Code, rejected.message()
-			}
-			resp.Resources = append(resp.Resources, out)
+			wanted = append(wanted, wantedConfigs{r, func() ([]configEdit, *Error) { return m.incrementalEdits(r, in.Configs) }})
 		}
-		records, err := alter.finish(m, req.ValidateOnly)
+		resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+		records, err := m.alterAll(wanted, req.ValidateOnly, func(r alterResult) { resp.Resources = append(resp.Resources, r) })
 		return Result{Records: records, Response: resp}, err
 	}
 }
@@ -41,25 +29,15 @@ func IncrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) Op {
 // with one result per resource, in request order.
 func AlterConfigs(req *kmsg.AlterConfigsRequest) Op {
 	return func(m *Machine, _ int64) (Result, error) {
-		resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
-		alter := newAlteration(len(req.Resources))
-		for i := range req.Resources {
-			alter.count(ConfigResource{ResourceType(req.Resources[i].ResourceType), req.Resources[i].ResourceName})
-		}
+		var wanted []wantedConfigs
 		for _, in := range req.Resources {
 			r := ConfigResource{ResourceType(in.ResourceType), in.ResourceName}
-			rejected, answered := alter.run(m, r, func() ([]configEdit, *Error) { return m.replacement(r, in.Configs), nil })
-			if answered {
-				continue
-			}
-			out := kmsg.NewAlterConfigsResponseResource()
-			out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
-			if rejected != nil {
-				out.ErrorCode, out.ErrorMessage = rejected.Code, rejected.message()
-			}
-			resp.Resources = append(resp.Resources, out)
+			wanted = append(wanted, wantedConfigs{r, func() ([]configEdit, *Error) { return m.replacement(r, in.Configs), nil }})
 		}
-		records, err := alter.finish(m, req.ValidateOnly)
+		resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
+		records, err := m.alterAll(wanted, req.ValidateOnly, func(r alterResult) {
+			resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource(r))
+		})
 		return Result{Records: records, Response: resp}, err
 	}
 }
@@ -91,42 +69,44 @@ func (m *Machine) replacement(r ConfigResource, configs []kmsg.AlterConfigsReque
 	return edits
 }
 
-// An alteration collects the records of a request that changes the configs of several resources.
-type alteration struct {
-	named    map[ConfigResource]int
-	answered map[ConfigResource]bool
-	records  []logrecord.ClusterRecord
+// wantedConfigs is one resource of a request that changes configs.
+type wantedConfigs struct {
+	ConfigResource
+	edits func() ([]configEdit, *Error)
 }
 
-func newAlteration(resources int) *alteration {
-	return &alteration{named: make(map[ConfigResource]int, resources), answered: map[ConfigResource]bool{}}
-}
+// alterResult has the fields of a resource in the responses of both APIs.
+type alterResult = kmsg.IncrementalAlterConfigsResponseResource
 
-func (a *alteration) count(r ConfigResource) { a.named[r]++ }
-
-// run handles one resource. A duplicated resource is rejected with a single result.
-func (a *alteration) run(m *Machine, r ConfigResource, edits func() ([]configEdit, *Error)) (rejected *Error, answered bool) {
-	if !knownResource(r.Type) {
-		return reject(kerr.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type)), false
+// alterAll reports a result for each resource, and returns the records of those that it accepts. A
+// duplicated resource is rejected with a single result.
+func (m *Machine) alterAll(wanted []wantedConfigs, validateOnly bool, report func(alterResult)) (records []logrecord.ClusterRecord, _ error) {
+	named, answered := map[ConfigResource]int{}, map[ConfigResource]bool{}
+	for _, w := range wanted {
+		named[w.ConfigResource]++
 	}
-	if a.answered[r] {
-		return nil, true
+	for _, w := range wanted {
+		var rejected *Error
+		switch r := w.ConfigResource; {
+		case !knownResource(r.Type):
+			rejected = reject(kerr.UnsupportedVersion, "Unknown resource type %d.", int8(r.Type))
+		case answered[r]:
+			continue
+		case named[r] > 1:
+			answered[r] = true
+			rejected = reject(kerr.InvalidRequest, "Duplicate resource.")
+		default:
+			var own []logrecord.ClusterRecord
+			own, rejected = m.alterOne(w)
+			records = append(records, own...)
+		}
+		result := alterResult{ResourceType: kmsg.ConfigResourceType(w.Type), ResourceName: w.Name}
+		if rejected != nil {
+			result.ErrorCode, result.ErrorMessage = rejected.Code, rejected.message()
+		}
+		report(result)
 	}
-	a.answered[r] = true
-	if a.named[r] > 1 {
-		return reject(kerr.InvalidRequest, "Duplicate resource."), false
-	}
-	changes, rejected := edits()
-	if rejected != nil {
-		return rejected, false
-	}
-	records, rejected := m.alterConfigs(r, changes, false)
-	a.records = append(a.records, records...)
-	return rejected, false
-}
-
-func (a *alteration) finish(m *Machine, validateOnly bool) ([]logrecord.ClusterRecord, error) {
-	records := append(a.records, m.clearELRsFor(a.records)...)
+	records = append(records, m.clearELRsFor(records)...)
 	switch {
 	case len(records) > maxRecordsPerOp:
 		return nil, errTooLarge
@@ -134,4 +114,12 @@ func (a *alteration) finish(m *Machine, validateOnly bool) ([]logrecord.ClusterR
 		return nil, nil
 	}
 	return records, nil
+}
+
+func (m *Machine) alterOne(w wantedConfigs) ([]logrecord.ClusterRecord, *Error) {
+	edits, rejected := w.edits()
+	if rejected != nil {
+		return nil, rejected
+	}
+	return m.alterConfigs(w.ConfigResource, edits, false)
 }
