@@ -8,6 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"cmp"
+
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/testctl"
@@ -27,9 +29,7 @@ type Broker struct {
 // Start runs a node. It returns when clients can produce or, on a controller-only node, when the
 // node takes part in the quorum. ctx bounds only the start. Errors are written for the operator.
 func Start(ctx context.Context, c Config) (*Broker, error) {
-	if c.Log == nil {
-		c.Log = zap.NewNop()
-	}
+	c.Log = cmp.Or(c.Log, zap.NewNop())
 	nodes, err := startAll(ctx, c.Log, c)
 	if err != nil {
 		return nil, err

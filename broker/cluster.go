@@ -46,9 +46,7 @@ func StartCluster(ctx context.Context, c Config, n int) (*Cluster, error) {
 	case !c.Dev:
 		return nil, errors.New("several nodes in one process are for the dev profile; with a properties file each node is a process")
 	}
-	if c.Log == nil {
-		c.Log = zap.NewNop()
-	}
+	c.Log = cmp.Or(c.Log, zap.NewNop())
 	configs, err := c.ofCluster(n)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package broker
 import (
 	"go.uber.org/zap"
 
+	"cmp"
+
 	"sluice/broker/internal/node/datadir"
 	"sluice/storage/vfs"
 )
@@ -26,9 +28,7 @@ type Formatting struct {
 
 // Format formats the configured directories and returns those that it wrote.
 func Format(c Config, f Formatting) ([]string, error) {
-	if c.Log == nil {
-		c.Log = zap.NewNop()
-	}
+	c.Log = cmp.Or(c.Log, zap.NewNop())
 	loaded, err := c.load()
 	if err != nil {
 		return nil, err

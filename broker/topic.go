@@ -21,8 +21,7 @@ type Topic struct {
 // reachable broker serves the topic. If the controller refuses, the error wraps a *kerr.Error, such
 // as kerr.TopicAlreadyExists.
 func (b *Broker) CreateTopic(ctx context.Context, t Topic) error {
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = t.Name, cmp.Or(t.Partitions, -1), cmp.Or(t.Replicas, -1)
+	topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: cmp.Or(t.Partitions, -1), ReplicationFactor: cmp.Or(t.Replicas, -1)}
 	for name, value := range t.Configs {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}

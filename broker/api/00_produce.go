@@ -113,8 +113,7 @@ type produceWrite struct {
 }
 
 func newProduceResponse(request *kmsg.ProduceRequest) *kmsg.ProduceResponse {
-	response := kmsg.NewPtrProduceResponse()
-	response.Topics = make([]kmsg.ProduceResponseTopic, len(request.Topics))
+	response := &kmsg.ProduceResponse{Topics: make([]kmsg.ProduceResponseTopic, len(request.Topics))}
 	count := 0
 	for i := range request.Topics {
 		count += len(request.Topics[i].Partitions)
@@ -424,8 +423,7 @@ func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backen
 		a.LogStartOffset = replica.LogStartOffset()
 	}
 	// Kafka returns details only for per-record and transaction errors.
-	var invalid *record.Invalid
-	if errors.As(err, &invalid) && len(invalid.RecordErrors) > 0 {
+	if invalid, ok := errors.AsType[*record.Invalid](err); ok && len(invalid.RecordErrors) > 0 {
 		a.ErrorMessage = &invalid.Message
 		a.ErrorRecords = make([]kmsg.ProduceResponseTopicPartitionErrorRecord, len(invalid.RecordErrors))
 		for i := range invalid.RecordErrors {
@@ -433,12 +431,10 @@ func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backen
 			a.ErrorRecords[i].RelativeOffset, a.ErrorRecords[i].ErrorMessage = e.BatchIndex, &e.Message
 		}
 	}
-	var worded *messageError
-	if errors.As(err, &worded) {
+	if worded, ok := errors.AsType[*messageError](err); ok {
 		a.ErrorMessage = &worded.message
 	}
-	var notLeader *partition.NotLeader
-	if errors.As(err, &notLeader) && p.context.Version >= 10 {
+	if notLeader, ok := errors.AsType[*partition.NotLeader](err); ok && p.context.Version >= 10 {
 		a.CurrentLeader.LeaderID, a.CurrentLeader.LeaderEpoch = int32(notLeader.LeaderID), int32(notLeader.LeaderEpoch)
 		p.response.Brokers = p.appendLeaderEndpoint(p.response.Brokers, notLeader.LeaderID)
 	}

@@ -43,8 +43,7 @@ func (h *Handlers) listOffsets(c *Context, request *kmsg.ListOffsetsRequest) Rep
 	describesLogs := query.AnyReplica && asksForLogs(request)
 	reported, twice := map[topicPartition]bool{}, duplicatePartitions(request)
 	var searches []func(waitMs int64) // those that may wait for tiered storage
-	response := kmsg.NewPtrListOffsetsResponse()
-	response.Topics = make([]kmsg.ListOffsetsResponseTopic, 0, len(request.Topics))
+	response := &kmsg.ListOffsetsResponse{Topics: make([]kmsg.ListOffsetsResponseTopic, 0, len(request.Topics))}
 	for i := range request.Topics {
 		asked := &request.Topics[i]
 		answered := kmsg.ListOffsetsResponseTopic{Topic: asked.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, 0, len(asked.Partitions))}
@@ -109,8 +108,7 @@ func (h *Handlers) describeLog(topic string, a *kmsg.ListOffsetsResponseTopicPar
 
 // refusedListOffsets builds the response for an invalid isolation level.
 func refusedListOffsets(request *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
-	response := kmsg.NewPtrListOffsetsResponse()
-	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(request.Topics))
+	response := &kmsg.ListOffsetsResponse{Topics: make([]kmsg.ListOffsetsResponseTopic, len(request.Topics))}
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
 		answered.Topic = asked.Topic

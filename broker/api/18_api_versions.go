@@ -45,8 +45,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		if row == nil || isTelemetry(row.key) && !h.Telemetry.Subscribed() {
 			continue
 		}
-		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, h.maxVersion(row)
+		key := kmsg.ApiVersionsResponseApiKey{ApiKey: row.key, MinVersion: row.min, MaxVersion: h.maxVersion(row)}
 		if key.MaxVersion >= key.MinVersion {
 			response.ApiKeys = append(response.ApiKeys, key)
 		}
@@ -58,8 +57,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		if request.Version < 4 && feature.Min == 0 {
 			continue
 		}
-		key := kmsg.NewApiVersionsResponseSupportedFeature()
-		key.Name, key.MinVersion, key.MaxVersion = feature.Name, feature.Min, feature.Max
+		key := kmsg.ApiVersionsResponseSupportedFeature{Name: feature.Name, MinVersion: feature.Min, MaxVersion: feature.Max}
 		response.SupportedFeatures = append(response.SupportedFeatures, key)
 	}
 	slices.SortFunc(response.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
@@ -74,8 +72,7 @@ func (h *Handlers) apiVersions(c *Context, request *kmsg.ApiVersionsRequest) Rep
 		if level == 0 {
 			continue
 		}
-		key := kmsg.NewApiVersionsResponseFinalizedFeature()
-		key.Name, key.MinVersionLevel, key.MaxVersionLevel = feature.Name, level, level
+		key := kmsg.ApiVersionsResponseFinalizedFeature{Name: feature.Name, MinVersionLevel: level, MaxVersionLevel: level}
 		response.FinalizedFeatures = append(response.FinalizedFeatures, key)
 	}
 	slices.SortFunc(response.FinalizedFeatures, func(a, b kmsg.ApiVersionsResponseFinalizedFeature) int { return strings.Compare(a.Name, b.Name) })
@@ -107,8 +104,7 @@ func validSoftware(s string) bool {
 func unsupportedApiVersions(row *row) kmsg.Response {
 	response := kmsg.NewPtrApiVersionsResponse()
 	response.ErrorCode = kerr.UnsupportedVersion.Code
-	key := kmsg.NewApiVersionsResponseApiKey()
-	key.ApiKey, key.MinVersion, key.MaxVersion = row.key, row.min, row.max
+	key := kmsg.ApiVersionsResponseApiKey{ApiKey: row.key, MinVersion: row.min, MaxVersion: row.max}
 	response.ApiKeys = []kmsg.ApiVersionsResponseApiKey{key}
 	return response
 }

@@ -27,9 +27,7 @@ func deleteTopicsFailed(r kmsg.Request, code int16, message *string) kmsg.Respon
 	request := r.(*kmsg.DeleteTopicsRequest)
 	response := kmsg.NewPtrDeleteTopicsResponse()
 	add := func(name *string, id [16]byte) {
-		t := kmsg.NewDeleteTopicsResponseTopic()
-		t.Topic, t.TopicID, t.ErrorCode, t.ErrorMessage = name, id, code, message
-		response.Topics = append(response.Topics, t)
+		response.Topics = append(response.Topics, kmsg.DeleteTopicsResponseTopic{Topic: name, TopicID: id, ErrorCode: code, ErrorMessage: message})
 	}
 	for i := range request.TopicNames {
 		add(&request.TopicNames[i], [16]byte{})

@@ -23,8 +23,7 @@ import (
 // KIPs: 101, 279, 320.
 
 func (h *Handlers) offsetForLeaderEpoch(c *Context, request *kmsg.OffsetForLeaderEpochRequest) Reply {
-	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	response.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(request.Topics))
+	response := &kmsg.OffsetForLeaderEpochResponse{Topics: make([]kmsg.OffsetForLeaderEpochResponseTopic, len(request.Topics))}
 	for i := range request.Topics {
 		asked, answered := &request.Topics[i], &response.Topics[i]
 		answered.Topic = asked.Topic

@@ -42,8 +42,7 @@ func (h *Handlers) describeAll(c *Context, request *kmsg.DescribeConfigsRequest)
 	var size responseSize
 	for i := range request.Resources {
 		in := &request.Resources[i]
-		out := kmsg.NewDescribeConfigsResponseResource()
-		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
+		out := kmsg.DescribeConfigsResponseResource{ResourceType: in.ResourceType, ResourceName: in.ResourceName}
 		entries, rejected := h.describeResource(c, in)
 		if tooLong := checkValueLengths(entries, request.IncludeSynonyms); tooLong != nil {
 			entries, rejected = nil, tooLong

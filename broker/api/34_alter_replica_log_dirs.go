@@ -36,13 +36,11 @@ func (h *Handlers) alterReplicaLogDirs(c *Context, request *kmsg.AlterReplicaLog
 	for _, asked := range order {
 		i, known := at[asked.topic]
 		if !known {
-			t := kmsg.NewAlterReplicaLogDirsResponseTopic()
-			t.Topic = asked.topic
+			t := kmsg.AlterReplicaLogDirsResponseTopic{Topic: asked.topic}
 			i, response.Topics = len(response.Topics), append(response.Topics, t)
 			at[asked.topic] = i
 		}
-		p := kmsg.NewAlterReplicaLogDirsResponseTopicPartition()
-		p.Partition = asked.index
+		p := kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: asked.index}
 		if denied != nil {
 			p.ErrorCode = c.code(denied)
 		} else if err := h.Replicas.MoveReplica(asked.topic, asked.index, wanted[asked]); err != nil {

@@ -56,12 +56,9 @@ func describeReplicas(replicas []partition.LogDirReplica, asked map[topicPartiti
 			continue
 		}
 		if len(topics) == 0 || topics[len(topics)-1].Topic != r.Topic {
-			t := kmsg.NewDescribeLogDirsResponseDirTopic()
-			t.Topic = r.Topic
-			topics = append(topics, t)
+			topics = append(topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: r.Topic})
 		}
-		p := kmsg.NewDescribeLogDirsResponseDirTopicPartition()
-		p.Partition, p.Size, p.OffsetLag, p.IsFuture = r.Partition, r.SizeBytes, r.OffsetLag, r.IsFuture
+		p := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: r.Partition, Size: r.SizeBytes, OffsetLag: r.OffsetLag, IsFuture: r.IsFuture}
 		last := &topics[len(topics)-1]
 		last.Partitions = append(last.Partitions, p)
 	}

@@ -20,9 +20,7 @@ func createPartitionsFailed(r kmsg.Request, code int16, message *string) kmsg.Re
 	request := r.(*kmsg.CreatePartitionsRequest)
 	response := kmsg.NewPtrCreatePartitionsResponse()
 	for i := range request.Topics {
-		t := kmsg.NewCreatePartitionsResponseTopic()
-		t.Topic, t.ErrorCode, t.ErrorMessage = request.Topics[i].Topic, code, message
-		response.Topics = append(response.Topics, t)
+		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: request.Topics[i].Topic, ErrorCode: code, ErrorMessage: message})
 	}
 	return response
 }

@@ -42,15 +42,11 @@ func designatedLeaders(request *kmsg.ElectLeadersRequest) (all [][]int32, ok boo
 
 func electLeadersFailed(r kmsg.Request, code int16, message *string) kmsg.Response {
 	request := r.(*kmsg.ElectLeadersRequest)
-	response := kmsg.NewPtrElectLeadersResponse()
-	response.ErrorCode = code
+	response := &kmsg.ElectLeadersResponse{ErrorCode: code}
 	for _, in := range request.Topics {
-		t := kmsg.NewElectLeadersResponseTopic()
-		t.Topic = in.Topic
+		t := kmsg.ElectLeadersResponseTopic{Topic: in.Topic}
 		for _, index := range in.Partitions {
-			p := kmsg.NewElectLeadersResponseTopicPartition()
-			p.Partition, p.ErrorCode, p.ErrorMessage = index, code, message
-			t.Partitions = append(t.Partitions, p)
+			t.Partitions = append(t.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: index, ErrorCode: code, ErrorMessage: message})
 		}
 		response.Topics = append(response.Topics, t)
 	}

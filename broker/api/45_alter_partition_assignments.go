@@ -23,11 +23,9 @@ func alterPartitionAssignmentsFailed(r kmsg.Request, code int16, message *string
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.ErrorCode, response.ErrorMessage = code, message
 	for _, in := range request.Topics {
-		t := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-		t.Topic = in.Topic
+		t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: in.Topic}
 		for i := range in.Partitions {
-			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-			p.Partition, p.ErrorCode, p.ErrorMessage = in.Partitions[i].Partition, code, message
+			p := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: in.Partitions[i].Partition, ErrorCode: code, ErrorMessage: message}
 			t.Partitions = append(t.Partitions, p)
 		}
 		response.Topics = append(response.Topics, t)

@@ -20,15 +20,11 @@ func (h *Handlers) listPartitionReassignments(c *Context, request *kmsg.ListPart
 
 func listPartitionReassignmentsFailed(r kmsg.Request, code int16, message *string) kmsg.Response {
 	request := r.(*kmsg.ListPartitionReassignmentsRequest)
-	response := kmsg.NewPtrListPartitionReassignmentsResponse()
-	response.ErrorCode, response.ErrorMessage = code, message
+	response := &kmsg.ListPartitionReassignmentsResponse{ErrorCode: code, ErrorMessage: message}
 	for _, in := range request.Topics {
-		t := kmsg.NewListPartitionReassignmentsResponseTopic()
-		t.Topic = in.Topic
+		t := kmsg.ListPartitionReassignmentsResponseTopic{Topic: in.Topic}
 		for _, index := range in.Partitions {
-			p := kmsg.NewListPartitionReassignmentsResponseTopicPartition()
-			p.Partition = index
-			t.Partitions = append(t.Partitions, p)
+			t.Partitions = append(t.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{Partition: index})
 		}
 		response.Topics = append(response.Topics, t)
 	}

@@ -57,8 +57,7 @@ func (h *Handlers) describeCluster(c *Context, request *kmsg.DescribeClusterRequ
 		if !ok || b.Fenced && !request.IncludeFencedBrokers {
 			continue
 		}
-		out := kmsg.NewDescribeClusterResponseBroker()
-		out.NodeID, out.Host, out.Port, out.IsFenced = int32(b.ID), host, port, b.Fenced
+		out := kmsg.DescribeClusterResponseBroker{NodeID: int32(b.ID), Host: host, Port: port, IsFenced: b.Fenced}
 		if b.Rack != "" {
 			out.Rack = &b.Rack
 		}
@@ -76,9 +75,7 @@ func (h *Handlers) describeControllers(c *Context, request *kmsg.DescribeCluster
 	response.ClusterAuthorizedOperations = c.operations(request.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	for controller := range image.Controllers() {
 		if at, ok := controller.Endpoints[c.Listener]; ok {
-			out := kmsg.NewDescribeClusterResponseBroker()
-			out.NodeID, out.Host, out.Port = int32(controller.ID), at.Host, int32(at.Port)
-			response.Brokers = append(response.Brokers, out)
+			response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: int32(controller.ID), Host: at.Host, Port: int32(at.Port)})
 		}
 	}
 	return Respond(response)

@@ -120,8 +120,7 @@ func (p *partitionPage) add(name string, t *metadata.Topic) bool {
 }
 
 func (p *partitionPage) continueAt(topic string, partition int32) {
-	next := kmsg.NewDescribeTopicPartitionsResponseNextCursor()
-	next.Topic, next.Partition = topic, partition
+	next := kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: topic, Partition: partition}
 	p.response.NextCursor = &next
 }
 

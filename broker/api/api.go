@@ -22,6 +22,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"cmp"
+
 	"sluice/broker/config"
 	"sluice/broker/delayed"
 	"sluice/broker/fetchsession"
@@ -149,15 +151,11 @@ type Handlers struct {
 
 // New returns the handlers for the listener kind in deps.
 func New(deps Deps) *Handlers {
-	if deps.Log == nil {
-		deps.Log = zap.NewNop()
-	}
+	deps.Log = cmp.Or(deps.Log, zap.NewNop())
 	if deps.Deleted == nil {
 		deps.Deleted = new(autocreate.DeletedTopics)
 	}
-	if deps.Kind == 0 {
-		deps.Kind = BrokerListener
-	}
+	deps.Kind = cmp.Or(deps.Kind, BrokerListener)
 	deps.Clock = clock.OrSystem(deps.Clock)
 	h := &Handlers{
 		Deps: deps, stages: stages, stopped: make(chan struct{}), creationLog: autocreate.NewLog(deps.Log),

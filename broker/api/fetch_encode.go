@@ -17,16 +17,13 @@ import (
 
 // sessionError builds the response to an unknown or inconsistent fetch session.
 func (f *fetchCall) sessionError(err error, sessionID int32) Reply {
-	response := kmsg.NewPtrFetchResponse()
-	response.ErrorCode = backend.ErrorCode(err)
-	response.SessionID = sessionID
+	response := &kmsg.FetchResponse{ErrorCode: backend.ErrorCode(err), SessionID: sessionID}
 	return Respond(response)
 }
 
 // refuse builds the response to an invalid request. It does not change the session.
 func (f *fetchCall) refuse(err *kerr.Error) Reply {
-	response := kmsg.NewPtrFetchResponse()
-	response.ErrorCode, response.SessionID = err.Code, f.request.SessionID
+	response := &kmsg.FetchResponse{ErrorCode: err.Code, SessionID: f.request.SessionID}
 	if f.context.Version >= 13 {
 		return Respond(response) // these versions have no per-topic errors here
 	}

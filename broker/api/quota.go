@@ -156,8 +156,7 @@ func (f *fetchCall) overQuota() bool {
 // withhold ends a throttled fetch with an empty response. The session does not record what was
 // read, so the next fetch returns it, and a full fetch creates no session.
 func (f *fetchCall) withhold() Reply {
-	response := kmsg.NewPtrFetchResponse()
-	response.SessionID = f.session.SessionID()
+	response := &kmsg.FetchResponse{SessionID: f.session.SessionID()}
 	f.parts.free()
 	f.session.Leave()
 	return Respond(response)

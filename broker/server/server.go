@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"cmp"
+
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 )
@@ -151,9 +153,7 @@ func New(o Options) *Server {
 	if s.listen == nil {
 		s.listen = func(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 	}
-	if s.log == nil {
-		s.log = zap.NewNop()
-	}
+	s.log = cmp.Or(s.log, zap.NewNop())
 	if s.observer == nil {
 		s.observer = nopObserver{}
 	}

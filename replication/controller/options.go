@@ -7,6 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"cmp"
+
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -103,19 +105,13 @@ func (o *Options) setDefaults() {
 	or(&t.RequestTimeoutMs, 2000)
 	or(&t.RetryBackoffMs, 20)
 	or(&t.MaxIdleIntervalMs, 500)
-	if t.FetchMaxBytes == 0 {
-		t.FetchMaxBytes = 1 << 20
-	}
-	if t.FetchSnapshotMaxBytes == 0 {
-		t.FetchSnapshotMaxBytes = 1 << 20
-	}
+	t.FetchMaxBytes = cmp.Or(t.FetchMaxBytes, 1<<20)
+	t.FetchSnapshotMaxBytes = cmp.Or(t.FetchSnapshotMaxBytes, 1<<20)
 	or(&s.MaxNewRecordBytes, 20<<20)
 	or(&s.MaxIntervalMs, 3_600_000)
 	or(&s.RetentionBytes, 100<<20)
 	or(&s.RetentionMs, 7*24*3_600_000)
-	if o.Log == nil {
-		o.Log = zap.NewNop()
-	}
+	o.Log = cmp.Or(o.Log, zap.NewNop())
 	if o.MonotonicMs == nil {
 		o.MonotonicMs = o.NowMs
 	}

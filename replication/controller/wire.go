@@ -61,8 +61,7 @@ func (c *Controller) encodeRequest(m quorum.Message) (req kmsg.Request, minVersi
 		}
 		req = r
 	case quorum.EndQuorumEpochRequest:
-		r := kmsg.NewPtrEndQuorumEpochRequest()
-		r.ClusterID = cluster
+		r := &kmsg.EndQuorumEpochRequest{ClusterID: cluster}
 		p := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: int32(m.LeaderID), LeaderEpoch: int32(m.Epoch)}
 		for _, s := range m.Successors {
 			p.PreferredSuccessors = append(p.PreferredSuccessors, int32(s.ID))
@@ -99,8 +98,7 @@ func (c *Controller) encodeRequest(m quorum.Message) (req kmsg.Request, minVersi
 		}
 		req = r
 	case quorum.RemoveVoterRequest:
-		r := kmsg.NewPtrRemoveRaftVoterRequest()
-		r.ClusterID, r.VoterID, r.VoterDirectoryID = cluster, int32(m.Voter.ID), m.Voter.DirectoryID
+		r := &kmsg.RemoveRaftVoterRequest{ClusterID: cluster, VoterID: int32(m.Voter.ID), VoterDirectoryID: m.Voter.DirectoryID}
 		req = r
 	case quorum.SupportedVersionsRequest:
 		r := kmsg.NewPtrApiVersionsRequest()

@@ -25,8 +25,7 @@ func AlterPartition(req *kmsg.AlterPartitionRequest) Op {
 			out.TopidID = in.TopicID // the field is misspelt in kmsg
 			t, known := m.next.topicIDs.get(keyOf(uuid.UUID(in.TopicID)))
 			for i := range in.Partitions {
-				answer := kmsg.NewAlterPartitionResponseTopicPartition()
-				answer.Partition = in.Partitions[i].Partition
+				answer := kmsg.AlterPartitionResponseTopicPartition{Partition: in.Partitions[i].Partition}
 				if !known {
 					answer.ErrorCode = kerr.UnknownTopicID.Code
 				} else if r := m.alterPartition(BrokerID(req.BrokerID), t, &in.Partitions[i], &answer); r != nil {

@@ -25,11 +25,9 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 		var records []logrecord.ClusterRecord
 		offline := map[partitionKey]bool{}
 		for _, in := range req.Directories {
-			out := kmsg.NewAssignReplicasToDirsResponseDirectory()
-			out.ID = in.ID
+			out := kmsg.AssignReplicasToDirsResponseDirectory{ID: in.ID}
 			for _, topic := range in.Topics {
-				answer := kmsg.NewAssignReplicasToDirsResponseDirectoryTopic()
-				answer.TopicID = topic.TopicID
+				answer := kmsg.AssignReplicasToDirsResponseDirectoryTopic{TopicID: topic.TopicID}
 				for _, p := range topic.Partitions {
 					r, code := m.assignDirectory(b, topic.TopicID, p.Partition, in.ID)
 					if r != nil {
@@ -38,8 +36,7 @@ func AssignReplicasToDirs(req *kmsg.AssignReplicasToDirsRequest) Op {
 					if code == nil && !b.Online(in.ID) {
 						offline[partitionKey{topic.TopicID, p.Partition}] = true
 					}
-					assigned := kmsg.NewAssignReplicasToDirsResponseDirectoryTopicPartition()
-					assigned.Partition = p.Partition
+					assigned := kmsg.AssignReplicasToDirsResponseDirectoryTopicPartition{Partition: p.Partition}
 					if code != nil {
 						assigned.ErrorCode = code.Code
 					}

@@ -185,8 +185,7 @@ func invalidConfig(err error) *Error {
 	if err == nil {
 		return nil
 	}
-	var own *Error
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[*Error](err); ok {
 		return own
 	}
 	return &Error{kerr.InvalidConfig.Code, err.Error()}

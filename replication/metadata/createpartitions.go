@@ -28,8 +28,7 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 				continue // duplicate; its first occurrence has the result
 			}
 			named[in.Topic] = -1
-			out := kmsg.NewCreatePartitionsResponseTopic()
-			out.Topic = in.Topic
+			out := kmsg.CreatePartitionsResponseTopic{Topic: in.Topic}
 			rejected := tooLarge
 			if count > 1 {
 				rejected = reject(kerr.InvalidRequest, "Duplicate topic name.")

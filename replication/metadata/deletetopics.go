@@ -29,8 +29,7 @@ func DeleteTopicsWithin(req *kmsg.DeleteTopicsRequest, quota MutationQuota) Op {
 		var records []logrecord.ClusterRecord
 		answered := map[string]bool{} // by name or id, so that duplicates get one result
 		for _, w := range wanted {
-			out := kmsg.NewDeleteTopicsResponseTopic()
-			out.Topic, out.TopicID = w.name, w.id
+			out := kmsg.DeleteTopicsResponseTopic{Topic: w.name, TopicID: w.id}
 			rejected := w.rejected
 			switch {
 			case rejected != nil:

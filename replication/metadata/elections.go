@@ -36,8 +36,7 @@ func electLeaders(req *kmsg.ElectLeadersRequest, designated [][]int32) Op {
 		}
 		var records []logrecord.ClusterRecord
 		answer := func(topic string, partitions, leaders []int32, all bool) {
-			out := kmsg.NewElectLeadersResponseTopic()
-			out.Topic = topic
+			out := kmsg.ElectLeadersResponseTopic{Topic: topic}
 			for i, p := range partitions {
 				only := NoBroker
 				if leaders != nil {
@@ -50,8 +49,7 @@ func electLeaders(req *kmsg.ElectLeadersRequest, designated [][]int32) Op {
 				if all && rejected != nil && rejected.Code == kerr.ElectionNotNeeded.Code {
 					continue // a request for all partitions omits those that need no election
 				}
-				partition := kmsg.NewElectLeadersResponseTopicPartition()
-				partition.Partition = p
+				partition := kmsg.ElectLeadersResponseTopicPartition{Partition: p}
 				if rejected != nil {
 					partition.ErrorCode, partition.ErrorMessage = rejected.Code, rejected.message()
 				}

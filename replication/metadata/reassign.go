@@ -24,11 +24,9 @@ func AlterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) Op 
 		resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
 		var records []logrecord.ClusterRecord
 		for _, in := range req.Topics {
-			out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-			out.Topic = in.Topic
+			out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: in.Topic}
 			for i := range in.Partitions {
-				answer := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-				answer.Partition = in.Partitions[i].Partition
+				answer := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: in.Partitions[i].Partition}
 				r, rejected := m.reassign(in.Topic, &in.Partitions[i], req.AllowReplicationFactorChange)
 				if r != nil && len(records) == maxRecordsPerOp {
 					rejected = withoutMessage(kerr.UnknownServerError)
@@ -121,8 +119,7 @@ func ListPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) Op 
 	return func(m *Machine, _ int64) (Result, error) {
 		resp := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
 		list := func(t *Topic, partitions []int32) {
-			out := kmsg.NewListPartitionReassignmentsResponseTopic()
-			out.Topic = t.Name
+			out := kmsg.ListPartitionReassignmentsResponseTopic{Topic: t.Name}
 			for _, index := range partitions {
 				if index < 0 || int(index) >= len(t.Partitions) || !t.Partitions[index].reassigning() {
 					continue

@@ -148,11 +148,8 @@ func (p *Plan) handleLogError(one *part, attempt string, err error, nowMs int64)
 
 // outdated reports whether the replica has changed its role or was deleted.
 func outdated(err error) bool {
-	var fenced *partition.FencedLeaderEpoch
-	var unknown *partition.UnknownLeaderEpoch
-	var leads *partition.NotLeader
-	var gone *partition.Unknown
-	return errors.As(err, &fenced) || errors.As(err, &unknown) || errors.As(err, &leads) || errors.As(err, &gone)
+	return errors.As(err, new(*partition.FencedLeaderEpoch)) || errors.As(err, new(*partition.UnknownLeaderEpoch)) ||
+		errors.As(err, new(*partition.NotLeader)) || errors.As(err, new(*partition.Unknown))
 }
 
 func (p *Plan) offsetsListed(answer *kmsg.ListOffsetsResponse, err error, nowMs int64) {

@@ -57,9 +57,7 @@ const fetchVersion = 18
 
 func addPartition(request *kmsg.FetchRequest, k Key, a asked) {
 	if n := len(request.Topics); n == 0 || request.Topics[n-1].TopicID != k.TopicID {
-		topic := kmsg.NewFetchRequestTopic()
-		topic.TopicID = k.TopicID
-		request.Topics = append(request.Topics, topic)
+		request.Topics = append(request.Topics, kmsg.FetchRequestTopic{TopicID: k.TopicID})
 	}
 	topic := &request.Topics[len(request.Topics)-1]
 	one := kmsg.NewFetchRequestTopicPartition()
@@ -70,9 +68,7 @@ func addPartition(request *kmsg.FetchRequest, k Key, a asked) {
 
 func forgetPartition(request *kmsg.FetchRequest, k Key) {
 	if n := len(request.ForgottenTopics); n == 0 || request.ForgottenTopics[n-1].TopicID != k.TopicID {
-		topic := kmsg.NewFetchRequestForgottenTopic()
-		topic.TopicID = k.TopicID
-		request.ForgottenTopics = append(request.ForgottenTopics, topic)
+		request.ForgottenTopics = append(request.ForgottenTopics, kmsg.FetchRequestForgottenTopic{TopicID: k.TopicID})
 	}
 	topic := &request.ForgottenTopics[len(request.ForgottenTopics)-1]
 	topic.Partitions = append(topic.Partitions, k.Index)
@@ -122,9 +118,7 @@ func (p *Plan) listOffsets() kmsg.Request {
 		ask := kmsg.NewListOffsetsRequestTopicPartition()
 		ask.Partition, ask.CurrentLeaderEpoch, ask.Timestamp = one.Index, int32(one.LeaderEpoch), timestampOf[wanted]
 		if n := len(request.Topics); n == 0 || request.Topics[n-1].Topic != one.Topic {
-			topic := kmsg.NewListOffsetsRequestTopic()
-			topic.Topic = one.Topic
-			request.Topics = append(request.Topics, topic)
+			request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: one.Topic})
 		}
 		topic := &request.Topics[len(request.Topics)-1]
 		topic.Partitions = append(topic.Partitions, ask)

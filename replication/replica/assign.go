@@ -219,21 +219,16 @@ func (a *assigner) handleResponse(response *kmsg.AssignReplicasToDirsResponse, e
 func addAssignment(request *kmsg.AssignReplicasToDirsRequest, id, topic uuid.UUID, index int32) {
 	at := slices.IndexFunc(request.Directories, func(d kmsg.AssignReplicasToDirsRequestDirectory) bool { return d.ID == id })
 	if at < 0 {
-		d := kmsg.NewAssignReplicasToDirsRequestDirectory()
-		d.ID = id
+		d := kmsg.AssignReplicasToDirsRequestDirectory{ID: id}
 		at = len(request.Directories)
 		request.Directories = append(request.Directories, d)
 	}
 	d := &request.Directories[at]
 	if n := len(d.Topics); n == 0 || d.Topics[n-1].TopicID != topic {
-		t := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-		t.TopicID = topic
-		d.Topics = append(d.Topics, t)
+		d.Topics = append(d.Topics, kmsg.AssignReplicasToDirsRequestDirectoryTopic{TopicID: topic})
 	}
 	t := &d.Topics[len(d.Topics)-1]
-	p := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
-	p.Partition = index
-	t.Partitions = append(t.Partitions, p)
+	t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: index})
 }
 
 // assignError returns the first error in response.

@@ -12,8 +12,7 @@ import (
 // damaged reports whether err is about the contents of a log's files rather than a failing disk.
 // Such an error leaves the rest of the log and its directory online.
 func damaged(err error) bool {
-	var bad *record.Corrupt
-	return errors.As(err, &bad)
+	return errors.As(err, new(*record.Corrupt))
 }
 
 // logCorrupt logs a corrupt read, at a limited rate, and has the scrubber locate new damage.

@@ -124,9 +124,7 @@ func (u *isrUpdater) nextRequest() *ISRRequest {
 		if !ok {
 			i = len(r.Request.Topics)
 			at[id] = i
-			topic := kmsg.NewAlterPartitionRequestTopic()
-			topic.TopicID = id
-			r.Request.Topics = append(r.Request.Topics, topic)
+			r.Request.Topics = append(r.Request.Topics, kmsg.AlterPartitionRequestTopic{TopicID: id})
 		}
 		topic := &r.Request.Topics[i]
 		topic.Partitions = append(topic.Partitions, change.request())

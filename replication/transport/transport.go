@@ -15,6 +15,8 @@ import (
 	"sync"
 	"time"
 
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 )
@@ -98,12 +100,8 @@ func New(o Options) *Client {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	if o.MaxResponseBytes == 0 {
-		o.MaxResponseBytes = defaultMaxResponseBytes
-	}
-	if o.ConnectTimeout == 0 {
-		o.ConnectTimeout = defaultConnectTimeout
-	}
+	o.MaxResponseBytes = cmp.Or(o.MaxResponseBytes, defaultMaxResponseBytes)
+	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, defaultConnectTimeout)
 	c := &Client{options: o}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.open.connections, c.open.failures = map[int32]*connection{}, map[int32]int{}

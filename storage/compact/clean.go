@@ -262,8 +262,7 @@ func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position in
 		used := 0
 		for {
 			b, _, err := record.Split(chunk[used:])
-			var corrupt *record.Corrupt
-			if errors.As(err, &corrupt) && corrupt.Incomplete {
+			if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete {
 				break
 			}
 			if err == nil {
@@ -274,8 +273,7 @@ func (c *Cleaner) batches(run *partlog.Cleaning, s *segment.Segment, position in
 			}
 			next = b.NextOffset()
 			if err := f(b); err != nil {
-				var bad *badBatch
-				if errors.As(err, &bad) {
+				if bad, ok := errors.AsType[*badBatch](err); ok {
 					bad.position = position + int64(used)
 				}
 				return err

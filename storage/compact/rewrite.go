@@ -112,8 +112,7 @@ func (w *rewriter) batch(b record.Batch) error {
 
 func bad(err error) error {
 	// An I/O error is not a bad batch.
-	var fault *partlog.Fault
-	if errors.As(err, &fault) {
+	if errors.As(err, new(*partlog.Fault)) {
 		return err
 	}
 	return &badBatch{err: err}

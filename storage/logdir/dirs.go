@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 
+	"cmp"
+
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
@@ -34,9 +36,7 @@ func OpenAll(fsys vfs.FS, paths []string, o Options) (Dirs, error) {
 	}
 	if first, ok := firstFormatted(fsys, paths); ok {
 		o.othersFormatted = true
-		if o.ClusterID == "" {
-			o.ClusterID = first.ClusterID
-		}
+		o.ClusterID = cmp.Or(o.ClusterID, first.ClusterID)
 		if o.NodeID < 0 {
 			o.NodeID = first.NodeID
 		}

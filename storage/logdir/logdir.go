@@ -24,6 +24,8 @@ import (
 	"slices"
 	"sync"
 
+	"cmp"
+
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"
 	"sluice/storage/vfs"
@@ -238,9 +240,7 @@ func (d *Dir) loadMeta() error {
 	}
 	changed := m
 	changed.Version = 1
-	if changed.ClusterID == "" {
-		changed.ClusterID = d.o.ClusterID
-	}
+	changed.ClusterID = cmp.Or(changed.ClusterID, d.o.ClusterID)
 	if m.Version == 0 && d.o.NodeID >= 0 {
 		changed.NodeID = d.o.NodeID
 	}

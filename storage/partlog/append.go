@@ -221,8 +221,7 @@ func (l *Log) checkBatchesLocked(b []byte, leaderEpoch record.LeaderEpoch, segme
 	whole := 0
 	for rest := b; len(rest) > 0; {
 		batch, after, err := record.Split(rest)
-		var corrupt *record.Corrupt
-		if errors.As(err, &corrupt) && corrupt.Incomplete {
+		if corrupt, ok := errors.AsType[*record.Corrupt](err); ok && corrupt.Incomplete {
 			break
 		}
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"cmp"
+
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/assert"
 )
@@ -144,9 +146,7 @@ func (g *classicGroup) add(m *member, protocolType string) {
 		g.protocolType = protocolType
 	}
 	assert.That(g.protocolType == protocolType, "group %q of type %q takes a member of type %q", g.id, g.protocolType, protocolType)
-	if g.leader == "" {
-		g.leader = m.id
-	}
+	g.leader = cmp.Or(g.leader, m.id)
 	m.heartbeat = g.heartbeatTimer(m)
 	g.members = append(g.members, m)
 	g.byID[m.id] = m

@@ -129,17 +129,12 @@ func (o *op) answerSync(member *member, response *kmsg.SyncGroupResponse) {
 }
 
 func (g *classicGroup) syncResponse(member *member) *kmsg.SyncGroupResponse {
-	r := kmsg.NewPtrSyncGroupResponse()
-	r.ProtocolType = g.typeOrNil()
-	r.Protocol = g.protocol
-	r.MemberAssignment = member.assignment
+	r := &kmsg.SyncGroupResponse{ProtocolType: g.typeOrNil(), Protocol: g.protocol, MemberAssignment: member.assignment}
 	return r
 }
 
 func syncError(err error) *kmsg.SyncGroupResponse {
-	r := kmsg.NewPtrSyncGroupResponse()
-	r.ErrorCode = codeOf(err)
-	r.MemberAssignment = []byte{}
+	r := &kmsg.SyncGroupResponse{ErrorCode: codeOf(err), MemberAssignment: []byte{}}
 	return r
 }
 

@@ -21,8 +21,7 @@ func (m *Machine) DeleteOffsets(nowMs int64, req *kmsg.OffsetDeleteRequest) (*km
 	if err := g.validateOffsetDelete(); err != nil {
 		return nil, o.effects, err
 	}
-	resp := kmsg.NewPtrOffsetDeleteResponse()
-	resp.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))
+	resp := &kmsg.OffsetDeleteResponse{Topics: make([]kmsg.OffsetDeleteResponseTopic, len(req.Topics))}
 	for i, t := range req.Topics {
 		partitions := make([]kmsg.OffsetDeleteResponseTopicPartition, len(t.Partitions))
 		subscribed := g.isSubscribedTo(t.Topic)

@@ -22,8 +22,7 @@ func (m *Machine) CommitTransactionalOffsets(nowMs int64, req *kmsg.TxnOffsetCom
 	if err != nil {
 		return nil, o.effects, err
 	}
-	resp := kmsg.NewPtrTxnOffsetCommitResponse()
-	resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))
+	resp := &kmsg.TxnOffsetCommitResponse{Topics: make([]kmsg.TxnOffsetCommitResponseTopic, len(req.Topics))}
 	for i, t := range req.Topics {
 		partitions := make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(t.Partitions))
 		for j, p := range t.Partitions {

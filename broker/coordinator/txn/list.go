@@ -10,8 +10,7 @@ import (
 
 // Describe returns the state of a transactional id.
 func (m *Machine) Describe(transactionalID string) kmsg.DescribeTransactionsResponseTransactionState {
-	d := kmsg.NewDescribeTransactionsResponseTransactionState()
-	d.TransactionalID = transactionalID
+	d := kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: transactionalID}
 	t := m.transactions[transactionalID]
 	if t == nil {
 		d.ErrorCode = kerr.TransactionalIDNotFound.Code

@@ -113,8 +113,7 @@ func as[E error](code *kerr.Error) errorRow {
 // pick maps an error type by its fields.
 func pick[E error](decide func(E) *kerr.Error) errorRow {
 	return errorRow{match: func(err error) *kerr.Error {
-		var e E
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[E](err); ok {
 			return decide(e)
 		}
 		return nil

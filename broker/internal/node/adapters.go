@@ -31,19 +31,11 @@ type isrController struct{ channel lifecycle.Requester }
 var _ replica.Controller = isrController{}
 
 func (c isrController) AlterPartition(ctx context.Context, request *kmsg.AlterPartitionRequest) (*kmsg.AlterPartitionResponse, error) {
-	response, err := c.channel.Request(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	return response.(*kmsg.AlterPartitionResponse), nil
+	return request.RequestWith(ctx, c.channel)
 }
 
 func (c isrController) assignDirectories(ctx context.Context, request *kmsg.AssignReplicasToDirsRequest) (*kmsg.AssignReplicasToDirsResponse, error) {
-	response, err := c.channel.Request(ctx, request)
-	if err != nil {
-		return nil, err
-	}
-	return response.(*kmsg.AssignReplicasToDirsResponse), nil
+	return request.RequestWith(ctx, c.channel)
 }
 
 func (n *Node) newFetchers() *fetcher.Set {

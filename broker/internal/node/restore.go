@@ -12,7 +12,7 @@ import (
 	"sluice/broker/internal/service/restore"
 	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/layout"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 	"sluice/replication/replica"
 )
 
@@ -40,11 +40,9 @@ func (n *Node) openRestore() {
 // takeOverStore applies sluice.tiered.previous.owner. It retries until ctx ends, because brokers that
 // start together get in each other's way. The check of the owner that follows reports a failure.
 func (n *Node) takeOverStore(ctx context.Context) {
-	for previous := n.static.TieredPreviousOwner(); previous != ""; {
-		err := layout.TakeOver(ctx, n.tiered.Store(), previous, n.clusterID)
-		if err == nil || errors.As(err, new(*layout.ForeignError)) || clock.Sleep(ctx, clock.System(), 100*time.Millisecond) != nil {
-			return
-		}
+	if previous := n.static.TieredPreviousOwner(); previous != "" {
+		mayPass := func(err error) bool { return !errors.As(err, new(*layout.ForeignError)) }
+		_ = retry.Every(100*time.Millisecond).Do(ctx, mayPass, func() error { return layout.TakeOver(ctx, n.tiered.Store(), previous, n.clusterID) })
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 	"sluice/internal/acl"
 	"sluice/internal/client/provision"
 	"sluice/internal/client/schemas"
-	"sluice/internal/clock"
+	"sluice/internal/retry"
 	"sluice/internal/setup"
 	"sluice/replication/metadata"
 )
@@ -59,15 +59,11 @@ func (n *Node) settingUp() bool {
 
 // awaitBrokers lets the nodes that start together all get a share of the new topics.
 func (n *Node) awaitBrokers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, brokerGrace)
-	defer cancel()
 	voters, _ := kraft.Members(n.static)
-	for n.static.IsController {
+	_ = retry.Policy{First: 20 * time.Millisecond, Patience: brokerGrace}.Until(ctx, func() bool { // the set-up goes on regardless
 		live := slices.DeleteFunc(slices.Collect(n.controller.Image().Brokers()), func(b *metadata.Broker) bool { return b.Fenced })
-		if len(live) >= len(voters) || clock.Sleep(ctx, clock.System(), 20*time.Millisecond) != nil {
-			return
-		}
-	}
+		return !n.static.IsController || len(live) >= len(voters)
+	})
 }
 
 // superUser returns the user as which the node works for its operator: the first of super.users.

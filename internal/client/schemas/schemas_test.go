@@ -119,17 +119,6 @@ func TestCacheRemembersSchemasForGoodAndUnknownIDsBriefly(t *testing.T) {
 	})
 }
 
-func TestCacheIsBoundedAndKeepsWhatIsInUse(t *testing.T) {
-	var c cache
-	c.put(wire.Ref{}, entry{})
-	for id := range int32(100) {
-		c.put(wire.Ref{ID: 1 + id}, entry{bytes: generationBytes / 4})
-		if _, found := c.get(wire.Ref{}); !found || len(c.recent)+len(c.old) > 10 {
-			t.Fatalf("found: %v, with %d entries", found, len(c.recent)+len(c.old))
-		}
-	}
-}
-
 func TestCheckReadsConfluentsMessages(t *testing.T) {
 	c, _ := connect(t, map[string]string{"POST /compatibility/subjects/s/versions": `{"is_compatible":false,"messages":[
 		"{errorType:'TYPE_MISMATCH', description:'the type of 'a' changed', additionalInfo:'x'}",

@@ -123,9 +123,7 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 		req.Listeners = append(req.Listeners, registered)
 	}
 	for _, f := range feature.Served() {
-		supported := kmsg.NewBrokerRegistrationRequestFeature()
-		supported.Name, supported.MinSupportedVersion, supported.MaxSupportedVersion = f.Name, f.Min, f.Max
-		req.Features = append(req.Features, supported)
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: noderpc.ProofFeature})
 	for _, d := range b.dirs.Live() {

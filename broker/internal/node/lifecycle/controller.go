@@ -78,17 +78,13 @@ func (r *Controller) Run(ctx context.Context) error {
 }
 
 func (r *Controller) register(ctx context.Context) error {
-	req := kmsg.NewPtrControllerRegistrationRequest()
-	req.ControllerID, req.IncarnationID = int32(r.nodeID), r.incarnation
+	req := &kmsg.ControllerRegistrationRequest{ControllerID: int32(r.nodeID), IncarnationID: r.incarnation}
 	for _, l := range r.endpoints {
-		e := kmsg.NewControllerRegistrationRequestListener()
-		e.Name, e.Host, e.Port, e.SecurityProtocol = l.Name, l.Host, uint16(l.Port), l.SecurityProtocol.ID()
+		e := kmsg.ControllerRegistrationRequestListener{Name: l.Name, Host: l.Host, Port: uint16(l.Port), SecurityProtocol: l.SecurityProtocol.ID()}
 		req.Listeners = append(req.Listeners, e)
 	}
 	for _, f := range feature.Served() {
-		supported := kmsg.NewControllerRegistrationRequestFeature()
-		supported.Name, supported.MinSupportedVersion, supported.MaxSupportedVersion = f.Name, f.Min, f.Max
-		req.Features = append(req.Features, supported)
+		req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
 	reply, err := r.controller.Request(ctx, req)
 	if err != nil {

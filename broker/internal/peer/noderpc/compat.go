@@ -14,13 +14,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"net"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/wire/codec"
 	"sluice/internal/queue/queuewire"
-	"sluice/protocol/frame"
 )
 
 // The numbers of the empty tagged fields that say what an Envelope holds.
@@ -97,29 +96,11 @@ func (p Peer) sendInEnvelope(ctx context.Context, call *Request) (kmsg.Response,
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	response, err := exchangeEnvelope(conn, request)
-	if err != nil {
+	response := kmsg.NewPtrEnvelopeResponse()
+	if err := codec.Exchange(conn, new(ConsoleClientID), request, response, maxPayloadBytes); err != nil {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
 	return &Response{ErrorCode: response.ErrorCode, Payload: response.ResponseData}, nil
-}
-
-func exchangeEnvelope(conn net.Conn, request *kmsg.EnvelopeRequest) (*kmsg.EnvelopeResponse, error) {
-	header := frame.RequestHeader{Key: request.Key(), ClientID: new(ConsoleClientID)}
-	encoded := request.AppendTo(frame.AppendRequestHeader(make([]byte, frame.LengthBytes), header))
-	if _, err := conn.Write(frame.PutLength(encoded)); err != nil {
-		return nil, err
-	}
-	body, err := ReadFrame(conn)
-	if err != nil {
-		return nil, err
-	}
-	_, body, err = frame.ParseResponseHeader(body, header.Key, header.Version)
-	if err != nil {
-		return nil, err
-	}
-	response := kmsg.NewPtrEnvelopeResponse()
-	return response, response.ReadFrom(body)
 }
 
 // CallInEnvelope returns the call in an Envelope, or nil. The call does not alias the request.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/protocol/frame"
+	"sluice/broker/internal/wire/codec"
 )
 
 // Key is the API key of a call: "SL", far above the keys that Kafka assigns.
@@ -98,16 +98,4 @@ func (r *Response) ReadFrom(src []byte) error {
 }
 
 // ReadFrame reads one frame that fits in a call, and returns it without its length prefix.
-func ReadFrame(r io.Reader) ([]byte, error) {
-	var prefix [frame.LengthBytes]byte
-	if _, err := io.ReadFull(r, prefix[:]); err != nil {
-		return nil, err
-	}
-	n, err := frame.Length(prefix[:], maxPayloadBytes)
-	if err != nil {
-		return nil, err
-	}
-	body := make([]byte, n)
-	_, err = io.ReadFull(r, body)
-	return body, err
-}
+func ReadFrame(r io.Reader) ([]byte, error) { return codec.ReadFrame(r, maxPayloadBytes) }

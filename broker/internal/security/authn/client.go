@@ -3,7 +3,6 @@ package authn
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"time"
@@ -15,11 +14,11 @@ import (
 	scramclient "github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/broker/internal/node/kraft"
+	"sluice/broker/internal/wire/codec"
 	"sluice/broker/ssl"
 	"sluice/internal/clock"
 	"sluice/internal/java"
 	"sluice/internal/scram"
-	"sluice/protocol/frame"
 )
 
 const maxLoginResponseBytes = 64 << 10
@@ -148,25 +147,5 @@ func logIn(ctx context.Context, conn net.Conn, address string, mechanism sasl.Me
 }
 
 func roundTrip(conn net.Conn, request kmsg.Request, response kmsg.Response) error {
-	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("sluice")).AppendRequest(nil, request, 0)); err != nil {
-		return err
-	}
-	b := make([]byte, frame.LengthBytes)
-	if _, err := io.ReadFull(conn, b); err != nil {
-		return err
-	}
-	length, err := frame.Length(b, maxLoginResponseBytes)
-	if err != nil {
-		return err
-	}
-	b = make([]byte, length)
-	if _, err := io.ReadFull(conn, b); err != nil {
-		return err
-	}
-	_, body, err := frame.ParseResponseHeader(b, request.Key(), request.GetVersion())
-	if err != nil {
-		return err
-	}
-	response.SetVersion(request.GetVersion())
-	return response.ReadFrom(body)
+	return codec.Exchange(conn, new("sluice"), request, response, maxLoginResponseBytes)
 }

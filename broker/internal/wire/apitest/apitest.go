@@ -2,7 +2,6 @@
 package apitest
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
 	"reflect"
@@ -10,8 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"math"
+
 	"sluice/broker/internal/node/feature"
-	"sluice/protocol/frame"
+	"sluice/broker/internal/wire/codec"
 )
 
 // Sample returns a request in which every list has one entry, every name is "t" and every topic ID
@@ -51,29 +52,10 @@ func Sample(key kmsg.Key, version int16, topicID [16]byte) kmsg.Request {
 // Exchange writes a request to a connection and reads its response.
 func Exchange(conn io.ReadWriter, request kmsg.Request) (kmsg.Response, error) {
 	response := request.ResponseKind()
-	if err := exchange(conn, request, response); err != nil {
+	if err := codec.Exchange(conn, nil, request, response, math.MaxInt32); err != nil {
 		return nil, fmt.Errorf("%T v%d: %w", request, request.GetVersion(), err)
 	}
 	return response, nil
-}
-
-func exchange(conn io.ReadWriter, request kmsg.Request, response kmsg.Response) error {
-	if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 1)); err != nil {
-		return err
-	}
-	var size uint32
-	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
-		return err
-	}
-	body := make([]byte, size)
-	if _, err := io.ReadFull(conn, body); err != nil {
-		return err
-	}
-	_, body, err := frame.ParseResponseHeader(body, request.Key(), request.GetVersion())
-	if err != nil {
-		return err
-	}
-	return response.ReadFrom(body)
 }
 
 // Register registers a broker that never starts, on a connection to the active controller. It

@@ -46,8 +46,7 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 				if err := refuseVoter(ctx, c, int32(id)); err != nil {
 					return err
 				}
-				req := kmsg.NewPtrUnregisterControllerRequest()
-				req.ControllerID = int32(id)
+				req := &kmsg.UnregisterControllerRequest{ControllerID: int32(id)}
 				var resp *kmsg.UnregisterControllerResponse
 				resp, err = req.RequestWith(ctx, c.Client)
 				if err == nil {
@@ -57,8 +56,7 @@ With --controller, unregister a controller. Run "sluice cluster quorum remove" f
 				if err := refuseServing(ctx, c, int32(id)); err != nil {
 					return err
 				}
-				req := kmsg.NewPtrUnregisterBrokerRequest()
-				req.BrokerID = int32(id)
+				req := &kmsg.UnregisterBrokerRequest{BrokerID: int32(id)}
 				var resp *kmsg.UnregisterBrokerResponse
 				resp, err = req.RequestWith(ctx, c.Client)
 				if err == nil {

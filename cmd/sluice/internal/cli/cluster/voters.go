@@ -61,10 +61,7 @@ This needs a dynamic quorum (kraft.version 1), not controller.quorum.voters.`,
 			req.VoterID = v.id
 			req.VoterDirectoryID = v.directory
 			req.TimeoutMillis = int32(c.Timeout().Milliseconds())
-			l := kmsg.NewAddRaftVoterRequestListener()
-			l.Name = voterListenerName(q)
-			l.Host = v.host
-			l.Port = v.port
+			l := kmsg.AddRaftVoterRequestListener{Name: voterListenerName(q), Host: v.host, Port: v.port}
 			req.Listeners = append(req.Listeners, l)
 			resp, err := req.RequestWith(ctx, c.Route)
 			if err != nil {
@@ -162,9 +159,7 @@ the quorum could neither commit nor undo the change.`,
 			if err := requireMajorityWithout(ctx, c, int32(id), directory); err != nil {
 				return err
 			}
-			req := kmsg.NewPtrRemoveRaftVoterRequest()
-			req.VoterID = int32(id)
-			req.VoterDirectoryID = directory
+			req := &kmsg.RemoveRaftVoterRequest{VoterID: int32(id), VoterDirectoryID: directory}
 			resp, err := req.RequestWith(ctx, c.Route)
 			if err != nil {
 				return c.Explain(err)

@@ -17,8 +17,7 @@ import (
 
 // describeResourceConfigs returns the named configs, or all listed ones if there are no keys.
 func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.ConfigResourceType, name string, keys []string) (kadm.ResourceConfigs, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}
+	req := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}}}
 	if len(keys) > 0 { // an empty list is not null
 		req.Resources[0].ConfigNames = keys
 	}

@@ -16,8 +16,7 @@ import (
 // exposes without producing a record.
 func (a *answer) readQuorum(ctx context.Context, b *kgo.Broker) {
 	partition := kmsg.NewDescribeQuorumRequestTopicPartition()
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic = "__cluster_metadata"
+	topic := kmsg.DescribeQuorumRequestTopic{Topic: "__cluster_metadata"}
 	topic.Partitions = append(topic.Partitions, partition)
 	request := kmsg.NewPtrDescribeQuorumRequest()
 	request.Topics = append(request.Topics, topic)
