@@ -95,7 +95,7 @@ var systemTime = []string{
 	// Failure detection, sockets and requests between nodes.
 	"broker/coordinator", "broker/delayed", "broker/memnet", "broker/server",
 	"broker/internal/node/...", "broker/internal/peer/localclient", "broker/internal/topiclog",
-	"broker/internal/service/balancer", "broker/internal/service/restore",
+	"broker/internal/service", "broker/internal/service/balancer", "broker/internal/service/restore",
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.
 	"broker/internal/activity", "broker/internal/console/...", "broker/internal/testctl/...",

@@ -33,7 +33,7 @@ func (n *Node) nodeServices() []serviceRow {
 	rows := []serviceRow{
 		{true, service.Service{Name: "disk-reserve", Clock: system, Step: n.disk.Step}},
 		{n.tls.InUse(), service.Service{Name: "certificates", Clock: system, Step: n.tls.Step}},
-		{n.static.IsBroker, service.Service{Name: "quota-hosts", Clock: system, Step: n.quotas.ResolveHosts}},
+		{n.static.IsBroker, service.Service{Name: "quota-hosts", Clock: system, Step: n.quotas.Step}},
 		{n.static.IsController && tokens.Secret != "", service.Service{Name: "token-expiry", Delay: n.tokenCheckInterval(), Step: n.removeExpiredTokens}},
 	}
 	for listener, keys := range n.sasl.KeySets() {

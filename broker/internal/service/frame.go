@@ -117,3 +117,11 @@ func (f *Frame) Statuses() (all []Status) {
 	}
 	return all
 }
+
+// Run runs the steps of one service on the system's clock, outside any node, until ctx ends.
+func Run(ctx context.Context, log *zap.Logger, s Service) {
+	f := New(Options{Clock: clock.System(), Log: log})
+	f.Start(s)
+	<-ctx.Done()
+	f.Stop()
+}

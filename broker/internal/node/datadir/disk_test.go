@@ -12,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/service"
-	"sluice/internal/clock"
 	"sluice/storage/vfs"
 )
 
@@ -70,9 +69,7 @@ func TestDisk_SharesOfTheReserve(t *testing.T) {
 func TestDisk_RefillsBeforeItReportsFreeSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, mem := fullDisk(t)
-		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
-		defer frame.Stop()
-		frame.Start(service.Service{Step: d.Step})
+		go service.Run(t.Context(), zap.NewNop(), service.Service{Step: d.Step})
 		synctest.Wait()
 		fill(t, d, "/data/checkpoint")
 		mem.SetFreeBytes(3 * testReserveBytes)

@@ -44,9 +44,13 @@ func (s *Store) Latest(ctx context.Context) (*catalog.Catalog, error) {
 	return c, worded(err)
 }
 
+// A Plan returns the records that make a change to a catalog, or none if it needs none. It may run
+// several times. The write is that of its last run.
+type Plan func(*catalog.Catalog) ([]catalog.Record, error)
+
 // Write is the Follower's, with a *catalog.Error. Only after catalog.TimedOut is it unknown whether the
 // change was made.
-func (s *Store) Write(ctx context.Context, plan func(*catalog.Catalog) ([]catalog.Record, error)) error {
+func (s *Store) Write(ctx context.Context, plan Plan) error {
 	return worded(s.Follower.Write(ctx, func(c *catalog.Catalog) ([]topiclog.Record, error) {
 		planned, err := plan(c)
 		records := make([]topiclog.Record, len(planned))

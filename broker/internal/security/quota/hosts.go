@@ -29,9 +29,9 @@ func Resolve(ctx context.Context, names []string) map[string][]string {
 	return resolved
 }
 
-// ResolveHosts is the step of the service that resolves the host names of IP rules after each Apply. A
-// slow DNS server thus delays neither metadata nor connections.
-func (e *Enforcer) ResolveHosts(ctx context.Context) (service.Due, error) {
+// Step resolves the host names of IP rules after each Apply. It runs as a service, so that a slow DNS
+// server delays neither metadata nor connections.
+func (e *Enforcer) Step(ctx context.Context) (service.Due, error) {
 	var err error
 	if failed := e.refreshHosts(ctx); len(failed) > 0 {
 		err = fmt.Errorf("cannot resolve the hosts %q of connection quotas", failed)

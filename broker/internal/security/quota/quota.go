@@ -46,7 +46,7 @@ var keys = [kinds]string{
 type Enforcer struct {
 	limiters     [kinds]limiter
 	hosts        atomic.Pointer[map[string]string] // address to the host name of an IP rule
-	rulesChanged wake.Signal                       // wakes ResolveHosts
+	rulesChanged wake.Signal                       // wakes Step
 }
 
 // New returns an Enforcer without quotas. The clock must run in real time, as muting does.

@@ -111,9 +111,7 @@ func TestKeySet_RefreshesAFile(t *testing.T) {
 		}
 		publish("\ufeff" + string(p.KeySet()))
 		v, token := newValidator(t, "file:"+filepath.ToSlash(path), clock.System()), p.Token("alice", nil)
-		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
-		defer frame.Stop()
-		frame.Start(service.Service{Delay: v.Keys.Interval(), Step: v.Keys.Step})
+		go service.Run(t.Context(), zap.NewNop(), service.Service{Delay: v.Keys.Interval(), Step: v.Keys.Step})
 		publish(`{"keys":[`)
 		expect(t, v, token, "")
 		publish(`{"keys":[]}`)
