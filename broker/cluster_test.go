@@ -133,6 +133,7 @@ func TestStart_RefusalsOfACluster(t *testing.T) {
 
 // A cluster on disk survives a restart, even if its controllers get other ports.
 func TestCluster_Restarts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	first := brokertest.StartOnLoopback(t, 3, broker.Config{DataDir: dir})
 	if _, err := kadm.NewClient(first.Client()).CreateTopic(t.Context(), 2, -1, nil, "kept"); err != nil {

@@ -198,6 +198,7 @@ func TestQuota_ControllerMutations(t *testing.T) {
 }
 
 func TestQuota_ConnectionRate(t *testing.T) {
+	t.Parallel()
 	config := quotaConfig()
 	config.Overrides["quota.window.size.seconds"] = "1"
 	q := startWithQuota(t, config, "producer_byte_rate", 1)

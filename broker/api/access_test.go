@@ -1,12 +1,15 @@
 package api
 
 import (
+	"slices"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/config"
 	"sluice/broker/internal/security/authz"
+	"sluice/broker/internal/wire/apitest"
 	"sluice/internal/acl"
 )
 
@@ -54,6 +57,21 @@ func TestCheckAccess(t *testing.T) {
 		}, inbound{request: c.key.Request()})
 		if handled != (c.want != served) || handled && reply.kind != c.want {
 			t.Errorf("%s: handled %v with %+v", name, handled, reply)
+		}
+	}
+}
+
+// TestHandlers_ConsultTheAuthorizer probes the APIs in these lists.
+func TestAccess_ChecksInHandlersAreListed(t *testing.T) {
+	for kind, listed := range map[ListenerKind][]kmsg.Key{BrokerListener: apitest.CheckedOnBrokers, ControllerListener: apitest.CheckedOnControllers} {
+		var checked []kmsg.Key
+		for _, r := range rows {
+			if rule, _ := r.access(kind); r.listeners&kind != 0 && rule.byHandler {
+				checked = append(checked, kmsg.Key(r.key))
+			}
+		}
+		if diff := cmp.Diff(slices.Sorted(slices.Values(checked)), slices.Sorted(slices.Values(listed))); diff != "" {
+			t.Errorf("listener kind %d (-rules +apitest):\n%s", kind, diff)
 		}
 	}
 }

@@ -26,22 +26,3 @@ func (r Reply) Finish() (fromFiles int64) {
 	}
 	return fromFiles
 }
-
-// CheckedRow is an API, on one kind of listener, whose handler checks access itself.
-type CheckedRow struct {
-	Key      kmsg.Key
-	Min, Max int16
-	Listener ListenerKind
-}
-
-// CheckedByHandlers returns all such APIs.
-func CheckedByHandlers() (checked []CheckedRow) {
-	for _, kind := range []ListenerKind{BrokerListener, ControllerListener} {
-		for _, r := range rows {
-			if rule, _ := r.access(kind); r.listeners&kind != 0 && rule.byHandler {
-				checked = append(checked, CheckedRow{kmsg.Key(r.key), r.min, r.max, kind})
-			}
-		}
-	}
-	return checked
-}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"net"
@@ -23,7 +24,12 @@ import (
 // programs are what scripts and tests can run: the test's own binary, started by that name, is it.
 var programs = map[string]func(){"sluice": main, "hang": hang}
 
-func TestMain(m *testing.M) { testscript.Main(m, programs) }
+func TestMain(m *testing.M) {
+	// These tests mostly wait for timeouts and other processes, so a small machine can overlap more of
+	// them than it has cores. The command line overrides this.
+	_ = flag.Set("test.parallel", strconv.Itoa(max(4, runtime.GOMAXPROCS(0))))
+	testscript.Main(m, programs)
+}
 
 // The scripts of the client commands. Each has a broker of its own, in memory, at $SLUICE_BOOTSTRAP. UPDATE_SCRIPTS=1 writes what is printed
 // into them, to be read before it is committed.
@@ -62,6 +68,7 @@ func TestUsagePage(t *testing.T) {
 }
 
 func runScripts(t *testing.T, dir string, nodes int) {
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
 		Dir:                 dir,
 		UpdateScripts:       os.Getenv("UPDATE_SCRIPTS") != "",

@@ -117,6 +117,7 @@ func TestConsume_PrintsTheRecordsBeforeACorruptBatch(t *testing.T) {
 }
 
 func TestConsumeUntilEnd_FailsBeforeTheEnd(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		fault func(b *stallingBroker, interrupt func())
 		code  int
@@ -147,6 +148,7 @@ func TestConsumeUntilEnd_FailsBeforeTheEnd(t *testing.T) {
 }
 
 func TestConsumeUntilEnd_LastOffsetsHoldNoRecords(t *testing.T) {
+	t.Parallel()
 	b := startStallingBroker(t)
 	b.produce("", "visible")
 	aborted := b.produce("a", "aborted")

@@ -1,7 +1,6 @@
-package api_test
+package tests
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"slices"
@@ -11,13 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"sluice/broker"
 	"sluice/broker/api"
-	"sluice/broker/config"
 	"sluice/broker/internal/wire/apitest"
 	"sluice/broker/internal/wire/codec"
-	"sluice/broker/memnet"
 	"sluice/internal/acl"
+	"sluice/internal/brokertest"
 	"sluice/protocol/frame"
 	"sluice/protocol/record"
 )
@@ -180,12 +177,16 @@ func transactionalBatch() []byte {
 func TestHandlers_ConsultTheAuthorizer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := startSecuredNode(t)
-		for _, row := range api.CheckedByHandlers() {
-			if len(demands[row.Key]) == 0 {
-				t.Errorf("the handler of %s checks access itself, so it needs an entry in demands", row.Key.Name())
-			}
-			for _, d := range demands[row.Key] {
-				n.probe(row, d)
+		for kind, keys := range map[api.ListenerKind][]kmsg.Key{api.BrokerListener: apitest.CheckedOnBrokers, api.ControllerListener: apitest.CheckedOnControllers} {
+			served := n.succeed(n.alice[kind], &kmsg.ApiVersionsRequest{}).(*kmsg.ApiVersionsResponse).ApiKeys
+			for _, key := range keys {
+				i := slices.IndexFunc(served, func(s kmsg.ApiVersionsResponseApiKey) bool { return s.ApiKey == key.Int16() })
+				if i < 0 || len(demands[key]) == 0 {
+					t.Fatalf("the handler of %s checks access itself, so it must be advertised and have an entry in demands", key.Name())
+				}
+				for _, d := range demands[key] {
+					n.probe(kind, served[i], d)
+				}
 			}
 		}
 	})
@@ -194,31 +195,22 @@ func TestHandlers_ConsultTheAuthorizer(t *testing.T) {
 // securedNode has a topic, a group and a transactional ID named t, a share group, and admin's
 // token. The user alice may do everything, except during a probe.
 type securedNode struct {
-	*testing.T
-	network *memnet.Network
+	*brokertest.Separate
 	admin   net.Conn
 	alice   map[api.ListenerKind]net.Conn
 	topicID [16]byte
 }
 
 func startSecuredNode(t *testing.T) *securedNode {
-	const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_admin="secret" user_alice="secret";`
-	n := &securedNode{T: t, network: new(memnet.Network)}
-	b, err := broker.Start(t.Context(), broker.Config{Dev: true, Ephemeral: true, Network: n.network, Overrides: map[string]string{
-		"node.id": "1", "listeners": "BROKER://node:9092,CONTROLLER://node:9093", "controller.quorum.voters": "1@node:9093",
-		"controller.listener.names": "CONTROLLER", "inter.broker.listener.name": "BROKER",
-		"listener.security.protocol.map": "BROKER:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN",
-		"sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN",
-		"listener.name.broker.plain.sasl.jaas.config": jaas, "listener.name.controller.plain.sasl.jaas.config": jaas,
-		"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin", "delegation.token.secret.key": "secret",
-		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = b.Stop(context.Background()) })
-	n.admin = n.logIn("node:9092", "admin")
-	n.alice = map[api.ListenerKind]net.Conn{api.BrokerListener: n.logIn("node:9092", "alice"), api.ControllerListener: n.logIn("node:9093", "alice")}
+	n := &securedNode{Separate: brokertest.NewSeparate(t, brokertest.Combined)}
+	n.Secure("admin", "alice")
+	n.Configure(map[string]string{
+		"node.id": "1", "controller.quorum.voters": "1@node0:9093", // the requests name broker 1
+		"delegation.token.secret.key": "secret", "offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
+	})
+	n.StartNodes()
+	n.admin = n.logIn("node0:9092", "admin")
+	n.alice = map[api.ListenerKind]net.Conn{api.BrokerListener: n.logIn("node0:9092", "alice"), api.ControllerListener: n.logIn("node0:9093", "alice")}
 	n.addACLs(acl.Allow, acl.All.OnCluster())
 	for _, kind := range []acl.ResourceType{acl.Topic, acl.Group, acl.TransactionalID, acl.DelegationToken, acl.User} {
 		n.addACLs(acl.Allow, acl.All.On(kind, "*"))
@@ -241,11 +233,7 @@ func startSecuredNode(t *testing.T) *securedNode {
 }
 
 func (n *securedNode) logIn(address, user string) net.Conn {
-	conn, err := n.network.DialContext(n.Context(), "tcp", address)
-	if err != nil {
-		n.Fatal(err)
-	}
-	n.Cleanup(func() { _ = conn.Close() })
+	conn := n.Dial(address)
 	n.succeed(conn, &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
 	n.succeed(conn, &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + user + "\x00secret")})
 	return conn
@@ -292,21 +280,22 @@ func (n *securedNode) addACLs(permission acl.Permission, actions ...acl.Action) 
 }
 
 // probe sends an API's requests, in every version, while alice is denied one right.
-func (n *securedNode) probe(row api.CheckedRow, d demand) {
+func (n *securedNode) probe(kind api.ListenerKind, served kmsg.ApiVersionsResponseApiKey, d demand) {
+	key := kmsg.Key(served.ApiKey)
 	each := func(check func(version int16, response kmsg.Response, errs []error)) {
-		for version := max(row.Min, d.since); version <= row.Max && (d.until == 0 || version <= d.until); version++ {
-			request := apitest.Sample(row.Key, version, n.topicID)
+		for version := max(served.MinVersion, d.since); version <= served.MaxVersion && (d.until == 0 || version <= d.until); version++ {
+			request := apitest.Sample(key, version, n.topicID)
 			if d.adjust != nil {
 				d.adjust(request)
 			}
-			response, errs := n.send(n.alice[row.Listener], request)
+			response, errs := n.send(n.alice[kind], request)
 			check(version, response, errs)
 		}
 	}
 	if d.shows != nil {
 		each(func(version int16, response kmsg.Response, errs []error) {
 			if !d.shows(response) {
-				n.Errorf("%s v%d shows nothing to protect: %v", row.Key.Name(), version, errs)
+				n.Errorf("%s v%d shows nothing to protect: %v", key.Name(), version, errs)
 			}
 		})
 	}
@@ -314,7 +303,7 @@ func (n *securedNode) probe(row api.CheckedRow, d demand) {
 	each(func(version int16, response kmsg.Response, errs []error) {
 		hidden := d.shows != nil && !d.shows(response)
 		if !hidden && !slices.ContainsFunc(errs, isDenial) {
-			n.Errorf("%s v%d on listener kind %d is served without %v: %v", row.Key.Name(), version, row.Listener, d.anyOf, errs)
+			n.Errorf("%s v%d on listener kind %d is served without %v: %v", key.Name(), version, kind, d.anyOf, errs)
 		}
 	})
 	everything := acl.Everything()
