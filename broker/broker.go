@@ -4,11 +4,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"go.uber.org/zap"
-
-	"cmp"
 
 	"sluice/broker/internal/host"
 	"sluice/broker/internal/node/feature"

@@ -1,9 +1,9 @@
 package broker
 
 import (
-	"go.uber.org/zap"
-
 	"cmp"
+
+	"go.uber.org/zap"
 
 	"sluice/broker/internal/node/datadir"
 	"sluice/storage/vfs"

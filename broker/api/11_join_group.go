@@ -2,11 +2,10 @@ package api
 
 import (
 	"bytes"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"uuid"
 
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/machine"

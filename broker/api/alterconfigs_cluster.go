@@ -1,13 +1,12 @@
 package api
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"errors"
-	"slices"
 
 	"sluice/internal/acl"
 	"sluice/replication/metadata"

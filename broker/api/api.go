@@ -14,6 +14,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"sync"
@@ -21,8 +22,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"cmp"
 
 	"sluice/broker/config"
 	"sluice/broker/delayed"

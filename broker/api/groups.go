@@ -1,12 +1,11 @@
 package api
 
 import (
-	"crypto/rand"
-	"sync/atomic"
-
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 

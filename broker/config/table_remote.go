@@ -116,6 +116,8 @@ var tieredBrokerRows = []Row{
 var tieredTopicRows = []Row{
 	{Name: BackupKey, Type: Boolean, NoDefault: true, Internal: true,
 		Doc: "Whether the backup in tiered storage holds the records of this topic although it is not tiered; if unset, only if it is compacted or takes dead letters."},
+	{Name: owntopic.SealKey, Type: Boolean, NoDefault: true, Internal: true,
+		Doc: "Written by the brokers, on __sluice_state only: the topic was created when no broker let clients write to it."},
 	{Name: owntopic.ClaimKey, Type: String, NoDefault: true, Internal: true,
 		Doc: "Written by the brokers, on __remote_log_metadata only: the term in which this cluster may write to its tiered storage."},
 	{Name: "sluice.remote.upload.max.age.ms", Type: Long, Default: "-1", Valid: AtLeast(-1), Internal: true, Synonyms: same("sluice.log.remote.upload.max.age.ms"),

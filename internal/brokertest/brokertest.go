@@ -5,8 +5,11 @@
 //	brokertest.Run(t, 3, func(c *brokertest.Cluster) {
 //		c.CreateTopic("orders", 1)
 //		c.Send("orders", "key:value")
-//		c.Restart(2)
+//		c.Must(c.Controls.StopNode(c.Context(), 2)) // node IDs begin at 1
 //	}, "min.insync.replicas=2")
+//
+// Inside the function, use c in place of t: the context of the outer t belongs to no bubble, and crashes
+// the test binary.
 //
 // Importing this package links the whole broker, which takes seconds for each test binary. Add such
 // tests to a package that imports it already.

@@ -35,7 +35,8 @@ func (c *Cluster) Contains(got any, want string) {
 	}
 }
 
-// Logged checks a field of all warnings and errors whose message contains a text.
+// Logged checks a field of all warnings and errors whose message contains a text. want has the values,
+// separated by spaces.
 func (c *Cluster) Logged(text, field, want string) {
 	c.Helper()
 	var values []string

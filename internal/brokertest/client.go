@@ -69,7 +69,8 @@ func (c *Cluster) BareClient(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// HTTP returns a client for the admin port, the schema registry and the SQS endpoint.
+// HTTP returns a client for the admin port, the schema registry and the SQS endpoint. Each is off
+// unless the config gives its address.
 func (c *Cluster) HTTP() *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: c.dial, DisableKeepAlives: true}}
 }

@@ -2,12 +2,11 @@ package recordfilter
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"math/big"
 	"strconv"
-
-	"encoding/json/jsontext"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -1,13 +1,12 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
 
 	"go.uber.org/zap"
-
-	"cmp"
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"

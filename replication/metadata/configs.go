@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -143,6 +144,17 @@ func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
 	return nil
 }
 
+func (m *Machine) checkOwnTopicConfigs(r ConfigResource, configs map[string]string) error {
+	allBrokersSeal := true
+	for b := range valuesOf(&m.next.brokers) {
+		_, seals := b.Features[owntopic.SealFeature]
+		allBrokersSeal = allBrokersSeal && seals
+	}
+	_, exists := m.next.topics.get(r.Name)
+	before := m.next.configsOf(r)
+	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, allBrokersSeal), owntopic.CheckConfigs(r.Name, before, configs))
+}
+
 func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *Error {
 	var err error
 	switch r.Type {
@@ -153,7 +165,7 @@ func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *
 		if rejected := ValidateTopicName(r.Name); rejected != nil {
 			return rejected
 		}
-		if unsafe := owntopic.CheckConfigs(r.Name, m.next.configsOf(r), configs); unsafe != nil {
+		if unsafe := m.checkOwnTopicConfigs(r, configs); unsafe != nil {
 			return &Error{kerr.PolicyViolation.Code, unsafe.Error()}
 		}
 		err = m.settings.Configs.ValidateTopicConfigs(configs)
@@ -260,7 +272,9 @@ func (m *Machine) incrementalEdits(r ConfigResource, ops []kmsg.IncrementalAlter
 		if at[op.Name] != i {
 			continue
 		}
-		if expected := queuewire.Get[queuewire.Expect](&op.UnknownTags); expected != nil && string(expected.Value) != before[op.Name] {
+		// Other resources have secrets, which a comparison would let a caller guess.
+		expected := queuewire.Get[queuewire.Expect](&op.UnknownTags)
+		if expected != nil && r.Type == GroupResource && string(expected.Value) != before[op.Name] {
 			return nil, reject(kerr.InvalidUpdateVersion, "The config %s has another value.", op.Name)
 		}
 		value, rejected := m.applyOp(r, op, before)

@@ -7,6 +7,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +15,6 @@ import (
 	"strconv"
 	"sync"
 	"time"
-
-	"cmp"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"

@@ -1,13 +1,12 @@
 package logdir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"slices"
-
-	"cmp"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"

@@ -14,6 +14,7 @@
 package logdir
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -23,8 +24,6 @@ import (
 	"path"
 	"slices"
 	"sync"
-
-	"cmp"
 
 	"sluice/protocol/uuid"
 	"sluice/storage/checkpoint"

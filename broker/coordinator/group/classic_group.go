@@ -1,12 +1,11 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"cmp"
 
 	"sluice/broker/coordinator/machine"
 	"sluice/internal/assert"

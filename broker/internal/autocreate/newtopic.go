@@ -42,6 +42,7 @@ func newTopic(name string, b *config.Broker) kmsg.CreateTopicsRequestTopic {
 		return followedTopic(name, b)
 	case name == owntopic.ServiceState:
 		t = followedTopic(name, b)
+		set(owntopic.SealKey, "true")
 		set("segment.bytes", strconv.Itoa(stateSegmentBytes))
 		set("max.message.bytes", "1048588") // Kafka's default, whatever the brokers' is
 	case name == group.Topic:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -23,13 +24,22 @@ func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 		if n.registry != nil {
 			err = errors.Join(err, n.registry.Shutdown(ctx))
 		}
-		n.services.Stop() // likewise, and so that none overlaps with its successor on another broker
+		n.stopServices(ctx) // likewise, and so that none overlaps with its successor on another broker
 		n.ready.Store(false)
 		if n.role != nil {
 			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))
 		}
 	})
 	return err
+}
+
+// serviceGrace is how long a step, as on a stalled disk, can delay the hand-over of the partitions.
+const serviceGrace = 3 * time.Second
+
+func (n *Node) stopServices(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, serviceGrace)
+	defer cancel()
+	n.services.Stop(ctx)
 }
 
 // Close follows StopServing, whose error it takes for the log. It flushes and closes the logs and
@@ -45,7 +55,7 @@ func (n *Node) Close(handover error) (err error) {
 // close ends the background goroutines, which use the components, and then closes those in reverse
 // order of opening.
 func (n *Node) close() (err error) {
-	n.services.Stop()
+	n.services.Stop(context.Background())
 	n.cancel()
 	n.running.Wait()
 	for _, closer := range slices.Backward(n.closers) {

@@ -83,16 +83,21 @@ func (f *Frame) hasTurnLocked(s *Service) bool {
 	return (s.If == nil || s.If(f.image)) && (s.Where == nil || s.Where(f.image, f.o.Self))
 }
 
-// Stop ends the services one by one, the last first, and returns when no step runs. It may be repeated.
-func (f *Frame) Stop() {
+// Stop ends the services one by one, the last first, and returns when no step runs. Once ctx has ended it
+// cancels the remaining steps without waiting for them. It may be repeated.
+func (f *Frame) Stop(ctx context.Context) {
 	f.mu.Lock()
 	f.stopped = true
 	rows := f.rows
 	f.mu.Unlock()
 	for _, r := range slices.Backward(rows) {
-		if r.turn != nil { // it no longer changes
-			r.turn.cancel()
-			<-r.turn.ended
+		if r.turn == nil { // it no longer changes
+			continue
+		}
+		r.turn.cancel()
+		select {
+		case <-r.turn.ended:
+		case <-ctx.Done():
 		}
 	}
 }
@@ -123,5 +128,5 @@ func Run(ctx context.Context, log *zap.Logger, s Service) {
 	f := New(Options{Clock: clock.System(), Log: log})
 	f.Start(s)
 	<-ctx.Done()
-	f.Stop()
+	f.Stop(context.WithoutCancel(ctx))
 }

@@ -25,7 +25,7 @@ func caughtUp(context.Context) error { return nil }
 func newFrame(t *testing.T, c clock.Clock) (*Frame, *observer.ObservedLogs) {
 	core, logs := observer.New(zap.InfoLevel)
 	f := New(Options{CatchUp: caughtUp, Clock: c, Log: zap.New(core)})
-	t.Cleanup(f.Stop)
+	t.Cleanup(func() { f.Stop(context.Background()) })
 	return f, logs
 }
 
@@ -109,11 +109,33 @@ func TestStop_EndsServicesInReverse(t *testing.T) {
 		start("first", 0)
 		start("second", time.Second)
 		synctest.Wait()
-		f.Stop()
+		f.Stop(t.Context())
 		start("late", 0)
-		f.Stop()
+		f.Stop(t.Context())
 		if !slices.Equal(ended, []string{"second", "first"}) || len(f.Statuses()) > 0 || logs.Len() > 0 {
 			t.Errorf("ended %v, statuses %v, logged %v", ended, f.Statuses(), logs.All())
+		}
+	})
+}
+
+func TestStop_LeavesAStuckStepBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := newFrame(t, clock.System())
+		disk, ended := make(chan struct{}), make(chan struct{})
+		defer close(disk)
+		f.Start(Service{End: func() { close(ended) }, Step: func(context.Context) (Due, error) { return Due{}, nil }})
+		f.Start(Service{Step: func(context.Context) (Due, error) {
+			<-disk
+			return Due{}, nil
+		}})
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		f.Stop(ctx)
+		select {
+		case <-ended:
+		case <-time.After(time.Hour):
+			t.Error("the service before the stuck one goes on")
 		}
 	})
 }
@@ -223,7 +245,7 @@ func playHandOver(t *testing.T, seed uint64) {
 		m := &member{handOver: h, id: id}
 		m.frame = New(Options{Self: id, CatchUp: m.catchUp, Clock: clock.System(), Log: zap.NewNop()})
 		m.frame.Start(Service{Where: h.placement, Step: m.step, End: m.end})
-		t.Cleanup(m.frame.Stop)
+		t.Cleanup(func() { m.frame.Stop(context.Background()) })
 		members = append(members, m)
 	}
 	events := rand.New(rand.NewPCG(seed, 2))

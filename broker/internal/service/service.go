@@ -76,7 +76,7 @@ type Due struct {
 func After(d time.Duration) Due { return Due{timed: true, after: d} }
 
 // On makes the next step due when signal delivers. The channel must keep a signal that arrives during
-// a step, as a Signal does.
+// a step, as a wake.Signal does.
 func On(signal <-chan struct{}) Due { return Due{signal: signal} }
 
 // OrOn makes the step due earlier if signal delivers.

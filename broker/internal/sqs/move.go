@@ -11,6 +11,7 @@ import (
 	"sluice/broker/internal/sqs/attribute"
 	"sluice/broker/internal/sqs/sqswire"
 	"sluice/internal/acl"
+	"sluice/internal/owntopic"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -183,7 +184,10 @@ func (c *call) listMessageMoveTasks(in *listMovesInput) (out listMovesOutput, er
 	if err := cmp.Or(err, c.require(acl.DescribeConfigs, q.name)); err != nil {
 		return out, err
 	}
-	stored, err := c.moves().Get(c.ctx, q.name)
+	var stored *queueMoves
+	if _, used := c.Image().Topic(owntopic.ServiceState); used { // otherwise the read would need the controller
+		stored, err = c.moves().Get(c.ctx, q.name)
+	}
 	if err != nil {
 		return out, err
 	}

@@ -36,9 +36,6 @@ type mover struct {
 
 // run returns when the task has ended, or this broker's turn. Its errors are those of the stored state.
 func (m *mover) run() error {
-	if m.task.ReportedMs != 0 {
-		m.leasedUntil = m.Clock.Elapsed() + moveLease
-	}
 	for m.stopping.Err() == nil {
 		if active, err := m.checkIn(); err != nil || !active {
 			return err

@@ -71,7 +71,9 @@ func (m *Movers) Step(ctx context.Context) (service.Due, error) {
 		case source.storedTasks(stored) == nil:
 			err = errors.Join(err, s.dropMoves(ctx, name, stored.Queue))
 		case stored.active() && !running[stored.Tasks[0].ID]:
-			m.start(s, source, stored)
+			if failed := m.start(s, source, stored); failed != nil {
+				return service.Due{}, failed
+			}
 		}
 	}
 	return service.After(lookInterval).OrOn(m.changed), err
@@ -91,18 +93,27 @@ func (m *Movers) takeResults() (running map[string]bool, err error) {
 	return maps.Clone(m.running), err
 }
 
-func (m *Movers) start(s *Server, source *queue, stored *queueMoves) {
+// start makes the first check-in itself, so that the service goes on failing while the state takes no report.
+func (m *Movers) start(s *Server, source *queue, stored *queueMoves) error {
 	user, task := localclient.User(stored.User), stored.Tasks[0]
 	actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, Listener: portName, Request: "move task " + task.ID}
+	ctx, cancel := outlast(s.stopping, handOverTimeout)
+	one := &mover{call: &call{Server: s, ctx: ctx, user: user, actor: actor}, source: source, task: task}
+	if task.ReportedMs != 0 {
+		one.leasedUntil = s.Clock.Elapsed() + moveLease
+	}
+	if _, err := one.checkIn(); err != nil {
+		cancel()
+		return err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.running[task.ID] = true
 	m.movers.Go(func() {
-		ctx, cancel := outlast(s.stopping, handOverTimeout)
 		defer cancel()
-		one := &mover{call: &call{Server: s, ctx: ctx, user: user, actor: actor}, source: source, task: task}
 		m.finish(task.ID, one.run())
 	})
+	return nil
 }
 
 func (m *Movers) finish(id string, err error) {

@@ -33,7 +33,7 @@ const (
 
 // moves returns the tasks by the name of their source queue.
 func (s *Server) moves() topiclog.Section[queueMoves] {
-	return topiclog.Section[queueMoves]{Table: s.State(), Prefix: "sqs.moves/"}
+	return topiclog.Section[queueMoves]{Table: s.State(), Prefix: "sqs.moves/", Patience: patience}
 }
 
 type queueMoves struct {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/broker/internal/wire/apitest"
 	"sluice/internal/acl"
 	"sluice/internal/brokertest"
 	"sluice/internal/owntopic"
@@ -152,6 +153,50 @@ func TestServiceState_TakesNoClientsRecords(t *testing.T) {
 		if err := written.FirstErr(); !errors.Is(err, kerr.InvalidTopicException) {
 			t.Errorf("got %v, want INVALID_TOPIC_EXCEPTION", err)
 		}
+	})
+}
+
+// Under an earlier release, a client could have written a task in the name of any user.
+func TestServiceState_IsNotReadWithoutItsSeal(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(1)
+		w.CreateTopic(owntopic.ServiceState, 1, owntopic.ProtectionKey+"=false")
+		altered, err := w.Admin.AlterTopicConfigs(w.Context(), []kadm.AlterConfig{{Name: owntopic.SealKey, Value: new("true")}}, owntopic.ServiceState)
+		w.Must(err)
+		w.Contains(altered[0].ErrMessage, "Only the brokers set")
+		w.Pass(time.Minute)
+		w.Logged("background service is failing", "service", "sqs-moves")
+		w.Contains(w.Logs.FilterMessageSnippet("background service").All()[0].ContextMap(), "clients may have written")
+
+		w.Must(w.Admin.DeleteTopic(w.Context(), owntopic.ServiceState))
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Pass(5 * time.Second)
+		c.Equal(c.lastTask("dead"), "COMPLETED 1 of 1")
+	})
+}
+
+func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
+	brokertest.Run(t, 2, func(w *brokertest.Cluster) {
+		active := w.ActiveController()
+		w.Must(apitest.Register(w.Dial(active.ControllerAddress()), active.ClusterID(), 3))
+		created, _ := w.Admin.CreateTopic(w.Context(), 1, 1, map[string]*string{owntopic.SealKey: new("true")}, owntopic.ServiceState)
+		w.Contains(created.ErrMessage, "until every registered broker has been upgraded")
+	})
+}
+
+func TestMoveTask_IsReportedWhileItCannotStoreItsProgress(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(20)
+		c.do("StartMessageMoveTask", "", slowMove)
+		w.Set(kmsg.ConfigResourceTypeTopic, owntopic.ServiceState, "min.insync.replicas", "3")
+		runner := stateLeader(w)
+		w.Must(w.Controls.StopNode(w.Context(), runner%3+1))
+		w.Pass(2 * time.Minute)
+		w.Logged("background service is failing", "service", "sqs-moves")
+		w.Must(w.Controls.StartNode(w.Context(), runner%3+1))
+		c = sqsClientOf(w, int(runner))
+		w.Eventually("the end of the task", func() bool { return c.taskStatuses()[0] == "COMPLETED" })
+		c.Equal(c.counts("dead")+", "+c.counts("q"), "0 0 0, 20 0 0")
 	})
 }
 

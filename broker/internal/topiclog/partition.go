@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/peer/noderpc"
 	"sluice/internal/kafkaerr"
+	"sluice/internal/owntopic"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
@@ -59,9 +60,13 @@ func (p Partition) ID() uuid.UUID {
 // Head implements Log. A new leader refuses ListOffsets until its high watermark has passed everything
 // that earlier leaders acknowledged.
 func (p Partition) Head(ctx context.Context) (Head, error) {
-	t, exists := p.Image().Topic(p.Topic)
+	image := p.Image()
+	t, exists := image.Topic(p.Topic)
 	if !exists {
 		return Head{}, p.confirmAbsence(ctx)
+	}
+	if err := owntopic.CheckSeal(p.Topic, image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: p.Topic})); err != nil {
+		return Head{}, err
 	}
 	head := Head{Topic: t.ID, Leader: int32(t.Partitions[0].Leader), Epoch: t.Partitions[0].LeaderEpoch}
 	if head.Leader < 0 {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -49,15 +50,18 @@ func (t *Table) Close() { t.follower.Close() }
 // Section is the part of a Table whose keys begin with a prefix, which no other section's may begin
 // with. Values are stored as JSON, so the fields of V may be added to but not changed.
 //
-// Each call sees every update that any node acknowledged before it, and retries until its context ends.
-// Its values are the caller's own, and nil stands for a missing key.
+// Each call sees every update that any node acknowledged before it, and retries until its context ends
+// or Patience has passed. Its values are the caller's own, and nil stands for a missing key.
 type Section[V any] struct {
-	Table  *Table
-	Prefix string
+	Table    *Table
+	Prefix   string
+	Patience time.Duration
 }
 
 // Get returns a key's value.
 func (s Section[V]) Get(ctx context.Context, key string) (*V, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
 	all, err := s.Table.follower.Latest(ctx)
 	if err != nil {
 		return nil, err
@@ -67,6 +71,8 @@ func (s Section[V]) Get(ctx context.Context, key string) (*V, error) {
 
 // All returns the values by key. If some cannot be decoded, it returns the others with an error.
 func (s Section[V]) All(ctx context.Context) (map[string]*V, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
 	all, err := s.Table.follower.Latest(ctx)
 	if err != nil {
 		return nil, err
@@ -89,6 +95,8 @@ func (s Section[V]) All(ctx context.Context) (map[string]*V, error) {
 // Update replaces a key's value with the result of change, atomically. change runs again whenever
 // another update has come first, and only its last result counts. An equal value is not written.
 func (s Section[V]) Update(ctx context.Context, key string, change func(old *V) (*V, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
 	return s.Table.follower.Write(ctx, func(all *entries) ([]Record, error) {
 		value, err := s.decode(all, key)
 		if err == nil {

@@ -26,7 +26,7 @@ func openTable(t testing.TB, l topiclog.Log) *topiclog.Table {
 }
 
 func lists(table *topiclog.Table) topiclog.Section[[]string] {
-	return topiclog.Section[[]string]{Table: table, Prefix: "list/"}
+	return topiclog.Section[[]string]{Table: table, Prefix: "list/", Patience: time.Hour}
 }
 
 func adding(item string) func(*[]string) (*[]string, error) {
@@ -132,7 +132,7 @@ func TestSection_KeepsToItsKeys(t *testing.T) {
 		log := &faultyLog{random: rand.New(rand.NewPCG(1, 0))}
 		table, ctx := openTable(t, log), t.Context()
 		set := func(prefix, key string, value *int) error {
-			return topiclog.Section[int]{Table: table, Prefix: prefix}.Update(ctx, key, func(*int) (*int, error) { return value, nil })
+			return topiclog.Section[int]{Table: table, Prefix: prefix, Patience: time.Hour}.Update(ctx, key, func(*int) (*int, error) { return value, nil })
 		}
 		refusal := errors.New("no")
 		err := errors.Join(
@@ -151,7 +151,7 @@ func TestSection_KeepsToItsKeys(t *testing.T) {
 		if values, err := lists(table).All(ctx); err == nil || fmt.Sprint(slices.Collect(maps.Keys(values))) != "[a]" {
 			t.Errorf("the lists are %v, %v", values, err)
 		}
-		if values, err := (topiclog.Section[int]{Table: table, Prefix: "number/"}).All(ctx); err != nil || len(values) != 1 || *values["b"] != 2 {
+		if values, err := (topiclog.Section[int]{Table: table, Prefix: "number/", Patience: time.Hour}).All(ctx); err != nil || len(values) != 1 || *values["b"] != 2 {
 			t.Errorf("the numbers are %v, %v", values, err)
 		}
 	})

@@ -13,9 +13,8 @@ import (
 	"io"
 	"math"
 	"path"
-	"strings"
-
 	"slices"
+	"strings"
 
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"

@@ -14,12 +14,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/bucket"
-
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"sluice/internal/bucket"
 )
 
 const (

@@ -2,11 +2,10 @@ package groups
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"maps"
 
 	"sluice/internal/client"
 )

@@ -4,7 +4,6 @@ package readable
 
 import (
 	"bytes"
-
 	"encoding/json/jsontext"
 
 	"github.com/twmb/franz-go/pkg/kgo"

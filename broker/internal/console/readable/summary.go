@@ -3,10 +3,9 @@ package readable
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"fmt"
 	"strings"
-
-	"encoding/json/jsontext"
 )
 
 // Summary is the part of a key or a value that tells its record from the others.

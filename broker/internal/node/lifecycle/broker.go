@@ -22,6 +22,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/owntopic"
 	"sluice/internal/retry"
 	"sluice/internal/wake"
 	"sluice/protocol/uuid"
@@ -125,7 +126,9 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 	for _, f := range feature.Served() {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
-	req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: noderpc.ProofFeature})
+	for _, name := range []string{noderpc.ProofFeature, owntopic.SealFeature} {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name})
+	}
 	for _, d := range b.dirs.Live() {
 		req.LogDirs = append(req.LogDirs, d.ID())
 	}

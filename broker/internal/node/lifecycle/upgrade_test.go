@@ -40,7 +40,7 @@ func TestFeatureUpgrade_WaitsForEveryNode(t *testing.T) {
 		frame := service.New(service.Options{Clock: clock.System(), Log: zap.NewNop()})
 		frame.Start(service.Service{Step: u.Step})
 		time.Sleep(time.Hour)
-		frame.Stop()
+		frame.Stop(t.Context())
 		if cluster.upgrades != 1 {
 			t.Errorf("%d upgrades", cluster.upgrades)
 		}

@@ -2,6 +2,7 @@ package rescue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,8 +10,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-
-	"errors"
 
 	"sluice/internal/retry"
 	"sluice/replication/controller"

@@ -4,12 +4,11 @@ package apitest
 import (
 	"fmt"
 	"io"
+	"math"
 	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"math"
 
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/wire/codec"

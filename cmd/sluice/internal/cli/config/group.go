@@ -2,12 +2,11 @@ package config
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"errors"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client"
