@@ -46,6 +46,8 @@ func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broke
 		if err != nil {
 			return nil, err
 		}
+	}
+	if file != nil || configs[0].Drill != "" {
 		applied = make(chan struct{})
 	}
 	specs := make([]host.Spec, len(configs))

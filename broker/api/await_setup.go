@@ -2,10 +2,10 @@ package api
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
-// awaitSetup keeps clients waiting until the set-up file is applied, so that not even one that ignores
-// readiness can create a topic or write to it first. It runs before the login, because the file may
-// create the user; a client's first request is ApiVersions. Other nodes and their logins pass, since
-// applying the file needs them. A client that poses as a node only loses this protection.
+// awaitSetup keeps clients waiting until a drill has ended and the set-up file is applied, so that not even
+// one that ignores readiness can create a topic or write to it first. It runs before the login, because the
+// file may create the user; a client's first request is ApiVersions. Other nodes and their logins pass,
+// since applying the file needs them. A client that poses as a node only loses this protection.
 func awaitSetup(c *Context, _ inbound) (Reply, bool) {
 	h := c.handlers
 	if h.SetupDone == nil {

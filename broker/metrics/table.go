@@ -340,7 +340,7 @@ var table = [rowCount]Row{
 	tieredCacheBytes: {"sluice_tiered_cache_bytes", Gauge, "bytes", nil,
 		"Memory that the cache of tiered storage holds.", ""},
 	tieredStateAge: {"sluice_tiered_state_age_seconds", Gauge, "seconds", nil,
-		"Age of the newest complete backup: the time since tiered storage was known to have the cluster's current state. It is 0 except on the broker that uploads it.", ""},
+		"Age of the newest complete backup: the time since tiered storage was known to have the cluster's current state. It is 0 except on the broker that uploads it, and while that finds no backup.", ""},
 	tieredUnreachable: {"sluice_tiered_unreachable", Gauge, "boolean", nil,
 		"1 if the last check of tiered storage failed, or found it without this cluster's objects.", ""},
 	tieredFenced: {"sluice_tiered_fenced", Gauge, "boolean", nil,

@@ -120,11 +120,12 @@ func TestBadInput_RepetitionByMany(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A slow host sheds each client before the next response is built, so nothing is refused.
+	// A slow host sheds each client before the next response is built, so nothing is refused. The last client
+	// may stay, because nothing then waits for its memory.
 	sluicetest.Until(t, 2*time.Minute, "requests are refused, or every client is shed", func() bool {
 		most = max(most, p.ResidentBytes()-before)
 		output := p.Output()
-		return strings.Contains(output, "responses use too much memory") || strings.Count(output, "reads responses too slowly") >= clients
+		return strings.Contains(output, "responses use too much memory") || strings.Count(output, "reads responses too slowly") >= clients-1
 	})
 	t.Logf("%d MiB more", most>>20)
 	if most > mostForOne+4*limit {

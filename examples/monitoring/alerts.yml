@@ -127,7 +127,7 @@ groups:
           summary: "{{ $labels.instance }} has no complete backup newer than {{ $value | humanizeDuration }}."
 
       - alert: SluiceServiceFailing
-        expr: sluice_service_failing_seconds{service!="backup"} > 600
+        expr: sluice_service_failing_seconds > 600
         labels: {severity: warning}
         annotations:
           summary: "The service {{ $labels.service }} on {{ $labels.instance }} has been failing for {{ $value | humanizeDuration }}."

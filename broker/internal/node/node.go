@@ -119,6 +119,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 			return nil, errors.Join(err, n.StopServing(ctx, false), n.close())
 		}
 	}
+	if o.Drill || o.Setup != nil {
+		close(o.SetupDone)
+	}
 	if n.sqs != nil {
 		n.sqs.Serve()
 	}

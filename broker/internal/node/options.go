@@ -32,12 +32,12 @@ type Options struct {
 	PublishedPort, ForwardedPort int
 	Log                          *zap.Logger
 	LogLevel                     *zap.AtomicLevel
-	// Setup, which may be nil, is applied during the start. The node then closes SetupDone, which the
-	// nodes of its process share: until then they are not ready, and keep clients waiting.
+	// During the start, Drill makes the node restore the cluster from tiered storage, and then it applies
+	// Setup, which may be nil. It then closes SetupDone, which the nodes of its process share: until then
+	// they are not ready, and keep clients waiting.
+	Drill     bool
 	Setup     *setup.File
-	SetupDone chan struct{} // nil without a file
-	// Drill makes the node restore the cluster from tiered storage during the start.
-	Drill bool
+	SetupDone chan struct{} // nil with neither
 	// ClusterSize is the number of nodes if this process runs them all as one cluster, and otherwise 0.
 	ClusterSize int
 

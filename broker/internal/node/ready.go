@@ -20,7 +20,7 @@ func (n *Node) Ready() error {
 		return err
 	}
 	if n.settingUp() {
-		return errors.New("the broker is applying its set-up file")
+		return errors.New("the broker is applying its set-up file, or restoring a drill")
 	}
 	for _, d := range n.replicas.Directories() {
 		switch {

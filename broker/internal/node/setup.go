@@ -40,14 +40,11 @@ func (n *Node) applyFirstSetup(ctx context.Context) error {
 		return errors.New("a set-up file is given to a node without the broker role: give it to one of the brokers")
 	}
 	n.awaitBrokers(ctx)
-	if err := n.ApplySetup(ctx, n.options.Setup); err != nil {
-		return err
-	}
-	close(n.options.SetupDone)
-	return nil
+	return n.ApplySetup(ctx, n.options.Setup)
 }
 
-// settingUp reports whether this node, or another in its process, has yet to apply the set-up file.
+// settingUp reports whether this node, or another in its process, has yet to finish a drill or apply the
+// set-up file.
 func (n *Node) settingUp() bool {
 	select {
 	case <-n.options.SetupDone:

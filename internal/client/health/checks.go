@@ -119,11 +119,29 @@ func (r replicaCount) run(c Cluster, f *findings) {
 	}
 	for _, b := range c.Brokers {
 		if wanted, _ := strconv.Atoi(b.Configs[r.config]); wanted > len(c.Brokers) && !b.capsReplicas() { // 0 if unknown
-			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect),
-				fmt.Sprintf("set %s=%d%s, or start more brokers%s", r.config, len(c.Brokers), also, orCap))
+			change := fmt.Sprintf("set %s=%d%s, or start more brokers%s", r.config, len(c.Brokers), also, orCap)
+			if wanted <= c.knownBrokers() {
+				change = "start the brokers that are down"
+			}
+			f.add(r.severity, r.code, fmt.Sprintf("%s is %d and the cluster has %d, so %s", r.config, wanted, len(c.Brokers), r.effect), change)
 			return // the same config on other brokers is the same finding
 		}
 	}
+}
+
+// knownBrokers counts the brokers that are live, are fenced or have a replica.
+func (c Cluster) knownBrokers() int {
+	ids := slices.Clone(c.Fenced)
+	for _, b := range c.Brokers {
+		ids = append(ids, b.ID)
+	}
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			ids = append(ids, p.Replicas...)
+		}
+	}
+	slices.Sort(ids)
+	return len(slices.Compact(ids))
 }
 
 // checkPartitions finds partitions that cannot be used, or that have lost a replica.

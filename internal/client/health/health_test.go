@@ -57,3 +57,11 @@ func TestFullDisk_AdviceFollowsTheUploads(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicaCount_IsNotLoweredForAnOutage(t *testing.T) {
+	topic := kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1, Replicas: []int32{1, 2}}}}
+	c := Cluster{HasController: true, Topics: []kmsg.MetadataResponseTopic{topic}, Brokers: []Broker{{ID: 1, Configs: map[string]string{"default.replication.factor": "2"}}}}
+	if f := Check(c)[0]; f.Code != "default-replication" || f.Change != "start the brokers that are down" {
+		t.Errorf("got %+v", f)
+	}
+}

@@ -29,7 +29,7 @@ func checkStore(c Cluster, f *findings) {
 	for _, b := range c.Brokers {
 		if cause := b.Configs[tieredError]; cause != "" {
 			f.add(Warning, "store-failing", fmt.Sprintf("a recent request of broker %d to tiered storage has failed: %s", b.ID, cause),
-				"check the store's URL and credentials; put a missing or damaged object back, or delete the records up to its end")
+				"check that the store is reachable, and its URL and credentials; `sluice restore --verify` lists missing or damaged objects")
 		}
 	}
 }
@@ -56,7 +56,8 @@ func checkObjects(c Cluster, f *findings) {
 	}
 }
 
-// BackupAge returns the age of the newest complete backup. known is false if no broker makes backups.
+// BackupAge returns the age of the newest complete backup. known is false if no broker makes backups, or
+// if the one that does has found none.
 func (c Cluster) BackupAge() (age time.Duration, known bool) {
 	for _, b := range c.Brokers {
 		ms, _ := strconv.ParseInt(b.Configs[backupAgeMs], 10, 64) // 0 if unknown
@@ -67,10 +68,13 @@ func (c Cluster) BackupAge() (age time.Duration, known bool) {
 
 // checkBackup finds a broker that cannot complete the cluster's backup.
 func checkBackup(c Cluster, f *findings) {
-	age, _ := c.BackupAge()
+	newest := "no complete backup can be found"
+	if age, known := c.BackupAge(); known {
+		newest = fmt.Sprintf("the newest complete backup is %s old", age.Round(time.Second))
+	}
 	for _, b := range c.Brokers {
 		if cause := b.Configs[backupError]; cause != "" {
-			f.add(Warning, "backup-failing", fmt.Sprintf("the newest complete backup is %s old, and broker %d cannot make another: %s", age.Round(time.Second), b.ID, cause),
+			f.add(Warning, "backup-failing", fmt.Sprintf("%s, and broker %d cannot make another: %s", newest, b.ID, cause),
 				"remove the cause; until then a restore would bring back old topics, users, schemas and offsets")
 		}
 	}

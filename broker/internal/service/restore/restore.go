@@ -113,6 +113,10 @@ func (s *Service) Restore(ctx context.Context, request backup.Request, progress 
 	r.report.Notes = notes
 	r.awaitBrokers(ctx)
 	r.compareWithCluster()
+	r.reportMissingDeadLetters()
+	if err := r.reportDeletedRecords(ctx); err != nil {
+		return nil, err
+	}
 	request.AcceptLoss = request.AcceptLoss || s.Tiered.ReadOnly() // a staging copy makes no loss final
 	if r.report.Refuse(request) || request.DryRun {
 		return r.report, nil

@@ -24,7 +24,7 @@ import (
 const epochMargin = 1000
 
 // The timestamps of ListOffsets.
-const latest, earliestLocal = -1, -4
+const latest, earliest, earliestLocal = -1, -2, -4
 
 // deferredKeys are the topic configs that wait for the groups.
 var deferredKeys = []string{queuewire.DeleteOnAck, queuewire.KeepFinishedMs}

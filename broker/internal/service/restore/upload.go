@@ -27,7 +27,8 @@ const (
 
 // schedule is what a broker remembers during its turn to upload.
 type schedule struct {
-	// completeMs is when the store last had the cluster's complete state, as far as this broker knows.
+	// completeMs is when the store last had the cluster's complete state, as far as this broker knows. It is
+	// 0 while the broker has neither read nor stored one.
 	completeMs int64
 	dueAt      time.Duration // of the next round, on Options.Clock; only a success advances it
 	err        error         // of the last round
@@ -35,15 +36,18 @@ type schedule struct {
 
 // Status describes the backups. It is zero on a broker whose turn it is not.
 type Status struct {
-	AgeMs int64 // how long the store may have lacked changes to the cluster's state; at least 1
+	AgeMs int64 // how long the store may have lacked changes to the cluster's state; 0 if that is unknown
 	Err   error // of the last round
 }
 
 // Status returns the state of this broker's uploads.
 func (s *Service) Status() Status {
 	plan := s.schedule.Load()
-	if plan == nil {
+	switch {
+	case plan == nil:
 		return Status{}
+	case plan.completeMs == 0:
+		return Status{Err: plan.err}
 	}
 	return Status{AgeMs: max(s.Clock.NowMs()-plan.completeMs, 1), Err: plan.err}
 }
@@ -63,10 +67,11 @@ func (s *Service) Step(ctx context.Context) (service.Due, error) {
 		s.EndTurn()
 		return next, s.startIfAsked(ctx, image)
 	}
-	if s.schedule.Load() == nil {
-		s.schedule.Store(&schedule{completeMs: s.lastStoredMs(ctx, tier.Generation(image))})
+	plan, interval := *cmp.Or(s.schedule.Load(), &schedule{}), uploadInterval(s.Config())
+	if plan.completeMs == 0 {
+		plan.completeMs = s.lastStoredMs(ctx, tier.Generation(image))
+		s.schedule.Store(new(plan)) // the round may take minutes
 	}
-	plan, interval := *s.schedule.Load(), uploadInterval(s.Config())
 	if left := plan.dueAt - s.Clock.Elapsed(); left > 0 && left <= interval { // the interval may have been lowered
 		return next, nil
 	}
@@ -84,12 +89,12 @@ func (s *Service) Step(ctx context.Context) (service.Due, error) {
 func (s *Service) EndTurn() { s.schedule.Store(nil) }
 
 // lastStoredMs returns the time of the newest complete state, so that a restart does not make a failing
-// backup look new. Without one, it returns the present time.
+// backup look new. It returns 0 if the store has none, or cannot be read.
 func (s *Service) lastStoredMs(ctx context.Context, own uuid.UUID) int64 {
 	ctx, cancel := context.WithTimeout(ctx, lookInterval)
 	defer cancel()
 	stored, _ := backup.ReadStored(ctx, s.Tiered.Store(), own) // the round reports an error
-	return cmp.Or(stored.Latest.LastCompleteMs(), s.Clock.NowMs())
+	return stored.Latest.LastCompleteMs()
 }
 
 func (s *Service) uploadUnlessRestoring(ctx context.Context) error {

@@ -1,0 +1,77 @@
+package restore
+
+// What the report of a survey promises, but this cluster would not have after the restore. These checks
+// change nothing, so a dry run has them too.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"sluice/internal/bucket/backup"
+	"sluice/protocol/logrecord"
+	"sluice/replication/metadata"
+)
+
+const deadLetterTopicKey = "errors.deadletterqueue.topic.name"
+
+// reportDeletedRecords corrects the report for topics whose logs have moved on, by retention or a purge. A
+// restore never moves a log start offset back. That is a failure if the operator has asked for the topic as
+// it was in a certain state.
+func (r *run) reportDeletedRecords(ctx context.Context) error {
+	for _, t := range r.survey.Topics {
+		gone, err := r.deletedOffsets(ctx, t)
+		if err != nil {
+			return fmt.Errorf("find where topic %s starts: %w", t.Name, err)
+		}
+		if gone == 0 {
+			continue
+		}
+		promised := &r.report.Topics[slices.IndexFunc(r.report.Topics, func(p backup.TopicReport) bool { return p.Name == t.Name })]
+		promised.Offsets = max(promised.Offsets-gone, 0)
+		text := fmt.Sprintf("%d offsets of topic %s, which this cluster has deleted since that state", gone, t.Name)
+		if selection := r.survey.Selection; selection.State != "" && !selection.Whole() {
+			r.fail("%s: restore it on another cluster with `sluice.tiered.read.only=true`, or delete the topic with its newer records and restore again", text)
+		} else {
+			r.report.Losses = append(r.report.Losses, text)
+		}
+	}
+	return nil
+}
+
+// deletedOffsets counts those of a topic's offsets in the store that are below its log start offsets. A
+// partition without a leader has yet to be restored.
+func (r *run) deletedOffsets(ctx context.Context, t *backup.Recoverable) (gone int64, _ error) {
+	for _, h := range t.Heads {
+		var start int64
+		err := retryStep(ctx, func(ctx context.Context) (err error) {
+			existing, exists := r.Image().TopicByID(t.ID)
+			if exists && int(h.Index) < len(existing.Partitions) && existing.Partitions[h.Index].Leader != metadata.NoBroker {
+				start, err = r.listOffset(ctx, h, &existing.Partitions[h.Index], earliest)
+			}
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+		gone += max(min(start, h.EndOffset)-h.StartOffset, 0)
+	}
+	return gone, nil
+}
+
+// reportMissingDeadLetters names the dead-letter topics that a restore of some topics leaves out.
+func (r *run) reportMissingDeadLetters() {
+	if r.survey.Selection.Whole() {
+		return
+	}
+	for _, record := range r.survey.Records() {
+		c, isConfig := record.(*logrecord.ConfigRecord)
+		if !isConfig || c.Name != deadLetterTopicKey || c.Value == nil || *c.Value == "" {
+			continue
+		}
+		if _, exists := r.Image().Topic(*c.Value); !exists && !slices.Contains(r.survey.Selection.Topics, *c.Value) {
+			r.report.Losses = append(r.report.Losses,
+				fmt.Sprintf("the dead letters of %s, and the place for new ones, until you restore the topic %s too", c.ResourceName, *c.Value))
+		}
+	}
+}

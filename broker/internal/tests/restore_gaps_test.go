@@ -1,0 +1,104 @@
+package tests
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker"
+	"sluice/broker/memnet"
+	"sluice/internal/brokertest"
+	"sluice/internal/bucket/backup"
+	"sluice/internal/client/health"
+)
+
+func TestPurgedRecords_AreNotReportedAsRestored(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("topics: [{name: t, configs: {sluice.backup.enable: true}}]")
+		w.fill("t", "a", "b", "c")
+		w.sleep(time.Minute)
+		before, _ := w.ask(w.Context(), "admin", backup.Request{DryRun: true}, "")
+		w.Equal(before.Topics[0].Offsets, "3")
+		var starts kadm.Offsets
+		starts.AddOffset("t", 0, 2, -1)
+		w.Must(w.Admin.DeleteRecords(w.Context(), starts))
+		w.settle()
+
+		request := backup.Request{Selection: backup.Selection{Topics: []string{"t"}, State: before.State.Key}}
+		report, _ := w.ask(w.Context(), "admin", request, "")
+		w.Equal(report.Topics[0].Offsets, "1")
+		w.Contains(report.Failures, "2 offsets of topic t")
+		w.deleteTopic("t")
+		w.settle()
+		report, _ = w.ask(w.Context(), "admin", request, "")
+		w.Equal(fmt.Sprint(report.Failures, w.committed("t", 0)), "[] [0=a 1=b 2=c]")
+	})
+}
+
+func TestDeletedQueue_NamesItsMissingDeadLetters(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.start(machine{})
+		w.apply("queues: [{name: jobs, topic-configs: {" + tiered + "}, values: [a]}]")
+		w.sleep(time.Minute)
+		w.deleteTopic("jobs")
+		w.deleteTopic("dlq.jobs")
+		w.settle()
+		w.Contains(w.restore("jobs").Losses, "until you restore the topic dlq.jobs too")
+	})
+}
+
+func TestUnreadableStore_DoesNotMakeTheBackupLookNew(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		disks := machine{dir: s.TempDir()}
+		w := s.start(disks)
+		w.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		w.settle()
+		w.halt()
+		w.Must(os.Rename(s.bucket, s.bucket+".away"))
+		w.Must(os.WriteFile(s.bucket, nil, 0o600))
+		w = s.start(disks)
+		w.settle()
+		_, known := w.health().BackupAge()
+		w.Equal(known, "false")
+		w.Contains(health.Check(w.health()), "no complete backup can be found")
+
+		w.Must(os.Remove(s.bucket))
+		w.Must(os.Rename(s.bucket+".away", s.bucket))
+		w.sleep(time.Minute)
+		_, known = w.health().BackupAge()
+		w.Equal(fmt.Sprint(known, " ", w.findings()), "true ")
+	})
+}
+
+func TestDrill_KeepsClientsWaiting(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		old := s.start(machine{})
+		old.apply("topics: [{name: t, configs: {" + tiered + "}}]")
+		old.fill("t", "a")
+
+		network := new(memnet.Network)
+		early, err := kgo.NewClient(kgo.SeedBrokers("drill:9092"), kgo.Dialer(network.DialContext), kgo.AllowAutoTopicCreation(),
+			kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return time.Millisecond }))
+		old.Must(err)
+		defer early.Close()
+		var written kgo.ProduceResults
+		var writing sync.WaitGroup
+		writing.Go(func() {
+			ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+			defer cancel()
+			written = early.ProduceSync(ctx, &kgo.Record{Topic: "t"})
+		})
+		drill := brokertest.Start(s.T, 1, broker.Config{Network: network, Listen: "drill:9092", Drill: "file:///" + filepath.ToSlash(s.bucket)})
+		writing.Wait()
+		drill.Must(written.FirstErr())
+		drill.Equal(written[0].Record.Offset, "1")
+	})
+}
