@@ -156,6 +156,23 @@ func TestLeastPrivilege_Queues(t *testing.T) {
 	})
 }
 
+// A follower asks for the leader's offsets when it is out of range or its disk is full.
+func TestLeastPrivilege_FollowerBehindTheLogStart(t *testing.T) {
+	withLeastPrivilege(t, func(c *leastPrivilege) {
+		c.Must(c.Admin.CreateTopic(c.Context(), 3, 3, nil, "t"))
+		c.StopNode(3)
+		c.fill(c.Context(), c.Kafka)
+		ends, err := c.Admin.ListEndOffsets(c.Context(), "t")
+		c.Must(err)
+		c.Must(c.Admin.DeleteRecords(c.Context(), ends.Offsets()))
+		c.StartNodes(3)
+		time.Sleep(time.Minute)
+		topics, err := c.Admin.ListTopics(c.Context(), "t")
+		c.Must(err)
+		c.Equal(len(topics["t"].Partitions[0].ISR), "3")
+	})
+}
+
 func TestLeastPrivilege_Repair(t *testing.T) {
 	withLeastPrivilege(t, func(c *leastPrivilege) {
 		c.Must(c.Admin.CreateTopic(c.Context(), 1, 3, map[string]*string{"segment.ms": new("50")}, "t"))

@@ -14,6 +14,7 @@ import (
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/node/lifecycle"
+	"sluice/broker/internal/peer/noderpc"
 	"sluice/broker/ssl"
 	"sluice/protocol/uuid"
 	"sluice/replication/controller"
@@ -45,7 +46,7 @@ func (n *Node) newFetchers() *fetcher.Set {
 		BrokerEpoch: func() partition.BrokerEpoch { return partition.BrokerEpoch(n.registration.Epoch()) },
 		Address:     n.brokerAddress,
 		Dial: func(clientID string) fetcher.Client {
-			client := versionedClient{transport.New(n.fetchOptions(clientID)), n.controller.Image}
+			client := followerClient{transport.New(n.fetchOptions(clientID)), n}
 			if wrap := n.options.Test.WrapFetcher; wrap != nil {
 				return wrap(client)
 			}
@@ -58,15 +59,18 @@ func (n *Node) newFetchers() *fetcher.Set {
 	})
 }
 
-// versionedClient keeps a follower's requests within the finalized metadata.version.
-type versionedClient struct {
-	fetcher.Client
-	image func() *metadata.Image
+// followerClient sends a follower's requests, within the finalized metadata.version.
+type followerClient struct {
+	*transport.Client
+	node *Node
 }
 
-func (c versionedClient) Request(ctx context.Context, to transport.Node, request kmsg.Request) (kmsg.Response, error) {
-	feature.LimitVersion(request, c.image().FeatureLevel(metadata.FeatureMetadataVersion))
-	return c.Client.Request(ctx, to, request)
+func (c followerClient) Request(ctx context.Context, to transport.Node, request kmsg.Request) (kmsg.Response, error) {
+	feature.LimitVersion(request, c.node.controller.Image().FeatureLevel(metadata.FeatureMetadataVersion))
+	if request.Key() == kmsg.Fetch.Int16() { // CLUSTER_ACTION covers it, whereas ListOffsets would need DESCRIBE
+		return c.Client.Request(ctx, to, request)
+	}
+	return noderpc.Peer{Client: c.Client, Node: to, Proof: c.node.prove(to.ID)}.Request(ctx, request)
 }
 
 // transportOptions returns the options for connecting to the named listener of other nodes.

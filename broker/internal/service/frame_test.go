@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,14 +39,14 @@ func TestStep_IsDueAfterItsTimeOrSignal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodeClock, signal := clock.NewAdjustable(), wake.NewSignal()
 		f, _ := newFrame(t, nodeClock)
-		plan, steps := []Due{After(time.Hour), On(signal), After(time.Hour).OrOn(signal), {}}, 0
+		plan := []Due{After(time.Hour), On(signal), After(time.Hour).OrOn(signal), {}}
+		var steps atomic.Int32
 		f.Start(Service{Delay: time.Minute, Step: func(context.Context) (Due, error) {
-			steps++
-			return plan[steps-1], nil
+			return plan[steps.Add(1)-1], nil
 		}})
 		for i, event := range []struct {
 			do   func()
-			want int
+			want int32
 		}{
 			{func() {}, 0},
 			{func() { nodeClock.Advance(time.Minute) }, 1},
@@ -58,8 +59,8 @@ func TestStep_IsDueAfterItsTimeOrSignal(t *testing.T) {
 			synctest.Wait()
 			event.do()
 			synctest.Wait()
-			if steps != event.want {
-				t.Fatalf("%d steps after event %d, want %d", steps, i, event.want)
+			if steps.Load() != event.want {
+				t.Fatalf("%d steps after event %d, want %d", steps.Load(), i, event.want)
 			}
 		}
 	})
@@ -68,9 +69,10 @@ func TestStep_IsDueAfterItsTimeOrSignal(t *testing.T) {
 func TestFailure_IsRetriedReportedAndLogged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, logs := newFrame(t, clock.System())
-		began, steps := time.Now(), 0
+		began := time.Now()
+		var steps atomic.Int32
 		f.Start(Service{Name: "flaky", Step: func(context.Context) (Due, error) {
-			steps++
+			steps.Add(1)
 			if time.Since(began) < 15*time.Minute {
 				return Due{}, errors.New(strings.Repeat("é", 1000))
 			}
@@ -82,8 +84,8 @@ func TestFailure_IsRetriedReportedAndLogged(t *testing.T) {
 		}
 		pass(time.Minute)
 		want := []Status{{Name: "flaky", Error: strings.Repeat("é", maxErrorRunes), FailingMs: 60_000}}
-		if got := f.Statuses(); !slices.Equal(got, want) || steps < 8 || steps > 11 {
-			t.Errorf("%d steps in a minute, statuses %v", steps, got)
+		if got := f.Statuses(); !slices.Equal(got, want) || steps.Load() < 8 || steps.Load() > 11 {
+			t.Errorf("%d steps in a minute, statuses %v", steps.Load(), got)
 		}
 		pass(time.Hour)
 		if got := f.Statuses(); !slices.Equal(got, []Status{{Name: "flaky"}}) {

@@ -124,7 +124,7 @@ func tooLarge(what string, size, limit int) error {
 var nodeAPIs = map[kmsg.Key]int16{
 	kmsg.Produce:     13, // dead letters
 	kmsg.Fetch:       18, // repair and schemas; followers fetch directly
-	kmsg.ListOffsets: 11, // the lag of groups, and whether a broker serves a new topic
+	kmsg.ListOffsets: 11, // followers, the lag of groups, and whether a broker serves a new topic
 
 	kmsg.CreateTopics:              7, // the coordinators' topics and dead-letter topics
 	kmsg.DescribeGroups:            5, // whether another schema registry is running
