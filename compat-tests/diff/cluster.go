@@ -63,7 +63,11 @@ func (c *clusters) coordinate(t *testing.T) {
 	defer r.close()
 	r.both(func(_ int, s *side) {
 		for _, topic := range []string{"__consumer_offsets", "__transaction_state", "__share_group_state"} {
-			create := assignedTopic(topic, slices.Repeat([][]int32{{1, 2, 3}}, 50), "cleanup.policy", "compact", "segment.bytes", "104857600")
+			configs := []string{"cleanup.policy", "compact", "segment.bytes", "104857600"}
+			if topic == "__share_group_state" { // its coordinator deletes the old records itself
+				configs = []string{"cleanup.policy", "delete", "retention.ms", "-1", "segment.bytes", "104857600"}
+			}
+			create := assignedTopic(topic, slices.Repeat([][]int32{{1, 2, 3}}, 50), configs...)
 			if resp, ok := s.once("setup", create, 7).(*kmsg.CreateTopicsResponse); !ok || resp.Topics[0].ErrorCode != 0 {
 				t.Errorf("%s: create %s: %+v", s.name, topic, resp)
 			}
