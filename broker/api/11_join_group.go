@@ -2,7 +2,8 @@ package api
 
 import (
 	"bytes"
-	"uuid"
+	"crypto/rand"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,7 +75,7 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 		JoinGroupRequest: request,
 		ClientID:         c.ClientID,
 		ClientHost:       clientHost(c.RemoteAddr),
-		RandomUUID:       uuid.NewV4().String(),
+		RandomUUID:       randomUUID(),
 		NewMemberID:      newMemberID(),
 	}
 	reply, complete := c.Pending()
@@ -99,3 +100,12 @@ func (h *Handlers) joinGroup(c *Context, request *kmsg.JoinGroupRequest) Reply {
 
 // uuidBytes is the length of a UUID as text.
 const uuidBytes = 36
+
+// randomUUID returns a version 4 UUID (RFC 9562) for use as a member id suffix.
+func randomUUID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	b[6] = b[6]&0x0f | 0x40
+	b[8] = b[8]&0x3f | 0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}

@@ -2,12 +2,12 @@ package recordfilter
 
 import (
 	"bytes"
-	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"math/big"
 	"strconv"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 

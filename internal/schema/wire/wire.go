@@ -8,12 +8,12 @@ package wire
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"uuid"
 )
 
 // The record headers that can name a schema.
@@ -100,13 +100,15 @@ func (r Ref) String() string {
 }
 
 // FormatGUID returns a guid in the form of a UUID.
-func FormatGUID(guid [16]byte) string { return uuid.UUID(guid).String() }
+func FormatGUID(guid [16]byte) string {
+	return fmt.Sprintf("%x-%x-%x-%x-%x", guid[:4], guid[4:6], guid[6:8], guid[8:10], guid[10:])
+}
 
 // ParseGUID is the reverse of FormatGUID.
 func ParseGUID(text string) ([16]byte, error) {
-	guid, err := uuid.Parse(text)
-	if err != nil || !strings.EqualFold(guid.String(), text) {
+	data, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
+	if err != nil || len(data) != 16 || !strings.EqualFold(FormatGUID([16]byte(data)), text) {
 		return [16]byte{}, fmt.Errorf("%.50q is not a guid", text)
 	}
-	return guid, nil
+	return [16]byte(data), nil
 }
