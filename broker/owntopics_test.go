@@ -103,8 +103,11 @@ func TestOwnTopics_IgnoreStoredAndInheritedRetention(t *testing.T) {
 		c.Overrides["log.retention.ms"], c.Overrides["log.retention.bytes"] = "1000", "1"
 	}
 	inTierLab(t, 1, adjust, "retention.ms=-1 retention.bytes=-1", func(l *tierLab) {
+		l.Eventually("the catalog's topic", func() bool {
+			topics, err := l.adm.ListTopicsWithInternal(l.ctx, owntopic.Catalog)
+			return err == nil && topics.Has(owntopic.Catalog)
+		})
 		// These steps leave the configs that release b3d8959f accepted. Nothing expires between them.
-		l.Eventually("the catalog", func() bool { return l.offset(-5) == -1 })
 		for _, step := range []string{
 			owntopic.ProtectionKey + "=false retention.ms=1000 remote.storage.enable=true local.retention.ms=1",
 			owntopic.ProtectionKey + "=true",
