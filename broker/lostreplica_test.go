@@ -109,6 +109,26 @@ func (c *lossCluster) cutSegment(node, base, size int) {
 	c.must(checkpoint.WriteFile(c.disks[node], name, content[:size]))
 }
 
+func (c *lossCluster) restorePartition(node int, backup *vfs.Mem) {
+	c.must(c.disks[node].RemoveAll("/data/t-0"))
+	c.must(c.disks[node].MkdirAll("/data/t-0", 0o755))
+	c.restoreFiles(node, backup, "/data/t-0")
+}
+
+// restoreFiles copies the files of one directory, without its subdirectories.
+func (c *lossCluster) restoreFiles(node int, backup *vfs.Mem, dir string) {
+	files, err := backup.ReadDir(dir)
+	c.must(err)
+	for _, f := range files {
+		if f.IsDir() {
+			continue
+		}
+		content, err := checkpoint.ReadFile(backup, dir+"/"+f.Name(), checkpoint.MaxBytes)
+		c.must(err)
+		c.must(checkpoint.WriteFile(c.disks[node], dir+"/"+f.Name(), content))
+	}
+}
+
 // expectRecords checks that a consumer reads the first count records, and that all replicas hold them.
 func (c *lossCluster) expectRecords(count int) {
 	c.t.Helper()
@@ -293,15 +313,7 @@ func TestLostReplica_OnlyReplica_RestoredFromBackup(t *testing.T) {
 		c.removeSegment(0, 20)
 		c.startApart(0)
 		c.shutDown(0)
-		c.must(c.disks[0].RemoveAll("/data/t-0"))
-		c.must(c.disks[0].MkdirAll("/data/t-0", 0o755))
-		files, err := backup.ReadDir("/data/t-0")
-		c.must(err)
-		for _, f := range files {
-			content, err := checkpoint.ReadFile(backup, "/data/t-0/"+f.Name(), checkpoint.MaxBytes)
-			c.must(err)
-			c.must(checkpoint.WriteFile(c.disks[0], "/data/t-0/"+f.Name(), content))
-		}
+		c.restorePartition(0, backup)
 		c.startApart(0)
 		c.expectLeader(1)
 		r, err := c.nodes[0].slot.Node().Replicas().Get("t", 0)
@@ -309,6 +321,30 @@ func TestLostReplica_OnlyReplica_RestoredFromBackup(t *testing.T) {
 		if at := r.Position(); at.LogStartOffset != 0 || at.HighWatermark != 30 {
 			c.t.Errorf("restored log is at %+v", at)
 		}
+	})
+}
+
+// The last leader and the only ELR member both return to a backup. The last leader opens its log while
+// the other still counts as eligible, and is elected once that one has registered too.
+func TestLostReplica_LastLeaderAndEligibleReplicaFromBackup(t *testing.T) {
+	runLossCluster(t, "2", []int32{1, 2, 3}, func(c *lossCluster) {
+		var backups []*vfs.Mem
+		for i := range 2 {
+			c.shutDown(i)
+			backups = append(backups, c.disks[i].CrashClone(vfs.CrashConfig{ProcessOnly: true}))
+			c.startApart(i)
+		}
+		c.electPreferred()
+		c.expectLeader(1)
+		c.writeSegment()
+		c.shutDown(2, 1, 0)
+		for i, backup := range backups {
+			c.restorePartition(i, backup)
+			c.restoreFiles(i, backup, "/data")
+		}
+		c.startApart(2, 0)
+		c.startApart(1)
+		c.expectRecords(40)
 	})
 }
 
