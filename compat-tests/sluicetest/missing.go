@@ -7,7 +7,7 @@ import (
 )
 
 // strictVariable turns a missing prerequisite into a failure when it is not empty. .ci/run and
-// `make test-full` set it, because nobody reads the skips of a passing run.
+// `make test-full` set it, because the skips of a passing run go unread.
 const strictVariable = "SLUICE_TEST_STRICT"
 
 // Missing reports that a part of the test cannot run because the machine lacks a prerequisite, such

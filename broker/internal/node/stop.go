@@ -24,7 +24,7 @@ func (n *Node) StopServing(ctx context.Context, hasQuorum bool) (err error) {
 		if n.registry != nil {
 			err = errors.Join(err, n.registry.Shutdown(ctx))
 		}
-		n.stopServices(ctx) // likewise, and so that none overlaps with its successor on another broker
+		n.stopServices(ctx) // likewise; only a step that outlasts serviceGrace overlaps with its successor
 		n.ready.Store(false)
 		if n.role != nil {
 			err = errors.Join(err, n.role.stop(ctx, n.nodeID(), hasQuorum && n.options.Failure.Err() == nil, n.controller.Image()))

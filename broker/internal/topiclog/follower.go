@@ -58,7 +58,7 @@ type Follower[T any] struct {
 	current atomic.Pointer[view[T]] // nil until the first round succeeds; only rounds replace it
 
 	mu      sync.Mutex
-	next    *round // the round that has not begun, and that callers join; nil if nobody waits
+	next    *round // the round that has not begun, and that callers join; nil if no caller waits
 	running bool   // a goroutine is in runRounds
 	rounds  sync.WaitGroup
 	open    context.Context // ends with Close
