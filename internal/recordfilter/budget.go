@@ -2,6 +2,7 @@ package recordfilter
 
 import (
 	"context"
+	"encoding/json"
 	"math/big"
 )
 
@@ -79,6 +80,8 @@ func (s *size) add(v any, depth int, limit int64) {
 	switch v := v.(type) {
 	case string:
 		s.units += int64(len(v))
+	case json.Number:
+		s.units += 8 * int64(len(v)) // each use parses it
 	case *big.Int:
 		s.units += int64(v.BitLen())
 	case []any:

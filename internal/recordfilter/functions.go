@@ -1,6 +1,7 @@
 package recordfilter
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -59,6 +60,10 @@ const (
 	payPairsFunction  = "_pay_pairs" // _pay_pairs(X) pays for its input combined with X, and returns X
 	operandFunction   = "_operand"   // returns its input if that is a number of ordinary size
 	subscriptFunction = "_subscript" // returns its input unless that is an array, which would search
+
+	compareFunction     = "_compare"      // _compare(X) returns -1, 0 or 1 for its input and X
+	compareTextFunction = "_compare_text" // the same for a quoted integer
+	numberFunction      = "_number"       // _number(TEXT) returns a literal with all its digits
 )
 
 // replacement returns the name to call instead of a function. jq's tonumber and fromjson parse
@@ -92,6 +97,9 @@ func (e *Expression) natives() []gojq.CompilerOption {
 		gojq.WithFunction(payPairsFunction, 1, 1, func(v any, args []any) any {
 			return paid(e.budget.spendOnPairs(v, args[0]), args[0])
 		}),
+		gojq.WithFunction(compareFunction, 1, 1, func(v any, args []any) any { return e.compare(v, args[0]) }),
+		gojq.WithFunction(compareTextFunction, 1, 1, func(v any, args []any) any { return e.compareWithText(v, args[0].(string)) }),
+		gojq.WithFunction(numberFunction, 1, 1, func(_ any, args []any) any { return parseNumber(args[0].(string)) }),
 		gojq.WithFunction(operandFunction, 0, 0, func(v any, _ []any) any { return operand(v) }),
 		gojq.WithFunction(subscriptFunction, 0, 0, func(v any, _ []any) any {
 			if _, isArray := v.([]any); isArray {
@@ -119,7 +127,7 @@ func weightOf(v any) int64 {
 
 func operand(v any) any {
 	switch v := v.(type) {
-	case int, float64:
+	case int, float64, json.Number:
 		return v
 	case *big.Int:
 		if v.BitLen() > maxOperandBits {

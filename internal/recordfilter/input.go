@@ -4,16 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"math/big"
-	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// maxExactDigits is the length of the longest integer that keeps every digit. Parsing a longer one
-// exactly would take quadratic time.
-const maxExactDigits = 100
 
 // decoder turns records into gojq's values, and pays for them. It reuses its buffers.
 type decoder struct {
@@ -157,17 +151,4 @@ func (d *decoder) scalar() (any, error) {
 	default:
 		return raw.Kind() == 't', nil
 	}
-}
-
-func parseNumber(text string) any {
-	if n, err := strconv.Atoi(text); err == nil {
-		return n
-	}
-	if len(text) <= maxExactDigits {
-		if n, isInteger := new(big.Int).SetString(text, 10); isInteger {
-			return n
-		}
-	}
-	f, _ := strconv.ParseFloat(text, 64) // infinite if out of range
-	return f
 }

@@ -53,12 +53,12 @@ func (m *meterer) operator(q *gojq.Query) {
 	switch q.Op {
 	case gojq.OpPipe, gojq.OpComma, gojq.OpAlt, gojq.OpAnd, gojq.OpOr:
 	case gojq.OpEq, gojq.OpNe, gojq.OpGt, gojq.OpLt, gojq.OpGe, gojq.OpLe:
-		// The usual case is free: a comparison with a literal reads no more than the literal's length.
-		if !isLiteral(q.Right, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse) {
-			*q = *paidOperation(q.Left, q.Op, q.Right)
-		}
+		*q = *comparison(q.Left, q.Op, q.Right)
 	case gojq.OpAdd:
-		*q = *paidOperation(q.Left, q.Op, q.Right)
+		identity := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeIdentity}}
+		*q = *paidOperation(q.Left, q.Right, func(right *gojq.Query) *gojq.Query {
+			return &gojq.Query{Left: identity, Op: gojq.OpAdd, Right: right}
+		})
 	case gojq.OpSub, gojq.OpMul, gojq.OpDiv, gojq.OpMod: // on other types they repeat, split or pair
 		q.Left = pipe(q.Left, call(operandFunction))
 		q.Right = pipe(q.Right, call(operandFunction))
@@ -69,13 +69,28 @@ func (m *meterer) operator(q *gojq.Query) {
 	}
 }
 
-// paidOperation returns `RIGHT as $right | LEFT | . OP _pay($right; 2)`, in which each combination
-// of the operands' values pays for both.
-func paidOperation(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Query {
+// comparison returns `LEFT | _compare(RIGHT) OP 0`. The usual case is free: a comparison with a
+// literal reads no more than the literal's length.
+func comparison(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Query {
+	function := compareFunction
+	if isLiteral(right, gojq.TermTypeString) && isInteger(right.Term.Str.Str) {
+		function = compareTextFunction
+	}
+	compare := func(right *gojq.Query) *gojq.Query {
+		return &gojq.Query{Left: call(function, right), Op: op, Right: number(0)}
+	}
+	if isLiteral(right, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse) {
+		return pipe(left, compare(right))
+	}
+	return paidOperation(left, right, compare)
+}
+
+// paidOperation returns `RIGHT as $right | LEFT | OPERATION(_pay($right; 2))`, in which each
+// combination of the operands' values pays for both.
+func paidOperation(left, right *gojq.Query, operation func(right *gojq.Query) *gojq.Query) *gojq.Query {
 	const variable = "$%right" // not a name that an expression can write
-	identity := &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeIdentity}}
-	operation := &gojq.Query{Left: identity, Op: op, Right: call(payFunction, call(variable), number(2))}
-	return &gojq.Query{Left: parenthesized(right), Op: gojq.OpPipe, Patterns: []*gojq.Pattern{{Name: variable}}, Right: pipe(left, operation)}
+	paid := operation(call(payFunction, call(variable), number(2)))
+	return &gojq.Query{Left: parenthesized(right), Op: gojq.OpPipe, Patterns: []*gojq.Pattern{{Name: variable}}, Right: pipe(left, paid)}
 }
 
 // term meters the head of a term, and then applies its suffixes to that.
@@ -116,7 +131,11 @@ func (m *meterer) subscript(q *gojq.Query) *gojq.Query {
 
 func (m *meterer) head(t *gojq.Term) {
 	switch t.Type {
-	case gojq.TermTypeIdentity, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse, gojq.TermTypeNumber:
+	case gojq.TermTypeIdentity, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse:
+	case gojq.TermTypeNumber:
+		if isWide(parseNumber(t.Number)) && strings.Contains(t.Number, ".") { // gojq would round it
+			replace(t, call(numberFunction, &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeString, Str: &gojq.String{Str: t.Number}}}))
+		}
 	case gojq.TermTypeString:
 		m.text(t.Str)
 	case gojq.TermTypeRecurse:

@@ -1,7 +1,11 @@
 package recordjson
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -13,18 +17,76 @@ import (
 type Decoded struct {
 	*kgo.Record
 	KeySchema, ValueSchema *schemas.Origin
+
+	// Decode sets these if it decodes a part.
+	stored     *kgo.Record
+	key, value *schemas.Decoded
 }
 
-// Replace puts a decoded part into a copy of the record. The original is left for its consumer to
-// commit or acknowledge.
-func (d *Decoded) Replace(part schemas.Part, with schemas.Decoded) {
-	d.Record = new(*d.Record)
-	part.Replace(d.Record, with.JSON)
-	if part == schemas.Key {
-		d.KeySchema = &with.Origin
-	} else {
-		d.ValueSchema = &with.Origin
+// Decode returns a copy of a record with JSON in the place of each part that has a schema. A part that
+// cannot be decoded stays as it is, and fault says why. err is a failure of the registry.
+func Decode(ctx context.Context, codec *schemas.Codec, r *kgo.Record, parts ...schemas.Part) (d Decoded, fault, err error) {
+	d.Record = r
+	for _, part := range parts {
+		result, err := codec.Decode(ctx, r, part)
+		switch {
+		case errors.Is(err, schemas.ErrNotFramed):
+			continue
+		case errors.As(err, new(*schemas.RecordError)):
+			fault = fmt.Errorf("cannot decode the %s: %w", part, err)
+			continue
+		case err != nil:
+			return d, nil, err
+		case part == schemas.Key:
+			d.key, d.KeySchema = &result, &result.Origin
+		default:
+			d.value, d.ValueSchema = &result, &result.Origin
+		}
+		d.stored = r
+		d.Record = new(*d.Record) // the original is left for its consumer to commit or acknowledge
+		part.Replace(d.Record, result.JSON)
 	}
+	return d, fault, nil
+}
+
+// Schema returns KeySchema or ValueSchema.
+func (d Decoded) Schema(part schemas.Part) *schemas.Origin {
+	if part == schemas.Key {
+		return d.KeySchema
+	}
+	return d.ValueSchema
+}
+
+// ForFilter returns the record as a filter should see it (see schemas.Decoded.ForFilter).
+func (d Decoded) ForFilter() *kgo.Record {
+	if d.stored == nil {
+		return d.Record
+	}
+	r := new(*d.Record)
+	if d.key != nil {
+		r.Key = d.key.ForFilter()
+	}
+	if d.value != nil {
+		r.Value = d.value.ForFilter()
+	}
+	return r
+}
+
+// Exact returns the record with all that is needed to encode it to the same bytes again: the headers
+// that name its schemas, and any payload that its JSON does not determine.
+func (d Decoded) Exact() Decoded {
+	if d.stored == nil {
+		return d
+	}
+	exact := Decoded{Record: new(*d.Record)}
+	exact.Headers = d.stored.Headers
+	if d.key != nil {
+		exact.KeySchema = new(d.key.Exact())
+	}
+	if d.value != nil {
+		exact.ValueSchema = new(d.value.Exact())
+	}
+	return exact
 }
 
 // decodedLine is a Line in which a decoded key or value is JSON rather than a string.
@@ -41,6 +103,7 @@ func AppendDecoded(to []byte, d Decoded) ([]byte, error) {
 	if d.KeySchema == nil && d.ValueSchema == nil {
 		return Append(to, d.Record)
 	}
+	d = d.Exact()
 	j := decodedLine{Line: lineOf(d.Record), KeySchema: d.KeySchema, ValueSchema: d.ValueSchema}
 	if d.KeySchema != nil {
 		j.Key = json.RawMessage(d.Key)
@@ -52,5 +115,9 @@ func AppendDecoded(to []byte, d Decoded) ([]byte, error) {
 	} else if j.Line.Value != nil {
 		j.Value = j.Line.Value
 	}
-	return appendLine(to, &j)
+	line := bytes.NewBuffer(to)
+	encoder := json.NewEncoder(line)
+	encoder.SetEscapeHTML(false) // escapes would change a JSON payload's bytes
+	err := encoder.Encode(&j)
+	return line.Bytes(), err
 }

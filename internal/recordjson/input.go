@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,21 +31,52 @@ type InputOptions struct {
 	KeyIsJSON, ValueIsJSON bool
 }
 
-// Parse reads one line.
-func Parse(line []byte, o InputOptions) (*kgo.Record, error) {
+// Parse reads one line. A part for which the line names a schema is JSON.
+func Parse(line []byte, o InputOptions) (Decoded, error) {
 	if !utf8.Valid(line) { // encoding/json would put U+FFFD there
-		return nil, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
+		return Decoded{}, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
+	}
+	if escape := loneSurrogate(line); escape != nil {
+		return Decoded{}, fmt.Errorf("not a record in JSON: %s is half of a character; use keyBase64 and valueBase64 for binary data", escape)
 	}
 	var j jsonInput
 	switch err := strictjson.Unmarshal(line, &j); {
 	case err == nil:
-		return j.record(o)
+		r, err := j.record(o)
+		return Decoded{Record: r, KeySchema: j.KeySchema, ValueSchema: j.ValueSchema}, err
 	case bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")):
-		return nil, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
+		return Decoded{}, errors.New("not a record in JSON: want one object per line, not an array; jq -c '.[]' converts one")
 	case errors.Is(err, strictjson.ErrIncomplete):
-		return nil, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
+		return Decoded{}, fmt.Errorf("not a record in JSON: %w; each object must be on one line, as jq -c prints it", err)
 	default:
-		return nil, fmt.Errorf("not a record in JSON: %w", err)
+		return Decoded{}, fmt.Errorf("not a record in JSON: %w", err)
+	}
+}
+
+// loneSurrogate returns the first escape that encoding/json would turn into U+FFFD, or nil.
+func loneSurrogate(line []byte) []byte {
+	const size = len(`\ud83d`)
+	unit := func(b []byte) rune {
+		if len(b) < size || b[0] != '\\' || b[1] != 'u' {
+			return 0
+		}
+		n, _ := strconv.ParseUint(string(b[2:size]), 16, 16) // 0 for an escape that the parser will refuse
+		return rune(n)
+	}
+	for {
+		at := bytes.IndexByte(line, '\\')
+		if at < 0 || at+1 == len(line) {
+			return nil
+		}
+		line = line[at:]
+		switch first := unit(line); {
+		case !utf16.IsSurrogate(first):
+			line = line[2:]
+		case utf16.DecodeRune(first, unit(line[size:])) == utf8.RuneError:
+			return line[:size]
+		default:
+			line = line[2*size:]
+		}
 	}
 }
 
@@ -57,7 +89,7 @@ type jsonInput struct {
 	Timestamp jsonText        `json:"timestamp"`
 	Headers   inputHeaders    `json:"headers"`
 
-	// `consume --decode` prints these. They are ignored, since another registry has other ids.
+	// `consume --decode` prints these.
 	KeySchema   *schemas.Origin `json:"keySchema"`
 	ValueSchema *schemas.Origin `json:"valueSchema"`
 }
@@ -82,6 +114,7 @@ func (t *jsonText) UnmarshalJSON(source []byte) error {
 
 type inputHeader struct {
 	Key         string   `json:"key"`
+	KeyBase64   []byte   `json:"keyBase64"`
 	Value       jsonText `json:"value"`
 	ValueBase64 []byte   `json:"valueBase64"`
 }
@@ -110,27 +143,50 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 	return nil
 }
 
+// ParseHeaders reads headers as a line has them.
+func ParseHeaders(source []byte) ([]kgo.RecordHeader, error) {
+	if escape := loneSurrogate(source); escape != nil {
+		return nil, fmt.Errorf("headers: %s is half of a character", escape)
+	}
+	var h inputHeaders
+	if err := h.UnmarshalJSON(source); err != nil {
+		return nil, err
+	}
+	return h.convert()
+}
+
+func (h inputHeaders) convert() (headers []kgo.RecordHeader, _ error) {
+	for _, in := range h {
+		if in.Key != "" && in.KeyBase64 != nil {
+			return nil, fmt.Errorf("header %s: both key and keyBase64 are given", in.Key)
+		}
+		value, err := bytesOf("value", in.Value, in.ValueBase64)
+		if err != nil {
+			return nil, fmt.Errorf("header %s: %w", in.Key, err)
+		}
+		headers = append(headers, kgo.RecordHeader{Key: in.Key + string(in.KeyBase64), Value: value})
+	}
+	return headers, nil
+}
+
 // record converts the line. It ignores topic and offset, which describe the record's origin.
 func (j *jsonInput) record(o InputOptions) (*kgo.Record, error) {
 	r := &kgo.Record{Partition: -1}
 	var err error
-	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.KeyIsJSON)
+	r.Key, err = partOf("key", j.Key, j.KeyBase64, o.KeyIsJSON, j.KeySchema)
 	if err != nil {
 		return nil, err
 	}
-	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.ValueIsJSON)
+	r.Value, err = partOf("value", j.Value, j.ValueBase64, o.ValueIsJSON, j.ValueSchema)
 	if err != nil {
 		return nil, err
 	}
-	for _, h := range j.Headers {
-		value, err := bytesOf("value", h.Value, h.ValueBase64)
-		if err != nil {
-			return nil, fmt.Errorf("header %s: %w", h.Key, err)
-		}
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: value})
+	r.Headers, err = j.Headers.convert()
+	if err != nil {
+		return nil, err
 	}
 	if len(j.Timestamp) > 0 {
-		r.Timestamp, err = parseTimestamp(string(j.Timestamp))
+		r.Timestamp, err = ParseTimestamp(string(j.Timestamp))
 		if err != nil {
 			return nil, err
 		}
@@ -145,7 +201,10 @@ func (j *jsonInput) record(o InputOptions) (*kgo.Record, error) {
 }
 
 // partOf returns the bytes of a key or value. With isJSON, a string keeps its quotes.
-func partOf(field string, source json.RawMessage, decoded []byte, isJSON bool) ([]byte, error) {
+func partOf(field string, source json.RawMessage, decoded []byte, isJSON bool, from *schemas.Origin) ([]byte, error) {
+	if from != nil && source != nil {
+		return bytesOf(field, jsonText(source), decoded) // even null is a document, such as Avro's null
+	}
 	var text jsonText
 	if source != nil {
 		if err := text.UnmarshalJSON(source); err != nil {
@@ -172,7 +231,8 @@ func bytesOf(field string, text jsonText, decoded []byte) ([]byte, error) {
 // microseconds, and retention would promptly delete a record whose seconds were read as 1970.
 const minTimestampMs, maxTimestampMs = 1e11, 9e12
 
-func parseTimestamp(text string) (time.Time, error) {
+// ParseTimestamp reads RFC 3339, or milliseconds since 1970.
+func ParseTimestamp(text string) (time.Time, error) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil && ms >= minTimestampMs && ms <= maxTimestampMs {
 		return time.UnixMilli(ms), nil
 	}

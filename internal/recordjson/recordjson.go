@@ -3,6 +3,7 @@ package recordjson
 
 import (
 	"encoding/json"
+	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,7 +25,8 @@ type Line struct {
 }
 
 type header struct {
-	Key         string   `json:"key"`
+	Key         *string  `json:"key,omitempty"`
+	KeyBase64   []byte   `json:"keyBase64,omitempty"`
 	Value       **string `json:"value,omitempty"`
 	ValueBase64 []byte   `json:"valueBase64,omitempty"`
 }
@@ -33,16 +35,30 @@ type header struct {
 func Append(to []byte, r *kgo.Record) ([]byte, error) { return appendLine(to, new(lineOf(r))) }
 
 func lineOf(r *kgo.Record) Line {
-	j := Line{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, Timestamp: r.Timestamp.UTC().Format("2006-01-02T15:04:05.000Z07:00")}
+	j := Line{Topic: r.Topic, Partition: &r.Partition, Offset: &r.Offset, Timestamp: FormatTimestamp(r.Timestamp)}
 	j.TimestampType = map[int8]string{0: "CreateTime", 1: "LogAppendTime"}[r.Attrs.TimestampType()]
 	j.Key, j.KeyBase64 = textOrBytes(r.Key)
 	j.Value, j.ValueBase64 = valueOrBytes(r.Value)
-	for _, h := range r.Headers {
-		out := header{Key: h.Key}
-		out.Value, out.ValueBase64 = valueOrBytes(h.Value)
-		j.Headers = append(j.Headers, out)
-	}
+	j.Headers = headersOf(r.Headers)
 	return j
+}
+
+// FormatTimestamp returns a record's timestamp as a line has it.
+func FormatTimestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
+
+// MarshalHeaders returns headers as a line has them.
+func MarshalHeaders(headers []kgo.RecordHeader) ([]byte, error) {
+	return json.Marshal(headersOf(headers))
+}
+
+func headersOf(headers []kgo.RecordHeader) (list []header) {
+	for _, h := range headers {
+		var out header
+		out.Key, out.KeyBase64 = textOrBytes(append([]byte{}, h.Key...))
+		out.Value, out.ValueBase64 = valueOrBytes(h.Value)
+		list = append(list, out)
+	}
+	return list
 }
 
 func appendLine(to []byte, j any) ([]byte, error) {

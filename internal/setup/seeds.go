@@ -31,7 +31,7 @@ func (c *checker) seeds(topic string, s *Seeds) {
 	}
 	for _, i := range c.items(s.Values) {
 		if s.Values.file != "" { // each line is a value as it stands, JSON or not
-			s.Loaded = append(s.Loaded, Record{i.Place, &kgo.Record{Partition: -1, Value: i.json}})
+			s.Loaded = append(s.Loaded, Record{i.Place, recordjson.Decoded{Record: &kgo.Record{Partition: -1, Value: i.json}}})
 			continue
 		}
 		s.Loaded = c.appendRecord(s.Loaded, i.Place, slices.Concat([]byte(`{"value":`), i.json, []byte("}")), o)
@@ -41,6 +41,8 @@ func (c *checker) seeds(topic string, s *Seeds) {
 func (c *checker) appendRecord(to []Record, p Place, line []byte, o recordjson.InputOptions) []Record {
 	r, err := recordjson.Parse(line, o)
 	switch {
+	case err == nil && (r.KeySchema != nil && !o.KeyIsJSON || r.ValueSchema != nil && !o.ValueIsJSON):
+		c.problems.add(p, "the record was decoded with a schema, so the file must declare the topic's subject")
 	case err == nil:
 		return append(to, Record{p, r})
 	case strings.Contains(err.Error(), "unknown field"):

@@ -10,12 +10,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"sluice/internal/acl"
 	"sluice/internal/client/access"
 	"sluice/internal/client/queue"
 	"sluice/internal/client/schemas"
+	"sluice/internal/recordjson"
 )
 
 // Limits on a set-up file.
@@ -87,7 +86,7 @@ type Seeds struct {
 // Record is a first record.
 type Record struct {
 	Place
-	*kgo.Record
+	recordjson.Decoded
 }
 
 // Queue declares a queue.

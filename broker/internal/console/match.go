@@ -95,7 +95,7 @@ func (m *matcher) err() error {
 
 // matches tries the cheap conditions first.
 func (m *matcher) matches(r *kgo.Record) bool {
-	if m.key != nil && !bytes.Equal(r.Key, m.key) {
+	if m.key != nil && !bytes.Equal(r.Key, m.key) && !m.decoder.View(withoutValue(r)).HasKey(m.key) {
 		return false
 	}
 	if len(m.text) == 0 && m.filter == nil {
@@ -105,7 +105,12 @@ func (m *matcher) matches(r *kgo.Record) bool {
 	if d := view.Value; d != nil && d.Err != nil && !d.Doubtful && m.problem == "" {
 		m.problem = fmt.Sprintf("Searched the bytes of values that could not be decoded, such as offset %d of partition %d: %.200v", r.Offset, r.Partition, d.Err)
 	}
-	return (len(m.text) == 0 || m.contains(view.Shown)) && (m.filter == nil || m.passes(view.Shown))
+	return (len(m.text) == 0 || m.contains(view.Shown)) && (m.filter == nil || m.passes(view.ForFilter()))
+}
+
+// withoutValue spares a search by key the decoding of values.
+func withoutValue(r *kgo.Record) *kgo.Record {
+	return &kgo.Record{Topic: r.Topic, Key: r.Key, Headers: r.Headers}
 }
 
 func (m *matcher) contains(r *kgo.Record) bool {
@@ -139,11 +144,15 @@ func (m *matcher) count(err error) {
 func (m *matcher) preview(r *kgo.Record) kafkaRecord {
 	view := m.decoder.View(r)
 	row := preview(view)
+	if len(m.columns) == 0 {
+		return row
+	}
+	input := view.ForFilter()
 	for _, column := range m.columns {
 		if m.expensive > maxExpensiveRecords {
 			break
 		}
-		text, err := column.Text(m.ctx, view.Shown)
+		text, err := column.Text(m.ctx, input)
 		m.count(err)
 		row.Columns = append(row.Columns, shorten([]byte(text)))
 	}

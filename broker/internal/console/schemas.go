@@ -37,6 +37,15 @@ func (c *call) decoder(topic string) readable.Decoder {
 	return c.schemaDecoder
 }
 
+// hasKeySchema reports whether the topic's keys may be encoded with a schema.
+func (c *call) hasKeySchema(topic string) bool {
+	if c.registry == nil {
+		return false
+	}
+	_, err := c.registry.VersionNumbers(c, schemas.Key.Subject(topic))
+	return !schemas.IsNotFound(err)
+}
+
 // browsableRegistry returns the registry if the user may look through its subjects.
 func (c *call) browsableRegistry() (*Registry, error) {
 	switch {

@@ -107,10 +107,17 @@ func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
 	s := &seeding{planner: p, topic: t.Name, partitions: int(t.Partitions)}
 	h := sha256.New()
 	for _, r := range t.Loaded {
-		key, keyErr := p.encode(schemas.Key.Subject(t.Name), r.Key)
-		value, valueErr := p.encode(schemas.Value.Subject(t.Name), r.Value)
+		key, keyErr := p.encode(schemas.Key.Subject(t.Name), r.Key, r.KeySchema)
+		value, valueErr := p.encode(schemas.Value.Subject(t.Name), r.Value, r.ValueSchema)
 		if err := cmp.Or(keyErr, valueErr); err != nil {
 			return nil, r.Wrap(err)
+		}
+		r.Record = new(*r.Record)
+		if key.schema != nil { // a header that names the former schema would override this one
+			schemas.Key.Replace(r.Record, r.Key)
+		}
+		if value.schema != nil {
+			schemas.Value.Replace(r.Record, r.Value)
 		}
 		s.records = append(s.records, seed{r, key, value})
 		fmt.Fprintf(h, "%d %d %d %v\n%s%s", r.Partition, len(key.data), len(value.data), r.Headers, key.data, value.data)
@@ -121,12 +128,12 @@ func (p *planner) encodeSeeds(t setup.Topic) (*seeding, error) {
 
 // encode applies the schema that the file declares for a subject. Data that names a schema already, as
 // from an export of records, stays as it is.
-func (p *planner) encode(subject string, data []byte) (payload, error) {
+func (p *planner) encode(subject string, data []byte, from *schemas.Origin) (payload, error) {
 	v := p.latest(subject)
 	if _, _, unframed := wire.Split(data, nil); v == nil || data == nil || unframed == nil {
 		return payload{data: data}, nil
 	}
-	encoded, err := v.parsed.Encode(data, "")
+	encoded, err := schemas.Payload(v.parsed, data, "", from)
 	if err != nil {
 		return payload{}, fmt.Errorf("the record does not match the schema of %s: %w", subject, err)
 	}

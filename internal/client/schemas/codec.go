@@ -80,24 +80,34 @@ func (e *RecordError) Unwrap() error { return e.Err }
 type Codec struct {
 	client *Client
 	cache  cache
+	locals map[Part]*Local // set by Use
 }
 
-// NewCodec returns a codec with an empty cache.
-func NewCodec(client *Client) *Codec { return &Codec{client: client} }
+// NewCodec returns a codec with an empty cache. Without a client it decodes only with Local schemas.
+func NewCodec(client *Client) *Codec { return &Codec{client: client, locals: map[Part]*Local{}} }
+
+// Use makes the codec decode a part with a schema, whatever the records name. It must not run at the
+// same time as other methods.
+func (c *Codec) Use(part Part, l *Local) { c.locals[part] = l }
 
 // Origin is the schema that a key or value was written with.
 type Origin struct {
-	ID   int32       `json:"id,omitempty"`   // may be 0 if the record has a guid
+	ID   int32       `json:"id,omitempty"`   // 0 for a Local, and perhaps if the record has a guid
 	GUID string      `json:"guid,omitempty"` // set if the record has one
 	Type schema.Type `json:"type"`
 	// Message is the full name of a Protobuf message, and empty for the other formats.
 	Message string `json:"message,omitempty"`
+	// Stored is the payload in base64. Only Decoded.Exact sets it.
+	Stored *string `json:"stored,omitempty"`
 }
 
 // Decoded is a key or value as JSON.
 type Decoded struct {
 	JSON []byte
 	Origin
+
+	schema  schema.Schema
+	payload []byte // as it is stored, after the schema's id
 }
 
 // Decode returns a part of a record as JSON. The error is ErrNotFramed, a *RecordError, or else a
@@ -107,9 +117,16 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	if data == nil {
 		return Decoded{}, ErrNotFramed
 	}
+	if l := c.locals[part]; l != nil {
+		decoded, err := decode(l, data)
+		if err != nil {
+			return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema file: %w", err)}
+		}
+		return decoded, nil
+	}
 	ref, payload, err := wire.Split(data, part.header(r))
 	switch {
-	case errors.Is(err, wire.ErrNotFramed):
+	case errors.Is(err, wire.ErrNotFramed), c.client == nil:
 		return Decoded{}, ErrNotFramed
 	case err != nil:
 		return Decoded{}, &RecordError{err}
@@ -120,21 +137,27 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	if err != nil {
 		return Decoded{}, err
 	}
-	decoded := Decoded{Origin: Origin{ID: e.id, Type: e.schema.Type()}}
-	if ref.HasGUID {
-		decoded.GUID = wire.FormatGUID(ref.GUID)
-	}
-	if decoded.Type == schema.Protobuf {
-		payload = withIndexes(e.schema, payload)
-	}
-	decoded.JSON, err = e.schema.Decode(payload)
+	decoded, err := decode(e.schema, payload)
 	if err != nil {
 		return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema with %s: %w", ref, err)}
 	}
-	if decoded.Type == schema.Protobuf {
-		decoded.Message, err = e.schema.RecordName(payload)
+	decoded.ID = e.id
+	if ref.HasGUID {
+		decoded.GUID = wire.FormatGUID(ref.GUID)
 	}
-	return decoded, err
+	return decoded, nil
+}
+
+func decode(s schema.Schema, payload []byte) (d Decoded, err error) {
+	d = Decoded{Origin: Origin{Type: s.Type()}, schema: s, payload: payload}
+	if _, isLocal := s.(*Local); d.Type == schema.Protobuf && !isLocal {
+		payload = withIndexes(s, payload)
+	}
+	d.JSON, err = s.Decode(payload)
+	if err == nil && d.Type == schema.Protobuf {
+		d.Message, err = s.RecordName(payload)
+	}
+	return d, err
 }
 
 // withIndexes repairs a payload of the KafkaJS registry client, which writes the first message of a
@@ -221,11 +244,18 @@ func (c *Codec) Encoder(ctx context.Context, choice Choice) (*Encoder, error) {
 	return &Encoder{Origin{ID: v.ID, Type: v.Type, Message: choice.Message}, e.schema}, nil
 }
 
-// Encode returns a JSON document as a key or value, with the schema's id before it.
+// Encode returns a JSON document as a key or value, with the schema's id before it if it has one.
 func (e *Encoder) Encode(document []byte) ([]byte, error) {
 	payload, err := e.schema.Encode(document, e.Message)
 	if err != nil {
 		return nil, err
 	}
-	return append(wire.Ref{ID: e.ID}.Append(nil), payload...), nil
+	return e.frame(payload), nil
+}
+
+func (e *Encoder) frame(payload []byte) []byte {
+	if e.ID == 0 {
+		return append([]byte{}, payload...) // not nil, which would be a tombstone
+	}
+	return append(wire.Ref{ID: e.ID}.Append(nil), payload...)
 }

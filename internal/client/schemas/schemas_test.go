@@ -72,12 +72,12 @@ func TestDecode(t *testing.T) {
 		want   Decoded
 		fault  string // of the record
 	}{
-		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x02\x00")}, want: Decoded{[]byte(`"A"`), Origin{ID: 1, Type: "AVRO"}}},
-		{record: kgo.Record{Value: []byte("\x08\x05"), Headers: byGUID}, want: Decoded{[]byte(`{"n":5}`), Origin{GUID: guid, Type: "PROTOBUF", Message: "B"}}},
+		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x02\x00")}, want: Decoded{JSON: []byte(`"A"`), Origin: Origin{ID: 1, Type: "AVRO"}}},
+		{record: kgo.Record{Value: []byte("\x08\x05"), Headers: byGUID}, want: Decoded{JSON: []byte(`{"n":5}`), Origin: Origin{GUID: guid, Type: "PROTOBUF", Message: "B"}}},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x01\x02")}, fault: "does not match the schema with id 1"},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x02")}, fault: "the schema with id 2 is unusable: line 1"},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x03")}, fault: "the registry has no schema with id 3"},
-		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x04\x08\x05")}, want: Decoded{[]byte(`{"n":5}`), Origin{ID: 4, Type: "PROTOBUF", Message: "A"}}},
+		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x04\x08\x05")}, want: Decoded{JSON: []byte(`{"n":5}`), Origin: Origin{ID: 4, Type: "PROTOBUF", Message: "A"}}},
 		{record: kgo.Record{Value: []byte("plain")}},
 		{record: kgo.Record{Value: []byte("\x00\x00\x00\x00\x00\x00\x00\x2a")}},
 		{record: kgo.Record{Headers: byGUID}},
@@ -85,7 +85,7 @@ func TestDecode(t *testing.T) {
 		got, err := codec.Decode(t.Context(), &test.record, Value)
 		fault, isFault := errors.AsType[*RecordError](err)
 		switch {
-		case !reflect.DeepEqual(got, test.want),
+		case !reflect.DeepEqual(got.JSON, test.want.JSON), got.Origin != test.want.Origin,
 			test.fault != "" && (!isFault || !strings.Contains(fault.Error(), test.fault)),
 			test.fault == "" && test.want.JSON == nil && !errors.Is(err, ErrNotFramed):
 			t.Errorf("%q: got %+v, %v", test.record.Value, got, err)

@@ -16,7 +16,9 @@ type Decoded struct {
 	Message  string // of a Protobuf schema
 	JSON     []byte // nil if Err is set
 	Err      error
-	Gist     *Summary // for a list; nil if it is that of JSON
+	// ForFilter returns JSON as expressions should see it. If it is nil, they see JSON.
+	ForFilter func() []byte
+	Gist      *Summary // for a list; nil if it is that of JSON
 	// Doubtful means that Err may only show that the bytes are in no known format after all.
 	Doubtful bool
 }
@@ -46,6 +48,37 @@ func (d Decoder) View(r *kgo.Record) View {
 	v.Shown.Key = v.Key.or(r.Key)
 	v.Shown.Value = v.Value.or(r.Value)
 	return v
+}
+
+// ForFilter returns the record that expressions see.
+func (v View) ForFilter() *kgo.Record {
+	if v.Shown == v.Raw {
+		return v.Raw
+	}
+	r := new(*v.Shown)
+	if v.Key != nil && v.Key.ForFilter != nil {
+		r.Key = v.Key.ForFilter()
+	}
+	if v.Value != nil && v.Value.ForFilter != nil {
+		r.Value = v.Value.ForFilter()
+	}
+	return r
+}
+
+// HasKey reports whether text is the record's key: as it is stored, or as it is shown, with or without
+// the quotes of a string.
+func (v View) HasKey(text []byte) bool {
+	if bytes.Equal(v.Raw.Key, text) {
+		return true
+	}
+	if v.Key == nil || v.Key.Err != nil {
+		return false
+	}
+	if unquoted, err := jsontext.AppendUnquote(nil, v.Key.JSON); err == nil && bytes.Equal(unquoted, text) {
+		return true
+	}
+	shown, wanted := jsontext.Value(v.Key.JSON).Clone(), jsontext.Value(text).Clone()
+	return shown.Format() == nil && wanted.Format() == nil && bytes.Equal(shown, wanted)
 }
 
 func (d *Decoded) or(raw []byte) []byte {

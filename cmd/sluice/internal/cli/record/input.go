@@ -20,7 +20,7 @@ import (
 const lineBytesMax = 64 << 20
 
 // source returns the next record, or io.EOF.
-type source func() (*kgo.Record, error)
+type source func() (recordjson.Decoded, error)
 
 // interruptible is a reader whose blocked Read can be cancelled.
 type interruptible struct {
@@ -98,7 +98,7 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 	lines.Buffer(make([]byte, 64<<10), lineBytesMax)
 	lines.Split(splitLine)
 	number := 0
-	return func() (*kgo.Record, error) {
+	return func() (recordjson.Decoded, error) {
 		for lines.Scan() && lines.Err() == nil { // after a read error, Scan yields the partial line
 			number++
 			line := lines.Bytes()
@@ -107,16 +107,16 @@ func (o inputOptions) open(r io.Reader) (source, error) {
 			}
 			record, err := o.parse(line)
 			if err != nil {
-				return nil, fmt.Errorf("line %d: %w", number, err)
+				return recordjson.Decoded{}, fmt.Errorf("line %d: %w", number, err)
 			}
 			return o.finish(record), nil
 		}
 		if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
-			return nil, fmt.Errorf("line %d is longer than %d bytes", number+1, lineBytesMax)
+			return recordjson.Decoded{}, fmt.Errorf("line %d is longer than %d bytes", number+1, lineBytesMax)
 		} else if err != nil {
-			return nil, fmt.Errorf("cannot read the input: %w", err)
+			return recordjson.Decoded{}, fmt.Errorf("cannot read the input: %w", err)
 		}
-		return nil, io.EOF
+		return recordjson.Decoded{}, io.EOF
 	}, nil
 }
 
@@ -136,7 +136,7 @@ func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	return 0, nil, nil
 }
 
-func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
+func (o inputOptions) parse(line []byte) (recordjson.Decoded, error) {
 	if o.json {
 		return recordjson.Parse(line, recordjson.InputOptions{KeepPartition: o.keepPartition, KeyIsJSON: o.keyIsJSON, ValueIsJSON: o.valueIsJSON})
 	}
@@ -145,7 +145,7 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 	if o.separator != "" {
 		key, rest, found := bytes.Cut(line, []byte(o.separator))
 		if !found {
-			return nil, fmt.Errorf("no key: there is no %q in it", o.separator)
+			return recordjson.Decoded{}, fmt.Errorf("no key: there is no %q in it", o.separator)
 		}
 		record.Key = bytes.Clone(key)
 		value = rest
@@ -157,10 +157,10 @@ func (o inputOptions) parse(line []byte) (*kgo.Record, error) {
 	if record.Value == nil {
 		record.Value = []byte{}
 	}
-	return record, nil
+	return recordjson.Decoded{Record: record}, nil
 }
 
-func (o inputOptions) finish(r *kgo.Record) *kgo.Record {
+func (o inputOptions) finish(r recordjson.Decoded) recordjson.Decoded {
 	if o.tombstones && len(r.Value) == 0 {
 		r.Value = nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/recordjson"
 )
 
 var errRecordTooLong = fmt.Errorf("the record is longer than %d bytes", lineBytesMax)
@@ -30,27 +31,27 @@ func (o inputOptions) openLayout(r io.Reader) (source, error) {
 	if lines {
 		what = "line"
 	}
-	return func() (*kgo.Record, error) {
+	return func() (recordjson.Decoded, error) {
 		record := &kgo.Record{Partition: -1}
 		number++
 		input.start(record)
 		err := reader.ReadRecordInto(record)
 		switch {
 		case len(record.Headers) > connect.MaxHeaders:
-			return nil, fmt.Errorf("%s %d: %w", what, number, connect.ErrTooManyHeaders)
+			return recordjson.Decoded{}, fmt.Errorf("%s %d: %w", what, number, connect.ErrTooManyHeaders)
 		case errors.Is(err, errRecordTooLong):
-			return nil, fmt.Errorf("%s %d is longer than %d bytes", what, number, lineBytesMax)
+			return recordjson.Decoded{}, fmt.Errorf("%s %d is longer than %d bytes", what, number, lineBytesMax)
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			return nil, fmt.Errorf("%s %d: unexpected end of input for --format %q", what, number, o.layout)
+			return recordjson.Decoded{}, fmt.Errorf("%s %d: unexpected end of input for --format %q", what, number, o.layout)
 		case errors.Is(err, io.EOF):
-			return nil, err
+			return recordjson.Decoded{}, err
 		case err != nil:
-			return nil, fmt.Errorf("%s %d: the input does not match --format %q: %w", what, number, o.layout, err)
+			return recordjson.Decoded{}, fmt.Errorf("%s %d: the input does not match --format %q: %w", what, number, o.layout, err)
 		case lines && (bytes.IndexByte(record.Key, '\n') >= 0 || bytes.IndexByte(record.Value, '\n') >= 0):
-			return nil, fmt.Errorf("line %d: incomplete record for --format %q", number, o.layout)
+			return recordjson.Decoded{}, fmt.Errorf("line %d: incomplete record for --format %q", number, o.layout)
 		}
 		record.Topic = "" // the command names the topic
-		return o.finish(record), nil
+		return o.finish(recordjson.Decoded{Record: record}), nil
 	}, nil
 }
 

@@ -59,7 +59,7 @@ func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags) (*printer,
 func (p *printer) append(ctx context.Context, to []byte, r *kgo.Record) (out []byte, printed bool, err error) {
 	ctx = context.WithoutCancel(ctx) // a signal ends the command after the records of this poll
 	decoded, err := p.decoder.DecodeOrWarn(ctx, r)
-	if err != nil || !p.passes(ctx, decoded.Record) {
+	if err != nil || p.filter != nil && !p.passes(ctx, decoded.ForFilter()) {
 		return to, false, err
 	}
 	out, err = p.format(to, decoded)
@@ -67,9 +67,6 @@ func (p *printer) append(ctx context.Context, to []byte, r *kgo.Record) (out []b
 }
 
 func (p *printer) passes(ctx context.Context, r *kgo.Record) bool {
-	if p.filter == nil {
-		return true
-	}
 	matches, err := p.filter.Match(ctx, r)
 	if err != nil && !p.filterFailed {
 		p.filterFailed = true

@@ -22,6 +22,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
 	"sluice/internal/client/schemas"
+	"sluice/internal/recordjson"
 )
 
 // producing are the flags that produce and perf produce share.
@@ -139,12 +140,12 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 			if len(values) > 0 {
 				next = in.values(values)
 			}
-			encoder, err := encoding.Open(cmd.Context(), &f, args[0])
+			encoder, err := encoding.Open(cmd.Context(), &f, args[0], in.json)
 			if err != nil {
 				return err
 			}
 			keyed := cmd.Flags().Changed("key")
-			prepare := func(record *kgo.Record) error {
+			prepare := func(record recordjson.Decoded) error {
 				record.Topic = args[0]
 				if keyed && record.Key == nil {
 					record.Key = []byte(key)
@@ -153,7 +154,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 					record.Partition = partition
 				}
 				record.Headers = append(record.Headers, every...)
-				return encoder.Encode(record)
+				return encoder.Encode(cmd.Context(), record)
 			}
 			partitioner := newChosenPartitioner()
 			var largest atomic.Int32
@@ -193,13 +194,13 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 }
 
 func (o inputOptions) values(values []string) source {
-	return func() (*kgo.Record, error) {
+	return func() (recordjson.Decoded, error) {
 		if len(values) == 0 {
-			return nil, io.EOF
+			return recordjson.Decoded{}, io.EOF
 		}
 		value := values[0]
 		values = values[1:]
-		return o.finish(&kgo.Record{Partition: -1, Value: []byte(value)}), nil
+		return o.finish(recordjson.Decoded{Record: &kgo.Record{Partition: -1, Value: []byte(value)}}), nil
 	}
 }
 
@@ -220,7 +221,7 @@ var errStopped = errors.New("stopped by a signal before the input had ended")
 
 // send produces all records and waits for their acknowledgements. It stops at the first failure or
 // signal, and reports how many records were acknowledged.
-func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(*kgo.Record) error, format *output.Format, topic string) error {
+func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next source, prepare func(recordjson.Decoded) error, format *output.Format, topic string) error {
 	ctx, cancel := context.WithCancelCause(cmd.Context())
 	defer cancel(nil)
 	stalled := newStall(c.Timeout(), func() {
@@ -256,7 +257,7 @@ func send(cmd *cobra.Command, c *connect.Client, input *interruptible, next sour
 			break
 		}
 		stalled.sent()
-		producer.Produce(ctx, record, func(r *kgo.Record, err error) {
+		producer.Produce(ctx, record.Record, func(r *kgo.Record, err error) {
 			stalled.answered()
 			mu.Lock()
 			defer mu.Unlock()

@@ -148,7 +148,7 @@ func FuzzJSON(f *testing.F) {
 		if year := record.Timestamp.Year(); record.Partition < 0 || year < 0 || year > 9999 {
 			return // not what a broker gives
 		}
-		written, err := recordjson.Append(nil, record)
+		written, err := recordjson.Append(nil, record.Record)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func FuzzJSON(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%s: %v", written, err)
 		}
-		if diff := cmp.Diff(record, again, cmpopts.IgnoreUnexported(kgo.Record{}), cmpopts.IgnoreFields(kgo.Record{}, "Attrs")); diff != "" {
+		if diff := cmp.Diff(record.Record, again.Record, cmpopts.IgnoreUnexported(kgo.Record{}), cmpopts.IgnoreFields(kgo.Record{}, "Attrs")); diff != "" {
 			t.Fatalf("%s\n%s", written, diff)
 		}
 	})

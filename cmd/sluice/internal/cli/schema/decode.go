@@ -2,9 +2,9 @@ package schema
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -24,25 +24,27 @@ const maxWarnings = 10
 type DecodeFlags struct {
 	registry Flags
 	parts    string
+	files    localFlags
 }
 
 // Add defines the flags on a command.
 func (f *DecodeFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.parts, "decode", "", "turn Avro, Protobuf and JSON Schema data into JSON; `PART` is key, value or both")
 	cmd.Flags().Lookup("decode").NoOptDefVal = "both"
+	f.files.add(cmd, "decode")
 	f.registry.Add(cmd)
 }
 
 // Decoder decodes the records of one command. It is safe for concurrent use.
 type Decoder struct {
-	parts    []schemas.Part // empty without --decode
-	registry *Registry
+	parts    []schemas.Part // that --decode or a schema file selects
+	registry *Registry      // nil without --decode
 	codec    *schemas.Codec
 	warnings io.Writer
 	faults   atomic.Int64 // the keys and values that DecodeOrWarn has left as they were
 }
 
-// Open returns a decoder. Without --decode it leaves every record as it is.
+// Open returns a decoder. Without --decode or a schema file it leaves every record as it is.
 func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags) (*Decoder, error) {
 	parts, known := map[string][]schemas.Part{
 		"": nil, "key": {schemas.Key}, "value": {schemas.Value}, "both": {schemas.Key, schemas.Value},
@@ -52,33 +54,38 @@ func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags) (*Decoder
 		return nil, exit.Usagef("--decode=%s: want key, value or both", f.parts)
 	case parts == nil && f.registry != Flags{}:
 		return nil, exit.Usagef("the --schema-registry flags need --decode")
-	case parts == nil:
-		return &Decoder{}, nil
 	}
-	registry, err := f.registry.Open(cluster)
-	if err != nil {
-		return nil, err
+	d := &Decoder{codec: schemas.NewCodec(nil), warnings: cmd.ErrOrStderr()}
+	if parts != nil {
+		var err error
+		d.registry, err = f.registry.Open(cluster)
+		if err != nil {
+			return nil, err
+		}
+		d.codec = schemas.NewCodec(d.registry.Client)
 	}
-	return &Decoder{parts: parts, registry: registry, codec: schemas.NewCodec(registry.Client), warnings: cmd.ErrOrStderr()}, nil
+	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+		local, err := f.files.read(part)
+		switch {
+		case err != nil:
+			return nil, err
+		case local != nil:
+			d.codec.Use(part, local)
+		case f.files.of(part).message != "":
+			return nil, exit.Usagef("--%s-message needs --%[1]s-schema-file", part)
+		case !slices.Contains(parts, part):
+			continue
+		}
+		d.parts = append(d.parts, part)
+	}
+	return d, nil
 }
 
 // Decode returns a record with JSON in the place of each part that names a schema. A part that
 // cannot be decoded stays as it is, and fault says why. err is a failure of the registry.
 func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson.Decoded, fault, err error) {
-	decoded.Record = r
-	for _, part := range d.parts {
-		result, err := d.codec.Decode(ctx, r, part)
-		switch {
-		case errors.Is(err, schemas.ErrNotFramed):
-		case errors.As(err, new(*schemas.RecordError)):
-			fault = fmt.Errorf("cannot decode the %s: %w", part, err)
-		case err != nil:
-			return decoded, nil, d.registry.Explain(err)
-		default:
-			decoded.Replace(part, result)
-		}
-	}
-	return decoded, fault, nil
+	decoded, fault, err = recordjson.Decode(ctx, d.codec, r, d.parts...)
+	return decoded, fault, d.registry.Explain(err)
 }
 
 // DecodeOrWarn is Decode for a command that prints records: it reports a fault and goes on.

@@ -2,31 +2,35 @@ package schema
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"strconv"
+	"sync"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/schemas"
+	"sluice/internal/recordjson"
 )
 
 // EncodeHelp explains the flags of EncodeFlags.
 const EncodeHelp = `With --value-schema, each value is JSON and is written in the format of a registered schema; likewise
 --key-schema. SCHEMA is "latest" for the latest version of TOPIC-value or TOPIC-key, a schema id,
-SUBJECT or SUBJECT@VERSION. A null key or value stays null.`
+SUBJECT or SUBJECT@VERSION. A null key or value stays null. A line of "consume --decode -o json" is
+encoded with the schema that it names, unless SCHEMA is another, or "none" to write the JSON itself.`
+
+// noSchema is the SCHEMA that leaves JSON as it is.
+const noSchema = "none"
 
 // EncodeFlags choose the schemas of keys and values, and the registry.
 type EncodeFlags struct {
 	registry   Flags
-	key, value partFlags
+	files      localFlags
+	key, value string // a SCHEMA, or ""
 }
 
-type partFlags struct{ schema, message string }
-
-func (f *EncodeFlags) of(part schemas.Part) *partFlags {
+func (f *EncodeFlags) of(part schemas.Part) *string {
 	if part == schemas.Key {
 		return &f.key
 	}
@@ -36,75 +40,108 @@ func (f *EncodeFlags) of(part schemas.Part) *partFlags {
 // Add defines the flags on a command.
 func (f *EncodeFlags) Add(cmd *cobra.Command) {
 	for _, part := range []schemas.Part{schemas.Value, schemas.Key} {
-		cmd.Flags().StringVar(&f.of(part).schema, part.String()+"-schema", "", "encode each "+part.String()+" from JSON with `SCHEMA`")
-		cmd.Flags().StringVar(&f.of(part).message, part.String()+"-message", "", "the `NAME` of the "+part.String()+"'s Protobuf message (default the schema's first)")
+		cmd.Flags().StringVar(f.of(part), part.String()+"-schema", "", "encode each "+part.String()+" from JSON with `SCHEMA`")
 	}
+	f.files.add(cmd, "encode")
 	f.registry.Add(cmd)
 }
 
-// Encodes reports whether the part has a schema.
-func (f *EncodeFlags) Encodes(part schemas.Part) bool { return f.of(part).schema != "" }
+// Encodes reports whether the flags give the part a schema.
+func (f *EncodeFlags) Encodes(part schemas.Part) bool {
+	return *f.of(part) != "" && *f.of(part) != noSchema || f.files.of(part).file != ""
+}
 
-func (p partFlags) choice(part schemas.Part, topic string) schemas.Choice {
-	choice := schemas.Choice{Message: p.message}
-	switch id, err := strconv.ParseInt(p.schema, 10, 32); {
+func (f *EncodeFlags) choice(part schemas.Part, topic string) schemas.Choice {
+	choice, text := schemas.Choice{Message: f.files.of(part).message}, *f.of(part)
+	switch id, err := strconv.ParseInt(text, 10, 32); {
 	case err == nil && id > 0:
 		choice.ID = int32(id)
-	case p.schema == "latest":
+	case text == "latest":
 		choice.Subject = part.Subject(topic)
 	default:
-		choice.Subject, choice.Version = cutVersion(p.schema)
+		choice.Subject, choice.Version = cutVersion(text)
 	}
 	return choice
 }
 
-// Encoder encodes the records of one command. The zero value leaves them as they are.
-type Encoder struct{ key, value *schemas.Encoder }
-
-// Open fetches the schemas for a topic.
-func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic string) (e Encoder, err error) {
-	if f.key.schema+f.value.schema == "" && f.registry != (Flags{}) {
-		return e, exit.Usagef("the --schema-registry flags need --value-schema or --key-schema")
-	}
-	e.key, err = f.open(ctx, cluster, schemas.Key, topic)
-	if err != nil {
-		return e, err
-	}
-	e.value, err = f.open(ctx, cluster, schemas.Value, topic)
-	return e, err
+// Encoder encodes the records of one command. It is not safe for concurrent use.
+type Encoder struct {
+	flags    *EncodeFlags
+	chosen   map[schemas.Part]*schemas.Encoder
+	registry func() (*Registry, error) // opens it on first use
+	codec    *schemas.Codec            // nil until a line names a schema
 }
 
-func (f *EncodeFlags) open(ctx context.Context, cluster *connect.Flags, part schemas.Part, topic string) (*schemas.Encoder, error) {
-	if !f.Encodes(part) {
-		if f.of(part).message != "" {
-			return nil, exit.Usagef("--%s-message needs --%[1]s-schema", part)
+// Open fetches the schemas for a topic. linesName means that the input may name schemas itself.
+func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic string, linesName bool) (e *Encoder, err error) {
+	if f.key+f.value == "" && !linesName && f.registry != (Flags{}) {
+		return nil, exit.Usagef("the --schema-registry flags need --value-schema or --key-schema")
+	}
+	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}}
+	e.registry = sync.OnceValues(func() (*Registry, error) { return f.registry.Open(cluster) })
+	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+		e.chosen[part], err = e.open(ctx, part, topic)
+		if err != nil {
+			return nil, err
 		}
+	}
+	return e, nil
+}
+
+func (e *Encoder) open(ctx context.Context, part schemas.Part, topic string) (*schemas.Encoder, error) {
+	f := e.flags
+	switch local, err := f.files.read(part); {
+	case err != nil:
+		return nil, err
+	case local != nil && *f.of(part) != "":
+		return nil, exit.Usagef("give either --%s-schema or --%[1]s-schema-file", part)
+	case local != nil:
+		return local.Encoder(), nil
+	case !f.Encodes(part) && f.files.of(part).message != "":
+		return nil, exit.Usagef("--%s-message needs --%[1]s-schema or --%[1]s-schema-file", part)
+	case !f.Encodes(part):
 		return nil, nil
 	}
-	registry, err := f.registry.Open(cluster)
+	registry, err := e.registry()
 	if err != nil {
 		return nil, err
 	}
-	encoder, err := schemas.NewCodec(registry.Client).Encoder(ctx, f.of(part).choice(part, topic))
+	encoder, err := schemas.NewCodec(registry.Client).Encoder(ctx, f.choice(part, topic))
 	return encoder, registry.Explain(err)
 }
 
 // Encode replaces the JSON of each part that has a schema.
-func (e Encoder) Encode(r *kgo.Record) error {
-	if err := encodePart(e.key, schemas.Key, r); err != nil {
-		return err
+func (e *Encoder) Encode(ctx context.Context, r recordjson.Decoded) error {
+	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+		if err := e.encodePart(ctx, r, part); err != nil {
+			return err
+		}
 	}
-	return encodePart(e.value, schemas.Value, r)
+	return nil
 }
 
-func encodePart(encoder *schemas.Encoder, part schemas.Part, r *kgo.Record) error {
-	if encoder == nil || *part.Of(r) == nil {
+func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part schemas.Part) error {
+	from := r.Schema(part)
+	switch {
+	case *part.Of(r.Record) == nil:
+		return nil
+	case e.chosen[part] != nil:
+		if err := e.chosen[part].Apply(r.Record, part, from); err != nil {
+			return errors.New(cleanLines(err.Error()))
+		}
+		return nil
+	case from == nil:
+		return nil
+	case *e.flags.of(part) == noSchema:
+		part.Replace(r.Record, *part.Of(r.Record)) // drops a header that names the schema
 		return nil
 	}
-	data, err := encoder.Encode(*part.Of(r))
+	registry, err := e.registry()
 	if err != nil {
-		return fmt.Errorf("the %s does not fit the schema with id %d: %s", part, encoder.ID, cleanLines(err.Error()))
+		return err
 	}
-	part.Replace(r, data)
-	return nil
+	if e.codec == nil {
+		e.codec = schemas.NewCodec(registry.Client)
+	}
+	return registry.Explain(e.codec.Restore(ctx, r.Record, part, *from))
 }

@@ -1,0 +1,45 @@
+package schema
+
+import (
+	"github.com/spf13/cobra"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/schemas"
+)
+
+// localFlags name schema files, which need no registry.
+type localFlags struct {
+	key, value localPart
+	importDirs []string
+}
+
+type localPart struct{ file, message string }
+
+func (f *localFlags) of(part schemas.Part) *localPart {
+	if part == schemas.Key {
+		return &f.key
+	}
+	return &f.value
+}
+
+func (f *localFlags) add(cmd *cobra.Command, verb string) {
+	for _, part := range []schemas.Part{schemas.Value, schemas.Key} {
+		name := part.String()
+		cmd.Flags().StringVar(&f.of(part).file, name+"-schema-file", "", verb+" each "+name+" with a .proto, descriptor set or .avsc `FILE`, without a registry")
+		cmd.Flags().StringVar(&f.of(part).message, name+"-message", "", "the `NAME` of the "+name+"'s Protobuf message")
+	}
+	cmd.Flags().StringArrayVar(&f.importDirs, "proto-path", nil, "also look for Protobuf imports in `DIR`; may be given several times")
+}
+
+// read returns nil if the part has no file.
+func (f *localFlags) read(part schemas.Part) (*schemas.Local, error) {
+	p := f.of(part)
+	if p.file == "" {
+		return nil, nil
+	}
+	local, err := schemas.ReadLocal(p.file, p.message, f.importDirs)
+	if err != nil {
+		return nil, exit.Usagef("--%s-schema-file: %s", part, cleanLines(err.Error()))
+	}
+	return local, nil
+}

@@ -1,0 +1,140 @@
+package schemas
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sluice/internal/schema"
+	"sluice/internal/schema/protobuf"
+	"sluice/internal/textfile"
+)
+
+// descriptorSetExtensions are the usual names for the output of protoc -o and buf build.
+var descriptorSetExtensions = []string{".desc", ".pb", ".binpb", ".protoset", ".dsc", ".fds"}
+
+// ReadLocal reads a .proto file, a descriptor set, an .avsc file or a JSON Schema. It looks for a
+// Protobuf import in importDirs, and then in the file's directory and those above it.
+func ReadLocal(path, message string, importDirs []string) (*Local, error) {
+	l, err := readLocal(path, message, importDirs)
+	if err != nil && !errors.As(err, new(*fs.PathError)) {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return l, err
+}
+
+func readLocal(path, message string, importDirs []string) (*Local, error) {
+	if isDescriptorSet(path) {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		data, err := io.ReadAll(io.LimitReader(f, schema.MaxSourceBytes+1))
+		if err != nil {
+			return nil, err
+		}
+		return localOfSet(data, message)
+	}
+	text, err := textfile.ReadFile(path, schema.MaxSourceBytes)
+	if err != nil {
+		return nil, err
+	}
+	source, err := sourceOf(path, text)
+	if err == nil && source.Type == schema.Protobuf {
+		err = addImports(&source, source.Text, slices.Concat(importDirs, directoriesAbove(path)))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return NewLocal(source, message)
+}
+
+func isDescriptorSet(path string) bool {
+	return slices.Contains(descriptorSetExtensions, strings.ToLower(filepath.Ext(path)))
+}
+
+func sourceOf(path string, text []byte) (schema.Source, error) {
+	source := schema.Source{Type: TypeOfFile(path, text), Text: withLineFeeds(text)}
+	if source.Type == "" {
+		return source, fmt.Errorf("want a file named .proto, .avsc or .json, or a descriptor set (%s)", strings.Join(descriptorSetExtensions, ", "))
+	}
+	return source, nil
+}
+
+// withLineFeeds replaces a lone CR, which does not end a comment and would hide the rest of the file.
+func withLineFeeds(text []byte) string { return strings.ReplaceAll(string(text), "\r", "\n") }
+
+// localOfSet takes the message from whichever file defines it. Without a name, that is the last file,
+// since compilers put imports first.
+func localOfSet(data []byte, message string) (*Local, error) {
+	if len(data) > schema.MaxSourceBytes {
+		return nil, schema.Exceeded("the descriptor set is larger than %d bytes", schema.MaxSourceBytes)
+	}
+	files, err := protobuf.FilesOfSet(data)
+	if err != nil {
+		return nil, err
+	}
+	root := len(files) - 1
+	if message != "" {
+		root = slices.IndexFunc(files, func(file schema.Import) bool { return protobuf.Defines(file, message) })
+	}
+	if root < 0 {
+		return nil, fmt.Errorf("the descriptor set has no message %q", schema.Abbreviate(message))
+	}
+	imports := slices.Delete(slices.Clone(files), root, root+1)
+	return NewLocal(schema.Source{Type: schema.Protobuf, Text: files[root].Text, Imports: imports}, message)
+}
+
+func directoriesAbove(path string) (dirs []string) {
+	absolute, _ := filepath.Abs(path) // without a working directory, the relative path will do
+	for dir := filepath.Dir(cmp.Or(absolute, path)); !slices.Contains(dirs, dir); dir = filepath.Dir(dir) {
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
+// addImports adds the files that text imports, directly or not. It leaves out one that it cannot
+// find: the compiler complains if the file is needed for more than options.
+func addImports(source *schema.Source, text string, dirs []string) error {
+	names, err := protobuf.ImportsOf(text)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !filepath.IsLocal(name) || slices.ContainsFunc(source.Imports, func(i schema.Import) bool { return i.Name == name }) {
+			continue
+		}
+		imported, err := readImport(name, dirs)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		source.Imports = append(source.Imports, schema.Import{Name: name, Text: imported})
+		if err := source.Check(); err != nil {
+			return err
+		}
+		if err := addImports(source, imported, dirs); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func readImport(name string, dirs []string) (string, error) {
+	for _, dir := range dirs {
+		text, err := textfile.ReadFile(filepath.Join(dir, name), schema.MaxSourceBytes)
+		if !errors.Is(err, fs.ErrNotExist) {
+			return withLineFeeds(text), err
+		}
+	}
+	return "", fs.ErrNotExist
+}
