@@ -63,7 +63,7 @@ all nodes are checked.`,
 	flags.SortFlags = false
 	flags.BoolVar(&verify, "verify", false, "check whole log directories instead of printing files")
 	flags.BoolVarP(&o.Records, "records", "r", false, "print the records in each batch, too")
-	flags.StringVar(&o.Topic, "topic", "", "decode records as those of `TOPIC` (default from the directory name)")
+	flags.StringVarP(&o.Topic, "topic", "t", "", "decode records as those of `TOPIC` (default from the directory name)")
 	flags.IntVar(&o.ShownBytes, "bytes", o.ShownBytes, "print at most `N` bytes of a key, value or header; 0 prints all")
 	return cmd
 }

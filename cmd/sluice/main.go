@@ -19,6 +19,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/kafkatool"
 	"sluice/cmd/sluice/internal/cli/kubernetes"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/restore"
 	"sluice/cmd/sluice/internal/redpanda"
 )
@@ -71,7 +72,7 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 		SilenceUsage:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if asksVersion {
-				return printVersion(cmd, args)
+				return printVersion(cmd, output.Text)
 			}
 			return serve.RunE(cmd, args)
 		},
@@ -89,7 +90,8 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 	root.AddCommand(newClientCommands()...)
 	root.AddCommand(newDocsCommand(), newVersionCommand(), kubernetes.NewCommand())
 	addGenerated(root)
-	acceptKafkaSpellings(root)
+	acceptSpellings(root)
+	readValuesAlike(root)
 	root.SetUsageFunc(usage)
 	root.SetFlagErrorFunc(exit.Flags)
 	return root
@@ -118,17 +120,19 @@ func addGenerated(root *cobra.Command) {
 }
 
 func newVersionCommand() *cobra.Command {
-	return &cobra.Command{
+	var format output.Format
+	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of this program",
 		Args:  exit.Args(cobra.NoArgs),
-		RunE:  printVersion,
+		RunE:  func(cmd *cobra.Command, _ []string) error { return printVersion(cmd, format) },
 	}
+	format.AddFlag(cmd)
+	return cmd
 }
 
-func printVersion(cmd *cobra.Command, _ []string) error {
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), "sluice", programVersion())
-	return err
+func printVersion(cmd *cobra.Command, format output.Format) error {
+	return format.Print(cmd.OutOrStdout(), map[string]string{"version": programVersion()}, output.Line("sluice "+programVersion()))
 }
 
 // programVersion returns the release version, or else the version from Go's build info.

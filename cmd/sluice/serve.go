@@ -25,6 +25,7 @@ import (
 	"sluice/cmd/sluice/internal/redpanda"
 	"sluice/internal/memory"
 	"sluice/internal/properties"
+	"sluice/internal/units"
 )
 
 // stopTimeout limits the wait for in-flight requests on SIGTERM. It leaves time to finish shutting
@@ -377,6 +378,10 @@ func parseSettings(pairs []string) (map[string]string, error) {
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
 			return nil, exit.Usagef("--set %s: want KEY=VALUE", pair)
+		}
+		value, err := units.Config(key, value)
+		if err != nil {
+			return nil, exit.Usagef("--set %s: %w", pair, err)
 		}
 		settings[key] = value
 	}

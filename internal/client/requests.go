@@ -29,7 +29,19 @@ type ConfigChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
 
 // AlterConfigs changes configs of one resource of any type, all or none. A refusal is an *Error.
 func AlterConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, changes ...ConfigChange) error {
-	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kind, ResourceName: name, Configs: changes}}}
+	return alterConfigs(ctx, to, kind, name, changes, false)
+}
+
+// ValidateConfigs returns the error that AlterConfigs would, and changes nothing.
+func ValidateConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, changes ...ConfigChange) error {
+	return alterConfigs(ctx, to, kind, name, changes, true)
+}
+
+func alterConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResourceType, name string, changes []ConfigChange, validateOnly bool) error {
+	request := kmsg.IncrementalAlterConfigsRequest{
+		Resources:    []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kind, ResourceName: name, Configs: changes}},
+		ValidateOnly: validateOnly,
+	}
 	response, err := request.RequestWith(ctx, to)
 	if err != nil {
 		return err

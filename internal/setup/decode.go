@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -131,12 +130,6 @@ func (d *decoder) decodeLiteral(n *yaml.Node, v reflect.Value, f field) {
 			d.problem(n, "%s must be true or false, not %q", f.name, text)
 		}
 		v.SetBool(strings.EqualFold(text, "true"))
-	case v.CanFloat():
-		number, err := strconv.ParseFloat(text, 64)
-		if err != nil || !(number > 0) || math.IsInf(number, 0) {
-			d.problem(n, "%s must be a positive number without a unit, not %q", f.name, text)
-		}
-		v.SetFloat(number)
 	default:
 		number, err := strconv.ParseInt(text, 10, v.Type().Bits())
 		if minimum, _ := strconv.ParseInt(f.minimum, 10, 64); err != nil || number < minimum || number == 0 {

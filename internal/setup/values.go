@@ -4,6 +4,7 @@ package setup
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/timespan"
+	"sluice/internal/units"
 )
 
 // A value decodes and describes itself. Its node is neither null nor an alias.
@@ -39,7 +41,11 @@ func (c *Configs) decode(d *decoder, n *yaml.Node, f field) {
 		for _, item := range d.oneOrMore(entry.value) {
 			parts = append(parts, d.text(item, field{name: entry.key.Value}))
 		}
-		(*c)[entry.key.Value] = strings.Join(parts, ",")
+		text, err := units.Config(entry.key.Value, strings.Join(parts, ","))
+		if err != nil {
+			d.problem(entry.value, "%s: %v, not %q", entry.key.Value, err, text)
+		}
+		(*c)[entry.key.Value] = text
 	}
 }
 
@@ -67,6 +73,17 @@ func (v Duration) MarshalYAML() (any, error) { return timespan.Format(time.Durat
 
 // Limit is the value of a quota.
 type Limit float64
+
+func (v *Limit) decode(d *decoder, n *yaml.Node, f field) {
+	text, _ := units.Config(f.name, d.text(n, f)) // what has a wrong unit is not a number below
+	number, err := strconv.ParseFloat(text, 64)
+	if err != nil || !(number > 0) || math.IsInf(number, 0) {
+		d.problem(n, "%s must be a positive number, or for bytes a size such as 10MB, not %q", f.name, text)
+	}
+	*v = Limit(number)
+}
+
+func (*Limit) jsonSchema(field) object { return object{"type": []string{"number", "string"}} }
 
 // MarshalYAML implements yaml.Marshaler. The library would print a million with an exponent.
 func (v Limit) MarshalYAML() (any, error) {

@@ -1,4 +1,4 @@
-// Package timespan parses and prints the long durations that users write.
+// Package timespan parses and prints the durations and times that users write.
 //
 // Concurrency: the package has no state.
 package timespan
@@ -12,32 +12,50 @@ import (
 	"time"
 )
 
-// ParseMs reads a duration, which may start with a number of days.
-func ParseMs(text string) (int64, error) {
-	days, rest, found := strings.Cut(text, "d")
-	if !found {
-		days, rest = "0", text
-	} else if rest == "" {
-		rest = "0"
+var errDuration = errors.New("want a duration such as 500ms, 30s or 4d")
+
+// Parse reads a duration that is not negative: Go's notation, which may start with a number of days,
+// or the console's, such as "1.5 d" and "5 min".
+func Parse(text string) (time.Duration, error) {
+	if number, unit, spaced := strings.Cut(text, " "); spaced && strings.Trim(number, "0123456789.") == "" && strings.Trim(unit, "dhmins") == "" {
+		text = number + unit
 	}
-	n, daysErr := strconv.ParseUint(days, 10, 31)
-	d, err := time.ParseDuration(rest)
-	if daysErr != nil || err != nil || d < 0 {
+	text = strings.Replace(text, "min", "m", 1)
+	var day time.Duration // a 24th of the days
+	if days, rest, found := strings.Cut(text, "d"); found {
+		var err error
+		day, err = time.ParseDuration(days + "h")
+		if err != nil || strings.Trim(days, "0123456789.") != "" {
+			return 0, errDuration
+		}
+		text = rest
+		if rest == "" {
+			text = "0"
+		}
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 || day > (math.MaxInt64-d)/24 {
+		return 0, errDuration
+	}
+	return 24*day + d, nil
+}
+
+// ParseMs is Parse in milliseconds, with the text in its error.
+func ParseMs(text string) (int64, error) {
+	d, err := Parse(text)
+	if err != nil {
 		return 0, fmt.Errorf("%q: want a duration such as 500ms, 3h or 7d", text)
 	}
-	return int64(n)*(24*time.Hour).Milliseconds() + d.Milliseconds(), nil
+	return d.Milliseconds(), nil
 }
 
 // ParseSetting reads a duration for a setting that counts milliseconds, and that 0 turns off.
 func ParseSetting(text string) (time.Duration, error) {
-	ms, err := ParseMs(text)
-	if err != nil || ms > math.MaxInt64/int64(time.Millisecond) {
-		return 0, errors.New("want a duration such as 500ms, 30s or 4d")
-	}
-	if ms == 0 && strings.ContainsAny(text, "123456789") {
+	d, err := Parse(text)
+	if err == nil && d < time.Millisecond && strings.ContainsAny(text, "123456789") {
 		return 0, errors.New("want 0 or at least 1ms")
 	}
-	return time.Duration(ms) * time.Millisecond, nil
+	return d.Truncate(time.Millisecond), err
 }
 
 // Format is the inverse of ParseSetting.

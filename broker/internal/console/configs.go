@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	kafkaclient "sluice/internal/client"
+	"sluice/internal/units"
 )
 
 // configKinds maps a kind of resource to its type, and to the source of values set on the resource.
@@ -74,9 +75,22 @@ func (c *call) alterConfig(q configChange) (empty, error) {
 	if !known {
 		return empty{}, errConfigKind
 	}
-	change := kafkaclient.ConfigChange{Name: q.Key, Value: q.Value, Op: kmsg.IncrementalAlterConfigOpSet}
-	if q.Value == nil {
-		change.Op = kmsg.IncrementalAlterConfigOpDelete
+	change := kafkaclient.ConfigChange{Name: q.Key, Op: kmsg.IncrementalAlterConfigOpDelete}
+	if q.Value != nil {
+		value, err := configValue(q.Key, *q.Value)
+		if err != nil {
+			return empty{}, err
+		}
+		change = kafkaclient.ConfigChange{Name: q.Key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
 	}
 	return empty{}, refusal(kafkaclient.AlterConfigs(c, c.client, kind.resource, q.Name, change))
+}
+
+// configValue converts the units in a value that a user typed.
+func configValue(key, text string) (string, error) {
+	value, err := units.Config(key, text)
+	if err != nil {
+		return "", badRequest("%s: %v", key, err)
+	}
+	return value, nil
 }

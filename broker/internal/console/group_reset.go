@@ -26,7 +26,7 @@ func (q offsetReset) position() (offsets.Position, error) {
 	case "newest":
 		return offsets.End, nil
 	case "offset":
-		return offsets.AtOffset(q.At), nil
+		return offsets.Typed(q.At), nil
 	case "time":
 		return offsets.AtTime(q.At), nil
 	}
@@ -97,6 +97,8 @@ func (c *call) planReset(g *groups.Group, q offsetReset) ([]groups.Move, error) 
 	switch {
 	case errors.Is(err, groups.ErrActive):
 		return nil, explain(err, "Stop the group's members before resetting its offsets.")
+	case errors.As(err, new(*offsets.BeyondError)):
+		return nil, badRequest("the offset %d is beyond the end of the topic, and looks like a time", q.At)
 	case isMissing && missing.Partitions == 0:
 		return nil, explainf(err, "Topic %q does not exist.", q.Topic)
 	case isMissing:

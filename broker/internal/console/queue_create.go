@@ -51,6 +51,13 @@ func (c *call) createQueue(q queueCreation) (empty, error) {
 	if err := q.validate(); err != nil {
 		return empty{}, err
 	}
+	for key, text := range q.Configs {
+		value, err := configValue(key, text)
+		if err != nil {
+			return empty{}, err
+		}
+		q.Configs[key] = value
+	}
 	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 	_, err := c.queues().Create(c, queue.Spec{
 		Name: q.Queue, Topic: q.Topic, FromBeginning: q.FromBeginning, Partitions: q.Partitions, Replicas: q.Replicas,

@@ -150,6 +150,15 @@ type topicCreation struct {
 
 func (c *call) createTopic(q topicCreation) (empty, error) {
 	partitions, replicas := *cmp.Or(q.Partitions, new(int32(-1))), *cmp.Or(q.ReplicationFactor, new(int16(-1)))
+	for key, text := range q.Configs {
+		value, err := configValue(key, textOf(text))
+		if err != nil {
+			return empty{}, err
+		}
+		if text != nil {
+			*text = value
+		}
+	}
 	created, err := c.admin.CreateTopic(c, partitions, replicas, q.Configs, q.Topic)
 	return empty{}, explain(err, created.ErrMessage)
 }

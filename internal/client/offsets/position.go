@@ -16,6 +16,8 @@ type Position struct {
 	kind positionKind
 	n    int64                       // by kind: an offset, a number of records, or Unix milliseconds
 	each *map[string]map[int32]int64 // for atEach; a pointer keeps positions comparable
+	// doubtful marks an offset that a user typed and that could be a time. Only Typed sets it.
+	doubtful bool
 }
 
 type positionKind uint8
@@ -56,8 +58,14 @@ func (p Position) IsBeginning() bool { return p.kind == atBeginning }
 // IsEnd reports whether the position is the end.
 func (p Position) IsEnd() bool { return p.kind == atEnd }
 
-// Resolve returns the position's offset in each partition of ranges, clamped to the range.
+// Resolve returns the position's offset in each partition of ranges, clamped to the range. It fails
+// with a *BeyondError for a typed offset that is probably a time.
 func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (map[string]map[int32]int64, error) {
+	if p.doubtful {
+		if err := p.Within(ranges); err != nil {
+			return nil, err
+		}
+	}
 	var byTime map[place]found
 	if p.kind == atTime {
 		wanted := Selection{}

@@ -4,8 +4,11 @@ package partitions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,6 +49,38 @@ func DeleteRecords(ctx context.Context, cl *kgo.Client, before map[string]map[in
 			}
 		}
 	}
+	return sorted(results)
+}
+
+// PreviewDeleteRecords returns what DeleteRecords would for offsets within the logs. It foresees the
+// refusal of a topic that is only compacted, if the caller may read the topic's configs.
+func PreviewDeleteRecords(ctx context.Context, cl *kgo.Client, before map[string]map[int32]int64) []Deletion {
+	var results []Deletion
+	for topic, offsets := range before {
+		refusal := deletionRefusal(ctx, cl, topic)
+		for partition, offset := range offsets {
+			results = append(results, Deletion{topic, partition, offset, refusal})
+		}
+	}
+	return sorted(results)
+}
+
+func deletionRefusal(ctx context.Context, cl *kgo.Client, topic string) error {
+	described, err := kadm.NewClient(cl).DescribeTopicConfigs(ctx, topic)
+	if errors.As(err, new(*kadm.AuthError)) {
+		return nil
+	}
+	for _, resource := range described {
+		for _, config := range resource.Configs {
+			if policy := config.MaybeValue(); config.Key == "cleanup.policy" && policy != "" && !strings.Contains(policy, "delete") {
+				return kerr.PolicyViolation
+			}
+		}
+	}
+	return err
+}
+
+func sorted(results []Deletion) []Deletion {
 	slices.SortFunc(results, func(a, b Deletion) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})

@@ -23,6 +23,10 @@ type Deleted struct {
 // Delete removes a queue without consumers: its group, its configs and the topics it owns. If the
 // caller lacks a permission for one of those, it removes none.
 func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
+	return c.remove(ctx, name, false)
+}
+
+func (c *Client) remove(ctx context.Context, name string, dryRun bool) (Deleted, error) {
 	d := Deleted{Name: name, Deleted: []string{}, Kept: []string{}}
 	configs, err := c.settings(ctx, name)
 	if err != nil {
@@ -45,6 +49,9 @@ func (c *Client) Delete(ctx context.Context, name string) (Deleted, error) {
 	groups, err := c.deletableGroups(ctx, name, configs)
 	if err != nil {
 		return d, err
+	}
+	if dryRun {
+		return Deleted{name, append(d.Deleted, doomed...), append(d.Kept, without(used, doomed)...)}, nil
 	}
 	// A caller without DELETE on a topic may have it on the cluster, which no API reports. Such a topic
 	// goes first, so that a denial finds the queue whole.

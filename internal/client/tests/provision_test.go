@@ -189,7 +189,7 @@ func TestPlan_FindsMistakesBeforeAnyChange(t *testing.T) {
 			"topics: [{name: 'a b'}]":                                                                  "ASCII alphanumerics",
 			"topics: [{name: a, replicas: 2}]":                                                         "INVALID_REPLICATION_FACTOR",
 			"topics: [{name: a, configs: {retention: 1}}]":                                             "Unknown topic config name: retention",
-			"topics: [{name: orders, configs: {retention.ms: 1h}}]":                                    "retention.ms",
+			"topics: [{name: orders, configs: {retention.ms: soon}}]":                                  "retention.ms",
 			"topics: [{name: a, records: [{partition: 1}]}]":                                           "has 1 partition",
 			"topics: [{name: a, values: [v], configs: {cleanup.policy: compact}}]":                     "needs a key",
 			"topics: [{name: a, values: [v], configs: {confluent.value.schema.validation: true}}]":     "must declare the subject a-value",

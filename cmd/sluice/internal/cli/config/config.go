@@ -20,6 +20,8 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client"
+	"sluice/internal/units"
 )
 
 // NewCommand is `sluice config`.
@@ -90,19 +92,25 @@ Without KEY, only explicitly set configs are shown; --all includes the defaults.
 	return f.AddTo(cmd)
 }
 
+// alterFlags are the flags of `sluice config set` and `delete`.
+type alterFlags struct {
+	connect.Options
+	dryRun output.DryRun
+}
+
 func newSetCommand() *cobra.Command {
-	var f connect.Flags
+	var f alterFlags
 	cmd := &cobra.Command{
 		Use:   "set topic|group|broker NAME KEY=VALUE...",
 		Short: "Set configs, leaving the others unchanged",
 		Long: `Set configs, leaving the others unchanged. NAME is a topic, a group, or a broker's id; "default"
 stands for all brokers.
 The change is atomic.`,
-		Example: `  sluice config set topic orders retention.ms=86400000
+		Example: `  sluice config set topic orders retention.ms=1d segment.bytes=100MiB
   sluice config set group readers consumer.session.timeout.ms=60000
-  sluice config set broker default log.retention.ms=604800000`,
+  sluice config set broker default log.retention.ms=7d`,
 		Args:              exit.Args(cobra.MinimumNArgs(3)),
-		ValidArgsFunction: completeEntities(&f),
+		ValidArgsFunction: completeEntities(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			configs, err := ParsePairs("config set:", args[2:])
 			if err != nil {
@@ -112,48 +120,62 @@ The change is atomic.`,
 			for _, key := range slices.Sorted(maps.Keys(configs)) {
 				changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: configs[key]})
 			}
-			return runAlter(cmd, &f, args[0], args[1], changes, "set")
+			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("set", "set"))
 		},
 	}
-	f.Add(cmd)
-	return cmd
+	f.dryRun.AddFlag(cmd)
+	return f.AddTo(cmd)
 }
 
 func newDeleteCommand() *cobra.Command {
-	var f connect.Flags
+	var f alterFlags
 	cmd := &cobra.Command{
 		Use:   "delete topic|group|broker NAME KEY...",
 		Short: "Delete config overrides, restoring the defaults",
 		Example: `  sluice config delete topic orders retention.ms
   sluice config delete broker default log.retention.ms`,
 		Args:              exit.Args(cobra.MinimumNArgs(3)),
-		ValidArgsFunction: completeEntities(&f),
+		ValidArgsFunction: completeEntities(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var changes []kadm.AlterConfig
 			for _, key := range args[2:] {
 				changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
 			}
-			return runAlter(cmd, &f, args[0], args[1], changes, "deleted")
+			return runAlter(cmd, &f, args[0], args[1], changes, f.dryRun.Verb("deleted", "delete"))
 		},
 	}
-	f.Add(cmd)
-	return cmd
+	f.dryRun.AddFlag(cmd)
+	return f.AddTo(cmd)
 }
 
-func runAlter(cmd *cobra.Command, f *connect.Flags, kind, name string, changes []kadm.AlterConfig, done string) error {
+func runAlter(cmd *cobra.Command, f *alterFlags, kind, name string, changes []kadm.AlterConfig, done string) error {
 	if err := checkEntity(kind, name); err != nil {
 		return err
 	}
-	c, ctx, closeClient, err := connect.ForCommand(cmd, f)
+	c, ctx, closeClient, err := connect.ForCommand(cmd, &f.Flags)
 	if err != nil {
 		return err
 	}
 	defer closeClient()
-	if err := Alter(ctx, c, kind, name, changes); err != nil {
+	if err := Alter(ctx, c, kind, name, changes, f.dryRun); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %s of %s %s\n", done, output.Count(len(changes), "config"), kind, name)
-	return err
+	result := alteredConfigs{Kind: kind, Name: name, DryRun: f.dryRun}
+	for _, change := range changes {
+		result.Keys = append(result.Keys, change.Name)
+	}
+	return f.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s %s of %s %s\n", done, output.Count(len(changes), "config"), kind, name)
+		return err
+	})
+}
+
+// alteredConfigs is the output of `sluice config set` and `delete`. Values could be secrets.
+type alteredConfigs struct {
+	Kind   string        `json:"kind"`
+	Name   string        `json:"name"`
+	Keys   []string      `json:"keys"`
+	DryRun output.DryRun `json:"dryRun,omitempty"`
 }
 
 // defaultBroker is the CLI's name for the cluster-wide default, whose name on the wire is empty.
@@ -208,33 +230,32 @@ func Describe(ctx context.Context, c *connect.Client, kind, name string, keys ..
 	return configs, nil
 }
 
-// Alter changes configs of one topic, group or broker, all or none.
-func Alter(ctx context.Context, c *connect.Client, kind, name string, changes []kadm.AlterConfig) error {
-	var altered kadm.AlterConfigsResponses
-	var err error
+// Alter changes configs of one topic, group or broker, all or none. A dry run only validates them.
+func Alter(ctx context.Context, c *connect.Client, kind, name string, changes []kadm.AlterConfig, dryRun output.DryRun) error {
+	resource, onWire := kmsg.ConfigResourceTypeTopic, name
 	switch kind {
-	case "topic":
-		altered, err = c.Admin.AlterTopicConfigs(ctx, changes, name)
 	case "group":
-		return alterGroupConfigs(ctx, c, name, changes)
-	default:
+		resource = kmsg.ConfigResourceTypeGroupConfig
+	case "broker":
 		if err := checkBroker(ctx, c, name); err != nil {
 			return err
 		}
-		var ids []int32
-		if id, err := strconv.ParseInt(name, 10, 32); err == nil {
-			ids = append(ids, int32(id))
-		}
-		altered, err = c.Admin.AlterBrokerConfigs(ctx, changes, ids...)
+		resource = kmsg.ConfigResourceTypeBroker
+		onWire = strings.TrimPrefix(name, defaultBroker)
 	}
-	if err != nil {
-		return c.Explain(err)
+	var edits []client.ConfigChange
+	for _, change := range changes { // kadm numbers the operations as the protocol does
+		edits = append(edits, client.ConfigChange{Name: change.Name, Op: kmsg.IncrementalAlterConfigOp(change.Op), Value: change.Value})
 	}
-	var errs []error
-	for _, a := range altered {
-		errs = append(errs, refusedEntity(c, "alter", kind, name, a.Err, a.ErrMessage))
+	send := client.AlterConfigs
+	if dryRun {
+		send = client.ValidateConfigs
 	}
-	return errors.Join(errs...)
+	err := send(ctx, c, resource, onWire, edits...)
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		return refusedEntity(c, "alter", kind, name, refusal.Err, refusal.Message)
+	}
+	return c.Explain(err)
 }
 
 // checkBroker fails for an unknown broker id, which the client would otherwise wait for.
@@ -300,7 +321,7 @@ func completeEntities(f *connect.Flags) cobra.CompletionFunc {
 	}
 }
 
-// ParsePairs parses KEY=VALUE arguments. what prefixes error messages.
+// ParsePairs parses KEY=VALUE arguments, whose values may have units. what prefixes error messages.
 func ParsePairs(what string, pairs []string) (map[string]*string, error) {
 	configs := map[string]*string{}
 	for _, pair := range pairs {
@@ -308,6 +329,10 @@ func ParsePairs(what string, pairs []string) (map[string]*string, error) {
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
 			return nil, exit.Usagef("%s %s: want KEY=VALUE", what, pair)
+		}
+		value, err := units.Config(key, value)
+		if err != nil {
+			return nil, exit.Usagef("%s %s: %w", what, pair, err)
 		}
 		configs[key] = &value
 	}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,21 +34,4 @@ func describeResourceConfigs(ctx context.Context, c *connect.Client, kind kmsg.C
 		}
 	}
 	return described, nil
-}
-
-// alterGroupConfigs sets or deletes configs.
-func alterGroupConfigs(ctx context.Context, c *connect.Client, group string, changes []kadm.AlterConfig) error {
-	var edits []client.ConfigChange
-	for _, change := range changes {
-		op := kmsg.IncrementalAlterConfigOpSet
-		if change.Op == kadm.DeleteConfig {
-			op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		edits = append(edits, client.ConfigChange{Name: change.Name, Op: op, Value: change.Value})
-	}
-	err := client.AlterConfigs(ctx, c, kmsg.ConfigResourceTypeGroupConfig, group, edits...)
-	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		return refusedEntity(c, "alter", "group", group, refusal.Err, refusal.Message)
-	}
-	return c.Explain(err)
 }

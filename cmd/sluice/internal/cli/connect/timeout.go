@@ -3,6 +3,8 @@ package connect
 import (
 	"errors"
 	"time"
+
+	"sluice/internal/timespan"
 )
 
 // defaultTimeout is the default of --timeout.
@@ -15,7 +17,7 @@ func (t *timeout) String() string { return time.Duration(*t).String() }
 func (t *timeout) Type() string   { return "duration" }
 
 func (t *timeout) Set(text string) error {
-	d, err := time.ParseDuration(text)
+	d, err := timespan.Parse(text)
 	if err != nil || d <= 0 {
 		return errors.New("want a duration, such as 15s or 2m")
 	}

@@ -43,9 +43,9 @@ conditions. An error hits only the matching topics and partitions of a request.`
 	var f broker.Fault
 	flags := cmd.Flags()
 	flags.StringVar(&f.API, "api", "", "match the API with this `NAME`, such as Produce")
-	flags.StringVar(&f.Topic, "topic", "", "match this `TOPIC`")
-	partition := flags.Int32("partition", 0, "match partition `N`")
-	flags.StringVar(&f.Group, "group", "", "match this `GROUP`")
+	flags.StringVarP(&f.Topic, "topic", "t", "", "match this `TOPIC`")
+	partition := flags.Int32P("partition", "p", 0, "match partition `N`")
+	flags.StringVarP(&f.Group, "group", "g", "", "match this `GROUP`")
 	flags.StringVar(&f.ClientID, "client-id", "", "match the client with this `ID`")
 	node := flags.Int32("node", 0, "match requests to the node with this `ID`")
 	flags.StringVar(&f.Error, "error", "", "return the Kafka error with this `NAME`")

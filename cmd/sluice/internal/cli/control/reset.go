@@ -9,11 +9,13 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // NewResetCommand is `sluice reset`.
 func NewResetCommand() *cobra.Command {
 	var f adminport.Flags
+	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "reset",
 		Short: "Empty a Sluice broker of the dev profile, without a restart",
@@ -39,10 +41,12 @@ It is POST /reset on the admin port, for programs in any language.`,
 			if _, err := admin.Ask(cmd.Context(), http.MethodPost, "/reset"); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is empty, after %v\n", admin.Address, time.Since(began).Round(time.Millisecond))
-			return err
+			took := time.Since(began).Round(time.Millisecond)
+			result := map[string]any{"admin": admin.Address, "tookMs": took.Milliseconds()}
+			return format.Print(cmd.OutOrStdout(), result, output.Line(fmt.Sprintf("%s is empty, after %v", admin.Address, took)))
 		},
 	}
+	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
 }

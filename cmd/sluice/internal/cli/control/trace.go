@@ -45,14 +45,14 @@ shown. If the output falls behind, the broker skips requests and reports how man
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&t.apis, "api", nil, "only the APIs with these `NAMES`")
-	flags.String("topic", "", "only requests for this `TOPIC`")
-	flags.String("group", "", "only requests for this `GROUP`")
+	flags.StringP("topic", "t", "", "only requests for this `TOPIC`")
+	flags.StringP("group", "g", "", "only requests for this `GROUP`")
 	flags.String("client-id", "", "only the client with this `ID`")
 	flags.Int32("node", 0, "only requests to the node with this `ID`")
 	flags.Bool("errors", false, "only requests that fail")
 	flags.Bool("internal", false, "include requests between nodes")
 	flags.Bool("bodies", false, "print the decoded request and response")
-	flags.UintVarP(&t.limit, "count", "n", 0, "exit after `N` requests")
+	flags.UintVarP(&t.limit, "max", "n", 0, "exit after `N` requests")
 	t.admin.Add(cmd)
 	t.format.AddFlag(cmd)
 	return cmd

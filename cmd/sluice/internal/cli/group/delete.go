@@ -11,9 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // deletedGroup is the output of `sluice group delete` for one group.
@@ -22,11 +24,14 @@ type deletedGroup struct {
 	Topics  []string `json:"topics,omitempty"` // whose offsets were to be deleted, instead of the group
 	Deleted bool     `json:"deleted"`
 	Error   string   `json:"error,omitempty"`
+	found   bool     // there was something to delete
 }
 
 func newDeleteCommand() *cobra.Command {
 	var f connect.Options
 	var topics []string
+	var ifExists bool
+	var dryRun output.DryRun
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
 		Short: "Delete groups that have no members, and their committed offsets",
@@ -46,18 +51,23 @@ func newDeleteCommand() *cobra.Command {
 			results := []deletedGroup{}
 			var errs []error
 			report := func(group string, err error) {
-				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil}
-				if err != nil {
+				result := deletedGroup{Group: group, Topics: topics, Deleted: err == nil && !bool(dryRun), found: err == nil}
+				if err != nil && (!ifExists || exit.Code(err) != exit.NotFound) {
 					result.Error = err.Error()
 					errs = append(errs, err)
 				}
 				results = append(results, result)
 			}
-			if len(topics) > 0 {
+			switch {
+			case len(topics) > 0:
 				for _, group := range groups {
-					report(group, deleteOffsets(ctx, c, group, topics))
+					report(group, deleteOffsets(ctx, c, group, topics, ifExists, dryRun))
 				}
-			} else {
+			case bool(dryRun):
+				for _, group := range groups {
+					report(group, checkDeletable(ctx, c, group))
+				}
+			default:
 				deleted, err := c.Admin.DeleteGroups(ctx, groups...)
 				if err != nil && len(deleted) == 0 {
 					return c.Explain(err)
@@ -68,10 +78,13 @@ func newDeleteCommand() *cobra.Command {
 			}
 			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				for _, r := range results {
-					if r.Deleted && len(topics) > 0 {
-						fmt.Fprintf(w, "deleted the offsets of %s from %s\n", strings.Join(topics, ", "), r.Group)
-					} else if r.Deleted {
-						fmt.Fprintf(w, "deleted %s\n", r.Group)
+					switch verb := dryRun.Verb("deleted", "delete"); {
+					case r.found && len(topics) > 0:
+						fmt.Fprintf(w, "%s the offsets of %s from %s\n", verb, strings.Join(topics, ", "), r.Group)
+					case r.found:
+						fmt.Fprintf(w, "%s %s\n", verb, r.Group)
+					case r.Error == "":
+						fmt.Fprintf(w, "%s has nothing to delete\n", r.Group)
 					}
 				}
 				return nil
@@ -79,23 +92,43 @@ func newDeleteCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringArrayVarP(&topics, "topic", "t", nil, "keep the group, and delete only its offsets in `TOPIC`; may be given several times")
+	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed when a group, or its offsets in a topic, do not exist")
+	dryRun.AddFlag(cmd)
 	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f.Flags)) // the flag exists
 	return f.AddTo(cmd)
 }
 
-// deleteOffsets deletes a group's offsets in the topics. It deletes none if a topic has none.
-func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string) error {
+// checkDeletable foresees the answer of DeleteGroups, which cannot validate.
+func checkDeletable(ctx context.Context, c *connect.Client, id string) error {
+	g, err := findGroup(ctx, c, id)
+	if err == nil && len(g.Members) > 0 {
+		return refusedGroup(c, "delete", id, kerr.NonEmptyGroup, "")
+	}
+	return err
+}
+
+// deleteOffsets deletes a group's offsets in the topics. Without ifExists, it deletes none if a topic
+// has none.
+func deleteOffsets(ctx context.Context, c *connect.Client, id string, topics []string, ifExists bool, dryRun output.DryRun) error {
 	g, err := findGroup(ctx, c, id)
 	if err != nil {
 		return err
 	}
 	stored := g.Stored()
 	var partitions kadm.TopicsSet
+	var missing error
 	for _, topic := range topics {
 		if len(stored[topic]) == 0 {
-			return exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", id, topic))
+			missing = cmp.Or(missing, exit.With(exit.NotFound, fmt.Errorf("the group %s has no offsets in %s", id, topic)))
+			continue
 		}
 		partitions.Add(topic, stored[topic]...)
+	}
+	if missing != nil && (!ifExists || len(partitions) == 0) {
+		return missing
+	}
+	if dryRun {
+		return nil
 	}
 	results, err := g.DeleteOffsets(ctx, c.Client, partitions)
 	return refusedGroup(c, "delete offsets of", id, cmp.Or(err, results.Error()), "")

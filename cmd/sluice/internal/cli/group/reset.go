@@ -28,9 +28,10 @@ func newResetCommand() *cobra.Command {
 	var f connect.Options
 	var to string
 	var topics []string
+	var shift int64
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use:   "reset GROUP --to POSITION",
+		Use:   "reset GROUP --to POSITION | --shift-by N",
 		Short: "Reset the committed offsets of an inactive group",
 		Long: `Reset the committed offsets of a group that has no members. Without --topic, this applies to every
 partition with a committed offset. A group that does not exist is created, which requires --topic.
@@ -40,19 +41,24 @@ POSITION is:
 An out-of-range offset is clamped to the partition's start or end.`,
 		Example: `  sluice group reset readers --to beginning
   sluice group reset readers --to 2026-01-31T08:00:00Z --topic orders --dry-run
-  sluice group reset readers --to 1200 --topic orders:0,2`,
+  sluice group reset readers --to 1200 --topic orders:0,2
+  sluice group reset readers --shift-by 1 --topic orders:0     # skip one record`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
 		ValidArgsFunction: connect.CompleteGroups(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return exit.Usagef("the name of the group is empty")
 			}
-			if to == "" {
-				return exit.Usagef("--to POSITION is required")
+			if (to != "") == cmd.Flags().Changed("shift-by") {
+				return exit.Usagef("--to POSITION is required, or else --shift-by N")
 			}
-			position, err := connect.ParsePosition(to, time.Now())
-			if err != nil {
-				return err
+			target := groups.By(shift)
+			if to != "" {
+				position, err := connect.ParsePosition(to, time.Now())
+				if err != nil {
+					return err
+				}
+				target = groups.To(position)
 			}
 			chosen, err := connect.ParsePartitions("--topic", topics)
 			if err != nil {
@@ -63,7 +69,7 @@ An out-of-range offset is clamped to the partition's start or end.`,
 				return err
 			}
 			defer done()
-			rows, err := resetGroup(ctx, c, args[0], chosen, position, dryRun)
+			rows, err := resetGroup(ctx, c, args[0], chosen, target, dryRun)
 			if err != nil {
 				return err
 			}
@@ -82,18 +88,19 @@ An out-of-range offset is clamped to the partition's start or end.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&to, "to", "", "the new `POSITION`")
+	flags.Int64Var(&shift, "shift-by", 0, "add `N` to each committed offset; a negative N goes back")
 	flags.StringArrayVarP(&topics, "topic", "t", nil, "reset only `TOPIC`, or TOPIC:PARTITION,PARTITION…; may be given several times")
 	flags.BoolVar(&dryRun, "dry-run", false, "show what would change, and change nothing")
 	_ = cmd.RegisterFlagCompletionFunc("topic", connect.CompleteTopics(&f.Flags)) // the flag exists
 	return f.AddTo(cmd)
 }
 
-func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to connect.Position, dryRun bool) ([]resetPartition, error) {
+func resetGroup(ctx context.Context, c *connect.Client, id string, chosen offsets.Selection, to groups.Target, dryRun bool) ([]resetPartition, error) {
 	g, err := groups.Describe(ctx, c.Client, id)
 	if err != nil {
 		return nil, connect.Failure(c, err)
 	}
-	moves, err := g.PlanReset(ctx, c.Client, chosen, groups.To(to))
+	moves, err := g.PlanReset(ctx, c.Client, chosen, to)
 	switch {
 	case errors.Is(err, groups.ErrActive):
 		return nil, fmt.Errorf("cannot reset the group %s while it has %s: stop its consumers first; `sluice group describe %[1]s` shows them",

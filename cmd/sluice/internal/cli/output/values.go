@@ -3,6 +3,7 @@ package output
 import (
 	"encoding/base64"
 	"fmt"
+	"io"
 	"strings"
 )
 
@@ -41,4 +42,12 @@ func OrEmpty(ids []int32) []int32 {
 		return []int32{}
 	}
 	return ids
+}
+
+// Line is the text form, for Format.Print, of a result that fits on one line.
+func Line(text string) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, text)
+		return err
+	}
 }

@@ -39,7 +39,7 @@ life during the check count. It changes and reserves nothing, so check and stop 
 The exit code is 0 if they can stop and 1 if not. Any other failure also means: do not stop them.
 It needs Describe on the cluster, and Describe and DescribeConfigs on the nodes' topics.`,
 		Example: `  sluice cluster can-stop 2
-  sluice cluster can-stop 2 --wait 10m && systemctl restart sluice
+  sluice cluster can-stop 2 --max-wait 10m && systemctl restart sluice
   sluice cluster can-stop 1 4 7       # a whole rack`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -61,7 +61,7 @@ It needs Describe on the cluster, and Describe and DescribeConfigs on the nodes'
 			return exit.Silently(exit.Failed)
 		},
 	}
-	cmd.Flags().DurationVar(&wait, "wait", 0, "repeat the check until it passes, for at most `TIME`")
+	cmd.Flags().DurationVar(&wait, "max-wait", 0, "repeat the check until it passes, for at most `TIME`")
 	cmd.Flags().BoolVar(&query.AllowUnavoidable, "allow-unavoidable", false, "accept the outage of partitions with too few replicas, and of a quorum with too few voters")
 	return f.AddTo(cmd)
 }

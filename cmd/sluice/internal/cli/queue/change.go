@@ -11,9 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/internal/client/offsets"
 	"sluice/internal/client/queue"
 	"sluice/internal/clock"
 	"sluice/internal/timespan"
+	"sluice/internal/units"
 )
 
 type created struct {
@@ -65,8 +68,17 @@ The header ` + queue.DelayHeader + ` delays a single record. To change a queue l
 
 func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f := cmd.Flags()
-	f.StringVar(&s.Topic, "topic", "", "read this shared `TOPIC` from its end, instead of a topic named after the queue")
-	f.BoolVar(&s.FromBeginning, "from-beginning", false, "with --topic, include the records that it already holds")
+	f.StringVarP(&s.Topic, "topic", "t", "", "read this shared `TOPIC` from its end, instead of a topic named after the queue")
+	f.Func("from", "with --topic, start at its `beginning|end` (default end)", func(text string) error {
+		position, err := offsets.Parse(text, time.Now())
+		if err != nil || !position.IsBeginning() && !position.IsEnd() {
+			return errors.New("want beginning or end")
+		}
+		s.FromBeginning = position.IsBeginning()
+		return nil
+	})
+	f.BoolVar(&s.FromBeginning, "from-beginning", false, "")
+	_ = f.MarkHidden("from-beginning") // the flag exists
 	f.Int32VarP(&s.Partitions, "partitions", "p", -1, "give a new topic `N` partitions; -1 is the broker's default")
 	f.Int16VarP(&s.Replicas, "replicas", "r", -1, "give new topics `N` replicas; -1 is the broker's default")
 	f.BoolVar(&s.DeleteOnAck, "delete-on-ack", false, "delete records as soon as every group has finished them, instead of after the retention time")
@@ -84,11 +96,12 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop failed and expired records instead of dead-lettering them")
 	f.FuncP("set", "s", "set a group config, `KEY=VALUE`; repeatable", func(pair string) error {
 		key, value, ok := strings.Cut(pair, "=")
-		s.Configs[key] = value
 		if !ok {
 			return errors.New("want KEY=VALUE")
 		}
-		return nil
+		value, err := units.Config(key, value)
+		s.Configs[key] = value
+		return err
 	})
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if s.NoDeadLetters && s.DeadLetterTopic != "" {
@@ -131,17 +144,24 @@ func newPurge() *cobra.Command {
 	}
 	dead := cmd.Flags().Bool("dead", false, "discard the dead letters instead")
 	letters := addLetterFlag(cmd, "discard")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
 	return operation[purged]{
 		run: func(ctx context.Context, c *queue.Client, name string) (purged, error) {
-			if len(*letters) > 0 {
-				n, err := c.PurgeLetters(ctx, name, *letters)
-				return purged{name, n}, err
+			var n int64
+			var err error
+			switch chosen := len(*letters) > 0; {
+			case bool(dryRun) && (chosen || *dead):
+				n, _, err = c.PreviewLetters(ctx, name, *letters)
+			case bool(dryRun):
+				n, err = c.PreviewPurge(ctx, name)
+			case chosen:
+				n, err = c.PurgeLetters(ctx, name, *letters)
+			case *dead:
+				n, err = c.PurgeDead(ctx, name)
+			default:
+				n, err = c.Purge(ctx, name)
 			}
-			purge := c.Purge
-			if *dead {
-				purge = c.PurgeDead
-			}
-			n, err := purge(ctx, name)
 			return purged{name, n}, err
 		},
 		text: func(w io.Writer, p purged) error {
@@ -149,7 +169,7 @@ func newPurge() *cobra.Command {
 			if *dead || len(*letters) > 0 {
 				source = "the dead letters of " + p.Name
 			}
-			_, err := fmt.Fprintf(w, "purged %d from %s\n", p.Records, source)
+			_, err := fmt.Fprintf(w, "%s %d from %s\n", dryRun.Verb("purged", "purge"), p.Records, source)
 			return err
 		},
 	}.bind(cmd)
@@ -166,6 +186,8 @@ func newRedrive() *cobra.Command {
 	cmd.Flags().IntVar(&options.PerSecond, "rate", 0, "move at most `N` records per second")
 	cmd.Flags().Int64VarP(&options.Max, "max", "n", 0, "stop after `N` records")
 	letters := addLetterFlag(cmd, "move")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if len(*letters) > 0 && (cmd.Flags().Changed("rate") || cmd.Flags().Changed("max")) {
 			return exit.Usagef("--letter excludes --rate and --max")
@@ -173,10 +195,17 @@ func newRedrive() *cobra.Command {
 		return nil
 	}
 	text := func(w io.Writer, p queue.Progress) error {
-		_, err := fmt.Fprintf(w, "moved %d, skipped %d, remaining %d\n", p.Moved, p.Skipped, p.Remaining)
+		_, err := fmt.Fprintf(w, "%s %d, skipped %d, remaining %d\n", dryRun.Verb("moved", "move"), p.Moved, p.Skipped, p.Remaining)
 		return err
 	}
-	return operation[queue.Progress]{text: text, run: func(_ context.Context, c *queue.Client, name string) (queue.Progress, error) {
+	return operation[queue.Progress]{text: text, run: func(bounded context.Context, c *queue.Client, name string) (queue.Progress, error) {
+		if dryRun {
+			taken, total, err := c.PreviewLetters(bounded, name, *letters)
+			if options.Max > 0 {
+				taken = min(taken, options.Max)
+			}
+			return queue.Progress{Moved: taken, Remaining: total - taken}, err
+		}
 		sinceShown := clock.System()
 		options.Progress = func(p queue.Progress) {
 			if sinceShown.Elapsed() >= time.Second {
@@ -205,17 +234,34 @@ func newDelete() *cobra.Command {
 		Long: `Delete a queue that has no workers, with the topics that were created for it. A topic is kept if it existed before,
 was named by --topic, or has another group.`,
 	}
+	ifExists := cmd.Flags().Bool("if-exists", false, "succeed when the queue does not exist")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
+	var missing bool
 	return operation[queue.Deleted]{
 		run: func(ctx context.Context, c *queue.Client, name string) (queue.Deleted, error) {
-			return c.Delete(ctx, name)
+			remove := c.Delete
+			if dryRun {
+				remove = c.PreviewDelete
+			}
+			d, err := remove(ctx, name)
+			missing = *ifExists && errors.Is(err, queue.ErrNotFound)
+			if missing {
+				return d, nil
+			}
+			return d, err
 		},
 		text: func(w io.Writer, d queue.Deleted) error {
-			fmt.Fprintf(w, "deleted queue %s\n", d.Name)
+			if missing {
+				return output.Line("queue " + d.Name + " does not exist")(w)
+			}
+			verb := dryRun.Verb("deleted", "delete")
+			fmt.Fprintf(w, "%s queue %s\n", verb, d.Name)
 			for _, topic := range d.Deleted {
-				fmt.Fprintf(w, "deleted topic %s\n", topic)
+				fmt.Fprintf(w, "%s topic %s\n", verb, topic)
 			}
 			for _, topic := range d.Kept {
-				fmt.Fprintf(w, "kept topic %s\n", topic)
+				fmt.Fprintf(w, "%s topic %s\n", dryRun.Verb("kept", "keep"), topic)
 			}
 			return nil
 		},

@@ -110,23 +110,34 @@ records stay readable. After --permanent they cannot, unless another subject has
 	var version versionFlag
 	cmd.Flags().Var(&version, "version", "delete only this version: a number, or latest")
 	permanent := cmd.Flags().Bool("permanent", false, "also remove the schemas behind the ids")
+	ifExists := cmd.Flags().Bool("if-exists", false, "succeed when the subject or version does not exist")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
 	return operation[deleted]{
 		run: func(ctx context.Context, c *schemas.Client, args []string) (deleted, error) {
-			if version == 0 {
-				numbers, err := c.DeleteSubject(ctx, args[0], *permanent)
-				return deleted{args[0], numbers, *permanent}, err
+			numbers := make([]int, 1)
+			var err error
+			switch {
+			case bool(dryRun):
+				numbers, err = c.PreviewDelete(ctx, args[0], int(version), *permanent)
+			case version == 0:
+				numbers, err = c.DeleteSubject(ctx, args[0], *permanent)
+			default:
+				numbers[0], err = c.DeleteVersion(ctx, args[0], int(version), *permanent)
 			}
-			number, err := c.DeleteVersion(ctx, args[0], int(version), *permanent)
-			return deleted{args[0], []int{number}, *permanent}, err
+			if *ifExists && schemas.IsNotFound(err) {
+				return deleted{args[0], []int{}, *permanent}, nil
+			}
+			return deleted{args[0], numbers, *permanent}, err
 		},
 		text: func(w io.Writer, d deleted) error {
 			what := output.Count(len(d.Versions), "version")
-			if version != 0 {
+			if version != 0 && len(d.Versions) > 0 {
 				what = fmt.Sprint("version ", d.Versions[0])
 			}
-			verb := "deleted"
+			verb := dryRun.Verb("deleted", "delete")
 			if d.Permanent {
-				verb = "permanently deleted"
+				verb = dryRun.Verb("permanently deleted", "permanently delete")
 			}
 			_, err := fmt.Fprintf(w, "%s %s of %s\n", verb, what, output.Clean(d.Subject))
 			return err

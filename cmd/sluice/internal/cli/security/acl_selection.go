@@ -22,8 +22,8 @@ type ResourceFlags struct {
 
 // Add defines the flags.
 func (r *ResourceFlags) Add(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&r.names[acl.Topic], "topic", nil, "a topic `NAME`, or * for all; repeatable, like the other resources")
-	flags.StringArrayVar(&r.names[acl.Group], "group", nil, "a group `ID`")
+	flags.StringArrayVarP(&r.names[acl.Topic], "topic", "t", nil, "a topic `NAME`, or * for all; repeatable, like the other resources")
+	flags.StringArrayVarP(&r.names[acl.Group], "group", "g", nil, "a group `ID`")
 	flags.StringArrayVar(&r.names[acl.TransactionalID], "transactional-id", nil, "a transactional `ID`")
 	flags.StringArrayVar(&r.names[acl.DelegationToken], "delegation-token", nil, "a delegation token's `ID`")
 	flags.StringArrayVar(&r.names[acl.User], "user-principal", nil, "an owner of delegation tokens, `User:NAME`")

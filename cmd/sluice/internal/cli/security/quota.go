@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/access"
+	"sluice/internal/units"
 )
 
 // NewQuotaCommand returns `sluice quota`.
@@ -32,12 +34,13 @@ type quotaCall struct {
 	entity access.Entity
 	args   []string
 	out    io.Writer
+	format output.Format
 }
 
 // withEntity adds the entity and connection flags to cmd and sets its action.
 func withEntity(cmd *cobra.Command, required bool, run func(context.Context, quotaCall) error) *cobra.Command {
-	var connection connect.Flags
-	connection.Add(cmd)
+	var connection connect.Options
+	connection.AddTo(cmd)
 	for _, t := range access.EntityTypes {
 		cmd.Flags().String(t, "", "select the "+t+" `NAME`")
 		cmd.Flags().Bool("default-"+t, false, "select the default for every "+t)
@@ -50,12 +53,12 @@ func withEntity(cmd *cobra.Command, required bool, run func(context.Context, quo
 		if required && len(entity) == 0 {
 			return exit.Usagef("select an entity with --user, --client-id, --ip or their --default-* forms")
 		}
-		client, ctx, done, err := connect.ForCommand(cmd, &connection)
+		client, ctx, done, err := connect.ForCommand(cmd, &connection.Flags)
 		if err != nil {
 			return err
 		}
 		defer done()
-		return run(ctx, quotaCall{client, entity, args, cmd.OutOrStdout()})
+		return run(ctx, quotaCall{client, entity, args, cmd.OutOrStdout(), connection.Format})
 	}
 	return cmd
 }
@@ -79,14 +82,12 @@ func selectedEntity(cmd *cobra.Command) (access.Entity, error) {
 }
 
 func newListQuotasCommand() *cobra.Command {
-	var format output.Format
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List all quotas, or those whose entity includes the selected names",
 		Example: "  sluice quota list\n  sluice quota list --user alice -o json",
 		Args:    exit.Args(cobra.NoArgs),
 	}
-	format.AddFlag(cmd)
 	return withEntity(cmd, false, func(ctx context.Context, c quotaCall) error {
 		entries, err := access.DescribeQuotas(ctx, c.client.Client, access.QuotaFilter{Entity: c.entity})
 		if err != nil {
@@ -102,7 +103,7 @@ func newListQuotasCommand() *cobra.Command {
 				}
 			}
 		}
-		return format.Print(c.out, entries, table.Write)
+		return c.format.Print(c.out, entries, table.Write)
 	})
 }
 
@@ -119,7 +120,7 @@ For a user, a client id or both:
   controller_mutation_rate  partitions created or deleted per second
 For an address:
   connection_creation_rate  new connections per second`,
-		Example: `  sluice quota set --user alice producer_byte_rate=10e6 consumer_byte_rate=20e6
+		Example: `  sluice quota set --user alice producer_byte_rate=10MB consumer_byte_rate=20MB
   sluice quota set --default-user --client-id backfill request_percentage=25
   sluice quota set --default-ip connection_creation_rate=50`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
@@ -133,12 +134,16 @@ For an address:
 			if !ok {
 				return exit.Usagef("%s: want QUOTA=LIMIT", pair)
 			}
+			limit, err := units.Config(key, limit)
+			if err != nil {
+				return exit.Usagef("%s: %w", pair, err)
+			}
 			set[key] = limit
 		}
 		if err := AlterQuotas(ctx, c.client, c.entity, set, nil); err != nil {
 			return err
 		}
-		return c.report("set")
+		return c.report("set", c.args)
 	})
 }
 
@@ -158,28 +163,47 @@ func rejectACLSyntax(entity access.Entity) error {
 }
 
 func newDeleteQuotaCommand() *cobra.Command {
-	return withEntity(&cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "delete [QUOTA...]",
 		Short:   "Delete the named quotas of an entity, or all of them",
 		Example: "  sluice quota delete --user alice producer_byte_rate\n  sluice quota delete --default-ip",
-	}, true, func(ctx context.Context, c quotaCall) (err error) {
-		if len(c.args) == 0 {
-			c.args, err = access.QuotaKeys(ctx, c.client.Client, c.entity)
-			if err != nil {
-				return connect.Failure(c.client, err)
+	}
+	ifExists := cmd.Flags().Bool("if-exists", false, "succeed when a quota is not set")
+	var dryRun output.DryRun
+	dryRun.AddFlag(cmd)
+	return withEntity(cmd, true, func(ctx context.Context, c quotaCall) error {
+		current, err := access.QuotaKeys(ctx, c.client.Client, c.entity)
+		if err != nil {
+			return connect.Failure(c.client, err)
+		}
+		keys := []string{}
+		for _, key := range c.args {
+			if slices.Contains(current, key) {
+				keys = append(keys, key)
+			} else if !*ifExists {
+				return errNoQuota(c.entity, key)
 			}
 		}
 		if len(c.args) == 0 {
+			keys = append(keys, current...)
+		}
+		switch {
+		case len(keys) == 0 && !*ifExists:
 			return exit.With(exit.NotFound, fmt.Errorf("%s has no quotas", c.entity))
+		case len(keys) > 0 && !bool(dryRun):
+			if err := access.AlterQuotas(ctx, c.client.Client, c.entity, nil, keys); err != nil {
+				return connect.Failure(c.client, err)
+			}
 		}
-		if err := AlterQuotas(ctx, c.client, c.entity, nil, c.args); err != nil {
-			return err
-		}
-		return c.report("deleted")
+		return c.report(dryRun.Verb("deleted", "delete"), keys)
 	})
 }
 
-func (c quotaCall) report(verb string) error {
-	_, err := fmt.Fprintf(c.out, "%s %s for %s\n", verb, strings.Join(c.args, ", "), c.entity)
-	return err
+// report prints the quotas that a command has changed, as the user named them.
+func (c quotaCall) report(verb string, quotas []string) error {
+	result := struct {
+		Entity access.Entity `json:"entity"`
+		Quotas []string      `json:"quotas"`
+	}{c.entity, quotas}
+	return c.format.Print(c.out, result, output.Line(fmt.Sprintf("%s %s for %s", verb, cmp.Or(strings.Join(quotas, ", "), "nothing"), c.entity)))
 }

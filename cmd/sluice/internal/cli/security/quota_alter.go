@@ -33,10 +33,14 @@ func AlterQuotas(ctx context.Context, c *connect.Client, entity access.Entity, s
 		for _, text := range remove {
 			key := strings.TrimSpace(text)
 			if !slices.Contains(current, key) {
-				return exit.With(exit.NotFound, fmt.Errorf("%s has no quota %s", entity, key))
+				return errNoQuota(entity, key)
 			}
 			keys = append(keys, key)
 		}
 	}
 	return connect.Failure(c, access.AlterQuotas(ctx, c.Client, entity, limits, keys))
+}
+
+func errNoQuota(entity access.Entity, key string) error {
+	return exit.With(exit.NotFound, fmt.Errorf("%s has no quota %s", entity, key))
 }

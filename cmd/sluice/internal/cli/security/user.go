@@ -56,32 +56,47 @@ func newListUsersCommand() *cobra.Command {
 	return f.AddTo(cmd)
 }
 
+// changedUser is the JSON output of a command that changes a user.
+type changedUser struct {
+	User     string `json:"user"`
+	Changed  bool   `json:"changed"`
+	Password string `json:"password,omitempty"` // only one that the command generated
+}
+
 func newDeleteUserCommand() *cobra.Command {
-	var f connect.Flags
+	var f connect.Options
+	var ifExists bool
+	var dryRun output.DryRun
 	cmd := &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a user's credentials",
 		Long:  "Delete a user's credentials. Its ACLs, delegation tokens and open connections remain.",
 		Args:  exit.Args(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
+			return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
 				name := args[0]
 				credentials := credentialsOf(name, all)
-				if len(credentials) == 0 {
+				outcome := dryRun.Verb("deleted", "delete") + " user " + name
+				switch {
+				case len(credentials) == 0 && !ifExists:
 					return userMissing(name)
+				case len(credentials) == 0:
+					outcome = "the user " + name + " does not exist"
+				case bool(dryRun):
+					credentials = nil
 				}
 				for _, credential := range credentials {
 					if err := access.DeleteCredential(ctx, c.Client, name, credential.Mechanism); err != nil {
 						return connect.Failure(c, err)
 					}
 				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted user %s\n", name)
-				return err
+				return f.Print(cmd.OutOrStdout(), changedUser{User: name, Changed: len(credentials) > 0}, output.Line(outcome))
 			})
 		},
 	}
-	f.Add(cmd)
-	return cmd
+	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed when the user does not exist")
+	dryRun.AddFlag(cmd)
+	return f.AddTo(cmd)
 }
 
 // withUsers connects and calls run with the cluster's current users.

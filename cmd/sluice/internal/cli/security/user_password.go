@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/access"
 	"sluice/internal/scram"
 )
@@ -21,7 +23,11 @@ func newCreateUserCommand() *cobra.Command {
 	var mechanisms []string
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user", Long: "Create a user." + passwordHelp}
 	cmd.Flags().StringSliceVar(&mechanisms, "mechanism", []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}, "the `MECHANISMS` that the user can log in by")
+	ifNotExists := cmd.Flags().Bool("if-not-exists", false, "succeed without changes if the user already exists")
 	return settingPassword(cmd, "created user %s\n", func(name string, existing []access.Credential) (wanted []access.Credential, err error) {
+		if len(existing) > 0 && *ifNotExists {
+			return nil, nil
+		}
 		if len(existing) > 0 {
 			return nil, fmt.Errorf("the user %s exists; `sluice user set-password` changes its password", name)
 		}
@@ -51,12 +57,13 @@ func newSetPasswordCommand() *cobra.Command {
 }
 
 // settingPassword completes a command that stores a password in the credentials that choose selects.
+// It selects none if the user is to stay as it is.
 func settingPassword(cmd *cobra.Command, success string, choose func(name string, existing []access.Credential) ([]access.Credential, error)) *cobra.Command {
-	var f connect.Flags
+	var f connect.Options
 	var p newPassword
 	cmd.Flags().StringVar(&p.file, "password-file", "", "the new password is the first line of `FILE`; - is standard input")
 	cmd.Flags().Int32Var(&p.iterations, "iterations", 0, "hash the password `N` times, 4096 to 16384 (default 4096, or as before)")
-	f.Add(cmd)
+	f.AddTo(cmd)
 	cmd.Args = exit.Args(cobra.ExactArgs(1))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[0] == "" {
@@ -65,14 +72,21 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 		if err := p.read(cmd); err != nil {
 			return err
 		}
-		return withUsers(cmd, &f, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
+		return withUsers(cmd, &f.Flags, func(ctx context.Context, c *connect.Client, all []access.Credential) error {
 			name := args[0]
 			credentials, err := choose(name, credentialsOf(name, all))
 			if err != nil {
 				return err
 			}
-			if p.file == "" { // first, so that a partial change cannot lock the user out
-				if _, err := fmt.Fprintln(cmd.OutOrStdout(), p.password); err != nil {
+			if len(credentials) == 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "the user %s already exists\n", name)
+				return f.Print(cmd.OutOrStdout(), changedUser{User: name}, func(io.Writer) error { return nil })
+			}
+			// A generated password is printed first, so that a partial change cannot lock the user out.
+			result := changedUser{User: name, Changed: true}
+			if p.file == "" {
+				result.Password = p.password
+				if err := f.Print(cmd.OutOrStdout(), result, output.Line(p.password)); err != nil {
 					return err
 				}
 			}
@@ -82,8 +96,11 @@ func settingPassword(cmd *cobra.Command, success string, choose func(name string
 					return connect.Failure(c, err)
 				}
 			}
-			_, err = fmt.Fprintf(cmd.ErrOrStderr(), success, name)
-			return err
+			fmt.Fprintf(cmd.ErrOrStderr(), success, name)
+			if p.file == "" {
+				return nil
+			}
+			return f.Print(cmd.OutOrStdout(), result, func(io.Writer) error { return nil })
 		})
 	}
 	return cmd

@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 )
 
 // alteredTopic is what `sluice topic alter` has done.
@@ -21,19 +22,21 @@ type alteredTopic struct {
 	Partitions int               `json:"partitions,omitempty"`
 	Set        map[string]string `json:"set,omitempty"`
 	Deleted    []string          `json:"deleted,omitempty"`
+	DryRun     output.DryRun     `json:"dryRun,omitempty"`
 }
 
 func newAlterCommand() *cobra.Command {
 	var f connect.Options
 	var partitions int
 	var set, unset []string
+	var dryRun output.DryRun
 	cmd := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Add partitions to a topic, or change its configs",
 		Long: `Add partitions to a topic, or change its configs. The partition count cannot decrease. Existing
 records do not move, so a key may map to a different partition afterwards.`,
 		Example: `  sluice topic alter orders --partitions 6
-  sluice topic alter orders --set retention.ms=86400000 --unset cleanup.policy`,
+  sluice topic alter orders --set retention.ms=1d --unset cleanup.policy`,
 		Args:              exit.Args(cobra.ExactArgs(1)),
 		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -53,9 +56,9 @@ records do not move, so a key may map to a different partition afterwards.`,
 			if _, err := connect.FindTopic(ctx, c, topic); err != nil {
 				return err
 			}
-			result := alteredTopic{Topic: topic, Partitions: partitions, Deleted: unset}
+			result := alteredTopic{Topic: topic, Partitions: partitions, Deleted: unset, DryRun: dryRun}
 			if len(changes) > 0 {
-				if err := config.Alter(ctx, c, "topic", topic, changes); err != nil {
+				if err := config.Alter(ctx, c, "topic", topic, changes, dryRun); err != nil {
 					return err
 				}
 				result.Set = map[string]string{}
@@ -66,19 +69,23 @@ records do not move, so a key may map to a different partition afterwards.`,
 				}
 			}
 			if partitions != 0 {
-				altered, err := c.Admin.UpdatePartitions(ctx, partitions, topic)
+				update := c.Admin.UpdatePartitions
+				if dryRun {
+					update = c.Admin.ValidateUpdatePartitions
+				}
+				altered, err := update(ctx, partitions, topic)
 				if err == nil {
 					err = connect.RefusedTopic(c, "alter", topic, altered[topic].Err, altered[topic].ErrMessage)
 				}
 				if err != nil {
-					if len(changes) > 0 {
+					if len(changes) > 0 && !dryRun {
 						err = errors.Join(err, errors.New("the configs were altered before that"))
 					}
 					return c.Explain(err)
 				}
 			}
 			return f.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "altered %s\n", topic)
+				_, err := fmt.Fprintf(w, "%s %s\n", dryRun.Verb("altered", "alter"), topic)
 				return err
 			})
 		},
@@ -87,6 +94,7 @@ records do not move, so a key may map to a different partition afterwards.`,
 	flags.IntVarP(&partitions, "partitions", "p", 0, "increase the partition count to `N`")
 	flags.StringArrayVarP(&set, "set", "s", nil, "set a config, `KEY=VALUE`; may be given several times")
 	flags.StringArrayVar(&unset, "unset", nil, "revert config `KEY` to the broker's default; may be given several times")
+	dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
 }
 

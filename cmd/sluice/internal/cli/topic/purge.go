@@ -1,12 +1,9 @@
 package topic
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,8 +34,8 @@ func newPurgeCommand() *cobra.Command {
 		Use:   "purge TOPIC[:PARTITION,...]...",
 		Short: "Delete the records of topics, and keep the topics",
 		Long: `Delete records by advancing each partition's start offset. Configs, ACLs and committed offsets remain,
-and new records continue the offsets. This cannot be undone and does not ask for confirmation. A position
-beyond the end stands for the end. A topic that is only compacted refuses, which --dry-run does not foresee.
+and new records continue the offsets. This cannot be undone and does not ask for confirmation. An offset
+beyond the end of every partition of a topic is refused, and so is a topic that is only compacted.
 
 POSITION is:
 ` + connect.PositionHelp,
@@ -67,14 +64,20 @@ POSITION is:
 			if err != nil {
 				return connect.Failure(c, err)
 			}
+			for topic, own := range ranges {
+				if err := position.Within(offsets.Ranges{topic: own}); err != nil {
+					return fmt.Errorf("cannot purge %s: %w", topic, err)
+				}
+			}
 			starts, err := c.Resolve(ctx, position, ranges)
 			if err != nil {
 				return err
 			}
-			rows := planPurge(ranges, starts)
-			if !dryRun {
-				rows, err = purge(ctx, c, ranges, starts)
+			remove := partitions.DeleteRecords
+			if dryRun {
+				remove = partitions.PreviewDeleteRecords
 			}
+			rows, err := describePurge(c, ranges, remove(ctx, c.Client, starts))
 			return errors.Join(f.Print(cmd.OutOrStdout(), rows, func(w io.Writer) error { return writePurged(w, rows, dryRun) }), err)
 		},
 	}
@@ -83,21 +86,12 @@ POSITION is:
 	return f.AddTo(cmd)
 }
 
-func planPurge(ranges offsets.Ranges, starts map[string]map[int32]int64) (rows []purgedPartition) {
-	for _, topic := range slices.Sorted(maps.Keys(starts)) {
-		for _, partition := range slices.Sorted(maps.Keys(starts[topic])) {
-			rows = append(rows, purgedPartition{Topic: topic, Partition: partition, From: ranges[topic][partition].Start, To: starts[topic][partition]})
-		}
-	}
-	return rows
-}
-
-// purge returns a row for every partition, and the first error of each topic.
-func purge(ctx context.Context, c *connect.Client, ranges offsets.Ranges, starts map[string]map[int32]int64) ([]purgedPartition, error) {
+// describePurge returns a row for every partition, and the first error of each topic.
+func describePurge(c *connect.Client, ranges offsets.Ranges, deletions []partitions.Deletion) ([]purgedPartition, error) {
 	var rows []purgedPartition
 	var errs []error
 	failed := map[string]bool{}
-	for _, d := range partitions.DeleteRecords(ctx, c.Client, starts) {
+	for _, d := range deletions {
 		row := purgedPartition{Topic: d.Topic, Partition: d.Partition, From: ranges[d.Topic][d.Partition].Start, To: d.LogStartOffset}
 		if d.Err != nil {
 			var advice string

@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/config"
@@ -48,7 +49,7 @@ func newCreateCommand() *cobra.Command {
 		Long: `Create topics. The partition count and replication factor default to the broker's num.partitions and
 default.replication.factor. On success, clients can produce immediately.`,
 		Example: `  sluice topic create orders --partitions 3
-  sluice topic create audit --set retention.ms=604800000 --set cleanup.policy=delete
+  sluice topic create audit --set retention.ms=7d --set cleanup.policy=delete
   sluice topic create orders --if-not-exists`,
 		Args: exit.Args(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, topics []string) error {
@@ -168,6 +169,7 @@ func newListCommand() *cobra.Command {
 func newDeleteCommand() *cobra.Command {
 	var f connect.Options
 	var ifExists bool
+	var dryRun output.DryRun
 	cmd := &cobra.Command{
 		Use:   "delete TOPIC...",
 		Short: "Delete topics and all of their records",
@@ -177,14 +179,14 @@ func newDeleteCommand() *cobra.Command {
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: connect.CompleteTopics(&f.Flags),
 		RunE: connect.Connected(&f.Flags, func(ctx context.Context, c *connect.Client, cmd *cobra.Command, topics []string) error {
-			deleted, err := c.Admin.DeleteTopics(ctx, topics...)
+			deleted, err := deleteTopics(ctx, c, topics, dryRun)
 			if err != nil {
 				return c.Explain(err)
 			}
 			var results []changedTopic
 			var errs []error
 			for _, t := range deleted.Sorted() {
-				result := changedTopic{Topic: t.Topic, Changed: t.Err == nil}
+				result := changedTopic{Topic: t.Topic, Changed: t.Err == nil && !bool(dryRun), exists: t.Err == nil}
 				if t.Err != nil && (!ifExists || !errors.Is(t.Err, kerr.UnknownTopicOrPartition)) {
 					err := connect.RefusedTopic(c, "delete", t.Topic, t.Err, t.ErrMessage)
 					result.Error = err.Error()
@@ -195,8 +197,8 @@ func newDeleteCommand() *cobra.Command {
 			return errors.Join(f.Print(cmd.OutOrStdout(), results, func(w io.Writer) error {
 				for _, r := range results {
 					switch {
-					case r.Changed:
-						fmt.Fprintf(w, "deleted %s\n", r.Topic)
+					case r.exists:
+						fmt.Fprintf(w, "%s %s\n", dryRun.Verb("deleted", "delete"), r.Topic)
 					case r.Error == "":
 						fmt.Fprintf(w, "%s does not exist\n", r.Topic)
 					}
@@ -206,5 +208,19 @@ func newDeleteCommand() *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&ifExists, "if-exists", false, "succeed when a topic does not exist")
+	dryRun.AddFlag(cmd)
 	return f.AddTo(cmd)
+}
+
+// deleteTopics only looks the topics up in a dry run, because DeleteTopics cannot validate.
+func deleteTopics(ctx context.Context, c *connect.Client, topics []string, dryRun output.DryRun) (kadm.DeleteTopicResponses, error) {
+	if !dryRun {
+		return c.Admin.DeleteTopics(ctx, topics...)
+	}
+	found, err := c.Admin.ListTopicsWithInternal(ctx, topics...)
+	results := kadm.DeleteTopicResponses{}
+	for name, t := range found {
+		results[name] = kadm.DeleteTopicResponse{Topic: name, Err: t.Err}
+	}
+	return results, err
 }

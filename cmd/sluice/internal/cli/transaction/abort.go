@@ -55,8 +55,8 @@ A hanging transaction has no transactional ID. Name it by the topic, partition a
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.topic, "topic", "", "the `TOPIC` of a hanging transaction")
-	flags.Int32Var(&o.partition, "partition", 0, "its partition, `N`")
+	flags.StringVarP(&o.topic, "topic", "t", "", "the `TOPIC` of a hanging transaction")
+	flags.Int32VarP(&o.partition, "partition", "p", 0, "its partition, `N`")
 	flags.Int64Var(&o.startOffset, "start-offset", 0, "its first `OFFSET`")
 	o.format.AddFlag(cmd)
 	f.Add(cmd)

@@ -62,7 +62,7 @@ thus never time out. It needs READ on the topics and DESCRIBE on all transaction
 	flags := cmd.Flags()
 	flags.BoolVar(&o.open, "open", false, "list only open transactions")
 	flags.BoolVar(&o.hanging, "hanging", false, "search the partitions for hanging transactions")
-	flags.StringArrayVar(&o.topics, "topic", nil, "search only `TOPIC`; may be given several times")
+	flags.StringArrayVarP(&o.topics, "topic", "t", nil, "search only `TOPIC`; may be given several times")
 	flags.DurationVar(&o.idle, "idle", defaultIdle, "search only transactions without a record in the last `TIME`")
 	o.format.AddFlag(cmd)
 	f.Add(cmd)
