@@ -6,6 +6,7 @@
 package setup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -110,6 +111,7 @@ type Queue struct {
 	MatchAny      bool     `yaml:"match-any,omitempty" doc:"Require one of the bind-header conditions instead of all."`
 
 	DeadLetterTopic string  `yaml:"dead-letter-topic,omitempty" doc:"The topic of a new queue's dead letters, instead of dlq.NAME."`
+	DeadLetterQueue string  `yaml:"dead-letter-queue,omitempty" doc:"Another queue that takes a new queue's dead letters, as under an SQS redrive policy."`
 	NoDeadLetters   bool    `yaml:"no-dead-letters,omitempty" doc:"Drop failed and expired records."`
 	Configs         Configs `yaml:"configs,omitempty" doc:"Further group configs."`
 	TopicConfigs    Configs `yaml:"topic-configs,omitempty" doc:"Configs of the queue's own topic."`
@@ -123,19 +125,25 @@ func (q *Queue) Spec() queue.Spec {
 		FIFO: q.FIFO, Delay: time.Duration(q.Delay), Backoff: time.Duration(q.Backoff), MaxBackoff: time.Duration(q.MaxBackoff),
 		TTL: time.Duration(q.TTL), Lock: time.Duration(q.Lock), MaxDeliveries: int(q.MaxDeliveries),
 		Bind: q.Bind, BindHeaders: q.BindHeaders, AnyHeader: q.MatchAny,
-		DeadLetterTopic: q.DeadLetterTopic, NoDeadLetters: q.NoDeadLetters, Configs: q.Configs, TopicConfigs: q.TopicConfigs,
+		DeadLetterTopic: cmp.Or(q.DeadLetterQueue, q.DeadLetterTopic), DeadLettersReady: q.DeadLetterQueue != "",
+		NoDeadLetters: q.NoDeadLetters, Configs: q.Configs, TopicConfigs: q.TopicConfigs,
 	}
 }
 
 // QueueOf is the inverse of Queue.Spec.
 func QueueOf(s queue.Spec) Queue {
-	return Queue{
+	q := Queue{
 		Name: s.Name, Topic: s.Topic, FromBeginning: s.FromBeginning, Layout: Layout{s.Partitions, s.Replicas}, DeleteOnAck: s.DeleteOnAck,
 		FIFO: s.FIFO, Delay: Duration(s.Delay), Backoff: Duration(s.Backoff), MaxBackoff: Duration(s.MaxBackoff),
 		TTL: Duration(s.TTL), Lock: Duration(s.Lock), MaxDeliveries: int32(s.MaxDeliveries),
 		Bind: s.Bind, BindHeaders: s.BindHeaders, MatchAny: s.AnyHeader,
 		DeadLetterTopic: s.DeadLetterTopic, NoDeadLetters: s.NoDeadLetters, Configs: s.Configs, TopicConfigs: s.TopicConfigs,
 	}
+	if s.DeadLettersReady {
+		q.DeadLetterQueue = s.DeadLetterTopic
+		q.DeadLetterTopic = ""
+	}
+	return q
 }
 
 // Schema declares a version of a subject.

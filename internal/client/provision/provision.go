@@ -89,6 +89,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
 	work = planEach(ctx, p, work, f.Topics, p.topic)
 	work = planEach(ctx, p, work, f.Queues, p.queue)
+	work = planEach(ctx, p, work, f.Queues, p.deadLetterQueue(f.Queues))
 	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
 	work = planEach(ctx, p, work, f.Queues, p.queueSeeds)
 	work = planEach(ctx, p, work, f.Users, p.user)

@@ -52,7 +52,7 @@ type Spec struct {
 
 	DeadLetterTopic string // "dlq." + Name if empty
 	NoDeadLetters   bool
-	Configs         map[string]string // group configs that override the fields above
+	Configs         map[string]string // group configs that override the fields above; "" leaves one unset
 	TopicConfigs    map[string]string // for the topic, if Create makes it
 	// DeadLettersReady means that the caller has prepared the dead-letter topic, which may then be
 	// another queue's.
@@ -75,6 +75,9 @@ func (s *Spec) check() error {
 	}
 	if strings.HasSuffix(s.Name, queuewire.RedriveSuffix) {
 		return fmt.Errorf("the suffix %s is reserved for the groups that track redrives", queuewire.RedriveSuffix)
+	}
+	if q := s.parts(); q.DeadLetterTopic == q.Topic {
+		return fmt.Errorf("topic %s cannot hold its own dead letters", q.Topic)
 	}
 	for _, binding := range slices.Concat(s.Bind, s.BindHeaders) {
 		if strings.TrimSpace(binding) == "" || strings.Contains(binding, ",") {
@@ -133,6 +136,7 @@ func (s *Spec) groupConfigs() map[string]string {
 	set(!s.NoDeadLetters, queuewire.Lossless, true)
 	set(!s.NoDeadLetters, "errors.deadletterqueue.copy.record.enable", true) // for a Kafka leader
 	maps.Copy(configs, s.Configs)
+	maps.DeleteFunc(configs, func(_, value string) bool { return value == "" })
 	return configs
 }
 
@@ -226,14 +230,15 @@ func (c *Client) configure(ctx context.Context, name string, configs map[string]
 }
 
 // checkGroup accepts an unused name or a share group without partitions, which comes from an
-// interrupted Create or from workers that wait for the topic.
+// interrupted Create or from workers that wait for the topic. It also accepts a queue whose configs a
+// simultaneous Delete has removed.
 func (c *Client) checkGroup(ctx context.Context, s *Spec) error {
 	groups, err := c.admin.ListGroups(ctx)
 	g, exists := groups[s.Name]
 	if err != nil || !exists {
 		return refusal("list groups", err, nil)
 	}
-	if topics, err := c.topics(ctx, s.Name); err != nil || len(topics) > 0 || g.ProtocolType != "share" {
+	if topics, err := c.topics(ctx, s.Name); err != nil || len(topics) > 0 && !c.lostConfigs(ctx, s.Name) || g.ProtocolType != "share" {
 		return cmp.Or(err, fmt.Errorf("%w: %s", ErrExists, s.Name))
 	}
 	if g.State == "Stable" && s.startsAtEnd() {
@@ -242,13 +247,17 @@ func (c *Client) checkGroup(ctx context.Context, s *Spec) error {
 	return nil
 }
 
+// lostConfigs reports whether a group is not a queue, although a topic was created for it as one.
+func (c *Client) lostConfigs(ctx context.Context, name string) bool {
+	_, missing := c.settings(ctx, name)
+	owner, err := c.owner(ctx, name)
+	return errors.Is(missing, ErrNotFound) && err == nil && owner == name
+}
+
 // checkDeadLetters fails if brokers would not write to the dead-letter topic, or another queue owns it.
 func (c *Client) checkDeadLetters(ctx context.Context, q Created) error {
 	if q.DeadLetterTopic == "" {
 		return nil
-	}
-	if q.DeadLetterTopic == q.Topic {
-		return fmt.Errorf("topic %s cannot hold its own dead letters", q.Topic)
 	}
 	if prefix := c.deadLetterPrefix(ctx); !strings.HasPrefix(q.DeadLetterTopic, prefix) {
 		return fmt.Errorf("the name of dead-letter topic %s must start with %q", q.DeadLetterTopic, prefix)

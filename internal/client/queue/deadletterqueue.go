@@ -1,11 +1,16 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/queue/queuewire"
 )
@@ -29,6 +34,26 @@ func (c *Client) hasDeadLetterQueue(ctx context.Context, name string, configs ma
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// AdmitsDeadLetters reports whether a queue exists and takes the dead letters of a source.
+func (c *Client) AdmitsDeadLetters(ctx context.Context, name, source string) (bool, error) {
+	configs, err := c.configs(ctx, kmsg.ConfigResourceTypeTopic, name)
+	listed := slices.Contains(strings.Split(configs[queuewire.DeadLetterSources], ","), source)
+	return listed && configs[acceptsDeadLettersKey] == "true", ignore(err, kerr.UnknownTopicOrPartition)
+}
+
+// AdmitDeadLetters makes a queue take the dead letters of a source.
+func (c *Client) AdmitDeadLetters(ctx context.Context, name, source string) error {
+	changes := []kadm.AlterConfig{
+		{Op: kadm.SetConfig, Name: acceptsDeadLettersKey, Value: new("true")},
+		{Op: kadm.AppendConfig, Name: queuewire.DeadLetterSources, Value: &source},
+	}
+	altered, err := c.admin.AlterTopicConfigs(ctx, changes, name)
+	for _, topic := range altered {
+		err = cmp.Or(err, refusal("send dead letters to queue "+name, topic.Err, &topic.ErrMessage))
+	}
+	return err
 }
 
 func errInDeadLetterQueue(name, dead string) error {

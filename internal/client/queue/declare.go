@@ -34,8 +34,10 @@ func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string
 		maps.DeleteFunc(configs, func(key, value string) bool { return current[key] == value })
 		// The topic of the dead letters is Create's to make, so a queue keeps the one that it has.
 		delete(configs, deadLetterTopicKey)
-	} else if err := c.checkDeadLetters(ctx, s.parts()); err != nil {
-		return nil, false, err
+	} else if !s.DeadLettersReady {
+		if err := c.checkDeadLetters(ctx, s.parts()); err != nil {
+			return nil, false, err
+		}
 	}
 	if len(configs) == 0 {
 		return nil, exists, nil
@@ -67,7 +69,7 @@ func SpecOf(d Description) Spec {
 		Name: d.Name, FIFO: d.Configs[queuewire.KeyOrder] == "true" && d.Configs[queuewire.DedupHeader] != "",
 		Delay: duration(queuewire.DelayMs), Backoff: duration(queuewire.BackoffMs), TTL: duration(queuewire.TTLMs),
 		Lock: duration(kafkaLockKey, queuewire.LockMs), Bind: list(queuewire.FilterKey), BindHeaders: list(queuewire.FilterHeaders),
-		NoDeadLetters: d.DeadLetterTopic == "",
+		NoDeadLetters: d.DeadLetterTopic == "", DeadLettersReady: d.toQueue,
 	}
 	if s.Backoff > 0 {
 		s.MaxBackoff = duration(queuewire.BackoffMaxMs)
@@ -78,14 +80,18 @@ func SpecOf(d Description) Spec {
 			s.MaxDeliveries = n
 		}
 	}
-	if d.DeadLetterTopic != defaultDeadLetterTopic(d.Name) {
+	if d.DeadLetterTopic != defaultDeadLetterTopic(d.Name) || d.toQueue {
 		s.DeadLetterTopic = d.DeadLetterTopic
 	}
 	if len(d.Topics) > 0 && !slices.Contains(d.Topics, d.Name) {
 		s.Topic = d.Topics[0]
 	}
 	implied := s.groupConfigs()
-	s.Configs = maps.Clone(d.Configs)
+	s.Configs = map[string]string{}
+	maps.Copy(s.Configs, d.Configs)
+	for key := range implied {
+		s.Configs[key] = d.Configs[key] // "" if the queue lacks it
+	}
 	maps.DeleteFunc(s.Configs, func(key, value string) bool { return implied[key] == value })
 	return s
 }

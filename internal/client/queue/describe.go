@@ -28,6 +28,8 @@ type Description struct {
 	Dead       int64       `json:"dead"` // dead letters that have not been redriven; -1 if unknown
 	Partitions []Partition `json:"partitions"`
 	Error      string      `json:"error,omitempty"` // why the counts are incomplete
+
+	toQueue bool // DeadLetterTopic is another queue's topic
 }
 
 // Partition is the state of a queue on one partition.
@@ -111,7 +113,7 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	}
 	d.DeadLetterTopic = d.Configs[deadLetterTopicKey]
 	if d.DeadLetterTopic != "" {
-		d.Dead, err = c.countDead(ctx, name, d.Configs)
+		d.Dead, err = c.countDead(ctx, &d)
 		if err != nil {
 			d.Dead = -1
 			incomplete = cmp.Or(incomplete, ignore(err, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed))
@@ -123,15 +125,16 @@ func (c *Client) Describe(ctx context.Context, name string) (d Description, err 
 	return d, nil
 }
 
-func (c *Client) countDead(ctx context.Context, name string, configs map[string]string) (int64, error) {
-	isQueue, err := c.hasDeadLetterQueue(ctx, name, configs)
+// countDead also notes whether the dead letters go to a queue.
+func (c *Client) countDead(ctx context.Context, d *Description) (count int64, err error) {
+	d.toQueue, err = c.hasDeadLetterQueue(ctx, d.Name, d.Configs)
 	if err != nil {
 		return 0, err
 	}
-	if isQueue {
-		return c.countUnfinished(ctx, configs[deadLetterTopicKey])
+	if d.toQueue {
+		return c.countUnfinished(ctx, d.DeadLetterTopic)
 	}
-	letters, err := c.deadLetters(ctx, name, configs[deadLetterTopicKey])
+	letters, err := c.deadLetters(ctx, d.Name, d.DeadLetterTopic)
 	return letters.count(), err
 }
 

@@ -35,7 +35,7 @@ var (
 )
 
 const (
-	deadLetterTopicKey = "errors.deadletterqueue.topic.name"
+	deadLetterTopicKey = queuewire.DeadLetterTopic
 
 	maxAttempts  = 50
 	retryBackoff = 100 * time.Millisecond

@@ -34,6 +34,9 @@ const (
 	Lossless      = GroupPrefix + "dead.letter.lossless.enable"
 )
 
+// DeadLetterTopic is Kafka's group config that names the dead-letter topic.
+const DeadLetterTopic = "errors.deadletterqueue.topic.name"
+
 // Topic configs.
 const (
 	DeleteOnAck    = "sluice.delete.on.ack.enable"
