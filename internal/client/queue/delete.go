@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/internal/queue/queuewire"
 )
@@ -169,54 +168,4 @@ func (c *Client) emptyUnread(ctx context.Context, name string) error {
 	}
 	deleted, err := c.admin.DeleteRecords(ctx, ends)
 	return refusal("delete the records of "+name, cmp.Or(err, deleted.Error()), nil)
-}
-
-// A usage returns the topics on which a group depends.
-type usage func(context.Context, kadm.ListedGroup) ([]string, error)
-
-// exclusiveTopics returns the topics that a queue owns and that no other visible group uses.
-func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string, usedBy usage) (owned []string, err error) {
-	for _, topic := range used {
-		owner, err := c.owner(ctx, topic)
-		if err != nil {
-			return nil, err
-		}
-		if owner == name {
-			owned = append(owned, topic)
-		}
-	}
-	groups, err := c.admin.ListGroups(ctx)
-	if err != nil {
-		return nil, refusal("list groups", err, nil)
-	}
-	for id, g := range groups {
-		if len(owned) == 0 || id == name || id == redriveID(name) {
-			continue
-		}
-		theirs, err := usedBy(ctx, g)
-		err = ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed)
-		if err != nil {
-			return nil, err
-		}
-		owned = without(owned, theirs)
-	}
-	return owned, nil
-}
-
-// topicsUsed is the usage that adds a share group's dead-letter topic to topicsRead.
-func (c *Client) topicsUsed(ctx context.Context, g kadm.ListedGroup) ([]string, error) {
-	topics, err := c.topicsRead(ctx, g)
-	if g.ProtocolType != "share" {
-		return topics, err
-	}
-	configs, failure := c.configs(ctx, kmsg.ConfigResourceTypeGroupConfig, g.Group)
-	return append(topics, configs[deadLetterTopicKey]), cmp.Or(err, failure)
-}
-
-func (c *Client) topicsRead(ctx context.Context, g kadm.ListedGroup) ([]string, error) {
-	if g.ProtocolType == "share" {
-		return c.topics(ctx, g.Group)
-	}
-	committed, err := c.admin.FetchOffsets(ctx, g.Group)
-	return committed.Partitions().Topics(), err
 }

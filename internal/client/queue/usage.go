@@ -1,0 +1,112 @@
+package queue
+
+// Which topics other groups depend on. Each question is one request to each broker, however many
+// groups there are.
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// otherGroups holds the IDs of the visible groups that are not a queue's own.
+type otherGroups struct{ share, consumer []string }
+
+// A usage returns the topics on which groups depend.
+type usage func(context.Context, otherGroups) ([]string, error)
+
+// exclusiveTopics returns the topics that a queue owns and that no other visible group uses.
+func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string, usedBy usage) (owned []string, err error) {
+	for _, topic := range used {
+		owner, err := c.owner(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		if owner == name {
+			owned = append(owned, topic)
+		}
+	}
+	if len(owned) == 0 {
+		return nil, nil
+	}
+	groups, err := c.admin.ListGroups(ctx)
+	if err != nil {
+		return nil, refusal("list groups", err, nil)
+	}
+	var others otherGroups
+	for id, g := range groups {
+		switch {
+		case id == name, id == redriveID(name):
+		case g.ProtocolType == "share":
+			others.share = append(others.share, id)
+		default:
+			others.consumer = append(others.consumer, id)
+		}
+	}
+	theirs, err := usedBy(ctx, others)
+	if err != nil {
+		return nil, refusal("find the topics of other groups", err, nil)
+	}
+	return without(owned, theirs), nil
+}
+
+// unlessHidden drops the error of a group that has gone, or that the caller may not see.
+func unlessHidden(err error) error {
+	return ignore(err, kerr.GroupIDNotFound, kerr.GroupAuthorizationFailed)
+}
+
+// topicsUsed is the usage that adds the share groups' dead-letter topics to topicsRead.
+func (c *Client) topicsUsed(ctx context.Context, groups otherGroups) ([]string, error) {
+	topics, err := c.topicsRead(ctx, groups)
+	if err != nil || len(groups.share) == 0 {
+		return topics, err
+	}
+	var request kmsg.DescribeConfigsRequest
+	for _, id := range groups.share {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id, ConfigNames: []string{deadLetterTopicKey},
+		})
+	}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, unlessHidden(kerr.ErrorForCode(r.ErrorCode)))
+		for _, config := range r.Configs {
+			if config.Value != nil {
+				topics = append(topics, *config.Value)
+			}
+		}
+	}
+	return topics, err
+}
+
+func (c *Client) topicsRead(ctx context.Context, groups otherGroups) (topics []string, err error) {
+	if len(groups.consumer) > 0 {
+		for _, committed := range c.admin.FetchManyOffsets(ctx, groups.consumer...) {
+			err = cmp.Or(err, unlessHidden(committed.Err))
+			topics = append(topics, committed.Fetched.Partitions().Topics()...)
+		}
+	}
+	if err != nil || len(groups.share) == 0 {
+		return topics, err
+	}
+	var request kmsg.DescribeShareGroupOffsetsRequest
+	for _, id := range groups.share {
+		request.Groups = append(request.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: id})
+	}
+	response, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range response.Groups {
+		err = cmp.Or(err, unlessHidden(kerr.ErrorForCode(g.ErrorCode)))
+		for _, t := range g.Topics {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics, err
+}
