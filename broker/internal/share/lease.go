@@ -11,6 +11,7 @@ import (
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/jobcall"
 	"sluice/broker/internal/sharestate"
+	"sluice/internal/queue/queuewire"
 )
 
 // A lease is a lock on a queue's record whose holder has no session (package jobcall). No connection
@@ -40,13 +41,18 @@ type unsavedLease struct {
 type receipt struct {
 	firstMs int64 // of the first lease; 0 for a restored one
 	saved   bool  // some lease was, so every change of its deadline must be too
+	// resumed is the count of the last delivery that went on after its end was saved, or 0. Its lease is
+	// saved as the next delivery, or a new leader would take it for ended.
+	resumed int16
 }
 
 func claimOf(l jobcall.Lease) delivery.Claim {
 	return delivery.Claim{Offset: l.Offset, Deliveries: l.Deliveries, Holder: holderName(l.Holder)}
 }
 
-func holderName(holder int64) string { return "lease " + strconv.FormatInt(holder, 36) }
+func holderName(holder int64) string {
+	return "lease " + strconv.FormatInt(jobcall.Unmarked(holder), 36)
+}
 
 // noteReceiptLocked records a lease that ends leaseMs from now, and queues it for saving if it must be. It
 // returns the time of the record's first lease.
@@ -65,6 +71,9 @@ func (p *sharePartition) noteReceiptLocked(l jobcall.Lease, leaseMs int64) (firs
 	p.receipts[l.Offset] = r
 	if r.saved {
 		saved := sharestate.Lease{Offset: l.Offset, Deliveries: l.Deliveries, Holder: l.Holder, UntilMs: p.leader.Clock.NowMs() + leaseMs}
+		if r.resumed == l.Deliveries {
+			saved.Deliveries = min(l.Deliveries, queuewire.MaxDeliveryCount-1) + 1
+		}
 		p.unsaved = append(p.unsaved, unsavedLease{saved, p.window.RequireSave()})
 	}
 	return r.firstMs

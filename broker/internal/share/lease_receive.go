@@ -3,7 +3,6 @@ package share
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -30,7 +29,7 @@ type receiver struct {
 // Receive leases records from one of the call's partitions, and returns them as batches of about
 // maxBytes at most. It fails only if none of the partitions can be served.
 func (l *Leader) Receive(ctx context.Context, call *jobcall.Call, maxBytes int64) (jobcall.Result, []byte, error) {
-	r := &receiver{Call: call, leader: l, ctx: ctx, holder: rand.Int64()}
+	r := &receiver{Call: call, leader: l, ctx: ctx, holder: jobcall.NewHolder()}
 	partitions, err := r.catchUp()
 	if len(partitions) == 0 {
 		return jobcall.Result{}, nil, err
@@ -132,8 +131,12 @@ func (r *receiver) takeLocked(p *sharePartition, q *delivery.Queue) {
 	rules := rulesOf(p.settings)
 	rules.Window = jobcall.MaxLeases
 	rules.LockMs = max(r.LeaseMs, longLeaseMs) // while the records are read; confirm sets the real time
+	acquire := q.Acquire
+	if q.Policy.KeyOrder {
+		acquire = q.AcquireInOrder
+	}
 	for {
-		more := q.Acquire(r.leader.nowMs(), rules, delivery.Demand{Member: holderName(r.holder), MaxRecords: r.MaxRecords - countOf(r.grants)})
+		more := acquire(r.leader.nowMs(), rules, delivery.Demand{Member: holderName(r.holder), MaxRecords: r.MaxRecords - countOf(r.grants)})
 		if len(more) == 0 {
 			break
 		}

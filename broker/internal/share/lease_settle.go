@@ -3,16 +3,23 @@ package share
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/broker/internal/share/delivery"
 	"sluice/broker/internal/share/jobcall"
+	"sluice/protocol/record"
 )
 
 // Settle applies the changes of a jobcall.Settle in order, and returns once they are saved.
 func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outcome, error) {
 	p, err := l.openQueue(ctx, call, call.Partitions[0])
+	if err != nil {
+		return nil, err
+	}
+	replaced, err := p.findReplaced(call.Changes)
 	if err != nil {
 		return nil, err
 	}
@@ -22,6 +29,10 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	proceed := func(q *delivery.Queue) {
 		_, scanning := q.NextScan(p.readable, l.pressure())
 		for _, c := range call.Changes[len(outcomes):] {
+			if replaced[c.Lease] {
+				outcomes = append(outcomes, jobcall.Lost)
+				continue
+			}
 			standing := q.Standing(claimOf(c.Lease))
 			_, saving := p.window.Unsaved()
 			if standing == delivery.Unknown && c.Offset < p.readable && (scanning || saving) {
@@ -41,16 +52,46 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	return outcomes, awaitSaved(ctx, saved)
 }
 
+// findReplaced returns the leases whose offset no longer holds their record. It reads the log only
+// for an unfinished record that the caller does not hold, since a lock proves the record's identity.
+func (p *sharePartition) findReplaced(changes []jobcall.Change) (map[jobcall.Lease]bool, error) {
+	doubtful := slices.DeleteFunc(slices.Clone(changes), func(c jobcall.Change) bool { return !c.Marked() })
+	_, err := p.whenLoaded(func(q *delivery.Queue) {
+		doubtful = slices.DeleteFunc(doubtful, func(c jobcall.Change) bool {
+			return p.window.Finished(c.Offset) || q.Standing(claimOf(c.Lease)) == delivery.Held
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	replaced := map[jobcall.Lease]bool{}
+	for _, c := range doubtful {
+		log := newLogReader(p.replica, p.query(0, 0, false))
+		same := false
+		err := log.records([]delivery.Range{{First: c.Offset, Last: c.Offset}}, func(_ int, r record.Record) bool {
+			same = c.For(&r) == c.Lease
+			return false
+		})
+		log.close()
+		if err != nil && !errors.Is(err, kerr.OffsetOutOfRange) && !errors.Is(err, kerr.OffsetNotAvailable) {
+			return nil, err
+		}
+		replaced[c.Lease] = !same && c.Offset >= p.replica.LogStartOffset() // below it, the record is over
+	}
+	return replaced, nil
+}
+
 // changeLocked applies one change.
 //
-// A record can be finished after its lease has ended, since the work is done. Under key order it
-// cannot: the record's next holder may be at work, and its successor would start beside that.
+// A record can be finished after its lease has ended, since the work is done, and the lease can go on
+// if nobody has received the record since. Under key order neither is possible: the record's next
+// holder may be at work, and its successor would start beside that.
 func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standing) jobcall.Outcome {
 	l := p.leader
-	switch {
+	switch late := standing == delivery.Lapsed || standing == delivery.Ended; {
 	case standing == delivery.Over:
 		return jobcall.Gone
-	case standing == delivery.Unknown, standing == delivery.Ended && (!c.Finish || p.queue.Policy.KeyOrder):
+	case standing == delivery.Unknown, standing == delivery.GivenUp, late && p.queue.Policy.KeyOrder, standing == delivery.Ended && !c.Finish:
 		return jobcall.Lost
 	case c.Finish:
 		p.queue.Finish(claimOf(c.Lease))
@@ -58,9 +99,14 @@ func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standi
 	case c.LeaseMs > jobcall.MaxLeaseMs-max(0, l.Clock.NowMs()-c.ReceivedMs)/1000*1000: // callers count whole seconds
 		return jobcall.TooLong
 	case c.LeaseMs > 0:
+		if late {
+			r := p.receipts[c.Offset]
+			r.resumed = c.Deliveries
+			p.receipts[c.Offset] = r
+		}
 		p.holdLocked(c.Lease, c.LeaseMs)
 		l.acknowledged[delivery.Renew].Add(1)
-	default:
+	case !late: // otherwise it is released already
 		p.holdLocked(c.Lease, 0)
 		l.acknowledged[delivery.Release].Add(1)
 	}

@@ -30,8 +30,6 @@ type mover struct {
 	// unreported counts the moved messages that task.Moved lacks. A report adds them, because the mover
 	// on the previous broker may still add its own.
 	unreported int64
-	// leasedUntil is the Elapsed until which an earlier mover of the task may hide messages, or 0.
-	leasedUntil time.Duration
 }
 
 // run returns when the task has ended, or this broker's turn. Its errors are those of the stored state.
@@ -121,12 +119,9 @@ func (m *mover) moveSome() (more bool, err error) {
 	return true, nil
 }
 
-// awaitLeased follows an empty receive at the given Elapsed. It reports whether an earlier mover may
-// have left messages, and if so pauses.
+// awaitLeased follows an empty receive at the given Elapsed. It reports whether the source still has
+// messages, which a consumer or an earlier mover hides or holds up, and if so pauses.
 func (m *mover) awaitLeased(received time.Duration) (more bool, err error) {
-	if received >= m.leasedUntil {
-		return false, nil
-	}
 	counts, err := m.count(m.source)
 	if err != nil || counts.InFlight+visible(counts) == 0 {
 		return false, err

@@ -99,9 +99,6 @@ func (m *Movers) start(s *Server, source *queue, stored *queueMoves) error {
 	actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, Listener: portName, Request: "move task " + task.ID}
 	ctx, cancel := outlast(s.stopping, handOverTimeout)
 	one := &mover{call: &call{Server: s, ctx: ctx, user: user, actor: actor}, source: source, task: task}
-	if task.ReportedMs != 0 {
-		one.leasedUntil = s.Clock.Elapsed() + moveLease
-	}
 	if _, err := one.checkIn(); err != nil {
 		cancel()
 		return err

@@ -68,6 +68,9 @@ func (c *call) receiveMessage(in *receiveInput) (out receiveOutput, err error) {
 		return out, err
 	}
 	deliveries, err := c.receive(q, jobcall.Call{MaxRecords: count, LeaseMs: visibility * 1000}, time.Duration(wait)*time.Second)
+	if q.FIFO {
+		deliveries = byGroup(deliveries)
+	}
 	systemNames := slices.Concat(in.AttributeNames, in.MessageSystemAttributeNames)
 	for _, d := range deliveries {
 		attributes := d.Attributes.Select(in.MessageAttributeNames)
@@ -77,6 +80,16 @@ func (c *call) receiveMessage(in *receiveInput) (out receiveOutput, err error) {
 		})
 	}
 	return out, err
+}
+
+// byGroup puts each message group's deliveries together, and otherwise keeps their order.
+func byGroup(deliveries []delivery) []delivery {
+	first := map[string]int{}
+	for i, d := range slices.Backward(deliveries) {
+		first[d.GroupID] = i
+	}
+	slices.SortStableFunc(deliveries, func(a, b delivery) int { return first[a.GroupID] - first[b.GroupID] })
+	return deliveries
 }
 
 func (c *call) systemAttributes(q *queue, d *delivery, names []string) map[string]string {
@@ -194,7 +207,7 @@ func (q *queue) deliveries(s shard, result jobcall.Result, batches []byte) (foun
 				continue
 			}
 			found = append(found, delivery{
-				handle:          sqswire.Receipt{Topic: s.topic.ID, Partition: result.Partition, Lease: leases[i].Lease},
+				handle:          sqswire.Receipt{Topic: s.topic.ID, Partition: result.Partition, Lease: leases[i].For(&r)},
 				firstReceivedMs: leases[i].FirstReceivedMs,
 				record:          r,
 				Incoming:        sqswire.FromRecord(q.headers, s.topic.Name, result.Partition, &r),

@@ -29,8 +29,9 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 			runSQS(t, test.nodes, func(w *brokertest.Cluster, c sqsClient) {
 				const q = "q.fifo"
 				c.create(q, "VisibilityTimeout", "1800")
-				c.send(q, "long", "extended", "deleted", "cut", "l-next")
+				c.send(q, "long", "extended", "deleted", "cut")
 				long := c.receive(q, "long extended deleted cut")
+				c.send(q, "l-next")
 				c.do("ChangeMessageVisibility", q, long[1].hiddenFor(7200))
 				c.do("ChangeMessageVisibility", q, long[3].hiddenFor(50))
 				c.send(q, "short", "retaken", "forgotten")
@@ -45,9 +46,11 @@ func TestVisibility_SurvivesANewLeader(t *testing.T) {
 				for _, step := range []struct {
 					after time.Duration
 					want  string
-				}{{time.Minute, "cut"}, {30 * time.Minute, "long"}, {0, "l-next"}, {30 * time.Minute, "retaken"}, {time.Hour, "extended"}} {
+				}{{time.Minute, "cut"}, {30 * time.Minute, "long l-next"}, {30 * time.Minute, "retaken"}, {time.Hour, "extended"}} {
 					w.Must(w.Controls.AdvanceClock(w.Context(), step.after+time.Millisecond))
-					c.do("DeleteMessage", q, c.receive(q, step.want)[0].handle())
+					for _, m := range c.receive(q, step.want) {
+						c.do("DeleteMessage", q, m.handle())
+					}
 				}
 				c.Equal(c.counts(q), "0 0 0")
 			})
@@ -67,7 +70,7 @@ func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
 		c.refused("ServiceUnavailable", "ReceiveMessage", q, nil) // it cannot know whether it still leads
 		w.Pass(time.Minute)
 		other := sqsClientOf(w, 2)
-		other.do("DeleteMessage", q, other.receive(q, "a1")[0].handle())
+		other.do("DeleteMessage", q, other.receive(q, "a1 a2")[0].handle())
 		w.Must(w.Controls.HealNode(w.Context(), 1))
 	})
 }
@@ -154,9 +157,7 @@ func TestControls_CoverSQS(t *testing.T) {
 		// A jump ends the visibility timeout and the deduplication window.
 		w.Must(controls.AdvanceClock(w.Context(), 10*time.Minute))
 		c.send("q.fifo", "a")
-		for range 2 {
-			c.do("DeleteMessage", "q.fifo", c.receive("q.fifo", "a")[0].handle())
-		}
+		c.receive("q.fifo", "a a")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"sluice/internal/queue/queuewire"
 	"sluice/internal/wake"
 )
 
@@ -35,7 +36,7 @@ type Verdict int8
 const (
 	Accept Verdict = 1 // finished
 	Retry  Verdict = 2 // delivered again after the back-off, unless the deliveries are used up
-	Reject Verdict = 3 // dead-lettered
+	Reject Verdict = 3 // dead-lettered; retried if the queue has no dead letters
 )
 
 // Outcome is a handler's verdict, and for people the reason for it.
@@ -140,6 +141,30 @@ func (c *Client) workTopics(ctx context.Context, name string, timeout time.Durat
 		return nil, err
 	}
 	return nil, refusal("work on queue "+name, kerr.TopicAuthorizationFailed, new("it has no topic that this user may read"))
+}
+
+// keepUnlessDeadLettered turns a rejection into a retry, unless the job's leader confirms that it
+// writes dead letters. It asks each time, because an SQS client can remove a redrive policy.
+func (w *worker) keepUnlessDeadLettered(from source, rejected Outcome) Outcome {
+	ctx, cancel := context.WithTimeout(context.Background(), workRequestTimeout)
+	defer cancel()
+	err := retryStep(ctx, func() error {
+		partitions, err := w.client.partitions(ctx, w.queue, &queuewire.Inspect{})
+		for _, p := range partitions {
+			if p.Topic != from.topic || p.Partition != from.partition {
+				continue
+			}
+			if p.DropsRejected {
+				return ErrNoDeadLetters
+			}
+			return p.err
+		}
+		return cmp.Or[error](err, kerr.UnknownTopicOrPartition)
+	})
+	if err != nil {
+		return Outcome{Retry, rejected.Reason + ", but " + err.Error()}
+	}
+	return rejected
 }
 
 // takeFreeSlots takes all slots that are free now, and returns their number.

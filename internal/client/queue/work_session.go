@@ -124,6 +124,9 @@ func (s *session) start(job *held) {
 			s.worker.fail(err)
 			outcome = Outcome{Retry, err.Error()}
 		}
+		if outcome.Verdict == Reject {
+			outcome = s.worker.keepUnlessDeadLettered(job.source, outcome)
+		}
 		job.outcome = outcome
 		s.ended <- job
 	}()

@@ -91,6 +91,8 @@ type Status struct {
 	// group coordinator turns it into a Problem, because only it knows whether the client may learn
 	// the name.
 	HeldBy []byte `json:"heldBy,omitempty"`
+	// DropsRejected means that the leader writes no dead letters.
+	DropsRejected bool `json:"dropsRejected,omitempty"`
 }
 
 // Report adds a problem.

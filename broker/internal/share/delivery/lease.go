@@ -19,8 +19,10 @@ type Standing int8
 const (
 	Held      Standing = iota // the claimant has the lock
 	Forgotten                 // the delivery was lost with an earlier leader, and the record is free
-	Ended                     // the lock has timed out, or somebody else has the record
-	Over                      // the record is finished, or on its way to the dead-letter topic
+	Lapsed                    // the lock has ended, and nobody has received the record since
+	Ended                     // somebody else has received the record since
+	Over                      // the record is finished, and has no dead letter
+	GivenUp                   // the record has a dead letter, will get one, or may have one from an earlier leader
 	Unknown                   // until the queue has scanned the record and saved its last change
 )
 
@@ -28,8 +30,10 @@ const (
 func (q *Queue) Standing(c Claim) Standing {
 	w := q.window
 	s := w.at(c.Offset)
-	switch {
-	case c.Offset < w.StartOffset(), s.finished(), s.state == archiving:
+	switch finished := w.Finished(c.Offset); {
+	case finished && w.givenUp.holds(c.Offset), !finished && s.state == archiving:
+		return GivenUp
+	case finished:
 		return Over
 	case s.state == acquired && s.holder == c.Holder:
 		return Held
@@ -38,8 +42,11 @@ func (q *Queue) Standing(c Claim) Standing {
 	}
 	only := Range{c.Offset, c.Offset}
 	for e := range q.within(only) {
-		if s.state == acquired || s.deliveries >= c.Deliveries {
+		if s.state == acquired || s.deliveries > c.Deliveries {
 			return Ended
+		}
+		if s.deliveries == c.Deliveries {
+			return Lapsed
 		}
 		// Anybody can make up a claim, so it must not break key order or overfill the saved state.
 		room := q.room(maxDeliveryRanges)
@@ -52,7 +59,7 @@ func (q *Queue) Standing(c Claim) Standing {
 	return Over // filtered out
 }
 
-// Finish accepts a record, whoever holds it. The claim must be Held, Forgotten or Ended.
+// Finish accepts a record, whoever holds it. The claim must be Held, Forgotten, Lapsed or Ended.
 func (q *Queue) Finish(c Claim) {
 	only := Range{c.Offset, c.Offset}
 	q.setBusy(only)
@@ -64,11 +71,11 @@ func (q *Queue) Finish(c Claim) {
 }
 
 // Hold locks a record until a time on the Window's clock, and returns its delivery count. The claim
-// must be Held or Forgotten.
+// must be Held, Forgotten or Lapsed. Only a forgotten delivery has yet to be counted.
 func (q *Queue) Hold(c Claim, untilMs int64) (deliveries int16) {
 	q.setBusy(Range{c.Offset, c.Offset})
 	deliveries = q.window.at(c.Offset).deliveries
-	if q.window.at(c.Offset).state == available {
+	if q.window.at(c.Offset).state == available && deliveries < c.Deliveries {
 		deliveries = min(deliveries+1, math.MaxInt16-1)
 	}
 	q.window.hold(Claim{c.Offset, deliveries, c.Holder}, untilMs)

@@ -34,7 +34,8 @@ func (q *Queue) NextScan(endOffset int64, pressure Pressure) (Scan, bool) {
 		q.next = max(q.next, start)
 	}
 	q.leapFinished()
-	return Scan{From: q.next, Recall: !q.recalled}, q.next < endOffset && q.hasSpace(pressure)
+	q.atRest = q.next >= endOffset || !q.hasSpace(pressure)
+	return Scan{From: q.next, Recall: !q.recalled}, !q.atRest
 }
 
 func (q *Queue) hasSpace(pressure Pressure) bool {
@@ -133,6 +134,7 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	switch {
 	case current.state != available:
 		q.set(s, busy)
+		q.placeFirst(nowMs, s.offset)
 	case current.deliveries > 0:
 		q.backOff(nowMs, s, current.deliveries) // from now, as the time of the failure is not saved
 	default:

@@ -35,7 +35,7 @@ type queueModel struct {
 	features config.Queue
 	q        *delivery.Queue
 	jobs     []*job
-	latest   map[string]int64 // the last offset delivered, by key
+	latest   map[string]int64 // the last offset delivered other than as a follower, by key
 }
 
 func newQueueModel(t *testing.T, seed uint64, features config.Queue, rules delivery.Rules) *queueModel {
@@ -117,7 +117,11 @@ func (m *queueModel) over(j *job) bool {
 }
 
 func (m *queueModel) acquire(member string) {
-	grants := m.q.Acquire(m.nowMs, m.rules, delivery.Demand{Member: member, MaxRecords: 1 + m.rng.Int64N(12)})
+	acquire, inOrder := m.q.Acquire, m.features.KeyOrder && member == "0"
+	if inOrder {
+		acquire = m.q.AcquireInOrder
+	}
+	grants := acquire(m.nowMs, m.rules, delivery.Demand{Member: member, MaxRecords: 1 + m.rng.Int64N(12)})
 	if locked, _ := m.w.Counts(); locked > m.rules.Window {
 		m.t.Fatalf("%d locks", locked)
 	}
@@ -125,17 +129,26 @@ func (m *queueModel) acquire(member string) {
 		m.q.Revoke(m.nowMs, member, grants, false)
 		return
 	}
+	var together []*job // the earlier records of this acquisition, if those may have the same key
 	for _, g := range grants {
 		for _, j := range m.jobs[g.First : g.Last+1] {
 			if !j.wanted || j.accepted || j.dead || m.nowMs < max(j.dueMs, j.retryMs, j.untilMs) || m.nowMs >= j.expiresMs {
 				m.t.Fatalf("delivered at %d: %+v", m.nowMs, j)
 			}
 			key := string(j.Key)
-			precedes := func(o *job) bool { return string(o.Key) == key && !m.over(o) }
-			if m.features.KeyOrder && j.Key != nil && (m.latest[key] > j.Offset || slices.ContainsFunc(m.jobs[:j.Offset], precedes)) {
+			inTheWay := func(o *job) bool {
+				return string(o.Key) == key && !slices.Contains(together, o) && (o.Offset < j.Offset && !m.over(o) || o.untilMs > m.nowMs)
+			}
+			if m.features.KeyOrder && j.Key != nil && (m.latest[key] > j.Offset || slices.ContainsFunc(m.jobs, inTheWay)) {
 				m.t.Fatalf("out of order: %+v", j)
 			}
-			m.latest[key], j.holder, j.untilMs, j.deliveries = j.Offset, member, m.nowMs+m.rules.LockMs, g.Deliveries
+			if len(together) == 0 {
+				m.latest[key] = j.Offset
+			}
+			if inOrder {
+				together = append(together, j)
+			}
+			j.holder, j.untilMs, j.deliveries = member, m.nowMs+m.rules.LockMs, g.Deliveries
 			j.retryMs = j.untilMs + m.backoff(j)
 		}
 	}

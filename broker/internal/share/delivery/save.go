@@ -13,6 +13,9 @@ type Revision uint64
 func Restore(rules Rules, saved logrecord.ShareState) *Window {
 	w := New(max(saved.StartOffset, 0))
 	w.provisional = false
+	if rules.DeadLetters {
+		w.givenUp = w.givenUp.with(Range{0, saved.StartOffset - 1})
+	}
 	for _, b := range saved.Batches {
 		r := Range{b.First, b.Last}.clip(Range{0, math.MaxInt64 - 1})
 		restored := status{state: state(b.State), deliveries: min(max(b.Deliveries, 0), maxCount)}
@@ -25,6 +28,9 @@ func Restore(rules Rules, saved logrecord.ShareState) *Window {
 			if restored.deliveries > 0 {
 				restored.cohort = r.Len()
 			}
+		}
+		if restored.state == archiving || restored.state == archived && rules.DeadLetters {
+			w.givenUp = w.givenUp.with(r)
 		}
 		w.edit(r, func(s *span) { s.status = restored })
 		w.end = max(w.end, r.Last+1)

@@ -28,7 +28,7 @@ func (q *Queue) Status(nowMs, endOffset int64, peek int) (status queuewire.Statu
 			pending.State = stateNames[expired]
 		case s.phase == delayed:
 			pending.DueMs = s.dueMs
-		case s.phase == blocked:
+		case s.phase == blocked && s.earlier != 0:
 			pending.BlockedBy = new(s.offset - s.earlier)
 		}
 		status.Records = append(status.Records, pending)
@@ -49,6 +49,7 @@ func (w *Window) unfinished(r Range) (n int64) {
 // Explain adds the queue's own limits to its status, where they hold records up.
 func (q *Queue) Explain(status *queuewire.Status, rules Rules, pressure Pressure) {
 	w := q.window
+	status.DropsRejected = !rules.DeadLetters
 	if status.Ready > 0 && w.total.locked >= rules.Window {
 		status.Report(queuewire.LockLimit, "ready records wait because workers hold all %d locks (share.partition.max.record.locks)", rules.Window)
 	}

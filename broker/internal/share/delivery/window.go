@@ -92,6 +92,8 @@ type Window struct {
 	// provisional means that the start offset comes from share.auto.offset.reset and was never
 	// saved. New sets it, and pinStart clears it.
 	provisional bool
+	// givenUp outlasts the start offset. Restore fills it, and move adds each record that is archiving.
+	givenUp givenUp
 
 	// Watch resets the next three fields.
 	watched bool // by a Queue
@@ -148,6 +150,9 @@ func (w *Window) move(s *span, to state) {
 	s.unlock()
 	if to != available {
 		s.cohort = 0
+	}
+	if to == archiving {
+		w.givenUp = w.givenUp.with(s.Range)
 	}
 	if w.watched && s.finished() && w.total.spans >= maxExactSpans {
 		// Any number of records can finish behind one that waits. Saved with their own states and

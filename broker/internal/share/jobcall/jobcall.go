@@ -63,7 +63,7 @@ type Call struct {
 type Lease struct {
 	Offset     int64
 	Deliveries int16 // including this one
-	Holder     int64 // random
+	Holder     int64 // see NewHolder
 	ReceivedMs int64 // on the leader's clock
 }
 
@@ -80,7 +80,7 @@ type Outcome int8
 // The outcomes. The values are on the wire.
 const (
 	Done    Outcome = iota // and saved, if it must be
-	Gone                   // the record was already finished
+	Gone                   // the record was already finished, and has no dead letter
 	Lost                   // the lease has ended
 	TooLong                // the lease would exceed MaxLeaseMs
 )

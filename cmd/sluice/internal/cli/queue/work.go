@@ -20,6 +20,7 @@ import (
 
 var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a shell. The job's value is on standard input, and its lock
 is renewed while the command runs. Exit code 0 accepts the job, %d sends it to the dead letters, and any other end retries it.
+If the queue has no dead letters, %[1]d retries the job too.
 
 The first SIGINT or SIGTERM lets the running commands finish. A second one kills them, and their jobs are retried.
 
@@ -33,7 +34,7 @@ retried like one that has failed. If the registry fails, the worker stops.
   SLUICE_JOB_HEADER_NAME  NAME is in upper case, with _ for all but ASCII letters and digits; the last header counts
   SLUICE_JOB_BASE64_KEY, SLUICE_JOB_BASE64_HEADER_NAME
                           set instead if the bytes are not UTF-8 or contain NUL
-  SLUICE_JOB_OMITTED      how many of these did not fit the %d KiB for the key and headers`, rejectCode, maxMetadataBytes>>10)
+  SLUICE_JOB_OMITTED      how many of these did not fit the %[2]d KiB for the key and headers`, rejectCode, maxMetadataBytes>>10)
 
 func newWork() *cobra.Command {
 	cmd := &cobra.Command{
