@@ -100,26 +100,55 @@ func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 		if len(in.Attributes) == 0 {
 			return nil, sqswire.Missing("Attributes")
 		}
-		settings, err := q.With(in.Attributes)
+		settings, err := c.with(q.Settings, in.Attributes)
+		names := slices.Collect(maps.Keys(in.Attributes))
+		letters := c.deadLetterTopic(q)
 		switch {
 		case err != nil:
 			return nil, err
 		case settings.FIFO != q.FIFO:
 			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
+		case letters != "" && in.Attributes["RedrivePolicy"] != "":
+			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter RedrivePolicy. Reason: The queue keeps its dead letters in topic %s, which a policy would detach. Redrive them, and remove the group config %s first.", letters, queuewire.DeadLetterTopic)
+		case letters != "": // it shows no policy, so there is none to remove
+			names = slices.DeleteFunc(names, func(name string) bool { return name == "RedrivePolicy" })
 		case in.Attributes["RedrivePolicy"] != "":
 			err = c.prepareDeadLetters(q.name, settings)
 		}
 		settings.Modified = c.Clock.NowMs() / 1000
-		return settings.Configs(slices.Collect(maps.Keys(in.Attributes))...), err
+		return settings.Configs(names...), err
 	})
+}
+
+// with applies a client's attributes. Only a development broker pretends to encrypt.
+func (c *call) with(settings attribute.Settings, values map[string]string) (attribute.Settings, error) {
+	if err := attribute.RefuseEncryption(values); err != nil && !c.Dev {
+		return settings, err
+	}
+	return settings.With(values)
+}
+
+// deadLetterTopic returns the topic of a queue's dead letters, or "" if it has none or they go to a
+// queue, even a deleted one.
+func (c *call) deadLetterTopic(q *queue) string {
+	topic := q.configs[queuewire.DeadLetterTopic]
+	owner := topicConfigs(c.Image(), topic)[queuewire.Owner]
+	if q.Redrive.Target == "" && (owner == q.name || owner == "" && q.Created == 0) {
+		return topic
+	}
+	return ""
 }
 
 // change alters the group configs that edit derives from a queue. The caller's right to do so is
 // checked first, so that edit's errors reveal nothing to others. Tags and several attributes share a
 // config, so edit runs again if a change through another node has come first.
 func (c *call) change(t target, edit func(*queue) (map[string]string, error)) error {
+	name, err := t.name()
+	if err != nil {
+		return err
+	}
 	attempt := func() error {
-		q, err := c.resolve(t)
+		q, err := c.find(name)
 		if err != nil {
 			return err
 		}
@@ -133,7 +162,7 @@ func (c *call) change(t target, edit func(*queue) (map[string]string, error)) er
 		return c.alterGroup(q, configs)
 	}
 	overtaken := func(err error) bool { return errors.Is(err, kerr.InvalidUpdateVersion) }
-	return c.exclusively(func() error { return backoff.On(c.Clock).Do(c.ctx, overtaken, attempt) })
+	return c.exclusively(name, func() error { return backoff.On(c.Clock).Do(c.ctx, overtaken, attempt) })
 }
 
 // prepareDeadLetters checks the target of a redrive policy, and makes its topic admit the source's dead

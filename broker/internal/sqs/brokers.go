@@ -127,17 +127,6 @@ func (c *call) withKafka(use func(*kgo.Client) error) error {
 	return use(kafka)
 }
 
-// exclusively runs a change to a queue, while this node runs no other.
-func (c *call) exclusively(change func() error) error {
-	select {
-	case c.changing <- struct{}{}:
-		defer func() { <-c.changing }()
-		return change()
-	case <-c.ctx.Done():
-		return c.ctx.Err()
-	}
-}
-
 // alterGroup sets configs of a queue's group, and removes those whose value is "". It fails with
 // INVALID_UPDATE_VERSION if one of them is no longer as in q. It returns once this node's metadata has
 // the change, so that the caller's next request does too.

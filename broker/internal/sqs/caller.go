@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
+	"strings"
 	"time"
 
 	"sluice/broker/internal/peer/localclient"
@@ -77,7 +78,8 @@ func (s *Server) checkSignature(r *http.Request, signature sqswire.Authorization
 // identifyWithoutSASL ignores any signature, since there is no account to check it against.
 func (s *Server) identifyWithoutSASL(r *http.Request) (login.Login, error) {
 	// A web page could otherwise use its visitor's network position or client certificate.
-	if web.FromBrowser(r) {
+	// Over plain HTTP, only the user agent gives away the GET of an image or a link.
+	if web.FromBrowser(r) || r.Method == http.MethodGet && strings.HasPrefix(r.UserAgent(), "Mozilla/") {
 		return login.Login{}, sqswire.AccessDenied.Errorf("A web page may use this endpoint only if it requires signatures.")
 	}
 	found, err := s.logins.Identify(r)

@@ -3,24 +3,19 @@ package sqs
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
-	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"time"
-	"unicode/utf8"
 
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/sqs/sqswire"
-	"sluice/internal/strictjson"
 )
 
 const (
-	contentType  = "application/x-amz-json-1.0"
-	targetPrefix = "AmazonSQS."
+	requestIDHeader = "X-Amzn-Requestid"
 
 	// maxBodyBytes leaves room for a largest message in which every character is escaped.
 	maxBodyBytes = 8 << 20
@@ -30,11 +25,8 @@ const (
 	requestTimeout = 45 * time.Second
 )
 
-// bodyLimits are far above the largest valid request, a batch of ten messages with ten attributes each.
-var bodyLimits = strictjson.Limits{Bytes: maxBodyBytes, Depth: 16, Length: 1000, Values: 10_000}
-
-// An action decodes its input from a body, and returns its output.
-type action func(c *call, body []byte) (any, error)
+// An action decodes its input, and returns its output.
+type action func(c *call, decode func(in any) error) (any, error)
 
 // actions is the only list of the API's actions.
 var actions = map[string]action{
@@ -67,100 +59,79 @@ var actions = map[string]action{
 type none struct{}
 
 func serve[In, Out any](handle func(*call, *In) (Out, error)) action {
-	return func(c *call, body []byte) (any, error) {
+	return func(c *call, decode func(any) error) (any, error) {
 		var in In
-		if err := decode(body, &in); err != nil {
+		if err := decode(&in); err != nil {
 			return nil, err
 		}
 		return handle(c, &in)
 	}
 }
 
-func refusePermissions(*call, []byte) (any, error) {
+func refusePermissions(*call, func(any) error) (any, error) {
 	return nil, sqswire.UnsupportedOperation.Errorf("Sluice has no IAM permissions. Grant access with Kafka ACLs: sluice acl --help.")
 }
 
-// decode refuses the text that package json would replace with U+FFFD, and so change a message.
-func decode(body []byte, in any) error {
-	if !utf8.Valid(body) || hasLoneSurrogate(body) {
-		return sqswire.InvalidMessageContents.Errorf("The request is not valid Unicode.")
-	}
-	if err := json.Unmarshal(body, in); err != nil && len(body) > 0 {
-		return sqswire.Serialization.Errorf("The request is not the JSON of this action: %v.", err)
-	}
-	return nil
+// A protocol is one request's way to name an action, and to carry its input and its result.
+type protocol interface {
+	// read returns the body, and prepares action and decode.
+	read(r *http.Request, from io.Reader) ([]byte, error)
+	action() string
+	decode(in any) error
+	respond(w http.ResponseWriter, out any)
+	fail(w http.ResponseWriter, e *sqswire.Error)
 }
 
-// hasLoneSurrogate reports whether JSON escapes one half of a UTF-16 pair without the other.
-func hasLoneSurrogate(body []byte) bool {
-	const escapeBytes = len(`\uD800`)
-	pairedAt := -1 // where the second half of a pair must start
-	for i := 0; i < len(body); i++ {
-		if body[i] != '\\' {
-			continue
-		}
-		first, second := false, false
-		if e := body[i:]; len(e) >= escapeBytes && e[1] == 'u' && (e[2] == 'd' || e[2] == 'D') {
-			first, second = strings.IndexByte("89abAB", e[3]) >= 0, strings.IndexByte("cdefCDEF", e[3]) >= 0
-		}
-		if second != (pairedAt >= 0) || second && i != pairedAt {
-			return true
-		}
-		pairedAt = -1
-		if first {
-			pairedAt = i + escapeBytes
-		}
-		i++ // the escaped character may be a backslash
-	}
-	return pairedAt >= 0
+// healthRoutes holds the responses to the health checks that set-ups for ElasticMQ and LocalStack make.
+var healthRoutes = map[string]struct{ contentType, body string }{
+	"/health":             {"text/plain", "OK"},
+	"/_localstack/health": {"application/json", `{"services": {"sqs": "running"}}`},
 }
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("X-Amzn-Requestid", rand.Text())
-	if r.Method != http.MethodPost || r.Header.Get("X-Amz-Target") == "" {
-		refuseQueryProtocol(w)
+	w.Header().Set(requestIDHeader, rand.Text())
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	if health, found := healthRoutes[r.URL.Path]; found && r.Method != http.MethodPost && !r.URL.Query().Has("Action") {
+		w.Header().Set("Content-Type", health.contentType)
+		fmt.Fprintln(w, health.body)
 		return
+	}
+	var p protocol = new(queryProtocol)
+	if r.Method == http.MethodPost && r.Header.Get(targetHeader) != "" {
+		p = new(jsonProtocol)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	body := &meteredBody{from: r.Body, server: s}
 	defer body.release()
-	w.Header().Set("Content-Type", contentType)
-	out, err := s.handle(ctx, r, body)
+	out, err := s.handle(ctx, r, p, body)
 	if err != nil {
-		s.Log.Debug("SQS request failed", zap.String("target", r.Header.Get("X-Amz-Target")), zap.Error(err))
-		sqswire.ErrorFrom(err).Write(w)
+		s.Log.Debug("SQS request failed", zap.String("action", p.action()), zap.Error(err))
+		p.fail(w, sqswire.ErrorFrom(err))
 		return
 	}
-	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false)
-	encoder.Encode(out)
+	p.respond(w, out)
 }
 
-func (s *Server) handle(ctx context.Context, r *http.Request, from io.Reader) (any, error) {
-	target := r.Header.Get("X-Amz-Target")
-	name, isSQS := strings.CutPrefix(target, targetPrefix)
-	act := actions[name]
-	if !isSQS || act == nil {
-		return nil, sqswire.InvalidAction.Errorf("The action %s is not valid for this endpoint, which serves only Amazon SQS.", target)
-	}
-	body, err := io.ReadAll(bodyLimits.Reader(from))
-	if _, exceeded := errors.AsType[*strictjson.LimitError](err); exceeded {
-		return nil, sqswire.RequestTooLarge.Errorf("The request is too large: %v.", err)
-	}
-	if err != nil && err != errBusy {
+func (s *Server) handle(ctx context.Context, r *http.Request, p protocol, from io.Reader) (any, error) {
+	body, err := p.read(r, from)
+	if _, worded := errors.AsType[*sqswire.Error](err); err != nil && !worded {
 		err = sqswire.Unavailable.Errorf("The request's body did not arrive whole and in time.")
 	}
 	if err != nil {
 		return nil, err
 	}
+	act := actions[p.action()]
+	if act == nil {
+		return nil, sqswire.InvalidAction.Errorf("The action %s is not valid for this endpoint.", p.action())
+	}
 	c, err := s.admit(ctx, r, body)
 	if err != nil {
 		return nil, err
 	}
-	c.actor.Request = name
-	return act(c, body)
+	c.actor.Request = p.action()
+	return act(c, p.decode)
 }
 
 var errBusy = sqswire.Unavailable.Errorf("The broker is busy with other large requests.")
@@ -184,19 +155,3 @@ func (b *meteredBody) Read(p []byte) (int, error) {
 }
 
 func (b *meteredBody) release() { b.server.bodyBytes.Add(-b.charged) }
-
-// refuseQueryProtocol responds in XML, which is all that an older SDK or an SNS client can read.
-func refuseQueryProtocol(w http.ResponseWriter) {
-	response := struct {
-		XMLName xml.Name `xml:"ErrorResponse"`
-		Type    string   `xml:"Error>Type"`
-		Code    string   `xml:"Error>Code"`
-		Message string   `xml:"Error>Message"`
-	}{
-		Type: "Sender", Code: sqswire.UnsupportedOperation.Code,
-		Message: "Sluice serves only the JSON protocol of Amazon SQS, which AWS SDKs use since November 2023. It serves neither the Query protocol nor SNS.",
-	}
-	w.Header().Set("Content-Type", "text/xml")
-	w.WriteHeader(http.StatusBadRequest)
-	_ = xml.NewEncoder(w).Encode(response) // fails only if the client has gone
-}

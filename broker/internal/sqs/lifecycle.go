@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"errors"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -34,24 +35,38 @@ func (c *call) createQueue(in *createInput) (target, error) {
 	if err := c.requireSight(name); err != nil {
 		return target{}, err
 	}
-	err := c.exclusively(func() error {
-		if q := c.lookUp(name); q != nil {
-			return c.checkSame(q, in.Attributes)
-		}
-		err := c.create(in)
-		if err != nil && !errors.Is(err, queueclient.ErrExists) {
-			return err
-		}
-		c.awaitMetadata(func() bool { return c.lookUp(name) != nil })
-		if err == nil {
-			return nil
-		}
-		if q := c.lookUp(name); q != nil { // another node was faster
-			return c.checkSame(q, in.Attributes)
-		}
-		return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
+	// A DeleteQueue through another node can take away what an attempt has made.
+	transient := func(err error) bool { return !sqswire.ErrorFrom(err).SenderFault() && c.stopping.Err() == nil }
+	attempts := backoff.On(c.Clock)
+	attempts.Patience = patience
+	err := c.exclusively(name, func() error {
+		return attempts.Do(c.ctx, transient, func() error { return c.ensure(in) })
 	})
 	return target{c.url(name)}, err
+}
+
+// ensure makes one attempt to create a queue, unless it exists.
+func (c *call) ensure(in *createInput) error {
+	name := in.QueueName
+	// Configs without a queue mean that another node is creating or deleting it, or was interrupted.
+	c.awaitMetadata(func() bool {
+		return c.lookUp(name) != nil || groupConfigs(c.Image(), name)[queuewire.SQSAttributes] == ""
+	})
+	if q := c.lookUp(name); q != nil {
+		return c.checkSame(q, in.Attributes)
+	}
+	err := c.create(in)
+	if err != nil && !errors.Is(err, queueclient.ErrExists) {
+		return err
+	}
+	c.awaitMetadata(func() bool { return c.lookUp(name) != nil })
+	if err == nil {
+		return nil
+	}
+	if q := c.lookUp(name); q != nil { // another node was faster
+		return c.checkSame(q, in.Attributes)
+	}
+	return sqswire.QueueNameExists.Errorf("A Kafka group that is not a queue already has the name %s.", name)
 }
 
 // checkSame fails if an existing queue has other values for the given attributes.
@@ -62,10 +77,11 @@ func (c *call) checkSame(q *queue, attributes map[string]string) error {
 	if err := c.require(acl.DescribeConfigs, q.name); err != nil {
 		return err
 	}
-	wanted, err := q.With(attributes)
+	wanted, err := c.with(q.Settings, attributes)
 	if err != nil {
 		return err
 	}
+	wanted.TargetARN = q.TargetARN // any ARN of the same queue will do
 	had, wants := q.Values(c.region), wanted.Values(c.region)
 	for name := range attributes {
 		if had[name] != wants[name] {
@@ -90,7 +106,9 @@ func checkName(name string, fifo bool) error {
 
 func (c *call) create(in *createInput) error {
 	name := in.QueueName
-	settings, err := attribute.Defaults().With(in.Attributes)
+	defaults := attribute.Defaults()
+	defaults.ManagedSSE = c.Dev // as Amazon reports it
+	settings, err := c.with(defaults, in.Attributes)
 	if err != nil {
 		return err
 	}
@@ -129,8 +147,12 @@ func (c *call) create(in *createInput) error {
 }
 
 func (c *call) deleteQueue(in *target) (none, error) {
-	return none{}, c.exclusively(func() error {
-		q, err := c.resolve(*in)
+	name, err := in.name()
+	if err != nil {
+		return none{}, err
+	}
+	return none{}, c.exclusively(name, func() error {
+		q, err := c.find(name)
 		if err != nil {
 			return err
 		}
@@ -139,7 +161,7 @@ func (c *call) deleteQueue(in *target) (none, error) {
 			return err
 		})
 		if err == nil {
-			c.awaitMetadata(func() bool { return len(groupConfigs(c.Image(), q.name)) == 0 })
+			c.awaitMetadata(func() bool { return !maps.Equal(groupConfigs(c.Image(), q.name), q.configs) })
 			c.forgetMoves(q)
 		}
 		return err

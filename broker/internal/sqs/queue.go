@@ -23,6 +23,7 @@ type queue struct {
 	name string
 	attribute.Settings
 	headers sqswire.Headers
+	delayMs int64             // Delay, but exact
 	configs map[string]string // of its group
 	// own is the topic with its name, to which messages are sent. It is nil if the queue only reads
 	// topics that it shares with others.
@@ -34,19 +35,31 @@ type target struct {
 	QueueURL string `json:"QueueUrl"`
 }
 
+// orAt names the queue by the path of a request, unless the parameter does.
+func (t *target) orAt(path string) { t.QueueURL = cmp.Or(t.QueueURL, strings.Trim(path, "/")) }
+
 func (c *call) url(queue string) string {
 	return c.origin + "/" + attribute.Account + "/" + url.PathEscape(queue)
 }
 
-// resolve finds a queue by the last segment of its URL, because frameworks build URLs themselves.
-func (c *call) resolve(t target) (*queue, error) {
+// name returns the last segment of the URL. Only that counts, because frameworks build URLs themselves.
+func (t target) name() (string, error) {
 	if t.QueueURL == "" {
-		return nil, sqswire.Missing("QueueUrl")
+		return "", sqswire.Missing("QueueUrl")
 	}
 	path := strings.TrimSuffix(t.QueueURL, "/")
 	name, err := url.PathUnescape(path[strings.LastIndexByte(path, '/')+1:])
 	if err != nil {
-		return nil, sqswire.ErrNoQueue
+		return "", sqswire.ErrNoQueue
+	}
+	return name, nil
+}
+
+// resolve is find for a URL.
+func (c *call) resolve(t target) (*queue, error) {
+	name, err := t.name()
+	if err != nil {
+		return nil, err
 	}
 	return c.find(name)
 }
@@ -81,7 +94,7 @@ func (s *Server) lookUp(name string) *queue {
 	if features == nil {
 		return nil
 	}
-	q := &queue{name: name, configs: configs}
+	q := &queue{name: name, configs: configs, delayMs: features.DelayMs}
 	q.own, _ = image.Topic(name)
 	q.Settings = attribute.FromConfigs(broker, configs, func(target string) bool { return broker.Queue(groupConfigs(image, target)) != nil })
 	if q.own == nil && q.Created != 0 {

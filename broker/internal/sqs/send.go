@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -133,7 +134,11 @@ func sequenceNumber(offset int64) string { return fmt.Sprintf("1%019d", offset) 
 
 func (c *call) recordOf(q *queue, m sqswire.Outgoing) record.Record {
 	if !q.FIFO {
-		return m.Record(q.headers, c.senderID(), "")
+		r := m.Record(q.headers, c.senderID(), "")
+		if m.DelaySeconds == nil && q.headers.Delay != "" { // so that it keeps its delay if the queue's changes
+			r.Headers = append(r.Headers, record.Header{Key: q.headers.Delay, Value: strconv.AppendInt(nil, q.delayMs, 10)})
+		}
+		return r
 	}
 	m.DelaySeconds = nil // it can only be 0, which does not override a FIFO queue's delay
 	id := m.MessageDeduplicationID

@@ -1,4 +1,4 @@
-// Package sqs serves the JSON protocol of Amazon SQS on a broker's queues (docs/guides/sqs.md).
+// Package sqs serves the JSON and Query protocols of Amazon SQS on a broker's queues (docs/guides/sqs.md).
 //
 // The endpoint stores nothing. A queue's attributes and tags are the configs of its share group, which it
 // reads from this node's metadata. Messages go to their partition's leader as calls of package jobcall,
@@ -40,6 +40,7 @@ const clientID = "sluice-sqs"
 // Options are the dependencies of a Server.
 type Options struct {
 	NodeID        int32
+	Dev           bool // the dev profile applies
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
 	Brokers       *localclient.Brokers
@@ -67,8 +68,7 @@ type Server struct {
 	stop     context.CancelFunc
 
 	bodyBytes atomic.Int64 // read for the requests in progress; see maxBufferedBytes
-	// changing holds a token during each change to a queue. Only other nodes can then conflict with it.
-	changing chan struct{}
+	changing  changes
 }
 
 // New returns a server that owns listener, unless it fails. Serve starts it.
@@ -78,7 +78,7 @@ func New(listener net.Listener, o Options) (*Server, error) {
 	if !found {
 		return nil, fmt.Errorf("sluice.sqs.listener.name=%s: this node has no such listener", name)
 	}
-	s := &Server{Options: o, changing: make(chan struct{}, 1)}
+	s := &Server{Options: o}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.logins = login.NewChecker(login.Options{
 		Port: portName, Listener: accounts, Config: o.Config,

@@ -79,8 +79,8 @@ func TestFIFOQueue(t *testing.T) {
 		c.do("DeleteMessage", "q.fifo", c.receive("q.fifo", "b2")[0].handle())
 		w.Pass(31 * time.Second)
 		c.refused("InvalidParameterValue", "DeleteMessage", "q.fifo", held[0].handle())
-		for _, body := range []string{"a1", "a2"} {
-			c.do("DeleteMessage", "q.fifo", c.receive("q.fifo", body)[0].handle())
+		for _, m := range c.receive("q.fifo", "a1 a2") {
+			c.do("DeleteMessage", "q.fifo", m.handle())
 		}
 
 		// A duplicate gets the original's ID, even from a new leader, and does not extend the window.
@@ -168,8 +168,6 @@ func TestRefusals(t *testing.T) {
 			{"InvalidParameterValue", "CreateQueue", "", object{"QueueName": "q_fifo"}}, // its topic collides with q.fifo
 			{"InvalidParameterValue", "CreateQueue", "", attributes("RedrivePolicy", redriveTo("missing", 1))},
 			{"InvalidParameterValue", "CreateQueue", "", attributes("RedrivePolicy", redriveTo("q.fifo", 1))},
-			{"InvalidAttributeValue", "CreateQueue", "", attributes("KmsMasterKeyId", "key")},
-			{"InvalidAttributeValue", "CreateQueue", "", attributes("SqsManagedSseEnabled", "true")},
 			{"InvalidAttributeValue", "CreateQueue", "", attributes("VisibilityTimeout", "43201")},
 			{"InvalidAttributeName", "CreateQueue", "", attributes("ContentBasedDeduplication", "true")},
 			{"QueueAlreadyExists", "CreateQueue", "", object{"QueueName": "q", "Attributes": texts{"DelaySeconds": "1"}}},
@@ -184,8 +182,6 @@ func TestRefusals(t *testing.T) {
 		}
 		c.Equal(c.do("ListQueues", "", nil).QueueURLs, "[http://"+c.address+"/123456789012/q http://"+c.address+"/123456789012/q.fifo]")
 
-		query, text := c.post(http.Header{}, []byte("Action=ListQueues"))
-		c.Equal(query.status == 400 && strings.Contains(string(text), "<Code>AWS.SimpleQueueService.UnsupportedOperation</Code>"), "true")
 		page, _ := c.post(http.Header{"X-Amz-Target": {"AmazonSQS.ListQueues"}, "Origin": {"http://localhost:3000"}}, nil)
 		c.Equal(page.status, "403")
 	})
@@ -245,7 +241,7 @@ func TestKafkaClients_ShareTheQueues(t *testing.T) {
 		c.do("SendMessage", "q", object{"MessageBody": "a", "MessageAttributes": object{"h": texts{"DataType": "String", "StringValue": "v"}}})
 		worker := w.Client(kgo.ShareGroup("q"), kgo.ConsumeTopics("q"))
 		r := worker.PollFetches(w.Context()).Records()[0]
-		c.Equal(fmt.Sprintf("%s %s", r.Value, r.Headers), "a [{h v}]")
+		c.Equal(fmt.Sprintf("%s %s", r.Value, r.Headers), "a [{h v} {delay-ms 0}]")
 		c.receive("q", "")
 	})
 }

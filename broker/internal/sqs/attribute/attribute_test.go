@@ -34,3 +34,14 @@ func FuzzWith(f *testing.F) {
 		}
 	})
 }
+
+func TestRefuseEncryption(t *testing.T) {
+	for _, c := range []struct {
+		name, value string
+		refused     bool
+	}{{"SqsManagedSseEnabled", "True", true}, {"SqsManagedSseEnabled", "false", false}, {"KmsMasterKeyId", "key", true}, {"KmsMasterKeyId", "", false}} {
+		if err := RefuseEncryption(map[string]string{c.name: c.value}); (err != nil) != c.refused {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	deadLetterTopicKey = "errors.deadletterqueue.topic.name"
-
 	defaultMaxReceives = 10
 	maxMaxReceives     = 1000
 	maxAllowedSources  = 10
@@ -27,13 +25,18 @@ func getRedrive(s *Settings, region string) string {
 	if s.Redrive == (Redrive{}) {
 		return ""
 	}
-	policy, _ := json.Marshal(redrivePolicy{ARN(region, s.Redrive.Target), json.Number(strconv.FormatInt(s.Redrive.MaxReceives, 10))}) // plain data
+	arn := s.TargetARN
+	if named, _ := QueueOfARN(arn); named != s.Redrive.Target { // a Kafka client or release b3d8959f has set it
+		arn = ARN(region, s.Redrive.Target)
+	}
+	policy, _ := json.Marshal(redrivePolicy{arn, json.Number(strconv.FormatInt(s.Redrive.MaxReceives, 10))}) // plain data
 	return string(policy)
 }
 
 func setRedrive(s *Settings, value string) error {
 	if value == "" {
 		s.Redrive = Redrive{}
+		s.TargetARN = ""
 		return nil
 	}
 	policy := redrivePolicy{MaxReceives: json.Number(strconv.Itoa(defaultMaxReceives))}
@@ -49,11 +52,12 @@ func setRedrive(s *Settings, value string) error {
 		return fmt.Errorf("maxReceiveCount must be a number from 1 to %d", maxMaxReceives)
 	}
 	s.Redrive = Redrive{target, count}
+	s.TargetARN = policy.Target
 	return nil
 }
 
 func storeRedrive(s *Settings, configs map[string]string) {
-	configs[deadLetterTopicKey] = s.Redrive.Target
+	configs[queuewire.DeadLetterTopic] = s.Redrive.Target
 	configs[queuewire.Lossless] = "true"
 	configs[queuewire.MaxDeliveries] = strconv.FormatInt(s.Redrive.MaxReceives, 10)
 	if s.Redrive == (Redrive{}) {

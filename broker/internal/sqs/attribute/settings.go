@@ -54,7 +54,12 @@ type Own struct {
 
 	Policy      string `json:"policy,omitempty"`
 	AllowPolicy string `json:"redriveAllowPolicy,omitempty"`
-	KeyReuse    int64  `json:"keyReuse,omitempty"` // seconds; infrastructure tools always send it
+	KeyReuse    int64  `json:"keyReuse,omitempty"`  // seconds; infrastructure tools always send it
+	TargetARN   string `json:"targetArn,omitempty"` // of the redrive policy, as the client wrote it
+
+	// Only a development broker accepts these two, and it encrypts nothing.
+	ManagedSSE bool   `json:"managedSse,omitempty"`
+	KMSKey     string `json:"kmsKey,omitempty"`
 
 	Created  int64 `json:"created"` // Unix seconds; 0 for a queue that SQS did not create
 	Modified int64 `json:"modified"`

@@ -43,8 +43,8 @@ var table = map[string]row{
 	"DeduplicationScope":        choice(func(s *Settings) *string { return &s.DedupScope }, "queue", ScopeGroup).onFIFO(),
 	"FifoThroughputLimit":       choice(func(s *Settings) *string { return &s.ThroughputLimit }, "perQueue", "perMessageGroupId").onFIFO(),
 
-	"SqsManagedSseEnabled":         encryption("false"),
-	"KmsMasterKeyId":               encryption(""),
+	"SqsManagedSseEnabled":         flag(func(s *Settings) *bool { return &s.ManagedSSE }),
+	"KmsMasterKeyId":               {get: func(s *Settings, _ string) string { return s.KMSKey }, set: setKMSKey},
 	"KmsDataKeyReusePeriodSeconds": number(func(s *Settings) *int64 { return &s.KeyReuse }, 60, 24*60*60).unlessZero(),
 }
 
@@ -123,17 +123,23 @@ func document(field func(*Settings) *string, check func(string) error) row {
 	}
 }
 
-// encryption accepts only the value that turns encryption off.
-func encryption(off string) row {
-	return row{
-		get: func(*Settings, string) string { return off },
-		set: func(_ *Settings, value string) error {
-			if !strings.EqualFold(value, off) {
-				return errors.New("the broker does not encrypt messages; encrypt its disks instead")
-			}
-			return nil
-		},
+// setKMSKey replaces the other kind of encryption, unless the same request then sets that too.
+func setKMSKey(s *Settings, value string) error {
+	s.KMSKey = value
+	s.ManagedSSE = s.ManagedSSE && value == ""
+	return nil
+}
+
+// RefuseEncryption fails if a client sets attributes that ask for encryption.
+func RefuseEncryption(values map[string]string) error {
+	name := "KmsMasterKeyId"
+	if strings.EqualFold(values["SqsManagedSseEnabled"], "true") {
+		name = "SqsManagedSseEnabled"
 	}
+	if values[name] == "" {
+		return nil
+	}
+	return sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter %s. Reason: the broker does not encrypt messages; encrypt its disks instead.", name)
 }
 
 func milliseconds(seconds int64) string { return strconv.FormatInt(seconds*1000, 10) }
@@ -194,6 +200,9 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 	_, newDelay := values["DelaySeconds"]
 	if (newRetention || newDelay) && s.Retention <= s.Delay {
 		return s, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter MessageRetentionPeriod. Reason: It must exceed DelaySeconds.")
+	}
+	if s.ManagedSSE && s.KMSKey != "" {
+		return s, sqswire.InvalidAttributeName.Errorf("You can use one type of server-side encryption (SSE) at one time. You can either enable KMS SSE or SQS SSE.")
 	}
 	s.NoVisibility = s.Visibility == 0
 	return s, nil

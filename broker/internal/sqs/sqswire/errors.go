@@ -35,6 +35,8 @@ var (
 	InvalidBatchEntryID    = Kind{"InvalidBatchEntryId", legacy + "InvalidBatchEntryId", http.StatusBadRequest}
 	InvalidMessageContents = Kind{"InvalidMessageContents", "InvalidMessageContents", http.StatusBadRequest}
 	InvalidParameterValue  = Kind{"InvalidParameterValueException", "InvalidParameterValue", http.StatusBadRequest}
+	MalformedQuery         = Kind{"MalformedQueryString", "MalformedQueryString", http.StatusBadRequest}
+	MissingAction          = Kind{"MissingAction", "MissingAction", http.StatusBadRequest}
 	MissingParameter       = Kind{"MissingRequiredParameterException", "MissingParameter", http.StatusBadRequest}
 	MissingSignature       = Kind{"MissingAuthenticationTokenException", "MissingAuthenticationToken", http.StatusForbidden}
 	OverLimit              = Kind{"OverLimit", "OverLimit", http.StatusForbidden}
@@ -119,13 +121,16 @@ func ErrorFrom(err error) *Error {
 // SenderFault reports whether the caller has caused the error.
 func (e *Error) SenderFault() bool { return e.Status < http.StatusInternalServerError }
 
-// Write sends the error as the response. The caller has set the content type.
-func (e *Error) Write(w http.ResponseWriter) {
-	fault := "Receiver"
+func (e *Error) fault() string {
 	if e.SenderFault() {
-		fault = "Sender"
+		return "Sender"
 	}
-	w.Header().Set("X-Amzn-Query-Error", e.Code+";"+fault)
+	return "Receiver"
+}
+
+// Write sends the error as a response of the JSON protocol. The caller has set the content type.
+func (e *Error) Write(w http.ResponseWriter) {
+	w.Header().Set("X-Amzn-Query-Error", e.Code+";"+e.fault())
 	w.WriteHeader(e.Status)
 	json.NewEncoder(w).Encode(map[string]string{"__type": "com.amazonaws.sqs#" + e.Name, "message": e.Message})
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -26,8 +27,8 @@ const (
 	maxSignedHeaders = 64
 )
 
-// mustBeSigned lists the headers that decide what a request does, and when it is valid.
-var mustBeSigned = []string{"host", "x-amz-date", "x-amz-target"}
+// mustBeSigned lists the headers that decide where and when a request is valid.
+var mustBeSigned = []string{"host", "x-amz-date"}
 
 // Authorization is a parsed Authorization header.
 type Authorization struct {
@@ -88,22 +89,30 @@ func (a Authorization) CheckTime(r *http.Request, now time.Time) error {
 }
 
 // Verifier returns a function that reports whether a secret has signed the request and its body. The
-// request must have no query string, as no request of the JSON protocol has.
+// signature must cover X-Amz-Target if there is one, since that header decides what the request does.
 func (a Authorization) Verifier(r *http.Request, body []byte) func(secret string) bool {
 	scope := []string{a.day, a.Region, service, terminator}
-	signed := strings.Join([]string{algorithm, r.Header.Get("X-Amz-Date"), strings.Join(scope, "/"), digest([]byte(a.canonical(r, body)))}, "\n")
+	query, err := canonicalQuery(r.URL.RawQuery)
+	complete := err == nil && (r.Header.Get("X-Amz-Target") == "" || slices.Contains(a.headers, "x-amz-target"))
+	signed := strings.Join([]string{algorithm, r.Header.Get("X-Amz-Date"), strings.Join(scope, "/"), digest([]byte(a.canonical(r, query, body)))}, "\n")
 	return func(secret string) bool {
 		key := []byte("AWS4" + secret)
 		for _, part := range scope {
 			key = mac(key, part)
 		}
-		return hmac.Equal(mac(key, signed), a.signature) && r.URL.RawQuery == ""
+		return hmac.Equal(mac(key, signed), a.signature) && complete
 	}
 }
 
-func (a Authorization) canonical(r *http.Request, body []byte) string {
+// canonicalQuery sorts the parameters by name, and escapes them in one way.
+func canonicalQuery(raw string) (string, error) {
+	values, err := url.ParseQuery(raw)
+	return strings.ReplaceAll(values.Encode(), "+", "%20"), err
+}
+
+func (a Authorization) canonical(r *http.Request, query string, body []byte) string {
 	// The path is escaped a second time. Of the characters in a queue's URL, that changes only %.
-	lines := []string{r.Method, strings.ReplaceAll(r.URL.EscapedPath(), "%", "%25"), ""}
+	lines := []string{r.Method, strings.ReplaceAll(r.URL.EscapedPath(), "%", "%25"), query}
 	for _, name := range a.headers {
 		values := slices.Clone(r.Header.Values(name))
 		if name == "host" {

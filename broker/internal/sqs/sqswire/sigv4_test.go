@@ -59,7 +59,7 @@ func TestCheckTime(t *testing.T) {
 
 func TestParse_Refuses(t *testing.T) {
 	for _, change := range [][2]string{
-		{"SHA256", "SHA1"}, {"/sqs/", "/sns/"}, {"alice/", ""}, {"host;", ""}, {";x-amz-target", ""},
+		{"SHA256", "SHA1"}, {"/sqs/", "/sns/"}, {"alice/", ""}, {"host;", ""},
 		{"host;", "host;host;"}, {"content-type;host", "host;content-type"}, {"Signature=", "Signature=00"},
 	} {
 		if _, err := ParseAuthorization(strings.Replace(header, change[0], change[1], 1)); err == nil {

@@ -1,0 +1,57 @@
+package tests
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/brokertest"
+	"sluice/internal/client/queue"
+)
+
+func TestSettings_LeaveStoredMessagesAlone(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		set := func(name, value string) object { return object{"Attributes": texts{name: value}} }
+		c.create("q")
+		c.send("q", "due")
+		c.do("SetQueueAttributes", "q", set("DelaySeconds", "600"))
+		c.send("q", "delayed")
+		c.Equal(c.counts("q"), "1 0 1")
+		c.do("SetQueueAttributes", "q", set("DelaySeconds", "0"))
+		c.receive("q", "due")
+
+		policy := strings.Replace(redriveTo("q", 3), "123456789012", "000000000000", 1)
+		c.create("source", "RedrivePolicy", policy)
+		c.create("source", "RedrivePolicy", redriveTo("q", 3))
+		c.Equal(c.attributes("source")["RedrivePolicy"], policy)
+
+		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "jobs"}))
+		c.refused("InvalidAttributeValue", "SetQueueAttributes", "jobs", set("RedrivePolicy", policy))
+		c.do("SetQueueAttributes", "jobs", set("RedrivePolicy", ""))
+		for name, want := range map[string]string{"jobs": "dlq.jobs false", "source": "q true", "q": " false"} {
+			d, err := w.Queues.Describe(w.Context(), name)
+			w.Must(err)
+			spec := queue.SpecOf(d)
+			c.Equal(fmt.Sprint(d.DeadLetterTopic, " ", spec.DeadLettersReady), want)
+			pending, _, err := w.Queues.Pending(w.Context(), spec)
+			w.Must(err)
+			c.Equal(pending, "map[]")
+		}
+	})
+}
+
+func TestWork_KeepsARejectedJobWithoutDeadLetters(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q")
+		c.send("q", "a")
+		reject := func(queue.Job) (queue.Outcome, error) { return queue.Outcome{Verdict: queue.Reject}, nil }
+		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
+		defer cancel()
+		w.Must(queue.NewClient(w.Client(kgo.ClientID("worker"))).Work(ctx, "q", queue.WorkOptions{Max: 1, Handle: reject}))
+		c.Equal(c.receive("q", "a")[0].Attributes["ApproximateReceiveCount"], "2")
+	})
+}
