@@ -18,8 +18,12 @@ const (
 	DefaultAddress  = connect.DefaultAddress
 	DefaultSource   = connect.DefaultSource
 	Annotation      = connect.Annotation
-	PositionHelp    = connect.PositionHelp
 )
+
+// PositionHelp is the released text: a constant's value is part of the API. ParsePosition accepts
+// everything that it describes.
+const PositionHelp = `beginning; end; an OFFSET such as 1200; -N for the last N records of each partition; or a TIME: 2026-01-31T15:04:05Z,
+"2026-01-31 15:04" or 2026-01-31 in local time, 15m for 15 minutes ago, @1767225600000 for milliseconds since 1970.`
 
 var (
 	Beginning = connect.Beginning
