@@ -381,6 +381,7 @@ func (c *Controller) closeOnce() error {
 	c.subscribers.end()
 	c.network.Close()
 	c.working.Wait()
+	c.snapshots.stopReceiving(c)
 	if c.failure.Load() != nil {
 		return c.closeLog() // the log's contents are uncertain, so write nothing
 	}

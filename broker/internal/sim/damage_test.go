@@ -49,6 +49,15 @@ func TestDamage_OlderCopyWithDivergedRecords(t *testing.T) {
 	}
 }
 
+// In these seeds a node stops while it receives a snapshot of the metadata, under Windows' file rules.
+func TestDamage_StopDuringSnapshotTransfer(t *testing.T) {
+	for _, seed := range []uint64{1386, 1978} {
+		if _, broken := play(seed, harm{files: true, systems: true}, false); broken != nil {
+			t.Errorf("seed %d, %v", seed, broken)
+		}
+	}
+}
+
 var damageKinds = []string{"deleted", "emptied", "truncated", "flipped", "older copy", "segment deleted", "directory deleted"}
 
 // lostEverywhere is the one kind of damage that affects all replicas.

@@ -98,3 +98,9 @@ func (h *history) skipped(n *node, p int, from, to int64) {
 		h.fail(ruleCommittedStay, "node %d, partition %d: offsets %d to %d are missing", n.id, p, from, to-1)
 	}
 }
+
+// isGivenUp reports whether an acknowledged value of p is in the gap.
+func (h *history) isGivenUp(p int, value string) bool {
+	offset, acked := h.acked[p][value]
+	return acked && h.givenUp[p].from <= offset && offset < h.givenUp[p].to
+}

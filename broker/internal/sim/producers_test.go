@@ -157,6 +157,7 @@ func (x *write) isDeposed(n *node) bool {
 // startProducer starts an idempotent acks=all producer with one batch in flight.
 func (w *world) startProducer(id int) {
 	next := make([]int32, w.partitions)
+	last := make([]string, w.partitions) // the last acknowledged value
 	w.writing++
 	var begin func()
 	begin = func() {
@@ -167,10 +168,15 @@ func (w *world) startProducer(id int) {
 		p, count := w.random.IntN(w.partitions), int(w.between(1, 4))
 		x := w.newWrite(p, count, record.BuilderOptions{ProducerID: record.ProducerID(id), BaseSequence: next[p], LeaderEpoch: record.NoLeaderEpoch}, fmt.Sprint(id))
 		x.done = func(refused error) {
+			if errors.Is(refused, kerr.OutOfOrderSequenceNumber) && w.isGivenUp(p, last[p]) {
+				w.writing-- // this is how Kafka tells a producer that its last batch is lost
+				return
+			}
 			if refused != nil {
 				w.fail(ruleSequences, "%s goes on where its producer was told, and is refused: %v", x.values[0], refused)
 			}
 			next[p] += int32(count)
+			last[p] = x.values[count-1]
 			w.after(w.between(0, 30), begin)
 		}
 		x.send()
