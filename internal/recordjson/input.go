@@ -36,7 +36,7 @@ func Parse(line []byte, o InputOptions) (Decoded, error) {
 	if !utf8.Valid(line) { // encoding/json would put U+FFFD there
 		return Decoded{}, errors.New("not a record in JSON: it is not UTF-8; use keyBase64 and valueBase64 for binary data")
 	}
-	if escape := loneSurrogate(line); escape != nil {
+	if escape := LoneSurrogate(line); escape != nil {
 		return Decoded{}, fmt.Errorf("not a record in JSON: %s is half of a character; use keyBase64 and valueBase64 for binary data", escape)
 	}
 	var j jsonInput
@@ -53,8 +53,8 @@ func Parse(line []byte, o InputOptions) (Decoded, error) {
 	}
 }
 
-// loneSurrogate returns the first escape that encoding/json would turn into U+FFFD, or nil.
-func loneSurrogate(line []byte) []byte {
+// LoneSurrogate returns the first escape that encoding/json would turn into U+FFFD, or nil.
+func LoneSurrogate(line []byte) []byte {
 	const size = len(`\ud83d`)
 	unit := func(b []byte) rune {
 		if len(b) < size || b[0] != '\\' || b[1] != 'u' {
@@ -145,7 +145,7 @@ func (h *inputHeaders) UnmarshalJSON(source []byte) error {
 
 // ParseHeaders reads headers as a line has them.
 func ParseHeaders(source []byte) ([]kgo.RecordHeader, error) {
-	if escape := loneSurrogate(source); escape != nil {
+	if escape := LoneSurrogate(source); escape != nil {
 		return nil, fmt.Errorf("headers: %s is half of a character", escape)
 	}
 	var h inputHeaders

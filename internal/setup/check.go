@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"sluice/internal/acl"
 	"sluice/internal/client/access"
-	"sluice/internal/client/schemas"
-	"sluice/internal/schema"
+	"sluice/internal/scram"
 	"sluice/internal/textfile"
 )
 
@@ -20,6 +20,7 @@ type checker struct {
 	problems  problems
 	declared  map[[2]string]Place // by kind and name
 	subjects  map[string]bool     // that the file declares
+	holders   map[string]*Schema  // the first entry of each context and schema ID
 	seedBytes int                 // of the records loaded so far
 }
 
@@ -36,17 +37,15 @@ func (c *checker) file(f *File) {
 		c.queue(&f.Queues[i])
 	}
 	c.collisions(f)
-	levels := map[string]string{}
-	for i := range f.Schemas {
-		s := &f.Schemas[i]
-		c.schema(s)
-		levels[s.Subject] = cmp.Or(levels[s.Subject], s.Compatibility)
-		c.forbid(s.Place, s.Compatibility != "" && s.Compatibility != levels[s.Subject], "an earlier entry gives this subject another compatibility")
-	}
+	c.registry(f)
+	c.resources(f)
 	for _, u := range f.Users {
 		c.unique(u.Place, "user", u.Name)
 		c.forbid(u.Place, (u.PasswordEnv == "") == (u.PasswordFile == ""), "a user needs either password-env or password-file")
 		c.forbid(u.Place, strings.HasPrefix(u.PasswordEnv, "$"), "password-env is the variable's name, without $")
+		if u.Iterations != 0 && (u.Iterations < scram.MinIterations || u.Iterations > scram.MaxIterations) {
+			c.problems.add(u.Place, "iterations must be from %d to %d", scram.MinIterations, scram.MaxIterations)
+		}
 	}
 	for i := range f.ACLs {
 		c.acl(&f.ACLs[i])
@@ -109,23 +108,27 @@ func (c *checker) queue(q *Queue) {
 	c.forbid(q.Place, q.MaxBackoff != 0 && q.Backoff == 0, "max-backoff needs backoff")
 }
 
-func (c *checker) schema(s *Schema) {
-	s.Loaded = schemas.Definition{Type: cmp.Or(schema.Type(strings.ToUpper(s.Type)), schema.Avro), Text: string(s.Text)}
-	c.forbid(s.Place, (s.File == "") == (s.Text == ""), "a schema needs either file or schema")
-	if s.File == "" {
-		return
+func (c *checker) resources(f *File) {
+	for _, b := range f.Brokers {
+		id, err := strconv.ParseUint(b.Name, 10, 31)
+		c.forbid(b.Place, b.Name != DefaultBroker && (err != nil || fmt.Sprint(id) != b.Name), "a broker's name is its ID, or default for all")
+		c.unique(b.Place, "broker", b.Name)
 	}
-	text, err := textfile.ReadFile(s.Resolve(s.File), schema.MaxSourceBytes)
-	switch {
-	case err != nil:
-		c.problems.add(s.Place, "cannot read the schema: %v", err)
-	case !utf8.Valid(text):
-		c.problems.add(s.Place, "%s is not UTF-8: save it as UTF-8", s.File)
-	case s.Type == "":
-		s.Loaded.Type = schemas.TypeOfFile(s.File, text)
-		c.forbid(s.Place, s.Loaded.Type == "", "the file's name does not tell the schema's format: add a type")
+	for _, g := range f.Groups {
+		_, isQueue := c.declared[[2]string{"queue", g.Name}]
+		c.forbid(g.Place, isQueue, "this group is a queue: move the configs to its entry")
+		c.unique(g.Place, "group", g.Name)
 	}
-	s.Loaded.Text = string(text)
+	for _, m := range f.ClientMetrics {
+		c.unique(m.Place, "subscription", m.Name)
+	}
+}
+
+// Declares reports whether the entry is valid, and stands for exactly this ACL.
+func (a ACL) Declares(b acl.Binding) bool {
+	var c checker
+	c.acl(&a)
+	return len(c.problems) == 0 && slices.Equal(a.Bindings, []acl.Binding{b})
 }
 
 func (c *checker) acl(a *ACL) {

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -40,7 +41,7 @@ func parse(path string, text []byte) (*File, error) {
 	if err != nil { // the checks would only repeat its problems
 		return nil, err
 	}
-	c := checker{declared: map[[2]string]Place{}, subjects: map[string]bool{}}
+	c := checker{declared: map[[2]string]Place{}, subjects: map[string]bool{}, holders: map[string]*Schema{}}
 	c.file(f)
 	if len(c.problems) > 0 {
 		return nil, errors.Join(c.problems...)
@@ -60,13 +61,17 @@ func decodeFile(path string, text []byte) (*File, error) {
 
 // parseYAML returns the only document.
 func parseYAML(path string, text []byte) (root *yaml.Node, _ error) {
+	isJSON := bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) && json.Valid(text)
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if !utf8.Valid(line) {
 			return nil, Place{path, i + 1}.Wrap(errors.New("the line is not UTF-8: save the file as UTF-8"))
 		}
-		if misplacedSpace.Match(line) {
+		if !isJSON && misplacedSpace.Match(line) {
 			return nil, Place{path, i + 1}.Wrap(errors.New("the line has a no-break space, as web pages have: replace it with a space"))
 		}
+	}
+	if isJSON {
+		return parseJSON(path, text)
 	}
 	for documents := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
@@ -99,6 +104,7 @@ var syntaxAdvice = [][2]string{
 	{"alphabetic or numeric character", `put a value that begins with * or & in quotes`},
 	{"unknown anchor", `put a value that begins with * in quotes`},
 	{"unknown escape character", `put a value that has a backslash in single quotes`},
+	{"invalid Unicode character escape", `write the character itself, or one escape such as \U0001F600`},
 	{"could not find expected ':'", `a key needs a colon and a space after it`},
 }
 

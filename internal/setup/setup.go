@@ -35,6 +35,21 @@ type File struct {
 	Users   []User   `yaml:"users,omitempty" doc:"SCRAM users to create."`
 	ACLs    []ACL    `yaml:"acls,omitempty" doc:"ACLs to add."`
 	Quotas  []Quota  `yaml:"quotas,omitempty" doc:"Quotas to set."`
+
+	Brokers       []Resource `yaml:"brokers,omitempty" doc:"Dynamic configs of brokers. A name is a broker's ID, or default for all."`
+	Groups        []Resource `yaml:"groups,omitempty" doc:"Configs of groups other than queues."`
+	ClientMetrics []Resource `yaml:"client-metrics,omitempty" doc:"Subscriptions to client metrics."`
+	Registry      []Scope    `yaml:"registry,omitempty" doc:"Settings of the schema registry, its contexts and its subjects."`
+}
+
+// DefaultBroker is the name of the Resource that stands for all brokers.
+const DefaultBroker = "default"
+
+// Resource declares the configs of something that needs no creation.
+type Resource struct {
+	Place   `yaml:"-"`
+	Name    string  `yaml:"name" required:"true" doc:"What has the configs."`
+	Configs Configs `yaml:"configs" doc:"The configs to set."`
 }
 
 // Place is where an entry stands.
@@ -150,6 +165,10 @@ func QueueOf(s queue.Spec) Queue {
 type Schema struct {
 	Place         `yaml:"-"`
 	Subject       string      `yaml:"subject" required:"true" doc:"The subject. The first records of TOPIC are encoded with TOPIC-key and TOPIC-value."`
+	ID            int32       `yaml:"id,omitempty" min:"1" doc:"The ID that the schema must get. The registry then checks no compatibility."`
+	Version       int32       `yaml:"version,omitempty" min:"1" doc:"With id, the version's number; by default one more than that of the subject's entry above."`
+	Deleted       bool        `yaml:"deleted,omitempty" doc:"With id, whether the version is deleted softly."`
+	Metadata      Document    `yaml:"metadata,omitempty" doc:"With id, the schema's metadata, as the registry's API has it."`
 	Type          string      `yaml:"type,omitempty" enum:"avro,protobuf,json" doc:"The format. By default it follows from the file's name, or is avro."`
 	Compatibility string      `yaml:"compatibility,omitempty" enum:"NONE,BACKWARD,BACKWARD_TRANSITIVE,FORWARD,FORWARD_TRANSITIVE,FULL,FULL_TRANSITIVE" doc:"The subject's compatibility level."`
 	References    []Reference `yaml:"references,omitempty" doc:"The schemas that this one imports."`
@@ -159,12 +178,35 @@ type Schema struct {
 	Loaded schemas.Definition `yaml:"-"`
 }
 
+// Stored returns an entry that has an ID as the registry is to hold it.
+func (s *Schema) Stored() schemas.Stored {
+	stored := schemas.Stored{
+		Subject: s.Subject, Version: int(s.Version), ID: s.ID, Type: s.Loaded.Type, Text: s.Loaded.Text,
+		Metadata: []byte(s.Metadata), Deleted: s.Deleted,
+	}
+	for _, r := range s.References {
+		stored.References = append(stored.References, schemas.Reference{Name: r.Name, Subject: r.Subject, Version: int(r.Version)})
+	}
+	return stored
+}
+
+// Scope declares settings of the schema registry.
+type Scope struct {
+	Place         `yaml:"-"`
+	Subject       string   `yaml:"subject,omitempty" doc:"A subject, or a context such as :.test:. By default, the registry."`
+	Compatibility string   `yaml:"compatibility,omitempty" enum:"NONE,BACKWARD,BACKWARD_TRANSITIVE,FORWARD,FORWARD_TRANSITIVE,FULL,FULL_TRANSITIVE" doc:"The compatibility level."`
+	Mode          string   `yaml:"mode,omitempty" enum:"READWRITE,READONLY,READONLY_OVERRIDE,IMPORT" doc:"The mode, which is set after the schemas are registered."`
+	Config        Document `yaml:"config,omitempty" doc:"Further fields of the config, such as normalize or alias, as the registry's API has them."`
+	// Fields holds Config and Compatibility.
+	Fields schemas.Config `yaml:"-"`
+}
+
 // Reference names an imported schema.
 type Reference struct {
 	Place   `yaml:"-"`
 	Name    string `yaml:"name" required:"true" doc:"The full name of an Avro type, the path of a Protobuf import, or the target of a $ref."`
 	Subject string `yaml:"subject" required:"true" doc:"The subject that holds it."`
-	Version int32  `yaml:"version,omitempty" min:"1" doc:"Which of the subject's entries above it is, from 1. If there are none, its version in the registry. By default, the last."`
+	Version int32  `yaml:"version,omitempty" min:"1" doc:"Which of the subject's entries above it is, counted from 1 or by their versions. If there are none, its version in the registry. By default, the last."`
 }
 
 // User declares a SCRAM user.
@@ -174,6 +216,7 @@ type User struct {
 	PasswordEnv  string `yaml:"password-env,omitempty" doc:"The environment variable that holds the password."`
 	PasswordFile string `yaml:"password-file,omitempty" doc:"The file whose first line is the password."`
 	Mechanisms   List   `yaml:"mechanisms,omitempty,flow" enum:"SCRAM-SHA-256,SCRAM-SHA-512" doc:"The mechanisms that the user can log in by; by default both."`
+	Iterations   int32  `yaml:"iterations,omitempty" min:"1" doc:"The iterations of a password that is set, from 4096 to 16384."`
 }
 
 // ACL declares ACLs, in the terms of sluice acl allow.

@@ -63,6 +63,7 @@ func TestJSONSchema(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	shop, _ := os.ReadFile("testdata/shop.yaml")
 	f.Add(shop)
+	f.Add([]byte(`{"topics": [{"name": "t", "values": ["\ud83d\ude00", 1, null]}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		file, err := decodeFile("setup.yaml", text) // not parse, which would open any file that the input names
 		if err != nil {
@@ -72,4 +73,22 @@ func FuzzDecode(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+// The YAML library refuses or changes some of what a JSON encoder writes.
+func TestJSON_IsReadAsJSON(t *testing.T) {
+	f, err := parse("f", []byte("{\"topics\": [\n\t{\"name\": \"t\", \"partitions\": 2,\n\"values\": [\"\\ud83d\\ude00\", \"\x7f\u0085 \", {\"<<\": [1.0, null, true]}]}]}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var values []string
+	for _, r := range f.Topics[0].Loaded {
+		values = append(values, fmt.Sprint(r.Line, " ", string(r.Value)))
+	}
+	if got := strings.Join(values, "|"); got != "3 😀|3 \x7f\u0085 |3 {\"<<\":[1.0,null,true]}" || f.Topics[0].Partitions != 2 {
+		t.Errorf("got %q", got)
+	}
+	if _, err := parse("f", []byte(`{"topics": [{"name": "\ud83d"}]}`)); fmt.Sprint(err) != `f:1: \ud83d is half of a character` {
+		t.Error(err)
+	}
 }

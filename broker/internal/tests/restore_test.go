@@ -111,7 +111,7 @@ func (w *restoreWorld) apply(text string) {
 func (w *restoreWorld) export() string {
 	f, _, err := w.provision().Export(w.Context())
 	w.Must(err)
-	f.Schemas, err = w.provision().ExportSchemas(w.Context())
+	_, err = w.provision().ExportRegistry(w.Context(), f)
 	w.Must(err)
 	var text strings.Builder
 	w.Must(f.Write(&text))

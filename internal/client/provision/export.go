@@ -4,134 +4,103 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/internal/acl"
-	"sluice/internal/client"
 	"sluice/internal/client/access"
-	"sluice/internal/client/queue"
-	"sluice/internal/owntopic"
-	"sluice/internal/queue/queuewire"
+	"sluice/internal/scram"
 	"sluice/internal/setup"
 )
 
-// Export describes the cluster, without records, passwords or schemas; see ExportSchemas. If the user
-// may not read a section, it is left out, and its error is in omitted.
+// An export fills one file.
+type export struct {
+	Cluster
+	*setup.File
+	omitted []error // what the cluster has and the file lacks
+}
+
+func (e *export) omit(format string, args ...any) {
+	e.omitted = append(e.omitted, fmt.Errorf(format, args...))
+}
+
+// Export describes the cluster without its registry; see ExportRegistry. A file never has records,
+// offsets, passwords, delegation tokens or static configs. omitted names whatever else it lacks, such as
+// a section that the user may not read.
 func (c Cluster) Export(ctx context.Context) (f *setup.File, omitted []error, _ error) {
-	f = &setup.File{}
-	for _, section := range []func(context.Context, *setup.File) error{c.exportTopics, c.exportUsers, c.exportACLs, c.exportQuotas} {
-		switch err := section(ctx, f); {
+	e := &export{Cluster: c, File: &setup.File{}}
+	for _, section := range []func(context.Context) error{e.topics, e.users, e.acls, e.quotas, e.brokers, e.groups, e.clientMetrics} {
+		switch err := section(ctx); {
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			omitted = append(omitted, err)
+			e.omit("a section is left out: %w", err)
 		case err != nil:
 			return nil, nil, err
 		}
 	}
-	return f, omitted, nil
-}
-
-// exportTopics also exports the queues, which stand for the topics that they own.
-func (c Cluster) exportTopics(ctx context.Context, f *setup.File) error {
-	var topics kadm.TopicDetails
-	var queues []queue.Description
-	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		topics, err = kadm.NewClient(c.Kafka).ListTopics(ctx)
-		if err != nil {
-			return client.Failed("list the topics", err, "")
-		}
-		queues, err = queue.NewClient(c.Kafka).List(ctx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	specs := map[string]*queue.Spec{}
-	for _, d := range queues {
-		specs[d.Name] = new(queue.SpecOf(d))
-	}
-	for _, t := range topics.Sorted() {
-		if strings.HasPrefix(t.Topic, "__") || owntopic.Is(t.Topic) {
-			continue
-		}
-		var configs map[string]string
-		err := c.retry(ctx, func(ctx context.Context) (err error) {
-			configs, err = c.topicConfigs(ctx, t.Topic)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		// Throttles belong to a reassignment, and name this cluster's brokers.
-		maps.DeleteFunc(configs, func(key, _ string) bool { return strings.HasSuffix(key, ".replication.throttled.replicas") })
-		layout := setup.Layout{Partitions: int32(len(t.Partitions)), Replicas: int16(t.Partitions.NumReplicas())}
-		owner := specs[configs[queuewire.Owner]]
-		switch {
-		case owner != nil && owner.Name == t.Topic:
-			owner.Partitions, owner.Replicas = layout.Partitions, layout.Replicas
-			owner.AdoptTopicConfigs(configs)
-		case owner == nil:
-			delete(configs, queuewire.Owner)
-			f.Topics = append(f.Topics, setup.Topic{Name: t.Topic, Layout: layout, Configs: configs})
-			if same := specs[t.Topic]; same != nil {
-				same.Topic = cmp.Or(same.Topic, t.Topic)
-			}
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(specs)) {
-		f.Queues = append(f.Queues, setup.QueueOf(*specs[name]))
-	}
-	return nil
+	return e.File, e.omitted, nil
 }
 
 var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
 
-func (c Cluster) exportUsers(ctx context.Context, f *setup.File) error {
-	return c.retry(ctx, func(ctx context.Context) error {
-		credentials, err := access.ListCredentials(ctx, c.Kafka)
-		f.Users = nil
-		for i, credential := range credentials {
-			if i == 0 || credentials[i-1].User != credential.User {
-				variable := "PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(credential.User), "_")
-				f.Users = append(f.Users, setup.User{Name: credential.User, PasswordEnv: variable})
-			}
-			u := &f.Users[len(f.Users)-1]
-			u.Mechanisms = append(u.Mechanisms, credential.Mechanism.String())
-			if len(u.Mechanisms) == len(allMechanisms) {
-				u.Mechanisms = nil
-			}
-		}
+func (e *export) users(ctx context.Context) error {
+	var credentials []access.Credential
+	err := e.retry(ctx, func(ctx context.Context) (err error) {
+		credentials, err = access.ListCredentials(ctx, e.Kafka)
 		return err
 	})
+	uses := map[string]int{}
+	for i, credential := range credentials {
+		if i == 0 || credentials[i-1].User != credential.User {
+			variable := "PASSWORD_" + notInVariable.ReplaceAllString(strings.ToUpper(credential.User), "_")
+			uses[variable]++
+			if n := uses[variable]; n > 1 { // no name gives two underscores and a number after its beginning
+				variable = fmt.Sprint(variable, "__", n)
+			}
+			e.Users = append(e.Users, setup.User{Name: credential.User, PasswordEnv: variable})
+		} else if credentials[i-1].Iterations != credential.Iterations {
+			e.omit("the mechanisms of user %s differ in their iterations, and both get the higher number", credential.User)
+		}
+		u := &e.Users[len(e.Users)-1]
+		u.Mechanisms = append(u.Mechanisms, credential.Mechanism.String())
+		if len(u.Mechanisms) == len(allMechanisms) {
+			u.Mechanisms = nil
+		}
+		if credential.Iterations > scram.MinIterations {
+			u.Iterations = max(u.Iterations, credential.Iterations)
+		}
+	}
+	return err
 }
 
-// exportACLs makes one entry of the bindings that differ only in their operation.
-func (c Cluster) exportACLs(ctx context.Context, f *setup.File) error {
+// acls makes one entry of the bindings that differ only in their operation.
+func (e *export) acls(ctx context.Context) error {
 	var bindings []acl.Binding
-	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		bindings, err = access.DescribeACLs(ctx, c.Kafka, acl.Everything())
+	err := e.retry(ctx, func(ctx context.Context) (err error) {
+		bindings, err = access.DescribeACLs(ctx, e.Kafka, acl.Everything())
 		return ignore(err, kerr.SecurityDisabled)
 	})
 	entries := map[acl.Binding]int{}
 	for _, b := range bindings {
-		operation := strings.ToLower(b.Operation.String())
+		entry := aclOf(b)
+		if !entry.Declares(b) {
+			e.omit("an ACL is left out, because a set-up file would take it for a mistake: %s %s for %s from %s",
+				b.Permission, b.Operation.On(b.Type, b.Name), b.Principal, b.Host)
+			continue
+		}
 		b.Operation = acl.AnyOperation
-		if _, known := entries[b]; !known {
-			entries[b] = len(f.ACLs)
-			f.ACLs = append(f.ACLs, aclOf(b))
+		if i, known := entries[b]; known {
+			e.ACLs[i].Allow = append(e.ACLs[i].Allow, entry.Allow...)
+			e.ACLs[i].Deny = append(e.ACLs[i].Deny, entry.Deny...)
+			continue
 		}
-		entry := &f.ACLs[entries[b]]
-		if b.Permission == acl.Deny {
-			entry.Deny = append(entry.Deny, operation)
-		} else {
-			entry.Allow = append(entry.Allow, operation)
-		}
+		entries[b] = len(e.ACLs)
+		e.ACLs = append(e.ACLs, entry)
 	}
 	return err
 }
@@ -147,13 +116,18 @@ func aclOf(b acl.Binding) setup.ACL {
 	if b.Host != acl.Wildcard {
 		entry.Hosts = setup.List{b.Host}
 	}
+	if operation := (setup.List{strings.ToLower(b.Operation.String())}); b.Permission == acl.Deny {
+		entry.Deny = operation
+	} else {
+		entry.Allow = operation
+	}
 	return entry
 }
 
-func (c Cluster) exportQuotas(ctx context.Context, f *setup.File) error {
+func (e *export) quotas(ctx context.Context) error {
 	var entries []access.Quota
-	err := c.retry(ctx, func(ctx context.Context) (err error) {
-		entries, err = access.DescribeQuotas(ctx, c.Kafka, access.QuotaFilter{})
+	err := e.retry(ctx, func(ctx context.Context) (err error) {
+		entries, err = access.DescribeQuotas(ctx, e.Kafka, access.QuotaFilter{})
 		return err
 	})
 	for _, entry := range entries {
@@ -168,7 +142,18 @@ func (c Cluster) exportQuotas(ctx context.Context, f *setup.File) error {
 				*field = setup.Limit(min(limit, math.MaxFloat64))
 			}
 		}
-		f.Quotas = append(f.Quotas, q)
+		declared := q.Entry()
+		if declared.Entity.String() != entry.Entity.String() {
+			declared.Quotas = nil
+		}
+		for _, key := range slices.Sorted(maps.Keys(entry.Quotas)) {
+			if _, has := declared.Quotas[key]; !has {
+				e.omit("the quota %s of %s is left out, because a set-up file cannot state it", key, entry.Entity)
+			}
+		}
+		if len(declared.Quotas) > 0 {
+			e.Quotas = append(e.Quotas, q)
+		}
 	}
 	return err
 }

@@ -1,124 +1,151 @@
 package provision
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/offsets"
 	"sluice/internal/client/schemas"
+	"sluice/internal/owntopic"
 	"sluice/internal/setup"
 )
 
-// ExportSchemas returns the latest version of each subject. If a schema refers to an older one, the
-// subject's history starts there, without gaps: only neighbouring versions need be compatible.
-func (c Cluster) ExportSchemas(ctx context.Context) ([]setup.Schema, error) {
-	latest, err := c.Registry.LatestVersions(ctx)
+// ExportRegistry adds to a file every version of every subject, and the registry's settings. omitted
+// names what the registry has and the file lacks.
+func (c Cluster) ExportRegistry(ctx context.Context, f *setup.File) (omitted []error, _ error) {
+	contents, err := c.Registry.Contents(ctx)
 	if err != nil {
 		return nil, err
 	}
-	latest = slices.DeleteFunc(latest, func(v schemas.Version) bool { return v.Version == 0 }) // the user may not read it
-	e := schemaExport{registry: c.Registry, histories: map[string]*history{}}
-	for _, v := range latest {
-		e.histories[v.Subject] = &history{versions: []schemas.Version{v}}
+	e := &export{Cluster: c, File: f}
+	for _, subject := range contents.Unreadable {
+		e.omit("subject %s is left out, because the user may not read it", subject)
 	}
-	// Entries refer to each other by position, so every history must be complete before the first entry.
-	for _, v := range latest {
-		if err := e.gatherImports(ctx, v); err != nil {
-			return nil, err
+	scopes := map[string]bool{}
+	for _, v := range contents.Versions {
+		f.Schemas = append(f.Schemas, entryOf(v))
+		scopes[v.Subject] = true
+		scopes[schemas.ContextOf(v.Subject)] = true
+		if len(v.RuleSet) > 0 && string(v.RuleSet) != "null" {
+			e.omit("the rules of %s are left out", v)
 		}
 	}
-	for _, v := range latest {
-		if err := e.addThrough(ctx, v.Subject, len(e.histories[v.Subject].versions)); err != nil {
-			return nil, err
-		}
+	if err := e.addStoredScopes(ctx, scopes); err != nil && (len(scopes) > 0 || !errors.Is(err, kerr.UnknownTopicOrPartition)) {
+		e.omit("aliases and other settings of subjects without versions are left out, because only topic %s lists them: %w", owntopic.Schemas, err)
 	}
-	return e.entries, nil
+	delete(scopes, "")
+	delete(scopes, schemas.GlobalScope)
+	err = e.settings(ctx, slices.Sorted(maps.Keys(scopes)))
+	return e.omitted, err
 }
 
-type schemaExport struct {
-	registry  *schemas.Client
-	histories map[string]*history // by subject
-	entries   []setup.Schema
-}
-
-// A history is the versions of one subject that the file needs.
-type history struct {
-	versions []schemas.Version // ascending, and never empty
-	added    int               // how many of them have an entry
-	adding   bool              // the next one waits for the entries of its imports
-}
-
-// position returns a version's place in the history, from 1, or 0 if it has none.
-func (h *history) position(version int) int {
-	return 1 + slices.IndexFunc(h.versions, func(v schemas.Version) bool { return v.Version == version })
-}
-
-// gatherImports extends the histories back to the versions that v refers to, directly or not.
-func (e *schemaExport) gatherImports(ctx context.Context, v schemas.Version) error {
+func entryOf(v schemas.Stored) setup.Schema {
+	entry := setup.Schema{
+		Subject: v.Subject, ID: v.ID, Version: int32(v.Version), Deleted: v.Deleted, Type: strings.ToLower(string(v.Type)), Text: setup.Document(v.Text),
+	}
+	if string(v.Metadata) != "null" {
+		entry.Metadata = setup.Document(v.Metadata)
+	}
 	for _, r := range v.References {
-		h := e.histories[r.Subject]
-		if h == nil {
-			return fmt.Errorf("subject %s refers to subject %s, which cannot be read", v.Subject, r.Subject)
-		}
-		oldest := h.versions[0].Version
-		if r.Version >= oldest {
-			continue
-		}
-		older, err := e.registry.Versions(ctx, r.Subject)
-		if err != nil {
+		entry.References = append(entry.References, setup.Reference{Name: r.Name, Subject: r.Subject, Version: int32(r.Version)})
+	}
+	return entry
+}
+
+// addStoredScopes finds the scopes that have had settings. The registry's API has no list of them.
+func (e *export) addStoredScopes(ctx context.Context, scopes map[string]bool) error {
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
+	defer cancel()
+	ranges, err := offsets.Select(ctx, e.Kafka, offsets.Selection{owntopic.Schemas: {0}}, offsets.HighWatermark)
+	if err != nil {
+		return err
+	}
+	log := ranges[owntopic.Schemas][0]
+	start := map[string]map[int32]kgo.Offset{owntopic.Schemas: {0: kgo.NewOffset().At(log.Start)}}
+	consumer, err := kgo.NewClient(append(slices.Clone(e.Kafka.Opts()), kgo.ConsumePartitions(start))...)
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+	for next := log.Start; next < log.End; {
+		fetches := consumer.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
 			return err
 		}
-		older = slices.DeleteFunc(older, func(o schemas.Version) bool { return o.Version < r.Version || o.Version >= oldest })
-		h.versions = slices.Concat(older, h.versions)
-		for _, o := range older {
-			if err := e.gatherImports(ctx, o); err != nil {
-				return err
+		for r := range fetches.RecordsAll() {
+			var key struct{ Keytype, Subject string }
+			if json.Unmarshal(r.Key, &key) == nil && (key.Keytype == "CONFIG" || key.Keytype == "MODE") {
+				scopes[key.Subject] = true
 			}
+			next = r.Offset + 1
 		}
 	}
 	return nil
 }
 
-// addThrough adds the entries of a subject up to a position in its history, each after its imports.
-func (e *schemaExport) addThrough(ctx context.Context, subject string, position int) error {
-	h := e.histories[subject]
-	for h.added < position {
-		if h.adding {
-			return fmt.Errorf("the references of subject %s form a cycle", subject)
+// settings leaves out what the two outermost scopes only inherit, because a registry reports that as theirs.
+func (e *export) settings(ctx context.Context, inner []string) error {
+	inherited := setup.Scope{Fields: schemas.Config{schemas.LevelField: []byte(`"BACKWARD"`)}, Mode: schemas.ReadWriteMode}
+	for i, name := range append([]string{schemas.GlobalScope, ""}, inner...) {
+		s, err := e.scope(ctx, name)
+		switch refused, _ := errors.AsType[*schemas.Error](err); {
+		case err == nil:
+		case refused != nil && refused.Status == http.StatusForbidden:
+			e.omit("some settings are left out: %w", err)
+			continue
+		case refused != nil && refused.Status/100 == 4 && name == schemas.GlobalScope: // an older registry
+			continue
+		default:
+			return err
 		}
-		h.adding = true
-		entry, err := e.entryOf(ctx, h.versions[h.added])
+		if i < 2 {
+			maps.DeleteFunc(s.Fields, func(field string, value json.RawMessage) bool { return sameJSON(inherited.Fields[field], value) })
+			maps.Copy(inherited.Fields, s.Fields)
+			if s.Mode == inherited.Mode {
+				s.Mode = ""
+			}
+			inherited.Mode = cmp.Or(s.Mode, inherited.Mode)
+		}
+		if err := e.addScope(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *export) scope(ctx context.Context, name string) (s setup.Scope, err error) {
+	s.Subject = name
+	s.Fields, err = e.Cluster.Registry.Config(ctx, name)
+	if err != nil {
+		return s, err
+	}
+	s.Mode, err = e.Cluster.Registry.Mode(ctx, name)
+	return s, err
+}
+
+// addScope spells out the fields of a scope that has any setting.
+func (e *export) addScope(s setup.Scope) error {
+	if len(s.Fields) == 0 && s.Mode == "" {
+		return nil
+	}
+	s.Compatibility = strings.Trim(string(s.Fields[schemas.LevelField]), `"`)
+	delete(s.Fields, schemas.LevelField)
+	if len(s.Fields) > 0 {
+		text, err := json.Marshal(s.Fields)
 		if err != nil {
 			return err
 		}
-		h.adding = false
-		h.added++
-		e.entries = append(e.entries, entry)
+		s.Config = setup.Document(text)
 	}
+	e.File.Registry = append(e.File.Registry, s)
 	return nil
-}
-
-func (e *schemaExport) entryOf(ctx context.Context, v schemas.Version) (setup.Schema, error) {
-	entry := setup.Schema{Subject: v.Subject, Type: strings.ToLower(string(v.Type)), Text: setup.Document(v.Text)}
-	for _, r := range v.References {
-		imported := e.histories[r.Subject]
-		position := imported.position(r.Version)
-		if position == 0 {
-			return entry, fmt.Errorf("subject %s refers to version %d of subject %s, which is deleted", v.Subject, r.Version, r.Subject)
-		}
-		if err := e.addThrough(ctx, r.Subject, position); err != nil {
-			return entry, err
-		}
-		reference := setup.Reference{Name: r.Name, Subject: r.Subject}
-		if len(imported.versions) > 1 {
-			reference.Version = int32(position)
-		}
-		entry.References = append(entry.References, reference)
-	}
-	level, err := e.registry.Compatibility(ctx, v.Subject)
-	if !level.Inherited {
-		entry.Compatibility = level.Level
-	}
-	return entry, err
 }

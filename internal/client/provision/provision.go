@@ -2,7 +2,7 @@
 //
 // Applying has two phases. Plan only reads, and has the cluster validate each change that it can, so
 // that a mistake anywhere in the file changes nothing. Apply then runs the steps. No step deletes
-// anything, and a file that has been applied gives an empty plan, so a failed run can be repeated.
+// data, and a file that has been applied gives an empty plan, so a failed run can be repeated.
 //
 // The package keeps no state between calls. A Plan is not safe for concurrent use.
 package provision
@@ -42,6 +42,8 @@ type Options struct {
 	// SetPasswords also sets the passwords of existing users. A cluster does not reveal enough to tell
 	// whether they have changed.
 	SetPasswords bool
+	// NewSchemaIDs lets the registry choose the IDs and versions that the file states.
+	NewSchemaIDs bool
 }
 
 // Step is one change.
@@ -73,6 +75,7 @@ type planner struct {
 	plan     Plan
 	admin    *kadm.Client
 	queues   *queue.Client
+	file     *setup.File
 	subjects map[string][]*version // the file's schemas that have been planned, in order
 }
 
@@ -80,13 +83,29 @@ type planner struct {
 func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, error) {
 	p := &planner{
 		Cluster: c, Options: o, plan: Plan{Steps: []Step{}, Notes: []string{}},
-		admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
+		file: f, admin: kadm.NewClient(c.Kafka), queues: queue.NewClient(c.Kafka), subjects: map[string][]*version{},
 	}
-	// Records follow their schemas, and the queues that start at a topic's end. Quotas and ACLs come
-	// last, because they could hold back the user who applies the file.
+	if p.Registry == nil && len(f.Registry) > 0 {
+		return nil, f.Registry[0].Wrap(ErrNoRegistry)
+	}
+	imports, err := p.splitSchemas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// Imports precede the registry's configs, which could rewrite or redirect them, and other schemas
+	// precede its modes. Brokers' defaults precede the topics that they shape. Records follow their
+	// schemas, and the queues that start at a topic's end. Quotas and ACLs come last, because they could
+	// hold back the user who applies the file.
 	var work []func() error
-	work = planEach(ctx, p, work, f.Schemas, p.schema)
+	work = planEach(ctx, p, work, imports.kept, p.importSchema(imports))
+	work = planEach(ctx, p, work, imports.deletions(), p.deleteSchema)
+	work = planEach(ctx, p, work, f.Registry, p.registryConfig)
+	work = planEach(ctx, p, work, imports.others, p.schema)
 	work = planEach(ctx, p, work, f.Schemas, p.noteOutdated)
+	work = planEach(ctx, p, work, f.Registry, p.registryMode)
+	work = planEach(ctx, p, work, f.Brokers, p.broker)
+	work = planEach(ctx, p, work, f.Groups, p.resource(groupKind))
+	work = planEach(ctx, p, work, f.ClientMetrics, p.resource(clientMetricsKind))
 	work = planEach(ctx, p, work, f.Topics, p.topic)
 	work = planEach(ctx, p, work, f.Queues, p.queue)
 	work = planEach(ctx, p, work, f.Queues, p.deadLetterQueue(f.Queues))

@@ -19,26 +19,40 @@ var ErrNoRegistry = errors.New("schemas need a schema registry")
 
 // A version is a schema that the file declares or refers to.
 type version struct {
-	place  setup.Place // of its entry, if it has one
-	source schema.Source
-	parsed schema.Schema // nil if the file only refers to it
+	place   setup.Place // of its entry, if it has one
+	number  int         // by which the file's references name it
+	deleted bool
+	fixedID int32 // that the file gives it and the plan keeps, or 0
+	source  schema.Source
+	parsed  schema.Schema // nil if the file only refers to it
 	// registered has a Version of 0 until the plan has found the schema or its step has registered it.
 	registered schemas.Version
 	level      string // that the file has given the subject so far, or ""
 }
 
-func (p *planner) schema(ctx context.Context, s setup.Schema) error {
-	if p.Registry == nil {
-		return ErrNoRegistry
+// parse returns the version of an entry, and those of its references.
+func (p *planner) parse(ctx context.Context, s setup.Schema) (v *version, imported []*version, err error) {
+	v = &version{place: s.Place, number: cmp.Or(int(s.Version), 1), deleted: s.Deleted, level: s.Compatibility}
+	if above := p.subjects[s.Subject]; s.Version == 0 && len(above) > 0 {
+		v.number = above[len(above)-1].number + 1
 	}
-	v := &version{place: s.Place, source: schema.Source{Type: s.Loaded.Type, Text: s.Loaded.Text}, level: s.Compatibility}
-	imported, err := p.resolveImports(ctx, s, &v.source)
+	v.source = schema.Source{Type: s.Loaded.Type, Text: s.Loaded.Text, Stored: s.ID != 0}
+	imported, err = p.resolveImports(ctx, s, &v.source)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	v.parsed, err = format.Parse(v.source)
 	if err != nil {
-		return fmt.Errorf("%s is not a valid %s schema: %w", cmp.Or(s.File, "this"), s.Loaded.Type, err)
+		return nil, nil, fmt.Errorf("%s is not a valid %s schema: %w", cmp.Or(s.File, "this"), s.Loaded.Type, err)
+	}
+	return v, imported, nil
+}
+
+// schema plans a registration in which the registry chooses the ID.
+func (p *planner) schema(ctx context.Context, s setup.Schema) error {
+	v, imported, err := p.parse(ctx, s)
+	if err != nil {
+		return err
 	}
 	// definition is complete once the imports are registered.
 	definition := func() schemas.Definition {
@@ -75,6 +89,7 @@ func (p *planner) schema(ctx context.Context, s setup.Schema) error {
 // resolveImports adds the texts that a schema refers to, directly or not, to its source.
 func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *schema.Source) (imported []*version, _ error) {
 	for _, r := range s.References {
+		r.Subject = schemas.Imported(s.Subject, r.Subject)
 		v, err := p.referent(ctx, r)
 		if err != nil {
 			return nil, err
@@ -93,12 +108,13 @@ func (p *planner) resolveImports(ctx context.Context, s setup.Schema, source *sc
 // registry.
 func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, error) {
 	if declared := p.subjects[r.Subject]; len(declared) > 0 {
-		position := cmp.Or(int(r.Version), len(declared))
-		if position > len(declared) {
-			return nil, fmt.Errorf("the reference %s names version %d, but the file declares only %s of subject %s above",
-				r.Name, position, count(len(declared), "version"), r.Subject)
+		number := cmp.Or(int(r.Version), declared[len(declared)-1].number)
+		i := slices.IndexFunc(declared, func(v *version) bool { return v.number == number })
+		if i < 0 {
+			return nil, fmt.Errorf("the reference %s names version %d, which is not among the %s of subject %s above",
+				r.Name, number, count(len(declared), "version"), r.Subject)
 		}
-		return declared[position-1], nil
+		return declared[i], nil
 	}
 	v := &version{}
 	var err error
@@ -115,7 +131,7 @@ func (p *planner) referent(ctx context.Context, r setup.Reference) (*version, er
 // noteOutdated warns if a subject's last entry is registered, but not as its latest version.
 func (p *planner) noteOutdated(ctx context.Context, s setup.Schema) error {
 	v := p.latest(s.Subject)
-	if v.place != s.Place || v.registered.Version == 0 {
+	if v == nil || v.place != s.Place || v.registered.Version == 0 {
 		return nil
 	}
 	latest, err := p.Registry.Version(ctx, s.Subject, schemas.Latest)
@@ -125,26 +141,32 @@ func (p *planner) noteOutdated(ctx context.Context, s setup.Schema) error {
 	return err
 }
 
-// latest returns the last schema that the file has declared for a subject, or nil.
+// latest returns the last schema that the file has declared for a subject and not as deleted, or nil.
 func (p *planner) latest(subject string) *version {
-	if declared := p.subjects[subject]; len(declared) > 0 {
-		return declared[len(declared)-1]
+	for _, v := range slices.Backward(p.subjects[subject]) {
+		if !v.deleted {
+			return v
+		}
 	}
 	return nil
 }
 
-// compatibility plans the subject's level, and returns the one that it has now.
+// compatibility plans the subject's level, and returns the one that it has otherwise.
 func (p *planner) compatibility(ctx context.Context, s setup.Schema, v *version) (string, error) {
 	current, err := p.Registry.Compatibility(ctx, s.Subject)
+	level := cmp.Or(p.declaredLevel(s.Subject), current.Level)
+	if current.Inherited {
+		level = cmp.Or(p.declaredLevel(s.Subject), p.declaredLevel(schemas.ContextOf(s.Subject)), p.declaredLevel(schemas.GlobalScope), level)
+	}
 	if earlier := p.latest(s.Subject); earlier != nil && earlier.level != "" {
 		v.level = earlier.level
-		return current.Level, err
+		return level, err
 	}
 	if err == nil && v.level != "" && (current.Inherited || current.Level != v.level) {
 		p.add(s.Place, Step{Action: "update", Kind: "subject", Name: s.Subject, Detail: "compatibility " + v.level},
 			func(ctx context.Context) error { return p.Registry.SetCompatibility(ctx, s.Subject, v.level) })
 	}
-	return current.Level, err
+	return level, err
 }
 
 // checkEvolution predicts the registry's verdict. The registry cannot be asked, because the level, the
@@ -168,7 +190,7 @@ func (p *planner) checkEvolution(ctx context.Context, subject string, v *version
 		}
 	}
 	for _, old := range p.subjects[subject] {
-		if old.registered.Version == 0 {
+		if old.registered.Version == 0 && !old.deleted {
 			earlier = append(earlier, old.parsed)
 		}
 	}

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,6 +34,7 @@ func (p *planner) user(ctx context.Context, u setup.User) error {
 		if i >= 0 {
 			credential = existing[i]
 		}
+		credential.Iterations = cmp.Or(u.Iterations, credential.Iterations)
 		if i < 0 || p.SetPasswords {
 			pending, names = append(pending, credential), append(names, name)
 		}

@@ -99,6 +99,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 	if err == nil {
 		err = s.check(t, partitions)
 	}
+	s.noteForeignID()
 	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: count(len(s.records), "record"), place: t.Place, run: s.run})
 	return err
 }
@@ -156,6 +157,23 @@ func (s *seeding) check(t setup.Topic, partitions int32) error {
 		}
 	}
 	return nil
+}
+
+// noteForeignID warns of the first key or value that is encoded already, if its schema ID need not be
+// that of a schema which the file declares for it.
+func (s *seeding) noteForeignID() {
+	for _, r := range s.records {
+		for i, p := range []payload{r.key, r.value} {
+			subject := []schemas.Part{schemas.Key, schemas.Value}[i].Subject(s.topic)
+			ref, _, unframed := wire.Split(p.data, nil)
+			declared := s.subjects[subject]
+			hasID := func(v *version) bool { return cmp.Or(v.fixedID, v.registered.ID) == ref.ID }
+			if p.schema == nil && unframed == nil && len(declared) > 0 && !slices.ContainsFunc(declared, hasID) {
+				s.note(r.Place, "the record names schema ID %d, which no entry of subject %s has, so it may decode wrongly; give the entry that id, or save the records decoded", ref.ID, subject)
+				return
+			}
+		}
+	}
 }
 
 func validates(t setup.Topic, part string) bool {

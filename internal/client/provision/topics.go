@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -36,21 +34,6 @@ func (c Cluster) describeTopic(ctx context.Context, name string) (*kmsg.Metadata
 	}
 	slices.SortFunc(t.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	return t, client.Refused("describe topic "+name, t.ErrorCode, nil)
-}
-
-// topicConfigs returns the configs that are set on a topic itself.
-func (c Cluster) topicConfigs(ctx context.Context, name string) (map[string]string, error) {
-	described, err := kadm.NewClient(c.Kafka).DescribeTopicConfigs(ctx, name)
-	configs, message := map[string]string{}, ""
-	for _, resource := range described {
-		err, message = cmp.Or(err, resource.Err), resource.ErrMessage
-		for _, e := range resource.Configs {
-			if e.Source == kmsg.ConfigSourceDynamicTopicConfig && e.Value != nil {
-				configs[e.Key] = *e.Value
-			}
-		}
-	}
-	return configs, client.Failed("describe the configs of topic "+name, err, message)
 }
 
 func (p *planner) topic(ctx context.Context, t setup.Topic) error {
@@ -125,21 +108,7 @@ func (p *planner) updateTopic(ctx context.Context, t setup.Topic, existing *kmsg
 	if have := len(existing.Partitions[0].Replicas); t.Replicas > 0 && int(t.Replicas) != have {
 		p.note(t.Place, "topic %s keeps its %s; `sluice cluster reassign start %[1]s --replicas %[3]d` changes that", t.Name, count(have, "replica"), t.Replicas)
 	}
-	if len(t.Configs) == 0 {
-		return nil
-	}
-	current, err := p.topicConfigs(ctx, t.Name)
-	pending := maps.Clone(t.Configs)
-	maps.DeleteFunc(pending, func(key, value string) bool {
-		have, set := current[key]
-		return set && sameValue(have, value)
-	})
-	if err != nil || len(pending) == 0 {
-		return err
-	}
-	p.add(t.Place, Step{Action: "update", Kind: "topic", Name: t.Name, Detail: pairs(pending)},
-		func(ctx context.Context) error { return setConfigs(ctx, t.Name, pending, p.admin.AlterTopicConfigs) })
-	return setConfigs(ctx, t.Name, pending, p.admin.ValidateAlterTopicConfigs)
+	return p.resource(topicKind)(ctx, setup.Resource{Place: t.Place, Name: t.Name, Configs: t.Configs})
 }
 
 // growTopic takes a topic that has meanwhile reached the size for a success.
@@ -152,19 +121,6 @@ func (p *planner) growTopic(ctx context.Context, t setup.Topic, update func(cont
 	return client.Failed("add partitions to topic "+t.Name, cmp.Or(err, result.Err), result.ErrMessage)
 }
 
-func setConfigs(ctx context.Context, topic string, configs map[string]string, alter func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error)) error {
-	var changes []kadm.AlterConfig
-	for _, key := range slices.Sorted(maps.Keys(configs)) {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: new(configs[key])})
-	}
-	altered, err := alter(ctx, changes, topic)
-	var message string
-	for _, result := range altered {
-		err, message = cmp.Or(err, result.Err), result.ErrMessage
-	}
-	return client.Failed("configure topic "+topic, err, message)
-}
-
 // ownTopic returns the topic that a queue without a shared one makes.
 func ownTopic(q setup.Queue) setup.Topic {
 	return setup.Topic{Place: q.Place, Name: q.Name, Layout: q.Layout, Seeds: q.Seeds, Configs: q.TopicConfigs}
@@ -172,6 +128,7 @@ func ownTopic(q setup.Queue) setup.Topic {
 
 func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	spec := q.Spec()
+	spec.DeadLettersReady = spec.DeadLettersReady || p.declaresDeadLetters(q)
 	pending, exists, err := p.queues.Pending(ctx, spec)
 	if err != nil {
 		return err
@@ -203,14 +160,4 @@ func (p *planner) queue(ctx context.Context, q setup.Queue) error {
 	}
 	_, err = p.createTopic(ctx, ownTopic(q), true)
 	return err
-}
-
-// sameValue allows for the canonical form in which a broker describes a config.
-func sameValue(described, declared string) bool {
-	a, errA := strconv.ParseFloat(described, 64)
-	b, errB := strconv.ParseFloat(declared, 64)
-	if errA == nil && errB == nil && strings.ContainsAny(described, ".E") { // integers may exceed a float's precision
-		return a == b
-	}
-	return strings.EqualFold(strings.ReplaceAll(described, " ", ""), strings.ReplaceAll(declared, " ", ""))
 }

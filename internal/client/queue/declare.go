@@ -96,10 +96,18 @@ func SpecOf(d Description) Spec {
 	return s
 }
 
-// AdoptTopicConfigs sets the fields of a Spec that give the queue's own topic these configs.
-func (s *Spec) AdoptTopicConfigs(configs map[string]string) {
-	s.DeleteOnAck = configs[queuewire.DeleteOnAck] == "true"
-	implied := s.sourceConfigs()
+// AdoptTopicConfigs sets the fields of a Spec that give the queue's own topic these configs. If Create
+// would add others, it changes nothing and returns false.
+func (s *Spec) AdoptTopicConfigs(configs map[string]string) bool {
+	trial := Spec{Name: s.Name, DeleteOnAck: configs[queuewire.DeleteOnAck] == "true"}
+	implied := trial.sourceConfigs()
+	for _, key := range append(slices.Collect(maps.Keys(implied)), retentionKey) {
+		if _, set := configs[key]; !set {
+			return false
+		}
+	}
+	s.DeleteOnAck = trial.DeleteOnAck
 	s.TopicConfigs = maps.Clone(configs)
 	maps.DeleteFunc(s.TopicConfigs, func(key, value string) bool { return implied[key] != nil && *implied[key] == value })
+	return true
 }

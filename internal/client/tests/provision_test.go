@@ -33,7 +33,8 @@ import (
 
 const shop = "../../setup/testdata/shop.yaml"
 
-var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSWORD_BOB=b"}
+var environ = []string{"ALICE_PASSWORD=alice-secret", "PASSWORD_ALICE=a", "PASSWORD_BOB=b",
+	"PASSWORD_APP_1=1", "PASSWORD_APP_1__2=2", "PASSWORD_APP_1__3=3", "PASSWORD_APP_1_2=4"}
 
 // provisioned is a cluster with ACLs, in virtual time, and the clients of its super user.
 type provisioned struct {
@@ -90,8 +91,8 @@ func (w *provisioned) export() string {
 	w.Pass(time.Second)
 	f, omitted, err := w.target().Export(w.Context())
 	w.Must(errors.Join(append(omitted, err)...))
-	f.Schemas, err = w.target().ExportSchemas(w.Context())
-	w.Must(err)
+	omitted, err = w.target().ExportRegistry(w.Context(), f)
+	w.Must(errors.Join(append(omitted, err)...))
 	var text strings.Builder
 	w.Must(f.Write(&text))
 	return text.String()
@@ -352,7 +353,7 @@ func TestExport_KeepsTheOrderOfVersions(t *testing.T) {
 		target.Must(err)
 		price, err := target.registry.Version(t.Context(), "price", schemas.Latest)
 		target.Must(err)
-		if len(versions) != 3 || !strings.Contains(versions[2].Text, "USD") || price.References[0].Version != 1 {
+		if len(versions) != 4 || !strings.Contains(versions[3].Text, "USD") || price.References[0].Version != 2 {
 			t.Errorf("the copy has %+v and %+v", versions, price)
 		}
 		source.equal(source.apply("schemas: ["+first+"]"), "f:1: this schema is version 1 of subject cur, and version 4 stays the latest")

@@ -1,4 +1,14 @@
 topics:
+  - name: dlq.jobs
+    partitions: 1
+    replicas: 3
+    configs:
+      cleanup.policy: delete
+      errors.deadletterqueue.group.enable: "true"
+      max.message.bytes: "2065536"
+      message.timestamp.type: CreateTime
+      retention.ms: "-1"
+      sluice.queue.owner: jobs
   - name: events
     partitions: 1
     replicas: 3
@@ -29,17 +39,23 @@ queues:
       sluice.finished.retention.ms: "604800000"
 schemas:
   - subject: orders-key
+    id: 3
+    version: 1
     type: avro
     schema: '"string"'
   - subject: shop.Money
+    id: 1
+    version: 1
     type: avro
     schema: '{"type":"record","name":"Money","namespace":"shop","fields":[{"name":"cents","type":"long"}]}'
   - subject: orders-value
+    id: 2
+    version: 1
     type: avro
-    compatibility: FULL
     references:
       - name: shop.Money
         subject: shop.Money
+        version: 1
     schema: '{"type":"record","name":"Order","namespace":"shop","fields":[{"name":"id","type":"long"},{"name":"total","type":"Money"}]}'
 users:
   - name: alice
@@ -63,3 +79,6 @@ quotas:
   - user: alice
     client-id: <default>
     producer_byte_rate: 1048576
+registry:
+  - subject: orders-value
+    compatibility: FULL

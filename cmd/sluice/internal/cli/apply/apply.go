@@ -2,6 +2,7 @@
 package apply
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -80,7 +81,7 @@ func NewApplyCommand() *cobra.Command {
 		Short: "Create the topics, queues, schemas, users, ACLs, quotas and records of a set-up file",
 		Long: `Create what a set-up file declares and the cluster lacks. FILE is - for the standard input.
 
-The command deletes nothing, writes a topic's first records only once, and changes nothing if the
+The command deletes no data, writes a topic's first records only once, and changes nothing if the
 file has a mistake. It works with any Kafka cluster, except that queues need Sluice.
 "sluice docs setup" prints the file's JSON Schema.`,
 		Example: "  sluice apply setup.yaml --dry-run\n  sluice export --context old | sluice apply - --context new",
@@ -102,6 +103,7 @@ file has a mistake. It works with any Kafka cluster, except that queues need Slu
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the changes")
 	cmd.Flags().BoolVar(&options.SetPasswords, "set-passwords", false, "also set the passwords of users that exist")
+	cmd.Flags().BoolVar(&options.NewSchemaIDs, "new-schema-ids", false, "let the registry choose the IDs of schemas, which needs no IMPORT mode")
 	format.AddFlag(cmd)
 	flags.add(cmd)
 	return cmd
@@ -150,35 +152,46 @@ func NewExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Print a cluster as a set-up file, without records or secrets",
-		Long: `Print a cluster's topics, queues, users, ACLs and quotas as a set-up file for "sluice apply". If a
-schema registry responds, the file also has each subject's latest version, with its references.
+		Long: `Print a cluster's topics, queues, users, ACLs, quotas and dynamic configs as a set-up file for
+"sluice apply". If a schema registry responds, the file also has its settings and every version of every
+subject, with its ID.
 
-Each user gets the name of a variable in place of its password. Internal topics are left out.`,
+Each user gets the name of a variable in place of its password. The standard error names whatever the
+file lacks.`,
 		Example: "  sluice export > setup.yaml",
 		Args:    exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return flags.with(cmd, func(t target) error {
-				file, omitted, err := t.Export(cmd.Context())
-				if err != nil {
-					return err
-				}
-				file.Schemas, err = t.ExportSchemas(cmd.Context())
-				switch {
-				case errors.Is(err, schema.ErrOtherCluster):
-					omitted, err = append(omitted, schema.ErrOtherCluster), nil
-				case errors.As(err, new(*url.Error)) && !cmd.Flag("schema-registry").Changed: // most clusters have none
-					omitted, err = append(omitted, errors.New("no schema registry responds; --schema-registry names one")), nil
-				}
-				if err != nil {
-					return err
-				}
-				for _, reason := range omitted {
-					fmt.Fprintln(cmd.ErrOrStderr(), "warning: a section is left out:", output.Clean(reason.Error()))
-				}
-				return file.Write(cmd.OutOrStdout())
-			})
+			return flags.with(cmd, func(t target) error { return export(cmd, t) })
 		},
 	}
 	flags.add(cmd)
 	return cmd
+}
+
+func export(cmd *cobra.Command, t target) error {
+	file, omitted, err := t.Export(cmd.Context())
+	if err != nil {
+		return err
+	}
+	more, err := t.ExportRegistry(cmd.Context(), file)
+	switch {
+	case errors.Is(err, schema.ErrOtherCluster):
+		more = []error{fmt.Errorf("a section is left out: %w", schema.ErrOtherCluster)}
+	case errors.As(err, new(*url.Error)) && !cmd.Flag("schema-registry").Changed && len(file.Schemas) == 0: // most clusters have none
+		more = []error{errors.New("a section is left out: no schema registry responds; --schema-registry names one")}
+	case err != nil:
+		return err
+	}
+	for _, reason := range append(omitted, more...) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", output.Clean(reason.Error()))
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "note: an export has no records, group offsets, passwords, delegation tokens, internal topics, or configs that brokers were started with")
+	var text bytes.Buffer
+	if err := file.Write(io.MultiWriter(cmd.OutOrStdout(), &text)); err != nil {
+		return err
+	}
+	if _, err := setup.ReadFrom(&text, "export"); err != nil {
+		return fmt.Errorf("`sluice apply` would refuse this export: %w", err)
+	}
+	return nil
 }

@@ -1,0 +1,138 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/client"
+	"sluice/internal/setup"
+)
+
+// A configKind is a type of resource that has configs.
+type configKind struct {
+	noun     string
+	resource kmsg.ConfigResourceType
+	source   kmsg.ConfigSource // of the configs that are set on the resource itself
+}
+
+var (
+	topicKind         = configKind{"topic", kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig}
+	groupKind         = configKind{"group", kmsg.ConfigResourceTypeGroupConfig, kmsg.ConfigSourceGroupConfig}
+	clientMetricsKind = configKind{"client-metrics", kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigSourceClientMetricsConfig}
+	brokerKind        = configKind{"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicBrokerConfig}
+	allBrokersKind    = configKind{"broker", kmsg.ConfigResourceTypeBroker, kmsg.ConfigSourceDynamicDefaultBrokerConfig}
+)
+
+func (k configKind) onWire(name string) string {
+	if k == allBrokersKind {
+		return ""
+	}
+	return name
+}
+
+// ownConfigs returns the configs that are set on a resource itself, and the keys of those that are secret.
+func (c Cluster) ownConfigs(ctx context.Context, k configKind, name string) (configs map[string]string, secret []string, _ error) {
+	attempt := fmt.Sprintf("describe the configs of %s %s", k.noun, name)
+	request := kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: k.resource, ResourceName: k.onWire(name)}}}
+	response, err := request.RequestWith(ctx, c.Kafka)
+	if err != nil {
+		return nil, nil, client.Failed(attempt, err, "")
+	}
+	configs = map[string]string{}
+	for _, r := range response.Resources {
+		err = cmp.Or(err, client.Refused(attempt, r.ErrorCode, r.ErrorMessage))
+		for _, e := range r.Configs {
+			switch {
+			case e.Source != k.source:
+			case e.Value != nil:
+				configs[e.Name] = *e.Value
+			case e.IsSensitive:
+				secret = append(secret, e.Name)
+			}
+		}
+	}
+	return configs, secret, err
+}
+
+func (c Cluster) brokerIDs(ctx context.Context) (ids []string, _ error) {
+	brokers, err := kadm.NewClient(c.Kafka).ListBrokers(ctx)
+	for _, id := range brokers.NodeIDs() {
+		ids = append(ids, strconv.Itoa(int(id)))
+	}
+	return ids, client.Failed("list the brokers", err, "")
+}
+
+func (p *planner) broker(ctx context.Context, b setup.Resource) error {
+	if b.Name == setup.DefaultBroker {
+		return p.resource(allBrokersKind)(ctx, b)
+	}
+	ids, err := p.brokerIDs(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(ids, b.Name) {
+		p.note(b.Place, "the configs of broker %s are left out, because no running broker has that ID", b.Name)
+		return nil
+	}
+	return p.resource(brokerKind)(ctx, b)
+}
+
+// resource plans the configs that differ. A secret counts as equal if it is set.
+func (p *planner) resource(k configKind) func(context.Context, setup.Resource) error {
+	return func(ctx context.Context, r setup.Resource) error {
+		if len(r.Configs) == 0 {
+			return nil
+		}
+		current, secret, err := p.ownConfigs(ctx, k, r.Name)
+		if err != nil {
+			return err
+		}
+		var changes []client.ConfigChange
+		shown := map[string]string{}
+		for _, key := range slices.Sorted(maps.Keys(r.Configs)) {
+			if have, set := current[key]; set && sameValue(have, r.Configs[key]) || slices.Contains(secret, key) && !p.SetPasswords {
+				continue
+			}
+			changes = append(changes, client.ConfigChange{Name: key, Value: new(r.Configs[key])})
+			shown[key] = r.Configs[key]
+			if secretKey.MatchString(key) {
+				shown[key] = "(secret)"
+			}
+		}
+		if len(changes) == 0 {
+			return nil
+		}
+		p.add(r.Place, Step{Action: "update", Kind: k.noun, Name: r.Name, Detail: pairs(shown)},
+			func(ctx context.Context) error {
+				return client.AlterConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...)
+			})
+		return client.ValidateConfigs(ctx, p.Kafka, k.resource, k.onWire(r.Name), changes...)
+	}
+}
+
+// secretKey matches the broker configs whose values must stay out of logs.
+var secretKey = regexp.MustCompile(`password|secret|jaas\.config$|keystore\.key$`)
+
+var spacedComma = regexp.MustCompile(` *, *`)
+
+// sameValue allows for the canonical form in which a broker describes a config.
+func sameValue(described, declared string) bool {
+	a, errA := strconv.ParseFloat(described, 64)
+	b, errB := strconv.ParseFloat(declared, 64)
+	switch {
+	case errA == nil && errB == nil && strings.ContainsAny(described, ".E"): // integers may exceed a float's precision
+		return a == b
+	case described == "true" || described == "false":
+		return strings.EqualFold(described, strings.TrimSpace(declared))
+	}
+	return spacedComma.ReplaceAllString(described, ",") == spacedComma.ReplaceAllString(strings.TrimSpace(declared), ",")
+}
