@@ -32,6 +32,8 @@ func schemaRuleRows(part string) []Row {
 			Doc: "Redpanda's name for `confluent." + part + ".schema.validation`."},
 		{Name: "redpanda." + part + ".subject.name.strategy", Type: String, NoDefault: true, Valid: OneOf(classes...), Internal: true,
 			Doc: "Redpanda's name for `confluent." + part + ".subject.name.strategy`, which takes precedence."},
+		{Name: "sluice." + part + ".schema", Type: String, NoDefault: true, Internal: true,
+			Doc: "The schema with which the console and the commands read a " + part + " without a registry. A set-up file or the console sets it; the broker checks nothing."},
 		{Name: "sluice." + part + ".schema.payload.validation", Type: Boolean, Default: "false", Internal: true,
 			Doc: "Whether the broker also refuses a " + part + " that does not match its schema. It implies `confluent." + part + ".schema.validation`."},
 	}

@@ -91,11 +91,12 @@ func runScripts(t *testing.T, dir string, nodes int) {
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
-			"exits":      exitsScript,
-			"freeport":   freePortScript,
-			"above":      aboveScript,
-			"eventually": eventuallyScript,
-			"stopnode":   stopNodeScript,
+			"exits":        exitsScript,
+			"freeport":     freePortScript,
+			"above":        aboveScript,
+			"eventually":   eventuallyScript,
+			"secondbroker": secondBrokerScript,
+			"stopnode":     stopNodeScript,
 		},
 	})
 }
@@ -123,6 +124,15 @@ func startNodes(e *testscript.Env, nodes int) (first *broker.Broker, stop func(c
 	}
 	e.Values[clusterValue{}] = cluster
 	return cluster.Nodes()[0], cluster.Stop, nil
+}
+
+// secondBrokerScript starts another cluster, and sets variables to its addresses: secondbroker BOOTSTRAP REGISTRY.
+func secondBrokerScript(ts *testscript.TestScript, _ bool, args []string) {
+	b, err := broker.Start(context.Background(), broker.Config{Dev: true, Ephemeral: true, Listen: "127.0.0.1:0", SchemaRegistry: "127.0.0.1:0"})
+	ts.Check(err)
+	ts.Defer(func() { _ = b.Stop(context.Background()) })
+	ts.Setenv(args[0], b.Address())
+	ts.Setenv(args[1], b.SchemaRegistryURL())
 }
 
 // clusterValue is the key of a script's cluster.

@@ -31,6 +31,7 @@ func newClientCommands() []*cobra.Command {
 		topic.NewCommand(),
 		record.NewProduceCommand(),
 		record.NewConsumeCommand(),
+		record.NewCopyCommand(),
 		group.NewCommand(),
 		transaction.NewCommand(),
 		queue.NewCommand(),

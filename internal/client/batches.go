@@ -27,6 +27,7 @@ const (
 func DecodeBatches(options kgo.ProcessFetchPartitionOpts, p *kmsg.FetchResponseTopicPartition) (records []*kgo.Record, next int64, err error) {
 	decoded, next := kgo.ProcessFetchPartition(options, p, new(decompressor), nil)
 	if next > options.Offset {
+		restoreTimestamps(decoded.Records, p.RecordBatches)
 		return decoded.Records, next, nil
 	}
 	return nil, next, decoded.Err

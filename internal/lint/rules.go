@@ -70,6 +70,7 @@ var moduleOwners = map[string][]string{
 	"golang.org/x/crypto/...":                     {"internal/kerberos"},
 	"golang.org/x/oauth2/...":                     {"internal/oauth"},
 	"golang.org/x/sys/...":                        {"broker/server", "cmd/sluice", "storage/vfs"},
+	"golang.org/x/time/...":                       {"cmd/sluice/internal/cli/record", "internal/client/replay"},
 	"google.golang.org/protobuf/...":              {"broker/internal/telemetry", "internal/schema/protobuf"},
 	"gopkg.in/ini.v1/...":                         {"internal/bucket/objstore"},
 	"software.sslmate.com/src/go-pkcs12/...":      {"broker/ssl"},

@@ -16,8 +16,9 @@ import (
 // bytesPerRecord estimates the memory of a record apart from its text.
 const bytesPerRecord = 256
 
-func (c *checker) seeds(topic string, s *Seeds) {
-	o := recordjson.InputOptions{KeepPartition: true, KeyIsJSON: c.subjects[schemas.Key.Subject(topic)], ValueIsJSON: c.subjects[schemas.Value.Subject(topic)]}
+func (c *checker) seeds(topic string, s *Seeds, attached map[schemas.Part]*schemas.Local) {
+	isJSON := func(part schemas.Part) bool { return c.subjects[part.Subject(topic)] || attached[part] != nil }
+	o := recordjson.InputOptions{KeepPartition: true, KeyIsJSON: isJSON(schemas.Key), ValueIsJSON: isJSON(schemas.Value)}
 	before := len(c.problems)
 	for _, i := range c.items(s.Records) {
 		if s.Records.file != "" && len(c.problems) > before { // a file in another format fails on every line
@@ -36,13 +37,14 @@ func (c *checker) seeds(topic string, s *Seeds) {
 		}
 		s.Loaded = c.appendRecord(s.Loaded, i.Place, slices.Concat([]byte(`{"value":`), i.json, []byte("}")), o)
 	}
+	c.encodeAttached(s.Loaded, attached)
 }
 
 func (c *checker) appendRecord(to []Record, p Place, line []byte, o recordjson.InputOptions) []Record {
 	r, err := recordjson.Parse(line, o)
 	switch {
 	case err == nil && (r.KeySchema != nil && !o.KeyIsJSON || r.ValueSchema != nil && !o.ValueIsJSON):
-		c.problems.add(p, "the record was decoded with a schema, so the file must declare the topic's subject")
+		c.problems.add(p, "the record was decoded with a schema, so the file must declare the topic's subject or schema file")
 	case err == nil:
 		return append(to, Record{p, r})
 	case strings.Contains(err.Error(), "unknown field"):

@@ -79,6 +79,11 @@ type Topic struct {
 	Seeds  `yaml:",inline"`
 
 	Configs Configs `yaml:"configs,omitempty" doc:"Topic configs, such as retention.ms."`
+
+	ValueSchemaFile string `yaml:"value-schema-file,omitempty" doc:"A .proto, descriptor set, .avsc or JSON Schema file to attach, for values without a registry."`
+	ValueMessage    string `yaml:"value-message,omitempty" doc:"The Protobuf message of that file, if it has several."`
+	KeySchemaFile   string `yaml:"key-schema-file,omitempty" doc:"The same for keys."`
+	KeyMessage      string `yaml:"key-message,omitempty" doc:"The keys' Protobuf message."`
 }
 
 // Layout is the size of a topic. 0 stands for the broker's default.

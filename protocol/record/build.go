@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -49,6 +50,9 @@ var (
 func NewBuilder(o BuilderOptions) *Builder {
 	return &Builder{options: o, b: make([]byte, HeaderBytes, 512), maxTimestamp: NoTimestamp}
 }
+
+// Grow reserves room for records of that many bytes.
+func (b *Builder) Grow(bytes int) { b.b = slices.Grow(b.b, bytes) }
 
 // Add copies records into the batch and returns the builder. It ignores their Offset and numbers
 // them from the base offset. With LogAppendTime, the largest timestamp applies to all records.

@@ -80,15 +80,21 @@ func (e *RecordError) Unwrap() error { return e.Err }
 type Codec struct {
 	client *Client
 	cache  cache
-	locals map[Part]*Local // set by Use
+	locals map[place]*Local // set by Use and Attach
+}
+
+// A place is a part of one topic's records, or with an empty topic of all.
+type place struct {
+	topic string
+	part  Part
 }
 
 // NewCodec returns a codec with an empty cache. Without a client it decodes only with Local schemas.
-func NewCodec(client *Client) *Codec { return &Codec{client: client, locals: map[Part]*Local{}} }
+func NewCodec(client *Client) *Codec { return &Codec{client: client, locals: map[place]*Local{}} }
 
 // Use makes the codec decode a part with a schema, whatever the records name. It must not run at the
 // same time as other methods.
-func (c *Codec) Use(part Part, l *Local) { c.locals[part] = l }
+func (c *Codec) Use(part Part, l *Local) { c.locals[place{part: part}] = l }
 
 // Origin is the schema that a key or value was written with.
 type Origin struct {
@@ -117,7 +123,7 @@ func (c *Codec) Decode(ctx context.Context, r *kgo.Record, part Part) (Decoded, 
 	if data == nil {
 		return Decoded{}, ErrNotFramed
 	}
-	if l := c.locals[part]; l != nil {
+	if l := cmp.Or(c.locals[place{part: part}], c.locals[place{r.Topic, part}]); l != nil {
 		decoded, err := decode(l, data)
 		if err != nil {
 			return Decoded{}, &RecordError{fmt.Errorf("the payload does not match the schema file: %w", err)}

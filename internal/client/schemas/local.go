@@ -17,6 +17,7 @@ type Local struct {
 	schema.Schema
 	message string // the full name of the Protobuf message, or ""
 	indexes []byte // of that message
+	imports []schema.Import
 }
 
 // NewLocal parses a schema. message names a Protobuf message, and may be empty if there is only one:
@@ -26,7 +27,7 @@ func NewLocal(source schema.Source, message string) (*Local, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Local{Schema: parsed}
+	l := &Local{Schema: parsed, imports: source.Imports}
 	file, isProtobuf := parsed.(*protobuf.Schema)
 	switch {
 	case !isProtobuf && message != "":

@@ -1,6 +1,7 @@
 package schemas
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -46,9 +47,42 @@ func readLocal(path, message string, importDirs []string) (*Local, error) {
 	if err != nil {
 		return nil, err
 	}
+	dirs := slices.Concat(importDirs, directoriesAbove(path))
+	return localOfText(path, text, message, func(name string) ([]byte, error) { return readImport(name, dirs) })
+}
+
+// A File is a schema file that a user has uploaded.
+type File struct {
+	Name string `json:"name"`
+	Data []byte `json:"base64"`
+}
+
+// LocalOfFiles is ReadLocal for a file in memory. A browser gives no directories, so it finds an import
+// by the last element of its path.
+func LocalOfFiles(file File, message string, imports []File) (*Local, error) {
+	if isDescriptorSet(file.Name) {
+		return localOfSet(file.Data, message)
+	}
+	text, err := textfile.ReadAll(bytes.NewReader(file.Data), schema.MaxSourceBytes)
+	if err != nil {
+		return nil, err
+	}
+	return localOfText(file.Name, text, message, func(name string) ([]byte, error) {
+		at := slices.IndexFunc(imports, func(f File) bool { return f.Name == filepath.Base(name) })
+		if at < 0 {
+			return nil, fs.ErrNotExist
+		}
+		return textfile.ReadAll(bytes.NewReader(imports[at].Data), schema.MaxSourceBytes)
+	})
+}
+
+// An importer returns the text of an imported file, or fs.ErrNotExist.
+type importer func(name string) ([]byte, error)
+
+func localOfText(path string, text []byte, message string, find importer) (*Local, error) {
 	source, err := sourceOf(path, text)
 	if err == nil && source.Type == schema.Protobuf {
-		err = addImports(&source, source.Text, slices.Concat(importDirs, directoriesAbove(path)))
+		err = addImports(&source, source.Text, find)
 	}
 	if err != nil {
 		return nil, err
@@ -102,7 +136,7 @@ func directoriesAbove(path string) (dirs []string) {
 
 // addImports adds the files that text imports, directly or not. It leaves out one that it cannot
 // find: the compiler complains if the file is needed for more than options.
-func addImports(source *schema.Source, text string, dirs []string) error {
+func addImports(source *schema.Source, text string, find importer) error {
 	names, err := protobuf.ImportsOf(text)
 	if err != nil {
 		return err
@@ -111,30 +145,31 @@ func addImports(source *schema.Source, text string, dirs []string) error {
 		if !filepath.IsLocal(name) || slices.ContainsFunc(source.Imports, func(i schema.Import) bool { return i.Name == name }) {
 			continue
 		}
-		imported, err := readImport(name, dirs)
+		data, err := find(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
+		imported := withLineFeeds(data)
 		source.Imports = append(source.Imports, schema.Import{Name: name, Text: imported})
 		if err := source.Check(); err != nil {
 			return err
 		}
-		if err := addImports(source, imported, dirs); err != nil {
+		if err := addImports(source, imported, find); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-func readImport(name string, dirs []string) (string, error) {
+func readImport(name string, dirs []string) ([]byte, error) {
 	for _, dir := range dirs {
 		text, err := textfile.ReadFile(filepath.Join(dir, name), schema.MaxSourceBytes)
 		if !errors.Is(err, fs.ErrNotExist) {
-			return withLineFeeds(text), err
+			return text, err
 		}
 	}
-	return "", fs.ErrNotExist
+	return nil, fs.ErrNotExist
 }

@@ -47,16 +47,21 @@ func (f *Flags) Open(ctx context.Context, options ...kgo.Opt) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(target.Seeds) > 1 {
+	return target.Open(ctx, f.Timeout, options...)
+}
+
+// Open is Flags.Open for a cluster that is selected already.
+func (t Target) Open(ctx context.Context, timeout time.Duration, options ...kgo.Opt) (*Client, error) {
+	if len(t.Seeds) > 1 {
 		// kgo returns to each seed in turn, and fails some requests if that one is down. So the client
 		// gets only a seed that responds, and learns the other brokers from it.
-		seed, err := target.respondingSeed(ctx, f.Timeout)
+		seed, err := t.respondingSeed(ctx, timeout)
 		if err != nil {
 			return nil, err
 		}
 		options = append(slices.Clone(options), kgo.SeedBrokers(seed))
 	}
-	return target.open(ctx, f.Timeout, options...)
+	return t.open(ctx, timeout, options...)
 }
 
 // respondingSeed tries the seeds in turn. A frozen broker would use up the timeout, so after hedgeDelay

@@ -3,13 +3,12 @@ package record
 import (
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/internal/client"
 )
 
 // Batch size limits: Kafka's default max.message.bytes, and the range that kgo supports.
@@ -19,39 +18,32 @@ const (
 	batchBytesMost    = 64 << 20
 )
 
-// largestBatch returns the topic's max.message.bytes, or the broker's default for a missing topic.
-// Otherwise kgo would apply its own limit and report it as a broker error.
-func largestBatch(ctx context.Context, c *connect.Client, topic string) int32 {
-	asking, cancel := c.Bound(ctx)
+// describeTarget returns the configs of a topic to produce to, as far as the user may see them, and its
+// largest batch. Without that, kgo would apply its own limit and report it as a broker error.
+func describeTarget(ctx context.Context, c *connect.Client, topic string) (configs map[string]string, batchBytes int32) {
+	ctx, cancel := c.Bound(ctx)
 	defer cancel()
-	cluster, err := c.Admin.Metadata(kadm.WithAuthorizedOps(asking), topic)
+	configs = client.VisibleConfigs(ctx, c.Client, topic)
+	limit, err := strconv.ParseInt(configs["max.message.bytes"], 10, 32)
 	if err != nil {
-		return batchBytesDefault
+		limit = limitOfNewTopic(ctx, c, topic)
 	}
-	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
-	// before Kafka 2.3 report no operations.
-	switch t := cluster.Topics[topic]; {
-	case errors.Is(t.Err, kerr.UnknownTopicOrPartition):
-		configs, err := c.Admin.DescribeBrokerConfigs(asking, cluster.Controller)
-		if n, ok := number(configs, "message.max.bytes"); err == nil && ok {
-			return n
-		}
-	case len(t.AuthorizedOperations) == 0 || slices.Contains(t.AuthorizedOperations, kadm.OpDescribeConfigs):
-		configs, err := c.Admin.DescribeTopicConfigs(asking, topic)
-		if n, ok := number(configs, "max.message.bytes"); err == nil && ok {
-			return n
-		}
-	}
-	return batchBytesDefault
+	return configs, int32(min(max(limit, batchBytesLeast), batchBytesMost))
 }
 
-func number(configs kadm.ResourceConfigs, name string) (int32, bool) {
-	for _, resource := range configs {
+// limitOfNewTopic returns Kafka's default if the topic exists, or the broker does not say.
+func limitOfNewTopic(ctx context.Context, c *connect.Client, topic string) int64 {
+	cluster, err := c.Admin.Metadata(ctx, topic)
+	if err != nil || !errors.Is(cluster.Topics[topic].Err, kerr.UnknownTopicOrPartition) {
+		return batchBytesDefault
+	}
+	described, _ := c.Admin.DescribeBrokerConfigs(ctx, cluster.Controller)
+	for _, resource := range described {
 		for _, config := range resource.Configs {
-			if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil && config.Key == name {
-				return int32(min(max(n, batchBytesLeast), batchBytesMost)), true
+			if n, err := strconv.ParseInt(config.MaybeValue(), 10, 32); err == nil && config.Key == "message.max.bytes" {
+				return n
 			}
 		}
 	}
-	return 0, false
+	return batchBytesDefault
 }

@@ -54,7 +54,7 @@ func TestLargestBatch(t *testing.T) {
 		{"a missing topic", admin, "missing", 3000},
 		{"WRITE only", shop, "orders", batchBytesDefault},
 	} {
-		if got := largestBatch(t.Context(), test.client, test.topic); got != test.want {
+		if _, got := describeTarget(t.Context(), test.client, test.topic); got != test.want {
 			t.Errorf("%s: got %d, want %d", test.name, got, test.want)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package record implements the produce, consume and perf commands. produce succeeds only when
+// Package record implements the produce, consume, copy and perf commands. produce succeeds only when
 // every record is acknowledged, and consume commits only records that it has printed. Each command
 // runs one loop; state shared with kgo's callbacks is locked or atomic.
 package record
@@ -65,9 +65,9 @@ Each value is printed on one line. -o json prints one JSON object per record. --
 layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
 %h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.
 
---decode prints a key or value that names a registered schema as JSON, and any other as it is. If the
-schema is unknown or the data does not match it, the command prints the bytes, says why, and exits 1
-at the end. If the registry fails, the command stops before that record.
+--decode prints a key or value as JSON if it names a registered schema or its topic has one attached,
+and any other as it is. If the schema is unknown or the data does not match it, the command prints
+the bytes, says why, and exits 1 at the end. If the registry fails, it stops before that record.
 
 --filter takes a jq expression on {key, value, headers, partition, offset, timestamp}, as the console
 does. --max counts the printed records, and a group also commits those that are filtered out.`,
@@ -135,7 +135,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if err := o.check(position); err != nil {
 		return err
 	}
-	p, err := newPrinter(cmd, f, o)
+	p, err := newPrinter(cmd, f, o, topics)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client"
 	"sluice/internal/client/schemas"
 	"sluice/internal/recordjson"
 )
@@ -145,6 +146,7 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 				return err
 			}
 			keyed := cmd.Flags().Changed("key")
+			timestamps := &timestampCheck{warnings: cmd.ErrOrStderr()}
 			prepare := func(record recordjson.Decoded) error {
 				record.Topic = args[0]
 				if keyed && record.Key == nil {
@@ -154,6 +156,9 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 					record.Partition = partition
 				}
 				record.Headers = append(record.Headers, every...)
+				if err := timestamps.check(record.Record); err != nil {
+					return err
+				}
 				return encoder.Encode(cmd.Context(), record)
 			}
 			partitioner := newChosenPartitioner()
@@ -166,7 +171,9 @@ timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is
 				return err
 			}
 			defer c.Close()
-			largest.Store(largestBatch(cmd.Context(), c, args[0]))
+			configs, limit := describeTarget(cmd.Context(), c, args[0])
+			largest.Store(limit)
+			timestamps.configs = configs
 			err = send(cmd, c, input, next, prepare, &format, args[0])
 			if err != nil {
 				if missing := partitioner.missing.Load(); missing != nil {
@@ -202,6 +209,23 @@ func (o inputOptions) values(values []string) source {
 		values = values[1:]
 		return o.finish(recordjson.Decoded{Record: &kgo.Record{Partition: -1, Value: []byte(value)}}), nil
 	}
+}
+
+// timestampCheck looks at the timestamps that the input gives its records.
+type timestampCheck struct {
+	warnings io.Writer
+	configs  map[string]string // of the topic; nil after the warning
+}
+
+func (t *timestampCheck) check(r *kgo.Record) error {
+	if r.Timestamp.IsZero() {
+		return nil
+	}
+	if warning := client.ExpiryWarning(r.Topic, t.configs, time.Since(r.Timestamp)); warning != "" {
+		t.configs = nil
+		warn(t.warnings, warning)
+	}
+	return client.CheckTimestamp(r.Timestamp)
 }
 
 // writtenRecord is the JSON output for one produced record.

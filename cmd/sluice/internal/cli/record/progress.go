@@ -32,11 +32,16 @@ func newProgress(stderr io.Writer, prints io.Writer) *progress {
 func (p *progress) add(records, bytes int) {
 	p.records += int64(records)
 	p.bytes += int64(bytes)
+	p.show(p.line)
+}
+
+// show replaces the status line, if that is due.
+func (p *progress) show(status func() string) {
 	if p.w == nil || time.Since(p.shown) < time.Second {
 		return
 	}
 	p.shown = time.Now()
-	line := p.line()
+	line := status()
 	p.width = max(p.width, len(line))
 	fmt.Fprintf(p.w, "\r%-*s", p.width, line) //nolint:errcheck // progress that cannot be shown is not missed
 }

@@ -25,6 +25,7 @@ type DecodeFlags struct {
 	registry Flags
 	parts    string
 	files    localFlags
+	opened   *Registry // set by Registry
 }
 
 // Add defines the flags on a command.
@@ -33,6 +34,14 @@ func (f *DecodeFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().Lookup("decode").NoOptDefVal = "both"
 	f.files.add(cmd, "decode")
 	f.registry.Add(cmd)
+}
+
+// Registry returns the registry of the flags, for a command that needs it without --decode too.
+func (f *DecodeFlags) Registry(cluster *connect.Flags) (_ *Registry, err error) {
+	if f.opened == nil {
+		f.opened, err = f.registry.Open(cluster)
+	}
+	return f.opened, err
 }
 
 // Decoder decodes the records of one command. It is safe for concurrent use.
@@ -44,25 +53,35 @@ type Decoder struct {
 	faults   atomic.Int64 // the keys and values that DecodeOrWarn has left as they were
 }
 
-// Open returns a decoder. Without --decode or a schema file it leaves every record as it is.
-func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags) (*Decoder, error) {
+// Open returns a decoder. Without --decode or a schema file it leaves every record as it is. With
+// --decode it also uses the schemas that are attached to the topics.
+func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags, topics ...string) (*Decoder, error) {
 	parts, known := map[string][]schemas.Part{
 		"": nil, "key": {schemas.Key}, "value": {schemas.Value}, "both": {schemas.Key, schemas.Value},
 	}[f.parts]
 	switch {
 	case !known:
 		return nil, exit.Usagef("--decode=%s: want key, value or both", f.parts)
-	case parts == nil && f.registry != Flags{}:
+	case parts == nil && f.opened == nil && f.registry != Flags{}:
 		return nil, exit.Usagef("the --schema-registry flags need --decode")
 	}
 	d := &Decoder{codec: schemas.NewCodec(nil), warnings: cmd.ErrOrStderr()}
 	if parts != nil {
 		var err error
-		d.registry, err = f.registry.Open(cluster)
+		d.registry, err = f.Registry(cluster)
 		if err != nil {
 			return nil, err
 		}
 		d.codec = schemas.NewCodec(d.registry.Client)
+		for _, topic := range topics {
+			configs, err := topicConfigs(cmd.Context(), cluster, topic)
+			if err == nil {
+				err = cleaned(d.codec.Attach(topic, configs))
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
 	}
 	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
 		local, err := f.files.read(part)

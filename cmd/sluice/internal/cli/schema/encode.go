@@ -2,7 +2,6 @@ package schema
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"sync"
 
@@ -15,10 +14,11 @@ import (
 )
 
 // EncodeHelp explains the flags of EncodeFlags.
-const EncodeHelp = `With --value-schema, each value is JSON and is written in the format of a registered schema; likewise
---key-schema. SCHEMA is "latest" for the latest version of TOPIC-value or TOPIC-key, a schema id,
-SUBJECT or SUBJECT@VERSION. A null key or value stays null. A line of "consume --decode -o json" is
-encoded with the schema that it names, unless SCHEMA is another, or "none" to write the JSON itself.`
+const EncodeHelp = `With --value-schema, each value is JSON and is written in the format of a schema; likewise --key-schema.
+SCHEMA is a schema id, SUBJECT, SUBJECT@VERSION, or "latest": the schema that is attached to the
+topic, or else the latest version of TOPIC-value or TOPIC-key. A null key or value stays null. A
+record from "consume --decode" is encoded with the schema that it names, unless SCHEMA is another,
+or "none" to write the JSON itself.`
 
 // noSchema is the SCHEMA that leaves JSON as it is.
 const noSchema = "none"
@@ -68,8 +68,10 @@ func (f *EncodeFlags) choice(part schemas.Part, topic string) schemas.Choice {
 type Encoder struct {
 	flags    *EncodeFlags
 	chosen   map[schemas.Part]*schemas.Encoder
-	registry func() (*Registry, error) // opens it on first use
-	codec    *schemas.Codec            // nil until a line names a schema
+	registry func() (*Registry, error)         // opens it on first use
+	configs  func() (map[string]string, error) // of the topic; fetched on first use
+	codec    *schemas.Codec                    // nil until a line names a schema
+	attached map[schemas.Part]*schemas.Local   // the entries are set by the first use, perhaps to nil
 }
 
 // Open fetches the schemas for a topic. linesName means that the input may name schemas itself.
@@ -77,7 +79,8 @@ func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic st
 	if f.key+f.value == "" && !linesName && f.registry != (Flags{}) {
 		return nil, exit.Usagef("the --schema-registry flags need --value-schema or --key-schema")
 	}
-	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}}
+	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}, attached: map[schemas.Part]*schemas.Local{}}
+	e.configs = sync.OnceValues(func() (map[string]string, error) { return topicConfigs(ctx, cluster, topic) })
 	e.registry = sync.OnceValues(func() (*Registry, error) { return f.registry.Open(cluster) })
 	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
 		e.chosen[part], err = e.open(ctx, part, topic)
@@ -102,12 +105,38 @@ func (e *Encoder) open(ctx context.Context, part schemas.Part, topic string) (*s
 	case !f.Encodes(part):
 		return nil, nil
 	}
+	if *f.of(part) == "latest" {
+		switch local, err := e.attachedTo(part); {
+		case err != nil:
+			return nil, err
+		case local != nil && f.files.of(part).message != "":
+			return nil, exit.Usagef("--%s-message does not apply to the schema that is attached to %s", part, topic)
+		case local != nil:
+			return local.Encoder(), nil
+		}
+	}
 	registry, err := e.registry()
 	if err != nil {
 		return nil, err
 	}
 	encoder, err := schemas.NewCodec(registry.Client).Encoder(ctx, f.choice(part, topic))
 	return encoder, registry.Explain(err)
+}
+
+// attachedTo returns nil if the topic has no schema for the part.
+func (e *Encoder) attachedTo(part schemas.Part) (*schemas.Local, error) {
+	if local, known := e.attached[part]; known {
+		return local, nil
+	}
+	configs, err := e.configs()
+	if err != nil {
+		return nil, err
+	}
+	local, err := schemas.Attached(configs, part)
+	if err == nil {
+		e.attached[part] = local
+	}
+	return local, cleaned(err)
 }
 
 // Encode replaces the JSON of each part that has a schema.
@@ -126,15 +155,20 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 	case *part.Of(r.Record) == nil:
 		return nil
 	case e.chosen[part] != nil:
-		if err := e.chosen[part].Apply(r.Record, part, from); err != nil {
-			return errors.New(cleanLines(err.Error()))
-		}
-		return nil
+		return cleaned(e.chosen[part].Apply(r.Record, part, from))
 	case from == nil:
 		return nil
 	case *e.flags.of(part) == noSchema:
 		part.Replace(r.Record, *part.Of(r.Record)) // drops a header that names the schema
 		return nil
+	case from.ID == 0 && from.GUID == "":
+		local, err := e.attachedTo(part)
+		if err != nil {
+			return err
+		}
+		if local != nil {
+			return cleaned(local.Encoder().Apply(r.Record, part, from))
+		}
 	}
 	registry, err := e.registry()
 	if err != nil {

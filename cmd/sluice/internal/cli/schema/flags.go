@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -98,11 +99,11 @@ func savedRegistry(name string, cluster *connect.Flags) (connect.Registry, error
 }
 
 // securityOf returns the registry's settings in the form that has the readers of credential files.
-func securityOf(registry connect.Registry) (connect.Security, error) {
+func securityOf(registry connect.Registry, getenv func(string) string) (connect.Security, error) {
 	s := connect.Security{
 		TLS: true, CA: registry.CA, Cert: registry.Cert, Key: registry.Key,
-		User: registry.User, PasswordFile: registry.PasswordFile, Password: os.Getenv(passwordVariable),
-		TokenFile: registry.TokenFile, Token: strings.TrimSpace(os.Getenv(tokenVariable)),
+		User: registry.User, PasswordFile: registry.PasswordFile, Password: getenv(passwordVariable),
+		TokenFile: registry.TokenFile, Token: strings.TrimSpace(getenv(tokenVariable)),
 	}
 	switch {
 	case (s.Cert == "") != (s.Key == ""):
@@ -134,7 +135,22 @@ func (f *Flags) Open(cluster *connect.Flags) (*Registry, error) {
 	if err != nil {
 		return nil, err
 	}
-	security, err := securityOf(registry)
+	var paired *connect.Flags
+	if source == connect.DefaultSource && namesCluster(cluster) {
+		paired = cluster
+	}
+	return open(registry, source, cluster.Timeout, os.Getenv, paired)
+}
+
+// OpenOther returns a client of a command's second registry. It takes nothing from the environment,
+// whose secrets are meant for the first. source says what has named it.
+func OpenOther(registry connect.Registry, source string, timeout time.Duration) (*Registry, error) {
+	return open(registry, source, timeout, func(string) string { return "" }, nil)
+}
+
+// open returns a client. If paired is not nil, the registry must belong to that cluster.
+func open(registry connect.Registry, source string, timeout time.Duration, getenv func(string) string, paired *connect.Flags) (*Registry, error) {
+	security, err := securityOf(registry, getenv)
 	if err != nil {
 		return nil, err
 	}
@@ -149,11 +165,11 @@ func (f *Flags) Open(cluster *connect.Flags) (*Registry, error) {
 		}
 		security.PasswordFile = ""
 	}
-	sender := &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}}
+	sender := &http.Client{Timeout: timeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig}}
 	options := schemas.Options{URL: registry.URL, HTTP: sender, Authorize: security.Authorize}
 	client, err := schemas.New(options)
-	if err == nil && source == connect.DefaultSource && namesCluster(cluster) {
-		options.Authorize = checkPairing(client, cluster, security.Authorize)
+	if err == nil && paired != nil {
+		options.Authorize = checkPairing(client, paired, security.Authorize)
 		client, err = schemas.New(options)
 	}
 	if err != nil {

@@ -1,9 +1,14 @@
 package schema
 
 import (
+	"context"
+	"errors"
+
 	"github.com/spf13/cobra"
 
+	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client"
 	"sluice/internal/client/schemas"
 )
 
@@ -42,4 +47,24 @@ func (f *localFlags) read(part schemas.Part) (*schemas.Local, error) {
 		return nil, exit.Usagef("--%s-schema-file: %s", part, cleanLines(err.Error()))
 	}
 	return local, nil
+}
+
+// topicConfigs returns the configs that may attach schemas to a topic.
+func topicConfigs(ctx context.Context, cluster *connect.Flags, topic string) (map[string]string, error) {
+	c, err := cluster.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	ctx, cancel := c.Bound(ctx)
+	defer cancel()
+	return client.VisibleConfigs(ctx, c.Client, topic), nil
+}
+
+// cleaned makes the text of an error, which may be nil, safe for a terminal.
+func cleaned(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(cleanLines(err.Error()))
 }

@@ -1,0 +1,268 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client/replay"
+	"sluice/internal/client/schemas"
+)
+
+type copyFlags struct {
+	connect.Options
+	copyScope
+	filter, resume string
+	newTimestamps  bool
+	rate           float64
+	decoding       schema.DecodeFlags
+
+	targetBootstrap               []string
+	targetContext, targetRegistry string
+}
+
+// NewCopyCommand is `sluice copy`.
+func NewCopyCommand() *cobra.Command {
+	var o copyFlags
+	cmd := &cobra.Command{
+		Use:   "copy SOURCE TARGET",
+		Short: "Copy records to another topic or cluster",
+		Long: `Copy the committed records of a topic, with their keys, headers and timestamps. A missing TARGET is
+created with the partitions, cleanup.policy, retention.ms and max.message.bytes of SOURCE.
+
+The range starts at --from and ends before --to, as they are at startup. POSITION is:
+` + connect.PositionHelp + `
+
+Keys are hashed as by the Java client, and records without one follow their source partition, so
+each key keeps its order. --filter is that of "sluice consume"; with --decode it sees JSON, while
+the copy keeps the stored bytes.
+
+The connection flags apply to SOURCE. TARGET is in the same cluster unless a --target flag names
+another, whose TLS settings and login come from --target-context. If that names a schema registry,
+or --target-schema-registry does, the records' schemas are registered there and their IDs replaced.
+
+With --resume, the same command continues after a signal or a refused record, and repeats nothing.
+After a crash or a lost response it may repeat the last second's records.`,
+		Example: `  sluice copy orders orders-replay --from 2h --to 1h --rate 500
+  sluice copy orders large --decode --filter '.value.total > 100'
+  sluice copy orders orders --context prod --target-bootstrap-server localhost:9092 --resume orders.json`,
+		Args:              exit.Args(cobra.ExactArgs(2)),
+		ValidArgsFunction: connect.CompleteTopics(&o.Flags),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Source = args[0]
+			o.Target = args[1]
+			return runCopy(cmd, &o)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&o.From, "from", "beginning", "start at `POSITION`")
+	flags.StringVar(&o.To, "to", "end", "stop before `POSITION`")
+	flags.Int32SliceVarP(&o.Partitions, "partition", "p", nil, "read only partition `N`; or several with commas")
+	flags.StringVar(&o.filter, "filter", "", "copy only the records for which the jq `EXPRESSION` is true")
+	flags.BoolVar(&o.KeepPartition, "keep-partition", false, "write each record to the partition of the same number")
+	flags.BoolVar(&o.newTimestamps, "new-timestamps", false, "give each record the time of its copy")
+	flags.Float64Var(&o.rate, "rate", 0, "at most `N` records a second; 0 is no limit")
+	flags.StringVar(&o.resume, "resume", "", "keep the progress in `FILE`, and continue from it if it exists")
+	flags.StringSliceVar(&o.targetBootstrap, "target-bootstrap-server", nil, "the `HOST:PORT` list of TARGET's cluster")
+	flags.StringVar(&o.targetContext, "target-context", "", "reach TARGET's cluster and registry by the context `NAME`")
+	flags.StringVar(&o.targetRegistry, "target-schema-registry", "", "map schema IDs to the registry at `URL`")
+	o.AddTo(cmd)
+	o.decoding.Add(cmd)
+	return cmd
+}
+
+// copyResult is what copy prints. The counts include earlier runs with the same --resume.
+type copyResult struct {
+	Source  string `json:"source"`
+	Target  string `json:"target"`
+	Copied  int64  `json:"copied"`
+	Skipped int64  `json:"skipped"`
+}
+
+// copyRun is one run of the command.
+type copyRun struct {
+	*copyFlags
+	stderr         io.Writer
+	source, target *connect.Client // the same within one cluster
+	selector       *selector
+
+	mapper                 *schemas.Mapper // nil without a registry of the target
+	fromRegistry, registry *schema.Registry
+	notedIDs               bool // set by the first record that takes its schema ID to another cluster
+}
+
+func runCopy(cmd *cobra.Command, o *copyFlags) error {
+	now := time.Now()
+	from, fromErr := connect.ParsePosition(o.From, now)
+	to, toErr := connect.ParsePosition(o.To, now)
+	if err := errors.Join(fromErr, toErr, checkRate(o.rate)); err != nil {
+		return err
+	}
+	saved := &resumeFile{path: o.resume, Scope: o.copyScope}
+	if err := saved.load(); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal exits immediately
+	run := &copyRun{copyFlags: o, stderr: cmd.ErrOrStderr()}
+	defer run.close()
+	if err := run.open(ctx, cmd); err != nil {
+		return err
+	}
+	if saved.State == nil {
+		bounded, cancel := run.source.Bound(ctx)
+		defer cancel()
+		state, err := replay.Plan(bounded, replay.Topic{Kafka: run.source.Client, Name: o.Source}, o.Partitions, from, to)
+		if err != nil {
+			return connect.Failure(run.source, err)
+		}
+		saved.State = state
+	}
+	if err := run.copy(ctx, saved); err != nil {
+		return err
+	}
+	result := copyResult{o.Source, o.Target, saved.State.Copied, saved.State.Skipped}
+	return o.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
+		fmt.Fprintf(w, "%s to %s", recordCount(int(result.Copied)), result.Target)
+		if o.filter != "" {
+			fmt.Fprintf(w, ", %d filtered out", result.Skipped)
+		}
+		_, err := fmt.Fprintln(w)
+		return err
+	})
+}
+
+func checkRate(rate float64) error {
+	if rate >= 0 {
+		return nil
+	}
+	return exit.Usagef("--rate %v: want 0 or more", rate)
+}
+
+func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {
+	var other connect.Target
+	if c.targetContext != "" || cmd.Flags().Changed("target-bootstrap-server") {
+		other, err = connect.OtherTarget(c.targetContext, c.targetBootstrap, "--target-bootstrap-server")
+		if err != nil {
+			return err
+		}
+	}
+	if c.targetRegistry != "" && c.targetRegistry != other.Registry.URL {
+		other.Registry = connect.Registry{URL: c.targetRegistry} // a context's login applies only to its own URL
+	}
+	if other.Registry.URL != "" {
+		var fromErr error
+		c.fromRegistry, fromErr = c.decoding.Registry(&c.Flags)
+		c.registry, err = schema.OpenOther(other.Registry, "the --target flags", c.Timeout)
+		if err := errors.Join(fromErr, err); err != nil {
+			return err
+		}
+		c.mapper = schemas.NewMapper(c.fromRegistry.Client, c.Source, c.registry.Client, c.Target)
+	}
+	c.selector, err = newSelector(cmd, &c.Flags, c.filter, &c.decoding, c.Source)
+	if err != nil {
+		return err
+	}
+	c.source, err = c.Open(ctx)
+	c.target = c.source
+	if err == nil && len(other.Seeds) > 0 {
+		c.target, err = other.Open(ctx, c.Timeout)
+	}
+	return err
+}
+
+func (c *copyRun) close() {
+	if c.target != nil && c.target != c.source {
+		c.target.Close()
+	}
+	if c.source != nil {
+		c.source.Close()
+	}
+}
+
+func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
+	state, shown := saved.State, newProgress(c.stderr, nil)
+	deletedBefore, steady := state.Deleted, context.WithoutCancel(ctx) // a signal must not look like a failed filter
+	err := replay.Job{
+		Source: replay.Topic{Kafka: c.source.Client, Name: c.Source}, Target: replay.Topic{Kafka: c.target.Client, Name: c.Target},
+		KeepPartition: c.KeepPartition, NewTimestamps: c.newTimestamps, Rate: c.rate, Patience: c.Timeout,
+		Select: func(r *kgo.Record) (bool, error) { return c.choose(steady, r) },
+		Note:   func(text string) { warn(c.stderr, text) },
+		Progress: func() error {
+			shown.show(func() string { return fmt.Sprintf("%d records copied, %d offsets left", state.Copied, state.Left()) })
+			return saved.saveIfDue()
+		},
+	}.Run(ctx, state)
+	shown.clear()
+	if c.mapper != nil && c.mapper.Unmapped > 0 {
+		warn(c.stderr, fmt.Sprintf("%d keys or values begin like a schema ID but match no schema of the source's registry, and were copied unchanged", c.mapper.Unmapped))
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		err = errors.New("stopped by a signal")
+	case err != nil:
+		err = c.explain(err)
+	case state.Deleted > deletedBefore:
+		err = fmt.Errorf("%s deleted %d offsets of the range before they were read", c.Source, state.Deleted-deletedBefore)
+	}
+	if err := errors.Join(err, saved.save(), c.selector.decoder.Err()); err != nil {
+		return fmt.Errorf("%w\ncopied: %s; offsets left: %d", err, recordCount(int(state.Copied)), state.Left())
+	}
+	return nil
+}
+
+func (c *copyRun) choose(ctx context.Context, r *kgo.Record) (chosen bool, err error) {
+	if c.filter != "" {
+		if _, chosen, err := c.selector.choose(ctx, r); !chosen {
+			return false, err
+		}
+	}
+	if c.mapper != nil {
+		err := c.mapper.Map(ctx, r)
+		if errors.As(err, new(*schemas.TargetError)) {
+			return false, c.registry.Explain(err)
+		}
+		return true, c.fromRegistry.Explain(err)
+	}
+	if c.target != c.source && !c.notedIDs && schemas.NamesSchema(r) {
+		c.notedIDs = true
+		warn(c.stderr, "records seem to have schema IDs, which stay as they are: if the target has its own registry, give --target-schema-registry")
+	}
+	return true, nil
+}
+
+func (c *copyRun) explain(err error) error {
+	side := c.source
+	if errors.As(err, new(*replay.TargetError)) {
+		side = c.target
+	}
+	for _, hint := range []struct {
+		cause error
+		text  string
+	}{
+		{replay.ErrOpenTransaction, "`sluice transaction list --open` shows it, and --timeout waits longer"},
+		{replay.ErrRecreated, "start again without the --resume file"},
+		{replay.ErrTooFewPartitions, "add partitions, or leave out --keep-partition"},
+		{kerr.InvalidTimestamp, "--new-timestamps replaces it"},
+		{kerr.MessageTooLarge, "`sluice config set topic` can raise the target's max.message.bytes"},
+	} {
+		if errors.Is(err, hint.cause) {
+			return fmt.Errorf("%s; %s", output.Clean(err.Error()), hint.text)
+		}
+	}
+	return connect.Failure(side, err)
+}

@@ -1,0 +1,89 @@
+package record
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"reflect"
+	"time"
+
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/client/replay"
+	"sluice/internal/strictjson"
+	"sluice/internal/textfile"
+)
+
+const (
+	saveInterval   = time.Second
+	maxResumeBytes = 64 << 20
+)
+
+// copyScope is what must stay the same when a copy is resumed. The filter may change, which is the way
+// past a record that the target refuses.
+type copyScope struct {
+	Source        string  `json:"source"`
+	Target        string  `json:"target"`
+	From          string  `json:"from"`
+	To            string  `json:"to"`
+	Partitions    []int32 `json:"partitions"`
+	KeepPartition bool    `json:"keepPartition"`
+}
+
+// resumeFile is the file of --resume. Without a path it does nothing.
+type resumeFile struct {
+	Scope copyScope     `json:"copy"`
+	State *replay.State `json:"state"` // nil until the copy is planned or loaded
+
+	path    string
+	savedAt time.Time // zero until this run has saved
+}
+
+func (f *resumeFile) load() error {
+	if f.path == "" {
+		return nil
+	}
+	text, err := textfile.ReadFile(f.path, maxResumeBytes)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(text) == 0 { // as mktemp leaves it
+		return nil
+	}
+	if err != nil {
+		return exit.Usagef("--resume: %w", err)
+	}
+	var saved resumeFile
+	if err := strictjson.Unmarshal(text, &saved); err != nil || saved.State == nil {
+		return exit.Usagef("--resume: %s is not the progress of a copy", f.path)
+	}
+	if !reflect.DeepEqual(saved.Scope, f.Scope) {
+		return exit.Usagef("--resume: %s belongs to a copy with other topics, --from, --to, --partition or --keep-partition", f.path)
+	}
+	f.State = saved.State
+	return nil
+}
+
+func (f *resumeFile) saveIfDue() error {
+	if time.Since(f.savedAt) < saveInterval {
+		return nil
+	}
+	return f.save()
+}
+
+// save replaces the file in one step, so that a crash leaves the old state or the new one.
+func (f *resumeFile) save() error {
+	if f.path == "" || f.State.TargetID == "" { // the copy has not begun
+		return nil
+	}
+	f.savedAt = time.Now()
+	temporary, err := os.Create(f.path + ".tmp")
+	if err == nil {
+		err = errors.Join(json.NewEncoder(temporary).Encode(f), temporary.Sync(), temporary.Close())
+	}
+	if err == nil {
+		err = os.Rename(temporary.Name(), f.path)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot save the progress: %w", err)
+	}
+	return nil
+}

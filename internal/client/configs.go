@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// VisibleConfigs returns a topic's effective configs, for a caller that can do without them. It returns
+// none if the topic is missing, the user may not see them, or a request fails.
+func VisibleConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
+	// A denied DescribeConfigs would appear in the audit log, so check the permission first. Brokers
+	// before Kafka 2.3 report no operations.
+	admin := kadm.NewClient(cl)
+	cluster, err := admin.Metadata(kadm.WithAuthorizedOps(ctx), topic)
+	t := cluster.Topics[topic]
+	if err != nil || t.Err != nil || len(t.AuthorizedOperations) > 0 && !slices.Contains(t.AuthorizedOperations, kadm.OpDescribeConfigs) {
+		return nil
+	}
+	described, _ := admin.DescribeTopicConfigs(ctx, topic)
+	configs := map[string]string{}
+	for _, resource := range described {
+		for _, config := range resource.Configs {
+			configs[config.Key] = config.MaybeValue()
+		}
+	}
+	return configs
+}
+
+// ExpiryWarning says that a topic with these configs will soon delete a new record whose timestamp has
+// that age, or returns "".
+func ExpiryWarning(topic string, configs map[string]string, age time.Duration) string {
+	retentionMs, err := strconv.ParseInt(configs["retention.ms"], 10, 64)
+	if err != nil || retentionMs < 0 || age.Milliseconds() <= retentionMs ||
+		!strings.Contains(configs["cleanup.policy"], "delete") || configs["message.timestamp.type"] == "LogAppendTime" {
+		return ""
+	}
+	return fmt.Sprintf("some timestamps are older than the retention.ms of %s (%d), so it may delete those records within minutes", topic, retentionMs)
+}

@@ -1,0 +1,108 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client"
+	"sluice/internal/retry"
+)
+
+// ErrRecreated means that a topic is not the one with which the copy began.
+var ErrRecreated = errors.New("it was deleted and created again, or is in another cluster")
+
+// leaders sends requests to the leaders of a topic's partitions. After open it is safe for concurrent
+// use.
+type leaders struct {
+	Topic
+	patience time.Duration
+
+	id      [16]byte                // set by open; zero before Kafka 2.8
+	current atomic.Pointer[[]int32] // by partition, with -1 for none; replaced after each failure
+}
+
+// open finds the topic. It sets an empty id, and otherwise checks it.
+func (l *leaders) open(ctx context.Context, id *string) error {
+	err := l.refresh(ctx)
+	found := base64.RawURLEncoding.EncodeToString(l.id[:])
+	if err == nil && cmp.Or(*id, found) != found {
+		err = ErrRecreated
+	}
+	if err == nil {
+		*id = found
+	}
+	return client.Failed("use the topic "+l.Name, err, "")
+}
+
+func (l *leaders) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, l.patience)
+	defer cancel()
+	topics, err := client.DescribeTopics(ctx, l.Kafka, l.Name)
+	if err != nil {
+		return err
+	}
+	if len(topics) != 1 {
+		return errors.New("the Metadata response lacks the topic")
+	}
+	t := topics[0]
+	switch {
+	case t.ErrorCode != 0:
+		return kerr.ErrorForCode(t.ErrorCode)
+	case len(t.Partitions) == 0:
+		return kerr.LeaderNotAvailable
+	case l.current.Load() == nil:
+		l.id = t.TopicID
+	case l.id != t.TopicID:
+		return ErrRecreated
+	}
+	current := make([]int32, len(t.Partitions))
+	for _, p := range t.Partitions {
+		if p.Partition < 0 || int(p.Partition) >= len(current) {
+			return fmt.Errorf("the Metadata response has partition %d of %d", p.Partition, len(current))
+		}
+		current[p.Partition] = p.Leader
+	}
+	l.current.Store(&current)
+	return nil
+}
+
+func (l *leaders) partitions() int { return len(*l.current.Load()) }
+
+// ask repeats a request to a partition's leader while that may help.
+func (l *leaders) ask(ctx context.Context, partition int32, request func(context.Context, *kgo.Broker) error) error {
+	return l.retry(ctx, func(bounded context.Context) error {
+		var err error = kerr.LeaderNotAvailable
+		if current := *l.current.Load(); partition >= 0 && int(partition) < len(current) && current[partition] >= 0 {
+			err = request(bounded, l.Kafka.Broker(int(current[partition])))
+		}
+		if err != nil && retriable(err) && errors.Is(l.refresh(ctx), ErrRecreated) {
+			return ErrRecreated
+		}
+		return err
+	})
+}
+
+func (l *leaders) retry(ctx context.Context, attempt func(context.Context) error) error {
+	policy := retry.Policy{First: 50 * time.Millisecond, Max: time.Second, Patience: l.patience}
+	return policy.Do(ctx, retriable, func() error {
+		ctx, cancel := context.WithTimeout(ctx, l.patience)
+		defer cancel()
+		return attempt(ctx)
+	})
+}
+
+// retriable takes any error without a Kafka code for a failed connection.
+func retriable(err error) bool {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return code.Retriable
+	}
+	return !errors.Is(err, ErrRecreated) && !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, context.Canceled)
+}

@@ -1,0 +1,79 @@
+package replay
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/offsets"
+)
+
+// State is how far a copy has come. Its JSON is stored in users' files, so it must stay readable.
+type State struct {
+	// The topics' IDs are empty until Run has seen the topics. It refuses others from then on.
+	SourceID string  `json:"sourceId"`
+	TargetID string  `json:"targetId"`
+	Ranges   []Range `json:"ranges"`
+
+	Copied  int64 `json:"copied"`  // records that the target has acknowledged
+	Skipped int64 `json:"skipped"` // records that Select has refused
+	Deleted int64 `json:"deleted"` // offsets that the source deleted before they were read
+}
+
+// Range is what is left of a source partition.
+type Range struct {
+	Partition int32 `json:"partition"`
+	Next      int64 `json:"next"` // inclusive
+	End       int64 `json:"end"`  // exclusive
+	// Written has the offsets from Next on that are copied already, in ascending order. A write that
+	// fails in only some target partitions leaves them.
+	Written []int64 `json:"written,omitempty"`
+}
+
+// Plan returns the state before a copy from one position up to another. No partitions means all.
+func Plan(ctx context.Context, source Topic, partitions []int32, from, to offsets.Position) (*State, error) {
+	logs, err := offsets.Select(ctx, source.Kafka, offsets.Selection{source.Name: partitions}, offsets.HighWatermark)
+	if err != nil {
+		return nil, err
+	}
+	starts, err := from.Resolve(ctx, source.Kafka, logs)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := to.Resolve(ctx, source.Kafka, logs)
+	if err != nil {
+		return nil, err
+	}
+	s := &State{}
+	for _, p := range slices.Sorted(maps.Keys(logs[source.Name])) {
+		start := starts[source.Name][p]
+		s.Ranges = append(s.Ranges, Range{Partition: p, Next: start, End: max(start, ends[source.Name][p])})
+	}
+	return s, nil
+}
+
+// Left returns the number of offsets that have not been read.
+func (s *State) Left() (left int64) {
+	for _, r := range s.Ranges {
+		left += max(r.End-r.Next, 0)
+	}
+	return left
+}
+
+func (r *Range) advance(next int64) {
+	r.Next = next
+	passed, _ := slices.BinarySearch(r.Written, next)
+	r.Written = r.Written[passed:]
+}
+
+// remember notes the acknowledged beginning of each list.
+func (r *Range) remember(lists [][]*kgo.Record, acknowledged []int) {
+	for i, list := range lists {
+		for _, record := range list[:acknowledged[i]] {
+			r.Written = append(r.Written, record.Offset)
+		}
+	}
+	slices.Sort(r.Written)
+}
