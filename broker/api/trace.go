@@ -10,15 +10,17 @@ import (
 
 	"sluice/broker/config"
 	"sluice/broker/internal/testctl/trace"
+	"sluice/internal/client"
 )
 
 // peerClientID matches the client IDs of brokers' connections to each other.
 var peerClientID = regexp.MustCompile(`^broker-\d+-`)
 
 // claimsInternal reports whether the request claims to come from a node, or from a command that is
-// looking up the admin port. It must grant nothing.
+// looking up the admin port or waiting for a test. It must grant nothing.
 func (c *Context) claimsInternal() bool {
-	return c.handlers.Kind == ControllerListener || c.ClientID == config.AdminLookupClientID || peerClientID.MatchString(c.ClientID)
+	return c.handlers.Kind == ControllerListener || c.ClientID == config.AdminLookupClientID || c.ClientID == client.WaitClientID ||
+		peerClientID.MatchString(c.ClientID)
 }
 
 // beginTrace starts a span if a subscriber wants the request.

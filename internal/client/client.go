@@ -15,6 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
+// WaitClientID is the client ID of a wait. A broker keeps such requests from the faults and traces that
+// a test means for its own clients.
+const WaitClientID = "sluice-wait"
+
 // Error is a failed request, in parts so that a front end can reword it.
 type Error struct {
 	Attempt string // completes "cannot ...", such as "list ACLs"

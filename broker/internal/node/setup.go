@@ -76,25 +76,35 @@ func (n *Node) superUser() (user localclient.User, almighty bool) {
 	return user, n.authorizer == nil
 }
 
+// OperatorClients returns clients that act as a super user. The caller closes the first. The second is
+// nil if the node serves no registry.
+func (n *Node) OperatorClients(ctx context.Context, clientID string) (kafka *kgo.Client, registry *schemas.Client, err error) {
+	if n.role == nil {
+		return nil, nil, errors.New("the node has no broker role")
+	}
+	user, _ := n.superUser()
+	if n.registry != nil {
+		actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, ClientID: clientID}
+		registry, err = schemas.New(schemas.Options{URL: "http://localhost", HTTP: &http.Client{Transport: n.registry.Transport(actor)}})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	kafka, err = n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(clientID), kgo.MetadataMinAge(10*time.Millisecond))
+	return kafka, registry, err
+}
+
 // ApplySetup applies a set-up file, which may be nil. The operator wrote it, so it runs as a super user.
 func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
 	if f == nil {
 		return nil
 	}
-	user, _ := n.superUser()
-	kafka, err := n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(setupClientID), kgo.MetadataMinAge(10*time.Millisecond))
+	kafka, registry, err := n.OperatorClients(ctx, setupClientID)
 	if err != nil {
 		return err
 	}
 	defer kafka.Close()
-	cluster := provision.Cluster{Kafka: kafka, Timeout: setupTimeout}
-	if n.registry != nil {
-		actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, ClientID: setupClientID}
-		cluster.Registry, err = schemas.New(schemas.Options{URL: "http://localhost", HTTP: &http.Client{Transport: n.registry.Transport(actor)}})
-		if err != nil {
-			return err
-		}
-	}
+	cluster := provision.Cluster{Kafka: kafka, Registry: registry, Timeout: setupTimeout}
 	plan, err := cluster.Plan(ctx, f, provision.Options{Environ: n.options.Environ, SetPasswords: true})
 	if errors.Is(err, provision.ErrNoRegistry) {
 		return fmt.Errorf("%w: add --schema-registry HOST:PORT, or set SLUICE_SCHEMA_REGISTRY", err)

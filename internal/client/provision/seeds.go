@@ -12,6 +12,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -70,7 +71,10 @@ func (p payload) lacksSchema() bool {
 }
 
 func (p *planner) queueSeeds(ctx context.Context, q setup.Queue) error {
-	return p.topicSeeds(ctx, ownTopic(q))
+	t := ownTopic(q)
+	t.Configs = setup.Configs{"message.timestamp.type": "LogAppendTime"} // as a new queue's topic has
+	maps.Copy(t.Configs, q.TopicConfigs)
+	return p.topicSeeds(ctx, t)
 }
 
 func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
@@ -100,6 +104,7 @@ func (p *planner) topicSeeds(ctx context.Context, t setup.Topic) error {
 		err = s.check(t, partitions)
 	}
 	s.noteForeignID()
+	s.noteExpiry(ctx, t, existing != nil)
 	p.plan.Steps = append(p.plan.Steps, Step{Action: "seed", Kind: "topic", Name: t.Name, Detail: count(len(s.records), "record"), place: t.Place, run: s.run})
 	return err
 }
@@ -157,6 +162,34 @@ func (s *seeding) check(t setup.Topic, partitions int32) error {
 		}
 	}
 	return nil
+}
+
+// noteExpiry warns if retention would delete the oldest record. A topic is seeded only once, so that
+// record would not come back.
+func (s *seeding) noteExpiry(ctx context.Context, t setup.Topic, exists bool) {
+	now := time.UnixMilli(clock.System().NowMs())
+	oldest := slices.MinFunc(s.records, func(a, b seed) int { return cmp.Or(a.Timestamp, now).Compare(cmp.Or(b.Timestamp, now)) })
+	if oldest.Timestamp.IsZero() {
+		return
+	}
+	configs := map[string]string{}
+	if exists {
+		maps.Copy(configs, client.VisibleConfigs(ctx, s.Kafka, t.Name))
+	} else {
+		defaults, _ := s.admin.ValidateCreateTopics(ctx, -1, cmp.Or(t.Replicas, -1), nil, t.Name) // a warning can do without
+		for key, config := range defaults[t.Name].Configs {
+			configs[key] = config.MaybeValue()
+		}
+	}
+	for _, b := range s.file.Brokers {
+		if retention, set := b.Configs["log.retention.ms"]; set && b.Name == setup.DefaultBroker && !exists {
+			configs["retention.ms"] = retention
+		}
+	}
+	maps.Copy(configs, t.Configs)
+	if warning := client.ExpiryWarning(t.Name, configs, now.Sub(oldest.Timestamp)); warning != "" {
+		s.note(oldest.Place, "%s; remove the timestamps, or set retention.ms to -1", warning)
+	}
 }
 
 // noteForeignID warns of the first key or value that is encoded already, if its schema ID need not be

@@ -322,3 +322,21 @@ func TestSeeds_WarnOfAForeignSchemaID(t *testing.T) {
 		w.equal(w.apply(fmt.Sprintf(file, "b", 7)), "register schema b-value: version 1 with ID 7\ncreate topic b\nseed topic b: 1 record")
 	})
 }
+
+func TestSeeds_WarnIfRetentionWouldDeleteThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startServing(t)
+		const old = `records: [{value: a}, {value: b, timestamp: "1999-01-31T12:00:00Z"}]`
+		w.apply("topics: [{name: exists}]")
+		for file, warns := range map[string]bool{
+			"topics: [{name: a, " + old + "}]":                              true,
+			"topics: [{name: exists, " + old + "}]":                         true,
+			"topics: [{name: b, configs: {retention.ms: -1}, " + old + "}]": false,
+			"queues: [{name: q, " + old + "}]":                              false,
+		} {
+			if done := w.apply(file); strings.Contains(done, "older than the retention.ms") != warns {
+				t.Errorf("%s: %s", file, done)
+			}
+		}
+	})
+}

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/adminport"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/quorum"
 	"sluice/internal/retry"
 )
@@ -33,9 +34,10 @@ func NewWaitCommand() *cobra.Command {
 	var f connect.Flags
 	var admin string
 	var quiet, inSync bool
+	var data dataFlags
 	cmd := &cobra.Command{
 		Use:   "wait",
-		Short: "Wait until a broker is ready; a health check",
+		Short: "Wait for a broker, a group's lag, a queue or records; a health check",
 		Long: `Wait until a broker is ready: it responds, the cluster has a controller, and every partition of the
 internal topics has a leader. With --admin, check the admin port's readiness endpoint instead; add
 -b or --context to require both.
@@ -43,13 +45,21 @@ internal topics has a leader. With --admin, check the admin port's readiness end
 A broker stays ready when the metadata quorum loses its majority. Use --in-sync between the steps of
 a rolling restart: it also checks the quorum, which needs Describe on the cluster.
 
-The exit code is 0 when the broker is ready and 1 if it is not ready within --timeout, as Docker,
-systemd and Kubernetes expect of a health check. A usage error exits 2.`,
+With --topic, --group or --queue, wait for those instead, in this order. They need not exist yet.
+Transaction markers and aborted records count neither as records nor as lag.
+
+The exit code is 0 on success. After --timeout it is 1, as Docker, systemd and Kubernetes expect of a
+health check, and the message says what the command saw instead. A usage error exits 2.`,
 		Example: `  sluice wait && sluice topic create orders
   sluice wait --timeout 2m -b kafka:9092
-  sluice wait --timeout 3s --quiet --admin localhost:9644     # as a container's health check`,
+  sluice wait --timeout 3s --quiet --admin localhost:9644     # as a container's health check
+  sluice wait --group billing
+  sluice wait --topic invoices --records 3 --filter '.value.total > 100'`,
 		Args: exit.Args(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := data.check(cmd); err != nil {
+				return err
+			}
 			target, err := f.Target()
 			if exit.Code(err) == exit.Usage {
 				return err
@@ -60,25 +70,34 @@ systemd and Kubernetes expect of a health check. A usage error exits 2.`,
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 			defer cancel()
 			onlyAdmin := admin != "" && !cmd.Flags().Changed("bootstrap-server") && f.Context == "" && !inSync
-			if err := untilReady(ctx, func() error { return ready(ctx, f, admin, onlyAdmin, inSync) }); exit.Code(err) == exit.Usage {
-				return err
-			} else if err != nil {
-				return exit.With(exit.Failed, fmt.Errorf("not ready within %v: %w", f.Timeout, err))
+			met := strings.Join(target.Seeds, ",") + " is ready"
+			if onlyAdmin {
+				met = admin + " is ready"
+			}
+			if !data.any() || admin != "" || inSync {
+				if err := untilReady(ctx, func() error { return ready(ctx, f, admin, onlyAdmin, inSync) }); exit.Code(err) == exit.Usage {
+					return err
+				} else if err != nil {
+					return exit.With(exit.Failed, fmt.Errorf("not ready within %v: %w", f.Timeout, err))
+				}
+			}
+			if data.any() {
+				met, err = data.await(ctx, cmd, &f)
+				if err != nil {
+					return explain(err, &f)
+				}
 			}
 			if quiet {
 				return nil
 			}
-			who := strings.Join(target.Seeds, ",")
-			if onlyAdmin {
-				who = admin
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready, after %v\n", who, time.Since(began).Round(time.Millisecond))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s, after %v\n", output.Clean(met), time.Since(began).Round(time.Millisecond))
 			return err
 		},
 	}
 	cmd.Flags().StringVar(&admin, "admin", "", "check the admin port on `HOST:PORT`")
-	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing when the broker is ready")
+	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print nothing on success")
 	cmd.Flags().BoolVar(&inSync, "in-sync", false, "also wait until every partition has a leader and a full ISR, and every voter is caught up")
+	data.add(cmd)
 	f.Add(cmd)
 	return cmd
 }

@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client"
+	"sluice/internal/client/await"
+	"sluice/internal/client/schemas"
+	"sluice/internal/recordfilter"
+	"sluice/internal/recordjson"
+)
+
+// WaitForGroup returns once a group has committed every record of its topics. If ctx ends first, the
+// error says what the wait saw instead, and wraps the context's. As for the other waits, the group need
+// not exist yet, and injected faults do not apply.
+func (b *Broker) WaitForGroup(ctx context.Context, group string) error {
+	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Group(ctx, kafka, group, "") })
+}
+
+// WaitForQueue returns once a queue has no unfinished record. Dead letters do not count.
+func (b *Broker) WaitForQueue(ctx context.Context, queue string) error {
+	return b.wait(ctx, func(kafka *kgo.Client, _ *schemas.Client) error { return await.Queue(ctx, kafka, queue) })
+}
+
+// WaitForRecords returns once a topic has at least n committed records that pass a jq filter, such as
+// `.value.total > 100`, or "" for all. The filter sees records decoded by the broker's registry or the
+// topic's schema files.
+func (b *Broker) WaitForRecords(ctx context.Context, topic string, n int, filter string) (err error) {
+	want := await.Records{Topic: topic, Count: int64(n)}
+	if filter != "" {
+		want.Filter, err = recordfilter.Compile(filter)
+		if err != nil {
+			return fmt.Errorf("the filter: %w", err)
+		}
+	}
+	return b.wait(ctx, func(kafka *kgo.Client, registry *schemas.Client) error {
+		// The topic must exist before its attached schemas can be read.
+		if err := await.Topic(ctx, kafka, await.Records{Topic: topic}); err != nil {
+			return err
+		}
+		codec := schemas.NewCodec(registry)
+		if err := codec.Attach(topic, client.VisibleConfigs(ctx, kafka, topic)); err != nil {
+			return err
+		}
+		want.Decode = func(ctx context.Context, r *kgo.Record) (*kgo.Record, error) {
+			decoded, _, err := recordjson.Decode(ctx, codec, r, schemas.Key, schemas.Value) // what cannot be decoded stays as it is
+			return decoded.ForFilter(), err
+		}
+		return await.Topic(ctx, kafka, want)
+	})
+}
+
+func (b *Broker) wait(ctx context.Context, until func(*kgo.Client, *schemas.Client) error) error {
+	// The client outlives ctx, so that a wait can tell its end from a closed client.
+	connections, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	n, err := b.slot.ServingNode() // the test may have stopped this one
+	if err != nil {
+		return err
+	}
+	kafka, registry, err := n.OperatorClients(connections, client.WaitClientID)
+	if err != nil {
+		return err
+	}
+	defer kafka.Close()
+	return until(kafka, registry)
+}

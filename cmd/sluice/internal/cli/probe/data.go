@@ -1,0 +1,128 @@
+package probe
+
+// The conditions of `sluice wait` on a group, a queue or a topic.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/cmd/sluice/internal/cli/connect"
+	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
+	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client"
+	"sluice/internal/client/await"
+	"sluice/internal/recordfilter"
+)
+
+type dataFlags struct {
+	group, queue, filter string
+	records              await.Records
+	decoding             schema.DecodeFlags
+}
+
+func (d *dataFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVarP(&d.group, "group", "g", "", "wait until the group `ID` has no lag; with --topic, in that topic")
+	cmd.Flags().StringVar(&d.queue, "queue", "", "wait until the queue `NAME` has no unfinished record")
+	cmd.Flags().StringVarP(&d.records.Topic, "topic", "t", "", "wait until the topic `NAME` exists")
+	cmd.Flags().Int64VarP(&d.records.Count, "records", "n", 0, "and has at least `N` committed records (default 1 with --filter)")
+	cmd.Flags().StringVar(&d.filter, "filter", "", "count only the records that pass the jq `EXPRESSION`, as in \"sluice consume\"")
+	d.decoding.Add(cmd)
+}
+
+func (d *dataFlags) any() bool { return d.group != "" || d.queue != "" || d.records.Topic != "" }
+
+// check also compiles the filter. An empty name, as from an unset variable, must not pass for success.
+func (d *dataFlags) check(cmd *cobra.Command) (err error) {
+	for _, name := range []string{"group", "queue", "topic", "filter"} {
+		if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
+			return exit.Usagef("--%s is empty", name)
+		}
+	}
+	counts := cmd.Flag("records").Changed
+	switch {
+	case d.records.Topic == "" && (counts || d.filter != ""):
+		return exit.Usagef("--records and --filter need --topic")
+	case d.records.Count < 0:
+		return exit.Usagef("--records must not be negative")
+	case d.filter == "":
+		return nil
+	case !counts:
+		d.records.Count = 1
+	}
+	d.records.Filter, err = recordfilter.Compile(d.filter)
+	if err != nil {
+		return exit.Usagef("--filter: %w", err)
+	}
+	return nil
+}
+
+// await takes the topic first, because a group or a queue has nothing to do before its records arrive.
+// It returns what it has found true.
+func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Flags) (string, error) {
+	var c *connect.Client
+	err := untilReady(ctx, func() (err error) {
+		c, err = f.Open(ctx, kgo.ClientID(client.WaitClientID))
+		return err
+	})
+	if err != nil {
+		return "", &await.Unmet{Seen: err, Cause: ctx.Err()}
+	}
+	defer c.Close()
+	var met []string
+	if d.records.Topic != "" {
+		if err := d.awaitTopic(ctx, cmd, f, c); err != nil {
+			return "", err
+		}
+		met = append(met, fmt.Sprintf("topic %s has %s", d.records.Topic, output.Count(int(d.records.Count), "record")))
+		if d.records.Count == 0 {
+			met[0] = fmt.Sprintf("topic %s exists", d.records.Topic)
+		}
+	}
+	if d.group != "" {
+		if err := await.Group(ctx, c.Client, d.group, d.records.Topic); err != nil {
+			return "", err
+		}
+		met = append(met, fmt.Sprintf("group %s has no lag", d.group))
+	}
+	if d.queue != "" {
+		if err := await.Queue(ctx, c.Client, d.queue); err != nil {
+			return "", err
+		}
+		met = append(met, fmt.Sprintf("queue %s is empty", d.queue))
+	}
+	return strings.Join(met, " and "), nil
+}
+
+func (d *dataFlags) awaitTopic(ctx context.Context, cmd *cobra.Command, f *connect.Flags, c *connect.Client) error {
+	// The topic must exist before the decoder can read the schemas that are attached to it.
+	if err := await.Topic(ctx, c.Client, await.Records{Topic: d.records.Topic}); err != nil {
+		return err
+	}
+	decoder, err := d.decoding.Open(cmd, f, d.records.Topic)
+	if err != nil {
+		return err
+	}
+	d.records.Decode = func(ctx context.Context, r *kgo.Record) (*kgo.Record, error) {
+		decoded, err := decoder.DecodeOrWarn(ctx, r)
+		return decoded.ForFilter(), err
+	}
+	return await.Topic(ctx, c.Client, d.records)
+}
+
+// explain gives every failure but a usage error the exit code of a failed check.
+func explain(err error, f *connect.Flags) error {
+	if exit.Code(err) == exit.Usage {
+		return err
+	}
+	text := output.Clean(err.Error())
+	if errors.As(err, new(*await.Unmet)) {
+		text = fmt.Sprintf("after %v, %s", f.Timeout, text)
+	}
+	return exit.With(exit.Failed, errors.New(text))
+}

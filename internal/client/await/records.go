@@ -1,0 +1,120 @@
+package await
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client"
+	"sluice/internal/client/offsets"
+	"sluice/internal/recordfilter"
+)
+
+// Records describes what a topic must hold.
+type Records struct {
+	Topic string
+	// Count is the least number of committed records, from the beginning of the topic. With 0, the topic
+	// need only exist and have its leaders.
+	Count int64
+	// Filter, unless it is nil, selects the records that count. One on which it fails does not.
+	Filter *recordfilter.Expression
+	// Decode, unless it is nil, returns a record as the filter is to see it. An error ends the wait.
+	Decode func(context.Context, *kgo.Record) (*kgo.Record, error)
+}
+
+// Topic waits until a topic has the records. It holds one fetch in memory.
+func Topic(ctx context.Context, cl *kgo.Client, want Records) error {
+	if want.Count < 0 {
+		return errors.New("the number of records must not be negative")
+	}
+	err := poll(ctx, func() error {
+		_, err := offsets.Select(ctx, cl, offsets.Selection{want.Topic: nil}, offsets.HighWatermark)
+		return err
+	})
+	if err != nil || want.Count == 0 {
+		return err
+	}
+	// A short metadata age finds the partitions that are added meanwhile.
+	consumer, err := kgo.NewClient(append(slices.Clone(cl.Opts()), kgo.ConsumeTopics(want.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.FetchMaxWait(pauses.Max), kgo.MetadataMinAge(pauses.First), kgo.MetadataMaxAge(time.Second))...)
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+	t := tally{Records: want}
+	for t.matches < want.Count {
+		if ctx.Err() != nil {
+			return &Unmet{t.describe(), context.Cause(ctx)}
+		}
+		if err := t.add(ctx, consumer.PollFetches(ctx)); err != nil && !ended(ctx) {
+			return err
+		}
+	}
+	return nil
+}
+
+// A tally counts the records of one wait.
+type tally struct {
+	Records
+	read, matches int64
+	last          *kgo.Record // the last record that did not match, as the filter saw it
+	problem       error       // the last failure of the filter or of a fetch
+}
+
+func (t *tally) add(ctx context.Context, fetches kgo.Fetches) error {
+	for _, failure := range fetches.Errors() {
+		err := client.Failed("read topic "+t.Topic, failure.Err, "")
+		if lasting(err) || ended(ctx) {
+			return err
+		}
+		t.problem = err
+	}
+	for r := range fetches.RecordsAll() {
+		if err := t.count(ctx, r); err != nil || t.matches == t.Count {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *tally) count(ctx context.Context, r *kgo.Record) (err error) {
+	if t.Filter != nil && t.Decode != nil {
+		r, err = t.Decode(ctx, r)
+		if err != nil {
+			return err
+		}
+	}
+	t.read++
+	matches := true
+	var failure error
+	if t.Filter != nil {
+		matches, failure = t.Filter.Match(ctx, r)
+	}
+	switch {
+	case failure != nil:
+		t.problem = fmt.Errorf("the filter fails at offset %d of partition %d: %w", r.Offset, r.Partition, failure)
+	case matches:
+		t.matches++
+	default:
+		t.last = r
+	}
+	return nil
+}
+
+func (t *tally) describe() error {
+	text := fmt.Sprintf("topic %s has %d of %s", t.Topic, t.matches, count(t.Count, "record"))
+	if t.Filter != nil {
+		text = fmt.Sprintf("topic %s has %d of %s, among %d", t.Topic, t.matches, count(t.Count, "matching record"), t.read)
+	}
+	if t.last != nil {
+		text += fmt.Sprintf("; the last other one has the key %.80q and the value %.200q", t.last.Key, t.last.Value)
+	}
+	if t.problem != nil {
+		return fmt.Errorf("%s; %w", text, t.problem)
+	}
+	return errors.New(text)
+}
