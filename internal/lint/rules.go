@@ -101,6 +101,6 @@ var systemTime = []string{
 	"replication/controller", "replication/fetcher", "replication/replica",
 	// What people watch, and limits that the test controls must not lift.
 	"broker/internal/activity", "broker/internal/console/...", "broker/internal/testctl/...",
-	"broker/internal/web/login", "broker/internal/web/route",
+	"broker/internal/registry", "broker/internal/web/login", "broker/internal/web/route",
 	"internal/clock",
 }

@@ -3,8 +3,9 @@ package schema
 import "sync"
 
 const (
-	// generationBytes limits the schema text behind each of the two generations of a Recent. A parsed
-	// schema takes some tens of times as much memory as its text.
+	// MemoryPerTextByte is about how much memory a parsed schema keeps for each byte of its text.
+	MemoryPerTextByte = 32
+	// generationBytes limits the schema text behind each of the two generations of a Recent.
 	generationBytes = 4 << 20
 	bytesPerEntry   = 512
 )

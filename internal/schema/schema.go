@@ -61,7 +61,7 @@ type Schema interface {
 
 // Rules are the options of a comparison.
 type Rules struct {
-	// Lenient lets an open JSON Schema object gain properties (compatibilityPolicy LENIENT).
+	// Lenient lets a JSON Schema object gain and lose properties, and be closed (compatibilityPolicy LENIENT).
 	Lenient bool
 	// ReaderIsOld makes descriptions call the reader the old schema and the writer the new one, as
 	// in a forward check. It does not change the verdict.
@@ -89,4 +89,17 @@ type Serializer interface {
 type Inliner interface {
 	// Inlined returns the canonical text with the definition of every imported type in it.
 	Inlined() string
+}
+
+// Weigher is implemented by a Schema that can take much more memory than the size of its text suggests.
+type Weigher interface {
+	// Weight returns that further memory, in units of MemoryPerTextByte.
+	Weight() int
+}
+
+// Finder is implemented by a Schema that a registry may have stored with another text.
+type Finder interface {
+	// Finds reports whether stored, which has the same type and references, counts as this schema.
+	// normalize is the request's.
+	Finds(stored Schema, normalize bool) bool
 }

@@ -3,6 +3,7 @@ package registry
 // Who may do what. Kafka's ACLs have no resource type for subjects, so a subject has the rights of up
 // to two topic resources: "/subjects/NAME", which no real topic can be named, and the topic of a
 // subject named TOPIC-key or TOPIC-value. Producers and consumers thus need no ACL beyond their own.
+// For the same reason, whoever may read a version may read those that it imports.
 
 import (
 	"net/http"
@@ -73,7 +74,38 @@ func (c *call) maySee(subject string) bool {
 	return d.Allowed
 }
 
-// visible returns the versions that the caller may read. It modifies its argument.
+// mayRead reports whether the caller may see a version's subject, or that of a version that imports it.
+// An import does not reach through a subject that is denied.
+func (c *call) mayRead(state *catalog.Catalog, v *catalog.Version) bool {
+	queue, queued := []*catalog.Version{v}, map[*catalog.Version]bool{v: true}
+	for i := 0; i < len(queue); i++ {
+		_, d := c.decide(acl.Describe, queue[i].Subject)
+		if d.Allowed {
+			return true
+		}
+		if denies(d) {
+			continue
+		}
+		for _, referrer := range state.Referrers(queue[i], catalog.WithDeleted) { // old records still need those
+			if !queued[referrer] {
+				queued[referrer] = true
+				queue = append(queue, referrer)
+			}
+		}
+	}
+	return false
+}
+
+// requireVersion checks the right to read the version v of a subject. v is nil if the request selects
+// none, which only those who may see the subject get to know.
+func (c *call) requireVersion(state *catalog.Catalog, subject string, v *catalog.Version) error {
+	if v != nil && c.mayRead(state, v) {
+		return nil
+	}
+	return c.require(acl.Describe, subject)
+}
+
+// visible returns the versions whose subjects the caller may see. It modifies its argument.
 func (c *call) visible(versions []*catalog.Version) []*catalog.Version {
 	return slices.DeleteFunc(versions, func(v *catalog.Version) bool { return !c.maySee(v.Subject) })
 }
@@ -114,9 +146,11 @@ func (c *call) requireSight(scope string) error {
 
 // requireReferences checks that the caller may read what a schema refers to, which error messages
 // could otherwise reveal.
-func (c *call) requireReferences(subject string, p *catalog.Proposal) error {
+func (c *call) requireReferences(state *catalog.Catalog, subject string, p *catalog.Proposal) error {
 	for _, r := range p.References {
-		if err := c.require(acl.Describe, catalog.Within(catalog.ContextOf(subject), r.Subject)); err != nil {
+		referred := catalog.Within(catalog.ContextOf(subject), r.Subject)
+		v, _ := state.Version(referred, r.Version, catalog.WithDeleted)
+		if err := c.requireVersion(state, referred, v); err != nil {
 			return err
 		}
 	}

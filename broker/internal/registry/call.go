@@ -81,19 +81,25 @@ func page[T any](c *call, list []T) []T {
 
 // work runs f, which parses or compares schemas, once it is the call's turn.
 func (c *call) work(f func(catalog.Parser) error) error {
+	busy := catalog.Errorf(http.StatusServiceUnavailable, "The registry is busy with other schemas.")
 	select {
 	case c.working <- struct{}{}:
 		defer func() { <-c.working }()
 	case <-c.ctx.Done():
-		return catalog.Errorf(http.StatusServiceUnavailable, "The registry is busy with other schemas.")
+		return busy
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, maxWork)
-	defer cancel()
+	deadline := time.Now().Add(maxWork)
 	return f(func(source schema.Source) (schema.Schema, error) {
-		if ctx.Err() != nil {
+		asked := time.Now()
+		if asked.After(deadline) {
 			return nil, catalog.Errorf(catalog.TooLarge, "Parsing and comparing the subject's versions takes more than %v. Delete old versions, or choose a level that is not transitive.", maxWork)
 		}
-		return c.Schemas.Parse(source)
+		// The wait for other requests is not this one's work.
+		parsed, err := c.Schemas.ParseInTurn(c.ctx, source, func() { deadline = deadline.Add(time.Since(asked)) })
+		if c.ctx.Err() != nil {
+			return nil, busy
+		}
+		return parsed, err
 	})
 }
 

@@ -39,7 +39,7 @@ func (c *call) readImmutable(find func(*catalog.Catalog) ([]*catalog.Version, er
 		return nil, nil, err
 	}
 	first := versions[0].Subject
-	versions = c.visible(versions)
+	versions = slices.DeleteFunc(versions, func(v *catalog.Version) bool { return !c.mayRead(state, v) })
 	if len(versions) == 0 {
 		_ = c.require(acl.Describe, first) // audits the denial; its message would reveal the subject
 		return nil, nil, catalog.Errorf(catalog.Forbidden, "%s lacks the %s permission on every subject that has this schema.", c.actor.Principal, acl.Describe)

@@ -31,7 +31,8 @@ func (c *call) getConfig() (any, error) {
 }
 
 func (c *call) updateConfig() (any, error) {
-	var update, echo catalog.ConfigUpdate
+	var update catalog.ConfigUpdate
+	var updated catalog.UpdatedConfig
 	if err := c.requireSettings(c.scope()); err != nil {
 		return nil, err
 	}
@@ -39,10 +40,10 @@ func (c *call) updateConfig() (any, error) {
 		return nil, err
 	}
 	err := c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
-		echo, records, err = latest.UpdateConfig(c.scope(), update)
-		return c.scope(), "updated the config: " + echo.String(), records, err
+		updated, records, err = latest.UpdateConfig(c.scope(), update)
+		return c.scope(), "updated the config: " + updated.String(), records, err
 	})
-	return echo, err
+	return updated, err
 }
 
 func (c *call) deleteConfig() (any, error) {

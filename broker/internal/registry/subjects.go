@@ -12,7 +12,7 @@ import (
 	"sluice/internal/acl"
 )
 
-// readSubject returns the latest catalog, and the subject that the path means in it.
+// readSubject returns the latest catalog, and the subject that the path means in it. It checks no right.
 func (c *call) readSubject() (*catalog.Catalog, string, error) {
 	latest, err := c.Store.Latest(c.ctx)
 	if err != nil {
@@ -22,10 +22,10 @@ func (c *call) readSubject() (*catalog.Catalog, string, error) {
 	if elsewhere := latest.Locate(subject, c.filter()); c.maySee(elsewhere) {
 		subject = elsewhere
 	}
-	return latest, subject, c.require(acl.Describe, subject)
+	return latest, subject, nil
 }
 
-func (c *call) readVersion() (*catalog.Catalog, *catalog.Version, error) {
+func (c *call) readVersion(f catalog.Filter) (*catalog.Catalog, *catalog.Version, error) {
 	number, err := c.version()
 	if err != nil {
 		return nil, nil, err
@@ -34,8 +34,8 @@ func (c *call) readVersion() (*catalog.Catalog, *catalog.Version, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := latest.Version(subject, number, c.filter())
-	return latest, v, err
+	v, missing := latest.Version(subject, number, f)
+	return latest, v, cmp.Or(c.requireVersion(latest, subject, v), missing)
 }
 
 func (c *call) proposal() (p catalog.Proposal, err error) {
@@ -74,7 +74,7 @@ func (c *call) listVersions() (any, error) {
 }
 
 func (c *call) getVersion() (any, error) {
-	latest, v, err := c.readVersion()
+	latest, v, err := c.readVersion(c.filter())
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (c *call) getVersion() (any, error) {
 }
 
 func (c *call) getText() (any, error) {
-	latest, v, err := c.readVersion()
+	latest, v, err := c.readVersion(c.filter())
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (c *call) getText() (any, error) {
 }
 
 func (c *call) listReferrers() (any, error) {
-	latest, v, err := c.readVersion()
+	latest, v, err := c.readVersion(catalog.WithDeleted)
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +105,9 @@ func (c *call) listReferrers() (any, error) {
 func (c *call) getByMetadata() (any, error) {
 	latest, subject, err := c.readSubject()
 	if err != nil {
+		return nil, err
+	}
+	if err := c.require(acl.Describe, subject); err != nil {
 		return nil, err
 	}
 	keys, values := c.query["key"], c.query["value"]
@@ -125,15 +128,23 @@ func (c *call) lookUp() (any, error) {
 		return nil, err
 	}
 	latest, subject, err := c.readSubject()
-	if err == nil {
-		err = c.requireReferences(subject, &p)
-	}
 	if err != nil {
+		return nil, err
+	}
+	// A serializer looks up each file that its schema imports, so the caller may see only some versions.
+	versions, _ := latest.Versions(subject, c.filter())
+	versions = slices.DeleteFunc(versions, func(v *catalog.Version) bool { return !c.mayRead(latest, v) })
+	if len(versions) == 0 {
+		if err := c.require(acl.Describe, subject); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.requireReferences(latest, subject, &p); err != nil {
 		return nil, err
 	}
 	var v *catalog.Version
 	err = c.work(func(parse catalog.Parser) (err error) {
-		v, err = latest.LookUp(parse, subject, p, c.filter())
+		v, err = latest.LookUp(parse, subject, p, versions)
 		return err
 	})
 	if err != nil {
@@ -152,7 +163,7 @@ func (c *call) register() (any, error) {
 	err = c.change(func(latest *catalog.Catalog) (subject, description string, records []catalog.Record, err error) {
 		planned = latest
 		subject = latest.Dealias(c.scope())
-		if err := cmp.Or(c.require(acl.Write, subject), c.requireReferences(subject, &p)); err != nil {
+		if err := cmp.Or(c.require(acl.Write, subject), c.requireReferences(latest, subject, &p)); err != nil {
 			return subject, "", nil, err
 		}
 		err = c.work(func(parse catalog.Parser) (err error) {
@@ -218,7 +229,7 @@ func (c *call) checkCompatibility() (any, error) {
 		return nil, err
 	}
 	subject := latest.Dealias(c.scope())
-	if err := cmp.Or(c.require(acl.Describe, subject), c.requireReferences(subject, &p)); err != nil {
+	if err := cmp.Or(c.require(acl.Describe, subject), c.requireReferences(latest, subject, &p)); err != nil {
 		return nil, err
 	}
 	earlier, err := c.versionsToCheck(latest, subject)

@@ -108,6 +108,38 @@ func TestAccess_ReferencesAndAliasesRevealNothing(t *testing.T) {
 	})
 }
 
+func TestAccess_AReaderMayReadWhatASchemaImports(t *testing.T) {
+	runRegistry(t, 1, securedRegistry(map[string]string{}), func(w *registryWorld) {
+		referring := func(name, typ string) string {
+			return `{"schema":"{\"type\":\"record\",\"name\":\"` + name + `\",\"fields\":[{\"name\":\"f\",\"type\":\"` + typ + `\"}]}",` +
+				`"references":[{"name":"` + typ + `","subject":"` + typ + `","version":1}]}`
+		}
+		w.logIn("admin")
+		w.expect("POST /subjects/Money/versions", avroRecord("Money"), `200 {"id":1,`)
+		w.expect("POST /subjects/Money/versions", avroRecord("Money", "later"), `200 {"id":2,`)
+		w.expect("POST /subjects/Price/versions", referring("Price", "Money"), "200")
+		w.expect("POST /subjects/pay-value/versions", referring("Bill", "Price"), "200")
+		w.expect("DELETE /subjects/pay-value", "", "200")
+		w.logIn("app")
+		w.expect("GET /subjects/Money/versions/1", "", "40301")
+
+		w.addACL(acl.Allow, acl.Read, acl.Literal, "pay")
+		for _, path := range []string{"/subjects/Price/versions/1", "/subjects/Money/versions/1", "/schemas/ids/1"} {
+			w.expect("GET "+path, "", "200")
+		}
+		w.expect("POST /subjects/Price", referring("Price", "Money"), "200")
+		for _, path := range []string{"/subjects/Money/versions/2", "/subjects/Money/versions/3", "/subjects/Money/versions", "/schemas/ids/2"} {
+			w.expect("GET "+path, "", "40301")
+		}
+		w.expect("POST /subjects/Money", avroRecord("Money", "later"), "40403")
+		w.expect("GET /subjects", "", "200 []")
+
+		w.addACL(acl.Deny, acl.Describe, acl.Literal, "/subjects/Price")
+		w.expect("GET /subjects/Price/versions/1", "", "40301")
+		w.expect("GET /subjects/Money/versions/1", "", "40301")
+	})
+}
+
 func TestAccess_AnACLOnEitherResourceClosesASubject(t *testing.T) {
 	runRegistry(t, 1, securedRegistry(map[string]string{"allow.everyone.if.no.acl.found": "true"}), func(w *registryWorld) {
 		w.addACL(acl.Allow, acl.Read, acl.Literal, "a")

@@ -132,3 +132,8 @@ func (s *Schema) RecordName([]byte) (string, error) {
 	}
 	return s.root.fullName, nil
 }
+
+// Finds implements schema.Finder. As in Java, the order of aliases and properties never matters.
+func (s *Schema) Finds(stored schema.Schema, _ bool) bool {
+	return s.Normalized() == stored.Normalized()
+}

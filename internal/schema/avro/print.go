@@ -115,8 +115,12 @@ func (p *printer) printDefinition(n *node, space string) {
 		p.raw(strconv.Itoa(n.size))
 	}
 	p.printProperties(n.properties)
+	names := n.aliases
+	if p.normalize {
+		names = slices.SortedFunc(slices.Values(names), func(a, b name) int { return strings.Compare(a.String(), b.String()) })
+	}
 	var aliases []string
-	for _, alias := range n.aliases {
+	for _, alias := range names {
 		text := alias.relativeTo(n.name.space)
 		if alias.space == "" && n.name.space != "" {
 			text = "." + text // without the dot, the alias would move into the type's namespace
@@ -138,7 +142,11 @@ func (p *printer) printField(f *field, space string) {
 		p.key("order")
 		p.quoted(f.order)
 	}
-	p.printAliases(f.aliases)
+	aliases := f.aliases
+	if p.normalize {
+		aliases = slices.Sorted(slices.Values(aliases))
+	}
+	p.printAliases(aliases)
 	p.printProperties(f.properties)
 	p.raw("}")
 }
@@ -146,9 +154,6 @@ func (p *printer) printField(f *field, space string) {
 func (p *printer) printAliases(aliases []string) {
 	if len(aliases) == 0 {
 		return
-	}
-	if p.normalize {
-		aliases = slices.Sorted(slices.Values(aliases))
 	}
 	p.key("aliases")
 	printArray(p, aliases, p.quoted)

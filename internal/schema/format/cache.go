@@ -1,14 +1,26 @@
 package format
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
+	"sync"
+
+	"golang.org/x/sync/semaphore"
 
 	"sluice/internal/schema"
 )
 
 // An entry of the cache depends only on its source, so nothing ever invalidates one. A Cache is safe for
 // concurrent use; two callers may parse the same source at the same time.
+
+const (
+	// maxParsingBytes limits the text that is being parsed at once, because the Protobuf compiler needs
+	// about 140 bytes of memory for each. A larger source is parsed alone.
+	maxParsingBytes = 1 << 20
+	// minParsingBytes is the least that a source counts for. A short one can expand to megabytes.
+	minParsingBytes = maxParsingBytes / 8
+)
 
 type digest [sha256.Size]byte
 
@@ -17,15 +29,40 @@ type entry struct {
 	err    error
 }
 
-// Cache is a cache of parsed schemas. The zero value is empty.
-type Cache struct{ entries schema.Recent[digest, entry] }
+// Cache is a cache of parsed schemas, which also bounds the memory of parsing. The zero value is empty.
+type Cache struct {
+	entries schema.Recent[digest, entry]
 
-// Parse is like the function of that name.
+	start   sync.Once           // sets parsing
+	parsing *semaphore.Weighted // the bytes of the sources being parsed
+}
+
+// Parse is like the function of that name. It waits while too much other text is being parsed.
 func (c *Cache) Parse(source schema.Source) (schema.Schema, error) {
+	return c.ParseInTurn(context.Background(), source, func() {})
+}
+
+// ParseInTurn is Parse with a limit on the wait, after which it returns ctx's error. It calls begin
+// when the wait is over, unless the result was cached.
+func (c *Cache) ParseInTurn(ctx context.Context, source schema.Source, begin func()) (schema.Schema, error) {
 	key, size := digestOf(source)
-	e, found := c.entries.Get(key)
+	if e, found := c.entries.Get(key); found {
+		return e.schema, e.err
+	}
+	c.start.Do(func() { c.parsing = semaphore.NewWeighted(maxParsingBytes) })
+	share := int64(min(max(size, minParsingBytes), maxParsingBytes))
+	if err := c.parsing.Acquire(ctx, share); err != nil {
+		return nil, err
+	}
+	defer c.parsing.Release(share)
+	begin()
+
+	e, found := c.entries.Get(key) // the wait may have been for this very source
 	if !found {
 		e.schema, e.err = Parse(source)
+		if heavy, ok := e.schema.(schema.Weigher); ok {
+			size += heavy.Weight()
+		}
 		c.entries.Put(key, e, size)
 	}
 	return e.schema, e.err

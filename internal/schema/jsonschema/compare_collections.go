@@ -1,8 +1,10 @@
 package jsonschema
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A content model says what an object may have besides its declared properties, or an array after
@@ -12,14 +14,36 @@ import (
 func (c comparer) isAnything(n *node) bool { return c.shapeOf(n).kind == shapeAnything }
 func (c comparer) isNothing(n *node) bool  { return c.shapeOf(n).kind == shapeNothing }
 
-// compareRest compares "additionalProperties" or "additionalItems".
-func (c comparer) compareRest(noun, kind string, reader, writer *node) {
+// lenientKinds are the differences that the policy LENIENT accepts.
+var lenientKinds = []string{
+	"ADDITIONAL_PROPERTIES_NARROWED", "ADDITIONAL_PROPERTIES_REMOVED", "UNEVALUATED_PROPERTIES_NARROWED", "UNEVALUATED_PROPERTIES_REMOVED",
+	"OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL",
+	"PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+	"PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL", "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
+}
+
+// Report records a difference, unless the policy accepts it.
+func (c comparer) Report(kind, format string, args ...any) {
+	if !c.lenient || !slices.Contains(lenientKinds, kind) {
+		c.Walk.Report(kind, format, args...)
+	}
+}
+
+// otherItems and otherProperties return the schema for what a content model does not declare, or nil.
+func (n *node) otherItems() *node { return cmp.Or(n.afterTuple, n.unevaluatedItems) }
+func (n *node) otherProperties() *node {
+	return cmp.Or(n.additionalProperties, n.unevaluatedProperties)
+}
+
+// compareRest compares one of the keywords for additional or unevaluated properties or items.
+func (c comparer) compareRest(noun string, reader, writer *node) {
+	kind := strings.ToUpper(strings.ReplaceAll(noun, " ", "_"))
 	switch {
 	case c.isAnything(reader) || c.isNothing(writer):
 	case c.isNothing(reader):
-		c.Report("ADDITIONAL_"+kind+"_REMOVED", "additional %s are allowed in {writer} but not in {reader}", noun)
+		c.Report(kind+"_REMOVED", "%s are allowed in {writer} but not in {reader}", noun)
 	case c.isAnything(writer):
-		c.Report("ADDITIONAL_"+kind+"_NARROWED", "additional %s may be anything in {writer}, but must match a schema in {reader}", noun)
+		c.Report(kind+"_NARROWED", "%s may be anything in {writer}, but must match a schema in {reader}", noun)
 	default:
 		c.In("*", func() { c.compareNodes(reader, writer) })
 	}
@@ -54,18 +78,20 @@ func (c comparer) compareArrays(r, w *node) {
 	c.In("[]", func() {
 		c.compareOptional("items", r.items, w.items)
 		c.compareOptional("contains", r.contains, w.contains)
-		c.compareOptional("unevaluatedItems", r.unevaluatedItems, w.unevaluatedItems)
 	})
-	c.compareRest("items", "ITEMS", r.afterTuple, w.afterTuple)
+	c.compareRest("additional items", r.afterTuple, w.afterTuple)
+	if r.afterTuple == nil && r.items == nil { // either one leaves no item unevaluated
+		c.compareRest("unevaluated items", r.unevaluatedItems, cmp.Or(w.items, w.otherItems()))
+	}
 	for i := 0; i < max(len(r.tuple), len(w.tuple)) && c.Spend(1); i++ {
 		c.In("["+strconv.Itoa(i)+"]", func() {
 			switch {
 			case i >= len(r.tuple):
-				c.compareRemoved("item", "ITEM", r.afterTuple, w.tuple[i])
+				c.compareRemoved("item", "ITEM", r.otherItems(), w.tuple[i])
 			case i < len(w.tuple):
 				c.compareNodes(r.tuple[i], w.tuple[i])
-			case !c.isAnything(w.afterTuple):
-				c.compareAdded("item", "ITEM", r.tuple[i], w.afterTuple)
+			case !c.isAnything(w.otherItems()):
+				c.compareAdded("item", "ITEM", r.tuple[i], w.otherItems())
 			case !c.isAnything(r.tuple[i]):
 				c.Report("ITEM_ADDED_TO_OPEN_CONTENT_MODEL", "the item has a schema in {reader}, and {writer} has none for this position")
 			}
@@ -78,9 +104,12 @@ func (c comparer) compareObjects(r, w *node) {
 		return
 	}
 	c.compareCounts("Properties", "PROPERTIES", r.minProperties, w.minProperties, r.maxProperties, w.maxProperties)
-	c.compareRest("properties", "PROPERTIES", r.additionalProperties, w.additionalProperties)
+	c.compareRest("additional properties", r.additionalProperties, w.additionalProperties)
+	if r.additionalProperties == nil && !c.isAnything(r.unevaluatedProperties) {
+		c.compareRest("unevaluated properties", r.unevaluatedProperties, w.otherProperties())
+		c.compareEvaluated(r, w)
+	}
 	c.compareOptional("propertyNames", r.propertyNames, w.propertyNames)
-	c.compareOptional("unevaluatedProperties", r.unevaluatedProperties, w.unevaluatedProperties)
 	for _, read := range r.patternProperties {
 		for _, written := range w.patternProperties {
 			if read.pattern.text == written.pattern.text {
@@ -114,6 +143,43 @@ func (c comparer) compareObjects(r, w *node) {
 	c.compareDependencies(r, w)
 }
 
+// compareEvaluated looks for properties that the writer declares in a part, such as one of "allOf", and
+// that the reader leaves to "unevaluatedProperties". The parts themselves are open, so their own
+// comparison misses that.
+func (c comparer) compareEvaluated(r, w *node) {
+	readers := c.inPlace(r)
+	for _, part := range c.inPlace(w)[1:] {
+		for _, name := range part.propertyOrder {
+			evaluates := func(n *node) bool {
+				other := c.undeclared(n, name)
+				return n.properties[name] != nil || other != nil && other != r.unevaluatedProperties
+			}
+			if c.Spend(len(readers)) && !slices.ContainsFunc(readers, evaluates) {
+				c.In(name, func() { c.compareRemoved("property", "PROPERTY", r.unevaluatedProperties, part.properties[name]) })
+			}
+		}
+	}
+}
+
+// inPlace returns a node, followed by the subschemas that apply to the same value.
+func (c comparer) inPlace(root *node) []*node {
+	nodes, seen := []*node{root}, map[*node]bool{root: true, nil: true}
+	for i := 0; i < len(nodes); i++ {
+		n := nodes[i]
+		parts := slices.Concat(n.allOf, n.anyOf, n.oneOf, []*node{n.ref, n.condition, n.then, n.otherwise})
+		for _, d := range n.dependencies {
+			parts = append(parts, d.schema)
+		}
+		for _, part := range parts {
+			if c.Spend(1) && !seen[part] {
+				seen[part] = true
+				nodes = append(nodes, part)
+			}
+		}
+	}
+	return nodes
+}
+
 func setOf(names []string) map[string]bool {
 	set := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -127,33 +193,30 @@ func suppliesDefault(n *node) bool { return n != nil && (n.hasDefault || supplie
 // undeclared returns the schema that an object has for a property that it does not declare, or nil.
 func (c comparer) undeclared(object *node, name string) *node {
 	for _, p := range object.patternProperties {
-		if !c.Spend(p.pattern.steps(name)) {
-			return nil
-		}
-		matched, err := p.pattern.matches(name)
+		matched, err := p.pattern.matches(name, c.Spend)
 		if err != nil {
 			c.Abort(err)
 		}
-		if matched {
+		if matched || !c.Spend(0) {
 			return p.schema
 		}
 	}
-	return object.additionalProperties
+	return object.otherProperties()
 }
 
 func (c comparer) compareNewProperty(property *node, required bool, writer *node, name string) {
 	const advice = `; with "additionalProperties": false, an object can gain properties`
 	needsValue := required && !suppliesDefault(property)
-	switch isOpen := writer.patternProperties == nil && c.isAnything(writer.additionalProperties); {
+	switch isOpen := writer.patternProperties == nil && c.isAnything(writer.otherProperties()); {
 	case isOpen && needsValue:
 		c.Report("REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "the property is required and has no default in {reader}, and is not declared in {writer}")
-	case isOpen && (c.lenient || c.isAnything(property)):
+	case isOpen && c.isAnything(property):
 	case isOpen && required:
 		c.Report("REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL", "the property is declared only in {reader}, and {writer} allows any value for it"+advice)
 	case isOpen:
 		c.Report("OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "the property is declared only in {reader}, and {writer} allows any value for it"+advice)
 	default:
-		if rest := c.undeclared(writer, name); rest != nil {
+		if rest := c.undeclared(writer, name); !c.isAnything(rest) {
 			c.compareAdded("property", "PROPERTY", property, rest)
 		}
 		if needsValue {

@@ -22,6 +22,7 @@ type Schema struct {
 	canonical string
 	// tracksEvaluated is set if some node has unevaluatedProperties or unevaluatedItems.
 	tracksEvaluated bool
+	instructions    int // of all patterns
 }
 
 // absent is the value of a count whose keyword a node lacks.
@@ -96,6 +97,9 @@ func (s *Schema) Canonical() string { return s.canonical }
 func (s *Schema) Normalized() string {
 	return string(jsontree.Style{SortKeys: true}.Append(nil, s.root.source))
 }
+
+// Weight implements schema.Weigher. An instruction takes about as much memory as two bytes of text.
+func (s *Schema) Weight() int { return 2 * s.instructions }
 
 // RecordName implements schema.Schema. The name is the schema's title.
 func (s *Schema) RecordName([]byte) (string, error) {

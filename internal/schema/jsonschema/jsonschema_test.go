@@ -3,6 +3,8 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -119,11 +121,47 @@ func TestValidationFailsClosedAtALimit(t *testing.T) {
 		{"{'not':{'allOf':[{'$ref':'#'}]}}", "1"},
 		{"{'not':{'pattern':'(?!a)'}}", "'a'"},
 		{"{'pattern':'" + strings.Repeat("[ab]{1000}", 50) + "'}", "'" + strings.Repeat("a", 100_000) + "'"},
+		{"{'pattern':'(a{99999999999}){99999999999}'}", "'a'"},
+		{"{'pattern':'[ab]{50000}'}", "'" + strings.Repeat("a", 49_999) + "'"},
 		{"{'multipleOf':7}", strings.Repeat("1", 100_000)},
 		{"{}", strings.Repeat("[", 200) + strings.Repeat("]", 200)},
 	} {
 		if err := mustParse(t, c.schema).Validate([]byte(quote(c.document))); !errors.Is(err, schema.ErrTooComplex) {
 			t.Errorf("%.60s: got %v", c.schema, err)
+		}
+	}
+}
+
+func TestPatternsWithManyRepetitions(t *testing.T) {
+	for _, c := range []struct{ pattern, good, bad string }{
+		{"^.{1,2048}$", strings.Repeat("é", 2048), strings.Repeat("a", 2049)},
+		{"^([a-z]{1,63}[.]){1,32}org$", "www.example.org", strings.Repeat("a", 64) + ".org"},
+		{"^[{2}]{1001,}?$", strings.Repeat("{", 1001), strings.Repeat("{", 1000)},
+	} {
+		s := mustParse(t, "{'pattern':'"+c.pattern+"'}")
+		good, bad := s.Validate([]byte(`"`+c.good+`"`)), s.Validate([]byte(`"`+c.bad+`"`))
+		if good != nil || bad == nil || errors.Is(bad, schema.ErrTooComplex) {
+			t.Errorf("%s: got %v and %v", c.pattern, good, bad)
+		}
+	}
+}
+
+func TestLongPatternsMatchAsPackageRegexpDoes(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	join := func(most int, pieces ...string) (text string) {
+		for range random.IntN(most + 1) {
+			text += pieces[random.IntN(len(pieces))]
+		}
+		return text
+	}
+	for range 3000 {
+		text := join(6, "a", "b", "é", ".", "[ab]", `\{`, "(a|b)", "(?:ab?)", "|", "^", "$", `\b`, "a{2}", "b{0,2}", "(a{1,2}b){1,}", ".{0}", "a*")
+		program, _ := compileLong(text, new(schema.Budget(1000)))
+		for range 5 {
+			subject := join(5, "a", "b", "é", "{", "\n")
+			if got := matchLong(program, subject, func(int) bool { return true }); got != regexp.MustCompile(text).MatchString(subject) {
+				t.Fatalf("%s on %q: got %v", text, subject, got)
+			}
 		}
 	}
 }
@@ -135,6 +173,12 @@ func TestReads(t *testing.T) {
 	nullable := func(properties string) string {
 		return "{'oneOf':[{'type':'null'},{'type':'object','properties':{" + properties + "}}]}"
 	}
+	modern := func(keywords string) string {
+		return "{'$schema':'https://json-schema.org/draft/2020-12/schema'," + keywords + "}"
+	}
+	closed := func(keywords string) string { return modern(keywords + ",'unevaluatedProperties':false") }
+	row := func(items string) string { return modern("'prefixItems':[" + items + "],'unevaluatedItems':false") }
+	const one, two = "'properties':{'a':{'type':'string'}}", "'properties':{'a':{'type':'string'},'b':{'type':'string'}}"
 	for _, c := range []struct {
 		reader, writer string
 		rules          schema.Rules
@@ -149,6 +193,15 @@ func TestReads(t *testing.T) {
 		{reader: "{'properties':{'a':{}},'required':['a']}", writer: "{'properties':{}}", rules: schema.Rules{Lenient: true}, want: []string{"REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL a: "}},
 		{reader: tree("integer"), writer: tree("number"), rules: schema.Rules{ReaderIsOld: true}, want: []string{"TYPE_NARROWED leaf: the type is integer in the old schema and number in the new schema"}},
 		{reader: nullable("'a':{'maxLength':1}"), writer: nullable("'a':{'maxLength':2}"), want: []string{`COMBINED_TYPE_SUBSCHEMAS_CHANGED a: "maxLength" is 1 in the new schema and 2 in the old schema`}},
+		{reader: closed(two), writer: closed(one)},
+		{reader: closed(one), writer: closed(two), want: []string{"PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL b: "}},
+		{reader: closed(one), writer: closed(two), rules: schema.Rules{Lenient: true}},
+		{reader: closed(one), writer: modern(one), want: []string{"UNEVALUATED_PROPERTIES_REMOVED"}},
+		{reader: closed("'allOf':[{" + two + "}]"), writer: closed("'allOf':[{" + two + "}]")},
+		{reader: closed("'allOf':[{" + one + "}]"), writer: closed("'allOf':[{" + two + "}]"), want: []string{"COMBINED_TYPE_SUBSCHEMAS_CHANGED"}},
+		{reader: row("{},{'type':'string'}"), writer: row("{}")},
+		{reader: row("{}"), writer: row("{},{'type':'string'}"), want: []string{"ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL [1]: "}},
+		{reader: "{" + one + ",'additionalProperties':false}", writer: "{" + two + "}", rules: schema.Rules{Lenient: true}},
 		{reader: "{'multipleOf':4}", writer: "{'multipleOf':2}", want: []string{"MULTIPLE_OF_EXPANDED"}},
 		{reader: "{'const':1}", writer: "{'const':2}", want: []string{"ENUM_ARRAY_CHANGED top level: 2 is allowed in the old schema but not in the new schema"}},
 		{reader: "{'type':['string','null']}", writer: "{'type':['string','null','array']}", want: []string{"SUM_TYPE_NARROWED"}},

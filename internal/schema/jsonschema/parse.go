@@ -49,7 +49,7 @@ type parser struct {
 	dynamic  []*node                                        // those with a dynamic anchor
 
 	patterns        map[string]*pattern
-	patternBudget   schema.Budget
+	patternBudget   patternBudgets
 	tracksEvaluated bool
 }
 
@@ -63,7 +63,7 @@ func Parse(source schema.Source) (*Schema, error) {
 		nodes: map[*jsontree.Value]*node{}, children: map[*node][]*node{},
 		byURL: map[string]*resource{}, byName: map[string]*resource{},
 		members:  map[*jsontree.Value]map[string]*jsontree.Value{},
-		patterns: map[string]*pattern{}, patternBudget: schema.MaxPatternInstructions,
+		patterns: map[string]*pattern{}, patternBudget: patternBudgets{schema.MaxPatternInstructions, schema.MaxPatternInstructions},
 	}
 	root, err := p.parseDocument(&document{text: source.Text}, &url.URL{Scheme: "schema", Path: "/"}, draft7)
 	if err != nil {
@@ -84,7 +84,11 @@ func Parse(source schema.Source) (*Schema, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	return &Schema{root: root, canonical: string(jsontree.Style{}.Append(nil, root.source)), tracksEvaluated: p.tracksEvaluated}, nil
+	s := &Schema{root: root, canonical: string(jsontree.Style{}.Append(nil, root.source)), tracksEvaluated: p.tracksEvaluated}
+	for _, compiled := range p.patterns {
+		s.instructions += compiled.instructions
+	}
+	return s, nil
 }
 
 func (d *document) wrap(err error) error {

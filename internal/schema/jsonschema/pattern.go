@@ -14,16 +14,22 @@ import (
 // A pattern is a regular expression. Matching takes linear time, which rules out lookaround and
 // backreferences. A schema with those is valid, but a string cannot be checked against it.
 type pattern struct {
-	text         string
-	compiled     *regexp.Regexp // nil if the pattern uses an unsupported feature
+	text string
+	// At most one of compiled and long is set, and neither if the pattern uses an unsupported feature.
+	compiled     *regexp.Regexp
+	long         *syntax.Prog // for more repetitions than package regexp accepts
 	instructions int
 }
 
+// patternBudgets are the instructions that are left for a schema's patterns. Those with many
+// repetitions have their own, because exceeding it does not make the schema invalid.
+type patternBudgets struct{ usual, long schema.Budget }
+
 // compilePattern takes the pattern's size from the instructions that are left for its schema.
-func compilePattern(text string, left *schema.Budget) (*pattern, error) {
+func compilePattern(text string, left *patternBudgets) (*pattern, error) {
 	errTooLarge := schema.Exceeded("the schema's patterns are larger than %d instructions", schema.MaxPatternInstructions)
 	translated := translateEscapes(text)
-	if !left.Spend(parsingCost(translated)) {
+	if !left.usual.Spend(parsingCost(translated)) {
 		return nil, errTooLarge
 	}
 	tree, err := syntax.Parse(translated, syntax.Perl)
@@ -33,12 +39,16 @@ func compilePattern(text string, left *schema.Budget) (*pattern, error) {
 			return nil, fmt.Errorf("the pattern is not a regular expression: %s", fault.Code)
 		case syntax.ErrLarge, syntax.ErrNestingDepth:
 			return nil, errTooLarge
+		case syntax.ErrInvalidRepeatSize:
+			p := &pattern{text: text}
+			p.long, p.instructions = compileLong(translated, &left.long)
+			return p, nil
 		default:
 			return &pattern{text: text}, nil
 		}
 	}
 	p := &pattern{text: text, instructions: instructions(tree)}
-	if !left.Spend(p.instructions) {
+	if !left.usual.Spend(p.instructions) {
 		return nil, errTooLarge
 	}
 	p.compiled, err = regexp.Compile(translated)
@@ -60,7 +70,8 @@ func parsingCost(text string) int {
 	return cost
 }
 
-// instructions estimates the size of the program, with counted repetitions written out.
+// instructions estimates the size of the program, with counted repetitions written out. It stops
+// counting above the limit.
 func instructions(tree *syntax.Regexp) int {
 	size := 1
 	if tree.Op == syntax.OpLiteral {
@@ -70,7 +81,7 @@ func instructions(tree *syntax.Regexp) int {
 		size += instructions(sub)
 	}
 	if tree.Op == syntax.OpRepeat {
-		size *= max(tree.Min, tree.Max, 1)
+		return int(min(int64(size)*int64(max(tree.Min, tree.Max, 1)), schema.MaxPatternInstructions+1))
 	}
 	return size
 }
@@ -96,14 +107,14 @@ func translateEscapes(text string) string {
 	}
 }
 
-// steps is the cost of matching a text.
-func (p *pattern) steps(text string) int {
-	return 1 + int(min(int64(p.instructions)*int64(len(text))/schema.PatternWorkPerStep, schema.MaxSteps))
-}
-
-func (p *pattern) matches(text string) (bool, error) {
-	if p.compiled == nil {
-		return false, schema.Exceeded("the pattern %q cannot be checked: it needs lookaround, a backreference or another feature that RE2 lacks", schema.Abbreviate(p.text))
+// matches reports whether the pattern occurs in a text. It is false if spend refuses the steps.
+func (p *pattern) matches(text string, spend func(steps int) bool) (bool, error) {
+	switch {
+	case p.long != nil:
+		return matchLong(p.long, text, spend), nil
+	case p.compiled == nil:
+		return false, schema.Exceeded("the pattern %q cannot be checked: it repeats too often, or needs lookaround, a backreference or another feature that RE2 lacks", schema.Abbreviate(p.text))
 	}
-	return p.compiled.MatchString(text), nil
+	worstCase := int64(p.instructions) * int64(len(text)) / schema.PatternWorkPerStep
+	return spend(1+int(min(worstCase, schema.MaxSteps))) && p.compiled.MatchString(text), nil
 }

@@ -276,10 +276,9 @@ func (v *validator) checkString(n *node, value *jsontree.Value) error {
 }
 
 func (v *validator) matches(p *pattern, text string) bool {
-	if !v.spend(p.steps(text)) {
-		return false
+	matched, err := p.matches(text, v.spend)
+	if err != nil {
+		v.exceeded = err
 	}
-	matched, err := p.matches(text)
-	v.exceeded = err
 	return matched
 }

@@ -44,7 +44,6 @@ func (c comparer) compareDeclared(readers, writers protoreflect.MessageDescripto
 				return
 			}
 			c.compareMessages(reader, writer)
-			c.compareDeclared(reader.Messages(), writer.Messages())
 		})
 	}
 }
@@ -57,8 +56,9 @@ func oneofOf(field protoreflect.FieldDescriptor) protoreflect.OneofDescriptor {
 	return nil
 }
 
-func (c comparer) compareMessages(reader, writer protoreflect.MessageDescriptor) {
-	c.Visit(reader, writer, func() {
+// compareMessages reports whether a message, with those nested in it, is compatible.
+func (c comparer) compareMessages(reader, writer protoreflect.MessageDescriptor) bool {
+	return c.Visit(reader, writer, func() {
 		if !c.Spend(reader.Fields().Len() + writer.Fields().Len()) {
 			return
 		}
@@ -82,6 +82,7 @@ func (c comparer) compareMessages(reader, writer protoreflect.MessageDescriptor)
 				c.In(string(oneof.Name()), func() { c.compareOneof(oneof, writer) })
 			}
 		}
+		c.compareDeclared(reader.Messages(), writer.Messages())
 	})
 }
 
@@ -109,15 +110,20 @@ func (c comparer) compareWritten(reader protoreflect.MessageDescriptor, written 
 // compareOneof looks for fields that the writer can set together, and of which the reader keeps one.
 func (c comparer) compareOneof(oneof protoreflect.OneofDescriptor, writer protoreflect.MessageDescriptor) {
 	var moved []string
+	existed := false // under any name
 	for i := range oneof.Fields().Len() {
-		if written := writer.Fields().ByNumber(oneof.Fields().Get(i).Number()); written != nil && oneofOf(written) == nil {
+		switch written := writer.Fields().ByNumber(oneof.Fields().Get(i).Number()); {
+		case written == nil:
+		case oneofOf(written) == nil:
 			moved = append(moved, string(written.Name()))
+		default:
+			existed = true
 		}
 	}
 	switch names := strings.Join(moved, ", "); {
 	case len(moved) > 1:
 		c.Report("MULTIPLE_FIELDS_MOVED_TO_ONEOF", "the fields %s are in this oneof in {reader}, but separate in {writer}", names)
-	case len(moved) == 1 && writer.Oneofs().ByName(oneof.Name()) != nil:
+	case len(moved) == 1 && existed:
 		c.Report("FIELD_MOVED_TO_EXISTING_ONEOF", "the field %s is in this oneof in {reader}, but beside it in {writer}", names)
 	}
 }
@@ -133,10 +139,12 @@ func (c comparer) compareFields(read, written protoreflect.FieldDescriptor) {
 		c.In("key", func() { c.compareFields(read.MapKey(), written.MapKey()) })
 		c.In("value", func() { c.compareFields(read.MapValue(), written.MapValue()) })
 	case read.Message() != nil:
-		if read.Kind() != written.Kind() || !c.sameName(read.Message(), written.Message()) {
+		reader, writer := read.Message(), written.Message()
+		declaredInBoth := reader.ParentFile() == c.readerFile && writer.ParentFile() == c.writerFile // compareDeclared reaches those
+		if read.Kind() != written.Kind() || nameInPackage(reader) != nameInPackage(writer) {
 			changed("FIELD_NAMED_TYPE_CHANGED")
-		} else if read.Message().ParentFile() != c.readerFile || written.Message().ParentFile() != c.writerFile {
-			c.compareMessages(read.Message(), written.Message()) // imported, so compareDeclared misses it
+		} else if !declaredInBoth && !c.compareMessages(reader, writer) {
+			c.Report("FIELD_NAMED_TYPE_CHANGED", "field %d has the type %s, which has changed", read.Number(), describeType(read))
 		}
 	case encodingOf(read.Kind()) != encodingOf(written.Kind()):
 		changed("FIELD_SCALAR_KIND_CHANGED")
@@ -145,11 +153,9 @@ func (c comparer) compareFields(read, written protoreflect.FieldDescriptor) {
 	}
 }
 
-// sameName ignores a change of the schema's own package, which is reported once.
-func (c comparer) sameName(reader, writer protoreflect.MessageDescriptor) bool {
-	return reader.FullName() == writer.FullName() ||
-		reader.ParentFile() == c.readerFile && writer.ParentFile() == c.writerFile &&
-			localName(c.readerFile, string(reader.FullName())) == localName(c.writerFile, string(writer.FullName()))
+// nameInPackage identifies a message type, which may move to another package or file.
+func nameInPackage(message protoreflect.MessageDescriptor) string {
+	return localName(message.ParentFile(), string(message.FullName()))
 }
 
 func hasLabel(field protoreflect.FieldDescriptor) bool {

@@ -10,7 +10,6 @@ import (
 	"github.com/bufbuild/protocompile/options"
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -26,7 +25,10 @@ const maxLookupWork = 64 * schema.MaxTextBytes
 // A compiler turns a file and those that it imports into descriptors. It uses the steps of
 // protocompile one by one, because a registry accepts some files that protoc refuses.
 type compiler struct {
-	imports  []schema.Import
+	imports []schema.Import
+	// pooled lets a file use the types of every reference that precedes it, whether it imports that
+	// path or not. Confluent's registry finds types so, and stores references with any name.
+	pooled   bool
 	files    map[string]*compiledFile // by path; nil while the file's imports are being compiled
 	symbols  *linker.Symbols
 	registry *protoregistry.Files // the runtime descriptors of files
@@ -106,13 +108,13 @@ func (c *compiler) loadAll(paths []string) (linker.Files, error) {
 // compile compiles one file. If texts is not nil, it receives the canonical and normalized text.
 //
 // Each step rewrites the descriptor in place. Canonical text has the type names as written, so it
-// is printed before linking. Normalized text has them resolved, but is printed before the options
-// are interpreted, which drops those that cannot be.
+// is printed before linking. Normalized text depends only on the meaning, so it is printed once the
+// options are interpreted, but before those that cannot be are dropped.
 func (c *compiler) compile(path, text string, texts *Schema) (*compiledFile, error) {
 	c.files[path] = nil
 	if descriptor, ok := decodeDescriptor(text); ok {
 		var err error
-		text, err = c.descriptorText(descriptor)
+		text, err = c.descriptorText(path, descriptor)
 		if err != nil {
 			return nil, err
 		}
@@ -124,28 +126,50 @@ func (c *compiler) compile(path, text string, texts *Schema) (*compiledFile, err
 	file := &compiledFile{described: parsed.FileDescriptorProto(), exposed: 1}
 	if texts != nil {
 		texts.canonical = printFile(file.described, parsed, false)
+		texts.orderly = isOrderly(file.described)
 	}
+	written := file.described.GetDependency()
+	file.described.Dependency = c.withPool(path, written)
 	linked, err := c.link(parsed, len(text))
 	if err != nil {
 		return nil, err
 	}
-	if texts != nil {
-		texts.normalized = printFile(file.described, parsed, true)
-	}
 	if _, err := options.InterpretOptionsLenient(linked); err != nil {
 		return nil, positioned(err)
 	}
+	if texts != nil {
+		texts.normalized = printFile(withImports(file.described, written), parsed, true)
+	}
 	dropUninterpretedOptions(file.described.ProtoReflect())
-	file.runtime, err = protodesc.NewFile(withoutRepeatedNumbers(file.described), c.registry)
+	file.runtime, err = protodesc.NewFile(forRuntime(file.described), c.registry)
 	if err != nil {
 		return nil, explain(parsed, err)
 	}
 	file.linked = linked
+	file.described = withImports(file.described, written)
 	for _, i := range file.described.GetPublicDependency() {
 		file.exposed += c.files[file.described.GetDependency()[i]].exposed
 	}
 	c.files[path] = file
 	return file, c.registry.RegisterFile(file.runtime)
+}
+
+// withPool returns the paths that a file imports, followed by those of the other references that it may use.
+func (c *compiler) withPool(path string, written []string) []string {
+	if !c.pooled {
+		return written
+	}
+	preceding := slices.IndexFunc(c.imports, func(i schema.Import) bool { return i.Name == path })
+	if path == rootPath {
+		preceding = len(c.imports)
+	}
+	paths := slices.Clone(written)
+	for _, reference := range c.imports[:max(preceding, 0)] {
+		if !slices.Contains(written, reference.Name) {
+			paths = append(paths, reference.Name)
+		}
+	}
+	return paths
 }
 
 func (c *compiler) link(parsed parser.Result, textBytes int) (linker.Result, error) {
@@ -195,43 +219,4 @@ func positioned(err error) error {
 // libraryError removes the prefix of an error of the Protobuf runtime, whose space varies by build.
 func libraryError(err error) error {
 	return errors.New(schema.Abbreviate(strings.TrimSpace(strings.TrimPrefix(err.Error(), "proto:"))))
-}
-
-func dropUninterpretedOptions(descriptor protoreflect.Message) {
-	descriptor.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		switch {
-		case field.Name() == "uninterpreted_option":
-			descriptor.Clear(field)
-		case field.Message() == nil || field.IsExtension():
-		case field.IsList():
-			for i := range value.List().Len() {
-				dropUninterpretedOptions(value.List().Get(i).Message())
-			}
-		default:
-			dropUninterpretedOptions(value.Message())
-		}
-		return true
-	})
-}
-
-// withoutRepeatedNumbers returns a copy in which the first field with a number hides the others.
-// Confluent's registry accepts such a file, so it may be among the schemas that it has stored.
-func withoutRepeatedNumbers(file *descriptorpb.FileDescriptorProto) *descriptorpb.FileDescriptorProto {
-	file = proto.CloneOf(file)
-	eachMessage(file.GetMessageType(), func(message *descriptorpb.DescriptorProto) {
-		taken := map[int32]bool{}
-		message.Field = slices.DeleteFunc(message.Field, func(field *descriptorpb.FieldDescriptorProto) bool {
-			repeated := taken[field.GetNumber()]
-			taken[field.GetNumber()] = true
-			return repeated
-		})
-	})
-	return file
-}
-
-func eachMessage(messages []*descriptorpb.DescriptorProto, visit func(*descriptorpb.DescriptorProto)) {
-	for _, message := range messages {
-		visit(message)
-		eachMessage(message.GetNestedType(), visit)
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/bufbuild/protocompile/parser"
@@ -47,9 +46,8 @@ func (c *compiler) parseText(path, text string) (parser.Result, error) {
 	// The text does not show the entry type of a map<,>, and serializers that work from the text do
 	// not count it in message indexes. At the end of the list it displaces no other type.
 	eachMessage(file.GetMessageType(), func(message *descriptorpb.DescriptorProto) {
-		isEntry := func(nested *descriptorpb.DescriptorProto) bool { return nested.GetOptions().GetMapEntry() }
-		entries := slices.DeleteFunc(slices.Clone(message.NestedType), func(nested *descriptorpb.DescriptorProto) bool { return !isEntry(nested) })
-		message.NestedType = append(slices.DeleteFunc(message.NestedType, isEntry), entries...)
+		entries, others := split(message.NestedType, func(nested *descriptorpb.DescriptorProto) bool { return nested.GetOptions().GetMapEntry() })
+		message.NestedType = append(others, entries...)
 	})
 	return parsed, nil
 }
@@ -62,7 +60,7 @@ func decodeDescriptor(text string) ([]byte, bool) {
 }
 
 // descriptorText returns a serialized FileDescriptorProto as a .proto file.
-func (c *compiler) descriptorText(data []byte) (string, error) {
+func (c *compiler) descriptorText(path string, data []byte) (string, error) {
 	file := &descriptorpb.FileDescriptorProto{}
 	decoder := proto.UnmarshalOptions{RecursionLimit: schema.MaxNesting}
 	if err := decoder.Unmarshal(data, file); err != nil {
@@ -76,7 +74,7 @@ func (c *compiler) descriptorText(data []byte) (string, error) {
 	}
 	// Custom options are unknown fields until they are decoded with the extensions of the imports,
 	// and of the file itself.
-	if _, err := c.loadAll(file.GetDependency()); err != nil {
+	if _, err := c.loadAll(c.withPool(path, file.GetDependency())); err != nil {
 		return "", err
 	}
 	decoder.Resolver = dynamicpb.NewTypes(c.registry)

@@ -13,13 +13,14 @@ import (
 )
 
 // printFile returns the text that a registry stores for a file. source is the file's syntax tree,
-// or nil if the file came as a descriptor.
+// or nil if the file came as a descriptor. To be normalized, a file must be linked and its options
+// interpreted. The layout is that of Confluent's registry, since a schema's GUID is a hash of it.
 func printFile(file *descriptorpb.FileDescriptorProto, source parser.Result, normalize bool) string {
 	p := &printer{source: source, normalize: normalize, proto3: file.GetSyntax() == "proto3"}
 	switch {
 	case p.proto3:
 		p.line(`syntax = "proto3";`)
-	case source == nil || source.AST().Syntax != nil:
+	case !normalize && (source == nil || source.AST().Syntax != nil):
 		p.line(`syntax = "proto2";`)
 	}
 	if file.GetPackage() != "" {
@@ -61,11 +62,19 @@ func (p *printer) begin(text string) {
 		return // the caller refuses a text of this size
 	}
 	if p.breakDue {
-		p.out.WriteByte('\n')
-		p.breakDue = false
+		p.breakLine()
 	}
 	margin := strings.Repeat("  ", p.indent)
 	p.out.WriteString(margin + strings.ReplaceAll(text, "\n", "\n"+margin))
+}
+
+// breakLine ends the current line. An empty line has the indentation of the block that it is in.
+func (p *printer) breakLine() {
+	if strings.HasSuffix(p.out.String(), "\n") {
+		p.out.WriteString(strings.Repeat("  ", max(p.indent-1, 0)))
+	}
+	p.out.WriteByte('\n')
+	p.breakDue = false
 }
 
 func (p *printer) section(printLines func()) {
@@ -141,14 +150,13 @@ func isGroup(field *descriptorpb.FieldDescriptorProto) bool {
 }
 
 // foldsIntoMap reports whether the field is printed as map<,>. It is if the text had it so. An entry
-// type that is written out, as in a descriptor, is folded only by normalization.
+// type that is written out, as in a descriptor, is folded only once its options are interpreted.
 func (p *printer) foldsIntoMap(field *descriptorpb.FieldDescriptorProto, entry *descriptorpb.DescriptorProto) bool {
 	if p.source == nil || len(entry.GetField()) != 2 || field.GetLabel() != descriptorpb.FieldDescriptorProto_LABEL_REPEATED ||
 		!strings.EqualFold(entry.GetName(), strings.ReplaceAll(field.GetName(), "_", "")+"Entry") {
 		return false
 	}
-	marksEntry := func(o option) bool { return o.name == "map_entry" && o.value.text == "true" }
-	return entry.GetOptions().GetMapEntry() || p.normalize && slices.ContainsFunc(p.options(entry.GetOptions()), marksEntry)
+	return entry.GetOptions().GetMapEntry()
 }
 
 func (p *printer) types(s scope, enums []*descriptorpb.EnumDescriptorProto) {
@@ -164,31 +172,49 @@ func (p *printer) types(s scope, enums []*descriptorpb.EnumDescriptorProto) {
 
 func (p *printer) message(head string, message *descriptorpb.DescriptorProto) {
 	nested := p.newScope(message.GetNestedType(), slices.Concat(message.GetField(), message.GetExtension()))
-	var plain []*descriptorpb.FieldDescriptorProto
-	members := map[int32][]*descriptorpb.FieldDescriptorProto{}
-	for _, field := range message.GetField() {
-		if inOneof(field) {
-			members[field.GetOneofIndex()] = append(members[field.GetOneofIndex()], field)
-		} else {
-			plain = append(plain, field)
-		}
-	}
-	oneofs := func() {
-		for i, oneof := range message.GetOneofDecl() {
-			if fields := members[int32(i)]; len(fields) > 0 {
-				p.block("oneof "+oneof.GetName(), func() { p.optionStatements(oneof.GetOptions()) }, func() { p.fields(fields, nested) })
-			}
-		}
-	}
+	members, others := split(p.sortedFields(message.GetField()), inOneof)
+	groups, plain := split(others, isGroup)
 	p.block(head,
 		func() { p.reservedInMessage(message) },
 		func() { p.optionStatements(message.GetOptions()) },
 		func() { p.fields(plain, nested) },
-		oneofs,
+		func() { p.oneofs(message, members, nested) },
+		func() { p.fields(groups, nested) },
 		func() { p.extensionRanges(message) },
-		func() { p.types(nested, message.GetEnumType()) },
 		func() { p.extensions(message.GetExtension(), nested) },
+		func() { p.types(nested, message.GetEnumType()) },
 	)
+}
+
+// oneofs prints each oneof at the place of its first member.
+func (p *printer) oneofs(message *descriptorpb.DescriptorProto, members []*descriptorpb.FieldDescriptorProto, s scope) {
+	for _, fields := range groupBy(members, (*descriptorpb.FieldDescriptorProto).GetOneofIndex) {
+		index := int(fields[0].GetOneofIndex())
+		if index < 0 || index >= len(message.GetOneofDecl()) {
+			continue // only a damaged descriptor has such a member
+		}
+		oneof := message.GetOneofDecl()[index]
+		groups, plain := split(fields, isGroup)
+		p.block("oneof "+oneof.GetName(),
+			func() { p.optionStatements(oneof.GetOptions()) },
+			func() { p.fields(plain, s) },
+			func() { p.fields(groups, s) },
+		)
+	}
+}
+
+// groupBy returns the items of each key, in the order in which the keys first occur.
+func groupBy[T any, K comparable](items []T, keyOf func(T) K) (groups [][]T) {
+	indexes := map[K]int{}
+	for _, item := range items {
+		key := keyOf(item)
+		if _, seen := indexes[key]; !seen {
+			indexes[key] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[indexes[key]] = append(groups[indexes[key]], item)
+	}
+	return groups
 }
 
 // inOneof is false for the oneof that stands for proto3's "optional".
@@ -196,11 +222,16 @@ func inOneof(field *descriptorpb.FieldDescriptorProto) bool {
 	return field.OneofIndex != nil && !field.GetProto3Optional()
 }
 
-func (p *printer) fields(fields []*descriptorpb.FieldDescriptorProto, s scope) {
-	if p.normalize {
-		fields = slices.Clone(fields)
-		slices.SortStableFunc(fields, func(a, b *descriptorpb.FieldDescriptorProto) int { return cmp.Compare(a.GetNumber(), b.GetNumber()) })
+func (p *printer) sortedFields(fields []*descriptorpb.FieldDescriptorProto) []*descriptorpb.FieldDescriptorProto {
+	if !p.normalize {
+		return fields
 	}
+	return slices.SortedStableFunc(slices.Values(fields), func(a, b *descriptorpb.FieldDescriptorProto) int {
+		return cmp.Compare(a.GetNumber(), b.GetNumber())
+	})
+}
+
+func (p *printer) fields(fields []*descriptorpb.FieldDescriptorProto, s scope) {
 	for _, field := range fields {
 		number := fmt.Sprintf(" = %d%s", field.GetNumber(), bracketed(p.fieldOptions(field)))
 		switch inline := s.inline[field]; {
@@ -235,21 +266,35 @@ func typeName(field *descriptorpb.FieldDescriptorProto) string {
 }
 
 // extensions prints one block for each run of fields that extend the same message.
+// Normalization leaves one run for each.
 func (p *printer) extensions(fields []*descriptorpb.FieldDescriptorProto, s scope) {
+	if p.normalize {
+		fields = slices.Concat(groupBy(fields, (*descriptorpb.FieldDescriptorProto).GetExtendee)...)
+	}
 	for len(fields) > 0 {
 		run := 1
 		for run < len(fields) && fields[run].GetExtendee() == fields[0].GetExtendee() {
 			run++
 		}
-		p.block("extend "+fields[0].GetExtendee(), func() { p.fields(fields[:run], s) })
+		p.block("extend "+fields[0].GetExtendee(), func() { p.fields(p.sortedFields(fields[:run]), s) })
 		fields = fields[run:]
 	}
 }
 
 func (p *printer) enum(enum *descriptorpb.EnumDescriptorProto) {
-	p.block("enum "+enum.GetName(), func() { p.reservedInEnum(enum) }, func() {
+	values := enum.GetValue()
+	if p.normalize {
+		values = slices.SortedFunc(slices.Values(values), func(a, b *descriptorpb.EnumValueDescriptorProto) int {
+			return cmp.Or(cmp.Compare(a.GetNumber(), b.GetNumber()), cmp.Compare(a.GetName(), b.GetName()))
+		})
+	}
+	if p.normalize && p.proto3 { // Confluent's registry puts negative values first, which protoc refuses
+		values = zeroFirst(values)
+	}
+	p.block("enum "+enum.GetName(), func() {
+		p.reservedInEnum(enum)
 		p.optionStatements(enum.GetOptions())
-		for _, value := range enum.GetValue() {
+		for _, value := range values {
 			p.line(fmt.Sprintf("%s = %d%s;", value.GetName(), value.GetNumber(), bracketed(p.options(value.GetOptions()))))
 		}
 	})
@@ -266,11 +311,14 @@ func (p *printer) service(service *descriptorpb.ServiceDescriptorProto) {
 		for _, method := range service.GetMethod() {
 			head := "rpc " + method.GetName() + " " + argument(method.GetInputType(), method.GetClientStreaming()) +
 				" returns " + argument(method.GetOutputType(), method.GetServerStreaming())
-			if len(p.options(method.GetOptions())) == 0 {
-				p.line(head + ";")
-			} else {
-				p.block(head, func() { p.optionStatements(method.GetOptions()) })
+			if len(p.options(method.GetOptions())) > 0 {
+				p.line(head + " {")
+				p.indent++
+				p.optionStatements(method.GetOptions())
+				p.indent--
+				head = "}"
 			}
+			p.line(head + ";")
 		}
 	})
 }

@@ -36,13 +36,16 @@ type optionsMessage interface {
 	GetUninterpretedOption() []*descriptorpb.UninterpretedOption
 }
 
-// options returns the options of a declaration. Those of a text are still uninterpreted, and are
-// taken from its syntax tree; those of a descriptor are fields of the message.
+// options returns the options of a declaration. Interpreted ones are fields of the message. The others
+// are taken from the syntax tree.
 func (p *printer) options(message optionsMessage) []option {
-	if p.source == nil {
-		return fieldsAsOptions(message.ProtoReflect(), "(%s)")
-	}
 	var all []option
+	if p.source == nil || p.normalize {
+		all = p.fieldsAsOptions(message.ProtoReflect(), "(%s)")
+	}
+	if p.source == nil {
+		return all
+	}
 	for _, uninterpreted := range message.GetUninterpretedOption() {
 		var parts []string
 		for _, part := range uninterpreted.GetName() {
@@ -57,13 +60,24 @@ func (p *printer) options(message optionsMessage) []option {
 	return p.sorted(all)
 }
 
+// sorted orders options by name, if the text is normalized. The values of one name keep their order.
 func (p *printer) sorted(all []option) []option {
 	if p.normalize {
-		slices.SortStableFunc(all, func(a, b option) int {
-			return strings.Compare(strings.TrimLeft(a.name, "("), strings.TrimLeft(b.name, "("))
-		})
+		key := func(o option) string {
+			name, _, _ := strings.Cut(strings.TrimPrefix(o.name, "("), ")")
+			return name
+		}
+		slices.SortStableFunc(all, func(a, b option) int { return strings.Compare(key(a), key(b)) })
 	}
 	return all
+}
+
+// list returns a list of values. Normalized text has no brackets around a single one.
+func (p *printer) list(items []option) optionValue {
+	if p.normalize && len(items) == 1 {
+		return items[0].value
+	}
+	return optionValue{isList: true, items: items}
 }
 
 func (p *printer) writtenValue(node ast.ValueNode) optionValue {
@@ -71,13 +85,13 @@ func (p *printer) writtenValue(node ast.ValueNode) optionValue {
 	case string:
 		return optionValue{text: quote(value)}
 	case float64:
-		return optionValue{text: formatFloat(value, 64)}
+		return optionValue{text: p.formatFloat(value, 64)}
 	case []ast.ValueNode:
-		list := optionValue{isList: true}
+		var items []option
 		for _, item := range value {
-			list.items = append(list.items, option{value: p.writtenValue(item)})
+			items = append(items, option{value: p.writtenValue(item)})
 		}
-		return list
+		return p.list(items)
 	case []*ast.MessageFieldNode:
 		var fields []option
 		for _, field := range value {
@@ -91,7 +105,7 @@ func (p *printer) writtenValue(node ast.ValueNode) optionValue {
 
 // fieldsAsOptions returns the fields that are set, by number. extensionFormat brackets the name of
 // an extension.
-func fieldsAsOptions(message protoreflect.Message, extensionFormat string) []option {
+func (p *printer) fieldsAsOptions(message protoreflect.Message, extensionFormat string) []option {
 	var fields []protoreflect.FieldDescriptor
 	message.Range(func(field protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
 		if field.Name() != "uninterpreted_option" {
@@ -106,10 +120,10 @@ func fieldsAsOptions(message protoreflect.Message, extensionFormat string) []opt
 		if field.IsExtension() {
 			name = fmt.Sprintf(extensionFormat, field.FullName())
 		}
-		values := storedValues(field, message.Get(field))
+		values := p.storedValues(field, message.Get(field))
 		// A list is valid only inside a message. At the top, the option is repeated instead.
 		if extensionFormat == "[%s]" && field.Cardinality() == protoreflect.Repeated {
-			all = append(all, option{name, optionValue{isList: true, items: values}})
+			all = append(all, option{name, p.list(values)})
 			continue
 		}
 		for _, item := range values {
@@ -119,12 +133,12 @@ func fieldsAsOptions(message protoreflect.Message, extensionFormat string) []opt
 	return all
 }
 
-func storedValues(field protoreflect.FieldDescriptor, value protoreflect.Value) []option {
+func (p *printer) storedValues(field protoreflect.FieldDescriptor, value protoreflect.Value) []option {
 	var items []option
 	switch {
 	case field.IsMap():
 		value.Map().Range(func(key protoreflect.MapKey, value protoreflect.Value) bool {
-			entry := []option{{"key", storedValue(field.MapKey(), key.Value())}, {"value", storedValue(field.MapValue(), value)}}
+			entry := []option{{"key", p.storedValue(field.MapKey(), key.Value())}, {"value", p.storedValue(field.MapValue(), value)}}
 			items = append(items, option{value: optionValue{items: entry}})
 			return true
 		})
@@ -133,26 +147,26 @@ func storedValues(field protoreflect.FieldDescriptor, value protoreflect.Value) 
 		})
 	case field.IsList():
 		for i := range value.List().Len() {
-			items = append(items, option{value: storedValue(field, value.List().Get(i))})
+			items = append(items, option{value: p.storedValue(field, value.List().Get(i))})
 		}
 	default:
-		items = append(items, option{value: storedValue(field, value)})
+		items = append(items, option{value: p.storedValue(field, value)})
 	}
 	return items
 }
 
-func storedValue(field protoreflect.FieldDescriptor, value protoreflect.Value) optionValue {
+func (p *printer) storedValue(field protoreflect.FieldDescriptor, value protoreflect.Value) optionValue {
 	switch v := value.Interface().(type) {
 	case protoreflect.Message:
-		return optionValue{items: fieldsAsOptions(v, "[%s]")}
+		return optionValue{items: p.sorted(p.fieldsAsOptions(v, "[%s]"))}
 	case string:
 		return optionValue{text: quote(v)}
 	case []byte:
 		return optionValue{text: quote(string(v))}
 	case float32:
-		return optionValue{text: formatFloat(float64(v), 32)}
+		return optionValue{text: p.formatFloat(float64(v), 32)}
 	case float64:
-		return optionValue{text: formatFloat(v, 64)}
+		return optionValue{text: p.formatFloat(v, 64)}
 	case protoreflect.EnumNumber:
 		if known := field.Enum().Values().ByNumber(v); known != nil {
 			return optionValue{text: string(known.Name())}
@@ -161,10 +175,12 @@ func storedValue(field protoreflect.FieldDescriptor, value protoreflect.Value) o
 	return optionValue{text: value.String()}
 }
 
-// fieldOptions adds the two options that a descriptor keeps in the field itself.
+// fieldOptions adds the two options that a descriptor keeps in the field itself. They come last.
 func (p *printer) fieldOptions(field *descriptorpb.FieldDescriptorProto) []option {
 	all := p.options(field.GetOptions())
-	if p.source != nil {
+	if p.source != nil && !p.normalize {
+		rank := func(o option) int { return slices.Index([]string{"default", "json_name"}, o.name) }
+		slices.SortStableFunc(all, func(a, b option) int { return cmp.Compare(rank(a), rank(b)) })
 		return all
 	}
 	if field.DefaultValue != nil {
@@ -174,6 +190,10 @@ func (p *printer) fieldOptions(field *descriptorpb.FieldDescriptorProto) []optio
 			text = quote(text)
 		case descriptorpb.FieldDescriptorProto_TYPE_BYTES:
 			text = `"` + text + `"` // already escaped
+		case descriptorpb.FieldDescriptorProto_TYPE_FLOAT, descriptorpb.FieldDescriptorProto_TYPE_DOUBLE:
+			if number, err := strconv.ParseFloat(text, 64); err == nil && p.normalize {
+				text = p.formatFloat(number, 64)
+			}
 		default:
 		}
 		all = append(all, option{"default", optionValue{text: text}})
@@ -181,7 +201,7 @@ func (p *printer) fieldOptions(field *descriptorpb.FieldDescriptorProto) []optio
 	if field.JsonName != nil && field.Extendee == nil && field.GetJsonName() != defaultJSONName(field.GetName()) {
 		all = append(all, option{"json_name", optionValue{text: quote(field.GetJsonName())}})
 	}
-	return all
+	return p.sorted(all)
 }
 
 func defaultJSONName(name string) string {
@@ -235,7 +255,7 @@ func (o option) write(out *strings.Builder, separator string, depth int) {
 
 // writeItems writes each item on its own line, and begins the line of the closing bracket.
 func writeItems(out *strings.Builder, items []option, separator string, depth int) {
-	if len(items) == 0 || out.Len() > schema.MaxSourceBytes {
+	if out.Len() > schema.MaxSourceBytes {
 		return
 	}
 	for i, item := range items {
@@ -248,11 +268,13 @@ func writeItems(out *strings.Builder, items []option, separator string, depth in
 	out.WriteString("\n" + strings.Repeat("  ", depth))
 }
 
-func formatFloat(number float64, bits int) string {
+func (p *printer) formatFloat(number float64, bits int) string {
 	text := strconv.FormatFloat(number, 'g', -1, bits)
 	switch {
 	case math.IsNaN(number) || math.IsInf(number, 0):
 		return strings.ToLower(strings.TrimPrefix(text, "+"))
+	case p.normalize && text != "-0" && math.Abs(number) < 1<<63: // a longer integer is not a valid literal everywhere
+		return strconv.FormatFloat(number, 'f', -1, bits)
 	case strings.ContainsAny(text, ".e"):
 		return text
 	default:
@@ -265,8 +287,8 @@ func quote(text string) string {
 	isText := utf8.ValidString(text)
 	out := []byte{'"'}
 	for _, c := range []byte(text) {
-		if short := strings.IndexByte("\"\\\n\r\t", c); short >= 0 {
-			out = append(out, '\\', `"\nrt`[short])
+		if short := strings.IndexByte("\"'\\\a\b\f\n\r\t\v", c); short >= 0 {
+			out = append(out, '\\', `"'\abfnrtv`[short])
 		} else if c < ' ' || c == 0x7f || c > 0x7f && !isText {
 			out = fmt.Appendf(out, `\%03o`, c)
 		} else {

@@ -88,7 +88,13 @@ func (p *printer) reserved(declaration ast.Node, spans []span, highest int32, na
 }
 
 func (p *printer) extensionRanges(message *descriptorpb.DescriptorProto) {
-	for _, r := range message.GetExtensionRange() {
+	ranges := slices.Clone(message.GetExtensionRange())
+	if p.normalize {
+		slices.SortFunc(ranges, func(a, b *descriptorpb.DescriptorProto_ExtensionRange) int {
+			return cmp.Compare(a.GetStart(), b.GetStart())
+		})
+	}
+	for _, r := range ranges {
 		numbers := span{r.GetStart(), r.GetEnd() - 1}.format(int32(protowire.MaxValidNumber))
 		p.line("extensions " + numbers + bracketed(p.options(r.GetOptions())) + ";")
 	}

@@ -28,11 +28,14 @@ type Schema struct {
 
 	canonical, normalized string
 	serialized            []byte // a FileDescriptorProto
+	// orderly means that the text has its fields in order and their types in full, as every registry's
+	// normalization leaves them.
+	orderly bool
 }
 
 // Parse parses a .proto file, or a FileDescriptorProto in base64. An import is looked up among the
 // source's imports by name, and then among the built-in files. An import that is found nowhere is
-// an error only if the file uses one of its types.
+// an error only if the file uses a type that no other import has.
 func Parse(source schema.Source) (_ *Schema, err error) {
 	defer recoverLibrary(&err)
 	if err := source.Check(); err != nil {
@@ -41,9 +44,21 @@ func Parse(source schema.Source) (_ *Schema, err error) {
 	if strings.TrimSpace(source.Text) == "" {
 		return nil, errors.New("the schema is empty")
 	}
+	s, err := newCompiler(source.Imports).compileSchema(source.Text)
+	if err == nil || len(source.Imports) == 0 || errors.Is(err, schema.ErrTooComplex) {
+		return s, err
+	}
 	c := newCompiler(source.Imports)
+	c.pooled = true
+	if s, again := c.compileSchema(source.Text); again == nil {
+		return s, nil
+	}
+	return nil, err
+}
+
+func (c *compiler) compileSchema(text string) (*Schema, error) {
 	s := &Schema{}
-	root, err := c.compile(rootPath, source.Text, s)
+	root, err := c.compile(rootPath, text, s)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +86,18 @@ func (s *Schema) Canonical() string { return s.canonical }
 
 // Normalized implements schema.Schema.
 func (s *Schema) Normalized() string { return s.normalized }
+
+// Finds implements schema.Finder. The rules of normalization differ between registries and their
+// releases, so a text that any of them has normalized is normalized again.
+func (s *Schema) Finds(stored schema.Schema, normalize bool) bool {
+	other, ok := stored.(*Schema)
+	return normalize && ok && other.orderly && other.normalized == s.normalized
+}
+
+// Weight implements schema.Weigher. Indentation and full names can make the texts far longer than the source.
+func (s *Schema) Weight() int {
+	return (len(s.canonical) + len(s.normalized) + len(s.serialized)) / schema.MemoryPerTextByte
+}
 
 // Serialized implements schema.Serializer.
 func (s *Schema) Serialized() string { return base64.StdEncoding.EncodeToString(s.serialized) }

@@ -57,8 +57,8 @@ message Order {
 
   map<string, Line> lines = 3;
   optional google.protobuf.Timestamp at = 2 [
-    json_name = "when",
-    deprecated = true
+    deprecated = true,
+    json_name = "when"
   ];
   State state = 1 [(confluent.field_meta) = {
     tags: [
@@ -100,9 +100,7 @@ message Order {
 
   .shop.State state = 1 [(confluent.field_meta) = {
     doc: "é\n",
-    tags: [
-      "a"
-    ]
+    tags: "a"
   }];
   optional .google.protobuf.Timestamp at = 2 [
     deprecated = true,
@@ -157,6 +155,50 @@ func TestTextAndDescriptorNormalizeAlike(t *testing.T) {
 		}
 		if again := mustParse(t, described.Canonical()); again.Canonical() != described.Canonical() {
 			t.Errorf("canonical text changes when parsed again:\n%s", again.Canonical())
+		}
+	}
+}
+
+func TestSpellingsNormalizeAlike(t *testing.T) {
+	rules := schema.Import{Name: "rules.proto", Text: proto3 + `package r; import "google/protobuf/descriptor.proto";
+		message Range { int32 low = 1; float high = 2; repeated string units = 3; Range inner = 4; }
+		extend google.protobuf.FieldOptions { Range range = 51000; }`}
+	field := func(options string) string { return "message M { int32 a_b = 1 [" + options + "]; }" }
+	for _, spellings := range [][]string{
+		{field("(r.range).low = 16, (r.range).high = 9"), field("(.r.range) = {high: 9.0, low: 0x10}")},
+		{field(`(r.range) = {units: "kg"}`), field(`(r.range) = {units: ["kg"]}`), field(`(r.range).units = "kg"`)},
+		{field(`(r.range) = {units: "a" units: "b"}`), field(`(r.range).units = "a", (r.range).units = "b"`)},
+		{field("(r.range).inner.high = 0.0001"), field("(r.range) = {inner {high: 1e-4}}")},
+		{field("(r.range).inner.high = 0.0002"), field(`json_name = "aB", (r.range).inner.high = 0.0002`)},
+		{"enum E { Z = 0; N = -1; P = 1; }", "enum E { N = -1; Z = 0; P = 1; }", "enum E { Z = 0; P = 1; N = -1; }"},
+		{"message M { oneof a { bool x = 1; } oneof b { bool y = 2; } }", "message M { oneof b { bool y = 2; } oneof a { bool x = 1; } }"},
+	} {
+		const head = proto3 + `import "rules.proto"; `
+		first := mustParse(t, head+spellings[0], rules)
+		texts := []string{first.Normalized(), first.Serialized()}
+		for _, spelling := range spellings[1:] {
+			texts = append(texts, head+spelling)
+		}
+		for _, text := range texts {
+			if got := mustParse(t, text, rules); got.Normalized() != first.Normalized() {
+				t.Errorf("%s gives\n%s\nwant\n%s", text, got.Normalized(), first.Normalized())
+			}
+		}
+	}
+}
+
+func TestAReferenceMayHaveAnyName(t *testing.T) {
+	imports := []schema.Import{
+		{Name: "first", Text: proto3 + "message Money { int64 cents = 1; }"},
+		{Name: "second", Text: proto3 + `import "money.proto"; message Price { Money net = 1; }`},
+	}
+	s := mustParse(t, proto3+`import "price.proto"; message M { Price price = 1; }`, imports...)
+	for _, s := range []*Schema{s, mustParse(t, s.Serialized(), imports...)} {
+		if got, err := s.Decode([]byte{0, 10, 4, 10, 2, 8, 7}); err != nil || string(got) != `{"price":{"net":{"cents":"7"}}}` {
+			t.Errorf("Decode = %s, %v", got, err)
+		}
+		if texts := s.Canonical() + s.Normalized(); strings.Contains(texts, "second") {
+			t.Errorf("the imports have changed:\n%s", texts)
 		}
 	}
 }
@@ -241,7 +283,12 @@ func TestReads(t *testing.T) {
 		{"message M { double a = 1; }", "message M { float a = 1; }", []string{"FIELD_SCALAR_KIND_CHANGED M.a: field 1 has the type double in the new schema and float in the old schema"}},
 		{"message M { N a = 1; } message N {}", "message M { M a = 1; }", []string{"FIELD_NAMED_TYPE_CHANGED M.a: field 1 has the type N in the new schema and M in the old schema"}},
 		{"message M { oneof o { string a = 1; } }", "message M { oneof o { int32 a = 1; } }", []string{"FIELD_SCALAR_KIND_CHANGED M.a: field 1 has the type string in the new schema and int32 in the old schema"}},
-		{priced, priced, []string{"FIELD_SCALAR_KIND_CHANGED M.price.cents: field 1 has the type string in the new schema and int64 in the old schema"}},
+		{priced, priced, []string{
+			"FIELD_SCALAR_KIND_CHANGED M.price.cents: field 1 has the type string in the new schema and int64 in the old schema",
+			"FIELD_NAMED_TYPE_CHANGED M.price: field 1 has the type pay.Money, which has changed",
+		}},
+		{"message M { Money price = 1; } message Money { int32 cents = 1; }", priced, nil},
+		{"message M { oneof p { bool a = 1; bool b = 2; } }", "message M { bool a = 1; oneof o { bool b = 2; } }", []string{"FIELD_MOVED_TO_EXISTING_ONEOF M.p: the field a is in this oneof in the new schema, but beside it in the old schema"}},
 	} {
 		differences, err := mustParse(t, proto3+c.reader, money("string")).Reads(mustParse(t, proto3+c.writer, money("int64")), schema.Rules{})
 		var got []string

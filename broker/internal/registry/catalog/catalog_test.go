@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sluice/internal/schema/format"
+	"sluice/internal/schema/wire"
 )
 
 func replay(t interface{ Fatalf(string, ...any) }, c *Catalog, log []Record) *Catalog {
@@ -204,6 +205,22 @@ func TestRecords_HaveConfluentsFormat(t *testing.T) {
 {"keytype":"MODE","subject":":.c:","magic":0} {"subject":":.c:","mode":"IMPORT"}`
 	if got.String() != want {
 		t.Errorf("got %s\nwant %s", &got, want)
+	}
+}
+
+func TestVersionsOfEarlierReleasesAreFound(t *testing.T) {
+	const text = `syntax = \"proto3\";\n\nenum E {\n  Z = 0;\n  B = 2;\n  A = 1;\n}\n` // normalized without sorting the values
+	c := replay(t, new(Catalog), records(`{"keytype":"SCHEMA","subject":"m","version":1} {"id":1,"metadata":{"properties":{"major":"1"}},"schema":"\"int\""}
+{"keytype":"SCHEMA","subject":"p","version":1} {"id":2,"schemaType":"PROTOBUF","schema":"`+text+`"}`))
+	for _, text := range []string{"045135dd-3f26-927f-3507-46bccfd15663", "5a065f5e-5b1b-6275-a122-0033c2ac0d7b"} {
+		guid, _ := wire.ParseGUID(text)
+		if id, found := c.IDOf(guid); !found || id != 1 {
+			t.Errorf("GUID %s has ID %d", text, id)
+		}
+	}
+	same := Proposal{Definition: Definition{Type: "PROTOBUF", Text: `syntax = "proto3"; enum E { Z = 0; B = 2; A = 1; }`}, Normalize: true}
+	if v, written, err := c.Register(format.Parse, "p", same); err != nil || v.ID != 2 || written != nil {
+		t.Errorf("registering again: %v, %s, %v", v, written, err)
 	}
 }
 

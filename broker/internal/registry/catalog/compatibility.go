@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,6 +83,9 @@ func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand
 		return []string{"Incompatible because of different schema type"}, nil
 	}
 	stored, err := c.Parse(parse, old)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == InvalidSchema {
+		return nil, Errorf(InvalidSchema, "%s. Delete that version, or set the subject's level to NONE for this change.", refusal.Message)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -78,47 +78,57 @@ func (c *Catalog) Dealias(subject string) string {
 // ConfigUpdate holds the fields that a request names. A null resets the field.
 type ConfigUpdate map[string]json.RawMessage
 
-// String returns the update as JSON.
-func (u ConfigUpdate) String() string { return string(encode(u)) }
+// UpdatedConfig is a config as the response to an update spells it.
+type UpdatedConfig struct {
+	Config       // without its level
+	Level  Level `json:"compatibility,omitempty"`
+}
 
-// UpdateConfig changes a scope's config, and returns the fields that took effect, as the API echoes
-// them. Unknown fields and rules are ignored, as by Confluent's free server.
-func (c *Catalog) UpdateConfig(scope string, update ConfigUpdate) (ConfigUpdate, []Record, error) {
-	if err := cmp.Or(checkScope(scope), c.checkWritable(scope), c.checkRoom()); err != nil {
-		return nil, nil, err
+// String returns the config as JSON.
+func (u UpdatedConfig) String() string { return string(encode(u)) }
+
+// UpdateConfig changes a scope's config, and returns the result. Unknown fields and rules are ignored,
+// as by Confluent's free server, which also reports an invalid value before a read-only mode.
+func (c *Catalog) UpdateConfig(scope string, update ConfigUpdate) (UpdatedConfig, []Record, error) {
+	config, invalid := update.applyTo(c.configs.get(scope))
+	if err := cmp.Or(invalid, checkScope(scope), c.checkWritable(scope), c.checkRoom()); err != nil {
+		return UpdatedConfig{}, nil, err
 	}
-	if string(update["validateFields"]) == "true" {
-		return nil, nil, Errorf(InvalidConfig, "Invalid config: validateFields is not supported")
+	updated := UpdatedConfig{config, config.Level}
+	updated.Config.Level = ""
+	return updated, c.put(key{Type: configKey, Subject: scope}, configValue{scope, config}), nil
+}
+
+func (u ConfigUpdate) applyTo(config Config) (Config, error) {
+	if string(u["validateFields"]) == "true" {
+		return config, Errorf(InvalidConfig, "Invalid config: validateFields is not supported")
 	}
-	config := c.configs.get(scope)
 	fields := map[string]func(json.RawMessage) error{
 		"alias": replace(&config.Alias), "normalize": replace(&config.Normalize), "validateNewSchemas": replace(&config.ValidateNewSchemas),
 		"compatibility": replace(&config.Level), "compatibilityPolicy": replace(&config.Policy), "compatibilityGroup": replace(&config.Group),
 		"defaultMetadata": replace(&config.DefaultMetadata), "overrideMetadata": replace(&config.OverrideMetadata),
 	}
-	echo := ConfigUpdate{}
-	for _, name := range slices.Sorted(maps.Keys(update)) {
+	for _, name := range slices.Sorted(maps.Keys(u)) {
 		set := fields[name]
 		if set == nil {
 			continue
 		}
-		if err := set(update[name]); err != nil {
-			return nil, nil, Errorf(InvalidConfig, "Invalid config: %s has the wrong type", name)
-		}
-		if string(update[name]) != "null" {
-			echo[name] = update[name]
+		if err := set(u[name]); err != nil {
+			return config, Errorf(InvalidConfig, "Invalid config: %s has the wrong type", name)
 		}
 	}
 	config.Level = Level(strings.ToUpper(string(config.Level)))
 	config.Policy = strings.ToUpper(config.Policy)
-	if _, known := levels[config.Level]; !known && echo["compatibility"] != nil {
-		return nil, nil, Errorf(InvalidConfig, "Invalid compatibility level. Valid values are none, backward, forward, full, backward_transitive, forward_transitive, and full_transitive")
+	if _, known := levels[config.Level]; !known && u.sets("compatibility") {
+		return config, Errorf(InvalidConfig, "Invalid compatibility level. Valid values are none, backward, forward, full, backward_transitive, forward_transitive, and full_transitive")
 	}
-	if config.Policy != strictPolicy && config.Policy != lenientPolicy && echo["compatibilityPolicy"] != nil {
-		return nil, nil, Errorf(InvalidConfig, "Invalid compatibility policy. Valid values are strict and lenient")
+	if config.Policy != strictPolicy && config.Policy != lenientPolicy && u.sets("compatibilityPolicy") {
+		return config, Errorf(InvalidConfig, "Invalid compatibility policy. Valid values are strict and lenient")
 	}
-	return echo, c.put(key{Type: configKey, Subject: scope}, configValue{scope, config}), nil
+	return config, nil
 }
+
+func (u ConfigUpdate) sets(name string) bool { return u[name] != nil && string(u[name]) != "null" }
 
 // replace returns a function that decodes into a fresh value, because the old one is shared.
 func replace[T any](field *T) func(json.RawMessage) error {

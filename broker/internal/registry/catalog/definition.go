@@ -42,7 +42,18 @@ func (d *Definition) equal(o *Definition) bool {
 type GUID [md5.Size]byte
 
 // guid hashes the text, the references and the metadata, in the order that the API defines.
-func (d *Definition) guid() GUID {
+func (d *Definition) guid() GUID { return d.hash("\x01") }
+
+// guids returns those that find a version. Release b3d8959f hashed no mark before the metadata, and
+// records may carry the GUID that it issued.
+func (v *Version) guids() []GUID {
+	if v.Metadata == nil {
+		return []GUID{v.GUID}
+	}
+	return []GUID{v.GUID, v.hash("")}
+}
+
+func (d *Definition) hash(metadataMark string) GUID {
 	h := md5.New() //nolint:gosec // see the import
 	write := func(texts ...string) {
 		for _, text := range texts {
@@ -55,6 +66,7 @@ func (d *Definition) guid() GUID {
 		h.Write(binary.BigEndian.AppendUint32(nil, uint32(r.Version)))
 	}
 	if m := d.Metadata; m != nil {
+		write(metadataMark)
 		for _, path := range slices.Sorted(maps.Keys(m.Tags)) {
 			write(path)
 			write(m.Tags[path]...)

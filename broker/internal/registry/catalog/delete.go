@@ -12,9 +12,6 @@ func (c *Catalog) DeleteVersion(subject string, number int32, permanent bool) (i
 	if err != nil {
 		return 0, nil, err
 	}
-	if live := c.latest(subject, Live); number == Latest && !permanent && live != nil {
-		v = live
-	}
 	if v.Deleted && !permanent {
 		return 0, nil, Errorf(VersionSoftDeleted, "Subject '%s' Version %d was soft deleted.Set permanent=true to delete permanently", subject, v.Number)
 	}

@@ -146,8 +146,10 @@ func (e Editor) addVersion(v *Version) {
 		versions = slices.Clone(versions) // older catalogs can share only an array that grows at its end
 	}
 	c.subjects.set(c.generation, v.Subject, slices.Insert(versions, i, v))
-	if !slices.Contains(c.guids.get(v.GUID), id) {
-		add(&c.guids, c.generation, v.GUID, id)
+	for _, guid := range v.guids() {
+		if !slices.Contains(c.guids.get(guid), id) {
+			add(&c.guids, c.generation, guid, id)
+		}
 	}
 	add(&c.places, c.generation, id, v.place())
 	for _, r := range v.References {
@@ -165,8 +167,10 @@ func (e Editor) removeVersion(p place) {
 	id := v.scopedID()
 	drop(&c.subjects, c.generation, v.Subject, v)
 	drop(&c.places, c.generation, id, p)
-	if !slices.ContainsFunc(c.places.get(id), func(other place) bool { return c.at(other).GUID == v.GUID }) {
-		drop(&c.guids, c.generation, v.GUID, id)
+	for _, guid := range v.guids() {
+		if !slices.ContainsFunc(c.places.get(id), func(other place) bool { return slices.Contains(c.at(other).guids(), guid) }) {
+			drop(&c.guids, c.generation, guid, id)
+		}
 	}
 	for _, r := range v.References {
 		drop(&c.referrers, c.generation, r.place(id.context), p)

@@ -60,14 +60,13 @@ func (c *Catalog) latest(subject string, f Filter) *Version {
 	return nil
 }
 
-// Version returns a version of a subject. number may be Latest.
+// Version returns a version of a subject. number may be Latest, which is never a soft-deleted one.
 func (c *Catalog) Version(subject string, number int32, f Filter) (*Version, error) {
-	latest := c.latest(subject, f)
-	switch {
-	case latest == nil:
+	if c.latest(subject, f) == nil {
 		return nil, subjectNotFound(subject)
-	case number == Latest:
-		return latest, nil
+	}
+	if live := c.latest(subject, Live); number == Latest && live != nil {
+		return live, nil
 	}
 	if v := c.at(place{subject, number}); v != nil && f.passes(v) {
 		return v, nil

@@ -30,7 +30,14 @@ func (p *Proposal) hasID() bool { return p.ID != nil && *p.ID >= 0 }
 // A candidate is a proposal that has been parsed. Its definition is as the registry would store it.
 type candidate struct {
 	Definition
-	parsed schema.Schema
+	parsed     schema.Schema
+	normalized bool
+}
+
+// isTextOf reports whether a stored schema with the same references is the candidate, printed in another way.
+func (n *candidate) isTextOf(stored schema.Schema) bool {
+	finder, ok := n.parsed.(schema.Finder)
+	return stored.Canonical() == n.Text || ok && finder.Finds(stored, n.normalized)
 }
 
 // prepare parses a proposal. With lenient, it accepts what the registry may have stored in the past.
@@ -54,14 +61,15 @@ func (c *Catalog) prepare(parse Parser, subject string, p Proposal, lenient bool
 		return nil, err
 	}
 	d.Text = parsed.Canonical()
-	if p.Normalize || config.normalizes() {
+	normalized := p.Normalize || config.normalizes()
+	if normalized {
 		d.Text = parsed.Normalized()
 		slices.SortStableFunc(d.References, func(a, b Reference) int {
 			return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 		})
 		d.References = slices.Compact(d.References)
 	}
-	return &candidate{d, parsed}, nil
+	return &candidate{d, parsed, normalized}, nil
 }
 
 // inherit returns the metadata that a new version would get.
@@ -94,22 +102,22 @@ func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, metadat
 		if err != nil {
 			return nil, err
 		}
-		if inliner, ok := stored.(schema.Inliner); sameReferences && stored.Canonical() == n.Text || ok && inliner.Inlined() == n.Text {
+		if inliner, ok := stored.(schema.Inliner); sameReferences && n.isTextOf(stored) || ok && inliner.Inlined() == n.Text {
 			return v, nil
 		}
 	}
 	return nil, nil
 }
 
-// LookUp returns the version under which a subject holds a schema.
-func (c *Catalog) LookUp(parse Parser, subject string, p Proposal, f Filter) (*Version, error) {
-	versions, err := c.Versions(subject, f)
-	if err != nil {
-		return nil, err
-	}
+// LookUp returns which of a subject's versions, given in ascending order, holds a schema. An invalid
+// schema is reported before a subject without versions.
+func (c *Catalog) LookUp(parse Parser, subject string, p Proposal, versions []*Version) (*Version, error) {
 	n, err := c.prepare(parse, subject, p, true)
 	if err != nil {
 		return nil, err
+	}
+	if len(versions) == 0 {
+		return nil, subjectNotFound(subject)
 	}
 	v, err := c.match(parse, versions, n, n.Metadata)
 	if inherited := c.inherit(subject, n.Metadata); v == nil && err == nil && inherited != nil {
