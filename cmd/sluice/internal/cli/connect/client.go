@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -202,6 +203,8 @@ func (c *Client) Timeout() time.Duration { return c.timeout }
 type dialer struct {
 	config *tls.Config // nil for plaintext
 
+	rejection atomic.Pointer[string] // see Client.Rejection
+
 	mu       sync.Mutex
 	failures map[string]error // by HOST:PORT
 	reached  string           // the address of the latest connection; empty before the first
@@ -226,7 +229,7 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	delete(d.failures, address)
 	d.reached = address
-	return conn, nil
+	return &produceTap{Conn: conn, rejected: func(reason string) { d.rejection.CompareAndSwap(nil, &reason) }}, nil
 }
 
 func (d *dialer) lastReached() string {

@@ -337,9 +337,8 @@ func explainProduce(c *connect.Client, topic string, err error) error {
 	case errors.Is(err, kgo.ErrRecordRetries): // only connection errors; the broker returned none
 		err = context.DeadlineExceeded
 	}
-	if errors.Is(err, kerr.InvalidRecord) { // the library drops the broker's message
-		return c.Refused("write to the topic "+topic, err, "a compacted topic needs keys, and one with schema validation needs --value-schema or --key-schema; "+
-			"`sluice trace --errors --bodies` shows the broker's reason")
+	if errors.Is(err, kerr.InvalidRecord) {
+		return c.Refused("write to the topic "+topic, err, output.Clean(c.Rejection()))
 	}
 	return c.Refused("write to the topic "+topic, err, "")
 }
