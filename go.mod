@@ -6,6 +6,7 @@ toolchain go1.27.3
 
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
+	github.com/brianvoe/gofakeit/v7 v7.18.11
 	github.com/bufbuild/protocompile v0.14.1
 	github.com/cockroachdb/datadriven v1.0.3
 	github.com/go-jose/go-jose/v4 v4.1.9

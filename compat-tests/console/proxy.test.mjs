@@ -51,7 +51,7 @@ test('under a path prefix, pages load, change the cluster and download', async (
     await tab.fill({ 'Filter (jq)': '.value.status == "refunded"' })
     await tab.press('Search')
     await tab.sees('1 record · searched 21 of 21')
-    const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.page.getByText('Export').click()])
+    const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.submit('Export', {})])
     assert.match(await readFile(await download.path(), 'utf8'), /^{.*refunded.*}\n$/)
     await tab.press('View')
     await tab.sees('"status": "refunded"')

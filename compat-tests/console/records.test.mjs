@@ -32,7 +32,7 @@ test('newest first, paging, seeking, searching and export', async (tab, sluice) 
     await shows(tab, [`v${text.slice(1)}`])
   }
   await tab.page.reload()
-  const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.page.getByText('Export').click()])
+  const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.submit('Export', {})])
   const consumed = await sluice.cli(['consume', 'many', '--until-end', '-o', 'json'])
   assert.equal(await readFile(await download.path(), 'utf8'), consumed.match(/.*"v103".*\n/)[0])
 }, { timezoneId: 'UTC' })
@@ -87,4 +87,27 @@ test('integers stay exact, and a resent record keeps its bytes', async (tab, slu
   const [original, copy, tombstone] = lines.map((line) => JSON.parse(line))
   assert.deepEqual([copy.keyBase64, copy.value, copy.headers], [original.keyBase64, 'edited', headers])
   assert.deepEqual([tombstone.key, tombstone.value], ['gone', null])
+})
+
+test('a schema file decodes a topic, whose matches are exported as CSV and copied', async (tab, sluice) => {
+  await sluice.cli(['topic', 'create', 'filed'])
+  await tab.go('/topic?name=filed')
+  await tab.press('Schema file')
+  const schema = 'syntax = "proto3"; message Order { int64 total = 1; string note = 2; }'
+  await tab.page.getByLabel('.proto, descriptor set').setInputFiles({ name: 'order.proto', mimeType: 'text/plain', buffer: Buffer.from(schema) })
+  await tab.press('Save')
+  await tab.sees('Attached the schema')
+  await tab.submit('Produce', { Value: '{"total": 500, "note": "=1+1"}' })
+  await sluice.cli(['produce', 'filed', '--value-schema', 'latest', '{"total": 5}'])
+  await tab.fill({ 'Filter (jq)': '.value.total > 100' })
+  await tab.press('Search')
+  await tab.sees('1 record · searched 2 of 2')
+
+  const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.submit('Export', { Format: 'CSV, with the columns of the list' })])
+  const consumed = await sluice.cli(['consume', 'filed', '--until-end', '--max', '1', '--decode', '-o', 'csv'])
+  assert.equal(await readFile(await download.path(), 'utf8'), `\ufeff${consumed}`)
+
+  await tab.submit('Copy to topic', { Topic: 'large' })
+  await tab.sees('Copied 1 record to large')
+  assert.equal(await sluice.cli(['consume', 'large', '--until-end', '--decode']), '{"total":"500","note":"=1+1"}\n')
 })

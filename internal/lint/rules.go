@@ -19,7 +19,7 @@ var layers = []layer{
 	{"programs", []string{"cmd/...", "examples/..."}},
 	{"broker", []string{"broker/..."}},
 	// Client-side code works with any cluster, or with a bucket alone.
-	{"client side", []string{"internal/client/...", "internal/setup", "internal/recordjson", "internal/bucket/..."}},
+	{"client side", []string{"internal/client/...", "internal/setup", "internal/recordjson", "internal/recordcsv", "internal/bucket/..."}},
 	{"replication", []string{"replication/..."}},
 	{"storage", []string{"storage/..."}},
 	{"protocol", []string{"protocol/...", "internal/batchscan"}},
@@ -54,6 +54,7 @@ var commonModules = []string{"github.com/twmb/franz-go/...", "go.uber.org/zap/..
 // local change and few test binaries link it.
 var moduleOwners = map[string][]string{
 	"github.com/KimMachineGun/automemlimit/...":   {"internal/memory"},
+	"github.com/brianvoe/gofakeit/v7/data":        {"internal/sample"},
 	"github.com/bufbuild/protocompile/...":        {"internal/schema/protobuf"},
 	"github.com/go-jose/go-jose/...":              {"broker/internal/security/authn/bearer", "internal/oauth/oauthtest"},
 	"github.com/go-json-experiment/json/...":      {"broker/internal/console/readable", "internal/recordfilter"},

@@ -27,8 +27,8 @@ type call struct {
 	admin   *kadm.Client
 	home    *kgo.Broker // this node or, on a controller, any broker
 
-	registry      *Registry        // nil if there is none
-	schemaDecoder readable.Decoder // set by the first call of decoder that needs it
+	registry *Registry                   // nil if there is none
+	decoders map[string]readable.Decoder // by topic; filled by decoder
 
 	*shared
 	// patient makes questions wait for every broker. It must not change while one is asked.
@@ -47,7 +47,7 @@ func (c Console) run(ctx context.Context, f func(*call) error) error {
 	defer cancel()
 	caller := guard.CallerOf(ctx)
 	call := &call{
-		Context: ctx, node: node, shared: c.shared,
+		Context: ctx, node: node, shared: c.shared, decoders: map[string]readable.Decoder{},
 		user: localclient.User{Name: caller.User, TokenAuthenticated: caller.TokenAuthenticated, Addr: caller.Addr},
 	}
 	for b := range node.Image.Brokers() {

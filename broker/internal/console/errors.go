@@ -13,6 +13,7 @@ import (
 	"sluice/broker/internal/web"
 	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/queue"
+	"sluice/internal/client/replay"
 	"sluice/internal/client/schemas"
 )
 
@@ -41,7 +42,8 @@ func withStatus(err error) error {
 		return errors.New("a broker did not respond")
 	case errors.Is(err, queue.ErrNotFound), errors.Is(err, queue.ErrNoLetter), errors.Is(err, queue.ErrNoOriginal):
 		return web.Errorf(http.StatusNotFound, "%w", err)
-	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered):
+	case errors.Is(err, queue.ErrExists), errors.Is(err, queue.ErrNoDeadLetters), errors.Is(err, queue.ErrTooScattered),
+		errors.Is(err, replay.ErrRecreated), errors.Is(err, replay.ErrTooFewPartitions):
 		return web.Errorf(http.StatusConflict, "%w", err)
 	case !ok:
 		return err

@@ -140,12 +140,20 @@ func (m *matcher) count(err error) {
 	}
 }
 
-// preview returns a record as a row of a list. A column on which its expression fails is empty.
+// preview returns a record as a row of a list.
 func (m *matcher) preview(r *kgo.Record) kafkaRecord {
 	view := m.decoder.View(r)
 	row := preview(view)
+	for _, cell := range m.cells(view) {
+		row.Columns = append(row.Columns, shorten([]byte(cell)))
+	}
+	return row
+}
+
+// cells returns the values of the columns. One on which its expression fails is empty.
+func (m *matcher) cells(view readable.View) (cells []string) {
 	if len(m.columns) == 0 {
-		return row
+		return nil
 	}
 	input := view.ForFilter()
 	for _, column := range m.columns {
@@ -154,9 +162,9 @@ func (m *matcher) preview(r *kgo.Record) kafkaRecord {
 		}
 		text, err := column.Text(m.ctx, input)
 		m.count(err)
-		row.Columns = append(row.Columns, shorten([]byte(text)))
+		cells = append(cells, text)
 	}
-	return row
+	return cells
 }
 
 // partitionsOfKey returns where the default partitioners put a key: Java's (murmur2), librdkafka's

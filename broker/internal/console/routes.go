@@ -56,15 +56,18 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/topic", writes, "Create a topic", (*call).createTopic),
 		callRoute(c, "DELETE /console/topic", destroys, "Delete a topic", (*call).deleteTopic),
 		callRoute(c, "PUT /console/topic/partitions", writes, "Add partitions", (*call).growTopic),
+		callRoute(c, "GET /console/topic/schemas", describes, "Say which schema files a topic has", (*call).describeSchemaFiles),
+		callRoute(c, "PUT /console/topic/schemas", writes, "Attach or remove a schema file", (*call).attachSchema).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "GET /console/configs", describes, "Describe configs", (*call).describeConfigs),
 		callRoute(c, "PUT /console/configs", writes, "Set or unset a config", (*call).alterConfig),
 
 		callRoute(c, "POST /console/records/search", reads, "Read a page of records", (*call).searchRecords).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "GET /console/record", reads, "Read one whole record", (*call).readRecord),
 		callRoute(c, "POST /console/record", writes, "Produce a record", (*call).produce).WithBodyLimit(largeBodyBytes),
+		callRoute(c, "POST /console/records/copy", writes, "Copy the next matches to a topic", (*call).copyRecords).WithBodyLimit(largeBodyBytes),
 		callRoute(c, "DELETE /console/records", destroys, "Delete a topic's records", (*call).deleteRecords),
 		c.restrict(reads, route.Raw("GET /console/records/export", guard.Read, "Export records", "application/jsonl",
-			func(ctx context.Context, q recordQuery, w http.ResponseWriter) error {
+			func(ctx context.Context, q exportQuery, w http.ResponseWriter) error {
 				return c.run(ctx, func(c *call) error { return c.export(q, w) })
 			})),
 

@@ -28,19 +28,24 @@ var errNoRegistry = web.Errorf(http.StatusNotFound,
 
 // decoder returns how to read a topic's records, or nil if they are shown as they are.
 func (c *call) decoder(topic string) readable.Decoder {
-	if internal := readable.Internal(topic); internal != nil || c.registry == nil {
+	if internal := readable.Internal(topic); internal != nil || c.registry == nil && c.schemaFiles(topic) == (schemaFiles{}) {
 		return internal
 	}
-	if c.schemaDecoder == nil {
-		c.schemaDecoder = readable.Schemas(c, schemas.NewCodec(c.registry.Client))
+	if c.decoders[topic] != nil {
+		return c.decoders[topic]
 	}
-	return c.schemaDecoder
+	codec, err := c.codec(topic)
+	if err != nil {
+		return func(*kgo.Record) (key, value *readable.Decoded) { return nil, &readable.Decoded{Err: err} }
+	}
+	c.decoders[topic] = readable.Schemas(c, codec)
+	return c.decoders[topic]
 }
 
 // hasKeySchema reports whether the topic's keys may be encoded with a schema.
 func (c *call) hasKeySchema(topic string) bool {
-	if c.registry == nil {
-		return false
+	if attached := c.schemaFiles(topic).Key; attached || c.registry == nil {
+		return attached
 	}
 	_, err := c.registry.VersionNumbers(c, schemas.Key.Subject(topic))
 	return !schemas.IsNotFound(err)
@@ -182,22 +187,17 @@ func (c *call) registerSchema(q registration) (schemaVersion, error) {
 // schemaChoice selects the schema with which to encode a key or a value, whose bytes are then JSON.
 type schemaChoice struct {
 	ID      int32  `json:"id,omitempty"`
-	Subject string `json:"subject,omitempty" doc:"Without an ID, its latest version is used."`
+	Subject string `json:"subject,omitempty" doc:"Without an ID, its latest version is used. By default the topic's schema file, or else its subject."`
 	Message string `json:"message,omitempty" doc:"Of a Protobuf schema; by default its first."`
 }
 
 // encode replaces a part of a record by its encoding. A nil choice leaves it as it is.
 func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) error {
-	switch {
-	case choice == nil:
+	if choice == nil {
 		return nil
-	case c.registry == nil:
-		return errNoRegistry
 	}
-	encoder, err := schemas.NewCodec(c.registry.Client).Encoder(c, schemas.Choice{
-		ID: choice.ID, Subject: cmp.Or(choice.Subject, part.Subject(r.Topic)), Message: choice.Message,
-	})
-	if errors.As(err, new(*schemas.Error)) {
+	encoder, err := c.encoder(r.Topic, part, *choice)
+	if err == errNoRegistry || errors.As(err, new(*schemas.Error)) {
 		return err
 	}
 	var data []byte
@@ -209,6 +209,23 @@ func (c *call) encode(r *kgo.Record, part schemas.Part, choice *schemaChoice) er
 	}
 	part.Replace(r, data)
 	return nil
+}
+
+func (c *call) encoder(topic string, part schemas.Part, choice schemaChoice) (*schemas.Encoder, error) {
+	if choice.ID == 0 && choice.Subject == "" {
+		switch local, err := schemas.Attached(c.topicOverrides(topic), part); {
+		case err != nil:
+			return nil, err
+		case local != nil:
+			return local.Encoder(), nil
+		}
+	}
+	if c.registry == nil {
+		return nil, errNoRegistry
+	}
+	return schemas.NewCodec(c.registry.Client).Encoder(c, schemas.Choice{
+		ID: choice.ID, Subject: cmp.Or(choice.Subject, part.Subject(topic)), Message: choice.Message,
+	})
 }
 
 // withRegistryStatus gives a registry's error an HTTP status. A 401 is about the node's login, and

@@ -2,16 +2,12 @@ package console
 
 import (
 	"cmp"
-	"mime"
-	"net/http"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/scan"
-	"sluice/internal/recordjson"
 )
 
 const (
@@ -21,8 +17,6 @@ const (
 	pageTime             = 300 * time.Millisecond
 	pageTimePerPartition = 30 * time.Millisecond
 	maxPageTime          = 5 * time.Second
-	// exportStallTimeout ends a download whose reader has stopped.
-	exportStallTimeout = time.Minute
 )
 
 type recordQuery struct {
@@ -119,40 +113,4 @@ func byPartition(ranges []scan.Range) map[int32]scan.Range {
 		m[r.Partition] = r
 	}
 	return m
-}
-
-// export writes every match as `sluice consume -o json` does, one partition after another.
-func (c *call) export(q recordQuery, w http.ResponseWriter) error {
-	s, err := c.newSearch(q)
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": q.Topic + ".jsonl"}))
-	response := http.NewResponseController(w)
-	var line []byte
-	write := func(r *kgo.Record) error {
-		_ = response.SetWriteDeadline(time.Now().Add(exportStallTimeout)) // otherwise the server's applies
-		endTurn, err := c.takeTurn(s.matcher)                             // for each record, so that a stalled download holds none
-		if err != nil {
-			return err
-		}
-		matches := s.matches(r)
-		endTurn()
-		if !matches {
-			return s.err()
-		}
-		line, err = recordjson.Append(line[:0], r)
-		if err == nil {
-			_, err = w.Write(line)
-		}
-		return err
-	}
-	for _, r := range s.ranges {
-		if err := s.fetch.Each(c, r, write); err != nil && line != nil {
-			return response.SetWriteDeadline(time.Unix(1, 0)) // breaks the download, which must not look complete
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -265,3 +265,8 @@ func (e *Encoder) frame(payload []byte) []byte {
 	}
 	return append(wire.Ref{ID: e.ID}.Append(nil), payload...)
 }
+
+// Outline describes the documents that Encode accepts.
+func (e *Encoder) Outline() (schema.Outline, error) {
+	return unwrap(e.schema).(schema.Outliner).Outline(e.Message) // every format implements it
+}

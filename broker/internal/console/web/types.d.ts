@@ -40,6 +40,7 @@ export type Routes = {
   'GET /console/subject': Subject
   'GET /console/topic': Topic
   'GET /console/topic/dependents': Dependents
+  'GET /console/topic/schemas': SchemaFiles
   'GET /console/topics': TopicList
   'GET /console/transactions': Transaction[]
   'GET /console/transactions/hanging': HangingTransaction[]
@@ -57,6 +58,7 @@ export type Routes = {
   'POST /console/queue/letter/redrive': Progress
   'POST /console/queue/redrive': Progress
   'POST /console/record': KafkaRecord
+  'POST /console/records/copy': CopyStep
   'POST /console/records/search': RecordPage
   'POST /console/subject': SchemaVersion
   'POST /console/topic': Empty
@@ -75,6 +77,7 @@ export type Routes = {
   'PUT /console/group/offsets': Empty
   'PUT /console/quota': Empty
   'PUT /console/topic/partitions': Empty
+  'PUT /console/topic/schemas': Empty
   'PUT /console/user': Empty
   'PUT /demo/steps/{step}': Step
   'PUT /snapshots/{name}': Snapshot
@@ -193,6 +196,15 @@ export type Config = {
   read_only: boolean
   sensitive: boolean
   value: string | null
+}
+
+export type CopyStep = {
+  copied: string
+  deleted: string
+  left: string
+  notes: string[]
+  problem?: string
+  state: string
 }
 
 export type Credential = {
@@ -587,6 +599,11 @@ export type Report = {
 export type RestoreEvent = {
   progress?: string
   report?: Report
+}
+
+export type SchemaFiles = {
+  key: boolean
+  value: boolean
 }
 
 export type SchemaReference = {

@@ -4,6 +4,7 @@ import { api } from '../lib/api.js'
 import { bytes, duration, integer, sum } from '../lib/format.js'
 import { recordBrowser } from '../records/browser.js'
 import { produce } from '../records/produce.js'
+import { attachSchemaFile } from '../records/schema-file.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { topicDeletion } from '../ui/deletion.js'
@@ -43,6 +44,7 @@ export default function (page) {
           verb: 'Delete topic', title: `Delete ${name}?`, text: 'This cannot be undone.',
           submit: () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics')),
         }),
+        button('Schema file', () => attachSchemaFile(page, name, () => records?.refresh())),
         addButton('Produce', () => produce(page, name, () => records?.refresh())),
       ]),
     body: ([topic, groups, configs]) => [

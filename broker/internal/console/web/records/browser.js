@@ -1,6 +1,5 @@
 // The Records tab of a topic. Its filters, its columns and the open record are in the URL.
 
-import { apiURL } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { integer, plural, timestamp } from '../lib/format.js'
 import { OFFSET_INPUT, TIME_INPUT, parseOffset } from '../ui/form.js'
@@ -10,6 +9,7 @@ import { button, card, cardBar, emptyState, muted, notice, row, toggle } from '.
 import { showRecord } from './detail.js'
 import { CHOICE_FIELDS, choiceQuery, columnsButton, keyField, recordColumns, recordsDisabled, searchForm, withColumn } from './list.js'
 import { Search } from './search.js'
+import { copyMatches, exportMatches } from './transfer.js'
 
 /** @import { Page } from '../lib/page.js' */
 /** @import { KafkaRecord, Topic } from '../types.js' */
@@ -55,7 +55,8 @@ export function recordBrowser(page, topic) {
       cardBar(status(search, Boolean(params.tail)), keyScope(page, search, described, change), h('div.row.push', {},
         columnsButton(page, search.records.map(({ partition, offset }) => ({ topic, partition, offset })), change),
         toggle([icon('live'), 'Live tail'], Boolean(params.tail), () => change({ tail: params.tail ? '' : '1' })),
-        h('a.button', { href: apiURL('/console/records/export', { ...search.query, column: [] }), download: true }, icon('download'), 'Export'))),
+        page.writable && !params.tail && h('button', { disabled: !search.covered, onclick: () => copyMatches(page, search) }, 'Copy to topic'),
+        button([icon('download'), 'Export'], () => exportMatches(page, search)))),
       search.problem && h('div.card-note', {}, notice('bad', search.problem)),
       search.skips && h('div.card-note', {}, notice('warn', search.skips)),
       search.records.length > 0

@@ -68,11 +68,11 @@ export async function resend(page, topic, record, produced) {
 }
 
 /**
- * Returns the empty form of a key or a value. It uses the topic's subject if there is one.
- * @param {Page} page @param {string} subject @returns {Promise<Editable>}
+ * Returns the empty form of a key or a value. It uses the topic's schema file or subject if there is one.
+ * @param {Page} page @param {string} subject @param {boolean} hasFile @returns {Promise<Editable>}
  */
-async function blank(page, subject) {
-  const exists = page.settings.registry && await api('GET /console/subject', { query: { subject } }).then(() => true, () => false)
+async function blank(page, subject, hasFile) {
+  const exists = hasFile || page.settings.registry && await api('GET /console/subject', { query: { subject } }).then(() => true, () => false)
   return { format: exists ? 'schema' : 'text', text: '' }
 }
 
@@ -92,10 +92,11 @@ function submitted(part, values, initial, original) {
 
 /** @param {Page} page @param {string} topic @param {() => void} produced @param {Draft} [draft] */
 export async function produce(page, topic, produced, { original, letter } = {}) {
+  const files = await api('GET /console/topic/schemas', { query: { topic } }).catch(() => ({ key: false, value: false }))
   const [key, value] = original
     ? [editable(original.key), editable(original.value)]
-    : await Promise.all([blank(page, `${topic}-key`), blank(page, `${topic}-value`)])
-  const formats = page.settings.registry ? { ...FORMATS, schema: 'JSON, encoded with a schema' } : FORMATS
+    : await Promise.all([blank(page, `${topic}-key`, files.key), blank(page, `${topic}-value`, files.value)])
+  const formats = page.settings.registry || files.key || files.value ? { ...FORMATS, schema: 'JSON, encoded with a schema' } : FORMATS
   ask(page, {
     title: original ? 'Edit and resend' : 'Produce a record',
     text: letter && `The record goes back to the queue ${letter.queue}. Other queues on ${topic} skip it.`,
@@ -106,8 +107,8 @@ export async function produce(page, topic, produced, { original, letter } = {}) 
       { name: 'headers', label: 'Headers', rows: 2, placeholder: 'key=value, one per line', value: original?.headers.map(headerLine).join('\n') },
       { name: 'keyFormat', label: 'Key format', options: formats, value: key.format, half: true },
       { name: 'valueFormat', label: 'Value format', options: formats, value: value.format, half: true },
-      keyFormat === 'schema' && { name: 'keySchema', label: 'Key subject or schema ID', value: key.schema, placeholder: `${topic}-key` },
-      valueFormat === 'schema' && { name: 'valueSchema', label: 'Value subject or schema ID', value: value.schema, placeholder: `${topic}-value` },
+      keyFormat === 'schema' && { name: 'keySchema', label: 'Key subject or schema ID', value: key.schema, placeholder: files.key ? 'The schema file' : `${topic}-key` },
+      valueFormat === 'schema' && { name: 'valueSchema', label: 'Value subject or schema ID', value: value.schema, placeholder: files.value ? 'The schema file' : `${topic}-value` },
       { name: 'topic', label: 'Topic', value: topic, required: true, half: true },
       { name: 'partition', label: 'Partition', type: 'number', placeholder: 'By key', value: String(original?.partition ?? ''), half: true },
       letter !== undefined && { name: 'discard', label: 'Discard the dead letter', type: 'checkbox', checked: true },

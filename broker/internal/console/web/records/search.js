@@ -34,6 +34,7 @@ export class Search {
     this.changed = changed
   }
 
+  get covered() { return this.#covered }
   get total() { return size(this.#covered ?? []) }
   get remaining() { return size(this.#left ?? []) }
   get partitions() { return this.#covered?.map((r) => r.partition) ?? [] }

@@ -18,6 +18,7 @@ import { h } from '../lib/dom.js'
  * @property {string} [pattern]
  * @property {string} [title] says what the pattern wants
  * @property {boolean} [required]
+ * @property {boolean} [multiple] of a file input
  * @property {boolean} [checked] of a checkbox, whose value is "on" or absent
  * @property {string} [class] of the control
  * @property {string} [heading] starts a section of a dialog

@@ -20,7 +20,6 @@ import (
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
-	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
 )
 
@@ -36,7 +35,8 @@ type consumeFlags struct {
 	filter     string
 	committed  bool
 	decoding   schema.DecodeFlags
-	format     output.Format
+	format     recordFormat
+	columns    []string
 }
 
 // NewConsumeCommand is `sluice consume`.
@@ -61,7 +61,8 @@ With --group, the command joins a consumer group and commits the offsets of prin
 With --share-group, it is a worker of a share group or queue, and accepts the printed records.
 A new share group starts at the end, unless its config share.auto.offset.reset says otherwise.
 
-Each value is printed on one line. -o json prints one JSON object per record. --format takes a
+Each value is printed on one line. -o json prints one JSON object per record, and -o csv one row, in
+which an apostrophe comes before what a spreadsheet would run as a formula. --format takes a
 layout: %k key, %v value, %t topic, %p partition, %o offset, %d timestamp in ms, %d{go#RFC3339#},
 %h{%k=%v } headers, %a{compression}, %K, %V, %H sizes, \t and \n; %v{hex} and %v{base64} for bytes.
 
@@ -75,6 +76,7 @@ does. --max counts the printed records, and a group also commits those that are 
   sluice consume orders --from beginning --until-end
   sluice consume orders --from 15m --format '%p %o %k %v\n'
   sluice consume orders --from -10 --until-end --partition 0 -o json
+  sluice consume orders --until-end --decode -o csv --column .value.total > orders.csv
   sluice consume orders --group readers --from beginning --max 100
   sluice consume orders --until-end --decode --filter '.value.total > 100 and .headers.region == "eu"'`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
@@ -91,7 +93,8 @@ does. --max counts the printed records, and a group also commits those that are 
 	flags.StringVarP(&o.layout, "format", "f", "", "print each record with `LAYOUT`")
 	flags.BoolVar(&o.committed, "read-committed", false, "skip records of aborted and open transactions")
 	flags.StringVar(&o.filter, "filter", "", "print only the records for which the jq `EXPRESSION` is true")
-	o.format.AddFlag(cmd)
+	flags.StringArrayVar(&o.columns, "column", nil, "with -o csv, add a column with the value of the jq `EXPRESSION`; may be given several times")
+	o.format.add(cmd)
 	f.Add(cmd)
 	o.decoding.Add(cmd)
 	return cmd
@@ -112,8 +115,10 @@ func (o consumeFlags) check(position connect.Position) error {
 	switch {
 	case o.max < 0:
 		return exit.Usagef("--max %d: want 0 or more", o.max)
-	case o.layout != "" && o.format == output.JSON:
-		return exit.Usagef("--format cannot be combined with -o json")
+	case o.layout != "" && o.format != formatText:
+		return exit.Usagef("--format cannot be combined with -o %s", o.format)
+	case len(o.columns) > 0 && o.format != formatCSV:
+		return exit.Usagef("--column needs -o csv")
 	case o.shareGroup != "" && (o.group != "" || o.from != "" || o.untilEnd || o.committed || len(o.partitions) > 0):
 		return exit.Usagef("--share-group excludes --group, --partition, --until-end, --from and --read-committed; " +
 			"for the last two, set the group's share.auto.offset.reset and share.isolation.level")
@@ -143,7 +148,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // a write error lets the consumer leave its group
 	if o.shareGroup != "" {
-		return errors.Join(consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, p), p.decoder.Err())
+		return p.finish(cmd.OutOrStdout(), consumeShared(ctx, cmd.OutOrStdout(), f, o, topics, p))
 	}
 	remaining := &remaining{}
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchMaxWait(time.Second)}
@@ -180,7 +185,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 			return gone
 		}
 	}
-	return errors.Join(adviseOnGroupType(ctx, c, o.group, err), p.decoder.Err())
+	return p.finish(cmd.OutOrStdout(), adviseOnGroupType(ctx, c, o.group, err))
 }
 
 // openConsumer connects, finds out where the partitions start and end, and starts to fetch.

@@ -74,7 +74,7 @@ After a crash or a lost response it may repeat the last second's records.`,
 	flags.StringVar(&o.filter, "filter", "", "copy only the records for which the jq `EXPRESSION` is true")
 	flags.BoolVar(&o.KeepPartition, "keep-partition", false, "write each record to the partition of the same number")
 	flags.BoolVar(&o.newTimestamps, "new-timestamps", false, "give each record the time of its copy")
-	flags.Float64Var(&o.rate, "rate", 0, "at most `N` records a second; 0 is no limit")
+	flags.Float64Var(&o.rate, "rate", 0, rateUsage)
 	flags.StringVar(&o.resume, "resume", "", "keep the progress in `FILE`, and continue from it if it exists")
 	flags.StringSliceVar(&o.targetBootstrap, "target-bootstrap-server", nil, "the `HOST:PORT` list of TARGET's cluster")
 	flags.StringVar(&o.targetContext, "target-context", "", "reach TARGET's cluster and registry by the context `NAME`")
@@ -144,13 +144,6 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 		_, err := fmt.Fprintln(w)
 		return err
 	})
-}
-
-func checkRate(rate float64) error {
-	if rate >= 0 {
-		return nil
-	}
-	return exit.Usagef("--rate %v: want 0 or more", rate)
 }
 
 func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/recordcsv"
 	"sluice/internal/recordjson"
 	"sluice/internal/textfile"
 )
@@ -55,7 +56,8 @@ func (i *interruptible) Read(p []byte) (int, error) {
 
 // inputOptions control how produce parses its input.
 type inputOptions struct {
-	json          bool
+	json, csv     bool
+	table         recordcsv.Options
 	keepPartition bool
 	layout        string // of kgo.NewRecordReader; empty for lines
 	separator     string // between key and value of a line; empty: lines are values
@@ -67,14 +69,17 @@ type inputOptions struct {
 }
 
 func (o inputOptions) check() error {
-	if o.json && (o.layout != "" || o.separator != "") {
-		return exit.Usagef("--input json cannot be combined with --format or --key-separator")
+	if (o.json || o.csv) && (o.layout != "" || o.separator != "") {
+		return exit.Usagef("--input json cannot be combined with --format or --key-separator, nor can --input csv")
+	}
+	if !o.csv && (o.table.KeyColumn != "" || len(o.table.JSONColumns) > 0) {
+		return exit.Usagef("--key-column and --json-columns need --input csv")
 	}
 	if o.layout != "" && o.separator != "" {
 		return exit.Usagef("--format cannot be combined with --key-separator")
 	}
-	if o.keepPartition && !o.json {
-		return exit.Usagef("--keep-partition needs --input json")
+	if o.keepPartition && !o.json && !o.csv {
+		return exit.Usagef("--keep-partition needs --input json or csv")
 	}
 	return nil
 }
@@ -90,6 +95,9 @@ func (o inputOptions) isText() bool {
 func (o inputOptions) open(r io.Reader) (source, error) {
 	if o.isText() {
 		r = textfile.NewReader(r)
+	}
+	if o.csv {
+		return o.openCSV(r), nil
 	}
 	if o.layout != "" {
 		return o.openLayout(r)
@@ -165,4 +173,27 @@ func (o inputOptions) finish(r recordjson.Decoded) recordjson.Decoded {
 		r.Value = nil
 	}
 	return r
+}
+
+func (o inputOptions) values(values []string) source {
+	return func() (recordjson.Decoded, error) {
+		if len(values) == 0 {
+			return recordjson.Decoded{}, io.EOF
+		}
+		value := values[0]
+		values = values[1:]
+		return o.finish(recordjson.Decoded{Record: &kgo.Record{Partition: -1, Value: []byte(value)}}), nil
+	}
+}
+
+func (o inputOptions) openCSV(r io.Reader) source {
+	o.table.KeepPartition = o.keepPartition
+	reader := recordcsv.NewReader(r, o.table)
+	return func() (recordjson.Decoded, error) {
+		record, err := reader.Read()
+		if err != nil {
+			return record, err
+		}
+		return o.finish(record), nil
+	}
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,16 +66,22 @@ func (p *producing) options(timeout time.Duration) ([]kgo.Opt, error) {
 	return options, nil
 }
 
+// produceFlags holds the flags of produce.
+type produceFlags struct {
+	connect.Options
+	producing
+	in        inputOptions
+	samples   sampleFlags
+	encoding  schema.EncodeFlags
+	form, key string
+	headers   []string
+	partition int32
+	rate      float64
+}
+
 // NewProduceCommand is `sluice produce`.
 func NewProduceCommand() *cobra.Command {
-	var f connect.Flags
-	var p producing
-	var in inputOptions
-	var encoding schema.EncodeFlags
-	var format output.Format
-	var form, key string
-	var headers []string
-	var partition int32
+	var o produceFlags
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC [VALUE...]",
 		Short: "Write records to a topic",
@@ -90,125 +97,138 @@ valueBase64), headers and timestamp are used; topic and offset are ignored; part
 --keep-partition. A key or value that is not a string is written as JSON text. A timestamp is RFC
 3339 or milliseconds since 1970.
 
+With --input csv the first row names the columns. If they are "value" and others of "consume -o csv",
+each row is a record. Otherwise each row becomes a JSON object. Its cells are strings, unless the
+schema or --json-columns gives them another type.
+
 --format parses the input with a layout: %k key, %v value, %h{%k=%v } headers, %p partition, %d
 timestamp, and the size prefixes %K, %V, %H. Other text, including \t and \n, is matched literally.
+
+` + sampleHelp + `
 
 ` + schema.EncodeHelp,
 		Example: `  sluice produce greetings hello
   sluice produce orders --key 42 --header source=shop '{"total":12}'
   sluice produce orders --key-separator : < orders.txt
   sluice produce orders --format '%k\t%v\n' < orders.tsv
+  sluice produce orders --input csv --key-column id --json-columns total < orders.csv
   sluice produce orders --value-schema latest '{"id":42,"total":12.5}'
+  sluice produce orders --sample 1000 --rate 10
   sluice consume orders --until-end -o json | sluice produce copies --input json --compression zstd`,
 		Args:              exit.Args(cobra.MinimumNArgs(1)),
-		ValidArgsFunction: firstTopic(&f),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if partition < -1 {
-				return exit.Usagef("--partition %d: want 0 or more, or -1", partition)
-			}
-			options, err := p.options(f.Timeout)
-			if err != nil {
-				return err
-			}
-			switch form {
-			case "lines", "json":
-				in.json = form == "json"
-			default:
-				return exit.Usagef("--input %s: want lines or json", form)
-			}
-			if err := in.check(); err != nil {
-				return err
-			}
-			every, err := parseHeaders(headers)
-			if err != nil {
-				return err
-			}
-			in.keyIsJSON, in.valueIsJSON = encoding.Encodes(schemas.Key), encoding.Encodes(schemas.Value)
-			var r io.Reader = cmd.InOrStdin()
-			values := args[1:]
-			if len(values) > 0 {
-				if in.json || in.layout != "" || in.separator != "" {
-					return exit.Usagef("--input, --format and --key-separator apply to standard input, not to VALUE arguments")
-				}
-			} else if output.IsTerminal(r) && output.IsTerminal(cmd.ErrOrStderr()) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "each line is a record; Ctrl-D ends the input") //nolint:errcheck // a hint
-			}
-			input := &interruptible{from: r}
-			next, err := in.open(input)
-			if err != nil {
-				return err
-			}
-			if len(values) > 0 {
-				next = in.values(values)
-			}
-			encoder, err := encoding.Open(cmd.Context(), &f, args[0], in.json)
-			if err != nil {
-				return err
-			}
-			keyed := cmd.Flags().Changed("key")
-			timestamps := &timestampCheck{warnings: cmd.ErrOrStderr()}
-			prepare := func(record recordjson.Decoded) error {
-				record.Topic = args[0]
-				if keyed && record.Key == nil {
-					record.Key = []byte(key)
-				}
-				if record.Partition < 0 {
-					record.Partition = partition
-				}
-				record.Headers = append(record.Headers, every...)
-				if err := timestamps.check(record.Record); err != nil {
-					return err
-				}
-				return encoder.Encode(cmd.Context(), record)
-			}
-			partitioner := newChosenPartitioner()
-			var largest atomic.Int32
-			largest.Store(batchBytesDefault)
-			options = append(options, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(3), kgo.RecordPartitioner(partitioner),
-				kgo.ProducerBatchMaxBytesFn(func(string) int32 { return largest.Load() }), kgo.MaxBufferedBytes(4*batchBytesMost))
-			c, err := f.Open(cmd.Context(), options...)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			configs, limit := describeTarget(cmd.Context(), c, args[0])
-			largest.Store(limit)
-			timestamps.configs = configs
-			err = send(cmd, c, input, next, prepare, &format, args[0])
-			if err != nil {
-				if missing := partitioner.missing.Load(); missing != nil {
-					return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d, only 0 to %d: records before that one may have been written", args[0], missing.partition, missing.of-1))
-				}
-			}
-			return err
-		},
+		ValidArgsFunction: firstTopic(&o.Flags),
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0], args[1:]) },
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&key, "key", "k", "", "the `KEY` of records that have none")
-	flags.StringArrayVarP(&headers, "header", "H", nil, "give each record a header, `KEY=VALUE`; may be given several times")
-	flags.Int32VarP(&partition, "partition", "p", -1, "write to partition `N`; -1 hashes the key, as the Java client does")
-	flags.StringVarP(&form, "input", "i", "lines", "input `FORM`: lines or json")
-	flags.StringVarP(&in.separator, "key-separator", "K", "", "the key of each line ends at the first `TEXT`")
-	flags.StringVarP(&in.layout, "format", "f", "", "parse the input with `LAYOUT`")
-	flags.BoolVarP(&in.tombstones, "tombstones", "Z", false, "an empty value is null, which deletes its key from a compacted topic")
-	flags.BoolVar(&in.raw, "raw", false, "keep the input byte-exact: only LF ends a line, and nothing is decoded")
-	flags.BoolVar(&in.keepPartition, "keep-partition", false, "write each record to the partition that its JSON names")
-	p.add(cmd)
-	format.AddFlag(cmd)
-	f.Add(cmd)
-	encoding.Add(cmd)
+	flags.StringVarP(&o.key, "key", "k", "", "the `KEY` of records that have none")
+	flags.StringArrayVarP(&o.headers, "header", "H", nil, "give each record a header, `KEY=VALUE`; may be given several times")
+	flags.Int32VarP(&o.partition, "partition", "p", -1, "write to partition `N`; -1 hashes the key, as the Java client does")
+	flags.StringVarP(&o.form, "input", "i", "lines", "input `FORM`: lines, json or csv")
+	flags.StringVarP(&o.in.separator, "key-separator", "K", "", "the key of each line ends at the first `TEXT`")
+	flags.StringVarP(&o.in.layout, "format", "f", "", "parse the input with `LAYOUT`")
+	flags.BoolVarP(&o.in.tombstones, "tombstones", "Z", false, "an empty value is null, which deletes its key from a compacted topic")
+	flags.BoolVar(&o.in.raw, "raw", false, "keep the input byte-exact: only LF ends a line, and nothing is decoded")
+	flags.BoolVar(&o.in.keepPartition, "keep-partition", false, "write each record to the partition that its JSON or CSV names")
+	flags.StringVar(&o.in.table.KeyColumn, "key-column", "", "the key is the cell in the CSV's column `NAME`")
+	flags.StringSliceVar(&o.in.table.JSONColumns, "json-columns", nil, "the cells in the CSV's columns `NAMES` are JSON, such as numbers")
+	flags.Float64Var(&o.rate, "rate", 0, rateUsage)
+	o.samples.add(cmd)
+	o.producing.add(cmd)
+	o.AddTo(cmd)
+	o.encoding.Add(cmd)
 	return cmd
 }
 
-func (o inputOptions) values(values []string) source {
-	return func() (recordjson.Decoded, error) {
-		if len(values) == 0 {
-			return recordjson.Decoded{}, io.EOF
-		}
-		value := values[0]
-		values = values[1:]
-		return o.finish(recordjson.Decoded{Record: &kgo.Record{Partition: -1, Value: []byte(value)}}), nil
+// check also completes the input's options.
+func (o *produceFlags) check(cmd *cobra.Command, values []string) error {
+	o.in.json = o.form == "json"
+	o.in.csv = o.form == "csv"
+	parses := o.form != "lines" || o.in.layout != "" || o.in.separator != ""
+	switch {
+	case o.partition < -1:
+		return exit.Usagef("--partition %d: want 0 or more, or -1", o.partition)
+	case o.form != "lines" && !o.in.json && !o.in.csv:
+		return exit.Usagef("--input %s: want lines, json or csv", o.form)
+	case len(values) > 0 && parses:
+		return exit.Usagef("--input, --format and --key-separator apply to standard input, not to VALUE arguments")
+	case o.samples.count > 0 && (parses || len(values) > 0):
+		return exit.Usagef("--sample generates the records, so it takes no VALUE, --input, --format or --key-separator")
 	}
+	return cmp.Or(o.in.check(), o.samples.check(cmd), checkRate(o.rate))
+}
+
+// openSource returns the records of the command, and their encoder.
+func (o *produceFlags) openSource(cmd *cobra.Command, topic string, values []string, input io.Reader) (source, *schema.Encoder, error) {
+	if o.samples.count > 0 {
+		return o.openSamples(cmd, topic)
+	}
+	encoder, err := o.encoding.Open(cmd.Context(), &o.Flags, topic, o.in.json || o.in.csv)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.in.keyIsJSON = o.encoding.Encodes(schemas.Key)
+	o.in.valueIsJSON = o.encoding.Encodes(schemas.Value)
+	if len(values) > 0 {
+		return o.in.values(values), encoder, nil
+	}
+	if o.in.csv {
+		var keyErr, valueErr error
+		o.in.table.KeySchema, keyErr = encoder.Outline(schemas.Key)
+		o.in.table.ValueSchema, valueErr = encoder.Outline(schemas.Value)
+		if err := cmp.Or(keyErr, valueErr); err != nil {
+			return nil, nil, err
+		}
+	}
+	if output.IsTerminal(cmd.InOrStdin()) && output.IsTerminal(cmd.ErrOrStderr()) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "each line is a record; Ctrl-D ends the input") //nolint:errcheck // a hint
+	}
+	next, err := o.in.open(input)
+	return next, encoder, err
+}
+
+func (o *produceFlags) run(cmd *cobra.Command, topic string, values []string) error {
+	options, optionsErr := o.options(o.Timeout)
+	every, headersErr := parseHeaders(o.headers)
+	if err := cmp.Or(optionsErr, o.check(cmd, values), headersErr); err != nil {
+		return err
+	}
+	input := &interruptible{from: cmd.InOrStdin()}
+	next, encoder, err := o.openSource(cmd, topic, values, input)
+	if err != nil {
+		return err
+	}
+	partitioner := newChosenPartitioner()
+	var largest atomic.Int32
+	largest.Store(batchBytesDefault)
+	options = append(options, kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(3), kgo.RecordPartitioner(partitioner),
+		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return largest.Load() }), kgo.MaxBufferedBytes(4*batchBytesMost))
+	c, err := o.Open(cmd.Context(), options...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	configs, limit := describeTarget(cmd.Context(), c, topic)
+	largest.Store(limit)
+	keyed, timestamps := cmd.Flags().Changed("key"), &timestampCheck{cmd.ErrOrStderr(), configs}
+	prepare := func(record recordjson.Decoded) error {
+		record.Topic = topic
+		if keyed && record.Key == nil {
+			record.Key = []byte(o.key)
+		}
+		if record.Partition < 0 {
+			record.Partition = o.partition
+		}
+		record.Headers = append(record.Headers, every...)
+		if err := timestamps.check(record.Record); err != nil {
+			return err
+		}
+		return encoder.Encode(cmd.Context(), record)
+	}
+	err = send(cmd, c, input, paced(next, o.rate, input), prepare, &o.Format, topic)
+	if missing := partitioner.missing.Load(); err != nil && missing != nil {
+		return exit.With(exit.NotFound, fmt.Errorf("the topic %s has no partition %d, only 0 to %d: records before that one may have been written", topic, missing.partition, missing.of-1))
+	}
+	return err
 }
 
 // timestampCheck looks at the timestamps that the input gives its records.

@@ -11,6 +11,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/schemas"
 	"sluice/internal/recordjson"
+	"sluice/internal/schema"
 )
 
 // EncodeHelp explains the flags of EncodeFlags.
@@ -25,9 +26,23 @@ const noSchema = "none"
 
 // EncodeFlags choose the schemas of keys and values, and the registry.
 type EncodeFlags struct {
-	registry   Flags
-	files      localFlags
-	key, value string // a SCHEMA, or ""
+	registry      Flags
+	files         localFlags
+	key, value    string // a SCHEMA, or ""
+	keyIsOptional bool   // set by DefaultToTopic: the topic may have no schema for keys
+}
+
+// DefaultToTopic chooses the topic's schemas, unless a flag names one for values. It chooses one for
+// keys only if withKey is set and the topic has one.
+func (f *EncodeFlags) DefaultToTopic(withKey bool) {
+	if f.value != "" || f.files.of(schemas.Value).file != "" {
+		return
+	}
+	f.value = "latest"
+	if withKey && f.key == "" && f.files.of(schemas.Key).file == "" {
+		f.key = "latest"
+		f.keyIsOptional = true
+	}
 }
 
 func (f *EncodeFlags) of(part schemas.Part) *string {
@@ -82,7 +97,7 @@ func (f *EncodeFlags) Open(ctx context.Context, cluster *connect.Flags, topic st
 	e = &Encoder{flags: f, chosen: map[schemas.Part]*schemas.Encoder{}, attached: map[schemas.Part]*schemas.Local{}}
 	e.configs = sync.OnceValues(func() (map[string]string, error) { return topicConfigs(ctx, cluster, topic) })
 	e.registry = sync.OnceValues(func() (*Registry, error) { return f.registry.Open(cluster) })
-	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
+	for _, part := range []schemas.Part{schemas.Value, schemas.Key} { // an optional key follows the value
 		e.chosen[part], err = e.open(ctx, part, topic)
 		if err != nil {
 			return nil, err
@@ -115,12 +130,34 @@ func (e *Encoder) open(ctx context.Context, part schemas.Part, topic string) (*s
 			return local.Encoder(), nil
 		}
 	}
+	optional := part == schemas.Key && f.keyIsOptional
+	if optional && e.attached[schemas.Value] != nil { // there may be no registry to ask
+		return nil, nil
+	}
 	registry, err := e.registry()
 	if err != nil {
 		return nil, err
 	}
 	encoder, err := schemas.NewCodec(registry.Client).Encoder(ctx, f.choice(part, topic))
+	if optional && schemas.IsNotFound(err) {
+		return nil, nil
+	}
 	return encoder, registry.Explain(err)
+}
+
+// Outline describes the schema that the flags give a part, or is nil.
+func (e *Encoder) Outline(part schemas.Part) (*schema.Outline, error) {
+	if e.chosen[part] == nil {
+		return nil, nil
+	}
+	outline, err := e.chosen[part].Outline()
+	return &outline, cleaned(err)
+}
+
+// Check returns why a document does not fit the schema of a part that has an Outline.
+func (e *Encoder) Check(part schemas.Part, document []byte) error {
+	_, err := e.chosen[part].Encode(document)
+	return cleaned(err)
 }
 
 // attachedTo returns nil if the topic has no schema for the part.

@@ -1,0 +1,117 @@
+package console
+
+import (
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/console/scan"
+	"sluice/internal/client/replay"
+)
+
+// A copy runs in steps, each a request of its own, and the page holds its state. So it has progress,
+// stops with its dialog, and leaves nothing running in the broker.
+const (
+	copyStepTime = 2 * time.Second
+	copyPatience = 8 * time.Second
+)
+
+var errStepOver = errors.New("the step is over")
+
+type copyRequest struct {
+	recordQuery
+	Target        string       `json:"target" doc:"A topic of this cluster. A missing one is created like the source."`
+	KeepPartition bool         `json:"keep_partition,omitempty"`
+	NewTimestamps bool         `json:"new_timestamps,omitempty"`
+	Within        []scan.Range `json:"within,omitempty" doc:"The offsets that a search has covered; by default those that the query covers now."`
+	State         string       `json:"state,omitempty" doc:"To continue: that of the previous step."`
+}
+
+type copyStep struct {
+	State   string   `json:"state"`
+	Copied  int64    `json:"copied,string" doc:"Records, in all steps."`
+	Deleted int64    `json:"deleted,string" doc:"Offsets that the source deleted before they were read, in all steps."`
+	Left    int64    `json:"left,string" doc:"Offsets; 0 ends the copy."`
+	Notes   []string `json:"notes"`
+	Problem string   `json:"problem,omitempty" doc:"Why the step has stopped early. Its state is still exact."`
+}
+
+func (c *call) copyRecords(q copyRequest) (step copyStep, err error) {
+	if err := refuseManaged(q.Target); err != nil {
+		return step, err
+	}
+	s, err := c.newSearch(q.recordQuery)
+	if err != nil {
+		return step, err
+	}
+	state, err := q.state(s)
+	if err != nil {
+		return step, err
+	}
+	endTurn, err := c.takeTurn(s.matcher)
+	if err != nil {
+		return step, err
+	}
+	defer endTurn()
+	var began time.Time // zero until the topics are open
+	err = replay.Job{
+		Source: replay.Topic{Kafka: c.client, Name: q.Topic}, Target: replay.Topic{Kafka: c.client, Name: q.Target},
+		KeepPartition: q.KeepPartition, NewTimestamps: q.NewTimestamps, Patience: copyPatience,
+		Select: func(r *kgo.Record) (bool, error) { return s.matches(r), s.err() },
+		Note:   func(text string) { step.Notes = append(step.Notes, text) },
+		Progress: func() error {
+			if began.IsZero() {
+				began = time.Now()
+			}
+			if time.Since(began) > copyStepTime {
+				return errStepOver
+			}
+			return nil
+		},
+	}.Run(c, state)
+	switch {
+	case err == nil, errors.Is(err, errStepOver):
+	case began.IsZero():
+		return step, err
+	default:
+		step.Problem = err.Error()
+	}
+	if s.problem != "" {
+		step.Notes = append(step.Notes, s.problem)
+	}
+	encoded, err := json.Marshal(state)
+	step.State = string(encoded)
+	step.Copied = state.Copied
+	step.Deleted = state.Deleted
+	step.Left = state.Left()
+	return step, err
+}
+
+func (q copyRequest) state(s search) (*replay.State, error) {
+	state, ranges := new(replay.State), q.Within
+	if ranges == nil {
+		ranges = s.ranges
+	}
+	for _, r := range ranges {
+		state.Ranges = append(state.Ranges, replay.Range{Partition: r.Partition, Next: r.Start, End: r.End})
+	}
+	if q.State != "" {
+		state = new(replay.State)
+		if json.Unmarshal([]byte(q.State), state) != nil {
+			return nil, badRequest("the state is not that of a copy")
+		}
+	}
+	seen := map[int32]bool{}
+	for _, r := range state.Ranges {
+		if err := checkPartition(s.topic, &r.Partition); err != nil {
+			return nil, err
+		}
+		if r.Next < 0 || r.End < r.Next || seen[r.Partition] {
+			return nil, badRequest("partition %d needs one range of offsets", r.Partition)
+		}
+		seen[r.Partition] = true
+	}
+	return state, nil
+}

@@ -1,0 +1,110 @@
+package console
+
+import (
+	"mime"
+	"net/http"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client/schemas"
+	"sluice/internal/recordcsv"
+	"sluice/internal/recordjson"
+)
+
+// exportStallTimeout ends a download whose reader has stopped.
+const exportStallTimeout = time.Minute
+
+type exportQuery struct {
+	recordQuery
+	Format string `query:"format" json:"-" doc:"json (the default) or csv, which also has the columns."`
+	Decode bool   `query:"decode" json:"-" doc:"Write a key or a value that has a schema as JSON."`
+}
+
+// exporter turns the matches of a search into lines.
+type exporter struct {
+	*call
+	search
+	codec *schemas.Codec
+	parts []schemas.Part // to decode
+	csv   bool
+}
+
+// export writes every match as `sluice consume` does, one partition after another.
+func (c *call) export(q exportQuery, w http.ResponseWriter) (err error) {
+	e := exporter{call: c, csv: q.Format == "csv"}
+	if !e.csv && q.Format != "" && q.Format != "json" {
+		return badRequest("format must be json or csv")
+	}
+	e.search, err = c.newSearch(q.recordQuery)
+	if err != nil {
+		return err
+	}
+	if q.Decode {
+		e.parts = []schemas.Part{schemas.Key, schemas.Value}
+		e.codec, err = c.codec(q.Topic)
+		if err != nil {
+			return err
+		}
+	}
+	var pending []byte // waits for the first record, so that an earlier failure still has its status
+	name := q.Topic + ".jsonl"
+	if e.csv {
+		name = q.Topic + ".csv"
+		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+		pending, err = recordcsv.AppendHeader([]byte("\ufeff"), q.Columns...) // Excel needs the mark to read UTF-8
+		if err != nil {
+			return err
+		}
+	}
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	response, begun := http.NewResponseController(w), false
+	write := func(r *kgo.Record) error {
+		_ = response.SetWriteDeadline(time.Now().Add(exportStallTimeout)) // otherwise the server's applies
+		lines, err := e.appendIfMatches(pending, r)
+		if err != nil || len(lines) == len(pending) {
+			return err
+		}
+		begun = true
+		pending = lines[:0]
+		_, err = w.Write(lines)
+		return err
+	}
+	for _, r := range e.search.ranges {
+		if err := e.fetch.Each(c, r, write); err != nil && begun {
+			return response.SetWriteDeadline(time.Unix(1, 0)) // breaks the download, which must not look complete
+		} else if err != nil {
+			return err
+		}
+	}
+	_, err = w.Write(pending)
+	return err
+}
+
+// appendIfMatches takes a turn for each record, so that a stalled download holds none. A part that cannot
+// be decoded appears as its bytes.
+func (e exporter) appendIfMatches(to []byte, r *kgo.Record) ([]byte, error) {
+	endTurn, err := e.takeTurn(e.matcher)
+	if err != nil {
+		return nil, err
+	}
+	defer endTurn()
+	if !e.matches(r) {
+		return to, e.err()
+	}
+	decoded, _, err := recordjson.Decode(e.call, e.codec, r, e.parts...)
+	switch {
+	case err != nil:
+		return nil, err
+	case !e.csv:
+		return recordjson.AppendDecoded(to, decoded)
+	}
+	var cells []string
+	if len(e.columns) > 0 {
+		cells = e.cells(e.matcher.decoder.View(r))
+	}
+	if err := e.err(); err != nil {
+		return nil, err
+	}
+	return recordcsv.Append(to, decoded, cells...)
+}

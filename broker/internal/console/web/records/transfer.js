@@ -1,0 +1,69 @@
+// The dialogs that export the matches of a search, and copy them to a topic.
+
+import { api, apiURL } from '../lib/api.js'
+import { h, patch } from '../lib/dom.js'
+import { plural, sentence } from '../lib/format.js'
+import { ask, toast } from '../ui/dialog.js'
+import { muted, notice } from '../ui/widgets.js'
+
+/** @import { Page } from '../lib/page.js' */
+/** @import { Search } from './search.js' */
+
+/** @param {Page} page @param {Search} search */
+export function exportMatches(page, search) {
+  ask(page, {
+    title: 'Export the matches',
+    text: 'The file has all matches, also those not loaded yet. sluice produce reads it back as the same records.',
+    verb: 'Export',
+    fields: () => [
+      { name: 'format', label: 'Format', options: { json: 'JSON lines', csv: 'CSV, with the columns of the list' } },
+      { name: 'decode', label: 'Decode keys and values that have a schema', type: 'checkbox', checked: true },
+    ],
+    async submit({ format, decode }) {
+      const query = { ...search.query, ...(format !== 'csv' && { column: [] }), format, decode: decode && 'true' }
+      h('a', { href: apiURL('/console/records/export', query), download: true }).click()
+    },
+  })
+}
+
+/**
+ * The node copies for a moment at a time. Closing the dialog stops after the current step, and
+ * submitting it again after a failure continues where the copy stopped.
+ * @param {Page} page @param {Search} search
+ */
+export function copyMatches(page, search) {
+  const { covered, total } = search
+  const status = h('div.stack')
+  /** The states of the copies begun here, by target. @type {Map<string, string>} */
+  const states = new Map()
+  /** @type {Set<string>} */
+  const notes = new Set()
+  ask(page, {
+    title: 'Copy the matches to a topic',
+    text: `Copies every committed match among ${plural(total, 'offset')}, also those not loaded yet, with its key, headers and timestamp.`,
+    details: status,
+    verb: 'Copy',
+    fields: () => [
+      { name: 'target', label: 'Topic', required: true, placeholder: 'A new one is created like this one' },
+      { name: 'keep', label: 'Keep the partitions', type: 'checkbox' },
+      { name: 'restamp', label: 'Give new timestamps', type: 'checkbox' },
+    ],
+    async submit({ target, keep, restamp }) {
+      const body = { target, keep_partition: Boolean(keep), new_timestamps: Boolean(restamp), within: covered }
+      for (;;) {
+        const step = await api('POST /console/records/copy', { query: { ...search.query, column: [] }, body: { ...body, state: states.get(target) } })
+        states.set(target, step.state)
+        for (const note of step.notes) notes.add(sentence(note))
+        const copied = plural(Number(step.copied), 'record')
+        patch(status, h('progress', { max: total || 1, value: total - Number(step.left), 'aria-label': 'Copy progress' }),
+          muted(`${copied} copied`), [...notes].map((note) => notice('warn', note)))
+        if (step.problem) throw new Error(`Stopped after ${copied}: ${step.problem}. Copy continues from there.`)
+        if (step.left !== '0' && !status.isConnected) throw new Error(`The copy to ${target} was stopped after ${copied}.`)
+        if (step.left !== '0') continue
+        if (step.deleted !== '0') throw new Error(`Copied ${copied}, but ${plural(Number(step.deleted), 'offset')} had been deleted since the search.`)
+        for (const note of notes) toast('warn', note)
+        return `Copied ${copied} to ${target}.`
+      }
+    },
+  })
+}

@@ -1,0 +1,132 @@
+package recordcsv
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Limits on a row. encoding/csv has none.
+const (
+	maxRowBytes = 64 << 20
+	maxCells    = 16_384
+)
+
+const delimiters = ",;\t|"
+
+// rows reads the rows of a file that are not blank.
+type rows struct {
+	csv     *csv.Reader
+	limiter *limiter
+	skipped int // lines that csv has not seen
+	line    int // on which the last row begins
+}
+
+// openRows takes the delimiter from Excel's "sep=" line, or else from the header.
+func openRows(r io.Reader) (*rows, error) {
+	s := &rows{limiter: &limiter{from: r}}
+	input, delimiter := bufio.NewReader(s.limiter), rune(0)
+	for ; ; s.skipped++ {
+		line, err := input.ReadString('\n')
+		if err != nil && (line == "" || !errors.Is(err, io.EOF)) {
+			return nil, err
+		}
+		if named, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "sep="); found && len(named) == 1 {
+			delimiter = rune(named[0])
+		} else if strings.Trim(line, delimiters+" \n") != "" {
+			return s, s.begin(line, input, cmp.Or(delimiter, commonestDelimiter(line)))
+		}
+	}
+}
+
+// begin takes spaces after delimiters for layout if the header has one after each.
+func (s *rows) begin(header string, rest io.Reader, delimiter rune) error {
+	count := strings.Count(header, string(delimiter))
+	if count > maxCells {
+		return errTooManyCells
+	}
+	s.limiter.delimiter = byte(delimiter)
+	s.csv = csv.NewReader(io.MultiReader(strings.NewReader(header), rest))
+	s.csv.Comma = delimiter
+	s.csv.FieldsPerRecord = -1
+	s.csv.TrimLeadingSpace = delimiter != '\t' && count > 0 && count == strings.Count(header, string(delimiter)+" ")
+	return nil
+}
+
+func commonestDelimiter(header string) rune {
+	var unquoted strings.Builder
+	for i, piece := range strings.SplitN(header, `"`, 2*maxCells) {
+		if i%2 == 0 {
+			unquoted.WriteString(piece)
+		}
+	}
+	return slices.MaxFunc([]rune(delimiters), func(a, b rune) int {
+		return strings.Count(unquoted.String(), string(a)) - strings.Count(unquoted.String(), string(b))
+	})
+}
+
+func (s *rows) next() ([]string, error) {
+	for {
+		s.limiter.bytes = 0
+		cells, err := s.csv.Read()
+		if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
+			return nil, fmt.Errorf("line %d: %w; put a cell that has quotes inside quotes, and double its own", s.skipped+malformed.StartLine, malformed.Err)
+		}
+		if err != nil {
+			return nil, err
+		}
+		line, _ := s.csv.FieldPos(0)
+		s.line = s.skipped + line
+		if slices.ContainsFunc(cells, func(cell string) bool { return !utf8.ValidString(cell) || strings.ContainsRune(cell, 0) }) {
+			return nil, fmt.Errorf("line %d is not text in UTF-8: save the file as CSV UTF-8", s.line)
+		}
+		if !allBlank(cells) {
+			return cells, nil
+		}
+	}
+}
+
+func allBlank(cells []string) bool {
+	return !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
+}
+
+var errTooManyCells = fmt.Errorf("a row has more than %d cells", maxCells)
+
+// A limiter ends the input within a buffer's length of an oversized row.
+type limiter struct {
+	from      io.Reader
+	delimiter byte // 0 until it is known
+	bytes     int  // read since the current row began
+
+	quoted bool // the last byte is inside quotes
+	cells  int  // in the line of the last byte
+}
+
+func (l *limiter) Read(p []byte) (int, error) {
+	n, err := l.from.Read(p)
+	l.bytes += n
+	for _, b := range p[:n] {
+		switch {
+		case b == '"':
+			l.quoted = !l.quoted
+		case l.quoted:
+		case b == '\n':
+			l.cells = 0
+		case b == l.delimiter:
+			l.cells++
+		}
+	}
+	switch {
+	case l.bytes > maxRowBytes:
+		return 0, fmt.Errorf("a row is longer than %d bytes", maxRowBytes)
+	case l.cells > maxCells:
+		return 0, errTooManyCells
+	}
+	return n, err
+}
