@@ -24,6 +24,8 @@ func TestRedpandaPorts(t *testing.T) {
 		{"8081/subjects", "", http.StatusOK, "[]"},
 		{"18081/subjects", "", http.StatusOK, "[]"},
 		{"9644/v1/status/ready", "", http.StatusOK, `{"status":"ready"}`},
+		{"9644/v1/brokers", "", http.StatusOK, `[{"node_id":1,"membership_status":"active","is_alive":true}]`},
+		{"9644/v1/cluster/health_overview", "", http.StatusOK, `{"is_healthy":true,"unhealthy_reasons":[],"controller_id":1,"all_nodes":[1],"nodes_down":[],`},
 		{"9644/", "curl", http.StatusNotFound, "browser"},
 		{"9644/", "Gecko", http.StatusOK, "<html"},
 	} {

@@ -33,7 +33,7 @@ func main() {
 	if code, isTool := kafkatool.Run(context.Background(), os.Args, process); isTool {
 		os.Exit(code)
 	}
-	rpk := redpanda.Process{Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
+	rpk := redpanda.Process{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Local: readRedpandaAddresses, Start: startRedpanda}
 	if code, isRPK := redpanda.RunRPK(context.Background(), os.Args, rpk); isRPK {
 		os.Exit(code)
 	}

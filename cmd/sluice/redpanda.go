@@ -25,7 +25,7 @@ import (
 const (
 	// redpandaHome exists in the image, and on a host where Redpanda was installed.
 	redpandaHome = "/var/lib/redpanda"
-	// redpandaAddresses tells rpk where `redpanda start` listens: "KAFKA ADMIN". Redpanda's rpk
+	// redpandaAddresses tells rpk where `redpanda start` listens: "KAFKA ADMIN REGISTRY". Redpanda's rpk
 	// rewrites redpanda.yaml for that, which would change a file that the user has mounted.
 	redpandaAddresses = redpandaHome + "/sluice-addresses"
 
@@ -100,7 +100,7 @@ func formatOnce(c broker.Config, scram []string) error {
 // finishRedpandaStart prints the lines that test libraries wait for. They come last, because the
 // libraries then use rpk and the ports at once.
 func finishRedpandaStart(ctx context.Context, b *broker.Broker, settings *redpanda.Settings, log *zap.Logger) {
-	if err := os.WriteFile(redpandaAddresses, []byte(settings.Client+" "+b.AdminAddress()+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(redpandaAddresses, []byte(settings.Client+" "+b.AdminAddress()+" "+settings.Registry+"\n"), 0o600); err != nil {
 		log.Debug("failed to record the addresses; rpk will use the default ports", zap.Error(err))
 	}
 	for _, address := range settings.Proxy {
@@ -127,8 +127,8 @@ func refuseProxyRequests(ctx context.Context, address string) error {
 	return nil
 }
 
-func readRedpandaAddresses() (kafka, admin string) {
+func readRedpandaAddresses() redpanda.Addresses {
 	text, _ := os.ReadFile(redpandaAddresses) // without the file, rpk's defaults apply
-	kafka, admin, _ = strings.Cut(strings.TrimSpace(string(text)), " ")
-	return kafka, admin
+	fields := append(strings.Split(strings.TrimSpace(string(text)), " "), "", "")
+	return redpanda.Addresses{Kafka: fields[0], Admin: fields[1], Registry: fields[2]}
 }

@@ -37,6 +37,8 @@ func (p *Port) mountRoutes(g guard.Guard) {
 	// These two name partitions, as the metrics do.
 	p.server.Handle("GET /can-stop", http.HandlerFunc(p.serveCanStop))
 	p.server.Handle("GET /in-sync", http.HandlerFunc(p.serveInSync))
+	p.server.Handle("GET /v1/brokers", http.HandlerFunc(p.serveRedpandaBrokers))
+	p.server.Handle("GET /v1/cluster/health_overview", http.HandlerFunc(p.serveRedpandaHealth))
 	p.server.Handle(diagnostics.Pattern, g.Require(guard.Read, p.diagnostics()))
 	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
 	g.MountSessions(p.server.Handle)

@@ -201,6 +201,7 @@ func (t *translation) configureRegistry() error {
 	var addresses []string
 	for _, e := range endpoints {
 		addresses = append(addresses, e.hostPort())
+		t.Registry = dialable(endpoints[0])
 		switch e.Login {
 		case "", "none":
 		case "http_basic":

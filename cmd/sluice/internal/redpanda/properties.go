@@ -7,8 +7,10 @@ import (
 	"strings"
 )
 
+type plainProperty struct{ property, config string }
+
 // plainProperties are the properties of the section "redpanda" whose value is that of a Kafka config.
-var plainProperties = []struct{ property, config string }{
+var plainProperties = []plainProperty{
 	{"auto_create_topics_enabled", "auto.create.topics.enable"},
 	{"default_topic_partitions", "num.partitions"},
 	{"default_topic_replications", "default.replication.factor"},

@@ -28,6 +28,7 @@ type Settings struct {
 	DataDir  string            // empty unless data_directory is set
 	Admin    string            // HOST:PORT of the admin port
 	Client   string            // HOST:PORT of the first Kafka listener, for clients on this host
+	Registry string            // likewise of the schema registry, or ""
 	Proxy    []string          // the addresses at which clients expect the HTTP proxy
 	SCRAM    []string          // initial credentials, in the syntax of --add-scram
 	LogLevel string            // in the form of --log-level

@@ -18,13 +18,17 @@ import (
 
 // Process is the environment that rpk runs in.
 type Process struct {
+	In       io.Reader
 	Out, Err io.Writer
 	Getenv   func(name string) string
-	// Local returns the addresses of the broker that `redpanda start` has started here, or "".
-	Local func() (kafka, admin string)
+	// Local returns the addresses of the broker that `redpanda start` has started here, if any.
+	Local func() Addresses
 	// Start runs `redpanda start` until the broker stops.
 	Start func(ctx context.Context, args []string) error
 }
+
+// Addresses are where a broker listens. Each is HOST:PORT, or "" if it is unknown.
+type Addresses struct{ Kafka, Admin, Registry string }
 
 // commands maps each supported command to its implementation.
 var commands = map[string]func(context.Context, *invocation) error{
@@ -37,9 +41,20 @@ var commands = map[string]func(context.Context, *invocation) error{
 	"topic create":     topicCreate,
 	"topic list":       topicList,
 	"topic ls":         topicList,
+
+	"topic describe":         topicDescribe,
+	"topic alter-config":     topicAlterConfig,
+	"topic produce":          topicProduce,
+	"topic consume":          topicConsume,
+	"cluster config set":     clusterConfigSet,
+	"security user create":   userCreate,
+	"acl user create":        userCreate,
+	"security acl create":    aclCreate,
+	"acl create":             aclCreate,
+	"registry schema create": schemaCreate,
 }
 
-const supported = "redpanda start, cluster health, cluster info, topic create and topic list"
+const supported = "the commands of health checks and init steps"
 
 // RunRPK runs rpk if argv[0] (a link to the binary) or argv[1] (`sluice rpk`) is rpk or redpanda. It
 // reports false otherwise.
@@ -87,12 +102,12 @@ func arguments(argv []string) (args []string, isRPK bool) {
 	return nil, false
 }
 
-// splitCommand separates the first one or two words, which name a command, from the rest. Flags
-// with a value may come before those words.
+// splitCommand separates up to three words, which name a command, from the rest. Flags with a value
+// may come before those words.
 func splitCommand(args []string) (words, rest []string) {
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
-		case len(words) == 2, len(words) == 1 && words[0] == "start":
+		case len(words) == 3, commands[strings.Join(words, " ")] != nil:
 			return words, append(rest, args[i:]...)
 		case !strings.HasPrefix(arg, "-"):
 			words = append(words, arg)
@@ -129,6 +144,28 @@ func (in *invocation) printTable(rows ...string) error {
 		fmt.Fprintln(table, row)
 	}
 	return table.Flush()
+}
+
+// A section is a table with a title.
+type section struct {
+	wanted bool
+	title  string
+	rows   []string
+}
+
+// printSections prints the titles only if several sections are wanted.
+func (in *invocation) printSections(sections []section) error {
+	sections = slices.DeleteFunc(sections, func(s section) bool { return !s.wanted })
+	for _, s := range sections {
+		if len(sections) > 1 {
+			in.printHeading(s.title)
+			s.rows = append(s.rows, "")
+		}
+		if err := in.printTable(s.rows...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (in *invocation) printHeading(title string) {

@@ -31,12 +31,8 @@ var equivalents = map[string]string{
 	"security":             "use `sluice acl`",
 	"security user":        "use `sluice user`, or a set-up file (SLUICE_INIT)",
 	"topic":                "use `sluice topic`",
-	"topic alter-config":   "use `sluice topic alter`",
 	"topic add-partitions": "use `sluice topic alter`",
-	"topic consume":        "use `sluice consume`",
 	"topic delete":         "use `sluice topic delete`",
-	"topic describe":       "use `sluice topic describe`",
-	"topic produce":        "use `sluice produce`",
 	"topic trim-prefix":    "use `sluice topic purge`",
 	"version":              "use `sluice version`",
 }

@@ -66,24 +66,13 @@ func clusterInfo(ctx context.Context, in *invocation) error {
 		return err
 	}
 	all := !*cluster && !*brokers && !*topics
-	type section struct {
-		wanted bool
-		title  string
-		rows   []string
-	}
-	sections := slices.DeleteFunc([]section{
+	err = in.printSections([]section{
 		{all || *cluster, "CLUSTER", []string{client.Text(m.ClusterID)}},
 		{all || *brokers, "BROKERS", brokerRows(m)},
 		{(all || *topics || *internal) && len(m.Topics) > 0, "TOPICS", topicRows(summarize(m, all || *internal))},
-	}, func(s section) bool { return !s.wanted })
-	for _, s := range sections {
-		if len(sections) > 1 {
-			in.printHeading(s.title)
-			s.rows = append(s.rows, "")
-		}
-		if err := in.printTable(s.rows...); err != nil {
-			return err
-		}
+	})
+	if err != nil {
+		return err
 	}
 	if len(m.Brokers) == 0 {
 		return errors.New("the cluster has no live broker")

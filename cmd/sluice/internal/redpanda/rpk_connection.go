@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -32,6 +33,12 @@ var options = []option{
 	{"tls.cert", "tls-cert", "REDPANDA_TLS_CERT"},
 	{"tls.key", "tls-key", "REDPANDA_TLS_KEY"},
 	{"tls.insecure_skip_verify", "", ""},
+	{"registry.hosts", "", ""},
+	{"registry.tls.enabled", "", ""},
+	{"registry.tls.ca", "", ""},
+	{"registry.tls.cert", "", ""},
+	{"registry.tls.key", "", ""},
+	{"registry.tls.insecure_skip_verify", "", ""},
 }
 
 // wording turns the flags in the advice of package connect into rpk's.
@@ -47,9 +54,11 @@ type connection map[string]string
 func (in *invocation) parse() (connection, error) {
 	pairs := in.flags.StringArrayP("config-opt", "X", nil, "a connection setting, `KEY=VALUE`")
 	in.flags.BoolP("verbose", "v", false, "no effect")
+	flags := map[string]*string{}
 	for _, o := range options {
-		if o.flag != "" {
-			in.flags.String(o.flag, "", "the same as -X "+o.key)
+		flags[o.key] = new(string)
+		if o.flag != "" && in.flags.Lookup(o.flag) == nil { // else the command gives it another meaning
+			in.flags.StringVar(flags[o.key], o.flag, "", "the same as -X "+o.key)
 		}
 	}
 	in.flags.Lookup("tls-enabled").NoOptDefVal = "true"
@@ -60,16 +69,15 @@ func (in *invocation) parse() (connection, error) {
 	for _, pair := range *pairs {
 		key, value, _ := strings.Cut(pair, "=")
 		known := slices.ContainsFunc(options, func(o option) bool { return o.key == key })
-		// No supported command uses the registry or a prompt.
+		// No supported command uses a prompt.
 		if !known && !strings.HasPrefix(key, "registry.") && !strings.HasPrefix(key, "globals.") {
 			return nil, fmt.Errorf("-X %s is not supported", key)
 		}
 		c[key] = value
 	}
 	for _, o := range options {
-		flag, _ := in.flags.GetString(o.flag) // empty for an option without a flag
 		variable := "RPK_" + strings.ToUpper(strings.ReplaceAll(o.key, ".", "_"))
-		c[o.key] = cmp.Or(flag, c[o.key], in.Getenv(variable), in.Getenv(o.variable))
+		c[o.key] = cmp.Or(*flags[o.key], c[o.key], in.Getenv(variable), in.Getenv(o.variable))
 	}
 	return c, nil
 }
@@ -109,20 +117,28 @@ func (in *invocation) adminAddress(c connection) string {
 		host, _, _ := net.SplitHostPort(brokers[0]) // empty if malformed, which the request reports
 		return net.JoinHostPort(host, port)
 	}
-	_, local := in.Local()
-	return cmp.Or(local, "127.0.0.1:"+port)
+	return cmp.Or(in.Local().Admin, "127.0.0.1:"+port)
 }
 
-// request sends one request to the cluster.
-func (in *invocation) request(ctx context.Context, c connection, request kmsg.Request) (kmsg.Response, error) {
+// useAdminHost is for a command that rpk sends to the admin port. Its script may name no broker.
+func (c connection) useAdminHost() {
+	if hosts := splitHosts(c["admin.hosts"], "0"); len(hosts) > 0 && c["brokers"] == "" {
+		host, _, _ := net.SplitHostPort(hosts[0])                   // empty if malformed, which the request reports
+		if host != "localhost" && !net.ParseIP(host).IsLoopback() { // where the broker's own port is known
+			c["brokers"] = net.JoinHostPort(host, "9092")
+		}
+	}
+}
+
+// client returns a client that has not connected yet.
+func (in *invocation) client(c connection, options ...kgo.Opt) (*connect.Client, error) {
 	tls, tlsErr := c.isOn("tls.enabled")
 	insecure, insecureErr := c.isOn("tls.insecure_skip_verify")
 	if err := cmp.Or(tlsErr, insecureErr); err != nil {
 		return nil, err
 	}
-	local, _ := in.Local()
 	target := connect.Target{
-		Seeds: splitHosts(cmp.Or(c["brokers"], local, "127.0.0.1"), "9092"), Source: "-X brokers",
+		Seeds: splitHosts(cmp.Or(c["brokers"], in.Local().Kafka, "127.0.0.1"), "9092"), Source: "-X brokers",
 		Security: connect.Security{
 			TLS: tls || insecure || c["tls.ca"] != "" || c["tls.cert"] != "", Insecure: insecure,
 			CA: c["tls.ca"], Cert: c["tls.cert"], Key: c["tls.key"], User: c["user"], Password: c["pass"],
@@ -131,12 +147,45 @@ func (in *invocation) request(ctx context.Context, c connection, request kmsg.Re
 	if c["user"] != "" {
 		target.Security.Mechanism = strings.ToUpper(cmp.Or(c["sasl.mechanism"], "SCRAM-SHA-256"))
 	}
-	client, err := target.Client(timeout)
+	client, err := target.Client(timeout, options...)
+	if err == nil {
+		client.Wording = wording
+	}
+	return client, err
+}
+
+// connect returns a client once a broker has responded.
+func (in *invocation) connect(ctx context.Context, c connection, options ...kgo.Opt) (*connect.Client, error) {
+	client, err := in.client(c, options...)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := client.Bound(ctx)
+	defer cancel()
+	if err := client.Ping(ctx); err != nil {
+		defer client.Close()
+		return nil, client.Explain(err)
+	}
+	return client, nil
+}
+
+// A sender sends each request on a connection of its own.
+type sender struct {
+	in *invocation
+	c  connection
+}
+
+func (s sender) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	return s.in.request(ctx, s.c, request)
+}
+
+// request sends one request to the cluster.
+func (in *invocation) request(ctx context.Context, c connection, request kmsg.Request) (kmsg.Response, error) {
+	client, err := in.client(c)
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
-	client.Wording = wording
 	ctx, cancel := client.Bound(ctx)
 	defer cancel()
 	// Any broker serves these requests. A single seed gets them directly, because the address that
