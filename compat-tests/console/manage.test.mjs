@@ -53,18 +53,26 @@ test('groups', async (tab, sluice) => {
 test('queues', async (tab, sluice) => {
   await tab.go('/queues')
   await tab.submit('Create queue', { Name: 'jobs' })
-  await sluice.cli(['produce', 'jobs', 'stale job', 'retried job', 'discarded job'])
+  await sluice.cli(['produce', 'jobs', 'stale job', 'retried job', 'discarded job', 'found job', 'unwanted job'])
   await tab.go('/queue?name=jobs')
   await tab.row(/ready.*stale job/).waitFor()
   const expireAfter = (value) => sluice.api('PUT', '/console/configs?kind=group&name=jobs', { key: 'sluice.share.ttl.ms', value })
   await expireAfter('1')
   await tab.go('/queue?name=jobs&tab=dead')
   await tab.row(/stale job/).waitFor()
-  await tab.row(/discarded job/).waitFor()
+  await tab.row(/unwanted job/).waitFor()
   await expireAfter(null)
   await tab.accessible()
   await tab.submit('Retry', {}, tab.row(/retried job/))
   await tab.row(/retried job/).waitFor({ state: 'detached' })
+  // During a search, the buttons apply to the listed letters.
+  for (const [text, button] of [['found', 'Redrive listed'], ['unwanted', 'Purge listed']]) {
+    await tab.go(`/queue?name=jobs&tab=dead&text=${text}`)
+    await tab.row(new RegExp(`${text} job`)).waitFor()
+    await tab.submit(button)
+    await tab.sees('None of the oldest records matches')
+  }
+  await tab.go('/queue?name=jobs&tab=dead')
   await tab.submit('Discard', {}, tab.row(/discarded job/))
   await tab.row(/discarded job/).waitFor({ state: 'detached' })
   await tab.submit('Redrive')
@@ -73,9 +81,19 @@ test('queues', async (tab, sluice) => {
   await tab.go('/queue?name=jobs')
   await tab.row(/ready.*stale job/).waitFor()
   await tab.row(/ready.*retried job/).waitFor()
+  await tab.row(/ready.*found job/).waitFor()
   await tab.submit('Purge')
   await tab.sees('Nothing pending')
   await tab.submit('Delete queue')
+  await tab.sees('No queues yet')
+})
+
+test('a page goes on polling after a response that it cannot render', async (tab) => {
+  await tab.go('/queues')
+  await tab.page.evaluate(() => { console.error = () => {} })
+  await tab.page.route('**/console/queues/list', (route) => route.fulfill({ json: {} }))
+  await tab.sees('Cannot show this page')
+  await tab.page.unrouteAll()
   await tab.sees('No queues yet')
 })
 

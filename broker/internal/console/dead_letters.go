@@ -4,14 +4,22 @@ import "sluice/internal/client/queue"
 
 type redrive struct {
 	queueName
-	Max int64 `json:"max"`
+	selection
+	Max int64 `json:"max,omitempty" doc:"Required without letters."`
 }
 
 func (c *call) redrive(q redrive) (queue.Progress, error) {
+	if q.Letters != nil {
+		return c.queues().RedriveLetters(c, q.Queue, q.letters())
+	}
+	ends, err := q.ends()
+	if err != nil {
+		return queue.Progress{}, err
+	}
 	if q.Max < 1 {
 		return queue.Progress{}, badRequest("max must be at least 1")
 	}
-	return c.queues().Redrive(c, q.Queue, queue.RedriveOptions{Max: q.Max})
+	return c.queues().Redrive(c, q.Queue, queue.RedriveOptions{Max: q.Max, Before: ends})
 }
 
 // deadLetter has pointers so that a missing parameter does not choose the first letter.

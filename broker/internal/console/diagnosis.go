@@ -1,11 +1,15 @@
 package console
 
 import (
+	"cmp"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"sluice/broker/internal/console/history"
 	"sluice/internal/client/groups"
+	"sluice/internal/client/health"
 )
 
 const (
@@ -15,6 +19,8 @@ const (
 	samplePeriod = 2 * trendPeriod
 	// rebalancePeriod is how long a rebalance counts as recent.
 	rebalancePeriod = 5 * time.Minute
+	// maxDiagnosed is how many groups the overview diagnoses. Each takes a request to every broker.
+	maxDiagnosed = 20
 )
 
 type diagnosis struct {
@@ -37,16 +43,57 @@ func (c *call) diagnoseGroup(q groupName) (diagnosis, error) {
 	topics := c.describableTopics([]*groups.Group{g})
 	all, _ := c.reports(reportQuery{Topics: topics, Activity: seesClients && len(topics) > 0})
 	g.SetLag(all.logs(topics))
-	evidence := c.evidence(g, topics, all)
-	addTrend(&evidence, g, c.groupPast(g, topics, gridUntilNow(1, int(samplePeriod/history.Interval))))
-
-	d := g.Diagnose(evidence)
+	d := c.diagnose(g, topics, all)
 	shown := diagnosis{Causes: d.Causes, Produced: groups.Unknown, Consumed: groups.Unknown, CatchUpMs: d.CatchUp.Milliseconds()}
 	if d.Rates != nil {
 		shown.Produced = d.Rates.Produced
 		shown.Consumed = d.Rates.Consumed
 	}
 	return shown, nil
+}
+
+// diagnose takes a group whose lag is set.
+func (c *call) diagnose(g *groups.Group, topics []string, all reports) groups.Diagnosis {
+	evidence := c.evidence(g, topics, all)
+	addTrend(&evidence, g, c.groupPast(g, topics, gridUntilNow(1, int(samplePeriod/history.Interval))))
+	return g.Diagnose(evidence)
+}
+
+// stallCauses are the causes of lag that keep running consumers from making any progress.
+var stallCauses = []string{"stuck", "open-transaction", "repeated-rebalances"}
+
+// stalledGroups diagnoses the groups that have members and the most lag, which must be set. It leaves
+// out share groups, because a delay or a back-off looks the same.
+func (c *call) stalledGroups(found []*groups.Group) []health.Finding {
+	behind := slices.DeleteFunc(slices.Clone(found), func(g *groups.Group) bool { return g.Type == groups.Share || len(g.Members) == 0 || g.Lag() <= 0 })
+	if len(behind) == 0 {
+		return nil
+	}
+	slices.SortFunc(behind, func(a, b *groups.Group) int { return cmp.Or(cmp.Compare(b.Lag(), a.Lag()), cmp.Compare(a.ID, b.ID)) })
+	behind = behind[:min(len(behind), maxDiagnosed)]
+	topics := c.describableTopics(behind)
+	all, _ := c.reports(reportQuery{Topics: topics})
+	findings := make([][]health.Finding, len(behind))
+	var diagnosing sync.WaitGroup
+	for i, g := range behind {
+		own := slices.DeleteFunc(g.Topics(), func(topic string) bool { return !slices.Contains(topics, topic) })
+		diagnosing.Go(func() {
+			for _, cause := range c.diagnose(g, own, all).Causes {
+				if slices.Contains(stallCauses, cause.Code) {
+					findings[i] = append(findings[i], health.Finding{
+						Severity: health.Warning, Code: "group-" + cause.Code, Problem: "group " + g.ID + ": " + clause(cause.Problem), Change: clause(cause.Advice),
+					})
+				}
+			}
+		})
+	}
+	diagnosing.Wait()
+	return slices.Concat(findings...)
+}
+
+// clause gives a sentence the form of a finding's texts.
+func clause(sentence string) string {
+	return strings.ToLower(sentence[:1]) + strings.TrimSuffix(sentence[1:], ".")
 }
 
 // evidence returns the present state of the group's partitions in topics, and of its clients.

@@ -14,6 +14,8 @@ type offsetReset struct {
 	Partition *int32 `json:"partition,omitempty"`
 	To        string `json:"to" doc:"oldest, newest, offset or time."`
 	At        int64  `json:"at,string,omitempty" doc:"The offset, which is clamped to the log, or Unix milliseconds."`
+	// Previewed keeps "newest" from also skipping the records that arrive after the preview.
+	Previewed []position `json:"previewed,omitempty" doc:"If given, only these partitions move, to these offsets."`
 }
 
 func (q offsetReset) position() (offsets.Position, error) {
@@ -78,7 +80,24 @@ func (c *call) resetOffsets(q offsetReset) (empty, error) {
 	if err != nil {
 		return empty{}, err
 	}
+	if q.Previewed != nil {
+		moves, err = asPreviewed(moves, q.Previewed)
+	}
+	if err != nil {
+		return empty{}, err
+	}
 	return empty{}, g.Reset(c, c.client, moves)
+}
+
+func asPreviewed(planned []groups.Move, previewed []position) (moves []groups.Move, _ error) {
+	ends, err := bounded{previewed}.ends()
+	for _, m := range planned {
+		if to, shown := ends.Lookup(m.Topic, m.Partition); shown {
+			m.To = to.At
+			moves = append(moves, m)
+		}
+	}
+	return moves, err
 }
 
 func (c *call) planReset(g *groups.Group, q offsetReset) ([]groups.Move, error) {

@@ -28,13 +28,18 @@ type overview struct {
 func (c *call) overview(empty) (o overview, err error) {
 	var list groupList
 	var listing sync.WaitGroup
-	listing.Go(func() { list = c.summarizeGroups(c.everyGroup(true)) })
+	var stalled []health.Finding
+	listing.Go(func() {
+		all, unreachable := c.everyGroup(true)
+		list = c.summarizeGroups(all, unreachable)
+		stalled = c.stalledGroups(all)
+	})
 	facts, err := c.healthFacts()
 	listing.Wait()
 	if err != nil {
 		return o, err
 	}
-	o.Problems = health.Check(facts)
+	o.Problems = append(health.Check(facts), stalled...)
 	for _, m := range facts.Topics {
 		t := newTopic(m, nil)
 		o.UnderReplicated += t.UnderReplicated

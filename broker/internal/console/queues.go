@@ -147,11 +147,23 @@ func (c *call) peekQueue(q queuePeek) (records []queuedRecord, err error) {
 	return records, m.err()
 }
 
-func (c *call) purgeQueue(q queueSide) (empty, error) {
-	purge := c.queues().Purge
-	if q.Dead {
-		purge = c.queues().PurgeDead
+type queuePurge struct {
+	queueSide
+	selection
+}
+
+func (c *call) purgeQueue(q queuePurge) (empty, error) {
+	ends, err := q.ends()
+	switch {
+	case err != nil:
+	case q.Letters != nil && !q.Dead:
+		err = badRequest("letters needs dead=true")
+	case q.Letters != nil:
+		_, err = c.queues().PurgeLetters(c, q.Queue, q.letters())
+	case q.Dead:
+		_, err = c.queues().PurgeDeadBefore(c, q.Queue, ends)
+	default:
+		_, err = c.queues().PurgeBefore(c, q.Queue, ends)
 	}
-	_, err := purge(c, q.Queue)
 	return empty{}, err
 }

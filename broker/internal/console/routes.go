@@ -84,6 +84,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "POST /console/queue", writes, "Create a queue", (*call).createQueue),
 		callRoute(c, "DELETE /console/queue", destroys, "Delete a queue", (*call).deleteQueue),
 		callRoute(c, "GET /console/queue/records", reads, "Peek at a queue", (*call).peekQueue),
+		callRoute(c, "GET /console/queue/extent", describes, "Preview a purge or a redrive", (*call).queueExtent),
 		callRoute(c, "DELETE /console/queue/records", destroys, "Purge a queue", (*call).purgeQueue),
 		callRoute(c, "POST /console/queue/redrive", destroys, "Redrive dead letters", (*call).redrive),
 		callRoute(c, "GET /console/queue/letter", reads, "Read the original of a dead letter", (*call).readOriginal),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -184,16 +185,25 @@ func (c *call) growTopic(q partitionCount) (empty, error) {
 	return empty{}, cmp.Or(err, explain(results[q.Topic].Err, results[q.Topic].ErrMessage))
 }
 
-func (c *call) deleteRecords(q topicName) (empty, error) {
+type recordDeletion struct {
+	topicName
+	bounded
+}
+
+func (c *call) deleteRecords(q recordDeletion) (empty, error) {
 	if err := refuseManaged(q.Topic); err != nil {
 		return empty{}, err
 	}
-	ends, err := c.admin.ListEndOffsets(c, q.Topic)
-	err = cmp.Or(err, ends.Error())
-	if err != nil {
+	ends, err := q.ends()
+	if err == nil && ends == nil {
+		listed, listErr := c.admin.ListEndOffsets(c, q.Topic)
+		ends = listed.Offsets()
+		err = cmp.Or(listErr, listed.Error())
+	}
+	if err != nil || len(ends[q.Topic]) == 0 {
 		return empty{}, err
 	}
-	results, err := c.admin.DeleteRecords(c, ends.Offsets())
+	results, err := c.admin.DeleteRecords(c, kadm.Offsets{q.Topic: ends[q.Topic]})
 	err = cmp.Or(err, results.Error())
 	if errors.Is(err, kerr.PolicyViolation) {
 		err = explain(err, "Records can be deleted only if the topic's cleanup.policy includes delete.")

@@ -31,6 +31,7 @@ const (
 type RedriveOptions struct {
 	Max       int64
 	PerSecond int
+	Before    kadm.Offsets   // the ends of an Extent; later letters stay
 	Progress  func(Progress) // called after each transaction
 }
 
@@ -83,6 +84,7 @@ func (c *Client) Redrive(ctx context.Context, name string, o RedriveOptions) (Pr
 		return Progress{}, err
 	}
 	defer r.client.kafka.Close()
+	r.limitTo(o.Before)
 	err = r.run(ctx)
 	return r.done, err
 }

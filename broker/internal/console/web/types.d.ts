@@ -27,6 +27,7 @@ export type Routes = {
   'GET /console/live': Frame
   'GET /console/overview': Overview
   'GET /console/queue': QueueStatus
+  'GET /console/queue/extent': Extent
   'GET /console/queue/letter': Original
   'GET /console/queue/records': QueuedRecord[]
   'GET /console/queues': QueueStatus[]
@@ -286,6 +287,11 @@ export type Event = {
   version: number
 }
 
+export type Extent = {
+  before: Position[]
+  records: string
+}
+
 export type FaultList = {
   faults: Status[]
 }
@@ -450,6 +456,12 @@ export type PlannedMove = {
   reason: string
   topic: string
   transfer: DiskTransfer | null
+}
+
+export type Position = {
+  offset: string
+  partition: number
+  topic: string
 }
 
 export type Progress = {

@@ -54,8 +54,15 @@ export class Page {
     this.redraw()
   }
 
+  /** Shows an exception instead of throwing it, so that polling goes on and later data can be shown. */
   redraw() {
-    if (!this.signal.aborted) patch(this.root, this.#render())
+    if (this.signal.aborted) return
+    try {
+      patch(this.root, this.#render())
+    } catch (error) {
+      console.error(error)
+      patch(this.root, card(emptyState('alert', 'Cannot show this page', messageOf(error))))
+    }
   }
 
   /** Loads the data again without waiting for the interval. */
@@ -120,7 +127,12 @@ export class Page {
       polled.waitingSince = undefined
       const stretched = Math.min(MAX_STRETCH * intervalMs, PAUSE_PER_LOAD * (performance.now() - start))
       this.redraw()
-      if (polled.data !== undefined && !polled.problem && !this.signal.aborted) rendered?.(polled.data)
+      try {
+        if (polled.data !== undefined && !polled.problem && !this.signal.aborted) rendered?.(polled.data)
+      } catch (error) {
+        polled.problem = messageOf(error)
+        this.redraw()
+      }
       if (reloads === this.#reloads) await this.#pause(steady ? intervalMs : Math.max(intervalMs, stretched))
     }
   }

@@ -118,7 +118,7 @@ const memberList = (page, { members }) => list(page, members, {
 })
 
 /** @param {Page} page @param {Group} group */
-const reset = (page, { name, offsets, members }) => ask(page, {
+const reset = (page, { name, offsets, members }, previews = new Map()) => ask(page, {
   title: `Reset the offsets of ${name}`,
   text: 'Consumers will skip or repeat records. Nothing changes until you press Reset.',
   details: members.length > 0 && notice('warn', 'Stop the group’s members first: a group with members cannot be reset.'),
@@ -132,8 +132,17 @@ const reset = (page, { name, offsets, members }) => ask(page, {
     to === 'offset' && { name: 'at', ...OFFSET_INPUT, required: true, half: true },
     to === 'time' && { name: 'at', ...TIME_INPUT, required: true, half: true },
   ],
-  preview: (values) => api('POST /console/group/offsets/preview', resetRequest(name, values)).then(movesTable),
-  submit: (values) => api('PUT /console/group/offsets', resetRequest(name, values)).then(() => `Reset the offsets in ${values.topic}.`),
+  async preview(values) {
+    const request = resetRequest(name, values)
+    const moves = await api('POST /console/group/offsets/preview', request)
+    previews.set(JSON.stringify(request), moves.map(({ topic, partition, to }) => ({ topic, partition, offset: to })))
+    return movesTable(moves)
+  },
+  async submit(values) {
+    const request = resetRequest(name, values)
+    await api('PUT /console/group/offsets', { ...request, body: { ...request.body, previewed: previews.get(JSON.stringify(request)) } })
+    return `Reset the offsets in ${values.topic}.`
+  },
 })
 
 /** @param {string} group @param {import('../ui/form.js').Values} values */

@@ -69,6 +69,7 @@ function describe({ severity, code, problem, change }) {
 /** The label and address of the page with a finding's details. @param {string} code @returns {[string, string]} */
 function nextPage(code) {
   if (code === 'no-leader' || code === 'out-of-sync') return ['Topics', href('/topics', { sort: 'Health', desc: 1, internal: 1 })]
+  if (code.startsWith('group-')) return ['Groups', href('/groups')]
   return code === 'queue-failing' ? ['Queues', href('/queues')] : ['Brokers', href('/brokers')]
 }
 

@@ -1,6 +1,6 @@
 // One queue: its unfinished records, dead letters and configs.
 
-import { api } from '../lib/api.js'
+import { api, messageOf } from '../lib/api.js'
 import { h } from '../lib/dom.js'
 import { duration, integer, plural, sum } from '../lib/format.js'
 import { showRecord } from '../records/detail.js'
@@ -9,16 +9,17 @@ import { produce } from '../records/produce.js'
 import { history } from '../ui/charts.js'
 import { configList } from '../ui/configs.js'
 import { isLarge } from '../ui/deletion.js'
-import { ask, dangerButton } from '../ui/dialog.js'
+import { ask, dangerButton, toast } from '../ui/dialog.js'
 import { numeric, opener, table } from '../ui/table.js'
 import {
   addButton, backLink, button, card, cardBar, currentTab, emptyState, loading, muted, notice, pageHeader, row, stateBadge, stats, tabs,
 } from '../ui/widgets.js'
 
 /** @import { Page, Polled } from '../lib/page.js' */
-/** @import { QueueStatus, QueuedRecord } from '../types.js' */
+/** @import { Extent, QueueStatus, QueuedRecord } from '../types.js' */
 
 const TABS = { pending: 'Pending', dead: 'Dead letters', configs: 'Configs' }
+const REDRIVE_EFFECT = 'They are produced to their original topic again, where its other consumers see them too.'
 
 /** @param {Page} page */
 export default function (page) {
@@ -32,7 +33,7 @@ export default function (page) {
     page.poll({ load: () => api('GET /console/queue/records', { query: { ...query, dead, ...choiceQuery(page) } }) })
   return page.show({
     load: () => Promise.all([api('GET /console/queue', { query }), tab === 'configs' && api('GET /console/configs', { query: resource })]),
-    header: (loaded) => pageHeader(name, backLink('/queues', 'Queues'), loaded && page.writable && queueButtons(page, loaded[0], dead)),
+    header: (loaded) => pageHeader(name, backLink('/queues', 'Queues'), loaded && page.writable && queueButtons(page, loaded[0], dead, records)),
     body: ([queue, configs]) => [
       queue.problems.length > 0 && notice('warn', queue.problems.join('\n')),
       stats({
@@ -57,22 +58,37 @@ export default function (page) {
 /** @param {string} label @param {string} count */
 const unlessZero = (label, count) => count === '0' ? {} : { [label]: integer(count) }
 
-/** @param {Page} page @param {QueueStatus} queue @param {boolean} dead whether Purge applies to the dead letters */
-function queueButtons(page, queue, dead) {
+/** @param {Page} page */
+const isSearching = ({ params }) => Boolean(params.text || params.filter || params.key)
+
+/** @param {QueuedRecord} record */
+const positionOf = ({ topic, partition, offset }) => ({ topic, partition, offset })
+
+/**
+ * During a search, Purge and Redrive apply to the listed dead letters. Pending records cannot be chosen.
+ * @param {Page} page @param {QueueStatus} queue @param {boolean} dead @param {false | Polled<QueuedRecord[]>} records
+ */
+function queueButtons(page, queue, dead, records) {
   const { name, ready, in_flight, delayed, blocked } = queue
   const query = { queue: name }
   const [pending, letters] = [sum([ready, in_flight, delayed, blocked], (n) => n), queue.dead === '-1' ? 0n : BigInt(queue.dead)]
-  const purged = dead ? plural(letters, 'dead letter') : plural(pending, 'pending record')
-  /** @param {bigint} records */
-  const typed = (records) => isLarge(records) ? name : undefined
+  const searching = records !== false && isSearching(page)
+  const listed = searching && dead && !records.problem ? records.data?.map(positionOf) ?? [] : []
   return [
-    dangerButton(page, 'Purge', `Discard ${purged} of ${name}?`, 'They will not be delivered.',
-      () => api('DELETE /console/queue/records', { query: { ...query, dead } }), typed(dead ? letters : pending)),
+    !searching && button('Purge', () => withExtent(name, dead, (extent) => purge(page, name, dead, extent)), 'danger'),
+    listed.length > 0 && dangerButton(page, 'Purge listed', `Discard the ${plural(listed.length, 'listed dead letter')} of ${name}?`,
+      'They will not be delivered. The others stay.', () => api('DELETE /console/queue/records', { query: { ...query, dead }, body: { letters: listed } })),
     dangerButton(page, 'Delete queue', `Delete ${name}?`,
       `It has ${plural(pending, 'pending record')}, ${plural(letters, 'dead letter')} and ${plural(queue.consumers, 'consumer')}. ` +
       'Topics created for it are deleted too, unless another group reads them.',
-      () => api('DELETE /console/queue', { query }).then(() => location.assign('#/queues')), typed(pending + letters)),
-    queue.dead_letter_topic && button('Redrive', () => redrive(page, name)),
+      () => api('DELETE /console/queue', { query }).then(() => location.assign('#/queues')), isLarge(pending + letters) ? name : undefined),
+    !searching && queue.dead_letter_topic && button('Redrive', () => withExtent(name, true, (extent) => redrive(page, name, extent))),
+    listed.length > 0 && button('Redrive listed', () => ask(page, {
+      title: `Redrive the ${plural(listed.length, 'listed dead letter')} of ${name}?`,
+      text: `${REDRIVE_EFFECT} The others stay.`,
+      verb: 'Redrive listed',
+      submit: () => api('POST /console/queue/redrive', { query, body: { letters: listed } }).then(redriven),
+    })),
     queue.topics.length > 0 && addButton('Produce', () => produce(page, queue.topics[0], () => page.reload())),
   ]
 }
@@ -85,10 +101,8 @@ function recordCard(page, { data, problem, waitingSince }, dead) {
     page.reload()
   }
   /** @param {QueuedRecord} record */
-  const positionOf = ({ topic, partition, offset }) => ({ topic, partition, offset })
-  /** @param {QueuedRecord} record */
   const open = (record) => showRecord(page, positionOf(record), { refresh: () => page.reload(), change, addColumn: (path) => change(withColumn(page, path)) })
-  const searching = Boolean(page.params.text || page.params.filter || page.params.key)
+  const searching = isSearching(page)
   return card(
     searchForm(page, [keyField(page), ...CHOICE_FIELDS], change),
     cardBar(muted(searching ? 'Up to 50 matches among the oldest 1,000 records' : 'Oldest first, up to 50 records'),
@@ -138,14 +152,31 @@ function letterButtons(page, { partition, offset }) {
   ]
 }
 
-/** @param {Page} page @param {string} queue */
-const redrive = (page, queue) => ask(page, {
-  title: `Redrive the dead letters of ${queue}`,
-  text: 'They are produced to their original topic again, where its other consumers see them too.',
+/**
+ * Opens a dialog about the records that a queue has now. Those that arrive while it is open stay.
+ * @param {string} queue @param {boolean} dead @param {(extent: Extent) => void} open
+ */
+const withExtent = (queue, dead, open) =>
+  api('GET /console/queue/extent', { query: { queue, dead } }).then(open, (error) => toast('bad', messageOf(error)))
+
+/** @param {Page} page @param {string} queue @param {boolean} dead @param {Extent} extent */
+const purge = (page, queue, dead, { records, before }) => ask(page, {
+  title: `Discard ${plural(records, dead ? 'dead letter' : 'pending record')} of ${queue}?`,
+  text: 'They will not be delivered.',
+  verb: 'Purge',
+  danger: true,
+  typed: isLarge(records) ? queue : undefined,
+  submit: () => api('DELETE /console/queue/records', { query: { queue, dead }, body: { before } }),
+})
+
+/** @param {Page} page @param {string} queue @param {Extent} extent */
+const redrive = (page, queue, { records, before }) => ask(page, {
+  title: `Redrive the ${plural(records, 'dead letter')} of ${queue}`,
+  text: REDRIVE_EFFECT,
   verb: 'Redrive',
   fields: () => [{ name: 'max', label: 'At most', type: 'number', value: '1000', required: true }],
-  async submit({ max }) {
-    const { moved, skipped, remaining } = await api('POST /console/queue/redrive', { query: { queue }, body: { max: Number(max) } })
-    return `Moved ${plural(moved, 'record')}; ${integer(skipped)} skipped, ${integer(remaining)} left.`
-  },
+  submit: ({ max }) => api('POST /console/queue/redrive', { query: { queue }, body: { max: Number(max), before } }).then(redriven),
 })
+
+/** @param {import('../types.js').Routes['POST /console/queue/redrive']} progress */
+const redriven = ({ moved, skipped, remaining }) => `Moved ${plural(moved, 'record')}; ${integer(skipped)} skipped, ${integer(remaining)} left.`

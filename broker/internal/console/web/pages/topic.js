@@ -36,11 +36,16 @@ export default function (page) {
     ]),
     header: (loaded) => pageHeader(name, backLink('/topics', 'Topics'), loaded?.[0].internal && badge('neutral', 'Internal topic: read-only'),
       loaded && page.writable && !loaded[0].internal && [
-        topicDeletion(page, loaded[0], {
-          verb: 'Delete records', title: `Delete all records of ${name}?`, text: 'The topic stays. This cannot be undone.',
-          submit: () => api('DELETE /console/records', { query }).then(() => records?.refresh()),
+        topicDeletion(page, name, {
+          verb: 'Delete records', title: `Delete all records of ${name}?`,
+          text: 'A search does not limit this. The topic and later records stay. This cannot be undone.',
+          async submit({ partitions }) {
+            const before = partitions.map((p) => ({ topic: name, partition: p.index, offset: p.high_watermark }))
+            await api('DELETE /console/records', { query, body: { before } })
+            records?.refresh()
+          },
         }),
-        topicDeletion(page, loaded[0], {
+        topicDeletion(page, name, {
           verb: 'Delete topic', title: `Delete ${name}?`, text: 'This cannot be undone.',
           submit: () => api('DELETE /console/topic', { query }).then(() => location.assign('#/topics')),
         }),

@@ -19,13 +19,15 @@ export const isLarge = (records) => BigInt(records) >= LARGE_RECORDS
 
 /**
  * A button that deletes a topic or its records, after showing what depends on them.
- * @param {Page} page @param {Topic} topic
- * @param {{ verb: string, title: string, text: string, submit: () => Promise<unknown> }} deletion
+ * @param {Page} page @param {string} name
+ * @param {{ verb: string, title: string, text: string, submit: (shown: Topic) => Promise<unknown> }} deletion
  */
-export const topicDeletion = (page, topic, { text, ...deletion }) => button(deletion.verb, async () => {
-  const dependents = await api('GET /console/topic/dependents', { query: { topic: topic.name } })
+export const topicDeletion = (page, name, { text, submit, ...deletion }) => button(deletion.verb, async () => {
+  const query = { topic: name }
+  const loaded = await Promise.all([api('GET /console/topic', { query }), api('GET /console/topic/dependents', { query })])
     .catch((error) => toast('bad', messageOf(error)))
-  if (!dependents) return
+  if (!loaded) return
+  const [topic, dependents] = loaded
   // A broker that does not respond may hold more than the page knows of.
   const large = isLarge(topic.records) || topic.bytes >= LARGE_BYTES || topic.partitions.some((p) => p.high_watermark === '-1')
   ask(page, {
@@ -33,6 +35,7 @@ export const topicDeletion = (page, topic, { text, ...deletion }) => button(dele
     text: `It holds at most ${plural(topic.records, 'record')} (${bytes(topic.bytes)}). ${text}`,
     details: [dependentList(dependents), unreachableNotice(dependents.unreachable)],
     danger: true,
+    submit: () => submit(topic),
     typed: large ? topic.name : undefined,
   })
 }, 'danger')

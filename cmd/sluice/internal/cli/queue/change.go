@@ -199,11 +199,11 @@ func newRedrive() *cobra.Command {
 		return err
 	}
 	return operation[queue.Progress]{text: text, run: func(bounded context.Context, c *queue.Client, name string) (queue.Progress, error) {
+		if bool(dryRun) && len(*letters) == 0 {
+			return c.PreviewRedrive(cmd.Context(), name, options.Max)
+		}
 		if dryRun {
 			taken, total, err := c.PreviewLetters(bounded, name, *letters)
-			if options.Max > 0 {
-				taken = min(taken, options.Max)
-			}
 			return queue.Progress{Moved: taken, Remaining: total - taken}, err
 		}
 		sinceShown := clock.System()
