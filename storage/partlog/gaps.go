@@ -43,7 +43,7 @@ func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
 		if !ok || !strings.HasPrefix(suffix, segment.LogSuffix) {
 			continue
 		}
-		if base < offloadedTo && strings.HasSuffix(suffix, segment.DeletedSuffix) {
+		if strings.HasSuffix(suffix, segment.DeletedSuffix) && (base < offloadedTo || isEmpty(entry)) {
 			continue // it does not explain the absence of a later one
 		}
 		if base <= logStartOffset || suffix != segment.LogSuffix {
@@ -56,6 +56,11 @@ func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
 		return gapBetween(dir, max(logStartOffset, epochs.Entries()[0].StartOffset), base)
 	}
 	return nil
+}
+
+func isEmpty(entry fs.DirEntry) bool {
+	info, err := entry.Info()
+	return err == nil && info.Size() == 0
 }
 
 // Gaps returns the gaps between two segments that end after offset, in ascending order. It reads

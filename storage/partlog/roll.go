@@ -61,6 +61,9 @@ func (l *Log) rollLocked(base int64) (bool, error) {
 			return false, err
 		}
 	}
+	if err := l.ensureStartsLocked(); err != nil {
+		return false, err
+	}
 	l.producers.SetEndOffset(base)
 	if err := l.snapshots.Take(&l.producers); err != nil {
 		return false, err

@@ -58,6 +58,19 @@ func (l *Log) saveStartsLocked(s starts) error {
 	return nil
 }
 
+// ensureStartsLocked precedes the second segment of a tiered log. Without the file, a lost first segment
+// would pass for one that Kafka has offloaded.
+func (l *Log) ensureStartsLocked() error {
+	if l.saved != nil || !l.config.Load().Tiered {
+		return nil
+	}
+	err := l.saveStartsLocked(starts{l.logStart.Load(), l.start.Load()})
+	if vfs.Passing(err) && !vfs.SyncFailed(err) {
+		return nil // only a closed segment can be offloaded to free the disk; retention writes the file later
+	}
+	return err
+}
+
 // resetStartsLocked is saveStartsLocked for a log that starts again. A stale file would hide the loss of
 // its new segments, but a log that has neither a file nor a remote part needs none.
 func (l *Log) resetStartsLocked(s starts) error {

@@ -96,6 +96,14 @@ func TestTiered_ALostSegmentIsNotTakenForAnOffloadedOne(t *testing.T) {
 	}
 }
 
+func TestTiered_RecordsItsStartBeforeRetentionRuns(t *testing.T) {
+	fsys := vfs.NewMem()
+	tieredLog(t, fsys)
+	if offloaded, known := OffloadedTo(fsys, "/t-0"); offloaded != 0 || !known {
+		t.Fatalf("offloaded to %d, known: %v", offloaded, known)
+	}
+}
+
 // TestTiered_PowerFailureAtEveryStep interrupts an offload, and the start after a remote part.
 func TestTiered_PowerFailureAtEveryStep(t *testing.T) {
 	export, err := tieredLog(t, vfs.NewMem()).Export(4)

@@ -314,3 +314,10 @@ func (w *world) leaked() string {
 	}
 	return ""
 }
+
+// In this seed a replica loses its first segment while an empty one, which it had replaced, awaits its removal.
+func TestTiered_FirstSegmentLostEarly(t *testing.T) {
+	if _, broken := play(1270, harm{tiered: true, files: true}, false); broken != nil {
+		t.Error(broken)
+	}
+}

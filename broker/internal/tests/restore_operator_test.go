@@ -358,7 +358,7 @@ func (o *operator) loseOldest(c *copyOfCluster) {
 }
 
 func (o *operator) empty(c *copyOfCluster) {
-	c.Must(os.RemoveAll(o.bucket))
+	c.Eventually("an empty bucket", func() bool { return os.RemoveAll(o.bucket) == nil }) // a running cluster may write in between
 	o.emptied = true
 	o.excuseOffloaded(c)
 }
