@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,12 +14,14 @@ import (
 
 	"sluice/cmd/sluice/dump"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/storage/vfs"
 )
 
 func newDumpCommand() *cobra.Command {
 	o := dump.Options{ShownBytes: 200}
 	verify := false
+	var format output.Format
 	cmd := &cobra.Command{
 		Use:   "dump FILE... | dump --verify DIRECTORY...",
 		Short: "Print or verify the files of a data directory",
@@ -41,7 +44,10 @@ all nodes are checked.`,
 		RunE: func(cmd *cobra.Command, files []string) error {
 			out := cmd.OutOrStdout()
 			if verify {
-				return verifyDirectories(out, cmd.ErrOrStderr(), files)
+				return verifyDirectories(out, cmd.ErrOrStderr(), files, format)
+			}
+			if format == output.JSON {
+				return exit.Usagef("-o json needs --verify; `sluice consume -o json` prints records as JSON")
 			}
 			var errs []error
 			for i, file := range files {
@@ -65,22 +71,44 @@ all nodes are checked.`,
 	flags.BoolVarP(&o.Records, "records", "r", false, "print the records in each batch, too")
 	flags.StringVarP(&o.Topic, "topic", "t", "", "decode records as those of `TOPIC` (default from the directory name)")
 	flags.IntVar(&o.ShownBytes, "bytes", o.ShownBytes, "print at most `N` bytes of a key, value or header; 0 prints all")
+	format.AddFlag(cmd)
 	return cmd
 }
 
+// verifiedDirectory is an element of the JSON output of `sluice dump --verify`.
+type verifiedDirectory struct {
+	Directory string       `json:"directory"`
+	Clean     bool         `json:"cleanShutdown"`
+	Logs      int          `json:"logs"`
+	Records   int64        `json:"records"`
+	Faults    int          `json:"faults"`
+	Files     []faultyFile `json:"files"`
+}
+
+type faultyFile struct {
+	File   string   `json:"file"`
+	Places []string `json:"places"`
+	More   int      `json:"morePlaces"`
+}
+
 // verifyDirectories verifies each log directory and prints its faults to out.
-func verifyDirectories(out, progress io.Writer, dirs []string) error {
+func verifyDirectories(out, progress io.Writer, dirs []string, format output.Format) error {
+	verified := []verifiedDirectory{}
 	var errs []error
 	var unprinted error
-	say := func(format string, args ...any) {
-		_, err := fmt.Fprintf(out, format, args...)
-		unprinted = cmp.Or(unprinted, err)
+	say := func(layout string, args ...any) {
+		if format != output.JSON {
+			_, err := fmt.Fprintf(out, layout, args...)
+			unprinted = cmp.Or(unprinted, err)
+		}
 	}
 	for _, dir := range withNodeDirectories(dirs) {
 		last := time.Now()
+		files := []faultyFile{}
 		found, err := dump.Verify(vfs.OS(), filepath.ToSlash(dir), dump.VerifyOptions{
 			Fault: func(file string, places []string, more int) {
 				name := filepath.Join(dir, filepath.FromSlash(file))
+				files = append(files, faultyFile{name, slices.Clone(places), more})
 				for _, place := range places {
 					say("%s: %s\n", name, place)
 				}
@@ -99,6 +127,7 @@ func verifyDirectories(out, progress io.Writer, dirs []string) error {
 			errs = append(errs, err)
 			continue
 		}
+		verified = append(verified, verifiedDirectory{dir, found.Clean, found.Logs, found.Count, found.Faults, files})
 		stopped := "shut down cleanly"
 		if !found.Clean {
 			stopped = "not shut down cleanly"
@@ -107,6 +136,9 @@ func verifyDirectories(out, progress io.Writer, dirs []string) error {
 		if found.Faults > 0 {
 			errs = append(errs, fmt.Errorf("%s has %d faults", dir, found.Faults))
 		}
+	}
+	if format == output.JSON {
+		unprinted = format.Print(out, verified, nil)
 	}
 	return errors.Join(append(errs, unprinted)...)
 }

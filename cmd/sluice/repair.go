@@ -12,6 +12,7 @@ import (
 	"sluice/broker/coordinator/group"
 	"sluice/broker/coordinator/txn"
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/salvage"
 	"sluice/storage/vfs"
 )
@@ -24,10 +25,36 @@ type repairRun struct {
 	undecided string
 	out       io.Writer
 	outErr    error // nothing is changed once the report cannot be printed
+	format    output.Format
+	damaged   []damagedLog // so far, for the JSON output
+}
+
+// damagedLog is an element of the JSON output.
+type damagedLog struct {
+	Directory string         `json:"directory"`
+	Ranges    []damagedRange `json:"ranges"`
+	Undecided bool           `json:"undecidedTransactions"`
+	Repaired  bool           `json:"repaired"`
+}
+
+type damagedRange struct {
+	File        string `json:"file"`
+	Reason      string `json:"reason"`
+	FirstOffset int64  `json:"firstOffset"`
+	EndOffset   int64  `json:"endOffset"` // exclusive
+	Recoverable bool   `json:"recoverable"`
+}
+
+func newDamagedLog(plan *salvage.Plan, repaired bool) damagedLog {
+	log := damagedLog{Directory: plan.Dir, Undecided: plan.Undecided(), Repaired: repaired}
+	for _, d := range plan.Ranges {
+		log.Ranges = append(log.Ranges, damagedRange{d.File, fmt.Sprint(d.Reason), d.FirstOffset, d.EndOffset, d.Restored != nil})
+	}
+	return log
 }
 
 func newRepairCommand() *cobra.Command {
-	var r repairRun
+	r := repairRun{damaged: []damagedLog{}}
 	cmd := &cobra.Command{
 		Use:   "repair DIRECTORY...",
 		Short: "Salvage the valid batches of damaged logs",
@@ -51,16 +78,20 @@ remains.`,
 			for _, dir := range withNodeDirectories(dirs) {
 				err = errors.Join(err, r.directory(dir))
 			}
+			if r.format == output.JSON {
+				r.outErr = r.format.Print(r.out, r.damaged, nil)
+			}
 			return errors.Join(err, r.outErr)
 		},
 	}
 	cmd.Flags().BoolVar(&r.apply, "apply", false, "rewrite the damaged segments instead of only reporting them")
 	cmd.Flags().StringVar(&r.undecided, "undecided", "", "`drop|keep` the records of transactions whose outcome was lost")
+	r.format.AddFlag(cmd)
 	return cmd
 }
 
 func (r *repairRun) printf(format string, args ...any) {
-	if r.outErr == nil {
+	if r.outErr == nil && r.format != output.JSON {
 		_, r.outErr = fmt.Fprintf(r.out, format+"\n", args...)
 	}
 }
@@ -84,7 +115,9 @@ func (r *repairRun) directory(dir string) error {
 			intact++
 		default:
 			r.report(plan)
-			errs = append(errs, r.repair(plan))
+			err := r.repair(plan)
+			r.damaged = append(r.damaged, newDamagedLog(plan, err == nil))
+			errs = append(errs, err)
 		}
 	}
 	r.printf("%s: %d of %d logs were intact", dir, intact, len(logs))

@@ -59,6 +59,8 @@ func wantOffline(t *testing.T, cmd *cobra.Command, succeeds bool, text string, a
 func TestVerify_NodeDirectories(t *testing.T) {
 	data, file := damagedNode(t, "t-0")
 	wantOffline(t, newDumpCommand(), false, file, "--verify", data)
+	wantOffline(t, newDumpCommand(), false, `"places": [`, "--verify", "-o", "json", data)
+	wantOffline(t, newDumpCommand(), false, "needs --verify", "-o", "json", file)
 	if err := os.Link(filepath.Join(data, "node2", "meta.properties"), filepath.Join(data, "meta.properties")); err != nil {
 		t.Fatal(err)
 	}
@@ -70,6 +72,7 @@ func TestRepair(t *testing.T) {
 	wantOffline(t, newRepairCommand(), false, "--undecided=drop", "--apply", data)
 	wantOffline(t, newRepairCommand(), false, "must be drop or keep", "--apply", "--undecided=x", data)
 	wantOffline(t, newRepairCommand(), false, "offsets 1 to 1 are unreadable in this replica", "--undecided=keep", data)
+	wantOffline(t, newRepairCommand(), false, "\"undecidedTransactions\": true,\n    \"repaired\": false", "-o", "json", data)
 	wantOffline(t, newRepairCommand(), false, "neither a log directory", t.TempDir())
 
 	lock, err := vfs.OS().Lock(filepath.ToSlash(filepath.Join(data, "node2", ".lock")))

@@ -19,6 +19,9 @@ const setupFile = `topics:
 users: [{name: shop, password-env: SHOP_PASSWORD}]
 acls: [{user: shop, allow: [produce, consume], topics: [orders], groups: [billing]}]
 quotas: [{user: <default>, producer_byte_rate: 10485760}]
+brokers: [{name: default, configs: {log.retention.ms: 30d}}, {name: 1, configs: {num.io.threads: 9}}]
+groups: [{name: workers, configs: {share.auto.offset.reset: earliest}}]
+client-metrics: [{name: all, configs: {interval.ms: 60000}}]
 `
 
 // Seeding relies on how a broker treats a producer ID that it has not issued, so Kafka must confirm it.
@@ -59,4 +62,19 @@ func TestApply_ToKafka(t *testing.T) {
 			t.Errorf("%s again: %s", path, got)
 		}
 	}
+
+	// Kafka's export gives an empty Sluice the same cluster.
+	target := sluicetest.Start(t, "--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS")
+	env = append(env, "PASSWORD_SHOP=secret")
+	sluice("apply", filepath.Join(dir, "exported.yaml"), "-b", target.Bootstrap())
+	if _, copied, _ := strings.Cut(sluice("export", "-b", target.Bootstrap()), "topics:"); copied != exported || !strings.Contains(copied, "num.io.threads") {
+		t.Errorf("Kafka's export:%s\nthat of its copy:%s", exported, copied)
+	}
+
+	sluice("group", "reset", "billing", "--topic", "orders", "--to", "-1")
+	if output, code := sluicetest.Run(t, env, "wait", "--group", "billing", "--timeout", "5s"); code != 1 || !strings.Contains(output, "has a lag of 3") {
+		t.Errorf("exit code %d: %s", code, output)
+	}
+	sluice("group", "reset", "billing", "--to", "end")
+	sluice("wait", "--topic", "orders", "--records", fmt.Sprint(records), "--filter", `.value | startswith("x")`, "--group", "billing")
 }

@@ -9,11 +9,30 @@ import (
 	"go.uber.org/zap"
 
 	"sluice/broker/internal/host"
+	"sluice/internal/owntopic"
 	"sluice/replication/metadata"
 )
 
 // ErrResetRefused is returned by Reset outside the dev profile.
 var ErrResetRefused = errors.New("reset is for the dev profile, and this broker runs with Kafka's defaults; delete topics by name")
+
+// PreviewReset returns the users' topics that Reset would delete now, or why it would refuse.
+func (c *Controls) PreviewReset(s *host.Slot) ([]string, error) {
+	if !s.Options().Dev {
+		return nil, ErrResetRefused
+	}
+	n, err := s.ServingNode()
+	if err != nil {
+		return nil, err
+	}
+	topics := []string{}
+	for t := range n.Image().Topics() {
+		if !owntopic.Is(t.Name) {
+			topics = append(topics, t.Name)
+		}
+	}
+	return topics, nil
+}
 
 // Reset empties the cluster through the node of a slot, and applies the set-up file again. Unlike the
 // other controls, it works whenever the dev profile is selected.

@@ -41,6 +41,7 @@ func (p *Port) mountRoutes(g guard.Guard) {
 	p.server.Handle("GET /v1/cluster/health_overview", http.HandlerFunc(p.serveRedpandaHealth))
 	p.server.Handle(diagnostics.Pattern, g.Require(guard.Read, p.diagnostics()))
 	p.server.Handle("POST /reset", g.Require(guard.Destroy, http.HandlerFunc(p.serveReset)))
+	p.server.Handle("GET /reset/preview", g.Require(guard.Destroy, http.HandlerFunc(p.servePreviewReset)))
 	g.MountSessions(p.server.Handle)
 	p.newConsole().Mount(p.server.Handle)
 }
@@ -65,6 +66,24 @@ func (p *Port) serveInstance(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"id": p.slot.InstanceID()}) // fails only if the caller is gone
 }
 
+func (p *Port) servePreviewReset(w http.ResponseWriter, _ *http.Request) {
+	topics, err := p.controls.PreviewReset(p.slot)
+	if err != nil {
+		refuseReset(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(map[string][]string{"topics": topics}) // fails only if the caller is gone
+}
+
+func refuseReset(w http.ResponseWriter, err error) {
+	status := http.StatusServiceUnavailable
+	if errors.Is(err, testctl.ErrResetRefused) {
+		status = http.StatusForbidden
+	}
+	http.Error(w, err.Error(), status)
+}
+
 func (p *Port) serveReset(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
 		// Stricter than the guard: no page of this origin uses the route.
@@ -73,14 +92,10 @@ func (p *Port) serveReset(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), resetTimeout)
 	defer cancel()
-	err := p.controls.Reset(ctx, p.slot)
-	switch {
-	case errors.Is(err, testctl.ErrResetRefused):
-		http.Error(w, err.Error(), http.StatusForbidden)
-	case err != nil:
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	default:
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = io.WriteString(w, "reset\n")
+	if err := p.controls.Reset(ctx, p.slot); err != nil {
+		refuseReset(w, err)
+		return
 	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, "reset\n")
 }

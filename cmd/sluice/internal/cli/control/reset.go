@@ -1,7 +1,10 @@
 package control
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -16,6 +19,7 @@ import (
 func NewResetCommand() *cobra.Command {
 	var f adminport.Flags
 	var format output.Format
+	var dryRun output.DryRun
 	cmd := &cobra.Command{
 		Use:   "reset",
 		Short: "Empty a Sluice broker of the dev profile, without a restart",
@@ -37,6 +41,9 @@ It is POST /reset on the admin port, for programs in any language.`,
 			if err != nil {
 				return err
 			}
+			if dryRun {
+				return previewReset(cmd, admin, format)
+			}
 			began := time.Now()
 			if _, err := admin.Ask(cmd.Context(), http.MethodPost, "/reset"); err != nil {
 				return err
@@ -46,7 +53,29 @@ It is POST /reset on the admin port, for programs in any language.`,
 			return format.Print(cmd.OutOrStdout(), result, output.Line(fmt.Sprintf("%s is empty, after %v", admin.Address, took)))
 		},
 	}
+	dryRun.AddFlag(cmd)
 	format.AddFlag(cmd)
 	f.Add(cmd)
 	return cmd
+}
+
+func previewReset(cmd *cobra.Command, admin *adminport.Client, format output.Format) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), admin.Timeout)
+	defer cancel()
+	response, err := admin.Do(ctx, http.MethodGet, "/reset/preview", nil)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	var preview struct{ Topics []string }
+	if err := json.NewDecoder(response.Body).Decode(&preview); err != nil {
+		return fmt.Errorf("read the response of %s: %w", admin.Address, err)
+	}
+	result := map[string]any{"admin": admin.Address, "topics": preview.Topics, "dryRun": true}
+	return format.Print(cmd.OutOrStdout(), result, func(w io.Writer) error {
+		for _, topic := range preview.Topics {
+			fmt.Fprintln(w, "would delete topic", output.Clean(topic))
+		}
+		return output.Line("would delete all groups, schemas, dynamic configs, quotas, ACLs and stored users of " + admin.Address)(w)
+	})
 }
