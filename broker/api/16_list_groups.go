@@ -7,6 +7,8 @@ import (
 
 	"sluice/broker/coordinator/group"
 	"sluice/internal/acl"
+	"sluice/internal/queue/queuewire"
+	"sluice/replication/metadata"
 )
 
 // ListGroups, versions 0 to 5.
@@ -18,11 +20,18 @@ import (
 //
 // It lists the groups of which this node is the coordinator: clients ask all brokers.
 //
-// Differences from Apache Kafka: none.
+// Differences from Apache Kafka: the tagged field queuewire.Using narrows the list.
 
 func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply {
 	filter := group.NewFilter(request.StatesFilter, request.TypesFilter)
 	list := func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup { return m.ListGroups(filter) }
+	using := queuewire.Get[queuewire.Using](&request.UnknownTags)
+	hidden := func(topic string) bool { return !c.may(acl.Describe, acl.Topic, topic) }
+	if using != nil && len(using.Topics) <= queuewire.MaxUsing && !slices.ContainsFunc(using.Topics, hidden) {
+		list = func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup {
+			return h.groupsUsing(m, filter, using.Topics)
+		}
+	}
 	reply, complete := c.Pending()
 	listAll(h.Groups, list, func(listed []kmsg.ListGroupsResponseGroup, err error) {
 		response := request.ResponseKind().(*kmsg.ListGroupsResponse)
@@ -34,4 +43,19 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 		complete(response)
 	})
 	return reply
+}
+
+// groupsUsing lists the groups that read one of the topics, or write dead letters to it.
+func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, topics []string) []kmsg.ListGroupsResponseGroup {
+	reads := map[string]bool{}
+	for _, r := range m.Readers(topics) {
+		if slices.Contains(topics, r.Topic) {
+			reads[string(r.Group)] = true
+		}
+	}
+	image := h.Controller.Image()
+	return slices.DeleteFunc(m.ListGroups(filter), func(g kmsg.ListGroupsResponseGroup) bool {
+		configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: g.Group})
+		return !reads[g.Group] && !slices.Contains(topics, configs[queuewire.DeadLetterTopic])
+	})
 }

@@ -50,8 +50,11 @@ func claimOf(l jobcall.Lease) delivery.Claim {
 	return delivery.Claim{Offset: l.Offset, Deliveries: l.Deliveries, Holder: holderName(l.Holder)}
 }
 
+// leasePrefix starts the name of a lease's holder.
+const leasePrefix = "lease "
+
 func holderName(holder int64) string {
-	return "lease " + strconv.FormatInt(jobcall.Unmarked(holder), 36)
+	return leasePrefix + strconv.FormatInt(jobcall.Unmarked(holder), 36)
 }
 
 // noteReceiptLocked records a lease that ends leaseMs from now, and queues it for saving if it must be. It

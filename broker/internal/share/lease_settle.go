@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -83,30 +84,35 @@ func (p *sharePartition) findReplaced(changes []jobcall.Change) (map[jobcall.Lea
 
 // changeLocked applies one change.
 //
-// A record can be finished after its lease has ended, since the work is done, and the lease can go on
-// if nobody has received the record since. Under key order neither is possible: the record's next
-// holder may be at work, and its successor would start beside that.
+// A record can be finished after its lease has ended, since the work is done. As on Amazon SQS, any of
+// its leases can also move the deadline, but not that of a Kafka consumer's lock. Under key order neither
+// is possible: the record's next holder may be at work, and its successor would start beside that.
 func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standing) jobcall.Outcome {
 	l := p.leader
-	switch late := standing == delivery.Lapsed || standing == delivery.Ended; {
+	late := standing == delivery.Lapsed || standing == delivery.Ended
+	deliveries, holder := p.window.Delivery(c.Offset)
+	released := late && holder == ""
+	switch {
 	case standing == delivery.Over:
 		return jobcall.Gone
-	case standing == delivery.Unknown, standing == delivery.GivenUp, late && p.queue.Policy.KeyOrder, standing == delivery.Ended && !c.Finish:
+	case standing == delivery.Unknown, standing == delivery.GivenUp, late && p.queue.Policy.KeyOrder:
 		return jobcall.Lost
 	case c.Finish:
 		p.queue.Finish(claimOf(c.Lease))
 		l.acknowledged[delivery.Accept].Add(1)
+	case holder != "" && !strings.HasPrefix(holder, leasePrefix):
+		return jobcall.Lost
 	case c.LeaseMs > jobcall.MaxLeaseMs-max(0, l.Clock.NowMs()-c.ReceivedMs)/1000*1000: // callers count whole seconds
 		return jobcall.TooLong
 	case c.LeaseMs > 0:
-		if late {
+		if released {
 			r := p.receipts[c.Offset]
-			r.resumed = c.Deliveries
+			r.resumed = deliveries
 			p.receipts[c.Offset] = r
 		}
 		p.holdLocked(c.Lease, c.LeaseMs)
 		l.acknowledged[delivery.Renew].Add(1)
-	case !late: // otherwise it is released already
+	case !released:
 		p.holdLocked(c.Lease, 0)
 		l.acknowledged[delivery.Release].Add(1)
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -104,10 +105,12 @@ func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 		names := slices.Collect(maps.Keys(in.Attributes))
 		letters := c.deadLetterTopic(q)
 		switch {
+		case q.FIFO && strings.EqualFold(in.Attributes["FifoQueue"], "false"):
+			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
 		case err != nil:
 			return nil, err
 		case settings.FIFO != q.FIFO:
-			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter FifoQueue. Reason: Modifying queue type is not supported.")
+			return nil, attribute.Unknown("FifoQueue")
 		case letters != "" && in.Attributes["RedrivePolicy"] != "":
 			return nil, sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter RedrivePolicy. Reason: The queue keeps its dead letters in topic %s, which a policy would detach. Redrive them, and remove the group config %s first.", letters, queuewire.DeadLetterTopic)
 		case letters != "": // it shows no policy, so there is none to remove

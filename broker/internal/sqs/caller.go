@@ -32,6 +32,7 @@ type call struct {
 	actor audit.Actor
 	// The caller's own names for this endpoint, which responses repeat. Neither selects a queue.
 	origin, region string
+	trace          string // the request's X-Ray header, which its messages carry
 }
 
 // admit authenticates a request as the endpoint's Kafka listener would a client.
@@ -52,7 +53,7 @@ func (s *Server) admit(ctx context.Context, r *http.Request, body []byte) (*call
 	if err != nil {
 		return nil, err
 	}
-	c := &call{Server: s, ctx: ctx, origin: "http://" + r.Host, region: defaultRegion}
+	c := &call{Server: s, ctx: ctx, origin: "http://" + r.Host, region: defaultRegion, trace: r.Header.Get("X-Amzn-Trace-Id")}
 	c.user = localclient.User{Name: found.User, TokenAuthenticated: found.TokenAuthenticated, Addr: web.PeerAddr(r)}
 	c.actor = s.logins.Actor(r, found.User)
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {

@@ -4,9 +4,7 @@ package sqs
 
 import (
 	"cmp"
-	"crypto/rand"
 	"slices"
-	"strings"
 
 	"sluice/broker/internal/sqs/attribute"
 	"sluice/broker/internal/sqs/sqswire"
@@ -68,7 +66,7 @@ func (c *call) startMessageMoveTask(in *startMoveInput) (out taskHandle, err err
 		// The stored tasks now include these. If the configs stay, the next task removes them.
 		_ = c.alterGroup(source, map[string]string{queuewire.SQSMoves: "", queuewire.SQSCancelMove: ""})
 	}
-	return taskHandle{task.handle(source.name)}, nil
+	return taskHandle{task.handle(c.arn(source.name))}, nil
 }
 
 // newTask checks that a task can start.
@@ -76,7 +74,7 @@ func (c *call) newTask(source *queue, in *startMoveInput) (task moveTask, err er
 	if err := cmp.Or(c.require(acl.Read, source.name), c.require(acl.AlterConfigs, source.name)); err != nil {
 		return task, err
 	}
-	task = moveTask{ID: rand.Text(), Status: running, StartedMs: c.Clock.NowMs()}
+	task = moveTask{ID: sqswire.NewTaskID(), Status: running, StartedMs: c.Clock.NowMs()}
 	task.Rate, err = bounded("MaxNumberOfMessagesPerSecond", in.MaxNumberOfMessagesPerSecond, 0, 1, maxMoveRate)
 	if err != nil {
 		return task, err
@@ -127,14 +125,15 @@ func checkDestination(source, destination *queue) error {
 type cancelMoveOutput struct{ ApproximateNumberOfMessagesMoved int64 }
 
 func (c *call) cancelMessageMoveTask(in *taskHandle) (out cancelMoveOutput, err error) {
-	id, name, ok := strings.Cut(in.TaskHandle, ":")
+	named, ok := sqswire.ParseTask(in.TaskHandle)
 	if !ok {
-		return out, sqswire.Invalid("TaskHandle", in.TaskHandle, "It is not the handle of a task.")
+		return out, sqswire.InvalidParameterValue.Errorf("Value for parameter TaskHandle is invalid.")
 	}
-	q, err := c.findByARN("TaskHandle", c.arn(name))
+	q, err := c.findByARN("SourceArn", named.SourceARN)
 	if err != nil {
 		return out, err
 	}
+	id, name := named.ID, q.name
 	if err := c.require(acl.AlterConfigs, name); err != nil {
 		return out, err
 	}
@@ -199,7 +198,7 @@ func (c *call) listMessageMoveTasks(in *listMovesInput) (out listMovesOutput, er
 			ApproximateNumberOfMessagesMoved: t.Moved, ApproximateNumberOfMessagesToMove: t.ToMove, StartedTimestamp: t.StartedMs,
 		}
 		if t.Status == running {
-			listed.TaskHandle = t.handle(q.name)
+			listed.TaskHandle = t.handle(listed.SourceArn)
 		}
 		if t.Destination != "" {
 			listed.DestinationArn = c.arn(t.Destination)

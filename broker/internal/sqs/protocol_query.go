@@ -1,8 +1,10 @@
 package sqs
 
 import (
+	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 
 	"sluice/broker/internal/sqs/sqswire"
 )
@@ -12,6 +14,9 @@ type queryProtocol struct {
 	form sqswire.Form
 	path string // a queue's URL may stand for the parameter QueueUrl
 }
+
+// queuePath is the path of a queue's URL. Any other path stands for the service.
+var queuePath = regexp.MustCompile(`^/\d{12}/[^/]+$`)
 
 func (p *queryProtocol) read(r *http.Request, from io.Reader) ([]byte, error) {
 	if r.Method != http.MethodPost && r.Method != http.MethodGet {
@@ -26,6 +31,9 @@ func (p *queryProtocol) read(r *http.Request, from io.Reader) ([]byte, error) {
 	}
 	p.path = r.URL.EscapedPath()
 	p.form, err = sqswire.ParseForm(r.URL.RawQuery + "&" + string(body))
+	if action := p.action(); err == nil && queuePath.MatchString(p.path) && (action == "CreateQueue" || action == "ListQueues") {
+		err = sqswire.InvalidAction.Errorf("The action %s is not valid for this endpoint.", action)
+	}
 	return body, err
 }
 
@@ -46,6 +54,11 @@ func (p *queryProtocol) respond(w http.ResponseWriter, out any) {
 
 func (p *queryProtocol) fail(w http.ResponseWriter, e *sqswire.Error) {
 	w.Header().Set("Content-Type", "text/xml")
+	if e.Kind == sqswire.MissingAction && queuePath.MatchString(p.path) {
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, "<UnknownOperationException/>")
+		return
+	}
 	w.WriteHeader(e.Status)
 	_, _ = w.Write(e.XML(w.Header().Get(requestIDHeader))) // fails only if the client has gone
 }

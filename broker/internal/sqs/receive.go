@@ -3,6 +3,7 @@ package sqs
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -51,7 +52,11 @@ func bounded(name string, value *int64, otherwise, low, high int64) (int64, erro
 	case value == nil:
 		return otherwise, nil
 	case *value < low || *value > high:
-		return 0, sqswire.Invalid(name, *value, "Must be between "+strconv.FormatInt(low, 10)+" and "+strconv.FormatInt(high, 10)+", if provided.")
+		reason := "Must be between %d and %d, if provided."
+		if name == "WaitTimeSeconds" {
+			reason = "Must be >= %d and <= %d, if provided."
+		}
+		return 0, sqswire.Invalid(name, *value, fmt.Sprintf(reason, low, high))
 	}
 	return *value, nil
 }
@@ -82,13 +87,17 @@ func (c *call) receiveMessage(in *receiveInput) (out receiveOutput, err error) {
 	return out, err
 }
 
-// byGroup puts each message group's deliveries together, and otherwise keeps their order.
+// byGroup puts each message group's deliveries together and in order. As on Amazon SQS, the groups that
+// are retried come last.
 func byGroup(deliveries []delivery) []delivery {
-	first := map[string]int{}
+	rank := map[string]int{}
 	for i, d := range slices.Backward(deliveries) {
-		first[d.GroupID] = i
+		rank[d.GroupID] = i
+		if d.handle.Deliveries > 1 {
+			rank[d.GroupID] += len(deliveries)
+		}
 	}
-	slices.SortStableFunc(deliveries, func(a, b delivery) int { return first[a.GroupID] - first[b.GroupID] })
+	slices.SortStableFunc(deliveries, func(a, b delivery) int { return rank[a.GroupID] - rank[b.GroupID] })
 	return deliveries
 }
 

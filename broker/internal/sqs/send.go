@@ -66,8 +66,8 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 	size := 0
 	for i := range in.Entries {
 		m := &in.Entries[i].Outgoing
-		if err := q.checkType(m); err != nil {
-			return out, err
+		if err := q.checkType(m); err != nil { // in a batch, a missing parameter has this code too
+			return out, sqswire.InvalidParameterValue.Errorf("%s", sqswire.ErrorFrom(err).Message)
 		}
 		messages = append(messages, m)
 		size += m.Size()
@@ -89,11 +89,11 @@ func (q *queue) checkType(m *sqswire.Outgoing) error {
 	switch {
 	case m.DelaySeconds != nil && *m.DelaySeconds != 0 && (q.FIFO || q.headers.Delay == ""):
 		return sqswire.Invalid("DelaySeconds", *m.DelaySeconds, wrongType)
-	case !q.FIFO && m.MessageDeduplicationID != "":
-		return sqswire.Invalid("MessageDeduplicationId", m.MessageDeduplicationID, wrongType)
-	case q.FIFO && m.MessageGroupID == "":
+	case !q.FIFO && m.MessageDeduplicationID != nil:
+		return sqswire.Invalid("MessageDeduplicationId", *m.MessageDeduplicationID, wrongType)
+	case q.FIFO && m.MessageGroupID == nil:
 		return sqswire.Missing("MessageGroupId")
-	case q.FIFO && m.MessageDeduplicationID == "" && !q.ContentDedup:
+	case q.FIFO && m.MessageDeduplicationID == nil && !q.ContentDedup:
 		return sqswire.InvalidParameterValue.Errorf("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
 	}
 	return nil
@@ -133,6 +133,7 @@ func (c *call) send(q *queue, messages []*sqswire.Outgoing) ([]sendOutput, []err
 func sequenceNumber(offset int64) string { return fmt.Sprintf("1%019d", offset) }
 
 func (c *call) recordOf(q *queue, m sqswire.Outgoing) record.Record {
+	m.Trace(c.trace)
 	if !q.FIFO {
 		r := m.Record(q.headers, c.senderID(), "")
 		if m.DelaySeconds == nil && q.headers.Delay != "" { // so that it keeps its delay if the queue's changes
@@ -141,13 +142,15 @@ func (c *call) recordOf(q *queue, m sqswire.Outgoing) record.Record {
 		return r
 	}
 	m.DelaySeconds = nil // it can only be 0, which does not override a FIFO queue's delay
-	id := m.MessageDeduplicationID
-	if id == "" {
+	var id string
+	if m.MessageDeduplicationID != nil {
+		id = *m.MessageDeduplicationID
+	} else {
 		sum := sha256.Sum256([]byte(m.MessageBody))
 		id = hex.EncodeToString(sum[:])
 	}
 	if q.DedupScope == attribute.ScopeGroup {
-		id = sqswire.ScopedDedupID(m.MessageGroupID, id)
+		id = sqswire.ScopedDedupID(*m.MessageGroupID, id)
 	}
 	return m.Record(q.headers, c.senderID(), id)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/broker/internal/sqs/sqswire"
 	"sluice/broker/internal/topiclog"
 	"sluice/internal/owntopic"
 	"sluice/internal/queue/queuewire"
@@ -79,8 +80,9 @@ type moveTask struct {
 
 func (t moveTask) active() bool { return t.Status == running || t.Status == cancelling }
 
-// handle names the task to any node. No ID has a colon.
-func (t moveTask) handle(queue string) string { return t.ID + ":" + queue }
+func (t moveTask) handle(sourceARN string) string {
+	return sqswire.Task{ID: t.ID, SourceARN: sourceARN}.Handle()
+}
 
 // findTask returns an element of tasks, or nil.
 func findTask(tasks []moveTask, id string) *moveTask {

@@ -48,6 +48,22 @@ func TestLateHandles(t *testing.T) {
 	})
 }
 
+func TestEarlierHandle_ChangesTheVisibilityOfALaterDelivery(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q")
+		c.send("q", "a")
+		first := c.receiveWith("q", object{"VisibilityTimeout": 0}, "a")[0]
+		c.receive("q", "a")
+		c.do("ChangeMessageVisibility", "q", first.hiddenFor(0))
+		third := c.receiveWith("q", object{"VisibilityTimeout": 0}, "a")[0]
+		c.do("ChangeMessageVisibility", "q", first.hiddenFor(3600))
+		w.Restart(1)
+		c.receive("q", "")
+		c.do("DeleteMessage", "q", third.handle())
+		c.Equal(c.counts("q"), "0 0 0")
+	})
+}
+
 func TestFIFOReceive_ReturnsSeveralOfOneGroup(t *testing.T) {
 	runSQS(t, 1, func(_ *brokertest.Cluster, c sqsClient) {
 		c.create("q.fifo")
@@ -55,9 +71,11 @@ func TestFIFOReceive_ReturnsSeveralOfOneGroup(t *testing.T) {
 		held := c.receiveWith("q.fifo", object{"MaxNumberOfMessages": 3}, "a1 a2 a3")
 		c.do("ChangeMessageVisibility", "q.fifo", held[0].hiddenFor(0))
 		c.do("DeleteMessage", "q.fifo", held[1].handle())
-		c.receive("q.fifo", "b1 b2") // a3 still holds its group
+		again := c.receive("q.fifo", "b1 b2 a1") // a4 waits for a3
 		c.do("ChangeMessageVisibility", "q.fifo", held[2].hiddenFor(0))
-		c.receive("q.fifo", "a1 a3 a4")
+		c.receive("q.fifo", "") // and a3 for a1
+		c.do("DeleteMessage", "q.fifo", again[2].handle())
+		c.receive("q.fifo", "a3 a4")
 	})
 }
 

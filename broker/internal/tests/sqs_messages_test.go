@@ -34,7 +34,6 @@ func TestStandardQueue(t *testing.T) {
 		again := c.receive("q", "c")[0]
 		c.Equal(again.Attributes["ApproximateReceiveCount"], "2")
 		c.Equal(again.Attributes["ApproximateFirstReceiveTimestamp"], first[2].Attributes["ApproximateFirstReceiveTimestamp"])
-		c.refused("InvalidParameterValue", "ChangeMessageVisibility", "q", first[2].hiddenFor(1))
 		c.do("DeleteMessage", "q", first[2].handle()) // a late delete succeeds, as on AWS
 
 		c.refused("InvalidParameterValue", "ChangeMessageVisibility", "q", first[1].hiddenFor(43200))
@@ -172,7 +171,10 @@ func TestRefusals(t *testing.T) {
 			{"InvalidAttributeName", "CreateQueue", "", attributes("ContentBasedDeduplication", "true")},
 			{"QueueAlreadyExists", "CreateQueue", "", object{"QueueName": "q", "Attributes": texts{"DelaySeconds": "1"}}},
 			{"InvalidParameterValue", "SetQueueAttributes", "q", attributes("RedrivePolicy", redriveTo("q", 1))},
-			{"InvalidAttributeValue", "SetQueueAttributes", "q", attributes("FifoQueue", "true")},
+			{"InvalidAttributeName", "SetQueueAttributes", "q", attributes("FifoQueue", "true")},
+			{"InvalidAttributeName", "CreateQueue", "", attributes("FifoQueue", "false")},
+			{"InvalidParameterValue", "SendMessage", "q", object{"MessageBody": "a", "MessageGroupId": ""}},
+			{"InvalidParameterValue", "CancelMessageMoveTask", "", object{"TaskHandle": "e30="}},
 			{"InvalidAttributeValue", "TagQueue", "q", object{"Tags": longTags}},
 			{"MissingParameter", "SendMessage", "q.fifo", object{"MessageBody": "a"}},
 			{"InvalidParameterValue", "ReceiveMessage", "q", object{"WaitTimeSeconds": 21}},

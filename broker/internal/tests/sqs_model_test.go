@@ -2,6 +2,7 @@ package tests
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -21,6 +22,9 @@ type handleModel struct {
 	handles     []sqsMessage
 	deleted     map[string]bool      // by body
 	hidden      map[string]time.Time // until when, by body
+
+	numbered int          // the messages sent, including those that a restore has removed
+	saved    *handleModel // sent and deleted at the snapshot; nil before the first
 }
 
 func (m *handleModel) poll(queue string) []sqsMessage {
@@ -37,7 +41,7 @@ func (m *handleModel) receiveSome() {
 	messages := m.poll(m.queue)
 	for i, got := range messages {
 		for _, other := range m.sent {
-			if m.fifo && other[0] == got.Body[0] && time.Now().Before(m.hidden[other]) {
+			if m.fifo && other[0] == got.Body[0] && other < got.Body && time.Now().Before(m.hidden[other]) {
 				m.Fatalf("received %s while %s is in flight", got.Body, other)
 			}
 		}
@@ -54,7 +58,8 @@ func (m *handleModel) receiveSome() {
 func (m *handleModel) step() {
 	switch n := m.rng.IntN(100); {
 	case n < 30 || len(m.sent) == 0:
-		m.sent = append(m.sent, fmt.Sprintf("%c%03d", 'a'+m.rng.IntN(3), len(m.sent)))
+		m.sent = append(m.sent, fmt.Sprintf("%c%03d", 'a'+m.rng.IntN(3), m.numbered))
+		m.numbered++
 		m.send(m.queue, m.sent[len(m.sent)-1])
 	case n < 50 || len(m.handles) == 0:
 		m.receiveSome()
@@ -68,21 +73,37 @@ func (m *handleModel) step() {
 		if m.try("ChangeMessageVisibility", m.queue, h.hiddenFor(seconds)).status == http.StatusOK {
 			m.hidden[h.Body] = time.Now().Add(time.Duration(seconds-1) * time.Second)
 		}
-	case n < 98:
+	case n < 94:
 		m.Pass(55 * time.Second)
+	case n < 98:
+		m.saveOrRestore()
 	default:
 		m.Restart(1)
 	}
+}
+
+// After a restore, new messages take the offsets that the clients' handles name.
+func (m *handleModel) saveOrRestore() {
+	clear(m.hidden) // both restart the broker
+	if m.saved == nil {
+		m.Must(m.Controls.SaveSnapshot(m.Context(), "model"))
+		m.saved = &handleModel{sent: slices.Clone(m.sent), deleted: maps.Clone(m.deleted)}
+		return
+	}
+	m.Must(m.Controls.RestoreSnapshot(m.Context(), "model"))
+	m.sent = slices.Clone(m.saved.sent)
+	m.deleted = maps.Clone(m.saved.deleted)
 }
 
 func (m *handleModel) recentHandle() sqsMessage {
 	return m.handles[len(m.handles)-1-m.rng.IntN(min(len(m.handles), 12))]
 }
 
-// With late and repeated use of handles, dead letters and restarts: an acknowledged delete is final, a
-// handle acts only on its own message, and a message group is with one receiver at a time.
+// With late and repeated use of handles, dead letters, restarts and restores: an acknowledged delete is
+// final, a receipt handle never acts on another message, and no message overtakes one of its group.
+// A handle that showed another message fails a poll, and one that deleted it fails the last check.
 func TestReceiptHandleModel(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(max(*seeds, 4)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
 				suffix := []string{"", ".fifo"}[seed%2]
@@ -91,7 +112,7 @@ func TestReceiptHandleModel(t *testing.T) {
 					deleted: map[string]bool{}, hidden: map[string]time.Time{},
 				}
 				c.create(m.dead)
-				c.create(m.queue, "RedrivePolicy", redriveTo(m.dead, 1+int(seed)/2))
+				c.create(m.queue, "RedrivePolicy", redriveTo(m.dead, 1+int(seed)/2%3))
 				for range 150 {
 					m.step()
 				}

@@ -2,12 +2,16 @@ package tests
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"sluice/internal/brokertest"
 	"sluice/internal/client/queue"
+	"sluice/internal/queue/queuewire"
 )
 
 func TestAttributesAndTags(t *testing.T) {
@@ -44,6 +48,25 @@ func TestDeleteQueue_LeavesNothingForItsNamesake(t *testing.T) {
 			c.send(name, "new")
 			c.receive(name, "new")
 		}
+	})
+}
+
+// DeleteQueue asks only about the groups that this request lists.
+func TestListGroups_NarrowedToTheUsersOfATopic(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("dead")
+		c.create("source", "RedrivePolicy", redriveTo("dead", 1))
+		c.create("unrelated")
+		var request kmsg.ListGroupsRequest
+		queuewire.Put(&request.UnknownTags, queuewire.Using{Topics: []string{"dead"}})
+		listed, err := request.RequestWith(w.Context(), w.Kafka)
+		c.Must(err)
+		var names []string
+		for _, g := range listed.Groups {
+			names = append(names, g.Group)
+		}
+		slices.Sort(names)
+		c.Equal(names, "[dead source]")
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"sluice/internal/queue/queuewire"
 )
 
 // otherGroups holds the IDs of the visible groups that are not a queue's own.
@@ -31,13 +33,18 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 	if len(owned) == 0 {
 		return nil, nil
 	}
-	groups, err := c.admin.ListGroups(ctx)
+	var request kmsg.ListGroupsRequest
+	queuewire.Put(&request.UnknownTags, queuewire.Using{Topics: owned})
+	listed, err := request.RequestWith(ctx, c.kafka)
+	if err == nil {
+		err = kerr.ErrorForCode(listed.ErrorCode)
+	}
 	if err != nil {
 		return nil, refusal("list groups", err, nil)
 	}
 	var others otherGroups
-	for id, g := range groups {
-		switch {
+	for _, g := range listed.Groups {
+		switch id := g.Group; {
 		case id == name, id == redriveID(name):
 		case g.ProtocolType == "share":
 			others.share = append(others.share, id)

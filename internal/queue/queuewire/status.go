@@ -42,6 +42,15 @@ type Inspect struct {
 // resetting the partitions. The group may have members.
 type Purge struct{}
 
+// Using is set on a ListGroups request. It lets the broker leave out the groups that neither read one of
+// the topics nor write dead letters to it. Kafka and release b3d8959f list all groups.
+type Using struct {
+	Topics []string `json:"topics"`
+}
+
+// MaxUsing limits Using.Topics. A broker ignores a longer list.
+const MaxUsing = 16
+
 // Counts divides a queue's unfinished records by state.
 type Counts struct {
 	Ready     int64 `json:"ready"`

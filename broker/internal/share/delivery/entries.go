@@ -16,7 +16,7 @@ const (
 	fresh                // its first delivery
 	retry                // another delivery
 	delayed              // its due time
-	blocked              // an earlier record with its key, or a busy follower
+	blocked              // an earlier record with its key
 	expired              // room to save its expiry
 	busy                 // the window: it is locked, archiving, or has an unsaved change
 	phases
@@ -82,8 +82,6 @@ type entries struct {
 	floors [phases]int64
 	// wakeMs is at most that of any block. set lowers it, and wake makes it exact.
 	wakeMs int64
-	// followed means that a follower has been busy. set raises it, and it is never cleared.
-	followed bool
 
 	live     int64 // entries
 	capacity int64 // of all blocks, in entries
@@ -164,7 +162,6 @@ func (x *entries) set(s slot, to phase) {
 	x.counts[s.phase]--
 	x.counts[to]++
 	s.phase = to
-	x.followed = x.followed || to == busy && s.earlier != 0
 	x.floors[to] = min(x.floors[to], s.offset)
 	s.block.wakeMs = min(s.block.wakeMs, s.wakeMs())
 	x.wakeMs = min(x.wakeMs, s.block.wakeMs)
@@ -172,21 +169,17 @@ func (x *entries) set(s slot, to phase) {
 
 // place puts an available record into the phase that applies now.
 func (x *entries) place(nowMs int64, s slot) {
-	wasFollowing := s.phase == busy && s.earlier != 0
 	switch {
 	case s.expiresMs <= nowMs:
 		x.set(s, expired)
 	case s.dueMs > nowMs:
 		x.set(s, delayed)
-	case s.earlier != 0, x.awaitsFollower(s):
+	case s.earlier != 0:
 		x.set(s, blocked)
 	case s.delivered:
 		x.set(s, retry)
 	default:
 		x.set(s, fresh)
-	}
-	if wasFollowing {
-		x.placeFirst(nowMs, s.offset)
 	}
 }
 
@@ -254,9 +247,6 @@ func (x *entries) remove(nowMs int64, s slot) {
 		}
 	case s.key != 0:
 		delete(x.newest, s.key)
-	}
-	if s.earlier != 0 {
-		x.placeFirst(nowMs, earlier)
 	}
 }
 

@@ -1,17 +1,13 @@
 package delivery
 
 // A follower is a record that is delivered together with the earlier ones of its key, to a holder who
-// works through them in order. The key then stays with that holder: its first record is blocked until
-// no follower is busy, even if its own lock has ended.
-
-// maxFollowers limits the followers of one record. Records leave a key's chain but never enter it
-// in the middle, so every busy follower is this close to the first record.
-const maxFollowers = 9
+// works through them in order. As on Amazon SQS, the key's first record is delivered again once its own
+// lock has ended, even while a follower is locked. No record overtakes a locked one.
 
 // AcquireInOrder is Acquire for the oldest deliverable record and its followers. The grants ascend.
 func (q *Queue) AcquireInOrder(lockNowMs int64, rules Rules, d Demand) []Grant {
 	w := q.window
-	limit := min(d.MaxRecords, rules.Window-w.total.locked, 1+maxFollowers)
+	limit := min(d.MaxRecords, rules.Window-w.total.locked)
 	d.MaxRecords = min(d.MaxRecords, 1)
 	grants := q.Acquire(lockNowMs, rules, d)
 	if len(grants) == 0 {
@@ -30,29 +26,4 @@ func (q *Queue) AcquireInOrder(lockNowMs int64, rules Rules, d Demand) []Grant {
 		followers.grants = append(followers.grants, Grant{only, current.nextCount()})
 	}
 	return append(grants, w.lock(lockNowMs, &followers)...)
-}
-
-// awaitsFollower reports whether the first entry of a key has a busy follower.
-func (x *entries) awaitsFollower(s slot) bool {
-	for n := 0; x.followed && n < maxFollowers && s.later != 0; n++ {
-		s = x.slot(s.offset + s.later)
-		if s.phase == busy {
-			return true
-		}
-	}
-	return false
-}
-
-// placeFirst places the first entry of a key again, after a change of the entry at an offset.
-func (x *entries) placeFirst(nowMs, offset int64) {
-	if !x.followed {
-		return
-	}
-	s := x.slot(offset)
-	for n := 0; n < maxFollowers && s.earlier != 0; n++ {
-		s = x.slot(s.offset - s.earlier)
-	}
-	if s.earlier == 0 && (s.phase == blocked || s.phase == fresh || s.phase == retry) {
-		x.place(nowMs, s)
-	}
 }

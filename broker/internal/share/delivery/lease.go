@@ -71,7 +71,7 @@ func (q *Queue) Finish(c Claim) {
 }
 
 // Hold locks a record until a time on the Window's clock, and returns its delivery count. The claim
-// must be Held, Forgotten or Lapsed. Only a forgotten delivery has yet to be counted.
+// must be Held, Forgotten, Lapsed or Ended. Only a forgotten delivery has yet to be counted.
 func (q *Queue) Hold(c Claim, untilMs int64) (deliveries int16) {
 	q.setBusy(Range{c.Offset, c.Offset})
 	deliveries = q.window.at(c.Offset).deliveries
@@ -120,6 +120,15 @@ func (w *Window) RequireSave() Revision {
 // Finished reports whether a record will never be delivered again.
 func (w *Window) Finished(offset int64) bool {
 	return offset < w.StartOffset() || w.at(offset).finished()
+}
+
+// Delivery returns a record's delivery count, and the holder of its lock or "".
+func (w *Window) Delivery(offset int64) (deliveries int16, holder string) {
+	s := w.at(offset)
+	if s.state != acquired {
+		return s.deliveries, ""
+	}
+	return s.deliveries, s.holder
 }
 
 // Ready returns the number of records that are due and unblocked.

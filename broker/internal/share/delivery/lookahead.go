@@ -34,8 +34,7 @@ func (q *Queue) NextScan(endOffset int64, pressure Pressure) (Scan, bool) {
 		q.next = max(q.next, start)
 	}
 	q.leapFinished()
-	q.atRest = q.next >= endOffset || !q.hasSpace(pressure)
-	return Scan{From: q.next, Recall: !q.recalled}, !q.atRest
+	return Scan{From: q.next, Recall: !q.recalled}, q.next < endOffset && q.hasSpace(pressure)
 }
 
 func (q *Queue) hasSpace(pressure Pressure) bool {
@@ -134,7 +133,6 @@ func (q *Queue) admit(nowMs int64, item *Item, duplicate bool) {
 	switch {
 	case current.state != available:
 		q.set(s, busy)
-		q.placeFirst(nowMs, s.offset)
 	case current.deliveries > 0:
 		q.backOff(nowMs, s, current.deliveries) // from now, as the time of the failure is not saved
 	default:

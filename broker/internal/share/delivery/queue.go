@@ -43,10 +43,6 @@ type Queue struct {
 	// acting on it could break key order. Watch and Index set the barrier; it is never cleared, as
 	// the saved revision passes it.
 	barrier Revision
-	// lockedEnd is beyond every record that was locked before Watch, under key order. Any of those may
-	// be a follower, so the queue delivers nothing until it has scanned them, or the scan is at rest.
-	lockedEnd int64
-	atRest    bool // the last NextScan had nothing to read
 
 	ids dedupIndex
 	// recalled means that ids is complete for the record at next, or will be once the scan has read
@@ -79,14 +75,10 @@ func (w *Window) Watch(policy *Policy) *Queue {
 		return nil
 	}
 	w.pinStart() // a queue counts its records as waiting before it delivers any
-	q := &Queue{
+	return &Queue{
 		Policy: policy, window: w, next: w.StartOffset(), lastPushed: -1, barrier: w.revision,
 		recalled: policy.DedupWindowMs == 0, recall: Range{0, -1},
 	}
-	if policy.KeyOrder && w.total.locked > 0 {
-		q.lockedEnd = w.end
-	}
-	return q
 }
 
 // Trim gives up the records below the log start offset, and counts the unfinished ones as lost.
@@ -282,7 +274,7 @@ func (q *Queue) attach(r Range, offset int64) (attached bool) {
 
 // Deliverable reports whether a record is due and unblocked.
 func (q *Queue) Deliverable() bool {
-	return q.counts[fresh]+q.counts[retry] > 0 && q.barrier <= q.window.saved && (q.next >= q.lockedEnd || q.atRest)
+	return q.counts[fresh]+q.counts[retry] > 0 && q.barrier <= q.window.saved
 }
 
 // Acquire locks the oldest deliverable records, never more than d.MaxRecords. Rules.Window limits

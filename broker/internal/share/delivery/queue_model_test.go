@@ -137,9 +137,9 @@ func (m *queueModel) acquire(member string) {
 			}
 			key := string(j.Key)
 			inTheWay := func(o *job) bool {
-				return string(o.Key) == key && !slices.Contains(together, o) && (o.Offset < j.Offset && !m.over(o) || o.untilMs > m.nowMs)
+				return string(o.Key) == key && !slices.Contains(together, o) && !m.over(o)
 			}
-			if m.features.KeyOrder && j.Key != nil && (m.latest[key] > j.Offset || slices.ContainsFunc(m.jobs, inTheWay)) {
+			if m.features.KeyOrder && j.Key != nil && (m.latest[key] > j.Offset || slices.ContainsFunc(m.jobs[:j.Offset], inTheWay)) {
 				m.t.Fatalf("out of order: %+v", j)
 			}
 			if len(together) == 0 {

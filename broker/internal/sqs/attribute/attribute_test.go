@@ -12,7 +12,7 @@ func FuzzWith(f *testing.F) {
 	for name, value := range map[string]string{
 		"VisibilityTimeout": "0", "DelaySeconds": "900", "MessageRetentionPeriod": "60", "MaximumMessageSize": "1024",
 		"RedrivePolicy": `{"deadLetterTargetArn":"arn:aws:sqs:r:1:dead","maxReceiveCount":"1000"}`, "Policy": `{"a":"<"}`,
-		"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`, "KmsDataKeyReusePeriodSeconds": "300",
+		"RedriveAllowPolicy": `{"redrivePermission":"denyAll"}`, "KmsDataKeyReusePeriodSeconds": "600",
 	} {
 		f.Add(name, value)
 	}

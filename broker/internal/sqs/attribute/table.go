@@ -1,6 +1,7 @@
 package attribute
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ var table = map[string]row{
 
 	"SqsManagedSseEnabled":         flag(func(s *Settings) *bool { return &s.ManagedSSE }),
 	"KmsMasterKeyId":               {get: func(s *Settings, _ string) string { return s.KMSKey }, set: setKMSKey},
-	"KmsDataKeyReusePeriodSeconds": number(func(s *Settings) *int64 { return &s.KeyReuse }, 60, 24*60*60).unlessZero(),
+	"KmsDataKeyReusePeriodSeconds": number(func(s *Settings) *int64 { return &s.KeyReuse }, 60, 24*60*60).shownBy(getKeyReuse),
 }
 
 const fifoQueue = "FifoQueue"
@@ -63,9 +64,8 @@ func (r row) onFIFO() row {
 	return r
 }
 
-func (r row) unlessZero() row {
-	get := r.get
-	r.get = func(s *Settings, region string) string { return strings.TrimPrefix(get(s, region), "0") }
+func (r row) shownBy(get func(*Settings, string) string) row {
+	r.get = get
 	return r
 }
 
@@ -130,6 +130,16 @@ func setKMSKey(s *Settings, value string) error {
 	return nil
 }
 
+// getKeyReuse shows the default only beside a key.
+func getKeyReuse(s *Settings, _ string) string {
+	const byDefault = 300
+	seconds := cmp.Or(s.KeyReuse, byDefault)
+	if seconds == byDefault && s.KMSKey == "" {
+		return ""
+	}
+	return strconv.FormatInt(seconds, 10)
+}
+
 // RefuseEncryption fails if a client sets attributes that ask for encryption.
 func RefuseEncryption(values map[string]string) error {
 	name := "KmsMasterKeyId"
@@ -192,7 +202,11 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 		}
 	}
 	for _, name := range names { // only now is the type of queue known
-		if table[name].fifoOnly && !s.FIFO && !strings.EqualFold(values[name], "false") {
+		switch {
+		case s.FIFO || !table[name].fifoOnly:
+		case name == "DeduplicationScope" || name == "FifoThroughputLimit":
+			return s, sqswire.InvalidAttributeName.Errorf("You can specify the %s only when FifoQueue is set to true.", name)
+		default:
 			return s, Unknown(name)
 		}
 	}

@@ -143,12 +143,15 @@ func (f Form) decode(name string, p *parameter, v reflect.Value) (err error) {
 	switch v.Kind() {
 	case reflect.String:
 		v.SetString(p.value)
-	case reflect.Pointer: // to an int64
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		return f.decode(name, p, v.Elem())
+	case reflect.Int64:
 		n, err := strconv.ParseInt(p.value, 10, 64)
 		if err != nil {
 			return Invalid(name, p.value, "It must be an integer.")
 		}
-		v.Set(reflect.ValueOf(&n))
+		v.SetInt(n)
 	case reflect.Struct:
 		for _, field := range fieldsOf(f.Action, v) {
 			err = cmp.Or(err, f.decode(field.name, p.children[field.name], field.value))

@@ -21,8 +21,9 @@ const (
 	MaxBytes        = 1 << 20 // of a message, and of a batch
 	MaxDelaySeconds = 900
 	maxAttributes   = 10
-	maxNameBytes    = 256 // of an attribute's name, and of its type
-	maxIDBytes      = 128 // of a message group or deduplication ID
+	maxNameBytes    = 256  // of an attribute's name, and of its type
+	maxIDBytes      = 128  // of a message group or deduplication ID
+	maxTraceBytes   = 4096 // of TraceHeader, which does not count towards a message's size
 )
 
 // TraceHeader is the only system attribute that a sender may set.
@@ -34,8 +35,8 @@ type Outgoing struct {
 	DelaySeconds            *int64
 	MessageAttributes       Attributes
 	MessageSystemAttributes Attributes
-	MessageGroupID          string `json:"MessageGroupId"`
-	MessageDeduplicationID  string `json:"MessageDeduplicationId"`
+	MessageGroupID          *string `json:"MessageGroupId"`
+	MessageDeduplicationID  *string `json:"MessageDeduplicationId"`
 }
 
 // Attributes are a message's attributes by name.
@@ -78,10 +79,10 @@ func (m *Outgoing) Check() error {
 		return InvalidMessageContents.Errorf("Invalid characters found. Valid unicode characters are #x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF")
 	case m.DelaySeconds != nil && (*m.DelaySeconds < 0 || *m.DelaySeconds > MaxDelaySeconds):
 		return Invalid("DelaySeconds", *m.DelaySeconds, "DelaySeconds must be >= 0 and <= 900.")
-	case m.MessageGroupID != "" && !isID(m.MessageGroupID):
-		return invalidID("MessageGroupId", m.MessageGroupID)
-	case m.MessageDeduplicationID != "" && !isID(m.MessageDeduplicationID):
-		return invalidID("MessageDeduplicationId", m.MessageDeduplicationID)
+	case m.MessageGroupID != nil && !isID(*m.MessageGroupID):
+		return invalidID("MessageGroupId", *m.MessageGroupID)
+	case m.MessageDeduplicationID != nil && !isID(*m.MessageDeduplicationID):
+		return invalidID("MessageDeduplicationId", *m.MessageDeduplicationID)
 	case len(m.MessageAttributes) > maxAttributes:
 		return InvalidParameterValue.Errorf("Number of message attributes [%d] exceeds the allowed maximum [%d].", len(m.MessageAttributes), maxAttributes)
 	}
@@ -94,7 +95,6 @@ func (m *Outgoing) Check() error {
 		}
 	}
 	for name, a := range m.MessageSystemAttributes {
-		const maxTraceBytes = 4096 // it does not count towards Size
 		if name != TraceHeader || a.DataType != "String" || len(a.StringValue) > maxTraceBytes {
 			return InvalidParameterValue.Errorf("The only message system attribute is %s, a String of at most %d bytes.", TraceHeader, maxTraceBytes)
 		}
@@ -103,6 +103,13 @@ func (m *Outgoing) Check() error {
 		}
 	}
 	return nil
+}
+
+// Trace sets TraceHeader from the header of a request, unless the sender has set it or it is not valid.
+func (m *Outgoing) Trace(header string) {
+	if len(m.MessageSystemAttributes) == 0 && header != "" && len(header) <= maxTraceBytes && isText(header) {
+		m.MessageSystemAttributes = Attributes{TraceHeader: {DataType: "String", StringValue: header}}
+	}
 }
 
 func invalidID(parameter, value string) error {

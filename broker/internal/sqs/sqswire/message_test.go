@@ -1,6 +1,7 @@
 package sqswire
 
 import (
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"testing"
@@ -23,7 +24,7 @@ func FuzzRoundTrip(f *testing.F) {
 		}
 		r := m.Record(headers, "alice", ScopedDedupID("g", "id"))
 		got := FromRecord(headers, "t", 0, &r)
-		want := Incoming{Origin: Position{Topic: "t"}, Body: m.MessageBody, GroupID: m.MessageGroupID, DedupID: "id", SenderID: "alice",
+		want := Incoming{Origin: Position{Topic: "t"}, Body: m.MessageBody, GroupID: *cmp.Or(m.MessageGroupID, new("")), DedupID: "id", SenderID: "alice",
 			TraceHeader: m.MessageSystemAttributes[TraceHeader].StringValue, Attributes: got.Attributes}
 		if !reflect.DeepEqual(got, want) || got.Attributes.MD5() != m.MessageAttributes.MD5() {
 			t.Errorf("sent %+v, got %+v", m, got)
@@ -39,7 +40,7 @@ func FuzzFromRecord(f *testing.F) {
 		m := FromRecord(headers, "t", 0, &record.Record{Key: key, Value: value, Headers: []record.Header{
 			{Key: name, Value: header}, {Key: typePrefix + name, Value: []byte(dataType)},
 		}})
-		out := Outgoing{MessageBody: m.Body, MessageAttributes: m.Attributes, MessageGroupID: m.GroupID}
+		out := Outgoing{MessageBody: m.Body, MessageAttributes: m.Attributes, MessageGroupID: new(cmp.Or(m.GroupID, "g"))}
 		if err := out.Check(); err != nil {
 			t.Errorf("%+v: %v", m, err)
 		}

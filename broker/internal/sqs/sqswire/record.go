@@ -49,8 +49,8 @@ func isReservedEverywhere(name string) bool {
 // Record converts a message that has passed Check. sender and dedupID may be empty.
 func (m *Outgoing) Record(h Headers, sender, dedupID string) record.Record {
 	r := record.Record{Value: []byte(m.MessageBody)}
-	if m.MessageGroupID != "" {
-		r.Key = []byte(m.MessageGroupID)
+	if m.MessageGroupID != nil {
+		r.Key = []byte(*m.MessageGroupID)
 	}
 	add := func(name, value string) {
 		if value != "" {
@@ -91,7 +91,12 @@ type Position struct {
 // header, and a Kafka producer's records have one too. The timestamp tells apart topics of one name.
 func (p Position) ID() string {
 	id := sha256.Sum256(fmt.Appendf(nil, "%s %d %d %d", p.Topic, p.Partition, p.Offset, p.TimestampMs))
-	id[6] = id[6]&0x0f | 0x80
+	return uuidText(id[:], 8)
+}
+
+// uuidText marks the first 16 bytes as a UUID of a version, and returns its text.
+func uuidText(id []byte, version byte) string {
+	id[6] = id[6]&0x0f | version<<4
 	id[8] = id[8]&0x3f | 0x80
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
 }

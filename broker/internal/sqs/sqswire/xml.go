@@ -38,7 +38,7 @@ func (e *Error) XML(requestID string) []byte {
 			d.text("Type", e.fault())
 			d.text("Code", e.Code)
 			d.text("Message", message)
-			d.WriteString("<Detail/>")
+			d.text("Detail", "")
 		})
 		d.text("RequestId", requestID)
 	})
@@ -53,7 +53,13 @@ func (d *document) root(name string, content func()) []byte {
 
 func (d *document) element(name string, content func()) {
 	fmt.Fprintf(d, "<%s>", name)
+	start := d.Len()
 	content()
+	if d.Len() == start {
+		d.Truncate(start - len(">"))
+		d.WriteString("/>")
+		return
+	}
 	fmt.Fprintf(d, "</%s>", name)
 }
 
