@@ -13,7 +13,6 @@ import (
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/testctl"
 	"sluice/broker/internal/web/adminport"
-	"sluice/internal/setup"
 	"sluice/replication/metadata"
 )
 
@@ -38,15 +37,11 @@ func Start(ctx context.Context, c Config) (*Broker, error) {
 
 // startAll runs the nodes of one cluster. log is for the events that concern them all.
 func startAll(ctx context.Context, log *zap.Logger, configs ...Config) ([]*Broker, error) {
-	var file *setup.File
-	var applied chan struct{}
-	if path := configs[0].Init; path != "" {
-		var err error
-		file, err = setup.Read(path)
-		if err != nil {
-			return nil, err
-		}
+	file, err := configs[0].readInit(log)
+	if err != nil {
+		return nil, err
 	}
+	var applied chan struct{}
 	if file != nil || configs[0].Drill != "" {
 		applied = make(chan struct{})
 	}

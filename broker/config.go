@@ -74,8 +74,9 @@ type Config struct {
 	// (docs/guides/schemas.md). It replaces sluice.schema.registry.address when it is not empty. Port 0
 	// selects a free port.
 	SchemaRegistry string
-	// Init is the path of a set-up file (docs/guides/setup-file.md). The broker applies it before it is
-	// ready, and again after each Reset. The variables that it names are those of Environment.
+	// Init is the path of a set-up file (docs/guides/setup-file.md), or of an ElasticMQ configuration
+	// that ends in .conf. The broker applies it before it is ready, and again after each Reset. The
+	// variables that it names are those of Environment.
 	Init string
 
 	// TieredStorage is the object store for tiered topics: s3://BUCKET/PREFIX or file:///DIR

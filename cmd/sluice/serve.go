@@ -124,7 +124,7 @@ the environment over the file, and the file over the profile.`,
 	flags.StringVar(&f.tiered, "tiered-storage", os.Getenv("SLUICE_TIERED_STORAGE"), "keep the older records of tiered topics at `URL`: s3://BUCKET/PREFIX or file:///DIR\n($SLUICE_TIERED_STORAGE)")
 	flags.Lookup("tiered-storage").DefValue = ""
 	flags.StringVar(&f.drill, "drill", "", "restore a staging copy from another cluster's tiered storage at `URL`, and change nothing there;\nin memory, unless --data names a directory")
-	flags.StringVar(&f.init, "init", os.Getenv("SLUICE_INIT"), "create the topics, queues, schemas, users and records of this set-up `FILE` before reporting\nready, and after each reset ($SLUICE_INIT)")
+	flags.StringVar(&f.init, "init", os.Getenv("SLUICE_INIT"), "create the topics, queues, schemas, users and records of this set-up `FILE` before reporting\nready, and after each reset; also reads an elasticmq.conf ($SLUICE_INIT)")
 	flags.Lookup("init").DefValue = ""
 	flags.StringArrayVar(&f.users, "user", nil, "for development: require a SASL login (PLAIN or SCRAM) as `NAME:PASSWORD`; may be given several times")
 	flags.StringArrayVar(&f.set, "set", nil, "set a Kafka broker config, `KEY=VALUE`; may be given several times")

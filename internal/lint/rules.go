@@ -83,7 +83,7 @@ var pure = []string{
 	"broker/internal/node/liveness", "broker/internal/registry/catalog",
 	"broker/internal/service/balancer/auto", "broker/internal/service/tier/policy",
 	"broker/internal/share/delivery", "broker/internal/share/route", "broker/internal/sharestate",
-	"internal/acl", "internal/balance", "internal/batchscan", "internal/bucket/catalog", "internal/kafkaerr", "internal/owntopic",
+	"internal/acl", "internal/balance", "internal/batchscan", "internal/bucket/catalog", "internal/hocon", "internal/kafkaerr", "internal/owntopic",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/recovery", "replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }

@@ -131,7 +131,7 @@ type Queue struct {
 	MatchAny      bool     `yaml:"match-any,omitempty" doc:"Require one of the bind-header conditions instead of all."`
 
 	DeadLetterTopic string  `yaml:"dead-letter-topic,omitempty" doc:"The topic of a new queue's dead letters, instead of dlq.NAME."`
-	DeadLetterQueue string  `yaml:"dead-letter-queue,omitempty" doc:"Another queue that takes a new queue's dead letters, as under an SQS redrive policy."`
+	DeadLetterQueue string  `yaml:"dead-letter-queue,omitempty" doc:"Another queue that takes the dead letters, as under an SQS redrive policy."`
 	NoDeadLetters   bool    `yaml:"no-dead-letters,omitempty" doc:"Drop failed and expired records."`
 	Configs         Configs `yaml:"configs,omitempty" doc:"Further group configs."`
 	TopicConfigs    Configs `yaml:"topic-configs,omitempty" doc:"Configs of the queue's own topic."`

@@ -90,6 +90,7 @@ var healthRoutes = map[string]struct{ contentType, body string }{
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.awaitSetup(r.Context())
 	w.Header().Set(requestIDHeader, rand.Text())
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if health, found := healthRoutes[r.URL.Path]; found && r.Method != http.MethodPost && !r.URL.Query().Has("Action") {
@@ -112,6 +113,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.respond(w, out)
+}
+
+// awaitSetup delays a request, and so a health check, until the declared queues exist.
+func (s *Server) awaitSetup(ctx context.Context) {
+	if s.SetupDone == nil {
+		return
+	}
+	select {
+	case <-s.SetupDone:
+	case <-s.stopping.Done():
+	case <-ctx.Done():
+	}
 }
 
 func (s *Server) handle(ctx context.Context, r *http.Request, p protocol, from io.Reader) (any, error) {

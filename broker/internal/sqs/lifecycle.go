@@ -104,6 +104,18 @@ func checkName(name string, fifo bool) error {
 	return nil
 }
 
+// SpecOf returns the queue that CreateQueue makes. The caller prepares its dead-letter queue.
+func SpecOf(name string, settings attribute.Settings, tags map[string]string) (queueclient.Spec, error) {
+	spec := queueclient.Spec{
+		Name: name, Partitions: 1, FIFO: settings.FIFO, DeleteOnAck: true, NoDeadLetters: true, DeadLettersReady: true,
+		Configs: settings.AllConfigs(), TopicConfigs: map[string]string{"max.message.bytes": strconv.Itoa(maxBatchBytes)},
+	}
+	if len(tags) > 0 {
+		spec.Configs[queuewire.SQSTags] = encodeConfig(tags)
+	}
+	return spec, errors.Join(checkName(name, settings.FIFO), checkTags(name, tags), checkLengths(spec.Configs))
+}
+
 func (c *call) create(in *createInput) error {
 	name := in.QueueName
 	defaults := attribute.Defaults()
@@ -112,19 +124,10 @@ func (c *call) create(in *createInput) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(checkName(name, settings.FIFO), checkTags(name, in.Tags)); err != nil {
-		return err
-	}
 	settings.Created = c.Clock.NowMs() / 1000
 	settings.Modified = settings.Created
-	spec := queueclient.Spec{
-		Name: name, Partitions: 1, FIFO: settings.FIFO, DeleteOnAck: true, NoDeadLetters: true, DeadLettersReady: true,
-		Configs: settings.AllConfigs(), TopicConfigs: map[string]string{"max.message.bytes": strconv.Itoa(maxBatchBytes)},
-	}
-	if len(in.Tags) > 0 {
-		spec.Configs[queuewire.SQSTags] = encodeConfig(in.Tags)
-	}
-	if err := checkLengths(spec.Configs); err != nil {
+	spec, err := SpecOf(name, settings, in.Tags)
+	if err != nil {
 		return err
 	}
 	// A topic of this name is a Kafka user's, or was kept by DeleteQueue because another group used it.

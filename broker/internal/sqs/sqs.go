@@ -51,9 +51,11 @@ type Options struct {
 	// TLS returns the TLS of a Kafka listener, or nil.
 	TLS            func(listener string) *tls.Config
 	MaxConnections int
-	Responded      func(status int)
-	Clock          clock.Clock
-	Log            *zap.Logger
+	// SetupDone closes once the set-up file is applied, perhaps by another node. It is nil without one.
+	SetupDone <-chan struct{}
+	Responded func(status int)
+	Clock     clock.Clock
+	Log       *zap.Logger
 }
 
 // Server is the endpoint of one run of a node.

@@ -32,8 +32,15 @@ func (c *Client) Pending(ctx context.Context, s Spec) (configs map[string]string
 	configs = s.groupConfigs()
 	if exists {
 		maps.DeleteFunc(configs, func(key, value string) bool { return current[key] == value })
-		// The topic of the dead letters is Create's to make, so a queue keeps the one that it has.
-		delete(configs, deadLetterTopicKey)
+		// A dead-letter topic is Create's to make, so a queue keeps the one that it has. It can gain a
+		// dead-letter queue, or change to another: a new delivery limit would otherwise drop records.
+		toQueue, err := c.hasDeadLetterQueue(ctx, s.Name, current)
+		if err != nil {
+			return nil, false, err
+		}
+		if !s.DeadLettersReady || current[deadLetterTopicKey] != "" && !toQueue {
+			delete(configs, deadLetterTopicKey)
+		}
 	} else if !s.DeadLettersReady {
 		if err := c.checkDeadLetters(ctx, s.parts()); err != nil {
 			return nil, false, err

@@ -74,7 +74,7 @@ func Defaults() Settings {
 }
 
 // FromConfigs returns the settings of a group that is a queue. Its dead-letter topic counts as a
-// redrive policy only if isQueue accepts it.
+// redrive policy only if isQueue accepts it, and deliveries are limited.
 func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(name string) bool) Settings {
 	features, delivery := broker.Queue(configs), broker.ShareDelivery(configs)
 	s := Defaults()
@@ -92,7 +92,7 @@ func FromConfigs(broker *config.Broker, configs map[string]string, isQueue func(
 	if features.TTLMs == 0 {
 		s.Retention = maxRetention // the nearest to "for ever" that clients expect
 	}
-	if isQueue(delivery.DeadLetterTopic) {
+	if isQueue(delivery.DeadLetterTopic) && delivery.DeliveryLimit <= queuewire.MaxDeliveryCount {
 		s.Redrive = Redrive{Target: delivery.DeadLetterTopic, MaxReceives: int64(delivery.DeliveryLimit)}
 	}
 	return s

@@ -1,0 +1,35 @@
+package broker
+
+import (
+	"fmt"
+	"strings"
+
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/sqs/elasticmq"
+	"sluice/internal/setup"
+)
+
+// readInit returns the file that Init names, or nil. A set-up file may have any name, so that format
+// is tried first.
+func (c *Config) readInit(log *zap.Logger) (*setup.File, error) {
+	if c.Init == "" {
+		return nil, nil
+	}
+	file, err := setup.Read(c.Init)
+	if err == nil || !strings.HasSuffix(c.Init, elasticmq.Suffix) {
+		return file, err
+	}
+	file, warnings, err := elasticmq.Read(c.Init, c.Environment)
+	if err != nil {
+		return nil, err
+	}
+	static, err := c.load()
+	if err == nil && static.SQSAddress() == "" {
+		err = fmt.Errorf("%s declares SQS queues, but the endpoint is off: add --sqs localhost:9324, or set SLUICE_SQS", c.Init)
+	}
+	for _, warning := range warnings {
+		log.Warn("the ElasticMQ configuration may have a mistake", zap.Error(warning))
+	}
+	return file, err
+}
