@@ -29,7 +29,7 @@ const (
 func BenchmarkBesideElasticMQ(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 	ours := measure(b, "sluice", startInMemory)
-	theirs := measure(b, "elasticmq", startElasticMQ)
+	theirs := measure(b, "elasticmq", func(b *testing.B) (string, *sluicetest.Program) { return startElasticMQ(b) })
 	b.ReportMetric(ours/theirs, "cpu-ratio")
 }
 
@@ -39,13 +39,14 @@ func startInMemory(b *testing.B) (url string, server *sluicetest.Program) {
 	return "http://" + address, sluicetest.StartProgram(b, sluicetest.Program{Name: "Sluice", Command: command})
 }
 
-func startElasticMQ(b *testing.B) (url string, server *sluicetest.Program) {
+func startElasticMQ(b testing.TB, options ...string) (url string, server *sluicetest.Program) {
 	classpath, address := sluicetest.InstallJava(b, "elasticmq/pom.xml", "out/elasticmq"), sluicetest.FreeAddress(b)
 	host, port, _ := net.SplitHostPort(address)
 	command := []string{
 		"java", "-cp", classpath, "-Drest-sqs.bind-hostname=" + host, "-Drest-sqs.bind-port=" + port, // by default it binds every interface
-		"-Dnode-address.host=" + host, "-Dnode-address.port=" + port, "-Drest-stats.enabled=false", "org.elasticmq.server.Main",
+		"-Dnode-address.host=" + host, "-Dnode-address.port=" + port, "-Drest-stats.enabled=false",
 	}
+	command = append(append(command, options...), "org.elasticmq.server.Main")
 	return "http://" + address, sluicetest.StartProgram(b, sluicetest.Program{Name: "ElasticMQ", Command: command})
 }
 

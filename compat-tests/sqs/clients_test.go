@@ -1,10 +1,11 @@
-// Package sqs tests the SQS endpoint with the AWS SDKs, with frameworks built on them, and with moto's
-// tests. Every client gets a loopback endpoint and static credentials.
+// Package sqs tests the SQS endpoint with the AWS SDKs, with tools built on them, and with the tests
+// of moto and LocalStack. Every client gets a loopback endpoint and static credentials.
 package sqs
 
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -72,11 +73,23 @@ func python(t testing.TB) string {
 	return sluicetest.InstallPython(t, "out/python", boto3, "celery[sqs]==5.7.0", "moto==5.2.7", "pytest==9.2.0", "freezegun==1.5.5")
 }
 
-func succeed(t *testing.T, p sluicetest.Program) {
-	t.Helper()
-	if code := sluicetest.StartProgram(t, p).Wait(patience); code != 0 {
-		t.Errorf("%s ended with code %d", p.Name, code)
+// conda installs packages of conda-forge, and returns their prefix.
+func conda(t testing.TB, name string, packages ...string) string {
+	prefix := filepath.Join(must(os.UserCacheDir())(t), "sluice", name)
+	if _, err := os.Stat(filepath.Join(prefix, "bin")); err != nil {
+		sluicetest.Install(t, name, "", append([]string{"micromamba", "create", "-qy", "-p", prefix, "--override-channels", "-c", "conda-forge"}, packages...)...)
 	}
+	return prefix
+}
+
+// succeed runs a program, and returns its output.
+func succeed(t *testing.T, p sluicetest.Program) string {
+	t.Helper()
+	program := sluicetest.StartProgram(t, p)
+	if code := program.Wait(patience); code != 0 {
+		t.Fatalf("%s ended with code %d", p.Name, code)
+	}
+	return program.Output()
 }
 
 func TestBoto3(t *testing.T) {

@@ -18,14 +18,3 @@ def delete_queues():
     sqs = boto3.client("sqs", region_name="us-east-1", endpoint_url=os.environ["AWS_ENDPOINT_URL"])
     for url in sqs.list_queues().get("QueueUrls", []):
         sqs.delete_queue(QueueUrl=url)
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item, call):
-    """Appends NAME, OUTCOME and whether the case is verified against AWS to the file $OUTCOMES."""
-    report = yield
-    if call.when == "call" or not report.passed:
-        verified = item.get_closest_marker("aws_verified") is not None
-        with open(os.environ["OUTCOMES"], "a") as outcomes:
-            print(item.name, report.outcome, verified, sep="\t", file=outcomes)
-    return report

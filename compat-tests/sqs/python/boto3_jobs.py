@@ -1,10 +1,11 @@
 """Runs jobs with boto3: a poison job is dead-lettered and moved back, and a FIFO group keeps its order."""
 
 import json
+import os
 
 import boto3
 
-sqs = boto3.resource("sqs")
+sqs = boto3.resource("sqs", endpoint_url=os.environ["AWS_ENDPOINT_URL"])  # older versions ignore the variable
 client = sqs.meta.client
 
 
