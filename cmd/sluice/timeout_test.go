@@ -34,7 +34,7 @@ var timeoutArguments = map[string]string{
 	"node stop": "1", "node start": "1", "node isolate": "1", "node heal": "1", "node slow": "1 1s",
 	"clock advance": "1s", "snapshot save": "s", "snapshot restore": "s", "snapshot delete": "s",
 	"topic create": "n", "topic describe": "t", "topic alter": "t --partitions 2", "topic purge": "t", "topic delete": "t",
-	"produce": "t value", "consume": "t", "perf produce": "t --records 1", "perf consume": "t",
+	"produce": "t value", "consume": "t", "copy": "t u", "perf produce": "t --records 1", "perf consume": "t",
 	"group describe": "g", "group reset": "g --topic t --to end", "group delete": "g",
 	"transaction describe": "id", "transaction abort": "id",
 	"queue create": "q", "queue describe": "q", "queue peek": "q", "queue work": "q -- sluice",
