@@ -40,7 +40,7 @@ func (c *call) updateConfig() (any, error) {
 		return nil, err
 	}
 	err := c.change(func(latest *catalog.Catalog) (scope, description string, records []catalog.Record, err error) {
-		updated, records, err = latest.UpdateConfig(c.scope(), update)
+		updated, records, err = latest.Configure(c.scope(), update)
 		return c.scope(), "updated the config: " + updated.String(), records, err
 	})
 	return updated, err

@@ -144,7 +144,7 @@ func (c *call) lookUp() (any, error) {
 	}
 	var v *catalog.Version
 	err = c.work(func(parse catalog.Parser) (err error) {
-		v, err = latest.LookUp(parse, subject, p, versions)
+		v, err = latest.LookUpAmong(parse, subject, p, versions)
 		return err
 	})
 	if err != nil {

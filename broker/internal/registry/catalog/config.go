@@ -87,9 +87,9 @@ type UpdatedConfig struct {
 // String returns the config as JSON.
 func (u UpdatedConfig) String() string { return string(encode(u)) }
 
-// UpdateConfig changes a scope's config, and returns the result. Unknown fields and rules are ignored,
+// Configure changes a scope's config, and returns the result. Unknown fields and rules are ignored,
 // as by Confluent's free server, which also reports an invalid value before a read-only mode.
-func (c *Catalog) UpdateConfig(scope string, update ConfigUpdate) (UpdatedConfig, []Record, error) {
+func (c *Catalog) Configure(scope string, update ConfigUpdate) (UpdatedConfig, []Record, error) {
 	config, invalid := update.applyTo(c.configs.get(scope))
 	if err := cmp.Or(invalid, checkScope(scope), c.checkWritable(scope), c.checkRoom()); err != nil {
 		return UpdatedConfig{}, nil, err

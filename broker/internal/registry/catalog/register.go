@@ -109,9 +109,9 @@ func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, metadat
 	return nil, nil
 }
 
-// LookUp returns which of a subject's versions, given in ascending order, holds a schema. An invalid
+// LookUpAmong returns which of a subject's versions, given in ascending order, holds a schema. An invalid
 // schema is reported before a subject without versions.
-func (c *Catalog) LookUp(parse Parser, subject string, p Proposal, versions []*Version) (*Version, error) {
+func (c *Catalog) LookUpAmong(parse Parser, subject string, p Proposal, versions []*Version) (*Version, error) {
 	n, err := c.prepare(parse, subject, p, true)
 	if err != nil {
 		return nil, err
