@@ -15,6 +15,7 @@ type decoder struct {
 	source bytes.Buffer // reads a document in place
 	tokens jsontext.Decoder
 	name   []byte // of the member being read
+	pruned []byte // the last result of prune
 }
 
 // record returns the projected part of a record.
@@ -35,7 +36,12 @@ func (d *decoder) record(r *kgo.Record, p *projection) map[string]any {
 }
 
 func (d *decoder) payload(b []byte, p *projection) any {
-	if v, valid := d.json(b, p); valid {
+	document := b
+	if pruned, ok := prune(d.pruned[:0], b, p); ok {
+		d.pruned = pruned
+		document = pruned
+	}
+	if v, valid := d.json(document, p); valid {
 		return v
 	}
 	return d.text(b)

@@ -10,8 +10,9 @@ import (
 // projection is the part of a JSON value that an expression can read. Decoding only that part makes
 // a filter on one field several times faster.
 type projection struct {
-	whole   bool
-	members map[string]*projection // of an object; ignored if whole
+	whole    bool
+	members  map[string]*projection // of an object; ignored if whole
+	initials [4]uint64              // a set of the first bytes of their names, which spares most look-ups
 }
 
 func everything() *projection { return &projection{whole: true} }
@@ -20,6 +21,9 @@ func everything() *projection { return &projection{whole: true} }
 func (p *projection) member(name []byte) *projection {
 	if p.whole {
 		return p
+	}
+	if len(name) > 0 && p.initials[name[0]/64]&(1<<(name[0]%64)) == 0 {
+		return nil
 	}
 	return p.members[string(name)]
 }
@@ -31,6 +35,9 @@ func (p *projection) descend(name string) *projection {
 	}
 	if p.members[name] == nil {
 		p.members[name] = &projection{}
+	}
+	if name != "" {
+		p.initials[name[0]/64] |= 1 << (name[0] % 64)
 	}
 	return p.members[name]
 }
