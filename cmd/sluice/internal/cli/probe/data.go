@@ -100,11 +100,7 @@ func (d *dataFlags) await(ctx context.Context, cmd *cobra.Command, f *connect.Fl
 }
 
 func (d *dataFlags) awaitTopic(ctx context.Context, cmd *cobra.Command, f *connect.Flags, c *connect.Client) error {
-	// The topic must exist before the decoder can read the schemas that are attached to it.
-	if err := await.Topic(ctx, c.Client, await.Records{Topic: d.records.Topic}); err != nil {
-		return err
-	}
-	decoder, err := d.decoding.Open(cmd, f, d.records.Topic)
+	decoder, err := d.decoding.Open(cmd, f)
 	if err != nil {
 		return err
 	}

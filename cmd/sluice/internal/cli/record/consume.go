@@ -140,7 +140,7 @@ func consume(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []stri
 	if err := o.check(position); err != nil {
 		return err
 	}
-	p, err := newPrinter(cmd, f, o, topics)
+	p, err := newPrinter(cmd, f, o)
 	if err != nil {
 		return err
 	}

@@ -166,7 +166,7 @@ func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {
 		}
 		c.mapper = schemas.NewMapper(c.fromRegistry.Client, c.Source, c.registry.Client, c.Target)
 	}
-	c.selector, err = newSelector(cmd, &c.Flags, c.filter, &c.decoding, c.Source)
+	c.selector, err = newSelector(cmd, &c.Flags, c.filter, &c.decoding)
 	if err != nil {
 		return err
 	}

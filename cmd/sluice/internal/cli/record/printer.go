@@ -49,7 +49,7 @@ type printer struct {
 	columnFailed bool // set by the first record on which a column fails, which alone is reported
 }
 
-func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []string) (p *printer, err error) {
+func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags) (p *printer, err error) {
 	p = &printer{}
 	switch {
 	case o.format == formatJSON:
@@ -71,7 +71,7 @@ func newPrinter(cmd *cobra.Command, f *connect.Flags, o consumeFlags, topics []s
 			return formatter.AppendRecord(to, r.Record), nil
 		}
 	}
-	p.selector, err = newSelector(cmd, f, o.filter, &o.decoding, topics...)
+	p.selector, err = newSelector(cmd, f, o.filter, &o.decoding)
 	return p, err
 }
 

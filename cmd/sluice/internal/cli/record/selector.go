@@ -25,7 +25,7 @@ type selector struct {
 	filterFailed bool // set by the first record on which the filter fails, which alone is reported
 }
 
-func newSelector(cmd *cobra.Command, f *connect.Flags, filter string, decoding *schema.DecodeFlags, topics ...string) (s *selector, err error) {
+func newSelector(cmd *cobra.Command, f *connect.Flags, filter string, decoding *schema.DecodeFlags) (s *selector, err error) {
 	s = &selector{warnings: cmd.ErrOrStderr()}
 	if filter != "" {
 		s.filter, err = recordfilter.Compile(filter)
@@ -33,7 +33,7 @@ func newSelector(cmd *cobra.Command, f *connect.Flags, filter string, decoding *
 			return nil, exit.Usagef("--filter: %w", err)
 		}
 	}
-	s.decoder, err = decoding.Open(cmd, f, topics...)
+	s.decoder, err = decoding.Open(cmd, f)
 	return s, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -48,14 +49,18 @@ func (f *DecodeFlags) Registry(cluster *connect.Flags) (_ *Registry, err error) 
 type Decoder struct {
 	parts    []schemas.Part // that --decode or a schema file selects
 	registry *Registry      // nil without --decode
-	codec    *schemas.Codec
+	cluster  *connect.Flags
 	warnings io.Writer
 	faults   atomic.Int64 // the keys and values that DecodeOrWarn has left as they were
+
+	mu       sync.Mutex // guards codec and attached
+	codec    *schemas.Codec
+	attached map[string]bool // the topics whose schemas codec has; set by the first record of each
 }
 
 // Open returns a decoder. Without --decode or a schema file it leaves every record as it is. With
-// --decode it also uses the schemas that are attached to the topics.
-func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags, topics ...string) (*Decoder, error) {
+// --decode it also uses the schemas that are attached to the records' topics.
+func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags) (*Decoder, error) {
 	parts, known := map[string][]schemas.Part{
 		"": nil, "key": {schemas.Key}, "value": {schemas.Value}, "both": {schemas.Key, schemas.Value},
 	}[f.parts]
@@ -65,7 +70,7 @@ func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags, topics ..
 	case parts == nil && f.opened == nil && f.registry != Flags{}:
 		return nil, exit.Usagef("the --schema-registry flags need --decode")
 	}
-	d := &Decoder{codec: schemas.NewCodec(nil), warnings: cmd.ErrOrStderr()}
+	d := &Decoder{cluster: cluster, codec: schemas.NewCodec(nil), attached: map[string]bool{}, warnings: cmd.ErrOrStderr()}
 	if parts != nil {
 		var err error
 		d.registry, err = f.Registry(cluster)
@@ -73,15 +78,6 @@ func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags, topics ..
 			return nil, err
 		}
 		d.codec = schemas.NewCodec(d.registry.Client)
-		for _, topic := range topics {
-			configs, err := topicConfigs(cmd.Context(), cluster, topic)
-			if err == nil {
-				err = cleaned(d.codec.Attach(topic, configs))
-			}
-			if err != nil {
-				return nil, err
-			}
-		}
 	}
 	for _, part := range []schemas.Part{schemas.Key, schemas.Value} {
 		local, err := f.files.read(part)
@@ -101,10 +97,27 @@ func (f *DecodeFlags) Open(cmd *cobra.Command, cluster *connect.Flags, topics ..
 }
 
 // Decode returns a record with JSON in the place of each part that names a schema. A part that
-// cannot be decoded stays as it is, and fault says why. err is a failure of the registry.
+// cannot be decoded stays as it is, and fault says why. err is a failure of the registry or the cluster.
 func (d *Decoder) Decode(ctx context.Context, r *kgo.Record) (decoded recordjson.Decoded, fault, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.attachLocked(ctx, r.Topic); err != nil {
+		return recordjson.Decoded{Record: r}, nil, err
+	}
 	decoded, fault, err = recordjson.Decode(ctx, d.codec, r, d.parts...)
 	return decoded, fault, d.registry.Explain(err)
+}
+
+func (d *Decoder) attachLocked(ctx context.Context, topic string) error {
+	if d.registry == nil || d.attached[topic] {
+		return nil
+	}
+	configs, err := topicConfigs(ctx, d.cluster, topic)
+	if err == nil {
+		err = cleaned(d.codec.Attach(topic, configs))
+	}
+	d.attached[topic] = err == nil
+	return err
 }
 
 // DecodeOrWarn is Decode for a command that prints records: it reports a fault and goes on.
