@@ -121,6 +121,21 @@ func (l *Leader) openQueue(ctx context.Context, call *jobcall.Call, index int32)
 	return l.open(ctx, call.Queue, ID{Topic: call.Topic, Index: index})
 }
 
+// expireOverdue ends the locks whose timer is late, as on a busy machine, so that a call sees every
+// timeout that precedes it.
+func (p *sharePartition) expireOverdue() {
+	overdue := false
+	p.mu.Lock()
+	if p.window != nil {
+		atMs, locked := p.window.Deadline()
+		overdue = locked && atMs <= p.leader.nowMs()
+	}
+	p.mu.Unlock()
+	if overdue {
+		p.expire()
+	}
+}
+
 // await calls holds now and after each change of the partitions or their logs, until it returns
 // true, the wait is over or ctx ends.
 func (l *Leader) await(ctx context.Context, partitions []*sharePartition, wait time.Duration, holds func() bool) {

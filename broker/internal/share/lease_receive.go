@@ -74,6 +74,8 @@ func (r *receiver) catchUp() (served []*sharePartition, failure error) {
 
 // catchUpWith waits for one scan and one save only, because a busy queue never settles.
 func (r *receiver) catchUpWith(p *sharePartition) (err error) {
+	const shortScan = 100 // offsets
+	p.expireOverdue()
 	var target int64
 	var saved chan error
 	loaded := false
@@ -81,9 +83,11 @@ func (r *receiver) catchUpWith(p *sharePartition) (err error) {
 		loaded = true
 		p.advanceLocked(true)
 		target = cmp.Or(target, p.readable)
-		_, scanning := q.NextScan(target, r.leader.pressure())
+		scan, scanning := q.NextScan(target, r.leader.pressure())
+		// Under key order, a short scan is worth the wait: it may find more records of the first key.
+		enough := q.Ready() >= r.MaxRecords && (!q.Policy.KeyOrder || r.MaxRecords <= 1 || target-scan.From > shortScan)
 		switch {
-		case q.Deliverable() && (!scanning || q.Ready() >= r.MaxRecords), p.scanErr != nil:
+		case q.Deliverable() && (!scanning || enough), p.scanErr != nil:
 			return true
 		case scanning:
 			return false

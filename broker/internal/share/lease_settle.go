@@ -20,6 +20,7 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	if err != nil {
 		return nil, err
 	}
+	p.expireOverdue()
 	replaced, err := p.findReplaced(call.Changes)
 	if err != nil {
 		return nil, err
