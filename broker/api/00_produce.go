@@ -434,6 +434,9 @@ func (p *produceCall) fail(a *kmsg.ProduceResponseTopicPartition, replica backen
 	if worded, ok := errors.AsType[*messageError](err); ok {
 		a.ErrorMessage = &worded.message
 	}
+	if readOnly, ok := errors.AsType[*partition.ReadOnly](err); ok {
+		a.ErrorMessage = new(readOnly.Error())
+	}
 	if notLeader, ok := errors.AsType[*partition.NotLeader](err); ok && p.context.Version >= 10 {
 		a.CurrentLeader.LeaderID, a.CurrentLeader.LeaderEpoch = int32(notLeader.LeaderID), int32(notLeader.LeaderEpoch)
 		p.response.Brokers = p.appendLeaderEndpoint(p.response.Brokers, notLeader.LeaderID)

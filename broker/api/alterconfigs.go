@@ -12,6 +12,7 @@ import (
 
 	"sluice/broker/config"
 	"sluice/internal/acl"
+	"sluice/internal/mirror"
 	"sluice/replication/metadata"
 )
 
@@ -138,6 +139,9 @@ func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incrementa
 	if err := c.requireCluster(acl.AlterConfigs); err != nil {
 		return &metadata.Error{Code: c.code(err)}
 	}
+	if denied := r.authorizeMirrors(c); denied != nil {
+		return denied
+	}
 	perBroker := r.Name != ""
 	if perBroker {
 		id, err := strconv.ParseInt(r.Name, 10, 32)
@@ -169,6 +173,15 @@ func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incrementa
 		return invalidRequest("%s", err)
 	}
 	return nil
+}
+
+// authorizeMirrors demands ALTER on the cluster for a change of a mirror. The brokers dial the address that
+// it names, and copy what they find there as a super user.
+func (r *alteredResource) authorizeMirrors(c *Context) *metadata.Error {
+	if r.Type != metadata.BrokerResource || !slices.ContainsFunc(r.edits, func(e configEdit) bool { return mirror.IsKey(e.name) }) {
+		return nil
+	}
+	return c.requireConfig(acl.Alter, r.ConfigResource)
 }
 
 // apply makes the edit in a set of broker configs.

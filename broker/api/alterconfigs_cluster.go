@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ func (h *Handlers) alterOnController(c *Context, a *alteration) Reply {
 		case named[r.ConfigResource] > 1:
 			verdicts[i] = &verdict{invalidRequest("Duplicate resource.")}
 		default:
-			if denied := c.requireConfig(acl.AlterConfigs, r.ConfigResource); denied != nil {
+			if denied := cmp.Or(c.requireConfig(acl.AlterConfigs, r.ConfigResource), r.authorizeMirrors(c)); denied != nil {
 				verdicts[i] = &verdict{denied}
 			}
 		}

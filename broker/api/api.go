@@ -118,6 +118,9 @@ type Deps struct {
 	// Restore serves noderpc.Restore and noderpc.Claim. May be nil.
 	Restore func(ctx context.Context, payload []byte) error
 
+	// Mirror serves noderpc.Mirror. May be nil.
+	Mirror func(ctx context.Context, payload []byte) error
+
 	// Survey serves noderpc.Survey, and reads the disk. May be nil.
 	Survey func(payload []byte) ([]byte, error)
 

@@ -7,6 +7,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -60,7 +61,9 @@ func (h *Handlers) nodeCall(c *Context, call *noderpc.Request) Reply {
 	case noderpc.AppendAt:
 		return h.callAppendAt(c, call.Payload)
 	case noderpc.Restore, noderpc.Claim:
-		return h.callRestore(c, call.Payload)
+		return callStep(c, h.Restore, call.Payload)
+	case noderpc.Mirror:
+		return callStep(c, h.Mirror, call.Payload)
 	case noderpc.Pulse:
 		return h.callPulse(c, call.Payload)
 	case noderpc.Survey:
@@ -174,11 +177,12 @@ func (h *Handlers) callQueue(c *Context, payload []byte) Reply {
 	})
 }
 
-func (h *Handlers) callRestore(c *Context, payload []byte) Reply {
-	if h.Restore == nil {
+// callStep serves a method whose response is empty.
+func callStep(c *Context, serve func(context.Context, []byte) error, payload []byte) Reply {
+	if serve == nil {
 		return Respond(c.callResponse(nil, kerr.UnsupportedVersion))
 	}
-	return c.async(func() kmsg.Response { return c.callResponse(nil, h.Restore(c, payload)) })
+	return c.async(func() kmsg.Response { return c.callResponse(nil, serve(c, payload)) })
 }
 
 func (h *Handlers) callPulse(c *Context, payload []byte) Reply {

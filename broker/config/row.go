@@ -155,7 +155,7 @@ func newTable(sections ...section) *table {
 
 var (
 	brokerTable        = newTable(brokerSections...)
-	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: tieredTopicRows}, section{rows: schemaTopicRows}, section{rows: ownTopicRows})
+	topicTable         = newTable(section{rows: topicRows}, section{rows: queueTopicRows}, section{rows: sqsTopicRows}, section{rows: tieredTopicRows}, section{rows: schemaTopicRows}, section{rows: ownTopicRows}, section{rows: mirrorTopicRows})
 	groupTable         = newTable(section{rows: groupResourceRows}, section{rows: queueGroupRows}, section{rows: sqsGroupRows})
 	clientMetricsTable = newTable(section{rows: clientMetricsRows})
 )

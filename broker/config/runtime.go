@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"sluice/internal/mirror"
 )
 
 // Names under which DescribeConfigs reports facts about a running broker. They cannot be set, and
@@ -53,6 +55,7 @@ type Runtime struct {
 	BalanceStatus func() string
 	QueueFailures func() string
 	Services      func() string
+	Mirrors       func() string // the value of mirror.ReportKey
 }
 
 // TieredFacts holds the values of the keys about tiered storage.
@@ -123,6 +126,9 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 		if fact.read != nil && slices.Contains(wanted, fact.key) {
 			add(fact.key, fact.read())
 		}
+	}
+	if r.Mirrors != nil && slices.Contains(wanted, mirror.ReportKey) {
+		describeMirrors(r.Mirrors(), add)
 	}
 	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
 		add(InstanceIDKey, r.InstanceID)

@@ -202,6 +202,7 @@ type Topic struct {
 	MinCleanableDirtyRatio                    float64
 	MinCompactionLagMs                        int64
 	MinInsyncReplicas                         int
+	Mirrored                                  bool              // a mirror copies the topic
 	SchemaValidation                          *SchemaValidation // nil if the topic has none
 	RetentionBytes                            int64             // -1: unlimited
 	RetentionMs                               int64             // -1: unlimited

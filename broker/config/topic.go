@@ -1,6 +1,10 @@
 package config
 
-import "slices"
+import (
+	"slices"
+
+	"sluice/internal/mirror"
+)
 
 // Topic returns the snapshot of a topic with the given overrides. Overrides that are no longer
 // valid are skipped.
@@ -39,6 +43,7 @@ func (b *Broker) Topic(overrides map[string]string) *Topic {
 		SegmentIndexBytes:             v.int("segment.index.bytes"),
 		SegmentJitterMs:               v.int64("segment.jitter.ms"),
 		SegmentMs:                     v.int64("segment.ms"),
+		Mirrored:                      overrides[mirror.MarkKey] != "",
 		UncleanLeaderElectionEnable:   v.bool("unclean.leader.election.enable"),
 
 		FollowerReplicationThrottledReplicas: v.list("follower.replication.throttled.replicas"),

@@ -22,6 +22,7 @@ type State struct {
 	Balancer    func() *Balancer // nil while balancing is off
 	Replication func() Replication
 	Services    func(yield func(Service) bool) // the background services that this node runs
+	Mirrors     func(yield func(Mirror) bool)
 	// TransactionalIDs counts the IDs that this broker coordinates, by transaction state.
 	TransactionalIDs func(yield func(state string, ids int) bool)
 	// Rebalances counts the rebalances since the start, by group type.
@@ -185,6 +186,11 @@ func (s *State) collect(emit page) {
 	if s.Services != nil {
 		for service := range s.Services {
 			emit.send(serviceFailing, float64(service.FailingMs)/1000, service.Name)
+		}
+	}
+	if s.Mirrors != nil {
+		for m := range s.Mirrors {
+			m.collect(emit)
 		}
 	}
 	if s.Balancer != nil {

@@ -77,6 +77,9 @@ func populated() *Broker {
 		Scrubber: func() Scrubber {
 			return Scrubber{Passes: 1, Damaged: []DamagedFile{{Topic: "orders", File: "/d1/orders-0/0.log", Offsets: 1}}}
 		},
+		Mirrors: func(yield func(Mirror) bool) {
+			yield(Mirror{Name: "m", Lags: map[string]MirrorLag{"t": {}}, Partitions: map[string]int{"gap": 1}, Failures: map[string]int{"gap": 1}})
+		},
 		Services: func(yield func(Service) bool) { yield(Service{Name: "backup", FailingMs: 1500}) },
 		Balancer: func() *Balancer { return &Balancer{InCharge: true, Started: map[string]int64{"load": 1}} },
 		Tiered:   func() Tiered { return Tiered{Uploads: 1, Partitions: []TieredPartition{{Topic: "orders"}}} },

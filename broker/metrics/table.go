@@ -108,6 +108,10 @@ const (
 	damagedSegments
 	damagedOffsets
 	serviceFailing
+	mirrorLagRecords
+	mirrorLagSeconds
+	mirrorPartitions
+	mirrorFailures
 	balanceInCharge
 	balancePaused
 	balanceMoving
@@ -317,6 +321,14 @@ var table = [rowCount]Row{
 		"Unreadable offsets in a damaged segment. They lie between first_offset and last_offset, inclusive.", ""},
 	serviceFailing: {"sluice_service_failing_seconds", Gauge, "seconds", []string{"service"},
 		"Time for which a background service has been failing; 0 while it works. A node lists only the services that it runs.", ""},
+	mirrorLagRecords: {"sluice_mirror_lag_records", Gauge, "offsets", []string{"mirror", "topic"},
+		"Offsets that the source had at its last response and the copies lack, over the partitions that this broker leads.", ""},
+	mirrorLagSeconds: {"sluice_mirror_lag_seconds", Gauge, "seconds", []string{"mirror", "topic"},
+		"Longest time since one of those partitions had all that the source had. It also grows while the source is unreachable.", ""},
+	mirrorPartitions: {"sluice_mirror_partitions", Gauge, "partitions", []string{"mirror", "state"},
+		"Mirrored partitions that this broker leads.", ""},
+	mirrorFailures: {"sluice_mirror_failures", Gauge, "failures", []string{"mirror", "state"},
+		"Partitions, topics and other things that a mirror does not copy. A state appears only while it has some.", ""},
 	balanceInCharge: {"sluice_balance_in_charge", Gauge, "boolean", nil,
 		"1 on the broker that runs automatic balancing. The sluice_balance metrics exist only while that is on.", ""},
 	balancePaused: {"sluice_balance_paused", Gauge, "boolean", nil,

@@ -58,6 +58,7 @@ func TestBundle_HasNoSecretsOrRecords(t *testing.T) {
 	run("", "admin", "topic", "create", "orders", "--set", "retention.ms=123456789")
 	run("", "admin", "config", "set", "broker", "1", "plugin.api.key="+planted+"-dynamic")
 	run("", "admin", "config", "set", "group", "jobs", "sluice.share.filter.key="+planted)
+	run("", "admin", "mirror", "create", "self", "--from", b.Address(), "--topics", "none", "--from-sasl-user", "admin", "--from-sasl-password-file", password)
 	run(planted+"-value\n", "admin", "produce", "orders", "--key", planted+"-key", "--header", planted+"="+planted)
 	if got := run("", "admin", "consume", "orders", "--group", "billing", "--from", "start", "-n", "1"); !strings.Contains(got, planted) {
 		t.Fatalf("the record was not planted: %q", got)

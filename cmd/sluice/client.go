@@ -10,6 +10,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/doctor"
 	"sluice/cmd/sluice/internal/cli/group"
 	"sluice/cmd/sluice/internal/cli/migrate"
+	"sluice/cmd/sluice/internal/cli/mirror"
 	"sluice/cmd/sluice/internal/cli/probe"
 	"sluice/cmd/sluice/internal/cli/queue"
 	"sluice/cmd/sluice/internal/cli/record"
@@ -43,6 +44,7 @@ func newClientCommands() []*cobra.Command {
 		apply.NewApplyCommand(),
 		apply.NewExportCommand(),
 		cluster.NewCommand(),
+		mirror.NewCommand(),
 		migrate.NewCommand(),
 		record.NewPerfCommand(),
 		doctor.NewCommand(programVersion()),

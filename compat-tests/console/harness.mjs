@@ -134,6 +134,7 @@ export const PAGES = {
   balance: ['/balance', 'Preferred leaders'],
   broker: ['/broker?name=2', 'advertised.listeners'],
   clients: ['/clients', 'storefront'],
+  mirrors: ['/mirrors', 'No mirrors'],
   acls: ['/acls', 'ACLs are off'],
   users: ['/users', 'No SCRAM users'],
   quotas: ['/quotas', 'No quotas'],

@@ -132,6 +132,20 @@ groups:
         annotations:
           summary: "The service {{ $labels.service }} on {{ $labels.instance }} has been failing for {{ $value | humanizeDuration }}."
 
+      - alert: SluiceMirrorFailing
+        expr: sluice_mirror_failures > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is in the state {{ $labels.state }}. `sluice mirror describe` has the next step."
+
+      - alert: SluiceMirrorBehind
+        expr: sluice_mirror_lag_seconds > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind in {{ $labels.topic }}."
+
       - alert: SluiceTieredUnreachable
         expr: sluice_tiered_unreachable == 1
         for: 10m

@@ -20,13 +20,19 @@ func RestoreHeader(b record.Batch, d Damage, epoch record.LeaderEpoch) bool {
 // Placeholder returns a batch without records at offset, like those that compaction leaves. At the
 // end of a segment it shows that the gap before it is deliberate.
 func Placeholder(offset int64, epoch record.LeaderEpoch) record.Batch {
+	return Spanning(offset, 0, epoch)
+}
+
+// Spanning returns a Placeholder that stands for the offsets from base to base+lastOffsetDelta.
+func Spanning(base int64, lastOffsetDelta int32, epoch record.LeaderEpoch) record.Batch {
 	// Both timestamps, the producer id, its epoch and the sequence are -1.
-	const baseTimestampAt, countAt = 27, 57
+	const lastOffsetDeltaAt, baseTimestampAt, countAt = 23, 27, 57
 	b := make(record.Batch, record.HeaderBytes)
 	for i := baseTimestampAt; i < countAt; i++ {
 		b[i] = 0xff
 	}
-	setFraming(b, offset, epoch)
+	binary.BigEndian.PutUint32(b[lastOffsetDeltaAt:], uint32(lastOffsetDelta))
+	setFraming(b, base, epoch)
 	setCRC(b)
 	return b
 }

@@ -66,7 +66,7 @@ func NewClient(config *Config, l Login, warn func(error)) (*Client, error) {
 	}
 	var err error
 	switch {
-	case l.Keytab != "":
+	case l.Keytab+l.Keys != "":
 		c.keytab, err = l.OpenKeytab(config, warn)
 	case l.Principal != "":
 		c.principal, err = ParsePrincipal(l.Principal, config.DefaultRealm)
@@ -176,7 +176,7 @@ func (c *Client) grantingTicket(ctx context.Context) (*ticket, error) {
 	if c.keytab != nil {
 		t, err := c.logIn(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("%s with the keytab %s: %w", c.keytab.principal, c.keytab.path, err)
+			return nil, fmt.Errorf("%s with the keytab %s: %w", c.keytab.principal, c.keytab.name, err)
 		}
 		return t, nil
 	}

@@ -126,7 +126,7 @@ func TestClient_RefusesALoginToAnotherService(t *testing.T) {
 			client.Close()
 		}
 	}()
-	f.use(Login{Principal: "alice", Keytab: f.client.keytab.path}, proxy.Addr().String())
+	f.use(Login{Principal: "alice", Keytab: f.client.keytab.name}, proxy.Addr().String())
 	wantError(t, "redirected", f.logIn("broker:9092"), "is for forger/EXAMPLE.TEST@EXAMPLE.TEST")
 }
 
@@ -139,7 +139,7 @@ func TestClient_ExplainsFailures(t *testing.T) {
 	if !errors.Is(err, ErrNoTicket) {
 		t.Error("not marked as ErrNoTicket")
 	}
-	f.use(Login{Principal: "alice", Keytab: f.client.keytab.path})
+	f.use(Login{Principal: "alice", Keytab: f.client.keytab.name})
 	wantError(t, "no KDC", f.logIn("broker:9092"), "no KDC is known")
 }
 
@@ -153,7 +153,7 @@ func TestClient_TriesEachKDC(t *testing.T) {
 			conn.Close()
 		}
 	}()
-	f.use(Login{Principal: "alice", Keytab: f.client.keytab.path}, other.Addr().String(), f.kdc)
+	f.use(Login{Principal: "alice", Keytab: f.client.keytab.name}, other.Addr().String(), f.kdc)
 	wantError(t, "second KDC", f.logIn("broker:9092"), "")
 }
 
@@ -176,7 +176,7 @@ func (fakeDNS) LookupAddr(context.Context, string) ([]string, error) { return []
 
 func TestClient_UsesDNSOnlyIfAllowed(t *testing.T) {
 	f := newFixture(t)
-	login := Login{Principal: "alice", Keytab: f.client.keytab.path}
+	login := Login{Principal: "alice", Keytab: f.client.keytab.name}
 	f.client.resolver = fakeDNS{f.kdc}
 	wantError(t, "look-ups off", f.logIn("127.0.0.1:9092"), "kafka/127.0.0.1@EXAMPLE.TEST")
 	f.use(login)

@@ -20,7 +20,8 @@ const maxFileBytes = 4 << 20
 // A Keytab is the keys of one principal in a keytab file. It reads the file at each use, so keys
 // rotate without a restart. While the file is unreadable, the previous keys apply.
 type Keytab struct {
-	path      string
+	name      string // for errors
+	content   func() ([]byte, error)
 	principal Principal
 	warn      func(error) // called when the file becomes unreadable
 
@@ -39,7 +40,15 @@ type versionedKey struct {
 
 // OpenKeytab fails unless the file has an AES key of the principal. warn may be nil.
 func OpenKeytab(path string, principal Principal, warn func(error)) (*Keytab, error) {
-	k := &Keytab{path: strings.TrimPrefix(path, "FILE:"), principal: principal, warn: warn}
+	path = strings.TrimPrefix(path, "FILE:")
+	return openKeytab(path, func() ([]byte, error) { return readFile(path) }, principal, warn)
+}
+
+// ReadKeytab returns the contents of a keytab file, for Login.Keys.
+func ReadKeytab(path string) ([]byte, error) { return readFile(strings.TrimPrefix(path, "FILE:")) }
+
+func openKeytab(name string, content func() ([]byte, error), principal Principal, warn func(error)) (*Keytab, error) {
+	k := &Keytab{name: name, content: content, principal: principal, warn: warn}
 	var err error
 	k.keys, err = k.read()
 	if err != nil {
@@ -52,7 +61,7 @@ func OpenKeytab(path string, principal Principal, warn func(error)) (*Keytab, er
 }
 
 func (k *Keytab) errNoKey() error {
-	return fmt.Errorf("%s has no AES key of %s: `klist -ke` lists its keys", k.path, k.principal)
+	return fmt.Errorf("%s has no AES key of %s: `klist -ke` lists its keys", k.name, k.principal)
 }
 
 // current returns at least one key, or an error.
@@ -73,13 +82,13 @@ func (k *Keytab) current() (keyring, error) {
 }
 
 func (k *Keytab) read() (keyring, error) {
-	content, err := readFile(k.path)
+	content, err := k.content()
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the keytab: %w", err)
 	}
 	keys, err := parseKeytab(content, k.principal)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", k.path, err)
+		return nil, fmt.Errorf("%s: %w", k.name, err)
 	}
 	return keys, nil
 }

@@ -11,6 +11,7 @@ import (
 type Login struct {
 	Principal   string // required with a keytab
 	Keytab      string // a path; without one, the tickets come from a cache
+	Keys        string // the contents of a keytab, instead of its path
 	TicketCache string // overrides the default cache
 	Service     string // the first component of the brokers' principals; "kafka" by default
 }
@@ -34,12 +35,15 @@ func FromJAAS(options map[string]string, service string) (Login, error) {
 
 // OpenKeytab opens the login's keytab. warn is as for the function OpenKeytab.
 func (l Login) OpenKeytab(config *Config, warn func(error)) (*Keytab, error) {
-	if l.Keytab == "" || l.Principal == "" {
+	if l.Keytab+l.Keys == "" || l.Principal == "" {
 		return nil, errors.New("Krb5LoginModule needs useKeyTab=true with keyTab and principal")
 	}
 	principal, err := ParsePrincipal(l.Principal, config.DefaultRealm)
 	if err != nil {
 		return nil, err
+	}
+	if l.Keys != "" {
+		return openKeytab("the keytab", func() ([]byte, error) { return []byte(l.Keys), nil }, principal, warn)
 	}
 	return OpenKeytab(l.Keytab, principal, warn)
 }

@@ -22,7 +22,7 @@ var layers = []layer{
 	{"client side", []string{"internal/client/...", "internal/setup", "internal/recordjson", "internal/recordcsv", "internal/bucket/..."}},
 	{"replication", []string{"replication/..."}},
 	{"storage", []string{"storage/..."}},
-	{"protocol", []string{"protocol/...", "internal/batchscan"}},
+	{"protocol", []string{"protocol/...", "internal/batchscan", "internal/mirror/..."}},
 	{"basics", []string{"internal/..."}},
 }
 
@@ -81,9 +81,9 @@ var moduleOwners = map[string][]string{
 var pure = []string{
 	"broker/coordinator/group", "broker/coordinator/internal/...", "broker/coordinator/machine", "broker/coordinator/txn",
 	"broker/internal/node/liveness", "broker/internal/registry/catalog",
-	"broker/internal/service/balancer/auto", "broker/internal/service/tier/policy",
+	"broker/internal/service/balancer/auto", "broker/internal/service/mirroring/cursor", "broker/internal/service/tier/policy",
 	"broker/internal/share/delivery", "broker/internal/share/route", "broker/internal/sharestate",
-	"internal/acl", "internal/balance", "internal/batchscan", "internal/bucket/catalog", "internal/hocon", "internal/kafkaerr", "internal/owntopic",
+	"internal/acl", "internal/balance", "internal/batchscan", "internal/bucket/catalog", "internal/hocon", "internal/kafkaerr", "internal/mirror", "internal/owntopic",
 	"protocol/frame", "protocol/logrecord", "protocol/record", "protocol/uuid",
 	"replication/internal/recovery", "replication/metadata", "replication/partition", "replication/pull", "replication/quorum",
 }

@@ -17,6 +17,7 @@ import (
 // allowedSleeps counts the sleeps that are a test's input and not a wait for an event.
 var allowedSleeps = map[string]int{
 	"compat-tests/cluster/delay_linux_test.go":  1, // the injected delay of a packet
+	"compat-tests/cluster/mirror_linux_test.go": 2, // the pace of a producer, and the injected delay of a packet
 	"compat-tests/cluster/steady_linux_test.go": 2, // the durations of the disturbances
 	"compat-tests/cluster/vanish_test.go":       2, // the quiet time before a fault, and the start of a measurement
 	"compat-tests/cluster/nemesis_test.go":      1, // the random duration of an injected fault

@@ -47,6 +47,9 @@ func (c *checker) file(f *File) {
 			c.problems.add(u.Place, "iterations must be from %d to %d", scram.MinIterations, scram.MaxIterations)
 		}
 	}
+	for i := range f.Mirrors {
+		c.mirror(&f.Mirrors[i])
+	}
 	for i := range f.ACLs {
 		c.acl(&f.ACLs[i])
 	}

@@ -35,6 +35,7 @@ type File struct {
 	Users   []User   `yaml:"users,omitempty" doc:"SCRAM users to create."`
 	ACLs    []ACL    `yaml:"acls,omitempty" doc:"ACLs to add."`
 	Quotas  []Quota  `yaml:"quotas,omitempty" doc:"Quotas to set."`
+	Mirrors []Mirror `yaml:"mirrors,omitempty" doc:"Mirrors to create, with the options of sluice mirror create."`
 
 	Brokers       []Resource `yaml:"brokers,omitempty" doc:"Dynamic configs of brokers. A name is a broker's ID, or default for all."`
 	Groups        []Resource `yaml:"groups,omitempty" doc:"Configs of groups other than queues."`

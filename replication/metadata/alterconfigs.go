@@ -62,7 +62,7 @@ func (m *Machine) replacement(r ConfigResource, configs []kmsg.AlterConfigsReque
 		delete(wanted, c.Name)
 	}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if !slices.ContainsFunc(configs, func(c kmsg.AlterConfigsRequestResourceConfig) bool { return c.Name == name }) {
+		if !keptForMirrors(name) && !slices.ContainsFunc(configs, func(c kmsg.AlterConfigsRequestResourceConfig) bool { return c.Name == name }) {
 			edits = append(edits, configEdit{name, nil})
 		}
 	}

@@ -114,7 +114,7 @@ func (m *Machine) alterConfigs(r ConfigResource, edits []configEdit, created boo
 		}
 		records = append(records, &logrecord.ConfigRecord{ResourceType: int8(r.Type), ResourceName: r.Name, Name: e.name, Value: e.value})
 	}
-	if rejected := m.validateConfigs(r, after); rejected != nil {
+	if rejected := cmp.Or(m.checkMirrorEdits(r, edits, before, after), m.validateConfigs(r, after)); rejected != nil {
 		return nil, rejected
 	}
 	if !created {

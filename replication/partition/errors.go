@@ -84,6 +84,13 @@ func (e *DeletionRefused) Error() string {
 	return fmt.Sprintf("records of %s cannot be deleted: its cleanup.policy does not include delete", e.Topic)
 }
 
+// ReadOnly means that a mirror copies the topic, so clients cannot write to it.
+type ReadOnly struct{ Topic string }
+
+func (e *ReadOnly) Error() string {
+	return fmt.Sprintf("%s is read-only while a mirror copies it: write to the source, or switch over with `sluice mirror stop`", e.Topic)
+}
+
 // OffsetOutOfRange means that a read or deletion named an offset outside [LogStartOffset, UpTo).
 type OffsetOutOfRange struct{ Requested, LogStartOffset, UpTo int64 }
 

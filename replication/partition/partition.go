@@ -44,6 +44,8 @@ type AppendQuery struct {
 	// Quiet leaves it to the caller to notify the delayed operations, also after an error, so that one
 	// fetch response can carry several appends.
 	Quiet bool
+	// Copied is set for the batches of a mirror. A mirrored topic takes no others, and no other topic takes them.
+	Copied bool
 }
 
 // AppendResult describes an appended batch.

@@ -50,6 +50,8 @@ type TopicConfig struct {
 	// ThrottledLeaders are the replicas that send at a limited rate to followers outside the ISR.
 	// ThrottledFollowers are those that fetch at a limited rate.
 	ThrottledLeaders, ThrottledFollowers Throttled
+	// Mirrored reserves the log for AppendCopied.
+	Mirrored bool
 }
 
 // Options are a Set's dependencies.

@@ -167,7 +167,13 @@ func (r *Replica) AppendMarker(b record.Batch, q partition.AppendQuery, transact
 	appendTo := func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error) {
 		return l.AppendMarker(b, epoch, transactionVersion, nowMs)
 	}
-	return r.write(q, appendTo, nowMs)
+	result, err := r.write(q, appendTo, nowMs)
+	if errors.As(err, new(*partition.ReadOnly)) {
+		// The transaction has written nothing here, and its coordinator would retry for ever.
+		end := r.HighWatermark()
+		return partition.AppendResult{BaseOffset: end - 1, LastOffset: end - 1, HighWatermark: end}, nil
+	}
+	return result, err
 }
 
 // OpenTransaction reports whether the producer has an open transaction here in that epoch. If not,
@@ -202,7 +208,10 @@ func (r *Replica) mayAppendLocked(q partition.AppendQuery, config *TopicConfig) 
 	if err := r.role.Load().gone; err != nil {
 		return err
 	}
-	return r.writer.state.CheckAppend(q, config.MinInSyncReplicas)
+	if err := r.writer.state.CheckAppend(q, config.MinInSyncReplicas); err != nil {
+		return err
+	}
+	return r.checkCopied(q.Copied) // last, so that a client of a former leader looks for the new one
 }
 
 type appendFunc func(l *partlog.Log, epoch record.LeaderEpoch) (partlog.AppendInfo, error)

@@ -8,6 +8,7 @@ package producer
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -230,9 +231,18 @@ type Completed struct {
 	LastStableOffset int64 // its value once the marker is replicated
 }
 
+// ResetID is the producer of a marker on which the table forgets all producers. No cluster hands it out. A
+// mirror appends that marker when it stops, because the IDs before it are another cluster's.
+const ResetID record.ProducerID = math.MaxInt64
+
 // Apply records an appended batch. ended is true if it completed a transaction.
 func (t *Table) Apply(u Update) (c Completed, ended bool) {
 	if !u.has {
+		return Completed{}, false
+	}
+	if u.marker && u.id == ResetID {
+		// An open transaction still needs its entry, to end.
+		maps.DeleteFunc(t.producers, func(_ record.ProducerID, e *entry) bool { return e.txnFirstOffset == noTxn })
 		return Completed{}, false
 	}
 	e := t.producers[u.id]

@@ -45,6 +45,7 @@ var errorRows = []errorRow{
 	as[*partition.LogDirNotFound](kerr.LogDirNotFound),
 	as[*partition.LogDirCordoned](kerr.InvalidReplicaAssignment),
 	as[*partition.DeletionRefused](kerr.PolicyViolation),
+	as[*partition.ReadOnly](kerr.PolicyViolation),
 	as[*partition.OffsetOutOfRange](kerr.OffsetOutOfRange),
 	as[*partition.OffsetNotAvailable](kerr.OffsetNotAvailable),
 	as[*partlog.OffsetOutOfRange](kerr.OffsetOutOfRange),

@@ -36,6 +36,10 @@ var exempt = map[string]string{
 	"segment.ErrInUse":     "of putting a compacted segment in its place; the cleaner tries again",
 	"segment.ErrPostponed": "of deleting a segment that another program holds; the log tries again",
 
+	"replica.ErrNotMirrored": "of a mirror's own calls; package mirroring translates it",
+	"replica.ErrGrown":       "of a mirror's own calls; package mirroring translates it",
+	"replica.ErrRewritten":   "of a mirror's own calls; package mirroring translates it",
+
 	"producer.CorruptSnapshot": "recovery goes on without the snapshot",
 	"partlog.ErrNotTogether":   "Produce appends the batches one by one instead",
 

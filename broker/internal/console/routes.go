@@ -40,6 +40,7 @@ func (c Console) Routes() []route.Route {
 		callRoute(c, "GET /console/live", describes, "Sample the live view", (*call).live),
 		callRoute(c, "GET /console/cluster", describes, "Describe brokers and quorum", (*call).cluster),
 		callRoute(c, "GET /console/balance", describes, "Explain the plan for balancing", (*call).balancePlan),
+		callRoute(c, "GET /console/mirrors", describes, "Describe the mirrors", (*call).listMirrors),
 		callRoute(c, "GET /console/clients", describes, "List connected clients", (*call).clients),
 		callRoute(c, "GET /console/overview", describes, "Sum up lag and problems", (*call).overview),
 		callRoute(c, "GET /console/charts", describes, "Read the last hour's history", (*call).charts),

@@ -69,6 +69,7 @@ func newSlot(h *Host, spec Spec) *Slot {
 		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
 		Tiered: ofNode(s, (*node.Node).TieredFacts), BalanceStatus: ofNode(s, (*node.Node).BalanceStatus),
 		QueueFailures: ofNode(s, (*node.Node).QueueFailures), Services: ofNode(s, (*node.Node).ServiceStatuses),
+		Mirrors: s.mirrorReports,
 	})
 	if spec.Ephemeral {
 		spec.FS = datadir.NewEphemeralFS(spec.Static.EphemeralMaxBytes)
@@ -94,6 +95,14 @@ func ofNode[T any](s *Slot, read func(*node.Node) T) func() T {
 		}
 		return fact
 	}
+}
+
+// mirrorReports also answers during the first start, in which a set-up file looks for its mirrors.
+func (s *Slot) mirrorReports() string {
+	if n := s.Node(); n != nil {
+		return n.MirrorReports()
+	}
+	return ""
 }
 
 // ID is the node's id in the cluster.

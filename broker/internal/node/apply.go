@@ -41,7 +41,15 @@ func (n *Node) apply(d *metadata.Delta) {
 	n.waiting.Changed(delayed.Metadata)
 	n.replication.Run(d.Next, n.log)
 	n.balancer.Apply(d.Next)
+	n.mirrors.Apply()
 	n.services.Apply(d.Next)
+}
+
+// appliedImage returns the metadata that all components have applied.
+func (n *Node) appliedImage() *metadata.Image {
+	n.applied.Lock()
+	defer n.applied.Unlock()
+	return n.applied.image
 }
 
 // followReplicas applies a delta to the components that need open replicas: fetchers and

@@ -19,6 +19,7 @@ import (
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/internal/registry/validate"
 	"sluice/broker/internal/service/balancer"
+	"sluice/broker/internal/service/mirroring"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/tier"
 	"sluice/broker/internal/share"
@@ -53,6 +54,7 @@ type role struct {
 	stateChanged wake.Signal      // notified when this broker, as its leader, has updated state
 	restore      *restore.Service // nil without tiered storage
 	balancer     *balancer.Balancer
+	mirrors      *mirroring.Mirrors
 	producerIDs  *txnflow.ProducerIDs
 	deleted      autocreate.DeletedTopics
 	replication  autocreate.ReplicationCheck
@@ -68,6 +70,8 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.waiting = delayed.NewWithClock(n.clock)
 	n.openPartitions()
 	n.balancer = n.newBalancer()
+	n.openState()
+	n.mirrors = n.newMirrors()
 	if err := n.openTiered(); err != nil {
 		return err
 	}
@@ -89,7 +93,6 @@ func (n *Node) openBroker(ctx, background context.Context, quorum inspect.Quorum
 	n.goRun(background, "log maintenance", n.replicas.Run)
 	upgrade := n.upgradeFeatures(ctx) // before the first client reads them
 	n.openSchemas()
-	n.openState()
 	n.openRestore()
 	n.openTelemetry()
 	if err := n.openRegistry(); err != nil {
@@ -245,6 +248,7 @@ func (n *Node) serveClients(inspected *inspect.Node) error {
 	state.Balancer = n.balancer.Metrics
 	state.Tiered = inspect.TieredMetrics(n.tiered, n.restore)
 	state.Services = n.serviceMetrics
+	state.Mirrors = n.mirrors.Metrics
 	n.metrics.SetState(state)
 	if err := n.clients.listen(); err != nil {
 		return err

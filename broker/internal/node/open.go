@@ -173,6 +173,7 @@ func (n *Node) sharedDeps() api.Deps {
 		Controller:  clusterController{n.controller}, KRaftVersion: n.controller.KRaftVersion,
 		Features:  feature.Served(),
 		Restore:   n.serveRestore,
+		Mirror:    n.serveMirror,
 		Survey:    n.serveSurvey,
 		Trace:     n.options.Test.Trace,
 		LogLevels: liveconfig.NewLogLevels(n.options.LogLevel),

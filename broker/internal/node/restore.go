@@ -27,11 +27,8 @@ func (n *Node) openRestore() {
 		Tiered: n.tiered, Config: n.settings.Broker, Image: n.controller.Image,
 		Controller: n.channel, Brokers: n.newBrokers("restore"), Schemas: n.schemaLog, CreateCatalog: n.createRemoteLogMetadata,
 		Client: func(ctx context.Context) (*kgo.Client, error) {
-			user, almighty := n.superUser()
-			if !almighty { // the lists of groups would silently be empty
-				return nil, errors.New("backups need a user in this broker's super.users")
-			}
-			return n.localClients.NewClient(ctx, user, n.ID(), kgo.ClientID(restoreClientID))
+			kafka, _, err := n.serviceClients(ctx, restoreClientID)
+			return kafka, err
 		},
 		Clock: n.clock, Log: n.log.Named("tiered"),
 	})
@@ -56,11 +53,15 @@ func (n *Node) TieredFacts() config.TieredFacts {
 
 // serveRestore runs a step of a restore for any node.
 func (n *Node) serveRestore(ctx context.Context, payload []byte) error {
-	var replicas *replica.Set
-	if n.Started() && n.role != nil {
-		replicas = n.replicas
+	return restore.Serve(ctx, clusterController{n.controller}, n.openReplicas(), payload, n.clock.NowMs())
+}
+
+// openReplicas returns nil unless the node is a running broker.
+func (n *Node) openReplicas() *replica.Set {
+	if !n.Started() || n.role == nil {
+		return nil
 	}
-	return restore.Serve(ctx, clusterController{n.controller}, replicas, payload, n.clock.NowMs())
+	return n.replicas
 }
 
 // Restore rebuilds topics, or the whole cluster, from tiered storage.

@@ -12,6 +12,7 @@ import (
 	"sluice/broker/internal/node/inspect"
 	"sluice/broker/internal/node/lifecycle"
 	"sluice/broker/internal/service"
+	"sluice/broker/internal/service/mirroring"
 	"sluice/broker/internal/service/restore"
 	"sluice/broker/internal/service/sweep"
 	"sluice/broker/internal/sqs"
@@ -64,6 +65,10 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 		// Advancing a test's clock must not make a broker gone.
 		{true, service.Service{
 			Name: health.BalancerService, Where: service.OneBroker, If: n.balancer.Needed, Clock: system, Step: n.balancer.Step, End: n.balancer.EndTurn,
+		}},
+		{true, service.Service{Name: "mirror-copier", If: mirroring.Needed, Clock: system, Step: n.mirrors.Copier.Step, End: n.mirrors.Copier.End}},
+		{true, service.Service{
+			Name: "mirror-supervisor", Where: service.OneBroker, If: mirroring.Needed, Clock: system, Step: n.mirrors.Supervisor.Step, End: n.mirrors.Supervisor.End,
 		}},
 		// It stops before tiering, from which its last batch may have to read.
 		{true, service.Service{Name: "sqs-moves", Where: sqs.MoversPlacement, Step: movers.Step, End: movers.End}},

@@ -94,6 +94,15 @@ func (n *Node) OperatorClients(ctx context.Context, clientID string) (kafka *kgo
 	return kafka, registry, err
 }
 
+// serviceClients is OperatorClients for a service that must see everything: with ACLs in its way, the lists of
+// groups would silently be short.
+func (n *Node) serviceClients(ctx context.Context, clientID string) (*kgo.Client, *schemas.Client, error) {
+	if _, almighty := n.superUser(); !almighty {
+		return nil, nil, errors.New("backups and mirrors need a user in this broker's super.users")
+	}
+	return n.OperatorClients(ctx, clientID)
+}
+
 // ApplySetup applies a set-up file, which may be nil. The operator wrote it, so it runs as a super user.
 func (n *Node) ApplySetup(ctx context.Context, f *setup.File) error {
 	if f == nil {

@@ -93,8 +93,8 @@ func (d Due) within(limit time.Duration) Due {
 	return d
 }
 
-// wait returns when the step is due or ctx has ended.
-func (d Due) wait(ctx context.Context, c clock.Clock) {
+// Wait returns when the step is due or ctx has ended.
+func (d Due) Wait(ctx context.Context, c clock.Clock) {
 	if d.timed && d.after <= 0 {
 		return
 	}

@@ -60,7 +60,7 @@ func (t *turn) run(catchUp func(context.Context) error) {
 	if t.End != nil {
 		defer t.End()
 	}
-	After(t.Delay).wait(t.ctx, t.Clock)
+	After(t.Delay).Wait(t.ctx, t.Clock)
 	if t.Where != nil { // after the delay, so that the first step has recent metadata
 		t.catchUp(catchUp)
 	}
@@ -71,7 +71,7 @@ func (t *turn) run(catchUp func(context.Context) error) {
 		} else {
 			t.succeeded()
 		}
-		due.wait(t.ctx, t.Clock)
+		due.Wait(t.ctx, t.Clock)
 	}
 }
 
@@ -83,7 +83,7 @@ func (t *turn) catchUp(attempt func(context.Context) error) {
 			return
 		}
 		pause := t.failed(fmt.Errorf("catch up with the controller: %w", err))
-		After(pause).wait(t.ctx, t.Clock)
+		After(pause).Wait(t.ctx, t.Clock)
 	}
 }
 

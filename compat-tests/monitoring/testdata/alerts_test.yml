@@ -243,3 +243,19 @@ tests:
       - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples: [{labels: '{alertname="SluiceServiceFailing",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_mirror_failures{cluster="ok",mirror="m",state="unreachable"}', values: 1 1 stale}
+      - {series: 'sluice_mirror_failures{cluster="bad",mirror="m",state="gap"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceMirrorFailing",cluster="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_mirror_lag_seconds{cluster="ok",mirror="m",topic="t"}', values: 2+0x30}
+      - {series: 'sluice_mirror_lag_seconds{cluster="bad",mirror="m",topic="t"}', values: 0+60x30}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{labels: '{alertname="SluiceMirrorBehind",cluster="bad"}', value: 1}]

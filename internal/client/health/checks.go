@@ -11,6 +11,7 @@ import (
 
 	"sluice/internal/balance"
 	"sluice/internal/client"
+	"sluice/internal/mirror"
 )
 
 // check is a row of the table.
@@ -57,6 +58,7 @@ func checks() []check {
 		{configs: []string{queueFailures}, run: checkQueues},
 		{configs: []string{balance.StatusConfig}, run: checkBalancer},
 		{run: checkDrains},
+		{configs: []string{mirror.ReportKey}, run: checkMirrors},
 		{configs: []string{services}, run: checkServices},
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"sluice/internal/client"
 	"sluice/internal/client/queue"
+	"sluice/internal/mirror"
 	"sluice/internal/owntopic"
 	"sluice/internal/queue/queuewire"
 	"sluice/internal/setup"
@@ -52,7 +53,14 @@ func (e *export) configs(ctx context.Context, k configKind, name string) (config
 		configs, secret, err = e.ownConfigs(ctx, k, name)
 		return err
 	})
+	delete(configs, mirror.MarkKey)
 	for _, key := range secret {
+		if mirror.IsKey(key) {
+			for _, name := range mirror.Names(map[string]string{key: ""}) {
+				e.omit("mirror %s is left out, because the cluster does not reveal its login; its topics are ordinary ones in the file", name)
+			}
+			continue
+		}
 		e.omit("the config %s of %s %s is left out, because the cluster does not reveal it", key, k.noun, name)
 	}
 	e.dropLocal(k, name, configs)

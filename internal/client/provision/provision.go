@@ -111,6 +111,7 @@ func (c Cluster) Plan(ctx context.Context, f *setup.File, o Options) (*Plan, err
 	work = planEach(ctx, p, work, f.Queues, p.deadLetterQueue(f.Queues))
 	work = planEach(ctx, p, work, f.Topics, p.topicSeeds)
 	work = planEach(ctx, p, work, f.Queues, p.queueSeeds)
+	work = planEach(ctx, p, work, f.Mirrors, p.mirror)
 	work = planEach(ctx, p, work, f.Users, p.user)
 	work = planEach(ctx, p, work, f.Quotas, p.quota)
 	work = planEach(ctx, p, work, f.ACLs, p.acl)

@@ -25,6 +25,7 @@ export type Routes = {
   'GET /console/group/diagnosis': Diagnosis
   'GET /console/groups': GroupList
   'GET /console/live': Frame
+  'GET /console/mirrors': MirrorList
   'GET /console/overview': Overview
   'GET /console/queue': QueueStatus
   'GET /console/queue/extent': Extent
@@ -375,6 +376,36 @@ export type Member = {
   client_id: string
   host: string
   id: string
+}
+
+export type MirrorFailure = {
+  detail: string
+  next_step: string
+  state: string
+  subject: string
+}
+
+export type MirrorList = {
+  mirrors: MirrorSummary[]
+  unreachable: number[]
+}
+
+export type MirrorSummary = {
+  failures: MirrorFailure[]
+  groups: number
+  name: string
+  notes: string[]
+  source: string[]
+  state: string
+  topics: MirroredTopic[]
+}
+
+export type MirroredTopic = {
+  lag: string
+  lag_ms: number
+  name: string
+  partitions: number
+  states: string[]
 }
 
 export type NodeList = {

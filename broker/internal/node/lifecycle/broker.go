@@ -22,6 +22,7 @@ import (
 	"sluice/broker/config"
 	"sluice/broker/internal/node/feature"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/mirror"
 	"sluice/internal/owntopic"
 	"sluice/internal/retry"
 	"sluice/internal/wake"
@@ -126,7 +127,7 @@ func (b *Broker) request(c *config.Broker, listeners []config.Listener, clusterI
 	for _, f := range feature.Served() {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
 	}
-	for _, name := range []string{noderpc.ProofFeature, owntopic.SealFeature} {
+	for _, name := range []string{noderpc.ProofFeature, owntopic.SealFeature, mirror.Feature} {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name})
 	}
 	for _, d := range b.dirs.Live() {

@@ -19,6 +19,7 @@ func newTopicSettings(t *config.Topic, balanced []string) *topicSettings {
 		MinInSyncReplicas:  t.MinInsyncReplicas,
 		ThrottledLeaders:   throttled(t.LeaderReplicationThrottledReplicas, balanced),
 		ThrottledFollowers: throttled(t.FollowerReplicationThrottledReplicas, balanced),
+		Mirrored:           t.Mirrored,
 		Compaction: compact.Policy{
 			MinCleanableRatio: t.MinCleanableDirtyRatio,
 			MinLagMs:          t.MinCompactionLagMs,

@@ -58,6 +58,9 @@ const (
 	// Claim records the cluster's claim to its tiered storage. The payloads are like those of Restore. It has
 	// its own number so that a controller that does not know claims refuses it.
 	Claim Method = 10
+	// Mirror is one step of a mirror's supervisor. Package mirroring defines the request, which is JSON. The
+	// response is empty.
+	Mirror Method = 11
 )
 
 const (
@@ -83,6 +86,7 @@ var methods = map[Method]struct {
 
 	AppendAt: {"AppendAt", maxPayloadBytes, false},
 	Claim:    {"Claim", maxQueryBytes, true},
+	Mirror:   {"Mirror", maxQueryBytes, true},
 	Pulse:    {"Pulse", maxPulseBytes, true},
 	Restore:  {"Restore", maxPayloadBytes, true},
 	Survey:   {"Survey", maxPayloadBytes, true},

@@ -16,6 +16,7 @@ import (
 
 	"sluice/broker/internal/service/balancer/auto"
 	"sluice/internal/bucket/backup"
+	"sluice/internal/mirror"
 	"sluice/internal/owntopic"
 	"sluice/internal/queue/queuewire"
 	"sluice/protocol/logrecord"
@@ -31,7 +32,9 @@ func stateOf(image *metadata.Image) backup.State {
 		}
 		topic := backup.Topic{Name: t.Name, ID: t.ID, Partitions: int32(len(t.Partitions))}
 		topic.Configs = maps.Clone(image.Configs(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name}))
-		maps.DeleteFunc(topic.Configs, func(key, _ string) bool { return strings.HasSuffix(key, ".replication.throttled.replicas") })
+		maps.DeleteFunc(topic.Configs, func(key, _ string) bool {
+			return strings.HasSuffix(key, ".replication.throttled.replicas") || key == mirror.MarkKey
+		})
 		for _, p := range t.Partitions {
 			topic.Replicas = max(topic.Replicas, int16(len(p.Replicas)-len(p.Removing)))
 			topic.LeaderEpoch = max(topic.LeaderEpoch, int32(p.LeaderEpoch))
@@ -51,6 +54,8 @@ func stateOf(image *metadata.Image) backup.State {
 			switch kind := metadata.ResourceType(r.ResourceType); {
 			case kind == metadata.BrokerResource && r.ResourceName != "": // they name that machine's files, and hold passwords
 				omitted["the dynamic configs of broker "+r.ResourceName] = true
+			case kind == metadata.BrokerResource && mirror.IsKey(r.Name): // they hold passwords, and a drill must not dial the source
+				omitted["mirrors"] = true
 			case isProgress(r):
 			case kind != metadata.TopicResource:
 				state.Records = append(state.Records, encodeRecord(r))

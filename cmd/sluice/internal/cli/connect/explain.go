@@ -21,6 +21,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client"
 	"sluice/internal/client/offsets"
+	"sluice/internal/credentials"
 	"sluice/internal/oauth"
 )
 
@@ -63,7 +64,7 @@ func (c *Client) Explain(err error) error {
 			if errors.Is(err, oauth.ErrRefused) {
 				return c.advise("%s refused the access token: `sluice doctor` with the same flags examines it", where)
 			}
-			if c.Target.Security.Mechanism == mechanismKerberos {
+			if c.Target.Security.Mechanism == credentials.Kerberos {
 				return c.advise("%s refused the Kerberos ticket: its log gives the reason", where)
 			}
 			if password, _ := c.Target.Security.password(); password != strings.TrimSpace(password) {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/credentials"
 )
 
 // DefaultAddress is the bootstrap server if the user names none.
@@ -58,6 +59,12 @@ func (f *Flags) Add(cmd *cobra.Command) {
 	flags.StringVar(&f.Context, "context", "", "use the context `NAME` from the contexts file (default $SLUICE_CONTEXT; see \"sluice context --help\")")
 	f.Timeout = defaultTimeout
 	flags.Var((*timeout)(&f.Timeout), "timeout", "fail if no broker responds within `TIME`")
+	f.addSecurity(flags)
+	flags.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{Annotation: {"true"}} })
+	cmd.Flags().AddFlagSet(flags)
+}
+
+func (f *Flags) addSecurity(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.TLS, "tls", false, "connect with TLS; the other --tls flags imply it")
 	flags.StringVar(&f.TLSCA, "tls-ca", "", "trust the certificates in `FILE` (PEM) instead of the system's")
 	flags.StringVar(&f.TLSCert, "tls-cert", "", "client certificate `FILE` (PEM)")
@@ -73,8 +80,6 @@ func (f *Flags) Add(cmd *cobra.Command) {
 	flags.BoolVar(&f.SASLDelegationToken, "sasl-delegation-token", false, "the user and password are a delegation token's id and HMAC")
 	flags.StringVar(&f.SASLKeytab, "sasl-keytab", "", "log in by GSSAPI with the keys of --sasl-user in `FILE` (default: the ticket from kinit)")
 	flags.StringVar(&f.SASLService, "sasl-service", "", "the brokers' Kerberos service `NAME` (default kafka)")
-	flags.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{Annotation: {"true"}} })
-	cmd.Flags().AddFlagSet(flags)
 }
 
 // Target is a cluster and how to connect to it.
@@ -143,18 +148,18 @@ func (f *Flags) Target() (Target, error) {
 	if err := checkAddresses(t.Seeds); err != nil {
 		return t, exit.Usagef("%s: %w", t.Source, err)
 	}
-	f.overrideSecurity(&t.Security)
+	f.overrideSecurity(&t.Security, os.Getenv)
 	return t, t.Security.check()
 }
 
 // Security returns the settings that the flags alone give, without any context.
 func (f *Flags) Security() (Security, error) {
 	var s Security
-	f.overrideSecurity(&s)
+	f.overrideSecurity(&s, os.Getenv)
 	return s, s.check()
 }
 
-func (f *Flags) overrideSecurity(s *Security) {
+func (f *Flags) overrideSecurity(s *Security, getenv func(string) string) {
 	s.CA = cmp.Or(f.TLSCA, s.CA)
 	s.Cert = cmp.Or(f.TLSCert, s.Cert)
 	s.Key = cmp.Or(f.TLSKey, s.Key)
@@ -172,12 +177,12 @@ func (f *Flags) overrideSecurity(s *Security) {
 	s.Keytab = cmp.Or(f.SASLKeytab, s.Keytab)
 	s.Service = cmp.Or(f.SASLService, s.Service)
 	s.Mechanism = cmp.Or(s.Mechanism, s.defaultMechanism())
-	if s.Mechanism == mechanismBearer {
-		s.Token = strings.TrimSpace(os.Getenv("SLUICE_SASL_TOKEN"))
+	if s.Mechanism == credentials.Bearer {
+		s.Token = strings.TrimSpace(getenv("SLUICE_SASL_TOKEN"))
 	}
 	s.PasswordFile = cmp.Or(f.SASLPasswordFile, s.PasswordFile)
 	if s.Mechanism != "" && s.PasswordFile == "" {
-		s.Password = os.Getenv("SLUICE_SASL_PASSWORD")
+		s.Password = getenv("SLUICE_SASL_PASSWORD")
 		s.passwordFromEnvironment = true
 	}
 }

@@ -9,46 +9,37 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/credentials"
 	"sluice/internal/kerberos"
 	"sluice/internal/oauth"
 	"sluice/internal/textfile"
-)
-
-const (
-	mechanismPlain    = "PLAIN"
-	mechanismScram256 = "SCRAM-SHA-256"
-	mechanismScram512 = "SCRAM-SHA-512"
-	mechanismBearer   = "OAUTHBEARER"
-	mechanismKerberos = kerberos.Mechanism
 )
 
 // defaultMechanism returns the mechanism that the other settings imply, or "" for no login.
 func (s Security) defaultMechanism() string {
 	switch {
 	case s.TokenFile != "" || s.TokenURL != "":
-		return mechanismBearer
+		return credentials.Bearer
 	case s.Keytab != "" || s.Service != "":
-		return mechanismKerberos
+		return credentials.Kerberos
 	case s.DelegationToken:
-		return mechanismScram256
+		return credentials.Scram256
 	case s.User != "":
-		return mechanismPlain
+		return credentials.Plain
 	}
 	return ""
 }
 
 func (s Security) checkLogin() error {
-	isScram := s.Mechanism == mechanismScram256 || s.Mechanism == mechanismScram512
-	isBearer := s.Mechanism == mechanismBearer
-	isKerberos := s.Mechanism == mechanismKerberos
+	isScram := s.Mechanism == credentials.Scram256 || s.Mechanism == credentials.Scram512
+	isBearer := s.Mechanism == credentials.Bearer
+	isKerberos := s.Mechanism == credentials.Kerberos
 	switch {
 	case s.Mechanism == "":
 		return nil
-	case !isScram && !isBearer && !isKerberos && s.Mechanism != mechanismPlain:
+	case !isScram && !isBearer && !isKerberos && s.Mechanism != credentials.Plain:
 		return exit.Usagef("--sasl-mechanism %s: want PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI", s.Mechanism)
 	case s.DelegationToken && !isScram:
 		return exit.Usagef("a delegation token needs SCRAM-SHA-256 or SCRAM-SHA-512, not %s", s.Mechanism)
@@ -78,24 +69,33 @@ func (s Security) checkLogin() error {
 
 // mechanism is nil without a login.
 func (s Security) mechanism() (sasl.Mechanism, error) {
-	switch s.Mechanism {
-	case "":
-		return nil, nil
-	case mechanismBearer:
+	switch s.Mechanism { // these read their files again at each login
+	case credentials.Bearer:
 		source, err := s.tokenSource()
 		return source.Mechanism(nil), err
-	case mechanismKerberos:
+	case credentials.Kerberos:
 		return s.kerberosClient()
 	}
-	password, err := s.password()
-	account := scram.Auth{User: s.User, Pass: password, IsToken: s.DelegationToken}
-	switch s.Mechanism {
-	case mechanismPlain:
-		return plain.Auth{User: s.User, Pass: password}.AsMechanism(), err
-	case mechanismScram256:
-		return account.AsSha256Mechanism(), err
+	login, err := s.readLogin()
+	if err != nil {
+		return nil, err
 	}
-	return account.AsSha512Mechanism(), err
+	return login.SASL(nil)
+}
+
+// readLogin returns the login with the contents of its files, and only the secrets that its mechanism uses.
+func (s Security) readLogin() (l credentials.Login, err error) {
+	l = credentials.Login{Mechanism: s.Mechanism, User: s.User, DelegationToken: s.DelegationToken, TokenURL: s.TokenURL, Scope: s.Scope, Service: s.Service}
+	switch {
+	case s.Mechanism == "":
+	case s.Mechanism == credentials.Kerberos:
+		l.Keytab, err = kerberos.ReadKeytab(s.Keytab)
+	case s.Mechanism == credentials.Bearer && s.TokenURL == "":
+		l.Token, err = s.AccessToken(context.Background()) // it reads at most a file
+	default:
+		l.Password, err = s.password()
+	}
+	return l, err
 }
 
 func (s Security) kerberosClient() (sasl.Mechanism, error) {
@@ -109,9 +109,9 @@ func (s Security) kerberosClient() (sasl.Mechanism, error) {
 // Authorize adds the login, if any, to a request for the admin port. That port has no Kerberos.
 func (s Security) Authorize(request *http.Request) error {
 	switch s.Mechanism {
-	case "", mechanismKerberos:
+	case "", credentials.Kerberos:
 		return nil
-	case mechanismBearer:
+	case credentials.Bearer:
 		token, err := s.AccessToken(request.Context())
 		request.Header.Set("Authorization", "Bearer "+token)
 		return err
@@ -131,17 +131,14 @@ func (s Security) AccessToken(ctx context.Context) (string, error) {
 }
 
 func (s Security) tokenSource() (oauth.Source, error) {
-	switch {
-	case s.TokenFile != "":
+	if s.TokenFile != "" {
 		return oauth.File(s.TokenFile), nil
-	case s.TokenURL == "":
-		return func(context.Context) (string, error) { return s.Token, nil }, nil
 	}
-	secret, err := s.password()
-	return oauth.Grant{
-		URL: s.TokenURL, ClientID: s.User, ClientSecret: secret, Scope: s.Scope,
-		RefreshFactor: oauth.DefaultRefreshFactor, HTTP: oauth.NewHTTPClient(nil),
-	}.Source(), err
+	if s.TokenURL == "" {
+		return credentials.Login{Token: s.Token}.Tokens(), nil
+	}
+	login, err := s.readLogin()
+	return login.Tokens(), err
 }
 
 func (s Security) password() (string, error) {

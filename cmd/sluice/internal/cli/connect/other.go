@@ -29,9 +29,7 @@ func OtherTarget(context string, addresses []string, addressFlag string) (t Targ
 	if err := checkAddresses(t.Seeds); err != nil {
 		return t, exit.Usagef("%s: %w", t.Source, err)
 	}
-	new(Flags).overrideSecurity(&t.Security)
-	t.Security.Password = ""
-	t.Security.Token = ""
+	new(Flags).overrideSecurity(&t.Security, func(string) string { return "" })
 	if err := t.Security.check(); err != nil {
 		return t, exit.Usagef("the context %s must hold its whole login, since flags and the environment apply to the first cluster: %w", context, err)
 	}

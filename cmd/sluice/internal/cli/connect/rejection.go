@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rejection returns the broker's reason for the first batch that got INVALID_RECORD, or "".
+// Rejection returns the broker's reason for the first batch that got INVALID_RECORD or POLICY_VIOLATION, or "".
 func (c *Client) Rejection() string {
 	if reason := c.dialled.rejection.Load(); reason != nil {
 		return *reason
@@ -91,7 +91,7 @@ func (t *produceTap) inspectLocked(frame []byte) {
 	}
 	for _, topic := range response.Topics {
 		for _, p := range topic.Partitions {
-			if p.ErrorCode != kerr.InvalidRecord.Code {
+			if p.ErrorCode != kerr.InvalidRecord.Code && p.ErrorCode != kerr.PolicyViolation.Code {
 				continue
 			}
 			if len(p.ErrorRecords) > 0 && p.ErrorRecords[0].ErrorMessage != nil {

@@ -1,11 +1,13 @@
 package connect
 
 import (
+	"cmp"
 	"crypto/tls"
-	"crypto/x509"
+	"errors"
 	"fmt"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/credentials"
 	"sluice/internal/textfile"
 )
 
@@ -22,38 +24,41 @@ func (s Security) check() error {
 
 // TLSConfig is nil for plaintext.
 func (s Security) TLSConfig() (*tls.Config, error) {
+	t, err := s.readTLS()
+	if err != nil {
+		return nil, err
+	}
+	return t.Config()
+}
+
+// readTLS returns the checked contents of the files, or nil for plaintext.
+func (s Security) readTLS() (*credentials.TLS, error) {
 	if !s.TLS {
 		return nil, nil
 	}
-	c := &tls.Config{ServerName: s.ServerName, InsecureSkipVerify: s.Insecure} //nolint:gosec // only with --tls-insecure
-	if s.CA != "" {
-		pem, err := textfile.ReadFile(s.CA, maxCredentialBytes)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the certificates to trust: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate in PEM form; a Java key store can be converted: keytool -exportcert -rfc -keystore FILE", s.CA)
-		}
+	t := &credentials.TLS{ServerName: s.ServerName, Insecure: s.Insecure}
+	if err := readInto(&t.CA, s.CA); err != nil {
+		return nil, fmt.Errorf("cannot read the certificates to trust: %w", err)
 	}
-	if s.Cert != "" {
-		pair, err := s.keyPair()
-		if err != nil {
-			return nil, fmt.Errorf("cannot load the certificate %s with the key %s: %w", s.Cert, s.Key, err)
-		}
-		c.Certificates = []tls.Certificate{pair}
+	err := errors.Join(readInto(&t.Cert, s.Cert), readInto(&t.Key, s.Key))
+	if err == nil {
+		_, err = t.Config()
 	}
-	return c, nil
+	switch {
+	case errors.Is(err, credentials.ErrNoAuthority):
+		return nil, fmt.Errorf("%s has no certificate in PEM form; a Java key store can be converted: keytool -exportcert -rfc -keystore FILE", s.CA)
+	case err != nil:
+		return nil, fmt.Errorf("cannot load the certificate %s with the key %s: %w", s.Cert, s.Key, err)
+	}
+	return t, nil
 }
 
-func (s Security) keyPair() (tls.Certificate, error) {
-	cert, err := textfile.ReadFile(s.Cert, maxCredentialBytes)
-	if err != nil {
-		return tls.Certificate{}, err
+// readInto reads a file, if one is named. An empty one must not look as if none were.
+func readInto(content *string, path string) error {
+	if path == "" {
+		return nil
 	}
-	key, err := textfile.ReadFile(s.Key, maxCredentialBytes)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(cert, key)
+	text, err := textfile.ReadFile(path, maxCredentialBytes)
+	*content = cmp.Or(string(text), "\n")
+	return err
 }

@@ -28,12 +28,22 @@ func check(inv inventory) (*report, error) {
 	for _, t := range inv.topics {
 		r.checkTopic(t, defaults)
 	}
+	for _, what := range inv.withheld {
+		r.add(blocker, "cluster", what, "the cluster refuses to show this, as a managed service does: its nodes cannot be checked")
+	}
+	r.Ways = []string{}
+	if r.Blockers == 0 {
+		r.Ways = append(r.Ways, "replace")
+	}
+	if !inv.tooOldToMirror {
+		r.Ways = append(r.Ways, "mirror")
+	}
 	return r, nil
 }
 
 func (r *report) checkFeatures(levels map[string]int16) {
 	if levels[metadata.FeatureMetadataVersion] == 0 {
-		r.add(blocker, "cluster", metadata.FeatureMetadataVersion, "the cluster does not use KRaft: migrate it from ZooKeeper with Kafka 3.9 first")
+		r.add(blocker, "cluster", metadata.FeatureMetadataVersion, "the cluster does not use KRaft: mirror it, or migrate it from ZooKeeper with Kafka 3.9 first")
 	}
 	for name, level := range levels {
 		if err := metadata.CheckFeatureLevel(broker.Features(), name, level); err != nil {

@@ -16,7 +16,7 @@ import (
 func NewCommand() *cobra.Command {
 	return exit.Parent(&cobra.Command{
 		Use:   "migrate",
-		Short: "Prepare to replace the nodes of an Apache Kafka cluster",
+		Short: "Prepare to move from an Apache Kafka cluster",
 	}, newCheckCommand())
 }
 
@@ -27,8 +27,9 @@ func newCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "List what would not carry over from a running Kafka cluster",
 		Long: `List what would not carry over from a running Kafka cluster: feature levels, tiered topics, Java
-plugins, SASL mechanisms, and rejected or ignored configs. The command changes nothing, and exits
-with 1 if it finds a blocker.
+plugins, SASL mechanisms, and rejected or ignored configs. It then says which way of migrating fits:
+replacing the nodes, or a mirror. The command changes nothing, and exits with 1 if it finds a blocker
+for replacing the nodes.
 
 Run it as a super user: Kafka hides the topics that a principal may not describe. Brokers do not
 report the configs of dedicated controllers or of a tiered storage plugin; pass those files with

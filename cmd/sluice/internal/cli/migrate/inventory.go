@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -27,6 +28,23 @@ type inventory struct {
 	lagging  quorum.Lagging
 	nodes    []node
 	topics   []topic
+	withheld []string // what the cluster has refused to describe
+
+	tooOldToMirror bool
+}
+
+// mirrorFetchVersion is that of Kafka 2.1, the first in which a Fetch request can read every batch.
+const mirrorFetchVersion = 10
+
+// tolerate returns an error, unless it is a refusal. The report then still says whether a mirror fits.
+func (inv *inventory) tolerate(what string, err error) error {
+	for _, refusal := range []error{kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.UnsupportedVersion, kerr.InvalidRequest} {
+		if errors.Is(err, refusal) {
+			inv.withheld = append(inv.withheld, what)
+			return nil
+		}
+	}
+	return err
 }
 
 // node holds the explicitly set configs of a broker or of a properties file.
@@ -68,17 +86,17 @@ func (inv *inventory) readCluster(ctx context.Context, c *connect.Client) error 
 		return c.Refused("read the feature levels", err, "")
 	}
 	if inv.features[metadata.FeatureMetadataVersion] > 0 {
-		if err := inv.readVoters(ctx, c); err != nil {
+		if err := inv.tolerate("quorum", inv.readVoters(ctx, c)); err != nil {
 			return err
 		}
 	}
 	for _, id := range cluster.Brokers.NodeIDs() {
-		if err := inv.readBroker(ctx, c, id); err != nil {
+		if err := inv.tolerate("broker configs", inv.readBroker(ctx, c, id)); err != nil {
 			return c.Refused(fmt.Sprintf("read the configs of broker %d", id), err, "")
 		}
 	}
 	for names := range slices.Chunk(cluster.Topics.Names(), topicsPerRequest) {
-		if err := inv.readTopics(ctx, c, cluster.Topics, names); err != nil {
+		if err := inv.tolerate("topic configs", inv.readTopics(ctx, c, cluster.Topics, names)); err != nil {
 			return c.Refused("read the topic configs", err, "")
 		}
 	}
@@ -97,6 +115,9 @@ func (inv *inventory) readFeatures(ctx context.Context, c *connect.Client) error
 	for _, f := range resp.FinalizedFeatures {
 		inv.features[f.Name] = f.MaxVersionLevel
 	}
+	inv.tooOldToMirror = !slices.ContainsFunc(resp.ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool {
+		return api.ApiKey == kmsg.Fetch.Int16() && api.MaxVersion >= mirrorFetchVersion
+	})
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 

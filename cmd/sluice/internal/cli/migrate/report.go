@@ -26,8 +26,16 @@ const resourcesShown = 5
 type report struct {
 	Blockers int       `json:"blockers"`
 	Findings []finding `json:"findings"`
+	// Ways are the keys of ways that fit the cluster, the better first.
+	Ways []string `json:"ways"`
 
 	seen map[[2]string]bool // by resource and subject
+}
+
+// ways has the advice for each way of migrating.
+var ways = map[string]string{
+	"replace": "replace the nodes one by one: clients keep their addresses, and nothing is copied",
+	"mirror":  "copy it into a new cluster with `sluice mirror create`, and then change the clients' bootstrap address",
 }
 
 type finding struct {
@@ -71,5 +79,14 @@ func (r *report) write(w io.Writer) error {
 		fmt.Fprintf(w, "%s  %s (%s)\n         %s\n", f.Severity, output.Clean(f.Subject), output.Clean(resources), output.Clean(f.Message))
 	}
 	_, err := fmt.Fprintf(w, "blockers: %d, other findings: %d\n", r.Blockers, len(r.Findings)-r.Blockers)
+	if r.Blockers > 0 {
+		fmt.Fprintln(w, "The blockers apply to replacing nodes.")
+	}
+	for _, way := range r.Ways {
+		fmt.Fprintf(w, "You can %s.\n", ways[way])
+	}
+	if len(r.Ways) == 0 {
+		fmt.Fprintln(w, "A mirror needs Kafka 2.1 or later.")
+	}
 	return err
 }

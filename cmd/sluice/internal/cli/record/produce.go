@@ -357,7 +357,7 @@ func explainProduce(c *connect.Client, topic string, err error) error {
 	case errors.Is(err, kgo.ErrRecordRetries): // only connection errors; the broker returned none
 		err = context.DeadlineExceeded
 	}
-	if errors.Is(err, kerr.InvalidRecord) {
+	if errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.PolicyViolation) {
 		return c.Refused("write to the topic "+topic, err, output.Clean(c.Rejection()))
 	}
 	return c.Refused("write to the topic "+topic, err, "")

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/broker/internal/service/mirroring"
+	"sluice/internal/client/schemas"
+	"sluice/internal/clock"
+	"sluice/internal/mirror"
+)
+
+// newMirrors follows openPartitions and openState.
+func (n *Node) newMirrors() *mirroring.Mirrors {
+	return mirroring.New(mirroring.Options{
+		Self: n.nodeID(), Image: n.appliedImage, CatchUp: n.catchUp, Replicas: n.replicas, State: n.state,
+		Controller: n.channel.Request, Brokers: n.newBrokers("mirror"),
+		Clients: func(ctx context.Context) (*kgo.Client, *schemas.Client, error) {
+			return n.serviceClients(ctx, mirroring.ClientID)
+		},
+		Dial: n.options.Dial, Environ: n.options.Environ, Random: cryptorand.Reader,
+		Clock: clock.System(), NowMs: n.clock.NowMs, Log: n.log.Named("mirror"),
+	})
+}
+
+// serveMirror runs a step of a mirror's supervisor for any node.
+func (n *Node) serveMirror(ctx context.Context, payload []byte) error {
+	return mirroring.Serve(ctx, clusterController{n.controller}, n.openReplicas(), payload)
+}
+
+func (n *Node) mirrorReports() []mirror.Report {
+	if n.openReplicas() == nil {
+		return []mirror.Report{}
+	}
+	return n.mirrors.Reports()
+}
+
+// MirrorReports returns the value of mirror.ReportKey.
+func (n *Node) MirrorReports() string {
+	text, _ := json.Marshal(n.mirrorReports()) // it has only strings and numbers
+	return string(text)
+}

@@ -1,0 +1,171 @@
+package mirroring
+
+import (
+	"fmt"
+	"time"
+
+	"sluice/broker/internal/service/mirroring/cursor"
+	"sluice/internal/mirror"
+	"sluice/internal/mirror/definition"
+	"sluice/protocol/record"
+	"sluice/protocol/uuid"
+	"sluice/replication/replica"
+)
+
+const (
+	// longSilence is the time without a response after which a connection may have been replaced unnoticed.
+	longSilence = 10 * time.Second
+	// windowBytes is how far a leader may run ahead of its followers, twice over. Otherwise a fast source
+	// would push them out of the ISR.
+	windowBytes = 16 << 20
+)
+
+// partitionID names a local partition.
+type partitionID struct {
+	topic uuid.UUID
+	index int32
+}
+
+// partitionCopy is a mirrored partition during one leader epoch of this broker.
+type partitionCopy struct {
+	partitionID
+	name    string
+	epoch   record.LeaderEpoch
+	replica *replica.Replica
+
+	// The link's mutex guards these.
+	mark      mirror.Mark
+	taken     bool          // by the goroutine that owns the fields below
+	route     *route        // nil until the source's metadata has been read after the last failure
+	failures  int           // in a row
+	failedAt  int64         // the log's end at the last one
+	retryAt   time.Duration // after a failure
+	condition mirror.Condition
+	sourceEnd int64
+	shown     cursor.Progress // a copy of stored.Progress
+
+	// claimed means that stored has been read, and that no earlier leader can change it. Only the link's own
+	// goroutine changes it, and no puller takes a copy without it.
+	claimed bool
+
+	stored     storedPartition // as in the table, apart from a later CaughtUpMs
+	savedMs    int64           // the CaughtUpMs in the table
+	unsure     bool            // a write has failed, so the table may differ from stored
+	cursor     *cursor.Cursor  // nil after a doubt
+	answeredAt time.Duration   // of the cursor's last response
+	window     struct {
+		bytes int   // appended since it began
+		from  int64 // the log's end when it began
+	}
+}
+
+// route is where the source has a partition.
+type route struct {
+	broker int32
+	epoch  int32     // -1 if the source does not tell
+	topic  uuid.UUID // zero if the source does not tell
+}
+
+// prepare makes sure that the copy has a cursor that may be believed.
+func (c *partitionCopy) prepare(d *definition.Definition, now time.Duration, nowMs int64) error {
+	if c.cursor != nil && now-c.answeredAt < longSilence {
+		return nil
+	}
+	log := cursor.Log{End: c.replica.LogEndOffset(), DeleteRetentionMs: c.replica.DeleteRetentionMs()}
+	var err error
+	log.Last, err = c.replica.LastBatch()
+	if err != nil {
+		return err
+	}
+	log.Producers, err = c.replica.ActiveProducers(nowMs)
+	if err != nil {
+		return err
+	}
+	rules := cursor.Rules{Partition: fmt.Sprint(c.partitionID), StartMs: d.Spec.StartMs, Accepted: d.Accepted}
+	c.cursor = cursor.New(c.stored.Progress, log, rules)
+	c.answeredAt = now
+	return nil
+}
+
+// hasRoom reports whether the followers are close enough for another append.
+func (c *partitionCopy) hasRoom() bool {
+	if c.window.bytes >= windowBytes && c.replica.HighWatermark() >= c.window.from {
+		c.window.bytes = 0
+		c.window.from = c.replica.LogEndOffset()
+	}
+	return c.window.bytes < windowBytes
+}
+
+// needsSaving reports whether the cursor's progress must be stored before its batches are appended. The time
+// of catching up is stored just often enough that the next leader suspects no missed tombstones.
+func (c *partitionCopy) needsSaving() bool {
+	const shortestMs, longestMs = 1000, 600_000
+	intervalMs := int64(longestMs)
+	if retention := c.replica.DeleteRetentionMs(); retention >= 0 {
+		intervalMs = min(max(retention/4, shortestMs), longestMs)
+	}
+	return c.unsure || c.cursor.Changed || c.cursor.CaughtUpMs-c.savedMs >= intervalMs
+}
+
+// append adds the cursor's batches to the log.
+func (c *partitionCopy) append(batches []byte, nowMs int64) error {
+	if len(batches) > 0 {
+		if err := c.replica.AppendCopied(batches, c.epoch, nowMs); err != nil {
+			return err
+		}
+		c.window.bytes += len(batches)
+	}
+	c.stored.CaughtUpMs = c.cursor.CaughtUpMs
+	if start := c.stored.Start; c.stored.Begun && c.replica.LogStartOffset() < start && start <= c.replica.HighWatermark() {
+		return c.replica.BeginCopyAt(start, c.epoch)
+	}
+	return nil
+}
+
+// seal takes the next step towards a writable partition, and reports whether stored has changed. Each step
+// waits until the log is committed, so that a later leader finds what the stored state says.
+func (c *partitionCopy) seal(sourceEnd, nowMs int64) (changed bool, _ error) {
+	end := c.replica.LogEndOffset()
+	if c.stored.Sealed || c.replica.HighWatermark() < end {
+		return false, nil
+	}
+	if c.stored.Stop == nil {
+		producers, err := c.replica.ActiveProducers(nowMs)
+		if err != nil {
+			return false, err
+		}
+		c.stored.Stop = &stopPoint{End: end, SourceEnd: sourceEnd}
+		for _, p := range producers {
+			if p.CurrentTxnFirstOffset >= 0 {
+				c.stored.Stop.Aborted++
+			}
+		}
+		return true, nil
+	}
+	if err := c.replica.EndProducers(c.epoch, nowMs); err != nil {
+		return false, err
+	}
+	c.stored.Sealed = c.replica.HighWatermark() == c.replica.LogEndOffset()
+	return c.stored.Sealed, nil
+}
+
+// reportLocked describes the copy. The caller holds the link's mutex.
+func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) mirror.Partition {
+	p := mirror.Partition{
+		Topic: c.name, Index: c.index, LeaderEpoch: int32(c.epoch), Condition: c.condition,
+		End: c.replica.HighWatermark(), SourceEnd: c.sourceEnd, Skipped: c.shown.Skipped,
+	}
+	p.LagRecords = max(0, p.SourceEnd-max(p.End, c.shown.Start))
+	switch {
+	case c.mark.Phase == mirror.Rewinding:
+		p.Condition = mirror.Starting.Because("the replicas discard what the source lacks")
+	case c.mark.Phase == mirror.Sealing && p.State != mirror.Blocked:
+		p.Condition = mirror.Condition{State: mirror.Stopping}
+	case goal == mirror.Pause && c.shown.Diverged == "":
+		p.Condition = mirror.Condition{State: mirror.Paused}
+	}
+	if c.shown.CaughtUpMs > 0 && (p.State != mirror.Running || p.LagRecords > 0) {
+		p.LagMs = max(0, nowMs-c.shown.CaughtUpMs)
+	}
+	return p
+}

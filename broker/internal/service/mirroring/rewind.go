@@ -1,0 +1,262 @@
+package mirroring
+
+// How a mirror takes over a topic that exists here: an empty one, or the former source of its original.
+//
+//  1. adopt plans what to discard, gets the operator's consent, stores the plan and marks the topic as
+//     rewinding. That makes it read-only.
+//  2. rewind asks every replica whether the plan still holds. If not, it removes the mark, and step 1 repeats.
+//  3. It takes each partition offline and has every replica discard. Without a leader, none can fetch the
+//     records again from another.
+//  4. It lowers the groups that had read those records, and marks the topic as copying. The leaders then
+//     compare their last batch with the source's, like any others.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.uber.org/zap"
+
+	"sluice/broker/internal/service/mirroring/cursor"
+	"sluice/internal/client/mirrors"
+	"sluice/internal/client/offsets"
+	"sluice/internal/mirror"
+	"sluice/replication/metadata"
+	"sluice/replication/replica"
+)
+
+// rewindPlan is what the operator has agreed to.
+type rewindPlan struct {
+	// Discard reaches to the end of each partition's log, and may be empty.
+	Discard map[int32]mirror.Range `json:"discard"`
+	// Checked means that step 2 has passed, so a replica may have discarded records.
+	Checked bool `json:"checked,omitempty"`
+}
+
+// origin is what the source knows about having copied a topic of this cluster.
+type origin struct {
+	atMs       int64
+	partitions map[int32]mirror.Partition
+}
+
+func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) error {
+	switch other := markOf(p.image, t).Mirror; {
+	case other != "":
+		return mirror.Occupied.Because("mirror %s copies the topic", other)
+	case t.ID == original.TopicID:
+		return mirror.Occupied.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
+	case len(t.Partitions) > len(original.Partitions):
+		return mirror.Occupied.Because("the topic exists here with %d partitions, and the source's has %d", len(t.Partitions), len(original.Partitions))
+	}
+	from, err := p.originOf(ctx, t, original)
+	if err != nil {
+		return err
+	}
+	plan, err := p.planRewind(ctx, t, from)
+	if err != nil {
+		return err
+	}
+	if lost := plan.losses(); len(lost) > 0 {
+		loss := mirror.Discards.Because("the source lacks what this cluster has at %s", strings.Join(firstOf(lost, 10), ", ")).Losing(t.ID, plan.Discard)
+		if !slices.Contains(p.definition.Accepted, loss.Loss) {
+			return loss
+		}
+	}
+	err = p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		if entry.Rewind != nil && entry.Rewind.Checked {
+			return errors.New("this broker's metadata lacks the topic's mark")
+		}
+		*entry = storedTopic{Rewind: plan, Partitions: map[int32]storedPartition{}}
+		for index := range from.partitions {
+			entry.Partitions[index] = storedPartition{Progress: cursor.Progress{Begun: true, CaughtUpMs: from.atMs}}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.o.swapMark(ctx, markedTopic{Topic: t}, p.markFor(original, mirror.Rewinding))
+}
+
+// originOf returns the source's last stopped copy of a topic, or none.
+func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) (last origin, _ error) {
+	if p.origins == nil {
+		listed, err := mirrors.List(ctx, p.source)
+		if err != nil && !isDenial(err) && !errors.Is(err, mirrors.ErrUnsupported) {
+			return last, atSource(err)
+		}
+		p.origins = append([]mirrors.Mirror{}, listed...)
+	}
+	for _, m := range p.origins {
+		if !slices.ContainsFunc(m.Topics, func(c mirror.Topic) bool { return c.ID == original.TopicID && c.SourceID == t.ID }) {
+			continue
+		}
+		if m.State != mirror.Stopped {
+			return last, mirror.Occupied.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
+		}
+		if m.Switch.AtMs > last.atMs {
+			last = origin{m.Switch.AtMs, map[int32]mirror.Partition{}}
+			for _, c := range m.Partitions {
+				if c.Topic == t.Name {
+					last.partitions[c.Index] = c
+				}
+			}
+		}
+	}
+	return last, nil
+}
+
+func (p *pass) planRewind(ctx context.Context, t *metadata.Topic, from origin) (*rewindPlan, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	ranges, err := offsets.Select(ctx, p.local, offsets.Selection{t.Name: nil}, offsets.HighWatermark)
+	if err != nil {
+		return nil, err
+	}
+	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
+	for index, log := range ranges[t.Name] {
+		if from.partitions == nil && log.End > 0 {
+			return nil, mirror.Occupied.Because("the topic exists here, with records of its own")
+		}
+		common, err := p.commonEnd(ctx, t.Name, index, from.partitions[index])
+		if err != nil {
+			return nil, err
+		}
+		plan.Discard[index] = mirror.Range{From: min(common, log.End), To: log.End}
+	}
+	return plan, p.checkCuts(ctx, t, plan, replica.ErrNotMirrored)
+}
+
+// commonEnd returns the end of what a stopped copy and the local log both have. As between a follower and its
+// leader, that is where the last epoch that both know ends first.
+func (p *pass) commonEnd(ctx context.Context, topic string, index int32, copied mirror.Partition) (int64, error) {
+	end := copied.End
+	for _, e := range slices.Backward(copied.SourceEpochs) {
+		if e.Offset >= end {
+			continue
+		}
+		if e.Epoch < 0 { // the copy has no records there
+			break
+		}
+		responses, err := kadm.NewClient(p.local).OffsetForLeaderEpoch(ctx, kadm.OffsetForLeaderEpochRequest{topic: {index: e.Epoch}})
+		ours := responses[topic][index]
+		if err := cmp.Or(err, ours.Err); err != nil {
+			return 0, err
+		}
+		if ours.LeaderEpoch == e.Epoch && ours.EndOffset >= 0 {
+			return min(end, ours.EndOffset), nil
+		}
+		end = e.Offset
+	}
+	return end, nil
+}
+
+func (plan *rewindPlan) losses() (lost []string) {
+	for _, index := range slices.Sorted(maps.Keys(plan.Discard)) {
+		if r := plan.Discard[index]; r.From < r.To {
+			lost = append(lost, fmt.Sprintf("offsets %s of partition %d", r, index))
+		}
+	}
+	return lost
+}
+
+// checkCuts asks the replicas whether they could follow a plan. It passes over the expected error.
+func (p *pass) checkCuts(ctx context.Context, t *metadata.Topic, plan *rewindPlan, expected error) error {
+	for index := range t.Partitions {
+		if err := p.cutAll(ctx, t, int32(index), plan, true, expected); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cutAll needs every replica of a partition that discards records, because one that kept them could be elected.
+func (p *pass) cutAll(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan, check bool, expected error) error {
+	partition, discard := &t.Partitions[index], plan.Discard[index]
+	brokers := partition.Replicas
+	if discard.From == discard.To {
+		brokers = partition.ISR
+	}
+	for _, broker := range brokers {
+		err := p.o.cut(ctx, broker, cutCall{t.ID, index, partition.LeaderEpoch, discard, check})
+		switch {
+		case errors.Is(err, replica.ErrRewritten):
+			return errors.Join(mirror.Occupied.Because("partition %d cannot go back to offset %d", index, discard.From), err)
+		case err != nil && !errors.Is(err, expected):
+			return fmt.Errorf("partition %d on broker %d: %w", index, broker, err)
+		}
+	}
+	return nil
+}
+
+// rewind takes the next step for a topic that is marked as rewinding.
+func (p *pass) rewind(ctx context.Context, t markedTopic) error {
+	plan := cmp.Or(p.entries[t.ID.String()], &storedTopic{}).Rewind
+	if plan == nil || !plan.Checked {
+		return p.confirm(ctx, t, plan)
+	}
+	pending := false
+	for index := range t.Partitions {
+		done, err := p.rewindPartition(ctx, t.Topic, int32(index), plan)
+		if err != nil {
+			return err
+		}
+		pending = pending || !done
+	}
+	if pending {
+		return nil
+	}
+	if lost := plan.losses(); len(lost) > 0 {
+		if err := p.lowerGroups(ctx, t.Name, plan); err != nil {
+			return err
+		}
+		p.o.Log.Warn("mirror has discarded the records that its source lacks", zap.String("mirror", p.name), zap.String("topic", t.Name), zap.Strings("records", lost))
+	}
+	return p.o.swapMark(ctx, t, t.mark.In(mirror.Copying))
+}
+
+// confirm is step 2. A mirror that is stopping discards nothing.
+func (p *pass) confirm(ctx context.Context, t markedTopic, plan *rewindPlan) error {
+	if plan == nil || !p.definition.Goal.Contacts() || p.stored.Switch != nil {
+		return p.o.swapMark(ctx, t, mirror.Mark{})
+	}
+	switch err := p.checkCuts(ctx, t.Topic, plan, nil); {
+	case errors.Is(err, replica.ErrNotMirrored): // a broker has yet to see the mark
+		return nil
+	case errors.Is(err, replica.ErrGrown), errors.Is(err, replica.ErrRewritten):
+		return p.o.swapMark(ctx, t, mirror.Mark{})
+	case err != nil:
+		return err
+	}
+	return p.store.updateTopic(ctx, t.ID, func(entry *storedTopic) error {
+		if entry.Rewind != nil && maps.Equal(entry.Rewind.Discard, plan.Discard) {
+			entry.Rewind.Checked = true
+		}
+		return nil
+	})
+}
+
+// rewindPartition is step 3. An ordinary election may interrupt it, so only the leader's log shows that it is
+// done. The followers of that leader then truncate by themselves.
+func (p *pass) rewindPartition(ctx context.Context, t *metadata.Topic, index int32, plan *rewindPlan) (done bool, _ error) {
+	partition, keep := &t.Partitions[index], plan.Discard[index].From
+	setOnline := func(online bool) error { return p.o.toController(ctx, call{Leader: &leaderCall{t.ID, index, online}}) }
+	if partition.Leader == metadata.NoBroker {
+		err := p.cutAll(ctx, t, index, plan, false, nil)
+		return false, errors.Join(err, setOnline(true))
+	}
+	err := p.o.cut(ctx, partition.Leader, cutCall{t.ID, index, partition.LeaderEpoch, mirror.Range{From: keep, To: keep}, true})
+	if !errors.Is(err, replica.ErrGrown) {
+		return err == nil, err
+	}
+	if err := p.cutAll(ctx, t, index, plan, true, nil); err != nil {
+		return false, err
+	}
+	return false, setOnline(false)
+}

@@ -1,0 +1,141 @@
+// Package mirror holds what the brokers and their clients agree on about mirrors: the configs that
+// define one, the mark on its topics, and the reports of its progress (docs/operate/mirror.md).
+//
+// Nodes of different releases store and exchange the JSON of these types, so fields may be added but not
+// changed.
+package mirror
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/internal/owntopic"
+)
+
+// Feature is in the registration of a broker that serves mirrors. It is never finalized.
+const Feature = "sluice.mirrors"
+
+// MaxMirrors limits the mirrors of a cluster.
+const MaxMirrors = 100
+
+// A Part is one of the cluster configs that define a mirror. Each changes without the others.
+type Part string
+
+// The parts. A mirror exists while it has a SpecPart.
+const (
+	SourcePart   Part = "source"   // the JSON of a Source
+	SpecPart     Part = "spec"     // the JSON of a Spec
+	GoalPart     Part = "goal"     // a Goal; Run if unset
+	AcceptedPart Part = "accepted" // the IDs of the losses that the operator has accepted, with commas
+)
+
+const keyPrefix = "sluice.mirrors."
+
+// Key returns the name of the config for a mirror.
+func (p Part) Key(mirror string) string { return keyPrefix + mirror + "." + string(p) }
+
+// Keys returns the names of all of a mirror's configs.
+func Keys(mirror string) []string {
+	return []string{SourcePart.Key(mirror), SpecPart.Key(mirror), GoalPart.Key(mirror), AcceptedPart.Key(mirror)}
+}
+
+// IsKey reports whether a cluster config belongs to a mirror.
+func IsKey(key string) bool { return strings.HasPrefix(key, keyPrefix) }
+
+// Goal is what the operator wants a mirror to do.
+type Goal string
+
+// The goals. A stop can be taken back only until the brokers have begun to seal the topics.
+const (
+	Run    Goal = "run"
+	Pause  Goal = "pause"
+	Stop   Goal = "stop"   // once the source is quiet and fully copied
+	Force  Goal = "force"  // stop now
+	Delete Goal = "delete" // stop now, and remove the mirror
+)
+
+// GoalIn returns a mirror's goal in the cluster configs, or "" if there is no such mirror.
+func GoalIn(configs map[string]string, name string) Goal {
+	if _, exists := configs[SpecPart.Key(name)]; !exists {
+		return ""
+	}
+	return cmp.Or(Goal(configs[GoalPart.Key(name)]), Run)
+}
+
+// Contacts reports whether the brokers send requests to the source.
+func (g Goal) Contacts() bool { return g == Run || g == Stop }
+
+// Spec says what a mirror copies.
+type Spec struct {
+	// Topics and Exclude are regular expressions, each for a whole name.
+	Topics  []string `json:"topics"`
+	Exclude []string `json:"exclude,omitempty"`
+	// StartMs is the time of the first records to copy, or 0 for the beginning. It applies to a partition
+	// when its copy begins.
+	StartMs int64 `json:"startMs,omitempty"`
+	// BytesPerSecond limits the traffic of all brokers together; 0 is no limit.
+	BytesPerSecond int64 `json:"bytesPerSecond,omitempty"`
+	ACLs           bool  `json:"acls,omitempty"`
+}
+
+// Check returns why the spec is invalid, or nil.
+func (s Spec) Check() error {
+	switch {
+	case len(s.Topics) == 0:
+		return errors.New("a mirror needs a pattern for its topics")
+	case s.StartMs < 0 || s.BytesPerSecond < 0:
+		return errors.New("the start time and the rate must not be negative")
+	}
+	_, err := s.Selector()
+	return err
+}
+
+// Selector returns the test for the topics to copy. No pattern selects an internal topic.
+func (s Spec) Selector() (func(topic string) bool, error) {
+	included, err := anyOf(s.Topics)
+	if err != nil {
+		return nil, err
+	}
+	excluded, err := anyOf(s.Exclude)
+	if err != nil {
+		return nil, err
+	}
+	return func(topic string) bool {
+		return included.MatchString(topic) && !excluded.MatchString(topic) && !owntopic.Is(topic) && !strings.HasPrefix(topic, "__")
+	}, nil
+}
+
+func anyOf(patterns []string) (*regexp.Regexp, error) {
+	var groups []string
+	for _, p := range patterns {
+		if _, err := regexp.Compile(p); err != nil {
+			return nil, fmt.Errorf("%q is not a regular expression, such as orders or 'shop\\..*': %w", p, err)
+		}
+		groups = append(groups, "(?:"+p+")")
+	}
+	return regexp.Compile("^(?:" + strings.Join(groups, "|") + ")$")
+}
+
+// CheckName returns why a name cannot be a mirror's, or nil.
+func CheckName(name string) error {
+	const maxBytes, letters = 64, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+	if name == "" || len(name) > maxBytes || strings.Trim(name, letters) != "" {
+		return fmt.Errorf("%q cannot name a mirror: want 1 to %d letters, digits, '_' or '-'", name, maxBytes)
+	}
+	return nil
+}
+
+// Names returns the mirrors that the cluster configs define, sorted.
+func Names(configs map[string]string) (names []string) {
+	for key := range configs {
+		if name, found := strings.CutSuffix(key, "."+string(SpecPart)); found && IsKey(name) {
+			names = append(names, strings.TrimPrefix(name, keyPrefix))
+		}
+	}
+	slices.Sort(names)
+	return names
+}

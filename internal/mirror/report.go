@@ -1,0 +1,103 @@
+package mirror
+
+import (
+	"strconv"
+
+	"sluice/protocol/uuid"
+)
+
+// ReportKey is the name by which DescribeConfigs asks a broker for the JSON of its []Report. That can
+// be longer than a config, so the response has it in pieces, under PieceKey(0) and so on.
+const ReportKey = "sluice.mirror.report"
+
+// PieceKey returns the name of a piece of the reports.
+func PieceKey(index int) string { return ReportKey + "." + strconv.Itoa(index) }
+
+// Report is what one broker knows about a mirror.
+type Report struct {
+	Name     string   `json:"name"`
+	Goal     Goal     `json:"goal"`
+	Seeds    []string `json:"source"`
+	Registry string   `json:"schemaRegistry,omitempty"` // the URL, without a password
+	Spec     Spec     `json:"spec"`
+	// Overview is nil unless this broker supervises the mirror and has looked at it.
+	Overview *Overview `json:"overview,omitempty"`
+	// Partitions are those that this broker leads and, in the supervisor's report, the stopped ones.
+	Partitions []Partition `json:"partitions"`
+}
+
+// Overview is the supervisor's part of a report.
+type Overview struct {
+	SourceCluster string    `json:"sourceCluster,omitempty"`
+	Topics        []Topic   `json:"topics"` // that the mirror has marked or stopped
+	Groups        int       `json:"groups"` // whose offsets it copies
+	Problems      []Problem `json:"problems,omitempty"`
+	// Notes say what the mirror goes on without.
+	Notes []string `json:"notes,omitempty"`
+	// Waiting says what a stop is waiting for.
+	Waiting []string `json:"waiting,omitempty"`
+	// Busy means that the supervisor has just begun something, such as a topic that Topics lacks.
+	Busy bool `json:"busy,omitempty"`
+	// Switch is set once the stop cannot be taken back.
+	Switch *Switch `json:"switch,omitempty"`
+	// Stopped means that all topics are writable.
+	Stopped bool `json:"stopped,omitempty"`
+}
+
+// Switch is the decision to stop copying.
+type Switch struct {
+	AtMs   int64 `json:"atMs"`
+	Forced bool  `json:"forced"`
+}
+
+// Topic is a copy.
+type Topic struct {
+	Name       string    `json:"name"`
+	ID         uuid.UUID `json:"id"`
+	SourceID   uuid.UUID `json:"sourceId"`
+	Partitions int32     `json:"partitions"`
+}
+
+// Problem is a failed condition of something other than a partition.
+type Problem struct {
+	Subject string `json:"subject"` // such as "the source" or "topic orders"
+	Condition
+}
+
+// Partition is the progress of one partition.
+type Partition struct {
+	Topic       string `json:"topic"`
+	Index       int32  `json:"partition"`
+	LeaderEpoch int32  `json:"leaderEpoch"` // of the broker that reports it
+	Condition
+	// End is the high watermark of the copy or, once it has stopped, the offset at which the copied
+	// records end.
+	End int64 `json:"end"`
+	// SourceEnd is the source's high watermark when it last responded, or -1.
+	SourceEnd int64 `json:"sourceEnd"`
+	// LagRecords counts offsets. LagMs is the time since the source had nothing that the copy now lacks.
+	LagRecords int64 `json:"lagRecords"`
+	LagMs      int64 `json:"lagMs"`
+	// Skipped are the latest gaps that the operator has accepted.
+	Skipped []Range `json:"skipped,omitempty"`
+
+	// A stopped partition has these. SourceEpochs are the last ones, in ascending order.
+	SourceEpochs []Epoch `json:"sourceEpochs,omitempty"`
+	Aborted      int     `json:"abortedTransactions,omitempty"`
+}
+
+// Epoch says that the batches from Offset on had a leader epoch in the source, or -1 for none.
+type Epoch struct {
+	Epoch  int32 `json:"epoch"`
+	Offset int64 `json:"offset"`
+}
+
+// Range is the offsets from From, inclusive, to To, exclusive.
+type Range struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+func (r Range) String() string {
+	return strconv.FormatInt(r.From, 10) + " to " + strconv.FormatInt(r.To-1, 10)
+}
