@@ -47,15 +47,9 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 
 // groupsUsing lists the groups that read one of the topics, or write dead letters to it.
 func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, topics []string) []kmsg.ListGroupsResponseGroup {
-	reads := map[string]bool{}
-	for _, r := range m.Readers(topics) {
-		if slices.Contains(topics, r.Topic) {
-			reads[string(r.Group)] = true
-		}
-	}
 	image := h.Controller.Image()
 	return slices.DeleteFunc(m.ListGroups(filter), func(g kmsg.ListGroupsResponseGroup) bool {
 		configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: g.Group})
-		return !reads[g.Group] && !slices.Contains(topics, configs[queuewire.DeadLetterTopic])
+		return !m.Reads(g.Group, topics) && !slices.Contains(topics, configs[queuewire.DeadLetterTopic])
 	})
 }

@@ -37,6 +37,19 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 	return readers
 }
 
+// Reads reports whether a group has offsets or share state in one of the topics. It reads no config, so
+// it is cheap enough to ask of every group.
+func (m *Machine) Reads(id string, topics []string) bool {
+	if g, ok := m.groups[id].(*shareGroup); ok {
+		for _, t := range g.partitions.all() {
+			if slices.Contains(topics, t.Name) {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(topics, func(topic string) bool { return len(m.offsets.byGroup[id][topic]) > 0 })
+}
+
 func (m *Machine) appendShareReaders(readers []Reader, g *shareGroup, topics []string) []Reader {
 	names, isQueue := sortedKeys(g.topics), m.env.Share(g.id).Queue
 	for _, t := range g.partitions.all() {
