@@ -16,9 +16,14 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
+	"sluice/internal/client"
 	"sluice/internal/properties"
+	"sluice/protocol/record"
 )
 
 // programs are what scripts and tests can run: the test's own binary, started by that name, is it.
@@ -95,6 +100,7 @@ func runScripts(t *testing.T, dir string, nodes int) {
 			"freeport":     freePortScript,
 			"above":        aboveScript,
 			"eventually":   eventuallyScript,
+			"produceat":    produceAtScript,
 			"secondbroker": secondBrokerScript,
 			"stopnode":     stopNodeScript,
 		},
@@ -133,6 +139,27 @@ func secondBrokerScript(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Defer(func() { _ = b.Stop(context.Background()) })
 	ts.Setenv(args[0], b.Address())
 	ts.Setenv(args[1], b.SchemaRegistryURL())
+}
+
+// produceAtScript writes a record with a timestamp that kgo's producer would change: produceat TOPIC MS.
+func produceAtScript(ts *testscript.TestScript, _ bool, args []string) {
+	ms, err := strconv.ParseInt(args[1], 10, 64)
+	ts.Check(err)
+	builder := record.NewBuilder(record.BuilderOptions{ProducerID: record.NoProducerID, ProducerEpoch: -1, BaseSequence: -1})
+	builder.Add(record.Record{TimestampMs: ms})
+	batch, err := builder.Build()
+	ts.Check(err)
+	kafka, err := kgo.NewClient(kgo.SeedBrokers(ts.Getenv("SLUICE_BOOTSTRAP")))
+	ts.Check(err)
+	defer kafka.Close()
+	topics, err := client.DescribeTopics(context.Background(), kafka, args[0])
+	ts.Check(err)
+	request := &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{
+		Topic: args[0], TopicID: topics[0].TopicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}},
+	}}}
+	response, err := request.RequestWith(context.Background(), kafka.SeedBrokers()[0])
+	ts.Check(err)
+	ts.Check(kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode))
 }
 
 // clusterValue is the key of a script's cluster.

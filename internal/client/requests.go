@@ -47,7 +47,7 @@ func alterConfigs(ctx context.Context, to kmsg.Requestor, kind kmsg.ConfigResour
 		return err
 	}
 	for _, r := range response.Resources {
-		err = cmp.Or(err, Refused("configure "+name, r.ErrorCode, r.ErrorMessage))
+		err = cmp.Or(err, Refused("configure "+cmp.Or(name, "the default"), r.ErrorCode, r.ErrorMessage))
 	}
 	return err
 }

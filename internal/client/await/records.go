@@ -82,6 +82,7 @@ func (t *tally) add(ctx context.Context, fetches kgo.Fetches) error {
 }
 
 func (t *tally) count(ctx context.Context, r *kgo.Record) (err error) {
+	client.RepairTimestamp(r)
 	if t.Filter != nil && t.Decode != nil {
 		r, err = t.Decode(ctx, r)
 		if err != nil {
@@ -111,10 +112,18 @@ func (t *tally) describe() error {
 		text = fmt.Sprintf("topic %s has %d of %s, among %d", t.Topic, t.matches, count(t.Count, "matching record"), t.read)
 	}
 	if t.last != nil {
-		text += fmt.Sprintf("; the last other one has the key %.80q and the value %.200q", t.last.Key, t.last.Value)
+		text += fmt.Sprintf("; the last other one has the key %s and the value %s", quote(t.last.Key, 80), quote(t.last.Value, 200))
 	}
 	if t.problem != nil {
 		return fmt.Errorf("%s; %w", text, t.problem)
 	}
 	return errors.New(text)
+}
+
+// quote shows the first characters of a key or value.
+func quote(data []byte, characters int) string {
+	if data == nil {
+		return "null"
+	}
+	return fmt.Sprintf("%.*q", characters, data)
 }

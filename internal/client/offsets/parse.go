@@ -11,7 +11,7 @@ import (
 )
 
 // ErrSyntax is the error of Parse for text in none of its notations.
-var ErrSyntax = errors.New("want beginning, end, an offset, -N for the last N records, or a time")
+var ErrSyntax = errors.New("want beginning, end, an offset, -N for the last N offsets, or a time")
 
 // Parse reads a position that a user typed: beginning, end, an offset, -N for the last N offsets, or
 // a time as timespan.ParseTime reads it.

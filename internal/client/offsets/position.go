@@ -58,6 +58,18 @@ func (p Position) IsBeginning() bool { return p.kind == atBeginning }
 // IsEnd reports whether the position is the end.
 func (p Position) IsEnd() bool { return p.kind == atEnd }
 
+// After reports whether p is known to lie after other, whatever a partition holds. It does not compare
+// positions of different kinds, except the end with the beginning.
+func (p Position) After(other Position) bool {
+	switch {
+	case p.kind != other.kind:
+		return p.IsEnd() && other.IsBeginning()
+	case p.kind == beforeEnd:
+		return p.n < other.n
+	}
+	return p.n > other.n
+}
+
 // Resolve returns the position's offset in each partition of ranges, clamped to the range. It fails
 // with a *BeyondError for a typed offset that is probably a time.
 func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (map[string]map[int32]int64, error) {

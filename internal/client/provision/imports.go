@@ -56,9 +56,10 @@ func (p *planner) splitSchemas(ctx context.Context) (split schemaSplit, err erro
 		return schemaSplit{others: inUse(all)}, nil
 	}
 	split.lacking, err = p.Registry.Lacking(ctx, wanted)
-	if errors.Is(err, schemas.ErrIDTaken) {
+	if errors.Is(err, schemas.ErrIDTaken) { // no error: scripts pipe `export` into `apply` for registries that are in use
 		p.note(split.kept[0].Place, "%v. So the registry chooses all IDs, and gets no metadata and no older versions than references need. "+
-			"Copied records must get the new IDs, or they will decode wrongly", err)
+			"Copied records must get the new IDs, as from `sluice copy --target-schema-registry`, or they will decode wrongly. "+
+			"`sluice apply --new-schema-ids` does the same without this warning", err)
 		return schemaSplit{others: inUse(all)}, nil
 	}
 	return split, split.kept[0].Wrap(err)

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrRecreated means that a topic is not the one with which the copy began.
-var ErrRecreated = errors.New("it was deleted and created again, or is in another cluster")
+var ErrRecreated = errors.New("it was deleted since the copy began, or is in another cluster")
 
 // leaders sends requests to the leaders of a topic's partitions. After open it is safe for concurrent
 // use.
@@ -33,7 +33,7 @@ type leaders struct {
 func (l *leaders) open(ctx context.Context, id *string) error {
 	err := l.refresh(ctx)
 	found := base64.RawURLEncoding.EncodeToString(l.id[:])
-	if err == nil && cmp.Or(*id, found) != found {
+	if err == nil && cmp.Or(*id, found) != found || *id != "" && errors.Is(err, kerr.UnknownTopicOrPartition) {
 		err = ErrRecreated
 	}
 	if err == nil {

@@ -63,9 +63,10 @@ func (j Job) createTarget(ctx context.Context, partitions int) error {
 	defer cancel()
 	source := client.VisibleConfigs(ctx, j.Source.Kafka, j.Source.Name)
 	configs := map[string]*string{}
-	names := inheritedConfigs
+	names, omitted := inheritedConfigs, []string{schemas.Key.Config(), schemas.Value.Config()}
 	if j.Source.Kafka == j.Target.Kafka { // another cluster may not know these
-		names = append(slices.Clone(names), schemas.Key.Config(), schemas.Value.Config())
+		names = slices.Concat(names, omitted)
+		omitted = nil
 	}
 	for _, name := range names {
 		if value := source[name]; value != "" {
@@ -78,6 +79,11 @@ func (j Job) createTarget(ctx context.Context, partitions int) error {
 		return nil
 	case err == nil:
 		j.Note("created the topic " + j.Target.Name + " like " + j.Source.Name)
+		for _, name := range omitted {
+			if source[name] != "" {
+				j.Note("the topic " + j.Target.Name + " lacks the source's " + name + ": attach the schema there, or read it with a schema file")
+			}
+		}
 	}
 	return client.Failed("create the topic "+j.Target.Name, err, created.ErrMessage)
 }

@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -10,6 +11,9 @@ import (
 	"sluice/internal/schema/protobuf"
 	"sluice/internal/schema/wire"
 )
+
+// ErrWhichMessage means that a Protobuf schema has several messages, and none was named.
+var ErrWhichMessage = errors.New("name one of its messages")
 
 // Local is a schema that no registry holds. Its payloads are whole keys or values, without a schema
 // id or message indexes. It also reads those that have them.
@@ -35,7 +39,7 @@ func NewLocal(source schema.Source, message string) (*Local, error) {
 	case !isProtobuf:
 		return l, nil
 	case message == "" && len(file.Messages()) > 1:
-		return nil, fmt.Errorf("name one of its messages: %s", schema.Abbreviate(strings.Join(file.Messages(), ", ")))
+		return nil, fmt.Errorf("%w: %s", ErrWhichMessage, schema.Abbreviate(strings.Join(file.Messages(), ", ")))
 	}
 	name, indexes, err := file.Message(message)
 	l.message = name

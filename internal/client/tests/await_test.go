@@ -87,7 +87,7 @@ func TestAwait_SaysWhatItSaw(t *testing.T) {
 		c.Send("t", "9", "1")
 		commitAt(c, "g", "t", 1)
 		c.Equal(within(c, group), "group g has a lag of 1 and 0 members; in t-0 it is at offset 1 of 2")
-		c.Equal(within(c, large), `topic t has 1 of 2 matching records, among 2; the last other one has the key "" and the value "1"`)
+		c.Equal(within(c, large), `topic t has 1 of 2 matching records, among 2; the last other one has the key null and the value "1"`)
 		c.Equal(within(c, func(ctx context.Context) error { return await.Group(ctx, c.Kafka, "g", "other") }), "group g does not read topic other")
 
 		// A wait in progress finds a new partition, and leaves a fault to the test's own clients.

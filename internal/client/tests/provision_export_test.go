@@ -282,6 +282,7 @@ func TestApply_WarnsIfItCannotKeepIDs(t *testing.T) {
 		w.apply(`schemas: [{subject: other, schema: '"int"'}]`)
 		done := w.apply(numbered)
 		w.Contains(done, "f:2: version 1 of price cannot keep its ID 1: the registry has another schema with that ID, as version 1 of other")
+		w.Contains(done, "--new-schema-ids")
 		versions, err := w.registry.Versions(t.Context(), "cur")
 		w.Must(err)
 		price, err := w.registry.Version(t.Context(), "price", schemas.Latest)

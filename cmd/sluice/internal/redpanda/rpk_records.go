@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	kafkaclient "sluice/internal/client"
 	"sluice/internal/client/offsets"
 	"sluice/internal/client/schemas"
 )
@@ -84,7 +85,11 @@ func topicProduce(ctx context.Context, in *invocation) error {
 	return in.produceAll(ctx, client.Client, printer, func() (*kgo.Record, error) {
 		r := new(template)
 		r.Headers = slices.Clip(r.Headers) // the format may add some
-		if err := input.ReadRecordInto(r); err != nil {
+		err := input.ReadRecordInto(r)
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, fmt.Errorf("the input ends within a record of --format %q, which may lack its last delimiter", *format)
+		}
+		if err := cmp.Or(err, kafkaclient.CheckTimestamp(r.Timestamp)); err != nil {
 			return nil, err
 		}
 		if len(r.Value) == 0 && *tombstone {
@@ -226,6 +231,7 @@ func topicConsume(ctx context.Context, in *invocation) error {
 				continue
 			}
 			shown++
+			kafkaclient.RepairTimestamp(r)
 			if err := show(r); err != nil || shown == *most {
 				return err
 			}

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"sluice/internal/client"
 )
 
 type recordField func(recordFormat, *kgo.Record) string
@@ -122,6 +124,7 @@ func (f recordFormat) text(b []byte) string {
 }
 
 func (recordFormat) timestamp(r *kgo.Record) string {
+	client.RepairTimestamp(r)
 	if r.Attrs.TimestampType() == 1 {
 		return fmt.Sprint("LogAppendTime:", r.Timestamp.UnixMilli())
 	}

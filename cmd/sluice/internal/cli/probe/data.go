@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/cmd/sluice/internal/cli/connect"
@@ -33,13 +34,33 @@ func (d *dataFlags) add(cmd *cobra.Command) {
 	cmd.Flags().Int64VarP(&d.records.Count, "records", "n", 0, "and has at least `N` committed records (default 1 with --filter)")
 	cmd.Flags().StringVar(&d.filter, "filter", "", "count only the records that pass the jq `EXPRESSION`, as in \"sluice consume\"")
 	d.decoding.Add(cmd)
+	for _, name := range conditionFlags {
+		flag := cmd.Flag(name)
+		flag.Value = &givenOnce{Value: flag.Value}
+	}
+}
+
+var conditionFlags = []string{"group", "queue", "topic", "filter"}
+
+// givenOnce refuses a second value, which would replace the first and let a test go on too early.
+type givenOnce struct {
+	pflag.Value
+	given bool // set by the first Set
+}
+
+func (v *givenOnce) Set(text string) error {
+	if v.given {
+		return errors.New("the flag is given twice: run one wait for each")
+	}
+	v.given = true
+	return v.Value.Set(text)
 }
 
 func (d *dataFlags) any() bool { return d.group != "" || d.queue != "" || d.records.Topic != "" }
 
 // check also compiles the filter. An empty name, as from an unset variable, must not pass for success.
 func (d *dataFlags) check(cmd *cobra.Command) (err error) {
-	for _, name := range []string{"group", "queue", "topic", "filter"} {
+	for _, name := range conditionFlags {
 		if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return exit.Usagef("--%s is empty", name)
 		}

@@ -34,6 +34,10 @@ type copyFlags struct {
 	targetContext, targetRegistry string
 }
 
+func (o *copyFlags) namesTargetCluster(cmd *cobra.Command) bool {
+	return o.targetContext != "" || cmd.Flags().Changed("target-bootstrap-server")
+}
+
 // NewCopyCommand is `sluice copy`.
 func NewCopyCommand() *cobra.Command {
 	var o copyFlags
@@ -115,6 +119,15 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 	if err := saved.load(); err != nil {
 		return err
 	}
+	switch {
+	case o.Source == o.Target && !o.namesTargetCluster(cmd):
+		return exit.Usagef("this would append the records of %s to the same topic: give --target-context or --target-bootstrap-server, "+
+			"which may also name the source's cluster", o.Source)
+	case saved.State == nil && from.After(to): // a relative time has moved since a resumed copy began
+		return exit.Usagef("--from %s is after --to %s: swap them", o.From, o.To)
+	case saved.State != nil && saved.State.Left() == 0:
+		warn(cmd.ErrOrStderr(), o.resume+" is of a finished copy, so nothing more is copied: a new copy needs a new file")
+	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal exits immediately
@@ -148,7 +161,7 @@ func runCopy(cmd *cobra.Command, o *copyFlags) error {
 
 func (c *copyRun) open(ctx context.Context, cmd *cobra.Command) (err error) {
 	var other connect.Target
-	if c.targetContext != "" || cmd.Flags().Changed("target-bootstrap-server") {
+	if c.namesTargetCluster(cmd) {
 		other, err = connect.OtherTarget(c.targetContext, c.targetBootstrap, "--target-bootstrap-server")
 		if err != nil {
 			return err
@@ -207,12 +220,16 @@ func (c *copyRun) copy(ctx context.Context, saved *resumeFile) error {
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err = errors.New("stopped by a signal")
+	case errors.Is(err, errCannotSave): // no failure of a cluster, so there is nothing to explain
 	case err != nil:
 		err = c.explain(err)
 	case state.Deleted > deletedBefore:
 		err = fmt.Errorf("%s deleted %d offsets of the range before they were read", c.Source, state.Deleted-deletedBefore)
 	}
-	if err := errors.Join(err, saved.save(), c.selector.decoder.Err()); err != nil {
+	if !errors.Is(err, errCannotSave) {
+		err = errors.Join(err, saved.save())
+	}
+	if err := errors.Join(err, c.selector.decoder.Err()); err != nil {
 		return fmt.Errorf("%w\ncopied: %s; offsets left: %d", err, recordCount(int(state.Copied)), state.Left())
 	}
 	return nil

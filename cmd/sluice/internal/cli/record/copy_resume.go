@@ -20,6 +20,8 @@ const (
 	maxResumeBytes = 64 << 20
 )
 
+var errCannotSave = errors.New("cannot save the progress")
+
 // copyScope is what must stay the same when a copy is resumed. The filter may change, which is the way
 // past a record that the target refuses.
 type copyScope struct {
@@ -83,7 +85,7 @@ func (f *resumeFile) save() error {
 		err = os.Rename(temporary.Name(), f.path)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot save the progress: %w", err)
+		return fmt.Errorf("%w: %w", errCannotSave, err)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/cmd/sluice/internal/cli/schema"
+	"sluice/internal/client/schemas"
 	"sluice/internal/recordfilter"
 	"sluice/internal/recordjson"
 )
@@ -46,7 +47,11 @@ func (s *selector) choose(ctx context.Context, r *kgo.Record) (decoded recordjso
 	matches, failure := s.filter.Match(ctx, decoded.ForFilter())
 	if failure != nil && !s.filterFailed {
 		s.filterFailed = true
-		warn(s.warnings, fmt.Sprintf("skipping records on which the filter fails, such as offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, failure))
+		text := fmt.Sprintf("skipping records on which the filter fails, such as offset %d of %s-%d: %v", r.Offset, r.Topic, r.Partition, failure)
+		if schemas.NamesSchema(decoded.Record) {
+			text += "; it has a schema ID, so try --decode"
+		}
+		warn(s.warnings, text)
 	}
 	return decoded, matches && failure == nil, nil
 }

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"sync"
 
@@ -203,9 +204,10 @@ func (e *Encoder) encodePart(ctx context.Context, r recordjson.Decoded, part sch
 		if err != nil {
 			return err
 		}
-		if local != nil {
-			return cleaned(local.Encoder().Apply(r.Record, part, from))
+		if local == nil {
+			return fmt.Errorf("the %s was decoded with a schema file: give --%[1]s-schema-file, or --%[1]s-schema none to write its JSON", part)
 		}
+		return cleaned(local.Encoder().Apply(r.Record, part, from))
 	}
 	registry, err := e.registry()
 	if err != nil {

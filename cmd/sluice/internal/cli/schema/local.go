@@ -3,6 +3,7 @@ package schema
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -43,6 +44,9 @@ func (f *localFlags) read(part schemas.Part) (*schemas.Local, error) {
 		return nil, nil
 	}
 	local, err := schemas.ReadLocal(p.file, p.message, f.importDirs)
+	if errors.Is(err, schemas.ErrWhichMessage) {
+		err = fmt.Errorf("%w; choose with --%s-message", err, part)
+	}
 	if err != nil {
 		return nil, exit.Usagef("--%s-schema-file: %s", part, cleanLines(err.Error()))
 	}
