@@ -16,15 +16,16 @@ func (s *Schema) Reads(writer schema.Schema, rules schema.Rules) ([]schema.Diffe
 	if !ok {
 		return nil, fmt.Errorf("cannot compare a JSON Schema with a schema of type %s", writer.Type())
 	}
-	c := comparer{schema.NewWalk[shape](rules), rules.Lenient, map[*node]shape{}}
+	c := comparer{schema.NewWalk[shape](rules), rules.Lenient, map[*node]shape{}, map[*node]string{}}
 	c.compareNodes(s.root, other.root)
 	return c.Result()
 }
 
 type comparer struct {
 	*schema.Walk[shape]
-	lenient bool
-	shapes  map[*node]shape // caches shapeOf
+	lenient    bool
+	shapes     map[*node]shape  // caches shapeOf
+	identities map[*node]string // caches the identity of a node's source
 }
 
 func (c comparer) shapeOf(n *node) shape {
@@ -53,11 +54,11 @@ func (c comparer) compare(reader, writer shape) bool {
 		switch {
 		case r.criterion != "" && w.criterion != "":
 			c.compareCombinations(r, w)
-		case len(r.parts) == 1:
-			c.compare(r.parts[0], writer)
 		case len(w.parts) == 1:
-			c.compare(reader, w.parts[0])
-		case r.criterion == shapeAnyOf || r.criterion == shapeOneOf:
+			if !c.reads(reader, w.parts[0]) {
+				c.reportUnmatched("TYPE_CHANGED", reader, []shape{reader}, w.parts[0])
+			}
+		case len(r.parts) == 1 || r.criterion == shapeAnyOf || r.criterion == shapeOneOf:
 			if !slices.ContainsFunc(r.parts, func(part shape) bool { return c.reads(part, writer) }) {
 				c.reportUnmatched("TYPE_CHANGED", reader, r.parts, writer)
 			}
@@ -92,7 +93,29 @@ type combination struct {
 func (c comparer) combinationOf(s shape) combination {
 	criterion, parts := s.combination(c.shapeOf)
 	c.Spend(len(parts))
+	if s.kind == shapeAllOf || s.kind == shapeAnyOf { // there a repeated part changes nothing
+		parts = c.distinct(parts)
+	}
 	return combination{s, criterion, parts}
+}
+
+// distinct removes the parts that are written like an earlier one.
+func (c comparer) distinct(parts []shape) []shape {
+	type spelling struct {
+		resource *resource
+		text     string
+	}
+	seen := map[spelling]bool{}
+	return slices.DeleteFunc(parts, func(part shape) bool {
+		if _, known := c.identities[part.node]; !known && c.Spend(1) {
+			c.identities[part.node] = identity(part.source)
+			c.Spend(len(c.identities[part.node]) / bytesPerStep)
+		}
+		key := spelling{part.resource, c.identities[part.node]}
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
 }
 
 func (c comparer) compareCombinations(r, w combination) {

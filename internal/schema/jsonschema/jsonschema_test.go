@@ -193,6 +193,7 @@ func TestReads(t *testing.T) {
 		{reader: "{'properties':{'a':{}},'required':['a']}", writer: "{'properties':{}}", rules: schema.Rules{Lenient: true}, want: []string{"REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL a: "}},
 		{reader: tree("integer"), writer: tree("number"), rules: schema.Rules{ReaderIsOld: true}, want: []string{"TYPE_NARROWED leaf: the type is integer in the old schema and number in the new schema"}},
 		{reader: nullable("'a':{'maxLength':1}"), writer: nullable("'a':{'maxLength':2}"), want: []string{`COMBINED_TYPE_SUBSCHEMAS_CHANGED a: "maxLength" is 1 in the new schema and 2 in the old schema`}},
+		{reader: "{'allOf':[{'type':'string'},{'type':'string'}]}", writer: "{'allOf':[{'type':'string'}]}"},
 		{reader: closed(two), writer: closed(one)},
 		{reader: closed(one), writer: closed(two), want: []string{"PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL b: "}},
 		{reader: closed(one), writer: closed(two), rules: schema.Rules{Lenient: true}},
