@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -246,6 +247,36 @@ func TestSmallPayloadsCannotCauseMuchWork(t *testing.T) {
 		_, err := s.Decode(payload)
 		if !errors.Is(err, schema.ErrTooComplex) || !errors.Is(s.Validate(payload), schema.ErrTooComplex) {
 			t.Errorf("%.60s: got %v", text, err)
+		}
+	}
+}
+
+func TestSkippingAcceptsOnlyWhatTheDecoderDoes(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	types := []string{
+		`"null"`, `"boolean"`, `"int"`, `"long"`, `"float"`, `"string"`, `"bytes"`, `["null","R","double"]`, `{"type":"fixed","name":"F","size":2}`,
+		`{"type":"enum","name":"E","symbols":["A","B"]}`, `{"type":"array","items":"float"}`, `{"type":"array","items":"null"}`, `{"type":"map","values":"int"}`,
+	}
+	for _, typ := range types {
+		s, err := Parse(schema.Source{Text: `{"type":"record","name":"R","fields":[{"name":"a","type":` + typ + `}]}`})
+		if err != nil {
+			t.Fatal(err)
+		}
+		accepted := 0
+		for range 20_000 {
+			payload := make([]byte, random.IntN(12))
+			for i := range payload {
+				payload[i] = "\x00\x00\x01\x02\x02\x04\x0f\x10\x7e\x80\x80\xfe\xff"[random.IntN(13)]
+			}
+			if isPlainlyValid(s.root, payload) {
+				accepted++
+				if _, err := s.Decode(payload); err != nil {
+					t.Fatalf("%s: %x: %v", typ, payload, err)
+				}
+			}
+		}
+		if accepted == 0 {
+			t.Errorf("%s: no payload is accepted", typ)
 		}
 	}
 }

@@ -21,6 +21,9 @@ var (
 
 // Validate implements schema.Schema. It allocates nothing for a valid payload.
 func (s *Schema) Validate(payload []byte) error {
+	if isPlainlyValid(s.root, payload) {
+		return nil
+	}
 	d := decoder{rest: payload, budget: schema.PayloadBudget(len(payload))}
 	return d.whole(s.root)
 }

@@ -26,8 +26,9 @@ const (
 	magicID   = 0
 	magicGUID = 1
 
-	idFrameBytes   = 1 + 4
-	guidFrameBytes = 1 + 16
+	// IDFrameBytes is the size of the frame before a payload: byte 0 and the id.
+	IDFrameBytes   = 1 + 4
+	guIDFrameBytes = 1 + 16
 )
 
 // Errors of Split.
@@ -74,10 +75,10 @@ func Split(data, header []byte) (ref Ref, payload []byte, err error) {
 
 func cutRef(frame []byte) (ref Ref, rest []byte, ok bool) {
 	switch {
-	case len(frame) >= idFrameBytes && frame[0] == magicID:
-		return Ref{ID: int32(binary.BigEndian.Uint32(frame[1:]))}, frame[idFrameBytes:], true
-	case len(frame) >= guidFrameBytes && frame[0] == magicGUID:
-		return Ref{GUID: [16]byte(frame[1:]), HasGUID: true}, frame[guidFrameBytes:], true
+	case len(frame) >= IDFrameBytes && frame[0] == magicID:
+		return Ref{ID: int32(binary.BigEndian.Uint32(frame[1:]))}, frame[IDFrameBytes:], true
+	case len(frame) >= guIDFrameBytes && frame[0] == magicGUID:
+		return Ref{GUID: [16]byte(frame[1:]), HasGUID: true}, frame[guIDFrameBytes:], true
 	default:
 		return Ref{}, nil, false
 	}

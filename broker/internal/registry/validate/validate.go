@@ -7,7 +7,6 @@
 package validate
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -67,6 +66,11 @@ func (v *Validator) Check(ctx context.Context, topic string, rules *config.Schem
 func (v *Validator) check(c *catalog.Catalog, topic string, rules *config.SchemaValidation, batch record.Batch) (unknown bool, _ error) {
 	key := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Key, isKey: true, name: "key", header: wire.KeyHeader}
 	value := part{schemas: v.Schemas, catalog: c, topic: topic, rule: rules.Value, name: "value", header: wire.ValueHeader}
+	if batch.Skim(func(k, v []byte) bool {
+		return (key.repeats(k) || key.check(k, nil) == nil) && (value.repeats(v) || value.check(v, nil) == nil)
+	}) {
+		return false, nil
+	}
 	var refused []record.RecordError
 	index := int32(-1)
 	for r, err := range batch.Records(0) {
@@ -104,7 +108,12 @@ type part struct {
 	isKey        bool
 	name, header string
 
-	passed  []byte              // the id frame of a record that passed, if that alone decided it; or nil
+	// passed is the id frame of a record whose subject is right whatever its payload, if hasPassed is set.
+	// matcher is that record's schema if payloads are checked, and otherwise nil.
+	passed    [wire.IDFrameBytes]byte
+	hasPassed bool
+	matcher   schema.Schema
+
 	last    *known              // the schema of the previous record, which most records repeat; or nil
 	seen    map[wire.Ref]*known // the other schemas of the batch
 	unknown bool                // some record's schema was missing from the catalog or from its subject
@@ -122,7 +131,8 @@ type known struct {
 
 // repeats is the common case of check, for a record without headers.
 func (p *part) repeats(data []byte) bool {
-	return !p.rule.ID || p.passed != nil && bytes.HasPrefix(data, p.passed)
+	return !p.rule.ID || p.hasPassed && len(data) >= len(p.passed) && [wire.IDFrameBytes]byte(data) == p.passed &&
+		(p.matcher == nil || p.matcher.Validate(data[len(p.passed):]) == nil)
 }
 
 // check lets null pass, because a tombstone has no schema.
@@ -149,8 +159,10 @@ func (p *part) check(data []byte, headers []record.Header) error {
 	if err := p.checkSubject(p.last, payload); err != nil {
 		return err
 	}
-	if header == nil && p.last.parsed == nil {
-		p.passed = ref.Append(p.passed[:0])
+	if header == nil && !p.rule.Strategy.UsesRecordName() {
+		p.passed = [wire.IDFrameBytes]byte(data)
+		p.hasPassed = true
+		p.matcher = p.last.parsed
 	}
 	if !p.rule.Payload {
 		return nil
