@@ -45,7 +45,7 @@ func (c *Catalog) prepare(parse Parser, subject string, p Proposal, lenient bool
 	config := c.EffectiveConfig(subject)
 	d := Definition{Type: cmp.Or(p.Type, schema.Avro), Text: p.Text, References: p.References, Metadata: merge(p.Metadata)}
 	if strings.TrimSpace(d.Text) == "" {
-		return nil, Errorf(InvalidSchema, "Invalid schema: Empty schema")
+		return nil, Errorf(InvalidSchema, "Empty schema")
 	}
 	referable := Live
 	if lenient {
@@ -174,7 +174,8 @@ func (c *Catalog) Register(parse Parser, subject string, p Proposal) (*Version, 
 		return v, nil, err
 	}
 	if err := cmp.Or(c.checkRegistrationMode(subject, p.hasID()), c.checkRoom()); err != nil {
-		return nil, nil, err
+		_, invalid := c.prepare(parse, subject, p, true) // Confluent's server reports that first
+		return nil, nil, cmp.Or(invalid, err)
 	}
 	newVersion := c.evolve
 	if p.hasID() {
