@@ -16,6 +16,11 @@ import (
 	"sluice/compat-tests/sluicetest"
 )
 
+const (
+	confluentPython = "confluent-kafka[avro,json,protobuf]==2.16.2"
+	grpcTools       = "grpcio-tools==1.86.0" // has protoc
+)
+
 // A job tells a driver what to do. "write" registers each version through the client and writes its
 // document, or prints "refused STATUS". "read" prints the topic's first records as JSON lines.
 type job struct {
@@ -189,8 +194,7 @@ func (s site) overHex(driver ...string) client {
 
 // Each client is installed by its own subtest, so that -run installs only those it selects.
 func TestClients(t *testing.T) {
-	const confluentPython = "confluent-kafka[avro,json,protobuf]==2.16.2"
-	python := sluicetest.InstallPython(t, "out/confluent", confluentPython, "grpcio-tools==1.86.0")
+	python := sluicetest.InstallPython(t, "out/confluent", confluentPython, grpcTools)
 	pythonTools := func(t *testing.T) string {
 		return sluicetest.InstallPython(t, "out/python", confluentPython, "kaskade==5.1.0", "chdb-core==26.11.1")
 	}

@@ -24,11 +24,35 @@ func toJSON(v any) string {
 
 func pick[T any](random *rand.Rand, choices ...T) T { return choices[random.IntN(len(choices))] }
 
-// An avroGenerator makes a schema from choices that depend on its seed and on their place in the
-// schema. Two variants of one seed differ in a few choices, like two versions of a schema.
-type avroGenerator struct {
+// A variation makes choices that depend on its seed and on their place in a schema. Two variants of
+// one seed differ in a few choices, like two versions of a schema.
+type variation struct {
 	seed, variant uint64
-	defined       []avroType // the named types so far
+	rarity        int // one in so many choices is the variant's own
+}
+
+func (v variation) choose(place string, choices int) int {
+	hash := fnv.New64a()
+	_, _ = hash.Write([]byte(place))
+	if own := rand.New(rand.NewPCG(v.seed*3+v.variant, ^hash.Sum64())); own.IntN(v.rarity) == 0 {
+		return own.IntN(choices)
+	}
+	return rand.New(rand.NewPCG(v.seed, hash.Sum64())).IntN(choices)
+}
+
+func oneOf[T any](v variation, place string, choices ...T) T {
+	return choices[v.choose(place, len(choices))]
+}
+
+// fixed returns the variation whose choices are the same in all variants.
+func (v variation) fixed() variation {
+	v.variant = 0
+	return v
+}
+
+type avroGenerator struct {
+	variation
+	defined []avroType // the named types so far
 }
 
 // An avroType is a type's JSON and a way to make documents for it.
@@ -36,15 +60,6 @@ type avroType struct {
 	json  any
 	label string // in a union
 	value func(random *rand.Rand, depth int) any
-}
-
-func (g *avroGenerator) choose(place string, choices int) int {
-	hash := fnv.New64a()
-	_, _ = hash.Write([]byte(place))
-	if own := rand.New(rand.NewPCG(g.seed*3+g.variant, ^hash.Sum64())); own.IntN(14) == 0 {
-		return own.IntN(choices)
-	}
-	return rand.New(rand.NewPCG(g.seed, hash.Sum64())).IntN(choices)
 }
 
 func scalar(typ any, label string, values ...any) avroType {
@@ -196,7 +211,7 @@ func (g *avroGenerator) record(place, space string, depth int) avroType {
 
 // avroVersion returns a variant of the schema of a seed.
 func avroVersion(seed, variant uint64) avroType {
-	g := &avroGenerator{seed: seed, variant: variant}
+	g := &avroGenerator{variation: variation{seed, variant, 14}}
 	if seed%4 == 0 {
 		return g.typ("r", "", 2)
 	}
