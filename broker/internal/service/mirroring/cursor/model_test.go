@@ -223,7 +223,7 @@ func (w *world) respond(c *Cursor) []byte {
 	default:
 		var response []byte
 		for _, b := range w.batches {
-			if b.NextOffset() > r.At && (response == nil || len(response) < 300) {
+			if b.NextOffset() > r.At && len(response) < 300 {
 				response = append(response, b...)
 			}
 		}
