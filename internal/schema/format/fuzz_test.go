@@ -56,7 +56,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sample uint8, text string) {
 		s, err := parseSample(sample, text, false)
-		if err != nil || s.Canonical() == "" {
+		if err != nil {
 			return
 		}
 		for _, printed := range []func(schema.Schema) string{schema.Schema.Canonical, schema.Schema.Normalized} {

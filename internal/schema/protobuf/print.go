@@ -36,6 +36,9 @@ func printFile(file *descriptorpb.FileDescriptorProto, source parser.Result, nor
 			p.service(service)
 		}
 	})
+	if p.out.Len() == 0 { // a registry cannot store an empty text
+		p.line(`syntax = "proto2";`)
+	}
 	return p.out.String()
 }
 

@@ -203,6 +203,14 @@ func TestAReferenceMayHaveAnyName(t *testing.T) {
 	}
 }
 
+func TestAFileWithoutDeclarationsHasAText(t *testing.T) {
+	for _, text := range []string{`syntax = "proto2";`, "// nothing"} {
+		if s := mustParse(t, text); s.Canonical() == "" || s.Normalized() == "" {
+			t.Errorf("%s is printed as %q and %q", text, s.Canonical(), s.Normalized())
+		}
+	}
+}
+
 func TestSerializedFormNamesTheFileDefault(t *testing.T) {
 	data, err := base64.StdEncoding.DecodeString(mustParse(t, shop).Serialized())
 	var file descriptorpb.FileDescriptorProto
