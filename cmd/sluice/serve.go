@@ -250,10 +250,6 @@ func printKafkaLogLines(w io.Writer, nodeID int32) error {
 	return err
 }
 
-// sameSignal is how close together signals count as one: a shell or a supervisor may send one to
-// the process and again to its group.
-const sameSignal = 500 * time.Millisecond
-
 // untilSignal returns a context that the first stop signal cancels. A second signal exits the
 // process, even during log recovery.
 func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context.CancelFunc) {
@@ -263,16 +259,10 @@ func untilSignal(ctx context.Context, log *zap.Logger) (context.Context, context
 	if !signal.Ignored(syscall.SIGHUP) { // stop when the terminal closes, except under nohup
 		signal.Notify(signals, syscall.SIGHUP)
 	}
-	go func() {
-		log.Info("stopping", zap.Stringer("signal", <-signals))
+	go exit.OnSignals(context.WithoutCancel(ctx), signals, func(received os.Signal) {
+		log.Info("stopping", zap.Stringer("signal", received))
 		stop()
-		for first := time.Now(); ; {
-			<-signals
-			if time.Since(first) > sameSignal {
-				os.Exit(1)
-			}
-		}
-	}()
+	}, func() { os.Exit(1) })
 	return asked, stop
 }
 

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"sluice/cmd/sluice/internal/cli/exit"
 )
 
 // hang is a program that was asked to stop and does not come to an end, as a broker that recovers large logs.
@@ -75,7 +77,7 @@ func TestUntilSignal_SecondEndsTheProgram(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	again := time.NewTicker(sameSignal / 5)
+	again := time.NewTicker(exit.SameSignal / 5)
 	defer again.Stop()
 	for {
 		select {

@@ -2,6 +2,7 @@ package queues
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -47,7 +48,13 @@ func TestQueueWork(t *testing.T) {
 		"terminated-twice": {exit: 1, ready: 1, act: func(t *testing.T, r run) {
 			must(t)(syscall.Kill(r.sluice, syscall.SIGTERM))
 			awaitOutput(t, r.Program, "stopping after")
-			must(t)(syscall.Kill(r.sluice, syscall.SIGTERM))
+			// Signals in quick succession count as one, so it takes several.
+			sluicetest.Eventually(t, patience, func(context.Context) error {
+				if strings.Contains(r.Output(), "killed the running commands") {
+					return nil
+				}
+				return errors.Join(errors.New("the worker is still waiting"), syscall.Kill(r.sluice, syscall.SIGTERM))
+			})
 		}},
 		"command-crashes": {ready: 1, act: func(t *testing.T, r run) { must(t)(syscall.Kill(r.command, syscall.SIGKILL)) }},
 		"sluice-crashes": {exit: -1, ready: 1, act: func(t *testing.T, r run) {

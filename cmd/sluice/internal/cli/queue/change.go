@@ -93,7 +93,7 @@ func addSpecFlags(cmd *cobra.Command, s *queue.Spec) {
 	f.StringArrayVar(&s.BindHeaders, "bind-header", nil, "take only records with the header `NAME[=VALUE]`; repeatable")
 	f.BoolVar(&s.AnyHeader, "match-any", false, "require one of the --bind-header conditions instead of all")
 	f.StringVar(&s.DeadLetterTopic, "dead-letter-topic", "", "write dead letters to `TOPIC` instead of dlq.QUEUE")
-	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop failed and expired records instead of dead-lettering them")
+	f.BoolVar(&s.NoDeadLetters, "no-dead-letters", false, "drop records that are rejected, expire or fail their last delivery (see --max-deliveries)")
 	f.FuncP("set", "s", "set a group config, `KEY=VALUE`; repeatable", func(pair string) error {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok {

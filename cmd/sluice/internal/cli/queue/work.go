@@ -20,7 +20,7 @@ import (
 
 var workHelp = fmt.Sprintf(`Run a command for each job of a queue, without a shell. The job's value is on standard input, and its lock
 is renewed while the command runs. Exit code 0 accepts the job, %d sends it to the dead letters, and any other end retries it.
-If the queue has no dead letters, %[1]d retries the job too.
+If the queue has no dead letters, %[1]d retries the job too, and a job that fails its last delivery is dropped.
 
 The first SIGINT or SIGTERM lets the running commands finish. A second one kills them, and their jobs are retried.
 
@@ -93,22 +93,10 @@ func work(ctx context.Context, c *queue.Client, name string, options queue.WorkO
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(signals)
-	go func() {
-		for _, step := range []func(){
-			func() {
-				drain()
-				fmt.Fprintln(log, "stopping after the running commands; another signal kills them")
-			},
-			kill,
-		} {
-			select {
-			case <-signals:
-				step()
-			case <-running.Done():
-				return
-			}
-		}
-	}()
+	go exit.OnSignals(running, signals, func(os.Signal) {
+		drain()
+		fmt.Fprintln(log, "stopping after the running commands; another signal kills them")
+	}, kill)
 
 	options.Handle = func(job queue.Job) (queue.Outcome, error) {
 		decoded, fault, err := decoder.Decode(running, job.Record)
