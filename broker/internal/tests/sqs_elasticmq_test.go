@@ -70,6 +70,7 @@ func TestElasticMQ_Mistakes(t *testing.T) {
 		`queues { q.fifo = true, "q.fifo".fifo = true }`:          "already declared",
 		`queues { "a b" {} }`:                                     "Can only include alphanumeric",
 		"queues.q.delay = 1 hour":                                 "DelaySeconds. Reason: it must be a number from 0 to 900",
+		`queues { "q.fifo" {} }`:                                  "needs fifo = true",
 		"queues.q.delay = soon":                                   "must be a duration",
 		"queues.q.delay = 30":                                     "rounded down to 0 seconds",
 		"queues.q.fifo = maybe":                                   "must be true or false",

@@ -61,6 +61,14 @@ func errInDeadLetterQueue(name, dead string) error {
 	return refusal("change the dead letters of "+name, kerr.InvalidRequest, &advice)
 }
 
+// errWithoutDeadLetters has advice for the user of SQS, where a redrive names the dead-letter queue.
+func errWithoutDeadLetters(name string, configs map[string]string) error {
+	if configs[queuewire.SQSAttributes] == "" {
+		return fmt.Errorf("%s: %w", name, ErrNoDeadLetters)
+	}
+	return fmt.Errorf("%s: %w; if it is a dead-letter queue, the SQS action StartMessageMoveTask moves its messages back", name, ErrNoDeadLetters)
+}
+
 // countUnfinished counts the records of a dead-letter queue, whatever their source.
 func (c *Client) countUnfinished(ctx context.Context, dead string) (count int64, err error) {
 	partitions, err := c.partitions(ctx, dead, &queuewire.Inspect{})

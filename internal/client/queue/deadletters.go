@@ -44,7 +44,7 @@ func (c *Client) deadLetterTarget(ctx context.Context, name string) (topic strin
 		return "", false, err
 	}
 	if configs[deadLetterTopicKey] == "" {
-		return "", false, ErrNoDeadLetters
+		return "", false, errWithoutDeadLetters(name, configs)
 	}
 	isQueue, err = c.hasDeadLetterQueue(ctx, name, configs)
 	return configs[deadLetterTopicKey], isQueue, err

@@ -114,6 +114,8 @@ func (r *reader) declaration(name string, v hocon.Value) declaration {
 	} else if r.flag("fifo", fifo) {
 		d.name = strings.TrimSuffix(name, attribute.FIFOSuffix) + attribute.FIFOSuffix
 		d.attributes["FifoQueue"] = "true"
+	} else if strings.HasSuffix(name, attribute.FIFOSuffix) {
+		r.fail(v, "the queue %s needs fifo = true, because of its name", name)
 	}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		r.field(&d, key, fields[key])

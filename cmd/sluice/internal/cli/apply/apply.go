@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -113,7 +114,11 @@ func read(cmd *cobra.Command, path string) (*setup.File, error) {
 	if path == "-" {
 		return setup.ReadFrom(cmd.InOrStdin(), "stdin")
 	}
-	return setup.Read(path)
+	file, err := setup.Read(path)
+	if err != nil && strings.HasSuffix(path, ".conf") {
+		return nil, fmt.Errorf("%w\nonly a broker reads an ElasticMQ configuration: sluice serve --sqs HOST:PORT --init %s", err, path)
+	}
+	return file, err
 }
 
 // run prints each step as it completes, so that after a failure the text shows what has changed.
