@@ -102,7 +102,7 @@ func TestMirrorBesideMirrorMaker(t *testing.T) {
 			link.sourcePort.Store(int32(netip.MustParseAddrPort(source).Port()))
 			kafka.Launch()
 			kafka.WaitReady()
-			records := fillMirrored(t, source, 600<<20)
+			records := fillMirrored(t, source, 900<<20)
 			link.slow.Store(true)
 			both(t, func(t *testing.T, start copier) {
 				destination := sluicetest.Start(t)

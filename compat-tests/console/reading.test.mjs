@@ -140,3 +140,14 @@ test('a dead letter shows its cause, and is resent to its queue', async (tab, sl
   await tab.go('/queue?name=all')
   await shows(tab, 7, ['broken'])
 })
+
+test('a mirror shows its state and its notes', async (tab, sluice) => {
+  await sluice.cli(['mirror', 'create', 'itself', '--from', await sluice.bootstrap(), '--topics', 'none'])
+  try {
+    await tab.go('/mirrors')
+    await tab.sees('running')
+    await tab.sees('No topic that the mirror')
+  } finally {
+    await sluice.cli(['mirror', 'delete', 'itself'])
+  }
+})

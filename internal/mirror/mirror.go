@@ -53,7 +53,8 @@ type Goal string
 const (
 	Run    Goal = "run"
 	Pause  Goal = "pause"
-	Stop   Goal = "stop"   // once the source is quiet and fully copied
+	Drain  Goal = "drain"  // run, and report when the source is quiet and fully copied
+	Stop   Goal = "stop"   // at such a time
 	Force  Goal = "force"  // stop now
 	Delete Goal = "delete" // stop now, and remove the mirror
 )
@@ -67,7 +68,10 @@ func GoalIn(configs map[string]string, name string) Goal {
 }
 
 // Contacts reports whether the brokers send requests to the source.
-func (g Goal) Contacts() bool { return g == Run || g == Stop }
+func (g Goal) Contacts() bool { return g == Run || g.Drains() }
+
+// Drains reports whether the brokers watch for the source to be quiet.
+func (g Goal) Drains() bool { return g == Drain || g == Stop }
 
 // Spec says what a mirror copies.
 type Spec struct {

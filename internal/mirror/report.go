@@ -38,6 +38,8 @@ type Overview struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// Busy means that the supervisor has just begun something, such as a topic that Topics lacks.
 	Busy bool `json:"busy,omitempty"`
+	// Drained means that the source has been quiet and fully copied for some seconds.
+	Drained bool `json:"drained,omitempty"`
 	// Switch is set once the stop cannot be taken back.
 	Switch *Switch `json:"switch,omitempty"`
 	// Stopped means that all topics are writable.
@@ -57,6 +59,9 @@ type Topic struct {
 	SourceID   uuid.UUID `json:"sourceId"`
 	Partitions int32     `json:"partitions"`
 }
+
+// SourceSubject is the subject of a problem with the whole source.
+const SourceSubject = "the source"
 
 // Problem is a failed condition of something other than a partition.
 type Problem struct {

@@ -29,12 +29,13 @@ const (
 	Stale        State = "missed-deletes"
 	Unreadable   State = "unreadable"
 	Occupied     State = "occupied"
+	Claimed      State = "claimed"
 	Discards     State = "would-discard"
 	Conflict     State = "conflict"
 )
 
 const (
-	copyAgain = "delete the topic here to copy it again, or keep this copy with `sluice mirror stop NAME --force`"
+	copyAgain = "delete the topic here to copy it again, or keep this copy by ending the whole mirror with `sluice mirror stop NAME --force`"
 	accept    = "`sluice mirror resume NAME --accept-loss`"
 )
 
@@ -53,7 +54,8 @@ var failures = map[State]struct {
 	Gap:          {false, "go on without those records with " + accept},
 	Stale:        {false, "delete the topic here to copy it again, or go on with " + accept},
 	Unreadable:   {false, "delete the topic here after `sluice mirror alter NAME --start TIME`, with a time after those records"},
-	Occupied:     {false, "delete the topic here, or leave it out with `sluice mirror alter NAME --exclude`"},
+	Occupied:     {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete it here if you do not need its records"},
+	Claimed:      {false, "leave the topic out with `sluice mirror alter NAME --exclude`, or delete the mirror that is wrong"},
 	Discards:     {false, "save the records that you need with `sluice consume`, and then run " + accept},
 	Conflict:     {false, "remove the conflicting item here; the mirror retries"},
 }

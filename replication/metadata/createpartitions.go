@@ -33,6 +33,9 @@ func CreatePartitionsWithin(req *kmsg.CreatePartitionsRequest, quota MutationQuo
 			if count > 1 {
 				rejected = reject(kerr.InvalidRequest, "Duplicate topic name.")
 			}
+			if t, found := m.next.topics.get(in.Topic); rejected == nil && found && m.markOf(t).Mirror != "" {
+				rejected = reject(kerr.PolicyViolation, "Mirror %s copies the topic: add the partitions on its source.", m.markOf(t).Mirror)
+			}
 			if rejected == nil {
 				var created []logrecord.ClusterRecord
 				created, rejected = m.createPartitions(in, quota)

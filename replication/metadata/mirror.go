@@ -28,6 +28,24 @@ func CreateMarkedTopic(in kmsg.CreateTopicsRequestTopic, id uuid.UUID, mark mirr
 	}
 }
 
+// GrowMarkedTopic gives a topic that is being copied a number of partitions, unless it has so many.
+func GrowMarkedTopic(topic uuid.UUID, partitions int32) Op {
+	return func(m *Machine, _ int64) (Result, error) {
+		t, exists := m.next.topicIDs.get(keyOf(topic))
+		switch {
+		case !exists || m.markOf(t).Phase != mirror.Copying || int(partitions) <= len(t.Partitions):
+			return Result{}, nil
+		case int(partitions)-len(t.Partitions) > maxPartitionsPerOp:
+			return Result{}, errTooLarge
+		}
+		records, rejected := m.createPartitions(&kmsg.CreatePartitionsRequestTopic{Topic: t.Name, Count: partitions}, nil)
+		if rejected != nil {
+			return Result{}, rejected
+		}
+		return Result{Records: records}, nil
+	}
+}
+
 // SwapMark replaces a topic's mark if it is old, where the zero Mark stands for none. It returns
 // INVALID_UPDATE_VERSION otherwise.
 func SwapMark(topic uuid.UUID, old, next mirror.Mark) Op {

@@ -21,7 +21,7 @@ import (
 
 var (
 	mirrorSeeds     = flag.Int("mirror.seeds", 1, "how many seeds TestMirrorModel plays")
-	mirrorFirstSeed = flag.Int("mirror.first", 1, "its first seed")
+	mirrorFirstSeed = flag.Int("mirror.first", 2, "its first seed")
 )
 
 const mirrorPartitions = 3
@@ -38,6 +38,9 @@ func TestMirrorModel(t *testing.T) {
 			runMirror(t, 3, func(l mirrorLink) {
 				rng := rand.New(rand.NewPCG(uint64(seed), 0))
 				l.source.CreateTopic("t", mirrorPartitions)
+				if seed%2 == 0 { // a distant source gets several lanes
+					l.Must(l.source.Controls.AddFault(broker.Fault{ClientID: mirroring.ClientID, DelayMs: 30}))
+				}
 				for turn := range 3 {
 					l.name = fmt.Sprint("turn", turn)
 					(&mirrorTurn{mirrorLink: l, rng: rng}).play()
@@ -147,9 +150,10 @@ func (m *mirrorTurn) harm() {
 		between := []broker.Fault{{Drop: "before"}, {Drop: "after"}, {DelayMs: 2000}, {API: "Fetch", Error: "NOT_LEADER_OR_FOLLOWER"}}
 		f := between[m.rng.IntN(len(between))]
 		f.ClientID, f.Probability, f.Seed = mirroring.ClientID, new(0.5), m.rng.Int64()
-		m.Must(m.source.Controls.AddFault(f))
+		added, err := m.source.Controls.AddFault(f)
+		m.Must(err)
 		pass()
-		m.source.Controls.ClearFaults()
+		m.Must(m.source.Controls.RemoveFault(added.ID))
 	}
 	pass()
 }

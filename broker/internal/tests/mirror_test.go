@@ -288,16 +288,16 @@ func TestMirror_ExistingTopics(t *testing.T) {
 		l.create(".*")
 		m := l.awaitCopy("empty")
 		l.sameRecords("empty")
-		l.Equal(m.Failures(), "[the topic exists here, with records of its own the topic exists here with 3 partitions, and the source's has 2]")
+		l.Equal(m.Failures(), "[the topic exists here with records, and the source has no stopped mirror that has copied it the topic exists here with 3 partitions, and the source's has 2]")
 		l.Equal(committedValues(l.Cluster, "used"), "0:ours")
 		l.Must(writeError(l.Cluster, "used"))
 
 		second := mirrorLink{l.Cluster, l.source, "second"}
 		second.create("empty")
-		l.Contains(second.awaitState(mirror.Occupied).Failures(), "mirror old copies the topic")
+		l.Contains(second.awaitState(mirror.Claimed).Failures(), "mirror old copies the topic")
 		loop := l.back()
 		loop.create("empty")
-		l.Contains(loop.awaitState(mirror.Occupied).Failures(), "stop that one first")
+		l.Contains(loop.awaitState(mirror.Claimed).Failures(), "stop that one first")
 	})
 }
 
@@ -313,7 +313,10 @@ func TestMirror_ClientsCannotLiftTheMark(t *testing.T) {
 		l.refused(remove(kmsg.ConfigResourceTypeTopic, "t", mirror.MarkKey), kerr.PolicyViolation)
 		l.refused(remove(kmsg.ConfigResourceTypeBroker, "", mirror.SpecPart.Key(l.name)), kerr.PolicyViolation)
 		l.refused(remove(kmsg.ConfigResourceTypeBroker, "", mirror.SourcePart.Key(l.name)), kerr.InvalidConfig)
-		_, err := l.Admin.CreateTopic(l.Context(), 1, 1, map[string]*string{mirror.MarkKey: new("{}")}, "forged")
+		grown, err := l.Admin.UpdatePartitions(l.Context(), 2, "t")
+		l.Must(err)
+		l.refused(grown.Error(), kerr.PolicyViolation)
+		_, err = l.Admin.CreateTopic(l.Context(), 1, 1, map[string]*string{mirror.MarkKey: new("{}")}, "forged")
 		l.refused(err, kerr.PolicyViolation)
 		l.Must(l.Admin.AlterTopicConfigsState(l.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("-1")}}, "t"))
 		l.Must(l.Admin.AlterBrokerConfigsState(l.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: new("1")}}))
@@ -344,10 +347,12 @@ func TestMirror_GroupsThatReadTheCopy(t *testing.T) {
 		l.Take(l.Worker("workers", "t"), "b c", kgo.AckAccept)
 		commitOffset(l.Cluster, "moved", "t", 3)
 		l.Pass(20 * time.Second)
-		l.Equal(committedOffset(l.Cluster, "moved", "t"), "3")
-		commitOffset(l.source, "moved", "t", 0) // a reset there does follow
+		l.Equal(committedOffset(l.Cluster, "moved", "t"), "1") // it may have been a rehearsal
+		l.Must(l.source.Admin.DeleteGroup(l.Context(), "moved"))
 		l.Pass(20 * time.Second)
-		l.Equal(committedOffset(l.Cluster, "moved", "t"), "0")
+		commitOffset(l.Cluster, "moved", "t", 3)
+		l.stop(mirror.Stop)
+		l.Equal(committedOffset(l.Cluster, "moved", "t"), "3")
 	})
 }
 
@@ -576,4 +581,36 @@ func TestMirror_FullDisk(t *testing.T) {
 		l.awaitCopy("t")
 		l.Equal(len(storedBatches(l.Cluster, "t", 0)), fmt.Sprint(51-m.Partitions[0].End))
 	}, func(_, destination *broker.Config) { destination.Overrides["sluice.ephemeral.max.bytes"] = "20000000" })
+}
+
+func TestMirror_AnAbandonedStopOnlyCopies(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		open := openTransaction(l.source, "x", "t", "a")
+		l.create("t")
+		dying, cancel := context.WithTimeout(l.Context(), time.Minute)
+		defer cancel()
+		_, err := mirrors.SwitchOver(dying, l.Kafka, l.name, func(mirrors.Mirror) {})
+		l.refused(err, context.DeadlineExceeded)
+		l.Must(open.EndTransaction(l.Context(), kgo.TryCommit))
+		l.Pass(time.Minute)
+		l.source.Send("t", "b")
+		l.awaitCopy("t")
+		m, err := mirrors.SwitchOver(l.Context(), l.Kafka, l.name, func(mirrors.Mirror) {})
+		l.Must(err)
+		l.Equal([]any{m.State, m.Partitions[0].End}, "[stopped 3]")
+	})
+}
+
+func TestMirror_ASilentSourceCountsAsLag(t *testing.T) {
+	runMirror(t, 1, func(l mirrorLink) {
+		l.source.CreateTopic("t", 1)
+		l.create("t")
+		l.awaitCopy("t")
+		l.Must(l.source.Controls.AddFault(broker.Fault{API: "Fetch", DelayMs: 60_000}))
+		l.Pass(20 * time.Second)
+		if m := l.awaitState(mirror.Running); m.LagMs < 19_000 {
+			l.Errorf("the lag is %d ms", m.LagMs)
+		}
+	})
 }

@@ -158,10 +158,14 @@ func merge(reports []mirror.Report) Mirror {
 			}
 		}
 	}
+	missing := unreported
+	if m.Switch != nil { // the leader has made it writable, which the supervisor has yet to see
+		missing = mirror.Condition{State: mirror.Stopping}
+	}
 	for _, t := range m.Topics {
 		for index := range t.Partitions {
 			if _, seen := latest[place{t.Name, index}]; !seen {
-				latest[place{t.Name, index}] = mirror.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: unreported}
+				latest[place{t.Name, index}] = mirror.Partition{Topic: t.Name, Index: index, SourceEnd: -1, Condition: missing}
 			}
 		}
 	}
@@ -213,7 +217,10 @@ func (m Mirror) Failures() []mirror.Problem {
 	}
 	places := map[cause]int{}
 	for _, p := range m.Partitions {
-		if !p.State.Failed() {
+		explained := slices.ContainsFunc(m.Problems, func(whole mirror.Problem) bool {
+			return whole.Subject == mirror.SourceSubject && whole.State == p.State
+		})
+		if !p.State.Failed() || explained {
 			continue
 		}
 		if i, seen := places[cause{p.Topic, p.Condition}]; seen {
@@ -224,7 +231,10 @@ func (m Mirror) Failures() []mirror.Problem {
 		failures = append(failures, mirror.Problem{Subject: fmt.Sprintf("%s-%d", p.Topic, p.Index), Condition: p.Condition})
 	}
 	rank := func(p mirror.Problem) int {
-		if p.State.Passes() {
+		switch {
+		case p.State == mirror.Deleted: // it holds nothing up
+			return 2
+		case p.State.Passes():
 			return 1
 		}
 		return 0

@@ -76,7 +76,7 @@ type Definition struct {
 func Read(configs map[string]string, name string) (Definition, error) {
 	d := Definition{Name: name, Goal: mirror.GoalIn(configs, name)}
 	d.Accepted = strings.FieldsFunc(configs[mirror.AcceptedPart.Key(name)], func(r rune) bool { return r == ',' })
-	if !slices.Contains([]mirror.Goal{mirror.Run, mirror.Pause, mirror.Stop, mirror.Force, mirror.Delete}, d.Goal) {
+	if !slices.Contains([]mirror.Goal{mirror.Run, mirror.Pause, mirror.Drain, mirror.Stop, mirror.Force, mirror.Delete}, d.Goal) {
 		return d, fmt.Errorf("%q is not a goal", d.Goal)
 	}
 	if json.Unmarshal([]byte(configs[mirror.SourcePart.Key(name)]), &d.Source) != nil { // the error could quote a secret

@@ -24,6 +24,7 @@ import (
 // call is the request. Exactly one field is set. Cut goes to a broker, the others to the active controller.
 type call struct {
 	Create *createCall `json:"create,omitempty"`
+	Grow   *growCall   `json:"grow,omitempty"`
 	Swap   *swapCall   `json:"swap,omitempty"`
 	Leader *leaderCall `json:"leader,omitempty"`
 	Forget string      `json:"forget,omitempty"`
@@ -36,6 +37,11 @@ type createCall struct {
 	Partitions int32             `json:"partitions"`
 	Configs    map[string]string `json:"configs"`
 	Mark       mirror.Mark       `json:"mark"`
+}
+
+type growCall struct {
+	Topic      uuid.UUID `json:"topic"`
+	Partitions int32     `json:"partitions"`
 }
 
 type swapCall struct {
@@ -78,6 +84,8 @@ func Serve(ctx context.Context, controller backend.Controller, replicas *replica
 		return c.Cut.serve(replicas)
 	case c.Create != nil:
 		op = c.Create.operation()
+	case c.Grow != nil:
+		op = metadata.GrowMarkedTopic(c.Grow.Topic, c.Grow.Partitions)
 	case c.Swap != nil:
 		op = metadata.SwapMark(c.Swap.Topic, c.Swap.Old, c.Swap.New)
 	case c.Leader != nil:

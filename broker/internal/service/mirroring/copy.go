@@ -61,9 +61,9 @@ type partitionCopy struct {
 
 // route is where the source has a partition.
 type route struct {
-	broker int32
-	epoch  int32     // -1 if the source does not tell
-	topic  uuid.UUID // zero if the source does not tell
+	lane
+	epoch int32     // -1 if the source does not tell
+	topic uuid.UUID // zero if the source does not tell
 }
 
 // prepare makes sure that the copy has a cursor that may be believed.
@@ -164,8 +164,11 @@ func (c *partitionCopy) reportLocked(goal mirror.Goal, nowMs int64) mirror.Parti
 	case goal == mirror.Pause && c.shown.Diverged == "":
 		p.Condition = mirror.Condition{State: mirror.Paused}
 	}
-	if c.shown.CaughtUpMs > 0 && (p.State != mirror.Running || p.LagRecords > 0) {
-		p.LagMs = max(0, nowMs-c.shown.CaughtUpMs)
+	// A source without new records confirms that after each wait. A silent one may have any number.
+	since := max(0, nowMs-c.shown.CaughtUpMs)
+	current := p.State == mirror.Running && p.LagRecords == 0 && since < 4*longWait.Milliseconds()
+	if c.shown.CaughtUpMs > 0 && !current && p.State != mirror.Deleted {
+		p.LagMs = since
 	}
 	return p
 }

@@ -139,29 +139,26 @@ func (p *pass) copyGroups(ctx context.Context) error {
 		return err
 	}
 	for _, g := range groups {
-		err := writePositions(ctx, local, g, changesFor(ours[g], theirs[g], p.committed[g], logs))
+		err := writePositions(ctx, local, g, changesFor(ours[g], theirs[g], logs))
 		if errors.Is(err, errActive) {
-			p.note("group %s has members here, so it keeps its own offsets", g.name)
-		} else if !p.check("group "+g.name, err) {
-			theirs[g] = p.committed[g]
+			p.note("group %s has members here, so it keeps its own offsets until they leave; if it has moved here for good, delete it on the source", g.name)
+		} else {
+			p.check("group "+g.name, err)
 		}
 	}
-	p.committed = theirs
-	if p.definition.Goal == mirror.Stop {
+	if p.definition.Goal.Drains() {
 		unread = cmp.Or(unread, p.awaitGroups(ctx, source, groups, states))
 	}
 	return cmp.Or(incomplete, atSource(cmp.Or(unlisted, unread)))
 }
 
-// changesFor returns the positions to write. One moves back only if the source's has changed since before, so
-// a group that has begun to read from the copy loses no progress.
-func changesFor(ours, theirs, before positions, logs map[namedPartition]*offsets.Range) positions {
+// changesFor returns the positions to write. They also move back: a rehearsal on the copy must not make the
+// real consumers skip records.
+func changesFor(ours, theirs positions, logs map[namedPartition]*offsets.Range) positions {
 	changed := positions{}
 	for at, wanted := range theirs {
-		previous, seen := before[at]
-		moved := seen && previous != wanted
 		wanted.offset = max(min(wanted.offset, logs[at].End), logs[at].Start)
-		if now, has := ours[at]; !has || now.offset < wanted.offset || now != wanted && (moved || now.offset == wanted.offset) {
+		if now, has := ours[at]; !has || now != wanted {
 			changed[at] = wanted
 		}
 	}
@@ -190,7 +187,7 @@ func (p *pass) comparableLogs(ctx context.Context) (logs map[namedPartition]*off
 			}
 		}
 	}
-	if p.definition.Goal != mirror.Stop { // the partitions report it, and a later pass makes up for it
+	if !p.definition.Goal.Drains() { // the partitions report it, and a later pass makes up for it
 		incomplete = nil
 	}
 	return logs, incomplete

@@ -3,33 +3,20 @@ package mirroring
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/broker/internal/service"
 	"sluice/internal/mirror"
-	"sluice/internal/mirror/definition"
 	"sluice/internal/rate"
 	"sluice/internal/retry"
-	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/metadata"
 )
 
-const (
-	// A link looks at its partitions this often while one of them waits for something.
-	busyInterval = 100 * time.Millisecond
-	idleInterval = time.Minute
-	// quietFailures in a row are not shown if they usually pass, because each election causes some.
-	quietFailures = 3
-)
+// quietFailures in a row are not shown if they usually pass, because each election causes some.
+const quietFailures = 3
 
 var (
 	backoff = retry.Policy{First: 100 * time.Millisecond, Max: 5 * time.Second}
@@ -38,8 +25,8 @@ var (
 )
 
 // link is one broker's part of a mirror: the partitions that it leads. Its own goroutine follows the
-// metadata of both clusters, claims the partitions and seals them. One puller for each broker of the source
-// copies them. A goroutine takes a partition before it touches the cursor or the log.
+// metadata of both clusters, claims the partitions and seals them. The pullers of its
+// session copy them. A goroutine takes a partition before it touches the cursor or the log.
 type link struct {
 	o     *Options
 	name  string
@@ -54,42 +41,6 @@ type link struct {
 
 func newLink(o *Options, name string) *link {
 	return &link{o: o, name: name, store: newStore(o.State, name)}
-}
-
-// session is a link under one definition.
-type session struct {
-	*link
-	definition definition.Definition
-	source     *kgo.Client // nil if it is not to be contacted
-	changed    wake.Signal
-	pullers    map[int32]bool // by the source's broker; the link's mutex guards it
-	running    sync.WaitGroup // the pullers
-}
-
-func (l *link) run(ctx context.Context, d definition.Definition, invalid error, changed wake.Signal) {
-	s := &session{link: l, definition: d, changed: changed, pullers: map[int32]bool{}}
-	if invalid == nil && d.Goal.Contacts() {
-		s.source, _ = l.o.connect(ctx, d.Source) // the supervisor reports the error
-	}
-	if s.source != nil {
-		defer s.source.Close()
-	}
-	defer s.running.Wait()
-	var followed *metadata.Image // the last one that the copies match completely
-	for ctx.Err() == nil {
-		image := l.o.Image()
-		if image != followed && l.follow(image) {
-			followed = image
-		}
-		l.claim(ctx)
-		l.seal(ctx)
-		s.route(ctx)
-		interval := idleInterval
-		if image != followed || s.waiting() {
-			interval = busyInterval
-		}
-		service.After(interval).OrOn(changed).Wait(ctx, l.o.Clock)
-	}
 }
 
 // reset makes every partition begin with its checks.
@@ -286,72 +237,6 @@ func (l *link) seal(ctx context.Context) {
 		changed = append(changed, c)
 	}
 	l.write(ctx, changed, func(c *partitionCopy, _ storedPartition) storedPartition { return c.stored })
-}
-
-// waiting reports whether a partition needs the link's goroutine before the metadata changes.
-func (s *session) waiting() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, c := range s.copies {
-		if !c.claimed || c.mark.Phase != mirror.Copying || s.source != nil && c.route == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// route asks the source for the leaders of the partitions that have none, and starts their pullers.
-func (s *session) route(ctx context.Context) {
-	copies := s.take(func(c *partitionCopy) bool {
-		return s.source != nil && c.claimed && c.mark.Phase == mirror.Copying && c.route == nil
-	})
-	if len(copies) == 0 {
-		return
-	}
-	defer s.release(copies)
-	names := map[string]bool{}
-	for _, c := range copies {
-		names[c.name] = true
-	}
-	view, err := describeSource(ctx, s.source, slices.Collect(maps.Keys(names)))
-	if err != nil {
-		s.fail(atSource(err), copies...)
-		return
-	}
-	for _, c := range copies {
-		to, err := view.route(c) // only this goroutine changes the mark
-		if err != nil {
-			s.fail(err, c)
-			continue
-		}
-		s.assign(ctx, c, to)
-	}
-}
-
-func (v sourceView) route(c *partitionCopy) (*route, error) {
-	t, err := v.original(c.name, c.mark)
-	if err != nil {
-		return nil, err
-	}
-	i := slices.IndexFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == c.index })
-	if i < 0 {
-		return nil, mirror.Recreated.Because("the source's topic has only %d partitions", len(t.Partitions))
-	}
-	p := &t.Partitions[i]
-	if p.Leader < 0 {
-		return nil, atSource(kerr.LeaderNotAvailable)
-	}
-	return &route{broker: p.Leader, epoch: p.LeaderEpoch, topic: t.TopicID}, nil
-}
-
-func (s *session) assign(ctx context.Context, c *partitionCopy, to *route) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c.route = to
-	if !s.pullers[to.broker] {
-		s.pullers[to.broker] = true
-		s.running.Go(func() { newPuller(s, to.broker).run(ctx) })
-	}
 }
 
 func (l *link) report(r *mirror.Report) {

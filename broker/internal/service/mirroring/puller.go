@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/service/mirroring/cursor"
@@ -20,38 +21,37 @@ const (
 	// A fetch waits for records this long, or briefly if other partitions need the puller.
 	longWait  = 500 * time.Millisecond
 	shortWait = 10 * time.Millisecond
-	// The limits of a response. A source sends one batch even if that is larger.
+	// The limits of a response, and of those on all lanes to a broker. A source sends one batch even if that
+	// is larger.
 	minFetchBytes, maxFetchBytes = 1 << 20, 64 << 20
 	minPacedBytes                = 16 << 10
 )
 
 var errUnanswered = errors.New("the source's response lacks the partition")
 
-// puller copies the partitions that one broker of the source leads. It has one request in flight.
+// puller copies the partitions of one lane. It has one request in flight.
 type puller struct {
 	*session
-	broker int32
+	lane      lane
+	source    *kgo.Client
+	roundTrip time.Duration
 	// fetchBytes grows until a transfer takes several round trips, so that the pause between two responses
 	// leaves little of a long link unused.
-	fetchBytes int
-	roundTrip  time.Duration // the shortest request so far; 0 before the first
-}
-
-func newPuller(s *session, broker int32) *puller {
-	return &puller{session: s, broker: broker, fetchBytes: minFetchBytes}
+	fetchBytes, maxFetchBytes int
 }
 
 func (p *puller) serves(c *partitionCopy) bool {
-	return c.route != nil && c.route.broker == p.broker && c.mark.Phase == mirror.Copying
+	return c.route != nil && c.route.lane == p.lane && c.mark.Phase == mirror.Copying
 }
 
 func (p *puller) run(ctx context.Context) {
 	for ctx.Err() == nil && !p.retire() {
+		began := p.o.Clock.Elapsed()
 		copies := p.take(p.serves)
-		appended, fetched := p.round(ctx, copies)
+		appended := p.round(ctx, copies)
 		p.release(copies)
-		if !fetched {
-			_ = clock.Sleep(ctx, p.o.Clock, shortWait) // the loop looks at ctx
+		if appended == 0 { // a source may respond at once without anything new
+			_ = clock.Sleep(ctx, p.o.Clock, began+shortWait-p.o.Clock.Elapsed()) // the loop looks at ctx
 		}
 		if limit := p.bytesPerSecond(); limit > 0 {
 			p.pacer.Reserve(appended, limit, p.o.Clock.Elapsed())
@@ -69,7 +69,7 @@ func (p *puller) retire() bool {
 			return false
 		}
 	}
-	delete(p.pullers, p.broker)
+	delete(p.pullers, p.lane)
 	return true
 }
 
@@ -84,8 +84,8 @@ func (p *puller) bytesPerSecond() int64 {
 	return max(1, int64(float64(limit)*float64(len(p.copies))/float64(max(p.total, 1))))
 }
 
-// round sends at most one request of each kind. It returns the bytes appended, and whether it has fetched.
-func (p *puller) round(ctx context.Context, copies []*partitionCopy) (appended int64, fetched bool) {
+// round sends at most one request of each kind. It returns the bytes appended.
+func (p *puller) round(ctx context.Context, copies []*partitionCopy) (appended int64) {
 	for _, c := range copies {
 		p.check(c, c.prepare(&p.definition, p.o.Clock.Elapsed(), p.o.NowMs()))
 	}
@@ -117,7 +117,7 @@ func (p *puller) round(ctx context.Context, copies []*partitionCopy) (appended i
 			p.changed.Notify()
 		}
 	}
-	return appended, len(batches) > 0
+	return appended
 }
 
 func withProgress(c *partitionCopy, old storedPartition) storedPartition {
@@ -159,14 +159,11 @@ func (p *puller) send(ctx context.Context, request kmsg.Request, copies []*parti
 	if len(copies) == 0 {
 		return nil, nil
 	}
-	began := p.o.Clock.Elapsed()
-	response, err := p.source.Broker(int(p.broker)).Request(ctx, request)
+	response, err := p.source.Broker(int(p.lane.broker)).Request(ctx, request)
 	if err != nil {
 		p.fail(atSource(err), copies...)
+		p.source.ForceMetadataRefresh() // the broker may have another address
 		return nil, nil
-	}
-	if took := max(p.o.Clock.Elapsed()-began, 1); p.roundTrip == 0 || took < p.roundTrip {
-		p.roundTrip = took
 	}
 	x := &exchange{puller: p, pending: map[*partitionCopy]bool{}, byName: map[namedPartition]*partitionCopy{}, names: map[uuid.UUID]string{}}
 	for _, c := range copies {
@@ -262,7 +259,7 @@ func (p *puller) endEpochs(ctx context.Context, copies []*partitionCopy) {
 	}
 }
 
-// fetch returns the batches to append, with an entry for each copy that the source has served.
+// fetch returns the batches to append.
 func (p *puller) fetch(ctx context.Context, copies []*partitionCopy, wait time.Duration) map[*partitionCopy][]byte {
 	limit := p.fetchBytes
 	if paced := p.bytesPerSecond(); paced > 0 {
@@ -327,6 +324,6 @@ func (p *puller) resize(received int, took time.Duration) {
 	case took > 2*longest:
 		p.fetchBytes = max(p.fetchBytes/2, minFetchBytes)
 	case received >= p.fetchBytes/2 && took < min(roundTrips*p.roundTrip, longest):
-		p.fetchBytes = min(2*p.fetchBytes, maxFetchBytes)
+		p.fetchBytes = min(2*p.fetchBytes, p.maxFetchBytes)
 	}
 }

@@ -48,9 +48,9 @@ type origin struct {
 func (p *pass) adopt(ctx context.Context, t *metadata.Topic, original *kmsg.MetadataResponseTopic) error {
 	switch other := markOf(p.image, t).Mirror; {
 	case other != "":
-		return mirror.Occupied.Because("mirror %s copies the topic", other)
+		return mirror.Claimed.Because("mirror %s copies the topic", other)
 	case t.ID == original.TopicID:
-		return mirror.Occupied.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
+		return mirror.Claimed.Because("the topic has the same ID on the source, which is this cluster or was restored from it")
 	case len(t.Partitions) > len(original.Partitions):
 		return mirror.Occupied.Because("the topic exists here with %d partitions, and the source's has %d", len(t.Partitions), len(original.Partitions))
 	}
@@ -98,7 +98,10 @@ func (p *pass) originOf(ctx context.Context, t *metadata.Topic, original *kmsg.M
 			continue
 		}
 		if m.State != mirror.Stopped {
-			return last, mirror.Occupied.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
+			return last, mirror.Claimed.Because("the source's mirror %s copies this topic: stop that one first", m.Name)
+		}
+		if m.Registry != "" && p.definition.Source.Registry == nil {
+			p.originSchemas = m.Name
 		}
 		if m.Switch.AtMs > last.atMs {
 			last = origin{m.Switch.AtMs, map[int32]mirror.Partition{}}
@@ -122,7 +125,7 @@ func (p *pass) planRewind(ctx context.Context, t *metadata.Topic, from origin) (
 	plan := &rewindPlan{Discard: map[int32]mirror.Range{}}
 	for index, log := range ranges[t.Name] {
 		if from.partitions == nil && log.End > 0 {
-			return nil, mirror.Occupied.Because("the topic exists here, with records of its own")
+			return nil, mirror.Occupied.Because("the topic exists here with records, and the source has no stopped mirror that has copied it")
 		}
 		common, err := p.commonEnd(ctx, t.Name, index, from.partitions[index])
 		if err != nil {

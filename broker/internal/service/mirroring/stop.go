@@ -19,8 +19,8 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// quietTime is how long nothing may change on the source before a planned stop.
-const quietTime = 5 * time.Second
+// quietTimes say how long nothing may change on the source. A stop follows a drain, and only confirms it.
+var quietTimes = map[mirror.Goal]time.Duration{mirror.Drain: 5 * time.Second, mirror.Stop: stoppingPause}
 
 // stayedQuiet reports whether nothing has kept the stop waiting, and no record has arrived, since quietSince.
 func (p *pass) stayedQuiet(ctx context.Context) bool {

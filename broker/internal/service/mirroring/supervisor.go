@@ -31,7 +31,7 @@ const (
 	// slowInterval applies to configs, ACLs and schemas.
 	slowInterval = 30 * time.Second
 
-	sourceSubject, localSubject = "the source", "this cluster"
+	localSubject = "this cluster"
 )
 
 // supervisor looks after one mirror, in passes. Each pass compares the two clusters and takes the steps that
@@ -41,6 +41,7 @@ type supervisor struct {
 	name  string
 	store store
 
+	groups int                     // whose offsets it has last copied
 	logged map[mirror.Problem]bool // the last pass's problems, without their details
 
 	mu       sync.Mutex
@@ -59,12 +60,12 @@ type watch struct {
 	local, source *kgo.Client     // source is nil if it is not to be contacted
 	registry      *schemas.Client // this node's, or nil
 
-	slow       findings // of the last slow steps
-	slowDue    time.Duration
-	configured map[uuid.UUID]bool  // the topics whose configs those steps have looked at
-	committed  map[group]positions // the source's offsets that the last pass has dealt with
-	quietEnds  offsets.Ranges      // the source's, since quietSince; nil while anything keeps a stop waiting
-	quietSince time.Duration
+	slow          findings // of the last slow steps
+	slowDue       time.Duration
+	configured    map[uuid.UUID]bool // the topics whose configs those steps have looked at
+	originSchemas string             // a mirror of the source's that has copied schemas, while this one copies none
+	quietEnds     offsets.Ranges     // the source's, since quietSince; nil while anything keeps a stop waiting
+	quietSince    time.Duration
 }
 
 // pass is one look at a mirror.
@@ -76,10 +77,10 @@ type pass struct {
 	stored  storedMirror
 	entries map[string]*storedTopic // by topic ID
 	view    sourceView
-	groups  int
 	origins []mirrors.Mirror // the source's own mirrors; nil until a step needs them
 	// hurried means that the pass has changed something whose effect the next one must see.
 	hurried bool
+	drained bool // as in mirror.Overview
 }
 
 // findings are what steps have to tell the operator.
@@ -154,7 +155,7 @@ func (p *pass) pause(took time.Duration) time.Duration {
 		return usualPause
 	case p.source == nil || p.stored.Switch != nil:
 		return restingPause
-	case p.definition.Goal == mirror.Stop:
+	case p.definition.Goal.Drains():
 		return stoppingPause
 	}
 	return max(usualPause, restFactor*took)
@@ -204,12 +205,12 @@ func (p *pass) load(ctx context.Context) error {
 func (p *pass) follow(ctx context.Context) {
 	var err error
 	p.view, err = describeSource(ctx, p.source, nil)
-	if !p.check(sourceSubject, atSource(err)) || !p.check(sourceSubject, p.identify(ctx)) {
+	if !p.check(mirror.SourceSubject, atSource(err)) || !p.check(mirror.SourceSubject, p.identify(ctx)) {
 		p.quietEnds = nil
 		return
 	}
-	final := p.quietEnds != nil && p.o.Clock.Elapsed()-p.quietSince >= quietTime
-	if final || len(p.slow.problems) > 0 || p.o.Clock.Elapsed() >= p.slowDue || slices.ContainsFunc(p.topics, p.lacksConfigs) {
+	final := p.quietEnds != nil && p.o.Clock.Elapsed()-p.quietSince >= quietTimes[p.definition.Goal]
+	if final && p.definition.Goal == mirror.Stop || len(p.slow.problems) > 0 || p.o.Clock.Elapsed() >= p.slowDue || slices.ContainsFunc(p.topics, p.lacksConfigs) {
 		p.slow = findings{}
 		p.slow.check("ACLs", p.copyACLs(ctx))
 		p.slow.check("schemas", p.copySchemas(ctx))
@@ -220,7 +221,8 @@ func (p *pass) follow(ctx context.Context) {
 	p.notes = append(p.notes, p.slow.notes...)
 	p.copyTopics(ctx)
 	p.check("group offsets", p.copyGroups(ctx))
-	if p.definition.Goal == mirror.Stop && p.stayedQuiet(ctx) && final {
+	p.drained = p.definition.Goal.Drains() && p.stayedQuiet(ctx) && final
+	if p.drained && p.definition.Goal == mirror.Stop {
 		p.check(localSubject, p.decide(ctx, false))
 	}
 }
@@ -244,7 +246,7 @@ func (p *pass) publish() {
 	const maxLines = 20
 	overview := &mirror.Overview{
 		SourceCluster: p.stored.Cluster, Groups: p.groups, Switch: p.stored.Switch, Stopped: p.stored.Switch != nil && len(p.topics) == 0 && p.entries != nil,
-		Busy: p.hurried, Problems: p.problems, Notes: firstOf(p.notes, maxLines), Waiting: firstOf(p.waiting, maxLines),
+		Busy: p.hurried, Drained: p.drained, Problems: p.problems, Notes: firstOf(p.notes, maxLines), Waiting: firstOf(p.waiting, maxLines),
 	}
 	for _, t := range p.topics {
 		overview.Topics = append(overview.Topics, mirror.Topic{Name: t.Name, ID: t.ID, SourceID: t.mark.Topic, Partitions: int32(len(t.Partitions))})

@@ -3,18 +3,15 @@ package mirroring
 // Which topics a mirror has, and how many partitions.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
-	"sluice/internal/client"
 	"sluice/internal/mirror"
 	"sluice/protocol/uuid"
 )
@@ -23,18 +20,16 @@ func (p *pass) copyTopics(ctx context.Context) {
 	for _, t := range p.topics {
 		original, err := p.view.original(t.Name, t.mark) // its partitions report the error
 		if err == nil && t.mark.Phase == mirror.Copying && len(t.Partitions) < len(original.Partitions) {
-			p.began("topic "+t.Name, p.extend(ctx, t, len(original.Partitions)))
+			p.began("topic "+t.Name, p.o.toController(ctx, call{Grow: &growCall{t.ID, int32(len(original.Partitions))}}))
 		}
 	}
 	selects, _ := p.definition.Spec.Selector() // the definition is valid
 	var missing []string
-	selected := 0
 	for _, name := range slices.Sorted(maps.Keys(p.view.topics)) {
 		original := p.view.topics[name]
 		if original.IsInternal || !selects(name) {
 			continue
 		}
-		selected++
 		switch local, exists := p.image.Topic(name); {
 		case exists && markOf(p.image, local).Mirror == p.name:
 		case original.ErrorCode != 0:
@@ -45,10 +40,27 @@ func (p *pass) copyTopics(ctx context.Context) {
 			missing = append(missing, name)
 		}
 	}
-	if selected == 0 {
-		p.note("no topic that the mirror's user may describe on the source matches its patterns")
-	}
 	p.createAll(ctx, missing)
+	p.noteOmissions()
+}
+
+// noteOmissions names what the operator probably expects, and the definition does not ask for.
+func (p *pass) noteOmissions() {
+	names := slices.Collect(maps.Keys(p.view.topics))
+	for _, pattern := range p.definition.Spec.Topics {
+		matches, _ := mirror.Spec{Topics: []string{pattern}}.Selector() // the definition is valid
+		if !slices.ContainsFunc(names, matches) {
+			p.note("no topic that the mirror's user may describe matches %s, as a regular expression for a whole name such as 'a|b' or 'shop.*'", pattern)
+		}
+	}
+	for _, t := range p.topics {
+		if entry := p.entries[t.ID.String()]; p.definition.Spec.StartMs > 0 && entry != nil && entry.Configs["cleanup.policy"] == "compact" {
+			p.note("topic %s is compacted, and lacks the keys that were last written before the start time", t.Name)
+		}
+	}
+	if p.originSchemas != "" {
+		p.note("the source's mirror %s has copied schemas, and this one brings none back: add --from-schema-registry with `sluice mirror alter`", p.originSchemas)
+	}
 }
 
 func (p *pass) markFor(original *kmsg.MetadataResponseTopic, phase mirror.Phase) mirror.Mark {
@@ -90,15 +102,6 @@ func (p *pass) create(ctx context.Context, original *kmsg.MetadataResponseTopic,
 	}
 	p.o.Log.Info("mirror has created a topic", zap.String("mirror", p.name), zap.String("topic", *original.Topic))
 	return p.store.setConfigs(ctx, id, configs)
-}
-
-func (p *pass) extend(ctx context.Context, t markedTopic, partitions int) error {
-	responses, err := kadm.NewClient(p.local).UpdatePartitions(ctx, partitions, t.Name)
-	r := responses[t.Name]
-	if errors.Is(r.Err, kerr.InvalidPartitions) { // this broker's metadata is old
-		r.Err = nil
-	}
-	return client.Failed("add partitions", cmp.Or(err, r.Err), r.ErrMessage)
 }
 
 // prune removes the entries of deleted topics. A leader with newer metadata than this broker's can have

@@ -16,7 +16,7 @@ export default (page) => page.show({
   body: ({ mirrors, unreachable }) => [
     unreachableNotice(unreachable),
     mirrors.length === 0 && card(emptyState('copy', 'No mirrors', 'Create one with sluice mirror create.')),
-    mirrors.map(mirror),
+    ...mirrors.flatMap(mirror),
   ],
 })
 
@@ -35,7 +35,7 @@ const mirror = (m) => [
       numeric('Lag', (t) => t.lag),
       numeric('Behind', (t) => t.lag_ms, duration),
     ])),
-  m.notes.map((note) => notice('info', sentence(note))),
+  ...m.notes.map((note) => notice('info', sentence(note))),
   m.failures.length > 0 && findings(`Failures of ${m.name}`,
     m.failures.map((f) => ({ tone: 'bad', problem: `${f.subject}: ${f.detail}`, advice: sentence(f.next_step) }))),
 ]

@@ -15,6 +15,7 @@ import (
 	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/client/quorum"
+	"sluice/internal/mirror"
 	"sluice/replication/metadata"
 )
 
@@ -146,7 +147,7 @@ func (inv *inventory) readBroker(ctx context.Context, c *connect.Client, id int3
 		n := node{id: r.Name, name: "broker " + r.Name, configs: map[string]string{}}
 		for _, entry := range r.Configs {
 			switch {
-			case entry.Source == kmsg.ConfigSourceDefaultConfig:
+			case entry.Source == kmsg.ConfigSourceDefaultConfig, mirror.IsKey(entry.Key):
 				continue
 			case entry.Sensitive:
 				n.hidden = append(n.hidden, entry.Key)

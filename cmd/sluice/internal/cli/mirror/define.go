@@ -99,7 +99,11 @@ New topics that match follow later. Internal topics, and those whose names begin
 		}
 		if m.SourceCluster == "" && len(m.Problems) > 0 {
 			undone := s.request(ctx, func(ctx context.Context) error { return mirrors.Delete(ctx, s.Client.Client, s.name) })
-			return errors.Join(fmt.Errorf("the brokers cannot mirror %s: %s", strings.Join(source.Seeds, ","), output.Clean(m.Problems[0].Detail)), undone)
+			reason := output.Clean(m.Problems[0].Detail)
+			if strings.Contains(reason, "SASL") {
+				reason += "; check --from-sasl-user, and --from-sasl-mechanism, which is PLAIN by default"
+			}
+			return errors.Join(fmt.Errorf("the brokers cannot mirror %s: %s", strings.Join(source.Seeds, ","), reason), undone)
 		}
 		return s.settle(ctx, mirrors.Change{})
 	})
@@ -111,7 +115,8 @@ func newAlterCommand() *cobra.Command {
 		Use:   "alter NAME",
 		Short: "Change what a mirror copies, how fast, or with which login",
 		Long: `Change the settings that are given. --from replaces the whole source, so give its login and registry again.
-A topic that no longer matches is copied until you delete it here. --start applies to copies that begin later.`,
+A topic that no longer matches is copied until you delete it here. --start applies to copies that begin later.
+The change stays even if the mirror then fails, and the command exits with 1.`,
 		Example: `  sluice mirror alter old --throttle 200MB
   sluice mirror alter old --from kafka-1:9093 --from-sasl-user mirror --from-sasl-password-file new-password.txt`,
 	}), func(ctx context.Context, s session) error {

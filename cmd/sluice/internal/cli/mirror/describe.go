@@ -63,7 +63,7 @@ func writeMirror(w io.Writer, m mirrors.Mirror, partitions bool) error {
 	line("State:    %s", describeState(m))
 	line("Source:   %s", describeSource(m))
 	line("Copies:   %s", describeSpec(m))
-	if m.Switch == nil {
+	if m.Switch == nil && m.Supervised {
 		line("Progress: %s and %s; lag %d, %s behind", output.Count(len(m.Topics), "topic"), output.Count(m.Groups, "group"), m.LagRecords, behind(m.LagMs))
 	}
 	for _, note := range m.Notes {
@@ -107,6 +107,9 @@ func writeFailures(line func(string, ...any), m mirrors.Mirror) {
 }
 
 func describeState(m mirrors.Mirror) string {
+	if m.Goal == mirror.Drain && m.State == mirror.Stopping {
+		return "stopping while `sluice mirror stop` runs; without that command, it only copies"
+	}
 	if m.State != mirror.Stopped {
 		return string(m.State)
 	}

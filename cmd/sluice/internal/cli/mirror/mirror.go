@@ -101,7 +101,7 @@ func (s session) await(ctx context.Context, limit time.Duration, done func(mirro
 	defer cancel()
 	m, err := mirrors.Await(ctx, s.Client.Client, s.name, done)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return m, exit.With(exit.Unreachable, fmt.Errorf("mirror %s is still %s after %s", s.name, m.State, limit))
+		return m, exit.With(exit.Unreachable, fmt.Errorf("no broker has reported on mirror %s within %s", s.name, limit))
 	}
 	return m, err
 }
@@ -115,7 +115,7 @@ func (s session) settle(ctx context.Context, change mirrors.Change) error {
 	if err := s.print(m, false); err != nil {
 		return err
 	}
-	if m.State.Failed() {
+	if m.State.Failed() && m.State != mirror.Deleted {
 		return exit.Silently(exit.Failed)
 	}
 	return nil

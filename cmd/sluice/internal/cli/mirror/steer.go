@@ -41,7 +41,7 @@ func newResumeCommand() *cobra.Command {
 	var accept bool
 	cmd := &cobra.Command{
 		Use:   "resume NAME",
-		Short: "Go on copying after a pause, or after a loss",
+		Short: "Go on copying after a pause, a loss or an abandoned stop",
 		Long:  "Resume a mirror. --accept-loss covers the losses that `sluice mirror describe` shows now, and no later one.",
 	}
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "go on without the records that the source lacks")
@@ -72,7 +72,7 @@ func newStopCommand() *cobra.Command {
 		Short: "Switch over: finish the copy and make the topics writable",
 		Long: `Stop the source's producers and consumers first. The command waits until the source is quiet and fully copied,
 takes the last group offsets, and makes the topics writable. This is final. If the wait ends or is interrupted
-before that, the mirror goes on as before.
+before that, the mirror goes on as before. A paused mirror copies while the command waits.
 
 --force does not contact the source. It aborts the open transactions, and reports where each partition has stopped.`,
 		Example: `  sluice mirror stop old
@@ -89,32 +89,48 @@ before that, the mirror goes on as before.
 		if err != nil {
 			return err
 		}
-		change := mirrors.Change{Goal: mirror.Stop}
-		if force {
-			change.Goal = mirror.Force
+		if !force && before.Settled() && before.Switch == nil && len(before.Topics) == 0 {
+			return fmt.Errorf("mirror %s has copied no topic: `sluice mirror describe %[1]s` says why, and `sluice mirror delete %[1]s` removes it", s.name)
 		}
-		if before.Switch == nil {
-			if err := s.alter(ctx, before, change); err != nil {
-				return err
-			}
-		}
-		m, err := s.await(ctx, limit, s.untilStopped())
-		if err != nil && !force {
-			return errors.Join(err, s.takeBack(context.WithoutCancel(ctx), before))
-		}
+		m, err := s.stop(ctx, before, force, limit)
 		if err != nil {
-			return fmt.Errorf("%w; the brokers go on with the stop", err)
+			return err
 		}
 		return s.print(m, true)
 	})
 }
 
-// untilStopped returns a test that also says what the stop is waiting for.
-func (s session) untilStopped() func(mirrors.Mirror) bool {
+func (s session) stop(ctx context.Context, before mirrors.Mirror, force bool, limit time.Duration) (mirrors.Mirror, error) {
+	if before.Switch == nil { // this also shows at once whether the user may
+		change := mirrors.Change{Goal: mirror.Drain}
+		if force {
+			change.Goal = mirror.Force
+		}
+		if err := s.alter(ctx, before, change); err != nil {
+			return before, err
+		}
+	}
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	m, err := mirrors.SwitchOver(waiting, s.Client.Client, s.name, s.sayWaiting())
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("mirror %s has not stopped within %s", s.name, limit)
+	}
+	switch {
+	case err == nil:
+		return m, nil
+	case force:
+		return m, fmt.Errorf("%w; the brokers go on with the stop", err)
+	}
+	return m, errors.Join(err, s.takeBack(context.WithoutCancel(ctx), before))
+}
+
+// sayWaiting returns a function that says, now and then, what a stop is waiting for.
+func (s session) sayWaiting() func(mirrors.Mirror) {
 	const interval = 5 * time.Second
 	var said []string
-	saidAt := time.Now().Add(time.Second - interval)
-	return func(m mirrors.Mirror) bool {
+	saidAt := time.Now().Add(2*time.Second - interval)
+	return func(m mirrors.Mirror) {
 		var reasons []string
 		for _, f := range m.Failures() {
 			if f.State != mirror.Deleted {
@@ -128,12 +144,10 @@ func (s session) untilStopped() func(mirrors.Mirror) bool {
 			}
 			said, saidAt = reasons, time.Now()
 		}
-		return m.State == mirror.Stopped
 	}
 }
 
-// takeBack ends a planned stop, so that the mirror does not switch over later, unattended. The brokers may have
-// decided just before, so it looks afterwards.
+// takeBack gives the mirror its former goal. The brokers may have decided just before, so it looks afterwards.
 func (s session) takeBack(ctx context.Context, before mirrors.Mirror) error {
 	change := mirrors.Change{Goal: mirror.Run}
 	if before.Goal == mirror.Pause {
@@ -143,7 +157,7 @@ func (s session) takeBack(ctx context.Context, before mirrors.Mirror) error {
 		return nil
 	}
 	if err := s.alter(ctx, mirrors.Mirror{Name: s.name}, change); err != nil {
-		return fmt.Errorf("the mirror will still switch over once the source is quiet, unless you resume it: %w", err)
+		return fmt.Errorf("cannot end the stop; run `sluice mirror resume %s`: %w", s.name, err)
 	}
 	m, err := s.await(ctx, contactTime, func(m mirrors.Mirror) bool { return change.Shows(m) && m.Supervised })
 	switch {
@@ -152,7 +166,7 @@ func (s session) takeBack(ctx context.Context, before mirrors.Mirror) error {
 	case m.Switch != nil:
 		return errors.New("the switch-over has begun, and the brokers go on with it: run the command again to see its end")
 	}
-	return errors.New("the mirror has not switched over, and its topics stay read-only")
+	return errors.New("the mirror has not switched over, and goes on as before")
 }
 
 func newDeleteCommand() *cobra.Command {
