@@ -102,6 +102,9 @@ const (
 	codeNoSubjectConfig    = 40408
 )
 
+// CodeReferenced is the error code for deleting a version that another schema imports.
+const CodeReferenced = 42206
+
 func codeOf(err error) int {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code

@@ -29,7 +29,7 @@ prints that version and changes nothing.
 	}
 	var file fileFlags
 	file.add(cmd)
-	normalize := cmd.Flags().Bool("normalize", false, "store the normalized text, so that a mere reordering makes no new version")
+	normalize := cmd.Flags().Bool("normalize", false, "store the normalized text, so that a reordering of a normalized version makes no new one")
 	return operation[listedVersion]{
 		run: func(ctx context.Context, c *schemas.Client, args []string) (listedVersion, error) {
 			definition, err := file.read(ctx, cmd, c, args[1])

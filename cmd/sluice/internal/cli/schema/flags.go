@@ -202,6 +202,8 @@ func (r *Registry) Explain(err error) error {
 		code = exit.NotFound
 	case failure.Status == http.StatusUnauthorized:
 		text += "; log in with --schema-registry-user or --schema-registry-token-file"
+	case failure.Code == schemas.CodeReferenced:
+		text += "; another subject refers to it, and must be deleted first"
 	case failure.Code == 0:
 		text += "; the registry's address is " + r.place
 	}
