@@ -46,9 +46,12 @@ func call(t *testing.T, url, method, path string, body any) (object, error) {
 
 // proposal registers what a version of a case imports, and returns the body that registers the version.
 func proposal(t *testing.T, url, subject, resources string, version json.RawMessage, imports []dependency) (object, error) {
-	var text string
-	if json.Unmarshal(version, &text) != nil {
+	if !strings.HasPrefix(string(version), `"`) {
 		return object{"schemaType": "JSON", "schema": string(version)}, nil
+	}
+	var text string
+	if err := json.Unmarshal(version, &text); err != nil {
+		return nil, err
 	}
 	if strings.HasSuffix(text, ".proto") {
 		text = readFile(t, filepath.Join(resources, text))
