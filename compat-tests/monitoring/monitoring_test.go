@@ -65,6 +65,7 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 	cluster.WaitReady()
 	awaitData := startPrometheus(t, cluster)
 	startTraffic(t, cluster)
+	startFailedMirror(t, cluster.Nodes[1].Address)
 
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
@@ -92,6 +93,20 @@ func TestPrometheusScrapesACluster(t *testing.T) {
 	}
 	cluster.Nodes[0].Kill()
 	awaitData(`ALERTS{alertname="SluiceNoActiveController"}`)
+}
+
+// startFailedMirror gives the metrics of mirrors, and of their failures, a series.
+func startFailedMirror(t *testing.T, address string) {
+	source := sluicetest.Start(t).Address
+	for _, args := range [][]string{
+		{"topic", "create", "mirrored", "-b", source},
+		{"mirror", "create", "m", "--from", source, "--topics", "mirrored", "-b", address},
+		{"topic", "delete", "mirrored", "-b", source},
+	} {
+		if output, code := sluicetest.Run(t, nil, args...); code != 0 {
+			t.Fatal(output)
+		}
+	}
 }
 
 // startPrometheus runs the example configuration against the cluster. The returned function waits
