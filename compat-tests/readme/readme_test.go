@@ -49,7 +49,7 @@ var steps = []step{
 
 	{line: `export PATH="$PWD/bin:$PATH"`, elsewhere: "every command after it"},
 	{line: "sluice wait", want: "is ready"},
-	{line: "sluice topic create orders --partitions 3 --set retention.ms=86400000", want: "orders"},
+	{line: "sluice topic create orders --partitions 3 --set retention.ms=1d", want: "orders"},
 	{line: "sluice produce orders --key 42 --header source=shop hello"},
 	{line: `printf '43:tea\n44:coffee\n' | sluice produce orders --key-separator :`},
 	{line: `sluice consume orders --until-end --format '%p %o %k %v\n'`, want: `(?m)^\d \d 43 tea$`},
@@ -58,7 +58,7 @@ var steps = []step{
 	{line: "sluice group describe readers", want: "orders"},
 	{line: "sluice group reset readers --to beginning", want: "orders"},
 	{line: "sluice topic describe orders", want: "86400000"},
-	{line: "sluice config set topic orders retention.ms=3600000"},
+	{line: "sluice config set topic orders retention.ms=1h"},
 	{line: "sluice config get topic orders", want: "3600000"},
 	{line: "sluice cluster describe -o json", want: `"clusterId"|"cluster"`},
 	{line: "sluice cluster quorum describe", want: "leader 1 "},
