@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,12 +47,33 @@ func main() {
 }
 
 func execute(args ...string) error {
-	root := newRootCommand()
+	root := newRootCommandFor(args)
 	root.SetArgs(args)
 	return root.ExecuteContext(context.Background())
 }
 
-func newRootCommand() *cobra.Command {
+// newRootCommandFor leaves the other commands out if args start a broker. Declaring their flags
+// would take a tenth of its start.
+func newRootCommandFor(args []string) *cobra.Command {
+	if len(args) == 0 || args[0] == "serve" {
+		return newRootCommandWith(nil)
+	}
+	return newRootCommand()
+}
+
+func newRootCommand() *cobra.Command { return newRootCommandWith(newOtherCommands()) }
+
+// newOtherCommands returns all commands but serve.
+func newOtherCommands() []*cobra.Command {
+	own := []*cobra.Command{newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), newRecoverQuorumCommand(), restore.NewCommand(), control.NewResetCommand()}
+	own = append(own, control.NewCommands()...)
+	for _, cmd := range own {
+		cmd.GroupID = brokerGroup
+	}
+	return slices.Concat(own, newClientCommands(), []*cobra.Command{newDocsCommand(), newVersionCommand(), kubernetes.NewCommand()})
+}
+
+func newRootCommandWith(others []*cobra.Command) *cobra.Command {
 	serve := newServeCommand()
 	var asksVersion bool
 	root := &cobra.Command{
@@ -82,13 +104,9 @@ broker. As a health check, "sluice wait" also exits 1 for an unreachable broker.
 	// sixth of the binary.
 	root.Flags().BoolVar(&asksVersion, "version", false, "print the version of this program")
 	root.AddGroup(&cobra.Group{ID: brokerGroup, Title: "Broker commands:"}, &cobra.Group{ID: clusterGroup, Title: "Client commands:"}, &cobra.Group{Title: "Other commands:"})
-	own := []*cobra.Command{serve, newDemoCommand(), newFormatCommand(), newRandomUUIDCommand(), newDumpCommand(), newRepairCommand(), newRecoverQuorumCommand(), restore.NewCommand(), control.NewResetCommand()}
-	for _, cmd := range append(own, control.NewCommands()...) {
-		cmd.GroupID = brokerGroup
-		root.AddCommand(cmd)
-	}
-	root.AddCommand(newClientCommands()...)
-	root.AddCommand(newDocsCommand(), newVersionCommand(), kubernetes.NewCommand())
+	serve.GroupID = brokerGroup
+	root.AddCommand(serve)
+	root.AddCommand(others...)
 	addGenerated(root)
 	acceptSpellings(root)
 	readValuesAlike(root)

@@ -154,6 +154,10 @@ func serve(ctx context.Context, f serveFlags) error {
 		}
 	}
 	tuning.limitMemory()
+	// The ballast comes before the broker, so that the collection it causes is the only one of a start.
+	serving, served := context.WithCancel(ctx)
+	defer served()
+	go tuning.manageHeap(serving)
 	c, image, err := f.configure(ctx, log)
 	if err != nil {
 		return err
@@ -180,9 +184,6 @@ func serve(ctx context.Context, f serveFlags) error {
 		}
 	}
 	tell(supervisorReady + strings.Join(b.Addresses(), ","))
-	serving, served := context.WithCancel(ctx)
-	defer served()
-	go tuning.manageHeap(serving)
 	for _, node := range b.Nodes() {
 		if !f.kafkaLog {
 			break

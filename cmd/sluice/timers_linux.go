@@ -1,10 +1,7 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"os"
-	"runtime"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,40 +13,14 @@ const (
 	coarseTimerSlack = 4_000_000 // shorter than any timeout that matters to a broker
 )
 
-// reexecMarker prevents an exec loop on a system where the slack does not survive the exec.
-const reexecMarker = "SLUICE_BEGAN_ANEW"
-
 // coarsenTimers raises the timer slack of all threads, unless the parent process has chosen one.
-// A thread can set only its own slack and sysmon starts before main, so this re-executes the program.
+// Later threads inherit it. It fails in a program that is built with cgo.
 func coarsenTimers() error {
-	if os.Getenv(reexecMarker) != "" {
-		return os.Unsetenv(reexecMarker)
-	}
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	if slack, err := timerSlack(); err != nil || slack != usualTimerSlack {
+	if slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil || slack != usualTimerSlack {
 		return err
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return err
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, coarseTimerSlack, 0); errno != 0 {
+		return errno
 	}
-	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, coarseTimerSlack, 0, 0, 0); err != nil {
-		return err
-	}
-	return reexec(program)
+	return nil
 }
-
-// reexec returns only if that fails.
-func reexec(program string) error {
-	var files unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
-		return err
-	}
-	err := unix.Exec(program, os.Args, append(os.Environ(), reexecMarker+"=1"))
-	// Before the exec, Go restored the original soft limit on open files; raise it again.
-	return fmt.Errorf("re-exec %s: %w", program, errors.Join(err, unix.Setrlimit(unix.RLIMIT_NOFILE, &files)))
-}
-
-// timerSlack returns the calling thread's timer slack in nanoseconds.
-func timerSlack() (int, error) { return unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0) }

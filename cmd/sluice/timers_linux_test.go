@@ -1,11 +1,12 @@
+//go:build !cgo
+
 package main
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"runtime"
-	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -13,35 +14,32 @@ import (
 
 func init() { programs["timers"] = timers }
 
-// timers prints what a program that coarsens its timers has in the end.
+// timers coarsens the timers, and prints the slack of all threads.
 func timers() {
 	if err := coarsenTimers(); err != nil {
 		fmt.Println(err)
 	}
-	slack, err := timerSlack()
-	fmt.Println(os.Args[1:], slack, err, os.Getenv(reexecMarker))
+	// The runtime ends the process if the threads' results differ.
+	slack, _, errno := syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_GET_TIMERSLACK, 0, 0)
+	fmt.Println(slack, int(errno))
 }
 
 func TestCoarsenTimers(t *testing.T) {
 	for _, test := range []struct {
 		name      string
 		slack     uintptr // of who starts the program; 0 for the usual one
-		environ   []string
 		wantSlack int
 	}{
 		{name: "as usual", wantSlack: coarseTimerSlack},
 		{name: "chosen by who starts it", slack: 70_000, wantSlack: 70_000},
-		{name: "a slack that does not last", environ: []string{reexecMarker + "=1"}, wantSlack: usualTimerSlack},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			runtime.LockOSThread() // a process has the slack of the thread that starts it; this one ends with the test
 			if err := unix.Prctl(unix.PR_SET_TIMERSLACK, test.slack, 0, 0, 0); err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.CommandContext(t.Context(), "timers", "an argument")
-			cmd.Env = append(os.Environ(), test.environ...)
-			printed, err := cmd.CombinedOutput()
-			if want := fmt.Sprintf("[an argument] %d <nil> \n", test.wantSlack); err != nil || !strings.HasSuffix(string(printed), want) {
+			printed, err := exec.CommandContext(t.Context(), "timers").CombinedOutput()
+			if want := fmt.Sprintln(test.wantSlack, 0); err != nil || string(printed) != want {
 				t.Errorf("%v: %s\nwant %s", err, printed, want)
 			}
 		})
