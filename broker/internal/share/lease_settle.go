@@ -20,6 +20,9 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	if err != nil {
 		return nil, err
 	}
+	if err := p.checkHighWatermark(call.Changes); err != nil {
+		return nil, err
+	}
 	p.expireOverdue()
 	replaced, err := p.findReplaced(call.Changes)
 	if err != nil {
@@ -42,6 +45,9 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 			}
 			outcomes = append(outcomes, p.changeLocked(c, standing))
 		}
+		if slices.Contains(outcomes, jobcall.Lost) {
+			p.window.RequireSave() // the write proves that no later leader has granted the lease
+		}
 		p.notifySavedLocked(saved)
 	}
 	l.await(ctx, []*sharePartition{p}, inspectTimeout, func() bool {
@@ -52,6 +58,17 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 		return nil, cmp.Or[error](err, kerr.CoordinatorLoadInProgress)
 	}
 	return outcomes, awaitSaved(ctx, saved)
+}
+
+// checkHighWatermark fails while a new leader cannot tell whether the record of a change is committed.
+// The earlier leader may have delivered it, so the caller must try again.
+func (p *sharePartition) checkHighWatermark(changes []jobcall.Change) error {
+	highWatermark, err := p.replica.Readable(p.query(0, 0, false))
+	if err != nil || !slices.ContainsFunc(changes, func(c jobcall.Change) bool { return c.Offset >= highWatermark }) {
+		return replicaError(err)
+	}
+	_, err = offsetAt(p.replica, p.leaderEpoch, latest)
+	return err
 }
 
 // findReplaced returns the leases whose offset no longer holds their record. It reads the log only

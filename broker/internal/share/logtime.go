@@ -25,9 +25,11 @@ func (p *sharePartition) clockTime(offset, timestampMs int64) int64 {
 	return timestampMs + min(p.leader.LogTime.LeadMs(p.replica, offset), math.MaxInt64-timestampMs)
 }
 
+// latest is the ListOffsets timestamp for the high watermark.
+const latest = -1
+
 // offsetAt resolves a ListOffsets timestamp. A time after the last record means the log's end.
 func offsetAt(replica backend.Replica, epoch record.LeaderEpoch, timestampMs int64) (int64, error) {
-	const latest = -1
 	query := partition.OffsetQuery{TimestampMs: latest, Isolation: partition.ReadUncommitted, LeaderEpoch: epoch}
 	end, err := replica.ListOffset(query) // first, so that a record appended meanwhile is not passed
 	if timestampMs == latest {

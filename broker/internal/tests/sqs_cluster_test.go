@@ -75,6 +75,41 @@ func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
 	})
 }
 
+func TestDelete_WaitsForTheHighWatermarkOfANewLeader(t *testing.T) {
+	for _, visibility := range []string{"30", "120"} { // only the second lease is saved
+		runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+			const q = "q.fifo"
+			c.create(q, "VisibilityTimeout", visibility)
+			w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 2))
+			c.receive(q, "")
+			c.send(q, "a1")
+			handle := c.receive(q, "a1")[0].handle()
+			// Node 1 has not heard that the record is committed, and learns it only from node 3's fetch.
+			w.Must(w.Controls.SlowFollower(w.Context(), 3, 2*time.Second))
+			w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 1))
+			c.do("DeleteMessage", q, handle)
+			w.Pass(3 * time.Minute)
+			c.receive(q, "")
+		})
+	}
+}
+
+func TestDelete_IsNotRefusedByADeposedLeader(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		const q = "q.fifo"
+		c.create(q)
+		w.Must(w.Controls.MoveLeader(w.Context(), q, 0, 1))
+		c.receive(q, "")
+		w.Pass(time.Second)
+		w.Must(w.Controls.IsolateNode(w.Context(), 1))
+		w.Pass(15 * time.Second)
+		other := sqsClientOf(w, 2)
+		other.send(q, "a1")
+		c.refused("ServiceUnavailable", "DeleteMessage", q, other.receive(q, "a1")[0].handle())
+		w.Must(w.Controls.HealNode(w.Context(), 1))
+	})
+}
+
 func TestLongPoll_WatchesEveryLeader(t *testing.T) {
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		w.Must(w.Queues.Create(w.Context(), queue.Spec{Name: "q", Partitions: 3}))
