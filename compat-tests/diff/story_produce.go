@@ -246,7 +246,8 @@ func topicSettings(r *Run, v int16) {
 	} {
 		part := *r
 		part.prefix += topic.name[:1] + topic.name[len(topic.name)-1:] + "-"
-		part.topic(part.name("t"), 1, topic.configs...)
+		// Without retention, because Kafka's next check of it would delete the records of 1970.
+		part.topic(part.name("t"), 1, append(topic.configs, "retention.ms", "-1")...)
 		say := func(step string) string { return topic.name + ": " + step }
 		if topic.name != "recompressed" { // the bytes of two compressors differ
 			write(&part, say("keyless"), v, keyless)
