@@ -70,7 +70,8 @@ func (h Host) Controller() string { return h.at(cmp.Or(h.controllerPort, cluster
 // Broker is the address at which the node serves clients.
 func (h Host) Broker() string { return h.at(cmp.Or(h.brokerPort, clusterBrokerPort)) }
 
-func (h Host) admin() string { return h.at(cmp.Or(h.adminPort, clusterAdminPort)) }
+// Admin is the address of the admin port.
+func (h Host) Admin() string { return h.at(cmp.Or(h.adminPort, clusterAdminPort)) }
 
 func (h Host) at(port int) string { return fmt.Sprintf("%s:%d", h.IP, port) }
 
@@ -180,7 +181,7 @@ func (l Layout) format(id int, config string) []string {
 func newNode(t testing.TB, l Layout, id int) *Process {
 	t.Helper()
 	dir, host := t.TempDir(), l.Hosts[id-1]
-	p := &Process{t: t, Binary: l.Binary, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: host.admin()}
+	p := &Process{t: t, Binary: l.Binary, Under: host.Under, DataDir: filepath.Join(cmp.Or(host.Records, dir), "data"), Config: filepath.Join(dir, "server.properties"), Admin: host.Admin()}
 	if host.is("broker") {
 		p.Address = host.Broker()
 	}

@@ -22,7 +22,8 @@ func TestReleaseSnapshotsRestore(t *testing.T) {
 				t.Parallel()
 				node := sluicetest.New(t)
 				node.Binary = r.binary
-				node.Address = sluicetest.LoopbackHosts(t, 1)[0].Broker() // has free ports above it
+				host := sluicetest.LoopbackHosts(t, 1)[0] // The other nodes take the ports above the first one's.
+				node.Address, node.Admin = host.Broker(), host.Admin()
 				node.Args = append(setFlags(settings...), "--nodes", size, "--listen", node.Address, "--admin", node.Admin, "--data", node.DataDir)
 				testSnapshots(t, &nodes{Cluster: &sluicetest.Cluster{Nodes: []*sluicetest.Process{node}}}, size)
 			})
