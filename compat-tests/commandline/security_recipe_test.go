@@ -21,6 +21,7 @@ func TestSecurityRecipe(t *testing.T) {
 	sluicetest.Need(t, "curl", "curl")
 	page, err := os.ReadFile("../../docs/operate/authentication.md")
 	_, section, _ := strings.Cut(string(page), "## A locked-down cluster")
+	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != 3 {
 		t.Fatalf("found %d blocks: %v", len(blocks), err)

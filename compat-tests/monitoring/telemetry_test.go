@@ -42,7 +42,7 @@ for metrics in ExportMetricsServiceRequest.FromString(sys.stdin.buffer.read()).r
         print(labels["client_id"], labels["principal"], labels["broker_id"])
 `
 
-// wantedFigures follows the table in docs/operate/client-telemetry.md.
+// wantedFigures follows docs/operate/monitoring.md.
 var wantedFigures = map[string]string{
 	"java-producer":    "latency_ms max_latency_ms queue_ms retries_per_second errors_per_second buffer_bytes buffer_free_bytes",
 	"java-consumer":    "latency_ms max_poll_gap_ms poll_idle_ratio",

@@ -11,7 +11,7 @@ const (
 )
 
 func TestClusterGuide(t *testing.T) {
-	g, all := readGuide(t, "operate/cluster.md"), newMachines(t, 4)
+	g, all := readGuide(t, "operate/cluster.md", "operate/recovery.md"), newMachines(t, 4)
 	nodes, one, two, three, four := all[:3], all[0], all[1], all[2], all[3]
 	g.run(configure, all...)
 	g.run("Set up three nodes 2", one)

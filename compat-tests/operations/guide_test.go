@@ -1,4 +1,5 @@
-// Package operations runs the commands of cluster.md, upgrade.md and migration.md in docs/operate under load.
+// Package operations runs the commands of cluster.md, recovery.md, upgrade.md and migration.md in
+// docs/operate under load.
 package operations
 
 import (
@@ -37,20 +38,22 @@ func read(t *testing.T, path string) string {
 	return string(content)
 }
 
-// guide holds a page's shell blocks by heading and position, such as "Lose a disk 1".
+// guide holds the shell blocks of pages by heading and position, such as "Lose a disk 1".
 type guide struct {
 	t      *testing.T
 	blocks map[string]string
 	ran    map[string]bool
 }
 
-func readGuide(t *testing.T, page string) *guide {
+func readGuide(t *testing.T, pages ...string) *guide {
 	g := &guide{t, map[string]string{}, map[string]bool{}}
 	block := regexp.MustCompile("(?s)```sh\n(.*?)```")
-	for section := range strings.SplitSeq(read(t, "../../docs/"+page), "\n## ") {
-		heading, _, _ := strings.Cut(section, "\n")
-		for i, match := range block.FindAllStringSubmatch(section, -1) {
-			g.blocks[fmt.Sprint(heading, " ", i+1)] = match[1]
+	for _, page := range pages {
+		for section := range strings.SplitSeq(read(t, "../../docs/"+page), "\n## ") {
+			heading, _, _ := strings.Cut(section, "\n")
+			for i, match := range block.FindAllStringSubmatch(section, -1) {
+				g.blocks[fmt.Sprint(heading, " ", i+1)] = match[1]
+			}
 		}
 	}
 	return g

@@ -17,7 +17,7 @@ func recoverQuorum(g *guide, one, two, three *machine) {
 
 // All three nodes are killed, as in a power failure, and only one keeps its disks.
 func TestClusterLostQuorum_SurvivorCrashed(t *testing.T) {
-	g, nodes := readGuide(t, "operate/cluster.md"), newMachines(t, 3)
+	g, nodes := readGuide(t, "operate/cluster.md", "operate/recovery.md"), newMachines(t, 3)
 	one, two, three := nodes[0], nodes[1], nodes[2]
 	g.run(configure, nodes...)
 	g.run("Set up three nodes 2", one)

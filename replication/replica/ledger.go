@@ -18,7 +18,7 @@ import (
 
 // ledgerFile holds a ledger in the partition's directory. Opening a log repairs its files and lowers
 // its checkpoints, so without it a second restart would find no evidence of a loss. Kafka ignores
-// the file. See docs/reference/formats/recovery.md.
+// the file. See docs/reference/formats/log.md.
 const ledgerFile = "sluice-recovery"
 
 // ledger records what a log lacks: the loss that another replica may still repair, and the gaps

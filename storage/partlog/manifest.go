@@ -14,7 +14,7 @@ import (
 // ManifestFile holds fingerprints of a log's indexes and leader epochs, whose formats have no
 // checksum. Open trusts what matches the manifest and verifies the rest against the batches. A
 // missing, torn or outdated manifest therefore costs only time, and the file is never synced.
-// Kafka ignores it. See docs/reference/formats/manifest.md.
+// Kafka ignores it. See docs/reference/formats/log.md.
 const ManifestFile = "sluice-manifest"
 
 const (

@@ -18,7 +18,7 @@ import (
 // returns *OffsetOutOfRange and the caller asks Offloaded.
 
 // TieredFile records which segments a tiered log has deleted on purpose. The log start offset cannot,
-// because it stays behind. Kafka ignores the file. See docs/reference/formats/tiered.md.
+// because it stays behind. Kafka ignores the file. See docs/reference/formats/log.md.
 const TieredFile = "sluice-tiered"
 
 // starts is the content of TieredFile.

@@ -1,6 +1,6 @@
 package sqs
 
-// The stored move tasks (docs/reference/formats/README.md).
+// The stored move tasks (docs/reference/formats/topics.md).
 
 import (
 	"cmp"

@@ -1,6 +1,6 @@
 package catalog
 
-// The records of _schemas, in Confluent's format: docs/reference/formats/schemas.md.
+// The records of _schemas, in Confluent's format: docs/reference/formats/topics.md.
 
 import (
 	"bytes"

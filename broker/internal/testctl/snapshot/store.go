@@ -1,6 +1,6 @@
 // Package snapshot saves and restores the data directories of the nodes in one process. Each
 // directory keeps its own copies, and the catalog in the first one makes an operation atomic across
-// all of them. docs/reference/formats/snapshots.md has the layout.
+// all of them. docs/reference/formats/README.md has the layout.
 //
 // The nodes must be stopped during Save and Restore. Only List and Find are safe for concurrent use.
 package snapshot
