@@ -131,6 +131,66 @@ func TestVerify_FindsNothingInWhatIsWellMade(t *testing.T) {
 	}
 }
 
+// A snapshot outlives the compaction of the transaction that was open in it.
+func TestVerify_AcceptsACompactedOpenTransaction(t *testing.T) {
+	fsys := wellMade(t)
+	ok := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := dataDir + "/compacted-0"
+	ok(fsys.MkdirAll(dir, 0o755))
+	ok(checkpoint.WritePartitionMetadata(fsys, dir, uuid.UUID{3}))
+	var kept, snapshot []byte
+	snapshotFile := dir + "/" + segment.FileName(3, segment.SnapshotSuffix)
+	for offset := range 4 { // a committed transaction and an aborted one
+		l, err := partlog.Open(partlog.Options{FS: fsys, Dir: dir, Config: partlog.DefaultConfig(), NowMs: 1})
+		ok(err)
+		o := record.BuilderOptions{ProducerID: 5, Transactional: true, BaseSequence: int32(offset / 2)}
+		r, origin := record.Record{TimestampMs: 1, Key: []byte("key")}, partlog.Client
+		if offset%2 == 1 {
+			o.Control, o.BaseSequence = true, record.NoSequence
+			r, origin = record.ControlRecord(record.EndTxnMarker{Commit: offset == 1}, 1), partlog.Coordinator
+		}
+		b, err := record.NewBuilder(o).Add(r).Build()
+		ok(err)
+		_, err = l.AppendAsLeader(b, 0, origin, 1)
+		ok(err)
+		ok(l.Close()) // which writes a snapshot
+		if whole := content(t, fsys, dir+"/"+segment.FileName(0, segment.LogSuffix)); offset != 2 {
+			kept = append(kept, whole[len(whole)-len(b):]...)
+		} else {
+			snapshot = content(t, fsys, snapshotFile)
+		}
+	}
+	ok(checkpoint.WriteFile(fsys, snapshotFile, snapshot))
+	ok(checkpoint.WriteFile(fsys, dir+"/"+segment.FileName(0, segment.LogSuffix), kept))
+	if faults := verified(t, fsys); len(faults) > 0 {
+		t.Fatal(strings.Join(faults, "\n"))
+	}
+}
+
+// The metadata log has no checkpoint of its start, which retention moves to a snapshot inside a segment.
+func TestVerify_AcceptsATrimmedMetadataLog(t *testing.T) {
+	const folder = "/__cluster_metadata-0/"
+	for start, wantFaults := range map[int]int{52: 0, 51: 1} { // There is a snapshot at 52.
+		fsys := wellMade(t)
+		err := fsys.MkdirAll(dataDir+folder, 0o755)
+		for _, name := range []string{"00000000000000000000.log", "00000000000000000052-0000000001.checkpoint", "partition.metadata"} {
+			b, readErr := os.ReadFile("../testdata/dump/kafka-4.4" + folder + name)
+			err = errors.Join(err, readErr, checkpoint.WriteFile(fsys, dataDir+folder+name, b))
+		}
+		if err := errors.Join(err, checkpoint.WriteFile(fsys, dataDir+folder+"leader-epoch-checkpoint", fmt.Appendf(nil, "0\n1\n1 %d\n", start))); err != nil {
+			t.Fatal(err)
+		}
+		if faults := strings.Join(verified(t, fsys), "\n"); strings.Count(faults, "no epoch covers") != wantFaults {
+			t.Errorf("the epochs start at offset %d:\n%s", start, faults)
+		}
+	}
+}
+
 // Every flipped bit in a log, an index or a snapshot is found.
 func TestVerify_FindsEveryFlippedBit(t *testing.T) {
 	fsys := wellMade(t)

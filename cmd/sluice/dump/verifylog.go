@@ -6,6 +6,7 @@ import (
 	"math"
 	"path"
 	"slices"
+	"strings"
 
 	"sluice/protocol/logrecord"
 	"sluice/protocol/record"
@@ -86,6 +87,9 @@ func (l *logVerifier) verify(entries []fs.DirEntry) {
 		l.fault(path.Join(l.job.folder, checkpoint.PartitionMetadataFile), "is missing")
 	}
 	l.epochs = newEpochVerifier(l, files[epoch.FileName])
+	if len(l.epochs.entries) > 0 && hasMetadataSnapshot(entries, l.epochs.entries[0].start) {
+		l.start = l.epochs.entries[0].start // The metadata log starts at a snapshot, and no checkpoint says so.
+	}
 	l.producers = &producerVerifier{l: l, snapshots: snapshots, seen: map[record.ProducerID]seenProducer{}}
 	for _, e := range entries {
 		l.other(e.Name(), bases)
@@ -106,6 +110,12 @@ func (l *logVerifier) verify(entries []fs.DirEntry) {
 		l.epochs.finish(l.next)
 	}
 	l.epochs.collect()
+}
+
+func hasMetadataSnapshot(entries []fs.DirEntry, endOffset int64) bool {
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return path.Ext(e.Name()) == ".checkpoint" && strings.HasPrefix(e.Name(), fmt.Sprintf("%020d-", endOffset))
+	})
 }
 
 // other checks a file that is not of a segment.
@@ -175,6 +185,7 @@ func (s *segmentVerifier) scan() error {
 func (s *segmentVerifier) batch(b record.Batch, position int64) {
 	s.job.batches++
 	first, last := b.BaseOffset(), b.LastOffset()
+	s.gaps = s.gaps || first > s.next // A snapshot at this batch may name an offset in the gap.
 	s.producers.before(first)
 	if !b.ValidCRC() {
 		s.p.damageAt(position, "batch checksum mismatch")
@@ -187,7 +198,6 @@ func (s *segmentVerifier) batch(b record.Batch, position int64) {
 	case last-s.base > math.MaxInt32:
 		s.p.damageAt(position, "the batch ends at offset %d, too far from the segment's first for its indexes", last)
 	}
-	s.gaps = s.gaps || first > s.next
 	s.next = b.NextOffset()
 	if e := b.LeaderEpoch(); e >= 0 {
 		if e < s.lastEpoch {

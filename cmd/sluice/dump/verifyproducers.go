@@ -14,7 +14,7 @@ type seenProducer struct {
 	lastSequence int32
 	lastOffset   int64 // of its last batch with data, -1 if there was none
 	txnFirst     int64 // of the first batch of the transaction that is open, -1 if none is
-	ended        bool  // a marker was seen, so the next transaction's start is known
+	lastMarker   int64 // -1 if there was none, so that the start of the next transaction is unknown
 }
 
 // producerVerifier compares the snapshots of the producers' state with the batches before each of them.
@@ -32,16 +32,17 @@ func (v *producerVerifier) batch(b record.Batch, marker *record.EndTxnMarker, ab
 	if !known {
 		s.lastOffset = record.NoOffset
 		s.txnFirst = record.NoOffset
+		s.lastMarker = record.NoOffset
 	}
 	switch {
 	case marker != nil:
 		if s.txnFirst >= 0 && !marker.Commit {
-			aborted.ended(b.ProducerID(), s.txnFirst, b.LastOffset(), s.ended && !v.l.gaps)
+			aborted.ended(b.ProducerID(), s.txnFirst, b.LastOffset(), s.lastMarker >= 0 && !v.l.gaps)
 		} else if !marker.Commit {
 			aborted.unknown(b.LastOffset())
 		}
 		s.txnFirst = record.NoOffset
-		s.ended = true
+		s.lastMarker = b.LastOffset()
 		s.epoch = b.ProducerEpoch()
 	case !b.IsControl():
 		s.epoch = b.ProducerEpoch()
@@ -80,7 +81,7 @@ func (v *producerVerifier) compare(p *printer, at int64, e producerEntry) {
 		p.damageAt(e.at, "producer %d: epoch %d, but the log has %d", e.id, e.epoch, s.epoch)
 	case e.lastOffset == s.lastOffset && e.epoch == int16(s.epoch) && e.lastSequence != s.lastSequence:
 		p.damageAt(e.at, "producer %d: last sequence %d, but the log has %d", e.id, e.lastSequence, s.lastSequence)
-	case e.currentTxnFirstOffset >= 0 && s.txnFirst < 0 && s.ended:
+	case e.currentTxnFirstOffset >= 0 && s.lastMarker > e.currentTxnFirstOffset:
 		p.damageAt(e.at, "producer %d: a transaction from offset %d is open, but the log has its end", e.id, e.currentTxnFirstOffset)
 	}
 }
