@@ -46,7 +46,7 @@ func openAs(t testing.TB, user string, seeds []string, opts ...kgo.Opt) *kgo.Cli
 // notes them all. A record that fails is a violation: an idempotent producer without limits has nothing to give up for.
 func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8) {
 	defer cl.Close()
-	tick := time.NewTicker(interval)
+	tick := time.NewTicker(h.interval)
 	defer tick.Stop()
 	var numbers [partitions]int32
 	for {
@@ -67,7 +67,7 @@ func (h *history) write(life, ctx context.Context, cl *kgo.Client, writer uint8)
 				}
 				v := value{writer, numbers[partition]}
 				numbers[partition]++
-				cl.Produce(life, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(v.String())}, func(r *kgo.Record, err error) {
+				cl.Produce(life, &kgo.Record{Topic: h.topic, Partition: partition, Value: []byte(v.String())}, func(r *kgo.Record, err error) {
 					if err != nil && life.Err() != nil {
 						return
 					}

@@ -16,6 +16,7 @@ import (
 type jobLedger struct {
 	t     *testing.T
 	seeds []string
+	topic string
 
 	mu     sync.Mutex
 	jobs   []jobOutcome // by job ID
@@ -117,7 +118,7 @@ func (l *jobLedger) startWorker() (stop func()) {
 			}
 			j.confirmed = true
 		})
-	}, kgo.ShareGroup(shareGroup), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(100), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(onAck))
+	}, kgo.ShareGroup(shareGroup), kgo.ConsumeTopics(l.topic), kgo.ShareMaxRecords(100), kgo.ShareMaxRecordsStrict(), kgo.ShareAckCallback(onAck))
 }
 
 func (l *jobLedger) startDeadLetterReader() {
@@ -131,7 +132,7 @@ func (l *jobLedger) startReader() (stop func()) {
 		records := cl.PollFetches(ctx).Records()
 		l.update(records, func(_ int, _ *kgo.Record, j *jobOutcome) { j.read = true })
 		cl.MarkCommitRecords(records...)
-	}, kgo.ConsumerGroup(consumerGroup), kgo.ServerSideBalancer(), kgo.ConsumeTopics(topic),
+	}, kgo.ConsumerGroup(consumerGroup), kgo.ServerSideBalancer(), kgo.ConsumeTopics(l.topic),
 		kgo.AutoCommitMarks(), kgo.AutoCommitInterval(200*time.Millisecond),
 		kgo.OnPartitionsAssigned(l.assigned), kgo.OnPartitionsRevoked(l.released), kgo.OnPartitionsLost(l.released))
 }
@@ -139,7 +140,7 @@ func (l *jobLedger) startReader() (stop func()) {
 func (l *jobLedger) assigned(_ context.Context, cl *kgo.Client, assignment map[string][]int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range assignment[topic] {
+	for _, p := range assignment[l.topic] {
 		if owner := l.owners[p]; owner != nil && owner != cl {
 			l.t.Errorf("partition %d has two owners", p)
 		}
@@ -150,7 +151,7 @@ func (l *jobLedger) assigned(_ context.Context, cl *kgo.Client, assignment map[s
 func (l *jobLedger) released(_ context.Context, cl *kgo.Client, assignment map[string][]int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range assignment[topic] {
+	for _, p := range assignment[l.topic] {
 		if l.owners[p] == cl {
 			delete(l.owners, p)
 		}

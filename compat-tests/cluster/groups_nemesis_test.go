@@ -52,9 +52,9 @@ func TestGroupsUnderFaults(t *testing.T) {
 	}
 	t.Cleanup(n.client.Close)
 	t.Cleanup(func() { n.keepData(t) })
-	createJobQueue(t, n.client)
+	createJobQueue(t, n.client, topic)
 
-	l := &jobLedger{t: t, seeds: cluster.Bootstrap(), jobs: make([]jobOutcome, *jobCount), owners: map[int32]*kgo.Client{}}
+	l := &jobLedger{t: t, seeds: cluster.Bootstrap(), topic: topic, jobs: make([]jobOutcome, *jobCount), owners: map[int32]*kgo.Client{}}
 	l.startDeadLetterReader()
 	var stopWorker, stopReader func()
 	for range shareMembers {
@@ -85,7 +85,7 @@ func TestGroupsUnderFaults(t *testing.T) {
 		stopWorker, stopReader = l.startWorker(), l.startReader()
 	}
 	sluicetest.Eventually(t, 3*progressLimit, func(ctx context.Context) error {
-		return errors.Join(l.unfinished(), groupsAtEnd(ctx, n.client))
+		return errors.Join(l.unfinished(), groupsAtEnd(ctx, n.client, *jobCount))
 	})
 	t.Logf("accepted %d, confirmed %d, dead-lettered %d",
 		l.count(func(j jobOutcome) bool { return j.accepted }),
@@ -93,7 +93,7 @@ func TestGroupsUnderFaults(t *testing.T) {
 		l.count(func(j jobOutcome) bool { return j.deadLettered }))
 }
 
-func createJobQueue(t *testing.T, cl *kgo.Client) {
+func createJobQueue(t *testing.T, cl *kgo.Client, topic string) {
 	t.Helper()
 	for name, configs := range map[string]map[string]*string{topic: nil, deadLetterTopic: {"errors.deadletterqueue.group.enable": new("true")}} {
 		if _, err := kadm.NewClient(cl).CreateTopic(t.Context(), partitions, 3, configs, name); err != nil {
@@ -118,7 +118,7 @@ func createJobQueue(t *testing.T, cl *kgo.Client) {
 }
 
 // groupsAtEnd checks that the offsets of both groups have passed every job.
-func groupsAtEnd(ctx context.Context, cl *kgo.Client) error {
+func groupsAtEnd(ctx context.Context, cl *kgo.Client, jobs int) error {
 	offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, consumerGroup)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func groupsAtEnd(ctx context.Context, cl *kgo.Client) error {
 			started += p.StartOffset
 		}
 	}
-	if want := int64(*jobCount); committed != want || started != want {
+	if want := int64(jobs); committed != want || started != want {
 		return fmt.Errorf("committed offsets add up to %d and share start offsets to %d, want %d", committed, started, want)
 	}
 	return nil

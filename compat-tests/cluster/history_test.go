@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"sync"
+	"time"
 )
 
 // A value is what a record holds: which writer wrote it, and as its which-th record to that partition, from 0.
@@ -27,6 +28,9 @@ type place struct {
 // history is what clients were told: which records were acknowledged at which offsets, and which were read there. It judges while it grows, so that
 // a violation is found in the round that made it.
 type history struct {
+	topic    string        // that its writers write to
+	interval time.Duration // between their bursts
+
 	mu       sync.Mutex
 	known    [partitions][]entry          // by offset
 	acked    map[lane]int32               // how many records have been acknowledged, without a gap
@@ -50,7 +54,7 @@ type lane struct {
 }
 
 func newHistory() *history {
-	return &history{acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string][partitions]int64{}}
+	return &history{topic: topic, interval: interval, acked: map[lane]int32{}, early: map[lane]map[int32]bool{}, groups: map[string][partitions]int64{}}
 }
 
 func (h *history) problem(format string, args ...any) {

@@ -15,11 +15,7 @@ import (
 // and all replicas of a partition are the same bytes, wherever each has begun its segments.
 func (n *trial) compareReplicas(t *testing.T) {
 	t.Helper()
-	for _, p := range n.Nodes {
-		if out, code := sluicetest.Run(t, nil, "dump", "--verify", p.DataDir); code != 0 {
-			t.Errorf("%s: dump --verify: exit code %d\n%s", p.Address, code, out)
-		}
-	}
+	n.verifyFiles(t)
 	for partition := range partitions {
 		folder := fmt.Sprintf("%s-%d", topic, partition)
 		var first []byte
@@ -43,6 +39,16 @@ func (n *trial) compareReplicas(t *testing.T) {
 		}
 		if replicas != 3 || len(first) == 0 {
 			t.Errorf("%s: %d replicas, %d bytes", folder, replicas, len(first))
+		}
+	}
+}
+
+// verifyFiles runs `sluice dump --verify` on the directories of all nodes, which have stopped.
+func (n *trial) verifyFiles(t *testing.T) {
+	t.Helper()
+	for _, p := range n.Nodes {
+		if out, code := sluicetest.Run(t, nil, "dump", "--verify", p.DataDir); code != 0 {
+			t.Errorf("%s: dump --verify: exit code %d\n%s", p.Address, code, out)
 		}
 	}
 }

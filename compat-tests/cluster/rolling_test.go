@@ -18,13 +18,9 @@ import (
 // of Kafka 3.9, replaces the binary node by node and raises the levels. It then restarts every node
 // -rounds times. For clients in three languages, no write or commit fails and no record is missed.
 func TestRollingUpgrade(t *testing.T) {
-	release := os.Getenv("SLUICE_RELEASE")
-	if release == "" {
-		t.Fatal("SLUICE_RELEASE must name the last release's binary: run make test-full PART=rolling")
-	}
 	consumers := installReaders(t)
 	n := begin(t, sluicetest.Layout{
-		Hosts: sluicetest.LoopbackHosts(t, 3), Properties: replicated, Binary: release,
+		Hosts: sluicetest.LoopbackHosts(t, 3), Properties: replicated, Binary: lastRelease(t),
 		Format: func(int) []string { return []string{"--release-version", "3.9"} },
 	})
 	for i, command := range consumers {
@@ -52,6 +48,15 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	n.end(t)
 	t.Logf("%d records acknowledged, and read by three groups", n.total())
+}
+
+func lastRelease(t *testing.T) string {
+	t.Helper()
+	release := os.Getenv("SLUICE_RELEASE")
+	if release == "" {
+		t.Fatal("SLUICE_RELEASE must name the last release's binary: run make test-full PART=rolling")
+	}
+	return release
 }
 
 // restartEach restarts all nodes, each when the one before is in sync again.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -34,7 +35,7 @@ func TestSchemasUnderFaults(t *testing.T) {
 	t.Logf("-rounds %d -seed %d", *rounds, seed)
 	hosts := sluicetest.LoopbackHosts(t, 3)
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: impatient})
-	h := &registryHistory{t: t, began: time.Now()}
+	h := &registryHistory{t: t, began: time.Now(), schemas: math.MaxInt, pause: 40 * time.Millisecond}
 	for i, p := range cluster.Nodes {
 		address := net.JoinHostPort(hosts[i].IP, "8081")
 		p.Args = append(p.Args, "--schema-registry", address)
@@ -71,10 +72,7 @@ func TestSchemasUnderFaults(t *testing.T) {
 	}
 	stop()
 	clients.Wait()
-	if result := porcupine.CheckOperationsTimeout(registryModel, h.operations, 5*time.Minute); result != porcupine.Ok {
-		t.Fatalf("the history of %d requests: %s", len(h.operations), result)
-	}
-	t.Logf("%d requests are linearizable", len(h.operations))
+	h.judge()
 }
 
 // A registryRequest registers a numbered schema or, with schema 0, counts a subject's versions.
@@ -116,10 +114,20 @@ type registryHistory struct {
 	t         *testing.T
 	began     time.Time
 	nodes     []*sr.Client
+	schemas   int           // the most that the clients register
+	pause     time.Duration // the longest before an attempt
 	completed atomic.Int64
 
 	mu         sync.Mutex
 	operations []porcupine.Operation
+}
+
+// judge checks the history once the clients have ended.
+func (h *registryHistory) judge() {
+	if result := porcupine.CheckOperationsTimeout(registryModel, h.operations, 5*time.Minute); result != porcupine.Ok {
+		h.t.Fatalf("the history of %d registry requests: %s", len(h.operations), result)
+	}
+	h.t.Logf("%d registry requests are linearizable", len(h.operations))
 }
 
 // work repeats each request until it succeeds. A registration is idempotent, so its attempts count as one.
@@ -127,7 +135,7 @@ func (h *registryHistory) work(working context.Context, id int, random *rand.Ran
 	for working.Err() == nil {
 		request := registryRequest{subject: random.IntN(registrySubjects)}
 		if random.IntN(3) > 0 { // the clients draw from a few schemas, so that they often race for one
-			request.schema = 1 + int(h.completed.Load())/3 + random.IntN(3)
+			request.schema = 1 + (int(h.completed.Load())/3+random.IntN(3))%h.schemas
 		}
 		called := time.Since(h.began)
 		var response registryResponse
@@ -135,7 +143,7 @@ func (h *registryHistory) work(working context.Context, id int, random *rand.Ran
 			select {
 			case <-h.t.Context().Done():
 				return
-			case <-time.After(time.Duration(random.IntN(40)) * time.Millisecond):
+			case <-time.After(time.Duration(random.Int64N(int64(h.pause)))):
 			}
 			response, err = h.send(h.nodes[random.IntN(len(h.nodes))], request)
 		}

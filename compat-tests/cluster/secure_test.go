@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,6 +43,7 @@ func secured(t *testing.T, l sluicetest.Layout) sluicetest.Layout {
 	clientTLS.RootCAs.AppendCertsFromPEM(authority)
 	t.Cleanup(func() { clientTLS = nil })
 	t.Setenv("JAVA_TOOL_OPTIONS", "-Djdk.net.hosts.file=/etc/hosts") // keeps Java's SASL from querying DNS
+	t.Setenv("SLUICE_SASL_PASSWORD", "secret")
 	t.Setenv("SECURE_CA", stores+"/authority.pem")
 
 	const module = ".sasl.jaas.config=org.apache.kafka.common.security."
@@ -70,6 +72,20 @@ func loginOptions(user string) []kgo.Opt {
 	return []kgo.Opt{kgo.DialTLSConfig(clientTLS), kgo.SASL(plain.Auth{User: user, Pass: "secret"}.AsMechanism())}
 }
 
+// commandLogin makes the command line a super user of a secured cluster.
+func commandLogin() []string {
+	return []string{"--tls-ca", os.Getenv("SECURE_CA"), "--tls-server-name", "localhost", "--sasl-user", "admin"}
+}
+
+// httpEndpoint returns the URL and a client for a node's registry or SQS endpoint.
+func httpEndpoint(address string) (url string, client *http.Client) {
+	scheme := "http://"
+	if clientTLS != nil {
+		scheme = "https://"
+	}
+	return scheme + address, &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{TLSClientConfig: clientTLS}}
+}
+
 // grantAccess creates the ACLs of node and app on a secured cluster, and waits until every broker has them.
 func (n *trial) grantAccess(t *testing.T) {
 	t.Helper()
@@ -80,7 +96,7 @@ func (n *trial) grantAccess(t *testing.T) {
 	defer admin.Close()
 	// The nodes' ACL comes first, so that a broker that serves app also serves its peers.
 	nodes := kadm.NewACLs().Allow("User:node").Clusters().Operations(kadm.OpClusterAction).ResourcePatternType(kadm.ACLPatternLiteral)
-	acls := kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
+	acls := kadm.NewACLs().Allow("User:app").Topics("*").Groups("*").TransactionalIDs("*").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)
 	// The nemesis asks for the active controller.
 	quorum := kadm.NewACLs().Allow("User:app").Clusters().Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
 	for _, grant := range []*kadm.ACLBuilder{nodes, quorum, acls} {

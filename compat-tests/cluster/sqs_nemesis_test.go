@@ -37,16 +37,11 @@ func TestSQSUnderFaults(t *testing.T) {
 	hosts := sluicetest.LoopbackHosts(t, 3)
 	cluster := sluicetest.NewCluster(t, sluicetest.Layout{Hosts: hosts, Properties: append(slices.Clone(impatient),
 		"offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=3")})
-	l := &sqsLedger{t: t}
+	l := &sqsLedger{t: t, queue: topic, pause: 50 * time.Millisecond}
 	for i, p := range cluster.Nodes {
 		address := net.JoinHostPort(hosts[i].IP, "9324")
 		p.Args = append(p.Args, "--sqs", address)
-		l.clients = append(l.clients, sqs.New(sqs.Options{
-			Region: "us-east-1", BaseEndpoint: new("http://" + address), Retryer: aws.NopRetryer{},
-			Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
-				return aws.Credentials{AccessKeyID: "any", SecretAccessKey: "any"}, nil
-			}),
-		}))
+		l.clients = append(l.clients, openSQS(address))
 	}
 	cluster.Launch()
 	cluster.WaitReady()
@@ -87,6 +82,16 @@ func TestSQSUnderFaults(t *testing.T) {
 	t.Logf("by group: %+v", l.state())
 }
 
+func openSQS(address string) *sqs.Client {
+	url, client := httpEndpoint(address)
+	return sqs.New(sqs.Options{
+		Region: "us-east-1", BaseEndpoint: &url, HTTPClient: client, Retryer: aws.NopRetryer{},
+		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
+			return aws.Credentials{AccessKeyID: "app", SecretAccessKey: "secret"}, nil
+		}),
+	})
+}
+
 // groupProgress holds the highest numbers of a message group, whose messages count from 1.
 type groupProgress struct {
 	sent     int // confirmed
@@ -97,6 +102,8 @@ type groupProgress struct {
 type sqsLedger struct {
 	t       *testing.T
 	clients []*sqs.Client
+	queue   string
+	pause   time.Duration // of a sender after each message
 
 	mu     sync.Mutex
 	groups [messageGroups]groupProgress
@@ -139,7 +146,7 @@ func (l *sqsLedger) send(sending context.Context, group int) {
 	for number := 1; sending.Err() == nil; number++ {
 		body := fmt.Sprint(group, " ", number)
 		in := &sqs.SendMessageInput{
-			QueueUrl: new(topic), MessageBody: &body, MessageGroupId: new(fmt.Sprint(group)), MessageDeduplicationId: new(fmt.Sprint(group, "-", number)),
+			QueueUrl: &l.queue, MessageBody: &body, MessageGroupId: new(fmt.Sprint(group)), MessageDeduplicationId: new(fmt.Sprint(group, "-", number)),
 		}
 		for confirmed := false; !confirmed && l.t.Context().Err() == nil; {
 			confirmed = l.attempt(func(ctx context.Context, c *sqs.Client) error {
@@ -148,7 +155,7 @@ func (l *sqsLedger) send(sending context.Context, group int) {
 			})
 		}
 		l.update(group, func(g *groupProgress) { g.sent = number })
-		<-time.After(50 * time.Millisecond)
+		<-time.After(l.pause)
 	}
 }
 
@@ -157,7 +164,7 @@ func (l *sqsLedger) work() {
 		before := l.state()
 		var received *sqs.ReceiveMessageOutput
 		ok := l.attempt(func(ctx context.Context, c *sqs.Client) (err error) {
-			received, err = c.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: new(topic), MaxNumberOfMessages: 2, WaitTimeSeconds: 2})
+			received, err = c.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: &l.queue, MaxNumberOfMessages: 2, WaitTimeSeconds: 2})
 			return err
 		})
 		for i := 0; ok && i < len(received.Messages); i++ {
@@ -182,7 +189,7 @@ func (l *sqsLedger) finish(body string, handle *string, before [messageGroups]gr
 	// The attempts end, because the handle may have expired. The message then comes again.
 	for range 20 {
 		deleted := l.attempt(func(ctx context.Context, c *sqs.Client) error {
-			_, err := c.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: new(topic), ReceiptHandle: handle})
+			_, err := c.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: &l.queue, ReceiptHandle: handle})
 			return err
 		})
 		if deleted {

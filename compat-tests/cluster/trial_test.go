@@ -44,8 +44,15 @@ type trial struct {
 // begin starts a cluster and its clients, and returns when all writers have made progress.
 func begin(t *testing.T, l sluicetest.Layout) *trial {
 	t.Helper()
+	return beginPaced(t, l, interval)
+}
+
+// beginPaced is begin with another interval between the writers' bursts.
+func beginPaced(t *testing.T, l sluicetest.Layout, interval time.Duration) *trial {
+	t.Helper()
 	programs := installWriters(t)
 	n := &trial{Cluster: sluicetest.NewCluster(t, l), history: newHistory()}
+	n.interval = interval
 	n.Launch()
 	n.WaitReady()
 	n.client = open(t, n.Bootstrap())

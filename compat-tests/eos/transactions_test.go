@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/compat-tests/eos/history"
+	"sluice/compat-tests/eos/txnclient"
 	"sluice/compat-tests/sluicetest"
 )
 
@@ -51,7 +52,7 @@ func TestTransactions_History(t *testing.T) {
 	a.slots = clients(t)
 	a.broker = startBroker(t)
 	adm := kadm.NewClient(open(t, a.broker.Bootstrap()))
-	if _, err := adm.CreateTopics(t.Context(), historyPartitions, 1, nil, listsTopic, copiesTopic); err != nil {
+	if _, err := adm.CreateTopics(t.Context(), txnclient.Partitions, 1, nil, txnclient.Lists, txnclient.Copies); err != nil {
 		t.Fatal(err)
 	}
 	start := time.Now()
@@ -203,8 +204,8 @@ func (a *arena) settle(adm *kadm.Client) {
 	a.terminate(func(s *slot) bool { return s.role == "writer" })
 	a.waitStable(adm)
 	want := map[int32]int64{} // the offset after the last record that is there
-	for partition := range int32(historyPartitions) {
-		for _, r := range readCommitted(a.t, a.broker.Bootstrap(), listsTopic, partition) {
+	for partition := range int32(txnclient.Partitions) {
+		for _, r := range readCommitted(a.t, a.broker.Bootstrap(), txnclient.Lists, partition) {
 			want[partition] = r.Offset + 1
 		}
 	}
@@ -214,13 +215,13 @@ func (a *arena) settle(adm *kadm.Client) {
 		}
 	}
 	sluicetest.Eventually(a.t, 3*time.Minute, func(ctx context.Context) error {
-		offsets, err := adm.FetchOffsets(ctx, copierGroup)
+		offsets, err := adm.FetchOffsets(ctx, txnclient.CopierGroup)
 		if err != nil {
 			return err
 		}
 		for partition, end := range want {
-			if at, ok := offsets.Lookup(listsTopic, partition); !ok || at.At < end {
-				return fmt.Errorf("the copiers are at %d of %d in %s-%d", at.At, end, listsTopic, partition)
+			if at, ok := offsets.Lookup(txnclient.Lists, partition); !ok || at.At < end {
+				return fmt.Errorf("the copiers are at %d of %d in %s-%d", at.At, end, txnclient.Lists, partition)
 			}
 		}
 		return nil
@@ -231,7 +232,7 @@ func (a *arena) settle(adm *kadm.Client) {
 
 // waitStable waits until no transaction is open. One that hangs is the history's judge's to find, so there is no failure here.
 func (a *arena) waitStable(adm *kadm.Client) {
-	for deadline := time.Now().Add(4 * transactionTimeout); time.Now().Before(deadline); wait(a.t.Context(), 100*time.Millisecond) {
+	for deadline := time.Now().Add(4 * txnclient.TransactionTimeout); time.Now().Before(deadline); wait(a.t.Context(), 100*time.Millisecond) {
 		open := false
 		for _, e := range a.ends(adm) {
 			open = open || e.stable < e.high
@@ -252,14 +253,14 @@ type end struct {
 // ends asks for the ends of all partitions, until each has a leader that answers.
 func (a *arena) ends(adm *kadm.Client) (ends []end) {
 	sluicetest.Eventually(a.t, time.Minute, func(ctx context.Context) error {
-		stable, err := adm.ListCommittedOffsets(ctx, listsTopic, copiesTopic)
+		stable, err := adm.ListCommittedOffsets(ctx, txnclient.Lists, txnclient.Copies)
 		if err == nil {
 			err = stable.Error()
 		}
 		if err != nil {
 			return err
 		}
-		high, err := adm.ListEndOffsets(ctx, listsTopic, copiesTopic)
+		high, err := adm.ListEndOffsets(ctx, txnclient.Lists, txnclient.Copies)
 		if err == nil {
 			err = high.Error()
 		}
@@ -282,7 +283,7 @@ func (a *arena) readFinal(adm *kadm.Client, name string) {
 		a.t.Fatal(err)
 	}
 	defer file.Close()
-	c := &client{name: name, file: file}
+	c := &txnclient.Client{History: file}
 	for _, e := range a.ends(adm) {
 		cl := open(a.t, a.broker.Bootstrap(), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{e.topic: {e.partition: kgo.NewOffset().AtStart()}}))
@@ -294,11 +295,11 @@ func (a *arena) readFinal(adm *kadm.Client, name string) {
 			fetches.EachRecord(func(r *kgo.Record) {
 				next = max(next, r.Offset+1)
 				if !r.Attrs.IsControl() {
-					c.note("read %s %s-%d %d %s", name, r.Topic, r.Partition, r.Offset, r.Value)
+					c.Note("read %s %s-%d %d %s", name, r.Topic, r.Partition, r.Offset, r.Value)
 				}
 			})
 		}
-		c.note("ended %s %s-%d %d %d", name, e.topic, e.partition, e.stable, e.high)
+		c.Note("ended %s %s-%d %d %d", name, e.topic, e.partition, e.stable, e.high)
 		cl.Close()
 	}
 }
@@ -324,7 +325,7 @@ func (a *arena) judge(start time.Time) {
 		files = append(files, read)
 		events += len(read)
 	}
-	anomalies, summary, err := history.Check(files, history.Options{Final: final, ConsumedWhole: []string{listsTopic}})
+	anomalies, summary, err := history.Check(files, history.Options{Final: final, ConsumedWhole: []string{txnclient.Lists}})
 	if err != nil {
 		a.t.Fatal(err)
 	}

@@ -36,6 +36,8 @@ type Layout struct {
 	// Format gives what the format command of a node (from 1) gets besides the id of the cluster and the configuration. nil: a dynamic quorum begins
 	// with all controllers.
 	Format func(id int) []string
+	// Args gives what the serve command of a node (from 1) gets besides the configuration; nil for nothing.
+	Args func(id int) []string
 	// Binary formats and runs the nodes; empty for the broker under test.
 	Binary string
 }
@@ -192,6 +194,9 @@ func newNode(t testing.TB, l Layout, id int) *Process {
 		t.Fatalf("format node %d: exit code %d\n%s", id, code, out)
 	}
 	p.Args = []string{"--config", p.Config, "--admin", p.Admin}
+	if l.Args != nil {
+		p.Args = append(p.Args, l.Args(id)...)
+	}
 	t.Cleanup(func() {
 		if p.Running() {
 			p.Kill()
