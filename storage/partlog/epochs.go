@@ -2,6 +2,7 @@ package partlog
 
 import (
 	"errors"
+	"slices"
 
 	"sluice/protocol/record"
 	"sluice/storage/checkpoint"
@@ -47,9 +48,21 @@ func (l *Log) verifyEpochs(m manifest) error {
 		}
 	}
 	found.TruncateFromStart(start)
+	if !trimmedFrom(l.epochs.Entries(), found.Entries()) {
+		l.report(Recovery{SegmentBase: l.list()[0].BaseOffset(), Repaired: epoch.FileName + " missing or wrong, rebuilt"})
+	}
 	l.epochs = found
-	l.report(Recovery{SegmentBase: l.list()[0].BaseOffset(), Repaired: epoch.FileName + " missing or wrong, rebuilt"})
 	return found.Save(end)
+}
+
+// trimmedFrom reports whether stored lacks only a beginning of all. That is no damage: the log had
+// a later start offset than the one with which it is being opened.
+func trimmedFrom(stored, all []epoch.Entry) bool {
+	if len(stored) == 0 || len(stored) > len(all) {
+		return false
+	}
+	all = all[len(all)-len(stored):]
+	return stored[0].Epoch == all[0].Epoch && stored[0].StartOffset >= all[0].StartOffset && slices.Equal(stored[1:], all[1:])
 }
 
 // epochsMatchBatches checks the batches at both ends of the log and on both sides of each epoch
