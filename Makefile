@@ -38,7 +38,7 @@ install: build ## install the binary in PREFIX/bin (/usr/local/bin)
 
 DIST := dist
 .PHONY: dist release
-dist: ## build archives and deb, wheel and npm packages in dist/, for PLATFORMS (all six)
+dist: ## build archives, SBOMs and deb, wheel and npm packages in dist/, for PLATFORMS (all six)
 	packaging/dist '$(DIST)' '$(VERSION)' $(PLATFORMS)
 
 release: ## create dist/release, a git repository with the module path MODULE and the tag VERSION
@@ -133,8 +133,10 @@ console-screenshots: build console-install ## retake the pictures in docs/guides
 
 .PHONY: system-packages console-install smoke-install race-build release-source release-binary
 
-bin/golangci-lint: tools/golangci-lint/go.mod tools/golangci-lint/go.sum
-	go -C tools/golangci-lint build -ldflags=-s -o ../../$@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+# Each of these modules pins one tool. It is built for this machine.
+TOOLS := $(addprefix bin/,actionlint cyclonedx-gomod golangci-lint govulncheck)
+$(TOOLS): bin/%: tools/%/go.mod tools/%/go.sum
+	GOOS= GOARCH= go -C tools/$* build -ldflags=-s -o ../../$@ tool
 	@touch $@
 
 APT_INSTALL := apt-get update -q && apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends

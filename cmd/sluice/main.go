@@ -150,7 +150,15 @@ func newVersionCommand() *cobra.Command {
 }
 
 func printVersion(cmd *cobra.Command, format output.Format) error {
-	return format.Print(cmd.OutOrStdout(), map[string]string{"version": programVersion()}, output.Line("sluice "+programVersion()))
+	fields := map[string]string{"version": programVersion()}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range build.Settings {
+			if setting.Key == "vcs.revision" { // Go records it in a build from a clone.
+				fields["commit"] = setting.Value
+			}
+		}
+	}
+	return format.Print(cmd.OutOrStdout(), fields, output.Line("sluice "+programVersion()))
 }
 
 // programVersion returns the release version, or else the version from Go's build info.
