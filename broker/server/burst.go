@@ -121,6 +121,7 @@ func (c *Conn) continueOrEndBurst() {
 		maxFrame = maxJointFrame
 	}
 	if !c.reader.frameFollows(maxFrame) {
+		c.server.cohort.join(&c.member)
 		c.flush()
 		b.sliceStart = time.Time{}
 		return

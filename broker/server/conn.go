@@ -45,6 +45,7 @@ type Conn struct {
 	login        login
 	reader       reader
 	burst        burst
+	member       cohortMember
 	writer       writer
 	directWriter directWriter
 	queue        queue

@@ -118,6 +118,7 @@ type Server struct {
 	budget     budget // ordinary requests and all responses
 	large      budget // requests above largeFrame
 	preLogin   budget // requests of unauthenticated clients
+	cohort     cohort
 	shedding   atomic.Bool
 	admission  admission
 	throttleIP func(ip string) time.Duration

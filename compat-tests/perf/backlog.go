@@ -58,10 +58,15 @@ func runBacklog(ctx context.Context, args []string) error {
 		beside = p99
 		produced <- err
 	}()
+	var read int64
+	began := time.Now()
 	for err == nil && len(produced) == 0 {
-		_, _, err = rawConsume(ctx, &c, backlog.name, 4<<20, 1, written)
+		var size int64
+		_, size, err = rawConsume(ctx, &c, backlog.name, 4<<20, 1, written)
+		read += size
 		err = errors.Join(err, brokers.evict(backlog.topicFlags))
 	}
+	readSeconds := time.Since(began).Seconds()
 	if err := errors.Join(err, <-produced); err != nil {
 		return err
 	}
@@ -69,6 +74,7 @@ func runBacklog(ctx context.Context, args []string) error {
 	res.lower("ack_p99_alone", alone, "ms")
 	res.lower("ack_p99_beside", beside, "ms")
 	res.lower("p99_growth", beside/alone, "times")
+	res.higher("backlog_read", float64(read)/1e6/readSeconds, "MB/s")
 	return res.emit(c.json)
 }
 
