@@ -29,7 +29,7 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 	hidden := func(topic string) bool { return !c.may(acl.Describe, acl.Topic, topic) }
 	if using != nil && len(using.Topics) <= queuewire.MaxUsing && !slices.ContainsFunc(using.Topics, hidden) {
 		list = func(m *group.Machine, _ int64) []kmsg.ListGroupsResponseGroup {
-			return h.groupsUsing(m, filter, using.Topics)
+			return h.groupsUsing(m, filter, using)
 		}
 	}
 	reply, complete := c.Pending()
@@ -45,11 +45,14 @@ func (h *Handlers) listGroups(c *Context, request *kmsg.ListGroupsRequest) Reply
 	return reply
 }
 
-// groupsUsing lists the groups that read one of the topics, or write dead letters to it.
-func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, topics []string) []kmsg.ListGroupsResponseGroup {
+// groupsUsing lists the named group, and those that read one of the topics or write dead letters to it.
+func (h *Handlers) groupsUsing(m *group.Machine, filter group.Filter, using *queuewire.Using) []kmsg.ListGroupsResponseGroup {
 	image := h.Controller.Image()
-	return slices.DeleteFunc(m.ListGroups(filter), func(g kmsg.ListGroupsResponseGroup) bool {
-		configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: g.Group})
-		return !m.Reads(g.Group, topics) && !slices.Contains(topics, configs[queuewire.DeadLetterTopic])
+	return m.ListSomeGroups(filter, func(id string) bool {
+		if id == using.Group || len(using.Topics) == 0 {
+			return id == using.Group
+		}
+		configs := image.Configs(metadata.ConfigResource{Type: metadata.GroupResource, Name: id})
+		return m.Reads(id, using.Topics) || slices.Contains(using.Topics, configs[queuewire.DeadLetterTopic])
 	})
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,8 +38,20 @@ func isIn(name string, list []string) bool {
 
 // ListGroups lists the matching groups, sorted by ID.
 func (m *Machine) ListGroups(f Filter) []kmsg.ListGroupsResponseGroup {
+	return m.ListSomeGroups(f, func(string) bool { return true })
+}
+
+// ListSomeGroups is ListGroups for the IDs that wanted accepts. It allocates nothing for the others.
+func (m *Machine) ListSomeGroups(f Filter, wanted func(id string) bool) []kmsg.ListGroupsResponseGroup {
+	var ids []string
+	for id := range m.groups {
+		if wanted(id) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	var list []kmsg.ListGroupsResponseGroup
-	for _, id := range sortedKeys(m.groups) {
+	for _, id := range ids {
 		if g := m.groups[id].status(); f.types[g.kind] && f.states[g.state] {
 			list = append(list, kmsg.ListGroupsResponseGroup{
 				Group:        id,

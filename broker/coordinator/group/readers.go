@@ -41,9 +41,11 @@ func (m *Machine) Readers(topics []string) (readers []Reader) {
 // it is cheap enough to ask of every group.
 func (m *Machine) Reads(id string, topics []string) bool {
 	if g, ok := m.groups[id].(*shareGroup); ok {
-		for _, t := range g.partitions.all() {
-			if slices.Contains(topics, t.Name) {
-				return true
+		for _, set := range []shareTopics{g.partitions.initializing, g.partitions.initialized, g.partitions.deleting} {
+			for _, t := range set {
+				if slices.Contains(topics, t.Name) {
+					return true
+				}
 			}
 		}
 	}

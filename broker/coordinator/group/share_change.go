@@ -224,15 +224,13 @@ func (m *Machine) HasShareState(id string) bool {
 func (o *op) forgetShareTopics(deleted []DeletedTopic) {
 	for _, id := range sortedKeys(o.groups) {
 		g, ok := o.groups[id].(*shareGroup)
-		if !ok {
+		if !ok || !slices.ContainsFunc(deleted, func(t DeletedTopic) bool { return g.partitions.has(t.ID) }) {
 			continue
 		}
 		next := g.partitions.clone()
 		for _, t := range deleted {
 			next.forget(t.ID)
 		}
-		if len(next.all()) < len(g.partitions.all()) {
-			o.effects.Records = append(o.effects.Records, &stateRecord{g.key(logrecord.KeySharePartitions, ""), next.record()})
-		}
+		o.effects.Records = append(o.effects.Records, &stateRecord{g.key(logrecord.KeySharePartitions, ""), next.record()})
 	}
 }

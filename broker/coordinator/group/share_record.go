@@ -101,6 +101,14 @@ func (p sharePartitions) all() shareTopics {
 	return all
 }
 
+// has reports whether all would return a topic.
+func (p sharePartitions) has(topic uuid.UUID) bool {
+	_, initializing := p.initializing[topic]
+	_, initialized := p.initialized[topic]
+	_, deleting := p.deleting[topic]
+	return initializing || initialized || deleting
+}
+
 func (p sharePartitions) forget(topic uuid.UUID) {
 	delete(p.initializing, topic)
 	delete(p.initialized, topic)

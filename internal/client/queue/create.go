@@ -233,15 +233,16 @@ func (c *Client) configure(ctx context.Context, name string, configs map[string]
 // interrupted Create or from workers that wait for the topic. It also accepts a queue whose configs a
 // simultaneous Delete has removed.
 func (c *Client) checkGroup(ctx context.Context, s *Spec) error {
-	groups, err := c.admin.ListGroups(ctx)
-	g, exists := groups[s.Name]
-	if err != nil || !exists {
-		return refusal("list groups", err, nil)
+	groups, err := c.listGroups(ctx, queuewire.Using{Group: s.Name})
+	i := slices.IndexFunc(groups, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == s.Name })
+	if err != nil || i < 0 {
+		return err
 	}
+	g := groups[i]
 	if topics, err := c.topics(ctx, s.Name); err != nil || len(topics) > 0 && !c.lostConfigs(ctx, s.Name) || g.ProtocolType != "share" {
 		return cmp.Or(err, fmt.Errorf("%w: %s", ErrExists, s.Name))
 	}
-	if g.State == "Stable" && s.startsAtEnd() {
+	if g.GroupState == "Stable" && s.startsAtEnd() {
 		return refusal("start "+s.Name+" at the end of "+s.Topic, kerr.NonEmptyGroup, new("stop its consumers first"))
 	}
 	return nil

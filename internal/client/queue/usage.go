@@ -33,17 +33,12 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 	if len(owned) == 0 {
 		return nil, nil
 	}
-	var request kmsg.ListGroupsRequest
-	queuewire.Put(&request.UnknownTags, queuewire.Using{Topics: owned})
-	listed, err := request.RequestWith(ctx, c.kafka)
-	if err == nil {
-		err = kerr.ErrorForCode(listed.ErrorCode)
-	}
+	listed, err := c.listGroups(ctx, queuewire.Using{Topics: owned})
 	if err != nil {
-		return nil, refusal("list groups", err, nil)
+		return nil, err
 	}
 	var others otherGroups
-	for _, g := range listed.Groups {
+	for _, g := range listed {
 		switch id := g.Group; {
 		case id == name, id == redriveID(name):
 		case g.ProtocolType == "share":
@@ -57,6 +52,17 @@ func (c *Client) exclusiveTopics(ctx context.Context, name string, used []string
 		return nil, refusal("find the topics of other groups", err, nil)
 	}
 	return without(owned, theirs), nil
+}
+
+// listGroups returns at least the visible groups that using asks for.
+func (c *Client) listGroups(ctx context.Context, using queuewire.Using) ([]kmsg.ListGroupsResponseGroup, error) {
+	var request kmsg.ListGroupsRequest
+	queuewire.Put(&request.UnknownTags, using)
+	listed, err := request.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, refusal("list groups", err, nil)
+	}
+	return listed.Groups, refusal("list groups", kerr.ErrorForCode(listed.ErrorCode), nil)
 }
 
 // unlessHidden drops the error of a group that has gone, or that the caller may not see.

@@ -46,6 +46,7 @@ type Purge struct{}
 // the topics nor write dead letters to it. Kafka and release b3d8959f list all groups.
 type Using struct {
 	Topics []string `json:"topics"`
+	Group  string   `json:"group,omitempty"` // is listed whatever it uses
 }
 
 // MaxUsing limits Using.Topics. A broker ignores a longer list.
