@@ -9,6 +9,8 @@ var sqsBrokerRows = []Row{
 		Doc: "The HOST:PORT on which a broker serves the Amazon SQS API; if unset, it does not."},
 	{Name: "sluice.sqs.listener.name", Type: String, NoDefault: true, Internal: true,
 		Doc: "The listener whose certificate and logins the SQS endpoint uses; if unset, the first client listener that authenticates."},
+	{Name: "sluice.sqs.strict.enable", Type: Boolean, Default: "false", Internal: true,
+		Doc: "Whether the SQS endpoint has Amazon's 60-second pauses, and refuses the harmless parameters that Amazon refuses."},
 }
 
 var sqsTopicRows = []Row{

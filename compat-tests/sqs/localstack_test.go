@@ -42,7 +42,7 @@ func TestLocalStack(t *testing.T) {
 	succeed(t, sluicetest.Program{Name: "git archive", Command: []string{"bash", "-c", unpack, "unpack", clone, localStackVersion, root}})
 
 	const address = "127.0.0.1:4566"
-	e := endpoint{sluicetest.Start(t, "--sqs", address), "http://" + address}
+	e := endpoint{sluicetest.Start(t, "--sqs", address, "--set", "sluice.sqs.strict.enable=true"), "http://" + address}
 	cases := runSuite(t, "localstack", sluicetest.Program{
 		Dir: root,
 		Command: []string{localStackPython(t), "-m", "pytest", "--rootdir=.", "-m", "aws_validated",

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto/tls"
 
 	"sluice/broker/internal/sqs"
@@ -33,7 +34,7 @@ func (n *Node) sqsOptions() sqs.Options {
 		MaxConnections: maxEndpointConnections(),
 		SetupDone:      n.options.SetupDone,
 		Responded:      func(status int) { n.metrics.HTTPResponded("sqs", status) },
-		Clock:          n.clock, Log: n.log,
+		Clock:          n.clock, QueueClock: cmp.Or(n.options.Test.ExpiryClock, n.clock), Log: n.log,
 	}
 }
 

@@ -97,11 +97,14 @@ func (c *call) count(q *queue) (total queuewire.Counts, err error) {
 }
 
 func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
-	return none{}, c.change(in.target, func(q *queue) (map[string]string, error) {
+	var before *queue
+	err := c.change(in.target, func(q *queue) (map[string]string, error) {
+		before = q
 		if len(in.Attributes) == 0 {
 			return nil, sqswire.Missing("Attributes")
 		}
 		settings, err := c.with(q.Settings, in.Attributes)
+		settings = settings.WithoutLoop(q.name)
 		names := slices.Collect(maps.Keys(in.Attributes))
 		letters := c.deadLetterTopic(q)
 		switch {
@@ -121,6 +124,10 @@ func (c *call) setQueueAttributes(in *setAttributesInput) (none, error) {
 		settings.Modified = c.Clock.NowMs() / 1000
 		return settings.Configs(names...), err
 	})
+	if err == nil {
+		c.noteScope(before, in.Attributes["DeduplicationScope"])
+	}
+	return none{}, err
 }
 
 // with applies a client's attributes. Only a development broker pretends to encrypt.
@@ -128,7 +135,11 @@ func (c *call) with(settings attribute.Settings, values map[string]string) (attr
 	if err := attribute.RefuseEncryption(values); err != nil && !c.Dev {
 		return settings, err
 	}
-	return settings.With(values)
+	settings, err := settings.With(values)
+	if err == nil && c.Config().SQSStrict() {
+		err = settings.RefuseFIFOFlags(values)
+	}
+	return settings, err
 }
 
 // deadLetterTopic returns the topic of a queue's dead letters, or "" if it has none or they go to a
@@ -180,8 +191,6 @@ func (c *call) prepareDeadLetters(source string, settings attribute.Settings) er
 		return err
 	}
 	switch dead := c.lookUp(name); {
-	case name == source:
-		return invalid("A queue cannot be its own dead-letter queue.")
 	case dead == nil || dead.own == nil:
 		return invalid("Dead letter target does not exist.")
 	case dead.FIFO != settings.FIFO:

@@ -55,6 +55,9 @@ func (c *call) ensure(in *createInput) error {
 	if q := c.lookUp(name); q != nil {
 		return c.checkSame(q, in.Attributes)
 	}
+	if c.paused(afterDelete, name) {
+		return sqswire.QueueDeletedRecently.Errorf("You must wait 60 seconds after deleting a queue before you can create another with the same name.")
+	}
 	err := c.create(in)
 	if err != nil && !errors.Is(err, queueclient.ErrExists) {
 		return err
@@ -166,6 +169,7 @@ func (c *call) deleteQueue(in *target) (none, error) {
 		if err == nil {
 			c.awaitMetadata(func() bool { return !maps.Equal(groupConfigs(c.Image(), q.name), q.configs) })
 			c.forgetMoves(q)
+			c.beginPause(afterDelete, q.name)
 		}
 		return err
 	})
@@ -176,9 +180,33 @@ func (c *call) purgeQueue(in *target) (none, error) {
 	if err != nil {
 		return none{}, err
 	}
-	return none{}, c.manage(q, func(queues *queueclient.Client) error {
+	if c.paused(afterPurge, q.name) {
+		return none{}, sqswire.PurgeQueueInProgress.Errorf("Only one PurgeQueue operation on %s is allowed every 60 seconds.", q.name)
+	}
+	err = c.manage(q, func(queues *queueclient.Client) error {
 		_, err := queues.Purge(c.ctx, q.name)
 		return err
+	})
+	if err == nil {
+		err = c.forgetDedupIDs(q)
+	}
+	if err == nil {
+		c.beginPause(afterPurge, q.name)
+	}
+	return none{}, err
+}
+
+// forgetDedupIDs lets the tests that purge a FIFO queue send the same messages again, as ElasticMQ and
+// LocalStack do. Amazon does not document that, so only a development broker does it. The IDs stay in
+// the log, and those that follow get a new scope.
+func (c *call) forgetDedupIDs(q *queue) error {
+	if !c.Dev || !q.FIFO || q.Created == 0 || !c.may(acl.AlterConfigs.On(acl.Group, q.name)) {
+		return nil
+	}
+	return c.change(target{c.url(q.name)}, func(q *queue) (map[string]string, error) {
+		settings := q.Settings
+		settings.PurgedMs = max(settings.PurgedMs+1, c.Clock.NowMs())
+		return settings.Configs(), nil
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"sluice/broker/internal/share/jobcall"
-	"sluice/broker/internal/sqs/attribute"
 	"sluice/broker/internal/sqs/sqswire"
 	"sluice/protocol/record"
 )
@@ -47,7 +46,7 @@ func (c *call) sendMessage(in *sendInput) (sendOutput, error) {
 	if err != nil {
 		return sendOutput{}, err
 	}
-	if err := q.checkType(&in.Outgoing); err != nil {
+	if err := c.fitType(q, &in.Outgoing); err != nil {
 		return sendOutput{}, err
 	}
 	outputs, errs := c.send(q, []*sqswire.Outgoing{&in.Outgoing})
@@ -66,7 +65,7 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 	size := 0
 	for i := range in.Entries {
 		m := &in.Entries[i].Outgoing
-		if err := q.checkType(m); err != nil { // in a batch, a missing parameter has this code too
+		if err := c.fitType(q, m); err != nil { // in a batch, a missing parameter has this code too
 			return out, sqswire.InvalidParameterValue.Errorf("%s", sqswire.ErrorFrom(err).Message)
 		}
 		messages = append(messages, m)
@@ -83,8 +82,12 @@ func (c *call) sendMessageBatch(in *sendBatchInput) (out batchOutput[sentEntry],
 	return collect(in.Entries, results, errs)
 }
 
-// checkType checks that a message suits the type of queue. A mistake here fails a whole batch.
-func (q *queue) checkType(m *sqswire.Outgoing) error {
+// fitType checks that a message suits the type of queue, after dropping the IDs that mean nothing. A
+// mistake here fails a whole batch.
+func (c *call) fitType(q *queue, m *sqswire.Outgoing) error {
+	if !c.Config().SQSStrict() {
+		m.DropEmptyIDs()
+	}
 	const wrongType = "The request include parameter that is not valid for this queue type."
 	switch {
 	case m.DelaySeconds != nil && *m.DelaySeconds != 0 && (q.FIFO || q.headers.Delay == ""):
@@ -149,8 +152,11 @@ func (c *call) recordOf(q *queue, m sqswire.Outgoing) record.Record {
 		sum := sha256.Sum256([]byte(m.MessageBody))
 		id = hex.EncodeToString(sum[:])
 	}
-	if q.DedupScope == attribute.ScopeGroup {
+	if c.deduplicatesByGroup(q) {
 		id = sqswire.ScopedDedupID(*m.MessageGroupID, id)
+	}
+	if q.PurgedMs != 0 {
+		id = sqswire.ScopedDedupID(strconv.FormatInt(q.PurgedMs, 10), id)
 	}
 	return m.Record(q.headers, c.senderID(), id)
 }

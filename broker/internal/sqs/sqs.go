@@ -55,7 +55,9 @@ type Options struct {
 	SetupDone <-chan struct{}
 	Responded func(status int)
 	Clock     clock.Clock
-	Log       *zap.Logger
+	// QueueClock is the share partitions' clock, which `sluice clock advance` moves.
+	QueueClock clock.Clock
+	Log        *zap.Logger
 }
 
 // Server is the endpoint of one run of a node.
@@ -71,6 +73,7 @@ type Server struct {
 
 	bodyBytes atomic.Int64 // read for the requests in progress; see maxBufferedBytes
 	changing  changes
+	pauses    pauses
 }
 
 // New returns a server that owns listener, unless it fails. Serve starts it.

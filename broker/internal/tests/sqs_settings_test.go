@@ -55,3 +55,35 @@ func TestWork_KeepsARejectedJobWithoutDeadLetters(t *testing.T) {
 		c.Equal(c.receive("q", "a")[0].Attributes["ApproximateReceiveCount"], "2")
 	})
 }
+
+func TestPurge_EndsTheDeduplicationIDs(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("q.fifo")
+		for range 3 {
+			c.do("PurgeQueue", "q.fifo", nil)
+			for range 2 {
+				c.do("SendMessage", "q.fifo", object{"MessageBody": "a", "MessageGroupId": "g", "MessageDeduplicationId": "id"})
+			}
+			c.Equal(c.counts("q.fifo"), "1 0 0")
+		}
+		w.Restart(1) // a new leader reads the purged records' IDs again
+		c.Equal(c.receive("q.fifo", "a")[0].Attributes["MessageDeduplicationId"], "id")
+	})
+}
+
+func TestRedrivePolicy_ThatNamesItsOwnQueueMovesNothing(t *testing.T) {
+	runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("dead")
+		c.create("q", "RedrivePolicy", redriveTo("dead", 1))
+		c.do("SetQueueAttributes", "q", object{"Attributes": texts{"RedrivePolicy": redriveTo("q", 1)}})
+		c.create("q", "RedrivePolicy", redriveTo("q", 1))
+		c.Equal(c.attributes("q")["RedrivePolicy"], redriveTo("q", 1))
+		c.send("q", "a")
+		for range 3 {
+			c.receive("q", "a")
+			w.Pass(31 * time.Second)
+		}
+		c.do("SetQueueAttributes", "q", object{"Attributes": texts{"RedrivePolicy": ""}})
+		c.Equal(c.attributes("q")["RedrivePolicy"], "")
+	})
+}

@@ -1,6 +1,7 @@
 package attribute
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,18 +23,20 @@ type redrivePolicy struct {
 }
 
 func getRedrive(s *Settings, region string) string {
-	if s.Redrive == (Redrive{}) {
+	receives := cmp.Or(s.Redrive.MaxReceives, s.SelfReceives)
+	if receives == 0 {
 		return ""
 	}
 	arn := s.TargetARN
-	if named, _ := QueueOfARN(arn); named != s.Redrive.Target { // a Kafka client or release b3d8959f has set it
+	if named, _ := QueueOfARN(arn); s.Redrive.Target != "" && named != s.Redrive.Target { // a Kafka client or release b3d8959f has set it
 		arn = ARN(region, s.Redrive.Target)
 	}
-	policy, _ := json.Marshal(redrivePolicy{arn, json.Number(strconv.FormatInt(s.Redrive.MaxReceives, 10))}) // plain data
+	policy, _ := json.Marshal(redrivePolicy{arn, json.Number(strconv.FormatInt(receives, 10))}) // plain data
 	return string(policy)
 }
 
 func setRedrive(s *Settings, value string) error {
+	s.SelfReceives = 0
 	if value == "" {
 		s.Redrive = Redrive{}
 		s.TargetARN = ""
@@ -54,6 +57,16 @@ func setRedrive(s *Settings, value string) error {
 	s.Redrive = Redrive{target, count}
 	s.TargetARN = policy.Target
 	return nil
+}
+
+// WithoutLoop returns the settings of a queue whose redrive policy may name that queue. Such a policy reads
+// back, but moves nothing: a message is already in its dead-letter queue.
+func (s Settings) WithoutLoop(queue string) Settings {
+	if s.Redrive.Target == queue {
+		s.SelfReceives = s.Redrive.MaxReceives
+		s.Redrive = Redrive{}
+	}
+	return s
 }
 
 func storeRedrive(s *Settings, configs map[string]string) {

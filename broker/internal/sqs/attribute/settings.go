@@ -56,6 +56,10 @@ type Own struct {
 	AllowPolicy string `json:"redriveAllowPolicy,omitempty"`
 	KeyReuse    int64  `json:"keyReuse,omitempty"`  // seconds; infrastructure tools always send it
 	TargetARN   string `json:"targetArn,omitempty"` // of the redrive policy, as the client wrote it
+	// SelfReceives is the maxReceiveCount of a redrive policy that names the queue itself, or else 0.
+	SelfReceives int64 `json:"selfReceives,omitempty"`
+	// PurgedMs is the time of the last purge that ended the deduplication IDs, or 0.
+	PurgedMs int64 `json:"purgedMs,omitempty"`
 
 	// Only a development broker accepts these two, and it encrypts nothing.
 	ManagedSSE bool   `json:"managedSse,omitempty"`

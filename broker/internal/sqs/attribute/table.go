@@ -152,6 +152,17 @@ func RefuseEncryption(values map[string]string) error {
 	return sqswire.InvalidAttributeValue.Errorf("Invalid value for the parameter %s. Reason: the broker does not encrypt messages; encrypt its disks instead.", name)
 }
 
+// RefuseFIFOFlags fails if a client gives a standard queue the flags of a FIFO queue. With accepts them
+// if they are false, but Amazon does not.
+func (s Settings) RefuseFIFOFlags(values map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if table[name].fifoOnly && !s.FIFO {
+			return Unknown(name)
+		}
+	}
+	return nil
+}
+
 func milliseconds(seconds int64) string { return strconv.FormatInt(seconds*1000, 10) }
 
 func storeVisibility(s *Settings, configs map[string]string) {
@@ -203,7 +214,7 @@ func (s Settings) With(values map[string]string) (Settings, error) {
 	}
 	for _, name := range names { // only now is the type of queue known
 		switch {
-		case s.FIFO || !table[name].fifoOnly:
+		case s.FIFO || !table[name].fifoOnly, strings.EqualFold(values[name], "false"):
 		case name == "DeduplicationScope" || name == "FifoThroughputLimit":
 			return s, sqswire.InvalidAttributeName.Errorf("You can specify the %s only when FifoQueue is set to true.", name)
 		default:

@@ -40,6 +40,8 @@ var (
 	MissingParameter       = Kind{"MissingRequiredParameterException", "MissingParameter", http.StatusBadRequest}
 	MissingSignature       = Kind{"MissingAuthenticationTokenException", "MissingAuthenticationToken", http.StatusForbidden}
 	OverLimit              = Kind{"OverLimit", "OverLimit", http.StatusForbidden}
+	PurgeQueueInProgress   = Kind{"PurgeQueueInProgress", legacy + "PurgeQueueInProgress", http.StatusForbidden}
+	QueueDeletedRecently   = Kind{"QueueDeletedRecently", legacy + "QueueDeletedRecently", http.StatusBadRequest}
 	QueueDoesNotExist      = Kind{"QueueDoesNotExist", legacy + "NonExistentQueue", http.StatusBadRequest}
 	QueueNameExists        = Kind{"QueueNameExists", "QueueAlreadyExists", http.StatusBadRequest}
 	ReceiptHandleIsInvalid = Kind{"ReceiptHandleIsInvalid", "ReceiptHandleIsInvalid", http.StatusBadRequest}

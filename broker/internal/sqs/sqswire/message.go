@@ -70,6 +70,15 @@ func (m *Outgoing) Size() int {
 	return size
 }
 
+// DropEmptyIDs lets an empty group or deduplication ID stand for none.
+func (m *Outgoing) DropEmptyIDs() {
+	for _, id := range []**string{&m.MessageGroupID, &m.MessageDeduplicationID} {
+		if *id != nil && **id == "" {
+			*id = nil
+		}
+	}
+}
+
 // Check applies the rules that hold on every queue.
 func (m *Outgoing) Check() error {
 	switch {

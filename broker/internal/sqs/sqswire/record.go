@@ -76,9 +76,9 @@ func (m *Outgoing) Record(h Headers, sender, dedupID string) record.Record {
 	return r
 }
 
-// ScopedDedupID returns a deduplication ID that matches only within its message group. No ID of a
-// sender has a space.
-func ScopedDedupID(group, id string) string { return group + " " + id }
+// ScopedDedupID returns a deduplication ID that matches only within a scope, such as its message group.
+// No ID of a sender has a space.
+func ScopedDedupID(scope, id string) string { return scope + " " + id }
 
 // Position is where a record was first written.
 type Position struct {
