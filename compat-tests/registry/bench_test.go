@@ -4,8 +4,11 @@ package registry
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
+	"net/http"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"sluice/compat-tests/sluicetest"
+	"sluice/internal/schema"
+	"sluice/internal/schema/format"
 	"sluice/internal/schema/wire"
 )
 
@@ -35,7 +40,7 @@ func start(b *testing.B) world {
 	w.kafka, err = kgo.NewClient(kgo.SeedBrokers(w.broker.Address), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.AllowAutoTopicCreation())
 	w.must(err)
 	b.Cleanup(w.kafka.Close)
-	w.registry, err = sr.NewClient(sr.URLs("http://" + address))
+	w.registry, err = sr.NewClient(sr.URLs("http://"+address), sr.HTTPClient(&http.Client{Timeout: time.Minute}))
 	w.must(err)
 	return w
 }
@@ -56,7 +61,8 @@ func median(measure func() float64) float64 {
 	return values[rounds/2]
 }
 
-// reportStart reports the time from starting the process until the registry serves an ID, and its memory then.
+// reportStart reports the time from starting the process until the registry serves an ID. It reports the
+// memory then, and once the idle broker has returned the garbage of its start.
 func (w world) reportStart(id int) {
 	w.ReportMetric(median(func() float64 {
 		w.broker.Stop()
@@ -66,7 +72,9 @@ func (w world) reportStart(id int) {
 		w.must(w.registry.SchemaByID(w.Context(), id))
 		return time.Since(began).Seconds()
 	}), "start-s")
-	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "resident-MiB")
+	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "loaded-MiB")
+	time.Sleep(5 * time.Second)
+	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "idle-MiB")
 }
 
 func BenchmarkStart(b *testing.B) {
@@ -101,31 +109,63 @@ func BenchmarkLoad(b *testing.B) {
 func BenchmarkValidation(b *testing.B) {
 	for _, size := range []int{100, 1024} {
 		b.Run(fmt.Sprint(size, "B"), func(b *testing.B) {
-			w := start(b)
+			w, payloads := start(b), orders(b, size)
 			for _, config := range []string{"confluent.value.schema.validation", "sluice.value.schema.payload.validation"} {
 				b.ReportMetric(median(func() float64 {
-					return w.produce(size, config, "true") / w.produce(size, config, "false")
+					return w.produce(payloads, config, "true") / w.produce(payloads, config, "false")
 				}), config)
 			}
 		})
 	}
 }
 
-// produce returns the broker's CPU seconds for 400 MB of Avro records.
-func (w world) produce(size int, config, value string) float64 {
+const orderSchema = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"customer","type":"string"},
+	{"name":"at","type":"long"},{"name":"total","type":"double"},{"name":"paid","type":"boolean"},{"name":"note","type":["null","string"]},
+	{"name":"lines","type":{"type":"array","items":{"type":"record","name":"Line","fields":[{"name":"sku","type":"string"},{"name":"count","type":"int"}]}}}]}`
+
+// orders returns payloads of about size bytes on average. They vary, so that the CPU cannot learn their branches.
+func orders(b *testing.B, size int) [][]byte {
+	parsed, err := format.Parse(schema.Source{Text: orderSchema})
+	if err != nil {
+		b.Fatal(err)
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	text := func(mean int) string { return strconv.Quote(strings.Repeat("x", mean/2+random.IntN(mean+1))) }
+	payloads := make([][]byte, 10_000)
+	for i := range payloads {
+		const otherBytes, lineBytes = 60, 17
+		lines := make([]string, (size-otherBytes)/lineBytes-1+random.IntN(3))
+		for n := range lines {
+			lines[n] = fmt.Sprintf(`{"sku":%s,"count":%d}`, text(lineBytes-2), 1+random.IntN(9))
+		}
+		note := []string{"null", text(40)}[random.IntN(2)]
+		payloads[i], err = parsed.Encode(fmt.Appendf(nil, `{"id":%d,"customer":%s,"at":1700000000000,"total":12.5,"paid":true,"note":%s,"lines":[%s]}`,
+			100_000_000+i, text(18), note, strings.Join(lines, ",")), "")
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	return payloads
+}
+
+// produce returns the broker's CPU seconds for 400 MB of records.
+func (w world) produce(payloads [][]byte, config, value string) float64 {
 	topic := fmt.Sprint("t", time.Now().UnixNano())
 	admin := kadm.NewClient(w.kafka)
 	w.must(admin.CreateTopic(w.Context(), 1, 1, map[string]*string{config: &value}, topic))
-	id, err := w.registry.RegisterSchema(w.Context(), topic+"-value", sr.Schema{Schema: `{"type":"array","items":{"type":"fixed","name":"F","size":20}}`}, -1, -1)
+	id, err := w.registry.RegisterSchema(w.Context(), topic+"-value", sr.Schema{Schema: orderSchema}, -1, -1)
 	w.must(err)
-	items := size / 20
-	payload := append(wire.Ref{ID: int32(id)}.Append(nil), byte(2*items))
-	payload = append(payload, make([]byte, 20*items+1)...)
+	values := make([][]byte, len(payloads))
+	for i, payload := range payloads {
+		values[i] = append(wire.Ref{ID: int32(id)}.Append(nil), payload...)
+	}
 
 	before := sluicetest.CPUSeconds(w, w.broker.PID())
 	var failure kgo.FirstErrPromise
-	for range 400_000_000 / size {
-		w.kafka.Produce(w.Context(), &kgo.Record{Topic: topic, Value: payload}, failure.Promise())
+	for i, sent := 0, 0; sent < 400_000_000; i++ {
+		r := &kgo.Record{Topic: topic, Value: values[i%len(values)]}
+		sent += len(r.Value)
+		w.kafka.Produce(w.Context(), r, failure.Promise())
 	}
 	w.must(failure.Err())
 	used := sluicetest.CPUSeconds(w, w.broker.PID()) - before

@@ -63,6 +63,8 @@ type node struct {
 	size          int     // of a fixed
 	element       *node   // of an array or map
 	branches      []*node // of a union
+	// parts are the types of a record's fields, or those of one entry of an array or map.
+	parts []*node
 }
 
 type field struct {

@@ -281,6 +281,24 @@ func TestSkippingAcceptsOnlyWhatTheDecoderDoes(t *testing.T) {
 	}
 }
 
+// A string is checked by words, which may reach into the bytes before it. No valid one needs the decoder.
+func TestSkippingChecksEveryByteOfAString(t *testing.T) {
+	for before := range 10 {
+		s := mustParse(t, record(fmt.Sprintf("{'name':'a','type':{'type':'fixed','name':'F','size':%d}},{'name':'b','type':'string'}", before)))
+		for size := range 26 {
+			for _, middle := range []string{"", "é", "\x80"} {
+				for at := range size + 1 {
+					text := strings.Repeat("a", at) + middle + strings.Repeat("a", size-at)
+					payload := append(binary.AppendVarint(slices.Repeat([]byte{0xff}, before), int64(len(text))), text...)
+					if got := isPlainlyValid(s.root, payload); got != (middle != "\x80") {
+						t.Fatalf("%x: got %t", payload, got)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestValidateAllocatesNothing(t *testing.T) {
 	s := mustParse(t, record("{'name':'a','type':{'type':'map','values':['null','string','double']}}"))
 	payload, err := s.Encode([]byte(`{"a":{"x":"y","z":1.5}}`), "")

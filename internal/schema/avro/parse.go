@@ -220,7 +220,11 @@ func (p *parser) parseCollection(v *jsontree.Value, space string, k kind, key st
 	if err != nil {
 		return nil, err
 	}
-	return &node{kind: k, element: element, properties: otherAttributes(v, typeAttributes)}, nil
+	parts := []*node{element}
+	if k == kindMap {
+		parts = []*node{{kind: kindString}, element}
+	}
+	return &node{kind: k, element: element, parts: parts, properties: otherAttributes(v, typeAttributes)}, nil
 }
 
 func (p *parser) checkName(at *jsontree.Value, text string) error {

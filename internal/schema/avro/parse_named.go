@@ -112,6 +112,7 @@ func (p *parser) parseRecord(v *jsontree.Value, space string) (*node, error) {
 			return nil, p.errorf(&fields.Items[i], "%s has two fields named %s", record, schema.Abbreviate(f.name))
 		}
 		record.fields = append(record.fields, f)
+		record.parts = append(record.parts, f.typ)
 	}
 	return record, nil
 }

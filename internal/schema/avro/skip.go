@@ -4,6 +4,7 @@ package avro
 // over a payload, without errors or output. The decoder has the last word on any that it does not accept.
 
 import (
+	"encoding/binary"
 	"unicode/utf8"
 
 	"sluice/internal/schema"
@@ -19,7 +20,7 @@ type skipper struct {
 
 func isPlainlyValid(root *node, payload []byte) bool {
 	s := skipper{payload, schema.PayloadBudget(len(payload)) - 1}
-	return s.value(root, 0, 0) == len(payload) && s.budget >= 0
+	return s.values([]*node{root}, 0, 0) == len(payload) && s.budget >= 0
 }
 
 // count reads a length or an index that is not negative and takes up to three bytes.
@@ -49,55 +50,61 @@ func number(data []byte, at, size int, highest byte) int {
 	return unsure
 }
 
-// value returns the position after the value that begins at a position. The caller has paid its step.
-func (s *skipper) value(n *node, at, depth int) int {
+// values returns the position after one value of each type, from a position on. The caller has paid their
+// steps. Only nested types cost a call.
+func (s *skipper) values(types []*node, at, depth int) int {
 	data := s.data
-	if n.kind == kindUnion {
-		var index int
-		index, at = count(data, at)
-		if at == unsure || index >= len(n.branches) {
+	for _, n := range types {
+		if n.kind == kindUnion {
+			var index int
+			index, at = count(data, at)
+			if at == unsure || index >= len(n.branches) {
+				return unsure
+			}
+			s.budget--
+			n = n.branches[index]
+		}
+		switch n.kind {
+		case kindNull:
+		case kindBoolean:
+			at = number(data, at, 1, 1)
+		case kindInt:
+			at = number(data, at, 5, 0x0f)
+		case kindLong:
+			at = number(data, at, 10, 1)
+		case kindFloat:
+			at = within(data, at, 4)
+		case kindDouble:
+			at = within(data, at, 8)
+		case kindFixed:
+			at = within(data, at, n.size)
+		case kindString, kindBytes:
+			size, start := count(data, at)
+			at = within(data, start, size)
+			if at != unsure && n.kind == kindString && !endsWithASCII(data[:at], size) && !utf8.Valid(data[start:at]) {
+				return unsure
+			}
+		case kindEnum:
+			var index int
+			index, at = count(data, at)
+			if index >= len(n.symbols) {
+				return unsure
+			}
+		case kindRecord:
+			if depth >= schema.MaxPayloadNesting || !s.budget.Spend(len(n.parts)) {
+				return unsure
+			}
+			at = s.values(n.parts, at, depth+1)
+		case kindArray, kindMap:
+			at = s.collection(n, at, depth+1)
+		default:
 			return unsure
 		}
-		s.budget--
-		n = n.branches[index]
+		if at == unsure {
+			break
+		}
 	}
-	switch n.kind {
-	case kindNull:
-		return at
-	case kindBoolean:
-		return number(data, at, 1, 1)
-	case kindInt:
-		return number(data, at, 5, 0x0f)
-	case kindLong:
-		return number(data, at, 10, 1)
-	case kindFloat:
-		return within(data, at, 4)
-	case kindDouble:
-		return within(data, at, 8)
-	case kindFixed:
-		return within(data, at, n.size)
-	case kindString:
-		return text(data, at)
-	case kindBytes:
-		size, at := count(data, at)
-		return within(data, at, size)
-	case kindEnum:
-		if index, at := count(data, at); index < len(n.symbols) {
-			return at
-		}
-	case kindRecord:
-		if depth >= schema.MaxPayloadNesting || !s.budget.Spend(len(n.fields)) {
-			return unsure
-		}
-		for i := 0; i < len(n.fields) && at != unsure; i++ {
-			at = s.value(n.fields[i].typ, at, depth+1)
-		}
-		return at
-	case kindArray, kindMap:
-		return s.collection(n, at, depth+1)
-	default:
-	}
-	return unsure
+	return at
 }
 
 func within(data []byte, at, size int) int {
@@ -107,12 +114,19 @@ func within(data []byte, at, size int) int {
 	return at + size
 }
 
-func text(data []byte, at int) int {
-	size, at := count(data, at)
-	if end := within(data, at, size); end != unsure && utf8.Valid(data[at:end]) {
-		return end
+// endsWithASCII reports whether the last size bytes are surely ASCII. It reads whole words, backwards.
+func endsWithASCII(data []byte, size int) bool {
+	var all uint64
+	for len(data) >= 8 {
+		word := binary.LittleEndian.Uint64(data[len(data)-8:])
+		if size <= 8 {
+			return (all|word>>(64-8*uint(size)))&0x8080808080808080 == 0
+		}
+		all |= word
+		data = data[:len(data)-8]
+		size -= 8
 	}
-	return unsure
+	return false
 }
 
 // collection leaves a block that states its size to the decoder.
@@ -131,12 +145,7 @@ func (s *skipper) collection(n *node, at, depth int) int {
 			continue
 		}
 		for ; elements > 0 && at != unsure; elements-- {
-			if n.kind == kindMap {
-				at = text(s.data, at)
-			}
-			if at != unsure {
-				at = s.value(n.element, at, depth)
-			}
+			at = s.values(n.parts, at, depth)
 		}
 	}
 	return unsure
