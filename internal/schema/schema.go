@@ -21,6 +21,10 @@ const (
 // ErrTooComplex is wrapped by the error of a schema or a comparison that exceeds a limit.
 var ErrTooComplex = errors.New("schema is too complex")
 
+// MissingImport precedes the paths in the error of a schema that needs an import and has no reference for it.
+// A client can recognize it in a registry's message.
+const MissingImport = "no reference provides the import"
+
 // Source is the text of a schema with everything that it refers to.
 type Source struct {
 	Type Type

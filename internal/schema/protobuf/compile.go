@@ -32,6 +32,7 @@ type compiler struct {
 	files    map[string]*compiledFile // by path; nil while the file's imports are being compiled
 	symbols  *linker.Symbols
 	registry *protoregistry.Files // the runtime descriptors of files
+	missing  []string             // the imported paths that were found nowhere
 	size     size                 // of the texts parsed so far
 }
 
@@ -66,6 +67,8 @@ func (c *compiler) load(path string) (*compiledFile, error) {
 	text := builtInText(path) // empty, like an empty file, for a path that is found nowhere
 	if i := slices.IndexFunc(c.imports, func(i schema.Import) bool { return i.Name == path }); i >= 0 {
 		text = c.imports[i].Text
+	} else if text == "" {
+		c.missing = append(c.missing, path)
 	}
 	file, err := c.compile(path, text, nil)
 	if err != nil {
@@ -194,9 +197,17 @@ func (c *compiler) link(parsed parser.Result, textBytes int) (linker.Result, err
 	}, nil)
 	linked, err := linker.Link(parsed, dependencies, c.symbols, reporter.NewHandler(tolerant))
 	if linked == nil || err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
-		return nil, positioned(err)
+		return nil, c.blameMissing(positioned(err))
 	}
 	return linked, nil
+}
+
+// blameMissing adds the likely cause to the linker's error about an unknown type.
+func (c *compiler) blameMissing(err error) error {
+	if len(c.missing) == 0 || err == nil || !strings.Contains(err.Error(), ": unknown ") {
+		return err
+	}
+	return fmt.Errorf("%w; %s %s", err, schema.MissingImport, schema.Abbreviate(strings.Join(c.missing, ", ")))
 }
 
 // explain returns the parser's account of a fault that the runtime found, since that has a position.

@@ -250,8 +250,9 @@ func TestParseErrors(t *testing.T) {
 		proto3 + "\nmessage M { int32 a = ; }": "line 2, column 23: syntax error",
 		proto3 + "\nmessage M { N a = 1; }":    "line 2, column 13: field M.a: unknown type N",
 		proto3 + "\nenum E { A = 1; }":         "line 2, column 14: enum E: proto3 requires that first value",
-		proto3 + "message M {} message M {}":   "already defined",
-		proto3 + `import "a";`:                 `"a" imports itself`,
+		`import "x.proto"; message M { optional N a = 1; }`: "unknown type N; no reference provides the import x.proto",
+		proto3 + "message M {} message M {}":                "already defined",
+		proto3 + `import "a";`:                              `"a" imports itself`,
 
 		"option (a) = " + strings.Repeat("{a:", 300) + "1" + strings.Repeat("}", 300) + ";":     "nested deeper",
 		"message M { extensions 1" + strings.Repeat(", 1", 200) + "; }":                         "200 extension ranges",

@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/schemas"
+	"sluice/internal/schema"
 )
 
 func newRegister() *cobra.Command {
@@ -82,6 +83,9 @@ any valid schema.
 			text := "the schema is compatible with " + result.Subject
 			if !result.Compatible {
 				text = (&schemas.IncompatibleError{Subject: result.Subject, Verdict: result.Verdict}).Error()
+			}
+			if strings.Contains(text, schema.MissingImport) {
+				text += "; " + missingImportAdvice
 			}
 			_, err := fmt.Fprintln(w, cleanLines(text))
 			return err

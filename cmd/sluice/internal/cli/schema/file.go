@@ -24,6 +24,8 @@ Each schema that FILE imports must be registered, and named by a --reference. NA
 an Avro type, the path of a Protobuf import, or the target of a $ref. The well-known Protobuf imports
 need none.`
 
+const missingImportAdvice = "register that file, and name it with --reference PATH=SUBJECT"
+
 // fileFlags say how to read a schema file.
 type fileFlags struct {
 	typeName   string

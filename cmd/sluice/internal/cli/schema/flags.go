@@ -17,6 +17,7 @@ import (
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
 	"sluice/internal/client/schemas"
+	"sluice/internal/schema"
 )
 
 const (
@@ -204,6 +205,8 @@ func (r *Registry) Explain(err error) error {
 		text += "; log in with --schema-registry-user or --schema-registry-token-file"
 	case failure.Code == schemas.CodeReferenced:
 		text += "; another subject refers to it, and must be deleted first"
+	case strings.Contains(text, schema.MissingImport):
+		text += "; " + missingImportAdvice
 	case failure.Code == 0:
 		text += "; the registry's address is " + r.place
 	}
