@@ -4,8 +4,9 @@
 // It differs from that library in two ways. A list is checked, but its elements are not kept. An include
 // of a Java program's own defaults is skipped, and any other is an error.
 //
-// The Go libraries for the format misread common files without an error: gurkankaymak/hocon drops the
-// leading digits of a key, and the line after a comment that holds a URL.
+// It exists because the Go library github.com/gurkankaymak/hocon misreads ordinary ElasticMQ files without an
+// error, which would declare the wrong queues: it drops the leading digits of a key, and the line after
+// a comment that holds a URL. A library that passes this package's tests can replace it.
 package hocon
 
 import (
