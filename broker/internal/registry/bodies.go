@@ -90,7 +90,7 @@ type modeBody struct {
 
 func bodyOf(v *catalog.Version) versionBody {
 	return versionBody{
-		Subject: v.Subject, Version: v.Number, ID: new(v.ID), GUID: v.GUID.String(), Definition: v.Definition,
+		Subject: v.Subject, Version: v.Number, ID: new(v.ID), GUID: v.GUID.String(), Definition: *v.Whole(),
 		TimestampMs: v.TimestampMs, Deleted: v.Deleted,
 	}
 }

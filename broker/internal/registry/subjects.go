@@ -238,7 +238,11 @@ func (c *call) checkCompatibility() (any, error) {
 	}
 	var messages []string
 	err = c.work(func(parse catalog.Parser) (err error) {
-		messages, err = latest.Check(parse, subject, p, earlier)
+		if _, named := c.path["version"]; named && len(earlier) == 1 {
+			messages, err = latest.CheckAgainst(parse, subject, p, earlier[0])
+		} else {
+			messages, err = latest.Check(parse, subject, p, earlier)
+		}
 		return err
 	})
 	if refusal, ok := errors.AsType[*catalog.Error](err); ok && refusal.Code == catalog.InvalidSchema && c.flag("verbose") {

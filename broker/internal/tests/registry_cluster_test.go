@@ -101,8 +101,9 @@ func TestTopic_RecordsOfOtherWritersCount(t *testing.T) {
 			kgo.KeyStringRecord(`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}`, `{"subject":"a","version":1,"id":41,"schema":"unparsable"}`),
 		).FirstErr())
 		w.expect("GET /schemas/ids/41/schema", "", "200 unparsable")
-		w.expect("POST /subjects/a/versions", avroRecord("R"), "Cannot parse the stored version 1")
-		w.expect("POST /subjects/b/versions", avroRecord("R"), `200 {"id":42,`)
+		w.expect("POST /subjects/a", `{"schema":"unparsable"}`, `"id":41,`)
+		w.expect("POST /compatibility/subjects/a/versions/1", avroRecord("R"), "Cannot parse the stored version 1")
+		w.expect("POST /subjects/a/versions", avroRecord("R"), `200 {"id":42,"version":2,`)
 	})
 }
 

@@ -26,14 +26,6 @@ type scopedID struct {
 	id      int32
 }
 
-// stored describes the live record of a key.
-type stored struct {
-	// spellings are the key's encodings that have a value in the log. Compaction compares bytes, so a
-	// later record must repeat them. There are several only if different registries wrote the key.
-	spellings []string
-	bytes     int // an estimate of the memory that the record's state takes
-}
-
 // Catalog is the state of a registry. The zero value is empty.
 type Catalog struct {
 	// subjects holds each subject's versions in ascending order, soft-deleted ones included. No list
@@ -48,8 +40,11 @@ type Catalog struct {
 	configs   table[string, Config] // by scope: a subject, a qualified context, or "" for the registry
 	modes     table[string, Mode]   // by scope
 
-	keys  table[key, stored] // every key whose last record is not a tombstone
-	bytes int                // the sum of the bytes in keys
+	// keys holds every key that has a value in the log, with an estimate of the bytes that its state takes.
+	keys  table[keyDigest, int32]
+	bytes int // the sum of those estimates
+	// spellings lists those of a key in keys, unless this registry's own is the only one.
+	spellings table[key, []string]
 
 	// generation identifies the Editor that made this catalog. It owns the table shards of that
 	// generation, and no other.
@@ -58,13 +53,27 @@ type Catalog struct {
 
 // Version is one version of a subject. It is immutable.
 type Version struct {
-	Definition
+	Definition  // without its Text; see Whole
+	text        patch
 	Subject     string // qualified
 	Number      int32
 	ID          int32
 	GUID        GUID
 	Deleted     bool  // soft-deleted
 	TimestampMs int64 // of its record
+}
+
+func newVersion(d Definition, subject string, number int32) *Version {
+	v := &Version{Definition: d, text: unpatched(d.Text), Subject: subject, Number: number, GUID: d.guid()}
+	v.Text = ""
+	return v
+}
+
+// Whole returns the version's definition with its text, which it may have to assemble.
+func (v *Version) Whole() *Definition {
+	d := v.Definition
+	d.Text = v.text.String()
+	return &d
 }
 
 func (v *Version) place() place { return place{v.Subject, v.Number} }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -89,7 +90,7 @@ func TestModel(t *testing.T) {
 				}
 				used[v.scopedID()] = true
 				apply(records, nil)
-				if found, err := c.Version(subject, v.Number, Live); err != nil || found.ID != v.ID || !found.equal(&v.Definition) {
+				if found, err := c.Version(subject, v.Number, Live); err != nil || found.ID != v.ID || !found.Whole().equal(v.Whole()) {
 					t.Fatalf("registered %+v, found %+v, %v", v, found, err)
 				}
 			},
@@ -222,6 +223,63 @@ func TestVersionsOfEarlierReleasesAreFound(t *testing.T) {
 	if v, written, err := c.Register(format.Parse, "p", same); err != nil || v.ID != 2 || written != nil {
 		t.Errorf("registering again: %v, %s, %v", v, written, err)
 	}
+}
+
+func TestUnparsableVersion_DoesNotBlockItsSubject(t *testing.T) {
+	c := replay(t, new(Catalog), records(`{"keytype":"SCHEMA","subject":"s","version":1} {"id":1,"schema":"\"int\""}
+{"keytype":"SCHEMA","subject":"s","version":2} {"id":2,"schema":"\"unknown\""}`))
+	register := func(text string) string {
+		v, _, err := c.Register(format.Parse, "s", Proposal{Definition: Definition{Text: text}})
+		if err != nil {
+			return err.Error()
+		}
+		return fmt.Sprint("version ", v.Number)
+	}
+	for text, want := range map[string]string{`"long"`: "version 3", `"string"`: "{oldSchemaVersion: 1}", `"unknown"`: "version 2", `"other"`: "Invalid schema"} {
+		if got := register(text); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+	if _, err := c.CheckAgainst(format.Parse, "s", Proposal{Definition: Definition{Text: `"long"`}}, c.latest("s", Live)); !isInvalid(err) {
+		t.Errorf("a check against that very version: %v", err)
+	}
+}
+
+func TestPatch_HoldsItsText(t *testing.T) {
+	texts := rapid.StringOfN(rapid.SampledFrom([]rune("aé")), 0, 12, -1)
+	rapid.Check(t, func(t *rapid.T) {
+		base, text := texts.Draw(t, "base"), texts.Draw(t, "text")
+		p := patchOf(base, text)
+		if p.String() != text || !p.is(text) || p.is(base) != (base == text) || len(p.base) > 2*len(text) {
+			t.Fatalf("got %+v", p)
+		}
+	})
+}
+
+// Each version adds a field to a record of about 700 bytes.
+func TestVersions_TakeLessMemoryThanTheirTexts(t *testing.T) {
+	const subjects, perSubject, maxBytesPerVersion = 1000, 10, 700
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before := heap()
+	editor := new(Catalog).Edit()
+	for i := range subjects * perSubject {
+		number := int32(i%perSubject + 1)
+		fields := strings.Repeat(`{"name":"field","type":["null","string"],"default":null},`, 12) + strings.Repeat(`{"name":"added"},`, int(number))
+		v := newVersion(Definition{Text: fmt.Sprintf(`{"name":"R%d","fields":[%s]}`, i/perSubject, fields)}, fmt.Sprint("topic-", i/perSubject), number)
+		v.ID = int32(i)
+		if err := editor.Apply(Record{keyOfVersion(v).encode(), encode(valueOfVersion(v))}, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := (heap() - before) / (subjects * perSubject); got > maxBytesPerVersion {
+		t.Errorf("a version takes %d bytes", got)
+	}
+	runtime.KeepAlive(editor)
 }
 
 func TestFullCatalog_AcceptsDeletions(t *testing.T) {

@@ -15,6 +15,8 @@ const (
 	maxQuotedTextBytes = 10 << 10
 )
 
+var errUnparsable = errors.New("the stored version cannot be parsed")
+
 // Level is a compatibility level.
 type Level string
 
@@ -49,8 +51,19 @@ func (c *Catalog) Check(parse Parser, subject string, p Proposal, earlier []*Ver
 	return c.compare(parse, subject, n, earlier)
 }
 
+// CheckAgainst is Check for the one version that a client has named. Where the level needs a comparison
+// and that version cannot be parsed, there is no verdict.
+func (c *Catalog) CheckAgainst(parse Parser, subject string, p Proposal, named *Version) ([]string, error) {
+	messages, err := c.Check(parse, subject, p, []*Version{named})
+	if err == nil && messages == nil && levels[c.EffectiveConfig(subject).Level] != (demand{}) {
+		_, err = c.Parse(parse, named)
+	}
+	return messages, err
+}
+
 // compare explains the conflict with the latest version that has one. Tools parse the messages, so
-// they have the shape of Confluent's.
+// they have the shape of Confluent's. It passes over a version that only another registry can parse,
+// which would otherwise block its subject for good.
 func (c *Catalog) compare(parse Parser, subject string, n *candidate, earlier []*Version) ([]string, error) {
 	config := c.EffectiveConfig(subject)
 	d, known := levels[config.Level]
@@ -65,6 +78,9 @@ func (c *Catalog) compare(parse Parser, subject string, n *candidate, earlier []
 			continue
 		}
 		messages, err := c.compareWith(parse, n, old, d, config.Policy == lenientPolicy)
+		if errors.Is(err, errUnparsable) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -83,8 +99,8 @@ func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand
 		return []string{"Incompatible because of different schema type"}, nil
 	}
 	stored, err := c.Parse(parse, old)
-	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == InvalidSchema {
-		return nil, Errorf(InvalidSchema, "%s. Delete that version, or set the subject's level to NONE for this change.", refusal.Message)
+	if isInvalid(err) {
+		return nil, errUnparsable
 	}
 	if err != nil {
 		return nil, err
@@ -106,7 +122,7 @@ func (c *Catalog) compareWith(parse Parser, n *candidate, old *Version, d demand
 	for _, difference := range differences[:min(len(differences), maxDifferences)] {
 		messages = append(messages, describe(n.Type, difference))
 	}
-	return append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", old.Number), quoteOld(old.Text)), nil
+	return append(messages, fmt.Sprintf("{oldSchemaVersion: %d}", old.Number), quoteOld(old.text.String())), nil
 }
 
 func describe(t schema.Type, d schema.Difference) string {

@@ -5,7 +5,6 @@ import (
 	"crypto/md5" //nolint:gosec // the API defines a GUID as an MD5; equality is never decided by it
 	"encoding/binary"
 	"encoding/json"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -50,14 +49,19 @@ func (v *Version) guids() []GUID {
 	if v.Metadata == nil {
 		return []GUID{v.GUID}
 	}
-	return []GUID{v.GUID, v.hash("")}
+	return []GUID{v.GUID, v.Whole().hash("")}
 }
 
 func (d *Definition) hash(metadataMark string) GUID {
 	h := md5.New() //nolint:gosec // see the import
+	// A copy of each whole text would be garbage of the same size class as the texts that are kept. After a
+	// load, those would keep many nearly empty pages resident.
+	var chunk [4 * md5.BlockSize]byte
 	write := func(texts ...string) {
 		for _, text := range texts {
-			_, _ = io.WriteString(h, text) // a hash never fails
+			for at := 0; at < len(text); at += len(chunk) {
+				h.Write(chunk[:copy(chunk[:], text[at:])])
+			}
 		}
 	}
 	write(d.Text)

@@ -10,9 +10,6 @@ import (
 	"sluice/internal/schema"
 )
 
-// bytesPerKey estimates the memory of one key's entries in the tables.
-const bytesPerKey = 512
-
 // An Editor applies records to a copy of a catalog. It is not safe for concurrent use.
 type Editor struct{ c *Catalog }
 
@@ -35,13 +32,13 @@ func (e Editor) Apply(r Record, timestampMs int64) error {
 	}
 	if r.Value == nil {
 		e.applyTombstone(k)
-		e.forget(k, string(r.Key))
+		e.note(k, r)
 		return nil
 	}
 	if err := e.applyValue(k, r.Value, timestampMs); err != nil {
 		return fmt.Errorf("%s record of %q: %w", k.Type, k.Subject, err)
 	}
-	e.remember(k, string(r.Key), len(r.Value))
+	e.note(k, r)
 	return nil
 }
 
@@ -98,17 +95,23 @@ func (e Editor) applySchema(k key, data []byte, timestampMs int64) error {
 	if k.Version < 1 || value.ID < 0 || value.Text == "" {
 		return errors.New("the version, the ID or the schema is missing")
 	}
-	v := &Version{Definition: value.Definition, Subject: k.Subject, Number: k.Version, ID: value.ID, Deleted: value.Deleted, TimestampMs: timestampMs}
-	v.Type = cmp.Or(v.Type, schema.Avro)
-	v.Metadata = merge(v.Metadata)
-	if string(v.RuleSet) == "null" {
-		v.RuleSet = nil
+	value.Type = cmp.Or(value.Type, schema.Avro)
+	value.Metadata = merge(value.Metadata)
+	if string(value.RuleSet) == "null" {
+		value.RuleSet = nil
 	}
-	v.GUID = v.guid()
+	v := newVersion(value.Definition, k.Subject, k.Version)
+	v.ID = value.ID
+	v.Deleted = value.Deleted
+	v.TimestampMs = timestampMs
 	if len(value.MD5) == len(v.GUID) {
 		v.GUID = GUID(value.MD5)
 	}
-	if err := e.claimID(v); err != nil {
+	if latest := e.c.latest(v.Subject, WithDeleted); latest != nil { // share its memory
+		v.Subject = latest.Subject
+		v.text = patchOf(latest.text.base, value.Text)
+	}
+	if err := e.claimID(v, value.Text); err != nil {
 		return err
 	}
 	e.removeVersion(v.place())
@@ -118,13 +121,13 @@ func (e Editor) applySchema(k key, data []byte, timestampMs int64) error {
 
 // claimID keeps an ID to one text, should two other registries have issued it. The first live version
 // wins, as in Confluent's server. Soft-deleted ones yield, because its IMPORT mode frees their IDs.
-func (e Editor) claimID(v *Version) error {
+func (e Editor) claimID(v *Version, text string) error {
 	holders := e.c.places.get(v.scopedID())
 	if len(holders) == 0 {
 		return nil
 	}
-	if first := e.c.at(holders[0]); first.Text == v.Text {
-		v.Text = first.Text // many subjects can share one copy
+	if first := e.c.at(holders[0]); first.text.is(text) {
+		v.text = first.text // many subjects can share one copy
 		return nil
 	}
 	for _, p := range holders {
@@ -196,28 +199,4 @@ func (e Editor) raiseHighestID(context string, id int32) {
 	if id > e.c.highestID.get(context) {
 		e.c.highestID.set(e.c.generation, context, id)
 	}
-}
-
-// remember notes that a spelling of a key has a value.
-func (e Editor) remember(k key, spelling string, valueBytes int) {
-	s := e.c.keys.get(k)
-	e.c.bytes -= s.bytes
-	s.bytes = bytesPerKey + len(spelling) + valueBytes
-	e.c.bytes += s.bytes
-	if !slices.Contains(s.spellings, spelling) {
-		s.spellings = append(slices.Clip(s.spellings), spelling)
-	}
-	e.c.keys.set(e.c.generation, k, s)
-}
-
-// forget notes a tombstone. Other spellings stay listed, since compaction keeps their values.
-func (e Editor) forget(k key, spelling string) {
-	s := e.c.keys.get(k)
-	s.spellings = without(s.spellings, spelling)
-	if len(s.spellings) > 0 {
-		e.c.keys.set(e.c.generation, k, s)
-		return
-	}
-	e.c.bytes -= s.bytes
-	e.c.keys.remove(e.c.generation, k)
 }

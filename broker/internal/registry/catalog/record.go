@@ -90,11 +90,11 @@ type noopValue struct {
 }
 
 func valueOfVersion(v *Version) schemaValue {
-	value := schemaValue{Subject: v.Subject, Version: v.Number, ID: v.ID, Definition: v.Definition, Deleted: v.Deleted}
+	value := schemaValue{Subject: v.Subject, Version: v.Number, ID: v.ID, Definition: *v.Whole(), Deleted: v.Deleted}
 	if v.Type == schema.Avro {
 		value.Type = "" // the default, which servers from before the other formats expect
 	}
-	if v.GUID != v.guid() {
+	if v.GUID != value.guid() {
 		value.MD5 = v.GUID[:]
 	}
 	return value
@@ -107,27 +107,6 @@ func encode(v any) []byte {
 	err := encoder.Encode(v)
 	assert.That(err == nil, "a registry record has a type that JSON cannot encode")
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
-}
-
-// put returns the records that give a key a value: one for each spelling that is in the log.
-func (c *Catalog) put(k key, value any) []Record { return c.write(k, encode(value)) }
-
-// remove returns the tombstones of a key, or nothing if it has no value.
-func (c *Catalog) remove(k key) []Record {
-	if _, live := c.keys.lookUp(k); !live {
-		return nil
-	}
-	return c.write(k, nil)
-}
-
-func (c *Catalog) write(k key, value []byte) (records []Record) {
-	for _, spelling := range c.keys.get(k).spellings {
-		records = append(records, Record{[]byte(spelling), value})
-	}
-	if records == nil {
-		return []Record{{k.encode(), value}}
-	}
-	return records
 }
 
 // checkRoom refuses a change that adds to a full catalog.

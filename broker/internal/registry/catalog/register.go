@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -81,12 +80,28 @@ func (c *Catalog) inherit(subject string, given *Annotations) *Annotations {
 	return merge(config.DefaultMetadata, given, config.OverrideMetadata)
 }
 
+// matchText returns the latest of versions that has a definition's very text, and the given metadata, or nil.
+func matchText(versions []*Version, d *Definition, metadata *Annotations) *Version {
+	for _, v := range slices.Backward(versions) {
+		if v.text.is(d.Text) && v.Type == cmp.Or(d.Type, schema.Avro) && slices.Equal(v.References, d.References) && metadata.matches(v) {
+			return v
+		}
+	}
+	return nil
+}
+
+// matchUnparsed finds a proposal that prepare has refused with err. Another registry may have accepted it.
+func matchUnparsed(versions []*Version, p Proposal, err error) (*Version, error) {
+	if v := matchText(versions, &p.Definition, merge(p.Metadata)); v != nil && isInvalid(err) {
+		return v, nil
+	}
+	return nil, err
+}
+
 // match returns the latest of versions that is the candidate with the given metadata, or nil.
 func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, metadata *Annotations) (*Version, error) {
-	for _, v := range slices.Backward(versions) {
-		if v.Text == n.Text && v.Type == n.Type && slices.Equal(v.References, n.References) && metadata.matches(v) {
-			return v, nil
-		}
+	if v := matchText(versions, &n.Definition, metadata); v != nil {
+		return v, nil
 	}
 	// Another registry may have printed the same schema differently. And Java's Avro serializer sends
 	// the referenced types inline, without references.
@@ -96,7 +111,7 @@ func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, metadat
 			continue
 		}
 		stored, err := c.Parse(parse, v)
-		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == InvalidSchema {
+		if isInvalid(err) {
 			continue
 		}
 		if err != nil {
@@ -114,7 +129,7 @@ func (c *Catalog) match(parse Parser, versions []*Version, n *candidate, metadat
 func (c *Catalog) LookUpAmong(parse Parser, subject string, p Proposal, versions []*Version) (*Version, error) {
 	n, err := c.prepare(parse, subject, p, true)
 	if err != nil {
-		return nil, err
+		return matchUnparsed(versions, p, err)
 	}
 	if len(versions) == 0 {
 		return nil, subjectNotFound(subject)
@@ -143,7 +158,7 @@ func (c *Catalog) registered(parse Parser, subject string, p Proposal) (*Version
 	}
 	n, err := c.prepare(parse, subject, p, true)
 	if err != nil {
-		return nil, err
+		return matchUnparsed(versions, p, err)
 	}
 	// Under a config that adds metadata, a version without it is not what the client would get.
 	if config := c.EffectiveConfig(subject); p.hasID() || config.DefaultMetadata == nil && config.OverrideMetadata == nil {
@@ -167,7 +182,7 @@ func (c *Catalog) Register(parse Parser, subject string, p Proposal) (*Version, 
 		return nil, nil, Errorf(InvalidVersion, "The specified version '%d' is not a valid version id.", p.Version)
 	}
 	if latest := c.latest(subject, Live); latest != nil && strings.TrimSpace(p.Text) == "" { // only the metadata changes
-		p.Type, p.Text, p.References = latest.Type, latest.Text, latest.References
+		p.Type, p.Text, p.References = latest.Type, latest.text.String(), latest.References
 	}
 	// This precedes the check of the mode, so that producers keep working with a read-only registry.
 	if v, err := c.registered(parse, subject, p); v != nil || err != nil {
@@ -177,11 +192,11 @@ func (c *Catalog) Register(parse Parser, subject string, p Proposal) (*Version, 
 		_, invalid := c.prepare(parse, subject, p, true) // Confluent's server reports that first
 		return nil, nil, cmp.Or(invalid, err)
 	}
-	newVersion := c.evolve
+	next := c.evolve
 	if p.hasID() {
-		newVersion = c.importVersion
+		next = c.importVersion
 	}
-	v, err := newVersion(parse, subject, p)
+	v, err := next(parse, subject, p)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -224,7 +239,7 @@ func (c *Catalog) evolve(parse Parser, subject string, p Proposal) (*Version, er
 	if len(messages) > 0 {
 		return nil, Errorf(Incompatible, "Schema being registered is incompatible with an earlier schema for subject %q, details: [%s]", subject, strings.Join(messages, ", "))
 	}
-	v := &Version{Definition: n.Definition, Subject: subject, Number: number, GUID: n.guid()}
+	v := newVersion(n.Definition, subject, number)
 	v.ID, err = c.idFor(v)
 	return v, err
 }
@@ -235,14 +250,15 @@ func (c *Catalog) importVersion(parse Parser, subject string, p Proposal) (*Vers
 	if err != nil {
 		return nil, err
 	}
-	v := &Version{Definition: n.Definition, Subject: subject, Number: p.Version, ID: *p.ID, GUID: n.guid()}
+	v := newVersion(n.Definition, subject, p.Version)
+	v.ID = *p.ID
 	if v.Number <= 0 {
 		v.Number, err = c.nextNumber(subject)
 		if err != nil {
 			return nil, err
 		}
 	}
-	if holders := c.places.get(v.scopedID()); len(holders) > 0 && !c.at(holders[0]).equal(&v.Definition) {
+	if holders := c.places.get(v.scopedID()); len(holders) > 0 && !c.at(holders[0]).Whole().equal(&n.Definition) {
 		return nil, Errorf(NotPermitted, "Overwrite new schema with id %d is not permitted.", v.ID)
 	}
 	if old := c.at(v.place()); old != nil && old.ID != v.ID {
@@ -266,7 +282,7 @@ func (c *Catalog) nextNumber(subject string) (int32, error) {
 func (c *Catalog) idFor(v *Version) (int32, error) {
 	context := ContextOf(v.Subject)
 	for _, id := range c.guids.get(v.GUID) {
-		if id.context == context && c.at(c.places.get(id)[0]).equal(&v.Definition) {
+		if id.context == context && c.at(c.places.get(id)[0]).Whole().equal(v.Whole()) {
 			return id.id, nil
 		}
 	}

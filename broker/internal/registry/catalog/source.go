@@ -14,11 +14,17 @@ type Parser func(schema.Source) (schema.Schema, error)
 
 // Parse parses a stored version with its references.
 func (c *Catalog) Parse(parse Parser, v *Version) (schema.Schema, error) {
-	parsed, err := c.parse(parse, v.Subject, &v.Definition, true)
+	parsed, err := c.parse(parse, v.Subject, v.Whole(), true)
 	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == InvalidSchema {
 		return nil, Errorf(InvalidSchema, "Cannot parse the stored version %d of subject '%s'. %s", v.Number, v.Subject, refusal.Message)
 	}
 	return parsed, err
+}
+
+// isInvalid reports whether parsing failed because of the text, and not of the request's time.
+func isInvalid(err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return ok && refusal.Code == InvalidSchema
 }
 
 func (c *Catalog) parse(parse Parser, subject string, d *Definition, stored bool) (schema.Schema, error) {
@@ -55,14 +61,15 @@ func (m *importer) visit(subject string, d *Definition) error {
 			continue
 		}
 		m.named[r.Name] = v
-		m.bytes += len(v.Text)
+		imported := v.Whole()
+		m.bytes += len(imported.Text)
 		if len(m.named) > MaxImports || m.bytes > schema.MaxSourceBytes {
 			return fmt.Errorf("its direct and indirect references exceed %d schemas or %d MiB", MaxImports, schema.MaxSourceBytes>>20)
 		}
-		if err := m.visit(v.Subject, &v.Definition); err != nil {
+		if err := m.visit(v.Subject, imported); err != nil {
 			return err
 		}
-		m.list = append(m.list, schema.Import{Name: r.Name, Text: v.Text})
+		m.list = append(m.list, schema.Import{Name: r.Name, Text: imported.Text})
 	}
 	return nil
 }
