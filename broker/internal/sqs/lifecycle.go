@@ -85,6 +85,9 @@ func (c *call) checkSame(q *queue, attributes map[string]string) error {
 		return err
 	}
 	wanted.TargetARN = q.TargetARN // any ARN of the same queue will do
+	if !wanted.ManagedSSE && !c.Config().SQSStrict() {
+		wanted.ManagedSSE = q.ManagedSSE // a development broker only pretends to encrypt by default
+	}
 	had, wants := q.Values(c.region), wanted.Values(c.region)
 	for name := range attributes {
 		if had[name] != wants[name] {

@@ -28,6 +28,7 @@ func TestHarmlessRequests_FailOnlyIfStrict(t *testing.T) {
 				{"InvalidParameterValue", "SendMessage", "q", object{"MessageBody": "a", "MessageDeduplicationId": ""}},
 				{"InvalidParameterValue", "SendMessage", "q.fifo", object{"MessageBody": "a", "MessageGroupId": "g", "MessageDeduplicationId": ""}},
 				{"InvalidParameterValue", "SendMessageBatch", "q", object{"Entries": []object{{"Id": "1", "MessageBody": "a", "MessageDeduplicationId": ""}}}},
+				{"QueueAlreadyExists", "CreateQueue", "", object{"QueueName": "q", "Attributes": texts{"SqsManagedSseEnabled": "false"}}},
 				{"QueueDeletedRecently", "CreateQueue", "", object{"QueueName": "deleted"}},
 				{"PurgeQueueInProgress", "PurgeQueue", "q", nil},
 			} {
