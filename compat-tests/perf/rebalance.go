@@ -44,8 +44,10 @@ func runRebalance(ctx context.Context, args []string) error {
 	ctx, g.fail = context.WithCancelCause(ctx)
 	defer g.running.Wait()
 	defer g.fail(nil)
-	var neighbour Hist
-	g.spawn(func(cl *kgo.Client) error { return sampleHeartbeats(ctx, cl, prefix+"BB", &neighbour) })
+	other, err := startNeighbour(ctx, &c, prefix+"BB")
+	if err != nil {
+		return err
+	}
 
 	res := newResult("rebalance", &c, map[string]any{"type": *kind, "members": *members, "partitions": t.partitions})
 	for _, step := range []struct {
@@ -58,24 +60,15 @@ func runRebalance(ctx context.Context, args []string) error {
 		}
 		res.lower(step.name, ms(time.Since(start)), "ms")
 	}
-	res.latency("other_group", &neighbour)
+	latencies, err := other.stop()
+	if err != nil {
+		return err
+	}
+	res.latency("other_group", latencies)
 	if err := meter.report(res, 0); err != nil {
 		return err
 	}
 	return res.emit(c.json)
-}
-
-func sampleHeartbeats(ctx context.Context, cl *kgo.Client, group string, latency *Hist) error {
-	s := heartbeatState{group: group, id: "sampler", topic: group}
-	for ; ; time.Sleep(20 * time.Millisecond) {
-		start, joined := time.Now(), s.epoch > 0
-		if err := s.consumerHeartbeat(ctx, cl); err != nil {
-			return err
-		}
-		if joined {
-			latency.Add(time.Since(start))
-		}
-	}
 }
 
 type heartbeatGroup struct {
