@@ -73,13 +73,13 @@ func (m *meterer) operator(q *gojq.Query) {
 // literal reads no more than the literal's length.
 func comparison(left *gojq.Query, op gojq.Operator, right *gojq.Query) *gojq.Query {
 	function := compareFunction
-	if isLiteral(right, gojq.TermTypeString) && isInteger(right.Term.Str.Str) {
+	if isQuotedInteger(right) {
 		function = compareTextFunction
 	}
 	compare := func(right *gojq.Query) *gojq.Query {
 		return &gojq.Query{Left: call(function, right), Op: op, Right: number(0)}
 	}
-	if isLiteral(right, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse) {
+	if isScalarLiteral(right) {
 		return pipe(left, compare(right))
 	}
 	return paidOperation(left, right, compare)
@@ -95,9 +95,8 @@ func paidOperation(left, right *gojq.Query, operation func(right *gojq.Query) *g
 
 // term meters the head of a term, and then applies its suffixes to that.
 func (m *meterer) term(t *gojq.Term) {
-	suffixes := t.SuffixList
-	if t.Type == gojq.TermTypeIndex { // .a is the identity with the suffix .a
-		suffixes = slices.Insert(suffixes, 0, &gojq.Suffix{Index: t.Index})
+	suffixes := suffixesOf(t)
+	if t.Type == gojq.TermTypeIndex {
 		*t = gojq.Term{Type: gojq.TermTypeIdentity}
 	}
 	t.SuffixList = nil
@@ -133,7 +132,7 @@ func (m *meterer) head(t *gojq.Term) {
 	switch t.Type {
 	case gojq.TermTypeIdentity, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse:
 	case gojq.TermTypeNumber:
-		if isWide(parseNumber(t.Number)) && strings.Contains(t.Number, ".") { // gojq would round it
+		if losesDigits(t) {
 			replace(t, call(numberFunction, &gojq.Query{Term: &gojq.Term{Type: gojq.TermTypeString, Str: &gojq.String{Str: t.Number}}}))
 		}
 	case gojq.TermTypeString:
@@ -253,6 +252,19 @@ func instructions(re *syntax.Regexp) int64 {
 
 func isLiteral(q *gojq.Query, types ...gojq.TermType) bool {
 	return q.Term != nil && slices.Contains(types, q.Term.Type) && len(q.Term.SuffixList) == 0
+}
+
+func isScalarLiteral(q *gojq.Query) bool {
+	return isLiteral(q, gojq.TermTypeString, gojq.TermTypeNumber, gojq.TermTypeNull, gojq.TermTypeTrue, gojq.TermTypeFalse)
+}
+
+func isQuotedInteger(q *gojq.Query) bool {
+	return isLiteral(q, gojq.TermTypeString) && isInteger(q.Term.Str.Str)
+}
+
+// losesDigits reports whether t is a number that gojq would round.
+func losesDigits(t *gojq.Term) bool {
+	return t.Type == gojq.TermTypeNumber && isWide(parseNumber(t.Number)) && strings.Contains(t.Number, ".")
 }
 
 // queryOf returns a query of a copy of t, so that t can be replaced.

@@ -63,10 +63,7 @@ func (p *projection) addQuery(q *gojq.Query) {
 }
 
 func (p *projection) addTerm(t *gojq.Term) {
-	suffixes := t.SuffixList
-	if t.Type == gojq.TermTypeIndex {
-		suffixes = slices.Concat([]*gojq.Suffix{{Index: t.Index}}, suffixes)
-	}
+	suffixes := suffixesOf(t)
 	for _, s := range suffixes {
 		if s.Index != nil { // in .a[.b], .b reads the term's input
 			p.addQuery(s.Index.Start)
@@ -90,6 +87,22 @@ func (p *projection) addTerm(t *gojq.Term) {
 
 // addPath adds the value that the leading names of a path lead to.
 func (p *projection) addPath(suffixes []*gojq.Suffix) {
+	for _, name := range leadingNames(suffixes) {
+		p = p.descend(name)
+	}
+	p.whole = true
+}
+
+// suffixesOf reads .a as the identity with the suffix .a.
+func suffixesOf(t *gojq.Term) []*gojq.Suffix {
+	if t.Type == gojq.TermTypeIndex {
+		return slices.Concat([]*gojq.Suffix{{Index: t.Index}}, t.SuffixList)
+	}
+	return t.SuffixList
+}
+
+// leadingNames returns the names of members up to the first suffix of another kind.
+func leadingNames(suffixes []*gojq.Suffix) (names []string) {
 	for _, s := range suffixes {
 		if s.Index == nil || s.Index.Name == "" && s.Index.Str == nil {
 			break
@@ -98,9 +111,9 @@ func (p *projection) addPath(suffixes []*gojq.Suffix) {
 		if s.Index.Str != nil {
 			name = s.Index.Str.Str
 		}
-		p = p.descend(name)
+		names = append(names, name)
 	}
-	p.whole = true
+	return names
 }
 
 // checkFields catches the common mistake of writing .status for .value.status, which jq would

@@ -32,6 +32,7 @@ var ErrTooExpensive = errors.New("the expression needs too much time or memory")
 // Expression is a compiled expression.
 type Expression struct {
 	code   *gojq.Code
+	direct condition   // equivalent to code where it decides; nil for most of the language
 	fields *projection // the parts of a record that code can read
 	budget budget      // refilled for each record
 	input  decoder
@@ -61,6 +62,10 @@ func Compile(text string) (*Expression, error) {
 	e.code, err = gojq.Compile(query, e.natives()...)
 	if err != nil {
 		return nil, err
+	}
+	// This comes last because it runs literals, which meter has checked. It needs the query as written.
+	if written, err := gojq.Parse(text); err == nil {
+		e.direct = e.conditionOf(written)
 	}
 	return e, nil
 }
@@ -99,7 +104,15 @@ func (e *Expression) Text(ctx context.Context, r *kgo.Record) (string, error) {
 // each passes the expression's values to yield until it returns false.
 func (e *Expression) each(ctx context.Context, r *kgo.Record, yield func(any) bool) error {
 	e.budget = budget{Context: ctx, left: budgetUnits}
-	values := e.code.RunWithContext(&e.budget, e.input.record(r, e.fields))
+	input := e.input.record(r, e.fields)
+	// No condition of MaxExpressionBytes can spend half of the budget, so gojq would finish too.
+	if e.direct != nil && e.budget.left > budgetUnits/2 && ctx.Err() == nil {
+		if holds, decided := e.direct(input); decided {
+			yield(holds)
+			return nil
+		}
+	}
+	values := e.code.RunWithContext(&e.budget, input)
 	for {
 		v, more := values.Next()
 		if e.budget.exhausted() { // also if the expression has caught the error
