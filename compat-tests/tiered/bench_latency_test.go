@@ -92,7 +92,7 @@ func (s *session) readHistoryPaced(n int) {
 // history, at full speed and paced. The download shows what the store and the proxy cost when they
 // share the broker's cores.
 func BenchmarkProducerLatency(b *testing.B) {
-	location := distant(b, sluicetest.StartS3(b))
+	location := startDistantStore(b, sluicetest.StartS3(b)).location
 	s := startSluice(b, location)
 	n := s.offloadHistory()
 	_, err := s.adm.CreateTopic(b.Context(), 1, 1, nil, "live")
@@ -100,7 +100,7 @@ func BenchmarkProducerLatency(b *testing.B) {
 	during := func(name string, load func()) {
 		b.ReportMetric(s.p99During(load).Seconds()*1000, name+"-p99-ms")
 	}
-	during("download", func() { download(b, location, cliPartBytes) })
+	during("download", func() { download(b, location) })
 	during("history", func() { s.readHistory(n) })
 	during("history-100MB/s", func() { s.readHistoryPaced(n) })
 	// The baseline is last, so that the writes of the set-up do not raise it.

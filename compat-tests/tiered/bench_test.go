@@ -1,23 +1,24 @@
 package tiered
 
 import (
+	"encoding/binary"
 	"errors"
 	"flag"
 	"io"
-	"log"
-	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
+	"net"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
 	"sluice/compat-tests/sluicetest"
+	"sluice/protocol/record"
 )
 
 var (
@@ -25,11 +26,7 @@ var (
 	segments   = flag.Int64("segments", 100_000, "the larger number of segments in BenchmarkManySegments")
 )
 
-const (
-	historySegmentBytes = 64 * mebibyte
-	// historyBlockBytes is about what the broker requests at a time: a block holds three full batches.
-	historyBlockBytes = 3_000_000
-)
+const historySegmentBytes = 64 * mebibyte
 
 // offloadHistory fills the topic "history". It returns a number of records that are all remote.
 func (s *session) offloadHistory() int {
@@ -50,36 +47,54 @@ func (s *session) readHistory(n int) time.Duration {
 	return time.Since(start)
 }
 
-// distant returns the URL of a prefix behind a proxy that delays each request by 30 ms.
-func distant(b *testing.B, s3 *sluicetest.S3) string {
-	target, err := url.Parse(s3.Endpoint)
-	must(b, err)
-	proxy := httputil.NewSingleHostReverseProxy(target) // keeps the Host header, which is signed
-	proxy.Transport = &http.Transport{MaxIdleConnsPerHost: 64}
-	proxy.ErrorLog = log.New(io.Discard, "", 0) // it would report each cancelled read-ahead
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		<-time.After(30 * time.Millisecond)
-		proxy.ServeHTTP(w, r)
-	}))
-	b.Cleanup(server.Close)
-	return strings.Replace(s3.URL("p"), s3.Endpoint, server.URL, 1)
+// fetchHistory fetches n records and drops them undecoded, as download does with its bytes.
+func (s *session) fetchHistory(n int) {
+	conn, err := net.Dial("tcp", s.Bootstrap())
+	must(s, err)
+	defer conn.Close()
+	must(s, conn.SetDeadline(time.Now().Add(patience)))
+	partition := kmsg.NewFetchRequestTopicPartition()
+	partition.PartitionMaxBytes = 8 * mebibyte
+	request := kmsg.NewPtrFetchRequest()
+	request.Version = 11 // the last with fixed headers
+	var frame []byte
+	for partition.FetchOffset < int64(n) {
+		request.Topics = []kmsg.FetchRequestTopic{{Topic: "history", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
+		_, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, request, 0))
+		must(s, err)
+		var header struct{ Length, CorrelationID int32 }
+		must(s, binary.Read(conn, binary.BigEndian, &header))
+		frame = slices.Grow(frame[:0], int(header.Length))[:header.Length-4]
+		_, err = io.ReadFull(conn, frame)
+		must(s, err)
+		response := kmsg.FetchResponse{Version: request.Version}
+		must(s, response.ReadFrom(frame))
+		fetched := response.Topics[0].Partitions[0]
+		must(s, kerr.ErrorForCode(fetched.ErrorCode))
+		for rest := fetched.RecordBatches; len(rest) > 0; {
+			var batch record.Batch
+			batch, rest, err = record.Split(rest)
+			must(s, err)
+			partition.FetchOffset = batch.NextOffset()
+		}
+	}
 }
 
 // cliPartBytes is the size of the AWS CLI's requests.
 const cliPartBytes = 8 * mebibyte
 
 // download reads all segments as the AWS CLI does, in ten parallel parts, and returns their bytes.
-func download(b *testing.B, location string, partBytes int64) int64 {
+func download(b *testing.B, location string) int64 {
 	store := sluicetest.OpenStore(b, location)
 	var parts errgroup.Group
 	parts.SetLimit(10)
 	var bytes int64
 	for o, err := range store.List(b.Context(), "history-") {
 		must(b, err)
-		for position := int64(0); position < o.Bytes && strings.HasSuffix(o.Key, ".log"); position += partBytes {
-			bytes += min(partBytes, o.Bytes-position)
+		for position := int64(0); position < o.Bytes && strings.HasSuffix(o.Key, ".log"); position += cliPartBytes {
+			bytes += min(cliPartBytes, o.Bytes-position)
 			parts.Go(func() error {
-				r, err := store.Get(b.Context(), o.Key, position, partBytes)
+				r, err := store.Get(b.Context(), o.Key, position, cliPartBytes)
 				if err != nil {
 					return err
 				}
@@ -92,13 +107,13 @@ func download(b *testing.B, location string, partBytes int64) int64 {
 	return bytes
 }
 
-// BenchmarkReadHistory compares a consumer with a plain download from the same distant store. The
-// processes share the cores, so their CPU times say whether those or the delay set the rate. The
-// harness is the proxy together with the downloader or the consumer.
+// BenchmarkReadHistory compares a consumer with a plain download from each kind of distant store.
+// The processes share the cores, so their CPU times say whether those or the delay set the rate.
+// The harness is the proxy together with the downloader or the consumer.
 func BenchmarkReadHistory(b *testing.B) {
 	s3 := sluicetest.StartS3(b)
-	location := distant(b, s3)
-	s := startSluice(b, location)
+	store := startDistantStore(b, s3)
+	s := startSluice(b, store.location)
 	n := s.offloadHistory()
 	pids := map[string]int{"store": s3.PID(), "broker": s.PID(), "harness": os.Getpid()}
 	measure := func(name string, read func() (bytes int64)) float64 {
@@ -116,13 +131,19 @@ func BenchmarkReadHistory(b *testing.B) {
 		b.ReportMetric(rate, name+"-MB/s")
 		return rate
 	}
-	plain := measure("download", func() int64 { return download(b, location, cliPartBytes) })
-	measure("block-download", func() int64 { return download(b, location, historyBlockBytes) })
-	consumed := measure("consumer", func() int64 {
-		s.readHistory(n)
-		return int64(n) * valueBytes
-	})
-	b.ReportMetric(100*consumed/plain, "%-of-download")
+	for _, name := range []string{"modelled", "seaweedfs"} {
+		store.modelled.Store(name == "modelled")
+		plain := measure(name+"-download", func() int64 { return download(b, store.location) })
+		percent := func(client string, read func()) {
+			rate := measure(name+"-"+client, func() int64 {
+				read()
+				return int64(n) * valueBytes
+			})
+			b.ReportMetric(100*rate/plain, name+"-"+client+"-%-of-download")
+		}
+		percent("fetches", func() { s.fetchHistory(n) })
+		percent("consumer", func() { s.readHistory(n) })
+	}
 }
 
 // BenchmarkReadCPU measures the broker's CPU time for history in a directory. The first pass warms the

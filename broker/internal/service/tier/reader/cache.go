@@ -94,7 +94,8 @@ func (r *Reader) get(t replica.Tiered, it item, bytes int64, d download) (conten
 		e = nil
 	}
 	if e == nil {
-		if !r.admitsLocked(bytes, 1) {
+		// Downloads take at most half of the cache, so that what they fetch can be read before it is evicted.
+		if limits := r.o.Limits(); !r.admitsLocked(bytes, limits.Threads+limits.MaxPending, limits.CacheBytes/2) {
 			r.changed.replicas[t.Serial()] = t
 			return content{}, r.changed
 		}
@@ -126,8 +127,10 @@ func (r *Reader) prefetch(it item, bytes int64, d download) (content, bool) {
 		return e.content, true
 	}
 	bytes = max(bytes, smallBytes)
+	limits := r.o.Limits()
 	// Prefetched blocks must not evict each other before they are read.
-	if bytes > r.charge(bytes) || !r.admitsLocked(bytes, 2) || r.unreadBytes+r.pendingBytes+bytes > r.o.Limits().CacheBytes/2 {
+	keeps := bytes <= r.charge(bytes) && r.unreadBytes+r.pendingBytes+bytes <= limits.CacheBytes/2
+	if !keeps || !r.admitsLocked(bytes, (limits.Threads+limits.MaxPending)/2, limits.aheadBytes()) {
 		return content{}, false
 	}
 	r.startLocked(it, bytes, d)
@@ -140,11 +143,10 @@ func (r *Reader) charge(bytes int64) int64 {
 	return max(min(bytes, r.o.Limits().CacheBytes/4), smallBytes)
 }
 
-// admitsLocked reports whether another download fits into a fraction of the limits. Downloads take at
-// most half of the cache, so that what they fetch can be read before it is evicted.
-func (r *Reader) admitsLocked(bytes int64, divisor int) bool {
-	limits := r.o.Limits()
-	return r.pending == 0 || r.pending < (limits.Threads+limits.MaxPending)/divisor && r.pendingBytes+bytes <= limits.CacheBytes/2/int64(divisor)
+// admitsLocked reports whether another download keeps the pending ones within the limits. A single
+// download always fits.
+func (r *Reader) admitsLocked(bytes int64, maxPending int, maxBytes int64) bool {
+	return r.pending == 0 || r.pending < maxPending && r.pendingBytes+bytes <= maxBytes
 }
 
 func (r *Reader) startLocked(it item, bytes int64, d download) *entry {
@@ -153,7 +155,7 @@ func (r *Reader) startLocked(it item, bytes int64, d download) *entry {
 	r.pending++
 	r.pendingBytes += bytes
 	r.queue = append(r.queue, e)
-	if r.workers < r.o.Limits().Threads {
+	if r.workers < r.o.Limits().requests() {
 		r.workers++
 		r.o.Go(r.work)
 	}

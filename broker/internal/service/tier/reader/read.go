@@ -8,9 +8,6 @@ import (
 	"sluice/storage/partlog"
 )
 
-// readAheadBlocks is how far a sequential reader's downloads run ahead of it.
-const readAheadBlocks = 16
-
 // place is a batch in a downloaded block.
 type place struct {
 	span          catalog.Span
@@ -97,29 +94,34 @@ func (at place) fit(q partition.ReadQuery, upTo int64) int {
 	return end
 }
 
-// readAhead starts the downloads that follow a place, also in later segments.
+// readAhead starts the downloads that follow a place, also in later segments. An index takes two
+// requests in turn, so it looks twice as far for indexes as for blocks, and one segment further.
 func (r *Reader) readAhead(l catalog.Lineage, at place, local int64) {
-	left, first := readAheadBlocks, at.number+1
+	limits := r.o.Limits()
+	window := limits.aheadBytes()
+	// A block counts for at least this much, so the window has no more blocks than can be requested.
+	step := window/int64(limits.requests()) + 1
+	var distance int64 // from the place
+	first, blocksFit := at.number+1, true
 	for span := range l.Spans(at.span.From, local) {
 		if span.Segment == nil {
 			return
 		}
-		// An index takes two requests in turn, so it is fetched one segment before its blocks are due.
 		c, room := r.prefetch(item{span.ID, indexItem}, smallBytes, r.downloadIndex(span.Segment))
-		if !room || left <= 0 {
+		if !room || distance >= 2*window {
 			return
 		}
 		x := c.index
 		if x == nil { // a later read fetches its blocks
-			left -= 1 + int(span.Bytes)/layout.BlockBytes
+			distance += max(int64(span.Bytes), step)
 			first = 0
 			continue
 		}
-		for i := max(first, x.BlockOf(span.From)); i < x.Blocks() && left > 0; i++ {
-			if _, room := r.prefetch(item{span.ID, i}, x.BlockBytes(i), r.downloadBlock(x, i)); !room {
-				return
+		for i := max(first, x.BlockOf(span.From)); i < x.Blocks() && distance < 2*window; i++ {
+			if blocksFit && distance < window {
+				_, blocksFit = r.prefetch(item{span.ID, i}, x.BlockBytes(i), r.downloadBlock(x, i))
 			}
-			left--
+			distance += max(x.BlockBytes(i), step)
 		}
 		first = 0
 	}

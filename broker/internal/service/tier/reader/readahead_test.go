@@ -57,6 +57,8 @@ type distantStore struct {
 	objstore.Store
 	logs  map[string]io.ReaderAt
 	delay time.Duration
+	// bytesPerSecond is the rate of each request for records, or 0 for no limit.
+	bytesPerSecond int64
 }
 
 func (s *distantStore) Put(ctx context.Context, key string, content io.ReaderAt, size int64) error {
@@ -75,6 +77,8 @@ func (s *distantStore) Get(ctx context.Context, key string, position, length int
 	}
 	if length == objstore.ToEnd {
 		length = math.MaxInt32
+	} else if s.bytesPerSecond > 0 {
+		time.Sleep(time.Duration(length) * time.Second / time.Duration(s.bytesPerSecond))
 	}
 	return io.NopCloser(io.NewSectionReader(content, position, length)), nil
 }
@@ -139,7 +143,7 @@ func awaitRoundTrip() {
 
 func TestReadAhead_KeepsTheThreadsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const blocks = 31
+		const blocks = 41
 		h := newHistory(t, 1, blocks, layout.BlockBytes, 128<<20)
 		waits := 0
 		for offset := range int64(blocks) {
@@ -148,11 +152,45 @@ func TestReadAhead_KeepsTheThreadsBusy(t *testing.T) {
 				waits++
 			}
 		}
-		// The manifest, the indexes, the first block, and three times ten blocks.
-		if waits != 6 {
-			t.Errorf("the consumer waited for %d round trips, want 6", waits)
+		// The manifest, the indexes, the first block, and twice twenty blocks.
+		if waits != 5 {
+			t.Errorf("the consumer waited for %d round trips, want 5", waits)
 		}
 	})
+}
+
+// A download tool requests ten parts of 8 MiB at a time. In virtual time, the rates depend only on
+// the store's latency and on how the requests overlap.
+func TestReadAhead_KeepsUpWithADownloadTool(t *testing.T) {
+	const requestBytesPerSecond, partBytes, cacheBytes = 90_000_000, 8 << 20, 128 << 20
+	tool := 10 * partBytes / (roundTrip.Seconds() + float64(partBytes)/requestBytesPerSecond)
+	for _, blockBytes := range []int64{layout.BlockBytes, 3_000_000} {
+		synctest.Test(t, func(t *testing.T) {
+			const segments, blocksEach, warm = 6, 20, 20
+			h := newHistory(t, segments, blocksEach, blockBytes, cacheBytes)
+			h.o.Store.(*distantStore).bytesPerSecond = requestBytesPerSecond
+			var start time.Time
+			for offset := range int64(segments * blocksEach) {
+				if offset == warm {
+					start = time.Now()
+				}
+				for !h.poll(offset) {
+					time.Sleep(time.Millisecond)
+					synctest.Wait()
+				}
+				h.mu.Lock()
+				held := h.stats.CachedBytes + h.pendingBytes
+				h.mu.Unlock()
+				if held > cacheBytes+cacheBytes/2 {
+					t.Fatalf("the cache and the downloads hold %d bytes", held)
+				}
+			}
+			rate := float64((segments*blocksEach-warm)*blockBytes) / time.Since(start).Seconds()
+			if rate < 0.8*tool {
+				t.Errorf("blocks of %d bytes are read at %.0f%% of the tool's rate, want 80%%", blockBytes, 100*rate/tool)
+			}
+		})
+	}
 }
 
 // Consumers that are slower than the store leave prefetched blocks unread for a long time.

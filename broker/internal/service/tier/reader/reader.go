@@ -37,6 +37,14 @@ type Limits struct {
 	FromLastTiered  bool  // follower.fetch.last.tiered.offset.enable
 }
 
+// requests returns how many downloads may run at a time. A block is about a third of the part that
+// download tools request, so with one request for each thread the store's latency would dominate.
+func (l Limits) requests() int { return 2 * l.Threads }
+
+// aheadBytes limits one reader's prefetched blocks, and the running prefetches of all readers. It is
+// less than the half of the cache that downloads may take, which leaves room for other reads.
+func (l Limits) aheadBytes() int64 { return l.CacheBytes / 8 * 3 }
+
 // Options are a Reader's dependencies.
 type Options struct {
 	Store objstore.Store
