@@ -37,7 +37,8 @@ func junction(left, right condition, decisive bool) condition {
 		return nil
 	}
 	return func(input any) (holds, decided bool) {
-		if holds, decided = left(input); !decided || holds == decisive {
+		holds, decided = left(input)
+		if !decided || holds == decisive {
 			return holds, decided
 		}
 		return right(input)
