@@ -16,6 +16,7 @@ var spellings = map[string]map[string]string{
 	"sluice consume":                {"max-messages": "max", "offset": "from"},
 	"sluice cluster reassign start": {"replication-factor": "replicas", "reassignment-json-file": "plan", "broker-list": "brokers"},
 	"sluice cluster can-stop":       {"wait": "max-wait"},
+	"sluice mirror stop":            {"wait": "max-wait"},
 	"sluice wait":                   {"max-wait": "timeout", "max": "records"},
 	"sluice trace":                  {"count": "max"},
 	"sluice perf produce":           {"max": "records"},

@@ -55,6 +55,14 @@ type prober struct {
 }
 
 func newProber(target connect.Target, step time.Duration) (*prober, error) {
+	if path := target.Security.PasswordFile; path != "" { // once, so that no address is blamed for the file
+		password, err := connect.ReadPasswordFile(path)
+		if err != nil {
+			return nil, err
+		}
+		target.Security.Password = password
+		target.Security.PasswordFile = ""
+	}
 	config, err := target.Security.TLSConfig()
 	return &prober{target: target, tls: config, step: step}, err
 }

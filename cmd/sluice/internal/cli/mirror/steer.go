@@ -16,7 +16,6 @@ import (
 	"sluice/cmd/sluice/internal/cli/output"
 	"sluice/internal/client/mirrors"
 	"sluice/internal/mirror"
-	"sluice/internal/timespan"
 )
 
 func newPauseCommand() *cobra.Command {
@@ -66,7 +65,7 @@ func newResumeCommand() *cobra.Command {
 
 func newStopCommand() *cobra.Command {
 	var force bool
-	var wait string
+	var limit time.Duration
 	cmd := &cobra.Command{
 		Use:   "stop NAME",
 		Short: "Switch over: finish the copy and make the topics writable",
@@ -79,12 +78,8 @@ before that, the mirror goes on as before. A paused mirror copies while the comm
   sluice mirror stop primary --force`,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "stop now, without the records that are not copied yet")
-	cmd.Flags().StringVar(&wait, "wait", "10m", "give up after `TIME`")
+	cmd.Flags().DurationVar(&limit, "max-wait", 10*time.Minute, "give up after `TIME`")
 	return onMirror(cmd, func(ctx context.Context, s session) error {
-		limit, err := timespan.Parse(wait)
-		if err != nil {
-			return exit.Usagef("--wait: %w", err)
-		}
 		before, err := s.describe(ctx)
 		if err != nil {
 			return err

@@ -354,6 +354,8 @@ func explainProduce(c *connect.Client, topic string, err error) error {
 		return c.Refused("write to the topic "+topic, err, large)
 	case errors.Is(err, kerr.KafkaStorageError):
 		return c.Refused("write to the topic "+topic, err, disk)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed): // InitProducerId's answer to a user who may write nowhere
+		return c.Refused("write to the topic "+topic, err, "the user needs WRITE on the topic")
 	case errors.Is(err, kgo.ErrRecordRetries): // only connection errors; the broker returned none
 		err = context.DeadlineExceeded
 	}
