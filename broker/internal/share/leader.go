@@ -229,28 +229,36 @@ func (l *Leader) Apply(d *metadata.Delta) {
 }
 
 func (l *Leader) reconfigure(d *metadata.Delta) {
-	groups, all := map[string]bool{}, len(d.FeaturesChanged) > 0
+	var affected []*sharePartition
+	all := len(d.FeaturesChanged) > 0
 	for _, r := range d.ConfigsChanged {
 		switch {
 		case r.Type == metadata.BrokerResource:
 			all = true
 		case r.Type == metadata.GroupResource:
-			groups[r.Name] = true
+			affected = append(affected, l.loadedOf(r.Name)...)
 			l.queuesConfigured.Notify()
 		case l.Config().DeletesFinished(d.Next.Configs(r)):
 			l.queuesConfigured.Notify()
 		}
 	}
-	if !all && len(groups) == 0 {
-		return
+	if all {
+		affected = l.loaded()
 	}
-	for _, p := range l.loaded() {
-		if all || groups[p.key.Group] {
-			p.update(p.configureLocked)
-			p.wake()
-			l.evict(p) // it may have stayed loaded only because it was a queue
-		}
+	for _, p := range affected {
+		p.update(p.configureLocked)
+		p.wake()
+		l.evict(p) // it may have stayed loaded only because it was a queue
 	}
+}
+
+func (l *Leader) loadedOf(groupID string) []*sharePartition {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if g := l.groups[groupID]; g != nil {
+		return slices.Collect(maps.Values(g.partitions))
+	}
+	return nil
 }
 
 // Close fails the waiting requests and stops all background work.

@@ -77,17 +77,22 @@ func (m *Machine) prune() machine.Effects {
 // TopicsDeleted removes every group's state for the topics.
 func (m *Machine) TopicsDeleted(deleted map[uuid.UUID]bool) machine.Effects {
 	effects := machine.Effects{Splittable: true}
-	for _, key := range m.keys() {
+	var doomed []Key
+	for key := range m.entries {
 		if deleted[key.Topic] {
-			effects.Records = append(effects.Records, snapshot(key, nil))
+			doomed = append(doomed, key)
 		}
+	}
+	slices.SortFunc(doomed, m.compareInLog)
+	for _, key := range doomed {
+		effects.Records = append(effects.Records, snapshot(key, nil))
 	}
 	return effects
 }
 
 // keys returns the share partitions in log order.
-func (m *Machine) keys() []Key {
-	return slices.SortedFunc(maps.Keys(m.entries), func(a, b Key) int {
-		return cmp.Compare(m.entries[a].snapshotAt, m.entries[b].snapshotAt)
-	})
+func (m *Machine) keys() []Key { return slices.SortedFunc(maps.Keys(m.entries), m.compareInLog) }
+
+func (m *Machine) compareInLog(a, b Key) int {
+	return cmp.Compare(m.entries[a].snapshotAt, m.entries[b].snapshotAt)
 }
