@@ -30,6 +30,7 @@ type place struct {
 type history struct {
 	topic    string        // that its writers write to
 	interval time.Duration // between their bursts
+	outages  bool          // whether a group may lose its session or a commit, as when all nodes are down
 
 	mu       sync.Mutex
 	known    [partitions][]entry          // by offset

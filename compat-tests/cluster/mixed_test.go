@@ -88,8 +88,8 @@ type workload struct {
 }
 
 // startMixed starts the nodes from a binary, "" for the one under test, and the workloads that the
-// last release supports too.
-func startMixed(t *testing.T, binary string) *mixed {
+// last release supports too. Without outages, no commit of a group may fail.
+func startMixed(t *testing.T, binary string, outages bool) *mixed {
 	t.Helper()
 	*seed = cmp.Or(*seed, uint64(time.Now().UnixNano()))
 	t.Logf("-seed %d", *seed)
@@ -99,6 +99,7 @@ func startMixed(t *testing.T, binary string) *mixed {
 		return []string{"--schema-registry", m.address(id-1, registryPort), "--sqs", m.address(id-1, sqsPort)}
 	}
 	m.nemesis = &nemesis{trial: beginPaced(t, layout, mixedPace), random: rand.New(rand.NewPCG(*seed, 0))}
+	m.outages = outages
 	t.Cleanup(func() { m.keepData(t) })
 	m.admin = openAs(t, "admin", m.Bootstrap())
 	t.Cleanup(m.admin.Close)

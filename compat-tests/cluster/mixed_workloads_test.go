@@ -376,7 +376,7 @@ func (m *mixed) startSchemas() {
 // The mirror, the topic and the group have the same name.
 func (m *mixed) startMirror(name string) (source string) {
 	h := newHistory()
-	h.topic, h.interval = name, mixedPace
+	h.topic, h.interval, h.outages = name, mixedPace, m.outages
 	source = sluicetest.Start(m.t, "--set", "log.roll.ms=20000").Address
 	writer, err := kgo.NewClient(kgo.SeedBrokers(source), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	m.must(err)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func (h *history) consume(ctx context.Context, cl *kgo.Client, group string) {
 	for ctx.Err() == nil {
 		fetches := cl.PollFetches(ctx)
 		fetches.EachError(func(_ string, partition int32, err error) {
-			if ctx.Err() == nil {
+			if _, ofSession := errors.AsType[*kgo.ErrGroupSession](err); ctx.Err() == nil && !(ofSession && h.outages) {
 				h.problem("partition %d: the group %s: %v", partition, group, err)
 			}
 		})
@@ -63,7 +64,7 @@ func (h *history) consume(ctx context.Context, cl *kgo.Client, group string) {
 			}
 			h.note(group, place{r.Partition, r.Offset}, v)
 		})
-		if err := cl.CommitUncommittedOffsets(ctx); err != nil && ctx.Err() == nil {
+		if err := cl.CommitUncommittedOffsets(ctx); err != nil && ctx.Err() == nil && !h.outages {
 			h.problem("the group %s: commit failed: %v", group, err)
 		}
 	}

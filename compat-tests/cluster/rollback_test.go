@@ -16,7 +16,7 @@ import (
 // TestRollBack upgrades a cluster of the last release node by node, uses what is new, goes back by the
 // steps of docs/operate/upgrade.md, and upgrades again. The workloads of the soak test run throughout.
 func TestRollBack(t *testing.T) {
-	m := startMixed(t, lastRelease(t))
+	m := startMixed(t, lastRelease(t), false)
 	m.awaitWorkloads()
 	m.moveMessage("released")
 

@@ -15,8 +15,9 @@ var soakFor = flag.Duration("soak", 10*time.Minute, "duration of TestSoak")
 // are paused instead, which moves their roles too. All nodes restart before and after that time.
 func TestSoak(t *testing.T) {
 	const sampleInterval, samplesPerFault = 5 * time.Second, 8
-	m := startMixed(t, "")
+	m := startMixed(t, "", true)
 	g := newGauges(m)
+	defer g.judge() // also after a failed audit, so that a long run is not wasted
 	m.startChurn(m.startMirror("mirrored"))
 	m.awaitWorkloads()
 	m.setConfigs(segmentsTopic, map[string]string{"segment.ms": "604800000"}) // the default: each segment holds descriptors
@@ -42,5 +43,4 @@ func TestSoak(t *testing.T) {
 	m.kill(t, m.Nodes)
 	m.WaitReady()
 	m.finish()
-	g.judge()
 }
