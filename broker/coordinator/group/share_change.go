@@ -203,10 +203,18 @@ func (m *Machine) FinishShareChange(nowMs int64, c *ShareChange, failed map[uuid
 // SharePartitions returns the initialized partitions of a share group. The caller must not modify
 // them.
 func (m *Machine) SharePartitions(id string) []logrecord.ShareTopic {
-	if g, ok := m.groups[id].(*shareGroup); ok {
-		return g.partitions.initialized.list()
+	g, ok := m.groups[id].(*shareGroup)
+	if !ok {
+		return nil
 	}
-	return nil
+	topics := g.partitions.initialized.list()
+	for i, t := range topics {
+		if t.Name == "" { // AlterShareOffsets has stored it before this coordinator knew of it.
+			known, _ := m.env.Topics().ByID(t.ID)
+			topics[i].Name = known.Name
+		}
+	}
+	return slices.DeleteFunc(topics, func(t logrecord.ShareTopic) bool { return t.Name == "" })
 }
 
 // HasShareState reports whether the share coordinator may hold state of the group. That state must

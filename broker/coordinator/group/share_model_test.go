@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"sluice/protocol/logrecord"
 	"sluice/protocol/uuid"
 )
 
@@ -72,5 +73,25 @@ func TestShare_Model(t *testing.T) {
 			h.sleep(60_000 + h.cfg.OffsetsRetentionCheckMs)
 			h.wantCode(h.deleteGroup("g"), kerr.NonEmptyGroup) // it has not expired, and has state
 		})
+	}
+}
+
+// The handler can know a new topic before the coordinator does, which then stores it without a name.
+func TestShare_NamesATopicThatItLearnsOfLate(t *testing.T) {
+	h, id := newConsumerHarness(t), uuid.UUID{77}
+	h.skipReplayLaw = true
+	change, effects, err := h.m.AlterShareOffsets(h.nowMs, "g", map[logrecord.ShareKey]int64{{Group: "g", Topic: id}: 0})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h.apply(effects)
+	effects, _ = h.m.FinishShareChange(h.nowMs, change, nil)
+	h.apply(effects)
+	if got := h.m.SharePartitions("g"); len(got) != 0 {
+		t.Errorf("before the topic is known: %v", got)
+	}
+	h.setTopic("late", id, 1)
+	if got := h.m.SharePartitions("g"); len(got) != 1 || got[0].Name != "late" {
+		t.Errorf("once the topic is known: %v", got)
 	}
 }
