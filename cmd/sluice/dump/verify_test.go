@@ -191,6 +191,19 @@ func TestVerify_AcceptsATrimmedMetadataLog(t *testing.T) {
 	}
 }
 
+// A node sets a stray partition aside without recovering it, and may later shut down cleanly.
+func TestVerify_AcceptsAnUnrecoveredStray(t *testing.T) {
+	fsys := wellMade(t)
+	dir := dataDir + "/gone-0.af443e473b01413e9f7d5ca361091f31-stray/"
+	name := segment.FileName(0, segment.LogSuffix)
+	if err := errors.Join(fsys.MkdirAll(dir, 0o755), checkpoint.WriteFile(fsys, dir+name, content(t, fsys, dataDir+"/t-0/"+name))); err != nil {
+		t.Fatal(err)
+	}
+	if faults := verified(t, fsys); len(faults) > 0 {
+		t.Fatal(strings.Join(faults, "\n"))
+	}
+}
+
 // Every flipped bit in a log, an index or a snapshot is found.
 func TestVerify_FindsEveryFlippedBit(t *testing.T) {
 	fsys := wellMade(t)

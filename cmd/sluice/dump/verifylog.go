@@ -41,6 +41,9 @@ func (v *verifier) verifyLog(j *job) {
 			l.recoveryPoint = 0 // it has no checkpoint
 		}
 	}
+	if j.kind == logdir.Stray {
+		l.recoveryPoint = 0 // it may have been set aside after a crash, without recovery
+	}
 	switch j.tp.Topic {
 	case logdir.MetadataTopic, "__consumer_offsets", "__transaction_state":
 		l.decode = decoderFor(j.tp.Topic)
