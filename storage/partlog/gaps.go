@@ -21,9 +21,9 @@ type Gap struct {
 }
 
 // MissingHead returns the offsets before the first segment in dir that both the checkpointed log
-// start offset and the leader epoch checkpoint still cover, or nil. After an unclean stop both can
-// lag behind retention. Call it before Open, which removes the traces of retention. Segments
-// that a tiered log has recorded as offloaded are not missing.
+// start offset and the leader epoch checkpoint still cover, or nil. After an unclean stop on a full
+// disk, both can lag behind retention. Call it before Open, which removes the traces of retention.
+// Segments that a tiered log has recorded as offloaded are not missing.
 func MissingHead(fsys vfs.FS, dir string, logStartOffset int64) *Gap {
 	// A log usually starts with a segment, which is cheaper to look up than to list.
 	if _, err := fsys.Stat(path.Join(dir, segment.FileName(max(logStartOffset, 0), segment.LogSuffix))); err == nil {

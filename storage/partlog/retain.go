@@ -188,6 +188,9 @@ func (l *Log) deleteOldestLocked(n int) (deleted int, err error) {
 		l.start.Store(max(l.start.Load(), base))
 	} else {
 		l.advanceStartLocked(base)
+		// Once the renamed files are gone, only the epochs tell MissingHead that this was no loss. A
+		// failure must not stop the deletion, which may be what frees the disk; the next flush saves them.
+		_ = l.epochs.Save(l.end.Load())
 	}
 	l.publishLocked(slices.Clone(segments[deleted:]))
 	return deleted, err

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"sluice/storage/segment"
 	"sluice/storage/vfs"
 )
 
@@ -35,5 +36,28 @@ func TestRetain_KeepsTheEndOverACrash(t *testing.T) {
 				t.Errorf("%d batches in the active segment, crash %d: the log ends at %d, and was flushed up to 2", appended, i, after.LogEndOffset())
 			}
 		}
+	}
+}
+
+// The log start offset is checkpointed only periodically, and may still name a deleted segment.
+func TestRetain_LeavesNoMissingHeadAfterAKill(t *testing.T) {
+	l, fs := newLog(t, func(c *Config) { c.RetentionMs = 1000 })
+	mustAppend(t, l, plain(t, 10, 1000, 1000), 1000)
+	if err := l.Roll(math.MaxInt64, 1000); err != nil {
+		t.Fatal(err)
+	}
+	mustAppend(t, l, plain(t, 10, 50_000), 50_000)
+	if err := l.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	if n, err := l.Retain(50_000, l.LogEndOffset()); err != nil || n != 1 {
+		t.Fatalf("%d segments deleted, %v", n, err)
+	}
+	killed := fs.CrashClone(vfs.CrashConfig{ProcessOnly: true})
+	if err := killed.Remove("/t-0/" + segment.FileName(0, segment.LogSuffix) + segment.DeletedSuffix); err != nil {
+		t.Fatal(err)
+	}
+	if gap := MissingHead(killed, "/t-0", 0); gap != nil {
+		t.Errorf("retention counts as the loss of %+v", *gap)
 	}
 }
