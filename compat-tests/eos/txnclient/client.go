@@ -135,7 +135,7 @@ func (c *Client) transaction(cl *kgo.Client, producer, txn string) error {
 // copy copies the lists, partition by partition, and commits in each transaction the offsets that it has copied.
 func (c *Client) copy(ctx context.Context, producer string) error {
 	s, err := kgo.NewGroupTransactSession(c.options(
-		kgo.TransactionalID(c.Name), kgo.ConsumerGroup(CopierGroup), kgo.ConsumeTopics(Lists), kgo.RequireStableFetchOffsets(),
+		kgo.TransactionalID(c.Name), kgo.ConsumerGroup(CopierGroup), kgo.ConsumeTopics(Lists),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second))...)
 	if err != nil {
 		return err
