@@ -97,32 +97,33 @@ func (c *Client) transaction(cl *kgo.Client, producer, txn string) error {
 	if err := cl.BeginTransaction(); err != nil {
 		return err
 	}
+	var appended atomic.Bool
 	for i := range 1 + c.Random.IntN(6) {
 		partition := c.Random.Int32N(Partitions)
 		value := fmt.Sprintf("%s:%d", txn, i)
 		c.Note("append %s %s-%d %s", txn, Lists, partition, value)
 		cl.Produce(ctx, &kgo.Record{Topic: Lists, Partition: partition, Value: []byte(value)}, func(r *kgo.Record, err error) {
 			if err == nil {
+				appended.Store(true)
 				c.Note("appended %s %s-%d %s %d", txn, Lists, r.Partition, value, r.Offset)
 			}
 		})
 	}
-	switch chance := c.Random.IntN(100); {
-	case chance < 2: // the coordinator will have aborted it
+	chance := c.Random.IntN(100)
+	if chance < 2 { // the coordinator will have aborted it
 		wait(ctx, TransactionTimeout+time.Second)
-	case chance < 15:
-		if err := cl.Flush(ctx); err != nil {
-			return err
-		}
+	}
+	if err := cl.Flush(ctx); err != nil {
+		return err
+	}
+	// If every record has failed, franz-go turns a commit into an abort, and reports success.
+	if 2 <= chance && chance < 15 || !appended.Load() {
 		c.Note("abort %s", txn)
 		if err := cl.EndTransaction(ctx, kgo.TryAbort); err != nil {
 			return err
 		}
 		c.Note("aborted %s", txn)
 		return nil
-	}
-	if err := cl.Flush(ctx); err != nil {
-		return err
 	}
 	c.Note("commit %s", txn)
 	if err := cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
