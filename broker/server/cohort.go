@@ -15,7 +15,7 @@ const (
 
 // A cohort is the connections whose requests are ready at the same time. If each yields before it ends
 // its burst, the broker first serves all the requests and then writes all the responses. The processor
-// then runs the same code many times in a row, which costs a third less for small requests, and the
+// then runs the same code many times in a row, which makes small requests cheaper, and the
 // producers of a partition share one wake-up of its fetches.
 //
 // The Go runtime does not say whether other goroutines are runnable, and a yield with none only wakes

@@ -73,7 +73,7 @@ func (w world) reportStart(id int) {
 		return time.Since(began).Seconds()
 	}), "start-s")
 	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "loaded-MiB")
-	time.Sleep(5 * time.Second)
+	time.Sleep(5 * time.Second) // part of the method: the figure is the memory after five idle seconds
 	w.ReportMetric(float64(w.broker.ResidentBytes())/(1<<20), "idle-MiB")
 }
 

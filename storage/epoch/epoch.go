@@ -168,8 +168,8 @@ func (c *Cache) TruncateFromEnd(endOffset int64) error {
 }
 
 // TruncateFromStart removes the epochs that ended before startOffset, and moves the start of the
-// remaining first one there. It does not save, since entries for deleted offsets mislead no
-// follower.
+// remaining first one there. It does not save: entries for deleted offsets cannot make a
+// follower truncate at the wrong offset.
 func (c *Cache) TruncateFromStart(startOffset int64) {
 	entries := c.Entries()
 	gone := 0

@@ -58,7 +58,8 @@ func (c *Client) options(more ...kgo.Opt) []kgo.Opt {
 	}, more)
 }
 
-// incarnations runs a client until it fails, and another after it, until it is told to end or has been fenced: then somebody else has its place.
+// incarnations replaces a client that fails with a new one, until ctx ends or another producer with
+// the same transactional ID has fenced it.
 func (c *Client) incarnations(ctx context.Context, run func(ctx context.Context, producer string) error) {
 	for i := 0; ctx.Err() == nil; i++ {
 		err := run(ctx, fmt.Sprintf("%s/%s.%d", c.Name, c.Launch, i))
@@ -69,7 +70,7 @@ func (c *Client) incarnations(ctx context.Context, run func(ctx context.Context,
 	}
 }
 
-// write runs transactions one after the other. It ends what it has begun when it is told to end.
+// write runs transactions in sequence. When ctx ends, it completes the open one and returns.
 func (c *Client) write(ctx context.Context, producer string) error {
 	cl, err := kgo.NewClient(c.options(kgo.TransactionalID(c.Name))...)
 	if err != nil {
