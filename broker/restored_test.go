@@ -97,13 +97,9 @@ func TestRestoredMajority_EitherStepWorks(t *testing.T) {
 						}
 						c.must(checkpoint.WriteFile(c.disks[i], consent, []byte("accept-loss")))
 					}
-					err := c.startNodes(2, i)
-					// Node 3 may doubt its own logs after its failed starts, and then vouches for no batch.
-					if err != nil && strings.Contains(c.logged(), "is from an earlier run") {
-						c.must(checkpoint.WriteFile(c.disks[i], consent, []byte("accept-loss")))
-						err = c.startNodes(i)
+					if err := c.startNodes(2, i); err != nil {
+						t.Fatalf("%v\n%s", err, c.logged())
 					}
-					c.must(err)
 				}
 				time.Sleep(40 * time.Second)
 				want = slices.Concat(want, c.produce(c.client(), "events", "e"))

@@ -32,6 +32,7 @@ import (
 	"sluice/internal/wake"
 	"sluice/protocol/uuid"
 	"sluice/replication/fetcher"
+	"sluice/replication/metadata"
 	"sluice/replication/replica"
 )
 
@@ -120,6 +121,15 @@ func (n *Node) upgradeFeatures(ctx context.Context) *lifecycle.FeatureUpgrade {
 	return upgrade
 }
 
+// ownEpoch returns the broker epoch, unless the controller of another history may have assigned it. With
+// that epoch in its clean shutdown marker, the broker would count as crashed in its own history.
+func (n *Node) ownEpoch() metadata.BrokerEpoch {
+	if n.diverged.Load() && !n.hasStarted.Load() {
+		return metadata.NoBrokerEpoch
+	}
+	return n.registration.Epoch()
+}
+
 // openPartitions creates the replica set, fetchers and coordinators. The first metadata delta opens
 // the logs.
 func (n *Node) openPartitions() {
@@ -127,7 +137,7 @@ func (n *Node) openPartitions() {
 	n.replicas = replica.NewSet(replica.Options{
 		NodeID: n.nodeID(), FS: n.disk, Dirs: n.dirs, Log: n.log, NowMs: n.clock.NowMs,
 		Clock: n.clock, MonotonicMs: monotonicMs(),
-		BrokerEpoch:       n.registration.Epoch,
+		BrokerEpoch:       n.ownEpoch,
 		Controller:        isrController{n.channel},
 		AssignDirectories: isrController{n.channel}.assignDirectories,
 		Broker:            n.settings.ReplicaBroker,

@@ -72,6 +72,7 @@ type Node struct {
 
 	ready      atomic.Bool                     // set at the end of Start; cleared by StopServing and by a fatal error
 	hasStarted atomic.Bool                     // set with ready, and never cleared
+	diverged   atomic.Bool                     // the metadata log has stopped, because the leader has another history
 	opening    atomic.Pointer[replica.Opening] // progress of log recovery; nil before it begins
 
 	services       *service.Frame

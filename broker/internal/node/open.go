@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	cryptorand "crypto/rand"
+	"errors"
 	"slices"
 	"time"
 
@@ -140,7 +141,11 @@ func (n *Node) openQuorum(ctx, background context.Context, metadataDir string) e
 		handlers = api.New(deps)
 		n.channel.Local = handlers.Call
 	}
-	n.goRun(background, "the metadata log", n.controller.Run)
+	n.goRun(background, "the metadata log", func(ctx context.Context) error {
+		err := n.controller.Run(ctx)
+		n.diverged.Store(errors.Is(err, controller.ErrDiverged))
+		return err
+	})
 	n.startServices(n.nodeServices())
 	if pulses != nil {
 		n.running.Go(func() { pulses.Run(background, n.controller) })
