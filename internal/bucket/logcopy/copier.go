@@ -106,13 +106,14 @@ func summarize(failures []error) error {
 // first, and named returns the copies of one.
 func (c *Copier) Prune(ctx context.Context, round *Round, present Listing, states []string, named func(state string) (map[ID]Copy, error)) error {
 	now := round.Clock.Elapsed()
-	c.noteUnused(round, present, now)
+	unfinished := c.unfinished(round)
+	c.noteUnused(round, present, unfinished, now)
 	if len(states) == 0 { // they have been lost, and may be put back
 		return nil
 	}
 	doomed := maps.Clone(c.unused)
-	maps.DeleteFunc(doomed, func(_ string, u *unusedPart) bool {
-		return now-u.since < round.PruneDelay || slices.Contains(states, u.state)
+	maps.DeleteFunc(doomed, func(key string, u *unusedPart) bool {
+		return unfinished(key) || now-u.since < round.PruneDelay || slices.Contains(states, u.state)
 	})
 	for _, state := range states {
 		if len(doomed) == 0 {
@@ -138,19 +139,29 @@ func (c *Copier) Prune(ctx context.Context, round *Round, present Listing, state
 	return nil
 }
 
-// noteUnused leaves out the partitions with unfinished work, which another broker may be doing too.
-func (c *Copier) noteUnused(round *Round, present Listing, now time.Duration) {
-	unfinished := map[string]bool{}
+// unfinished returns a test for the parts of partitions with unfinished work, which another broker may be
+// doing too.
+func (c *Copier) unfinished(round *Round) func(key string) bool {
+	dirs := map[string]bool{}
 	for id, d := range c.drafts {
-		unfinished[id.dir(round.Prefix)] = d.stored.same(round.Stored[id])
+		dirs[id.dir(round.Prefix)] = d.stored.same(round.Stored[id])
 	}
+	return func(key string) bool {
+		dir, _ := path.Split(key)
+		return dirs[dir]
+	}
+}
+
+// noteUnused starts no delay during unfinished work, but lets those go on that have begun. If they began
+// again, one failed round in each PruneDelay would keep a partition's old parts forever.
+func (c *Copier) noteUnused(round *Round, present Listing, unfinished func(key string) bool, now time.Duration) {
 	used, unused := keysOf(round.Stored), map[string]*unusedPart{}
 	for key := range present {
-		switch dir, _ := path.Split(key); {
-		case used[key] || unfinished[dir] || path.Ext(key) != partSuffix:
+		switch {
+		case used[key] || path.Ext(key) != partSuffix:
 		case c.unused[key] != nil:
 			unused[key] = c.unused[key]
-		default:
+		case !unfinished(key):
 			unused[key] = &unusedPart{since: now}
 		}
 	}

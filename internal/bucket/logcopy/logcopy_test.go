@@ -287,6 +287,25 @@ func TestPrune(t *testing.T) {
 	objects(1)
 }
 
+func TestPrune_GoesOnAfterFailedRounds(t *testing.T) {
+	b := newBench(t)
+	for range 40 { // Each round merges the last parts into a new one.
+		b.write(10, "a")
+		b.quota = 0
+		if err := b.round(); err == nil {
+			t.Fatal("a round without an upload has succeeded")
+		}
+		b.quota = -1
+		if err := errors.Join(b.round(), b.round(), b.round()); err != nil {
+			t.Fatal(err)
+		}
+		b.clock.Advance(20 * time.Minute)
+	}
+	if got := b.objects(); len(got) > 10 {
+		t.Errorf("the store has %d objects", len(got))
+	}
+}
+
 // FuzzBatches checks that whatever is taken from a response can be stored and read as a part.
 func FuzzBatches(f *testing.F) {
 	marker, _ := record.EndTxnBatch(7, 0, record.EndTxnMarker{}, 1)
