@@ -18,6 +18,24 @@ import (
 	"sluice/protocol/record"
 )
 
+func TestRuntime_AMoveDuringSubmitAllIsNoError(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *fixture) {
+		core, logs := observer.New(zap.ErrorLevel)
+		f.options.Log = zap.New(core)
+		f.Load(0, 1, f.log)
+		f.want(f.add("a"), nil)
+		f.log.readGate = make(chan struct{})
+		f.reopen(2)
+		f.SubmitAll("all", func(*list, int64) (machine.Effects, error) { return machine.Effects{}, nil })
+		f.Unload(0, 3)
+		close(f.log.readGate)
+		synctest.Wait()
+		if logs.Len() > 0 {
+			t.Errorf("logged %v", logs.All())
+		}
+	})
+}
+
 func TestRuntime_Loading(t *testing.T) {
 	inBubble(t, func(t *testing.T, f *fixture) {
 		f.Load(0, 1, f.log)

@@ -12,6 +12,7 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -235,13 +236,14 @@ func (rt *Runtime[M]) Report(partition int32, op func(m M, nowMs int64) (machine
 	}
 }
 
-// SubmitAll runs op on every partition, after its load if one is in progress. It logs errors.
+// SubmitAll runs op on every partition, after its load if one is in progress. It logs errors,
+// except that a partition has moved: callers must expect to miss those that have no coordinator.
 func (rt *Runtime[M]) SubmitAll(name string, op func(m M, nowMs int64) (machine.Effects, error)) {
 	rt.mu.RLock()
 	defer rt.mu.RUnlock()
 	for partition, s := range rt.shards {
 		s.post(event[M]{kind: deferrableEvent, op: op, done: func(err error) {
-			if err != nil {
+			if err != nil && !errors.Is(err, kerr.NotCoordinator) {
 				rt.options.Log.Error("operation on all partitions failed", zap.String("operation", name),
 					zap.String("topic", rt.options.Topic), zap.Int32("partition", partition), zap.Error(err))
 			}
