@@ -43,6 +43,17 @@ func (s securedSQS) grant(user string, t acl.ResourceType, name string, operatio
 	s.Must(request.RequestWith(s.Context(), s.Kafka))
 }
 
+func TestCreateQueue_IsDeniedNothing(t *testing.T) {
+	runSecuredSQS(t, func(s securedSQS) {
+		s.grant("alice", acl.Topic, "*", acl.All)
+		s.grant("alice", acl.Group, "*", acl.All)
+		s.as("alice").create("q")
+		for _, denial := range s.Logs.FilterMessage("access denied").All() {
+			t.Errorf("denied: %v", denial.ContextMap())
+		}
+	})
+}
+
 func TestSignatures(t *testing.T) {
 	runSecuredSQS(t, func(s securedSQS) {
 		s.as("admin").create("q")
