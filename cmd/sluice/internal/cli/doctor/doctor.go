@@ -7,6 +7,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/cmd/sluice/internal/cli/exit"
@@ -101,6 +103,9 @@ func examine(ctx context.Context, target connect.Target, step time.Duration) (*r
 		runConcurrently(len(a.brokers), func(i int) {
 			b := a.brokers[i]
 			r.Brokers[i] = p.probe(ctx, net.JoinHostPort(b.host, fmt.Sprint(b.port)), b.id)
+		})
+		r.Unprivileged = slices.ContainsFunc(r.Brokers, func(b *endpoint) bool {
+			return b.answer != nil && errors.Is(b.answer.brokerErr, kerr.ClusterAuthorizationFailed)
 		})
 		if age, known := r.cluster().BackupAge(); known {
 			r.BackupAgeMs = new(age.Milliseconds())

@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
 	"sluice/broker"
+	"sluice/broker/config"
 	"sluice/cmd/sluice/internal/cli/connect"
 	"sluice/internal/brokertest"
 )
@@ -26,6 +28,20 @@ func TestDoctor_LeavesOnlyTheRealReasonInTheBrokersLog(t *testing.T) {
 	for _, failure := range failures {
 		if reason := failure.ContextMap()["reason"]; reason != "wrong password" {
 			t.Errorf("the broker logged the reason %q", reason)
+		}
+	}
+}
+
+func TestDoctor_SaysWhatTheUserMayNotCheck(t *testing.T) {
+	b := brokertest.StartOnLoopback(t, 1, broker.Config{
+		Users:     []broker.User{{Name: "admin", Password: "secret"}, {Name: "alice", Password: "secret"}},
+		Overrides: map[string]string{"authorizer.class.name": config.StandardAuthorizer, "super.users": "User:admin"},
+	}).Nodes[0]
+	for user, want := range map[string]bool{"admin": false, "alice": true} {
+		security := connect.Security{Mechanism: "SCRAM-SHA-256", User: user, Password: "secret"}
+		_, report := codes(t, connect.Target{Seeds: []string{b.Address()}, Security: security}, step)
+		if strings.Contains(report, "needs DescribeConfigs") != want {
+			t.Errorf("the report for %s is:\n%s", user, report)
 		}
 	}
 }

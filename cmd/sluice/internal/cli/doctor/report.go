@@ -22,8 +22,10 @@ type report struct {
 	ClockAheadMs *int64      `json:"clockAheadMs,omitempty"`
 	Brokers      []*endpoint `json:"brokers"`
 	// BackupAgeMs is the age of the newest complete backup in tiered storage, if the cluster makes any.
-	BackupAgeMs *int64    `json:"backupAgeMs,omitempty"`
-	Findings    []finding `json:"findings"`
+	BackupAgeMs *int64 `json:"backupAgeMs,omitempty"`
+	// Unprivileged means that the checks of brokers were left out, because the user may not read their configs.
+	Unprivileged bool      `json:"unprivileged,omitempty"`
+	Findings     []finding `json:"findings"`
 }
 
 type (
@@ -121,6 +123,9 @@ func (r *report) write(w io.Writer) error {
 	if len(r.Findings) == 0 {
 		fmt.Fprintf(w, "\nNothing is wrong: a client on this machine reaches every broker.\n")
 		fmt.Fprintln(w, "Stored records were not checked; `sluice dump --verify DIRECTORY` does that.")
+	}
+	if r.Unprivileged {
+		fmt.Fprintln(w, "The brokers' configs, background services and backups were not checked: that needs DescribeConfigs on the cluster.")
 	}
 	return nil
 }
