@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"sluice/compat-tests/sluicetest"
 	"sluice/internal/bucket/objstore"
 )
@@ -28,9 +26,6 @@ const (
 	copiesSettled = 15*time.Minute + settled
 	// minSamples is the fewest that have a meaningful median in each third.
 	minSamples = 15
-
-	// segmentsTopic lists the uploaded segments, and is never trimmed.
-	segmentsTopic = "__remote_log_metadata"
 
 	kib, mib = 1 << 10, 1 << 20
 )
@@ -85,17 +80,16 @@ func TestGrowth(t *testing.T) {
 // gauges samples the nodes, their disks and the bucket.
 type gauges struct {
 	*mixed
-	began    time.Time
-	store    objstore.Store
-	series   map[string]*series
-	pids     map[int]int     // by node, of the process whose metrics the series hold
-	segments map[string]bool // every one that has been seen in the bucket
+	began  time.Time
+	store  objstore.Store
+	series map[string]*series
+	pids   map[int]int // by node, of the process whose metrics the series hold
 }
 
 func newGauges(m *mixed) *gauges {
 	return &gauges{
 		mixed: m, began: time.Now(), store: sluicetest.OpenStore(m.t, m.bucket),
-		series: map[string]*series{}, pids: map[int]int{}, segments: map[string]bool{},
+		series: map[string]*series{}, pids: map[int]int{},
 	}
 }
 
@@ -108,16 +102,15 @@ func (g *gauges) add(name string, value, slack float64) {
 
 // sample reads the processes of the given nodes, which must not restart, and the disks of all.
 func (g *gauges) sample(longLived ...int) {
-	objects := g.countObjects() // also while the load settles, to see every segment
 	if time.Since(g.began) < settled {
 		return
 	}
+	objects := g.countObjects()
 	g.add("bucket: objects of segments", objects["segments"], 60)
 	g.add("bucket: other objects", objects["other"], 15)
 	if time.Since(g.began) > copiesSettled {
 		g.add("bucket: objects of copies", objects["copies"], 60)
 	}
-	g.sampleSegmentRecords()
 	for _, node := range longLived {
 		g.sampleProcess(node)
 	}
@@ -137,22 +130,9 @@ func (g *gauges) countObjects() map[string]float64 {
 			counts["other"]++
 		default:
 			counts["segments"]++
-			g.segments[strings.TrimSuffix(o.Key, filepath.Ext(o.Key))] = true
 		}
 	}
 	return counts
-}
-
-// sampleSegmentRecords bounds segmentsTopic by the uploads. A segment has four records, and a fifth
-// if its topic is deleted.
-func (g *gauges) sampleSegmentRecords() {
-	ends, err := kadm.NewClient(g.admin).ListEndOffsets(g.t.Context(), segmentsTopic)
-	if err != nil || ends.Error() != nil {
-		return // A leader is moving.
-	}
-	var records int64
-	ends.Each(func(o kadm.ListedOffset) { records += o.Offset })
-	g.add(segmentsTopic+": records beyond five for each segment", max(0, float64(records)-5*float64(len(g.segments))), 20)
 }
 
 var metricSlack = map[string]float64{
@@ -193,7 +173,8 @@ func (g *gauges) sampleProcess(node int) {
 // byteSlack has the topics whose size is judged alone, so that the larger ones do not hide them.
 var byteSlack = map[string]float64{
 	"__cluster_metadata": 96 * kib, "__consumer_offsets": 128 * kib, "__transaction_state": 64 * kib, "__share_group_state": 64 * kib,
-	"__sluice_state": 16 * kib, "_schemas": 16 * kib, "table": 32 * kib, "metadata snapshot": 4 * kib, "other logs": 256 * kib,
+	"__remote_log_metadata": 64 * kib, "__sluice_state": 16 * kib, "_schemas": 16 * kib,
+	"table": 32 * kib, "metadata snapshot": 4 * kib, "other logs": 256 * kib,
 }
 
 func (g *gauges) sampleDisk(node int) {
@@ -202,7 +183,7 @@ func (g *gauges) sampleDisk(node int) {
 	_ = fs.WalkDir(os.DirFS(g.Nodes[node].DataDir), ".", func(path string, entry fs.DirEntry, err error) error {
 		topic := filepath.Dir(path)[:max(0, strings.LastIndex(filepath.Dir(path), "-"))]
 		// A node keeps the directories of the topics that were deleted while it was down.
-		if err != nil || topic == segmentsTopic || strings.HasSuffix(path, "-stray") {
+		if err != nil || strings.HasSuffix(path, "-stray") {
 			return fs.SkipDir
 		}
 		files++

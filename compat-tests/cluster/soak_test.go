@@ -20,7 +20,6 @@ func TestSoak(t *testing.T) {
 	defer g.judge() // also after a failed audit, so that a long run is not wasted
 	m.startChurn(m.startMirror("mirrored"))
 	m.awaitWorkloads()
-	m.setConfigs(segmentsTopic, map[string]string{"segment.ms": "604800000"}) // the default: each segment holds descriptors
 	m.restartEach(t)
 
 	faults := []harm{

@@ -191,7 +191,7 @@ func (w *world) stored(p int) *catalog.Partition {
 			w.described[key] = s
 		}
 		if s != nil && keys[layout.ObjectKey(s, layout.LogSuffix)] && keys[layout.ObjectKey(s, layout.IndexesSuffix)] {
-			_, _ = c.Apply(s.Announcement()), c.Apply(s.Transition(catalog.Copied, 0, 0))
+			_, _ = c.Apply(0, s.Announcement()), c.Apply(0, s.Transition(catalog.Copied, 0, 0))
 		}
 	}
 	found := &catalog.Partition{}

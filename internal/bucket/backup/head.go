@@ -92,8 +92,8 @@ func (h *Head) continueAfter(last *catalog.Segment, state layout.State) error {
 // measure finds the log's start and its holes.
 func (h *Head) measure(last *catalog.Segment) error {
 	var copies catalog.Catalog
-	for _, c := range h.Segments {
-		if err := cmp.Or(copies.Apply(c.Announcement()), copies.Apply(c.Transition(catalog.Copied, c.BrokerID, c.StartedMs))); err != nil {
+	for i, c := range h.Segments {
+		if err := cmp.Or(copies.Apply(int64(i), c.Announcement()), copies.Apply(int64(i), c.Transition(catalog.Copied, c.BrokerID, c.StartedMs))); err != nil {
 			return err
 		}
 	}

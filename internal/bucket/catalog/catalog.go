@@ -9,6 +9,7 @@ package catalog
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 
 	"sluice/protocol/logrecord"
@@ -19,7 +20,8 @@ import (
 type Partition struct {
 	// Segments are ordered by start offset, and may overlap. None is Deleted.
 	Segments []*Segment
-	// RetiredTo is the highest end offset of a finished copy whose deletion has begun.
+	// RetiredTo is the highest end offset of a finished copy whose deletion has begun. It may be lower
+	// once Forget has passed that deletion.
 	RetiredTo int64
 	// OrphanedMs is when a broker found the partition deleted; 0 before that, and after its restore.
 	OrphanedMs int64
@@ -52,23 +54,29 @@ type entry struct {
 	topic      string // shared by the segments, to save memory
 	current    map[uuid.UUID]*Segment
 	added      []*Segment // since published, as they were announced
-	announced  uint32     // the Order of the last segment
-	retiredTo  int64
+	retired    retirement // the one with the highest end offset; zero if none
 	orphanedMs int64
 	dirty      bool
 }
 
+// retirement is the beginning of a finished copy's deletion.
+type retirement struct {
+	endOffset, order int64 // of the copy
+	atMs             int64
+}
+
 var errInvalid = errors.New("the segment's offsets, size or leader epochs are invalid")
 
-// Apply replays one record. It ignores one that repeats or contradicts an earlier record, as those
-// of a former leader may.
-func (c *Catalog) Apply(r logrecord.RemoteRecord) error {
+// Apply replays the record at an offset. It ignores one that repeats or contradicts an earlier record,
+// as those of a former leader may.
+func (c *Catalog) Apply(offset int64, r logrecord.RemoteRecord) error {
 	switch r := r.(type) {
 	case *logrecord.RemoteSegmentRecord:
 		s := announced(r)
 		if !s.Valid() {
 			return errInvalid
 		}
+		s.Order = offset
 		c.add(s)
 	case *logrecord.RemoteSegmentUpdateRecord:
 		c.update(r)
@@ -88,8 +96,6 @@ func (c *Catalog) add(s *Segment) {
 	if e.current[s.ID] != nil {
 		return
 	}
-	e.announced++
-	s.Order = e.announced
 	s.Topic = e.topic
 	e.current[s.ID] = s
 	e.added = append(e.added, s)
@@ -102,15 +108,16 @@ func (c *Catalog) update(r *logrecord.RemoteSegmentUpdateRecord) {
 		return
 	}
 	before := e.current[r.Segment.ID]
-	if before != nil && before.State == Copied && to == Copied {
-		c.noteOrphaning(before.Key, e, r)
+	// The end of a grace period also counts for an unknown segment, whose first records may be trimmed.
+	if to == Copied && (before != nil && before.State == Copied || before == nil && !r.Orphaned) {
+		c.noteOrphaning(keyOf(r.Segment), e, r)
 		return
 	}
 	if before == nil || to <= before.State || to > Deleted || r.Abandons && before.State != Copying {
 		return
 	}
-	if before.State == Copied {
-		e.retiredTo = max(e.retiredTo, before.EndOffset)
+	if before.State == Copied && before.EndOffset >= e.retired.endOffset {
+		e.retired = retirement{before.EndOffset, before.Order, r.EventTimestampMs}
 	}
 	c.touch(before.Key, e)
 	if to == Deleted {
@@ -146,7 +153,7 @@ func (c *Catalog) touch(k Key, e *entry) {
 func (c *Catalog) Publish(f func(Key, *Partition)) {
 	for _, k := range c.changed {
 		e := c.partitions[k]
-		p := &Partition{Segments: make([]*Segment, 0, len(e.current)), RetiredTo: e.retiredTo, OrphanedMs: e.orphanedMs}
+		p := &Partition{Segments: make([]*Segment, 0, len(e.current)), RetiredTo: e.retired.endOffset, OrphanedMs: e.orphanedMs}
 		for _, s := range slices.Concat(e.published.Segments, e.added) {
 			if now := e.current[s.ID]; now != nil {
 				p.Segments = append(p.Segments, now)
@@ -161,4 +168,23 @@ func (c *Catalog) Publish(f func(Key, *Partition)) {
 		f(k, p)
 	}
 	c.changed = nil
+}
+
+// Forget drops the partitions that have had no segment since a time, and calls forgotten with each. It
+// returns the first offset that a replay needs to find all segments, and the RetiredTo of the deletions
+// since that time. If no record is needed, that is math.MaxInt64. All changes must have been published.
+func (c *Catalog) Forget(beforeMs int64, forgotten func(Key)) (neededFrom int64) {
+	neededFrom = math.MaxInt64
+	for k, e := range c.partitions {
+		if e.retired.endOffset > 0 && e.retired.atMs >= beforeMs {
+			neededFrom = min(neededFrom, e.retired.order)
+		} else if len(e.current) == 0 {
+			delete(c.partitions, k)
+			forgotten(k)
+		}
+		for _, s := range e.published.Segments {
+			neededFrom = min(neededFrom, s.Order)
+		}
+	}
+	return neededFrom
 }

@@ -1,7 +1,10 @@
 package catalog
 
 import (
+	"maps"
 	"math/rand/v2"
+	"reflect"
+	"slices"
 	"testing"
 
 	"sluice/protocol/logrecord"
@@ -24,10 +27,10 @@ func replay(t *testing.T, records ...logrecord.RemoteRecord) *Partition {
 	t.Helper()
 	var c Catalog
 	result := &Partition{}
-	for _, r := range records {
+	for offset, r := range records {
 		parsed, err := logrecord.ParseRemote(logrecord.AppendRemote(nil, r))
 		if err == nil {
-			err = c.Apply(parsed)
+			err = c.Apply(int64(offset), parsed)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -118,5 +121,94 @@ func TestLineage_Model(t *testing.T) {
 		if next != end {
 			t.Fatalf("seed %d: the spans end at %d of %d", seed, next, end)
 		}
+	}
+}
+
+// replayer is a catalog and what it has published.
+type replayer struct {
+	Catalog
+	partitions map[Key]*Partition
+}
+
+func (r *replayer) apply(t *testing.T, offset int, record logrecord.RemoteRecord) {
+	if err := r.Apply(int64(offset), record); err != nil {
+		t.Fatal(err)
+	}
+	r.Publish(func(k Key, p *Partition) { r.partitions[k] = p })
+}
+
+// randomRecord announces a segment, or says anything about a recent one, as former leaders may.
+func randomRecord(random *rand.Rand, segments *[]Segment, nowMs int64) logrecord.RemoteRecord {
+	if len(*segments) == 0 || random.IntN(12) == 0 {
+		n := len(*segments)
+		s := Segment{Key: Key{Index: random.Int32N(3)}, ID: uuid.UUID{byte(n)}, StartOffset: int64(n), EndOffset: int64(n + 1 + random.IntN(3))}
+		*segments = append(*segments, s)
+		return s.Announcement()
+	}
+	if random.IntN(10) == 0 { // so that old segments do not keep every record
+		return (*segments)[random.IntN(len(*segments)/2+1)].Transition(Deleted, 1, nowMs)
+	}
+	age := random.IntN(min(len(*segments), 4))
+	s := (*segments)[len(*segments)-1-age]
+	s.State = State(random.IntN(2))
+	switch {
+	case age == 3:
+		return s.Transition(Deleting+State(min(random.IntN(3), 1)), 1, nowMs)
+	case random.IntN(3) == 0 && age > 0:
+		return s.Orphaning(random.IntN(2) == 0, 1, nowMs)
+	}
+	return s.Transition(Copied, 1, nowMs)
+}
+
+// TestForget_Model compares a replay of all records with one that begins at or before the offset that
+// Forget returned at some time.
+func TestForget_Model(t *testing.T) {
+	const records, keepMs = 400, 30
+	trimmed := 0
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		var segments []Segment
+		var log []logrecord.RemoteRecord // one each millisecond
+		whole, leader := replayer{partitions: map[Key]*Partition{}}, replayer{partitions: map[Key]*Partition{}}
+		start, forgetAt := 0, random.IntN(records)
+		retiredMs := map[Key]int{} // when RetiredTo last rose
+		for now := range records {
+			log = append(log, randomRecord(random, &segments, int64(now)))
+			before := maps.Clone(whole.partitions)
+			whole.apply(t, now, log[now])
+			for k, p := range whole.partitions {
+				if before[k] != nil && p.RetiredTo > before[k].RetiredTo {
+					retiredMs[k] = now
+				}
+			}
+			leader.apply(t, now, log[now])
+			if now == forgetAt {
+				needed := leader.Forget(int64(now-keepMs), func(k Key) { delete(leader.partitions, k) })
+				start = max(0, int(min(needed, int64(now+1)))-random.IntN(2)*random.IntN(20))
+			}
+		}
+		trimmed += start
+		late := replayer{partitions: map[Key]*Partition{}}
+		for offset := start; offset < records; offset++ {
+			late.apply(t, offset, log[offset])
+		}
+		for k, want := range whole.partitions {
+			for _, r := range []replayer{leader, late} {
+				got := r.partitions[k]
+				if got == nil {
+					got = &Partition{}
+				}
+				sameSegments := slices.EqualFunc(got.Segments, want.Segments, func(a, b *Segment) bool { return reflect.DeepEqual(a, b) })
+				sameRetired := got.RetiredTo == want.RetiredTo || got.RetiredTo < want.RetiredTo && retiredMs[k] < forgetAt-keepMs
+				// A grace period may begin again, but never end earlier.
+				noEarlier := got.OrphanedMs == 0 || want.OrphanedMs > 0 && got.OrphanedMs >= want.OrphanedMs
+				if !sameSegments || !sameRetired || !noEarlier {
+					t.Fatalf("seed %d, from offset %d: %+v, want %+v", seed, start, got, want)
+				}
+			}
+		}
+	}
+	if trimmed < 500*records/10 {
+		t.Errorf("only %d records were trimmed", trimmed)
 	}
 }

@@ -71,11 +71,11 @@ type Segment struct {
 	BrokerID       int32
 	HasAborted     bool // it may have a transaction index
 
-	// Order rises with each segment that is announced for the partition. The catalog sets it.
-	Order uint32
 	State State
 	// Abandoned means that the segment went from Copying to Deleting, so its upload may still be running.
 	Abandoned bool
+	// Order is the offset of the record that announced the segment. The catalog sets it.
+	Order int64
 }
 
 // LastEpoch returns the leader epoch of the segment's last offset.

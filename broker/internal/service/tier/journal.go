@@ -234,7 +234,7 @@ func (j *journal) applyBatchLocked(s *shard, b record.Batch) error {
 		}
 		parsed, err := logrecord.ParseRemote(r.Value)
 		if err == nil {
-			err = s.catalog.Apply(parsed)
+			err = s.catalog.Apply(r.Offset, parsed)
 		}
 		if err != nil {
 			skipped = err
@@ -248,13 +248,18 @@ func (j *journal) applyBatchLocked(s *shard, b record.Batch) error {
 }
 
 // restart replaces a shard whose position the partition no longer has.
-func (j *journal) restart(s *shard, position int64) {
+func (j *journal) restart(s *shard, logStartOffset int64) {
+	position, _ := s.offsets()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if i := slices.Index(j.shards, s); i >= 0 {
-		j.shards[i] = newShard(s.index, position)
+	i := slices.Index(j.shards, s)
+	if i < 0 {
+		return
+	}
+	j.shards[i] = newShard(s.index, logStartOffset)
+	if position > logStartOffset { // otherwise the leader has trimmed records that this broker had yet to read
 		j.service.o.Log.Error(catalog.Topic+" has lost records; the remote segments that they listed cannot be read",
-			zap.Int32("partition", s.index), zap.Int64("log_start_offset", position))
+			zap.Int32("partition", s.index), zap.Int64("log_start_offset", logStartOffset))
 	}
 }
 

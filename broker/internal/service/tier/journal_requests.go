@@ -83,11 +83,19 @@ func (j *journal) catchUp(ctx context.Context, r route) error {
 		_, loadTo := s.offsets()
 		return loadTo >= 0
 	})
-	failure := j.listOffsets(ctx, fresh, latestOffset, func(s *shard, end int64) {
+	startErr := j.listOffsets(ctx, fresh, earliestOffset, func(s *shard, start int64) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.position == 0 { // a shard that has applied records must not skip any
+			s.position = start
+		}
+	})
+	endErr := j.listOffsets(ctx, fresh, latestOffset, func(s *shard, end int64) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.loadTo = max(s.loadTo, end)
 	})
+	failure := cmp.Or(startErr, endErr)
 	for len(r.shards) > 0 {
 		var err error
 		r.shards, err = j.fetch(ctx, r)

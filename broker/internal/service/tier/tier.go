@@ -110,11 +110,11 @@ type Service struct {
 	copies     pool
 	deletions  pool
 	checks     pool
-	// The times on Options.Clock from which Tick reviews, refreshes the catalog and creates its topic.
-	reviewAt, refreshAt, createAt time.Duration
-	refreshedAt                   time.Duration // when the last refresh began
-	intervalMs                    int64         // between the last review and the next
-	watcher                       watcher
+	// The times on Options.Clock from which Tick reviews, refreshes the catalog, and creates and trims its topic.
+	reviewAt, refreshAt, createAt, trimAt time.Duration
+	refreshedAt                           time.Duration // when the last refresh began
+	intervalMs                            int64         // between the last review and the next
+	watcher                               watcher
 }
 
 // New returns a service and attaches it to the replicas. It does nothing until Apply and Tick are called.
@@ -213,6 +213,8 @@ const (
 	maxRefreshPause = 5 * time.Second
 	// createPause is the time between attempts to create the metadata topic.
 	createPause = 2 * time.Second
+	// trimPause is the least time between two trims of that topic, each of which visits every segment.
+	trimPause = 30 * time.Second
 )
 
 // Tick starts the work that is due, and returns when to call it again. idle means not before the next
@@ -239,6 +241,11 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 		s.refreshAt = now + min(time.Duration(s.intervalMs)*time.Millisecond, maxRefreshPause)
 	}
 	wait = min(s.reviewAt, s.refreshAt) - now
+	trim := now >= s.trimAt
+	if trim {
+		s.trimAt = now + trimPause
+	}
+	mayDelete := !s.held && !s.o.ReadOnly
 	s.mu.Unlock()
 
 	review = review || refresh && replica.AnyFull(s.o.Replicas) // an offload frees the disk
@@ -251,6 +258,9 @@ func (s *Service) Tick() (wait time.Duration, idle bool) {
 	}
 	if review {
 		s.reviewAll()
+	}
+	if trim {
+		s.journal.trim(mayDelete)
 	}
 	if exists {
 		s.watchIfDue()

@@ -28,13 +28,13 @@ func viewOf(t *testing.T, copies ...*catalog.Segment) *View {
 		AgedMs:  func(int64) int64 { return 0 }, LocalLogStartOffset: 20, HighWatermark: 45, LastStableOffset: 45,
 	}
 	var c catalog.Catalog
-	for _, s := range copies {
+	for i, s := range copies {
 		records := []logrecord.RemoteRecord{s.Announcement()}
 		for state := catalog.Copied; state <= s.State; state++ {
 			records = append(records, s.Transition(state, 0, 0))
 		}
 		for _, r := range records {
-			if err := c.Apply(r); err != nil {
+			if err := c.Apply(int64(i), r); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -105,8 +105,8 @@ func newHistory(t *testing.T, segments, blocksEach, blockBytes, cacheBytes int64
 		u.Segment.Topic = "t"
 		u.Segment.ID = uuid.UUID{1, byte(i)}
 		check(t, u.Put(t.Context(), store))
-		check(t, c.Apply(u.Segment.Announcement()))
-		check(t, c.Apply(u.Segment.Transition(catalog.Copied, 1, 0)))
+		check(t, c.Apply(i, u.Segment.Announcement()))
+		check(t, c.Apply(i, u.Segment.Transition(catalog.Copied, 1, 0)))
 	}
 	store.delay = roundTrip
 	limits := Limits{CacheBytes: cacheBytes, Threads: 10, MaxPending: 100, BytesPerSecond: math.MaxInt64, TimeoutMs: 30_000}
