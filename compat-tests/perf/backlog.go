@@ -21,6 +21,7 @@ func runBacklog(ctx context.Context, args []string) error {
 	backlog.register(fs, 6, 1024, 0)
 	records := fs.Int64("records", 1_000_000, "records in the backlog; each partition must fit one segment")
 	rate := fs.Float64("rate", 1000, "the producer's records per second")
+	readRate := fs.Float64("read-rate", 0, "the consumer's megabytes per second; 0 for no limit")
 	seconds := fs.Float64("seconds", 3, "length of each phase")
 	if err := fs.Parse(args); err != nil {
 		return err
@@ -60,9 +61,15 @@ func runBacklog(ctx context.Context, args []string) error {
 	}()
 	var read int64
 	began := time.Now()
+	pace := func(size int64) {
+		if *readRate > 0 {
+			due := float64(read+size) / 1e6 / *readRate
+			time.Sleep(time.Duration(due*float64(time.Second)) - time.Since(began))
+		}
+	}
 	for err == nil && len(produced) == 0 {
 		var size int64
-		_, size, err = rawConsume(ctx, &c, backlog.name, 4<<20, 1, written)
+		_, size, err = rawConsumePaced(ctx, &c, backlog.name, 4<<20, 1, written, pace)
 		read += size
 		err = errors.Join(err, brokers.evict(backlog.topicFlags))
 	}
