@@ -14,6 +14,9 @@ import (
 // installLimit is how long an installation may take, with what it compiles.
 const installLimit = 15 * time.Minute
 
+// javaOptions is the caller's setting. A test's own, such as one that turns DNS off, would keep Maven from its registry.
+var javaOptions = "JAVA_TOOL_OPTIONS=" + os.Getenv("JAVA_TOOL_OPTIONS")
+
 // Install runs a command in a folder that makes something of a package registry runnable, and once more if it fails: registries do not always answer.
 // Tests of several packages, which run at the same time, install one after the other, as some do in the same place. What cannot be installed cannot be
 // tested, so the test fails.
@@ -32,6 +35,7 @@ func Install(t testing.TB, what, dir string, command ...string) {
 		defer cancel()
 		cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 		cmd.Dir, cmd.WaitDelay = dir, time.Minute
+		cmd.Env = append(cmd.Environ(), javaOptions)
 		return cmd.CombinedOutput()
 	}
 	out, err := attempt()
