@@ -302,6 +302,7 @@ func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 		for node := range int32(3) {
 			l.Must(errors.Join(l.Controls.StopNode(l.ctx, node+1), l.Controls.StartNode(l.ctx, node+1)))
 		}
+		l.idle() // for the elections
 		l.wantValues(60)
 		_, err = l.adm.DeleteTopic(l.ctx, "t")
 		l.Must(err)
