@@ -21,7 +21,7 @@ import (
 const divergedConsentFile = "discard-diverged"
 
 // ErrDiverged is wrapped by the error of a controller whose leader has another history.
-var ErrDiverged = errors.New("the quorum contradicts metadata")
+var ErrDiverged = errors.New("the quorum contradicts metadata that is committed")
 
 // checkHistory fails if r shows that the leader has another history than this node.
 func (c *Controller) checkHistory(r quorum.Ready) error {
@@ -67,7 +67,7 @@ func (c *Controller) diverged(evidence error) error {
 		keepOwn = "stop the other controllers and start this one; then create that file on each of the others and start it, " +
 			"one at a time, so that the emptied controllers never form a majority"
 	}
-	return fmt.Errorf("%w that is committed in %s: %w. A majority of the controllers was restored from a backup "+
+	return fmt.Errorf("%w in %s: %w. A majority of the controllers was restored from a backup "+
 		"or has lost data. The log was not changed. To keep the leader's metadata, %s. To keep this node's metadata, %s",
 		ErrDiverged, c.dir, evidence, c.discardStep(), keepOwn)
 }

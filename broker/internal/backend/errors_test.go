@@ -41,6 +41,7 @@ var exempt = map[string]string{
 	"replica.ErrRewritten":   "of a mirror's own calls; package mirroring translates it",
 
 	"producer.CorruptSnapshot": "recovery goes on without the snapshot",
+	"controller.ErrDiverged":   "it stops the node",
 	"partlog.ErrNotTogether":   "Produce appends the batches one by one instead",
 
 	// The root package's implementation of Controller translates these, as this package must not know the drivers.
