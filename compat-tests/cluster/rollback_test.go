@@ -34,6 +34,7 @@ func TestRollBack(t *testing.T) {
 	m.command("mirror", "stop", "first")
 	m.command("mirror", "delete", "first")
 	m.command("config", "delete", "topic", "jobs", "sluice.backup.enable")
+	m.command("acl", "allow", "node", "describe", "--topic", "*")
 	m.roll(lastRelease(t))
 	for _, topic := range []string{"jobs", "first"} { // The release refuses if the topic has a config that it does not know.
 		m.command("config", "set", "topic", topic, "max.message.bytes=2000000")
