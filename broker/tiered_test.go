@@ -308,6 +308,10 @@ func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 		l.Must(err)
 		time.Sleep(3 * time.Minute)
 		l.want("the records after the deletion of the topic", records(), "0")
+
+		l.send(l.client(kgo.ClientID("__remote_log_metadata_client")), &kgo.Record{Topic: list, Value: []byte("a later format")})
+		time.Sleep(time.Minute)
+		l.want("the records that no broker can read", records(), "1")
 	})
 }
 

@@ -3,6 +3,7 @@ package tier
 import (
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
@@ -38,6 +39,9 @@ type shard struct {
 	// loadTo is the partition's end when this broker first asked; -1 before that. A fetch would not do:
 	// a new leader's high watermark may be behind.
 	loadTo int64
+	// firstSkipped is the first batch with a record that could not be used, or math.MaxInt64. Trimming
+	// stops there, because the record may list a segment in a later version of the format.
+	firstSkipped int64
 
 	// What the catalog has published, guarded by journal.mu.
 	partitions map[catalog.Key]*catalog.Partition
@@ -45,7 +49,7 @@ type shard struct {
 }
 
 func newShard(index int32, position int64) *shard {
-	return &shard{index: index, position: position, loadTo: -1, partitions: map[catalog.Key]*catalog.Partition{}}
+	return &shard{index: index, position: position, loadTo: -1, firstSkipped: math.MaxInt64, partitions: map[catalog.Key]*catalog.Partition{}}
 }
 
 // follow starts again if the topic has been created or deleted.
@@ -241,6 +245,7 @@ func (j *journal) applyBatchLocked(s *shard, b record.Batch) error {
 		}
 	}
 	if skipped != nil {
+		s.firstSkipped = min(s.firstSkipped, b.BaseOffset())
 		j.service.o.Log.Warn("skipping invalid records of "+catalog.Topic, zap.Int32("partition", s.index), zap.Int64("offset", b.BaseOffset()), zap.Error(skipped))
 	}
 	s.position = b.NextOffset()

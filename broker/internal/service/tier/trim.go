@@ -43,5 +43,5 @@ func (j *journal) forget(s *shard, beforeMs int64) (neededFrom int64) {
 	if !s.loaded {
 		return 0
 	}
-	return min(neededFrom, s.position)
+	return min(neededFrom, s.firstSkipped, s.position)
 }
