@@ -48,7 +48,7 @@ func (n *Node) brokerServices(inspected *inspect.Node, upgrade *lifecycle.Featur
 	system := clock.System()
 	writesStore := n.tiered != nil && !n.tiered.ReadOnly()
 	sweeper := sweep.New(n.shares, n.shareOffsets.Queues.Readers)
-	movers := sqs.NewMovers(n.sqsOptions(), n.catchUp, n.stateChanged)
+	movers := sqs.NewMovers(n.sqsOptions(), n.stateChanged)
 	return []serviceRow{
 		{upgrade != nil, service.Service{Name: "feature-upgrade", Clock: system, Delay: lifecycle.UpgradeRetry, Step: upgrade.Step}},
 		// The scrubber's rate limit protects a real disk.

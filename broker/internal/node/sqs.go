@@ -28,6 +28,7 @@ func (n *Node) bindSQS() error {
 func (n *Node) sqsOptions() sqs.Options {
 	return sqs.Options{
 		NodeID: n.ID(), Dev: n.options.Dev, Config: n.settings.Broker, Image: func() *metadata.Image { return n.controller.Image() },
+		CatchUp: n.catchUp,
 		State:   func() *topiclog.Table { return n.state },
 		Brokers: n.localClients, Authenticator: n.sasl, Authorizer: n.authorizer, Audit: n.audit,
 		TLS:            func(name string) *tls.Config { return n.tls.Admin(n.static, name) },

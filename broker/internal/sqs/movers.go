@@ -31,7 +31,6 @@ var MoversPlacement = service.LeaderOf(owntopic.ServiceState)
 // Movers is the service that runs the cluster's move tasks, each on a goroutine.
 type Movers struct {
 	options Options
-	catchUp func(context.Context) error
 	changed wake.Signal // the stored tasks, or running
 
 	movers sync.WaitGroup
@@ -41,10 +40,9 @@ type Movers struct {
 	err     error           // of the movers that have returned since the last step
 }
 
-// NewMovers returns the service. catchUp is that of service.Options, and changed must follow each update
-// of the state on this broker.
-func NewMovers(o Options, catchUp func(context.Context) error, changed wake.Signal) *Movers {
-	return &Movers{options: o, catchUp: catchUp, changed: changed, running: map[string]bool{}}
+// NewMovers returns the service. changed must follow each update of the state on this broker.
+func NewMovers(o Options, changed wake.Signal) *Movers {
+	return &Movers{options: o, changed: changed, running: map[string]bool{}}
 }
 
 // Step starts the active tasks that have no mover, and removes the tasks of deleted queues. The movers
@@ -62,7 +60,7 @@ func (m *Movers) Step(ctx context.Context) (service.Due, error) {
 	})
 	if len(all) > 0 {
 		// This follows the read, so that the metadata has the queues and ACLs that the tasks' starters saw.
-		if err := m.catchUp(ctx); err != nil {
+		if err := m.options.CatchUp(ctx); err != nil {
 			return service.Due{}, err
 		}
 	}

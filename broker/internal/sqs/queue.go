@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"strings"
 	"sync"
@@ -68,6 +69,15 @@ func (c *call) resolve(t target) (*queue, error) {
 func (c *call) find(name string) (*queue, error) {
 	if err := c.requireSight(name); err != nil {
 		return nil, err
+	}
+	if q := c.lookUp(name); q != nil {
+		return q, nil
+	}
+	// Clients do not retry ErrNoQueue, and this node may have yet to learn of a queue that another has created.
+	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	defer cancel()
+	if err := c.CatchUp(ctx); err != nil {
+		return nil, sqswire.Unavailable.Errorf("This node cannot reach the controller, so it cannot tell whether the queue exists.")
 	}
 	if q := c.lookUp(name); q != nil {
 		return q, nil

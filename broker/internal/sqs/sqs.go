@@ -43,6 +43,7 @@ type Options struct {
 	Dev           bool // the dev profile applies
 	Config        func() *config.Broker
 	Image         func() *metadata.Image
+	CatchUp       func(context.Context) error // that of service.Options
 	Brokers       *localclient.Brokers
 	State         func() *topiclog.Table
 	Audit         *audit.Log

@@ -75,6 +75,19 @@ func TestFIFO_ADeposedLeaderDeliversNothing(t *testing.T) {
 	})
 }
 
+func TestANodeThatIsBehindDoesNotDenyAQueue(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		c.create("first") // so that the coordinators' topics exist
+		w.Must(w.Controls.IsolateNode(w.Context(), 1))
+		w.Pass(time.Minute)
+		sqsClientOf(w, 2).create("q")
+		c.refused("ServiceUnavailable", "DeleteQueue", "q", nil)
+		w.Must(w.Controls.HealNode(w.Context(), 1))
+		c.do("GetQueueUrl", "", object{"QueueName": "q"})
+		c.refused("NonExistentQueue", "DeleteQueue", "other", nil)
+	})
+}
+
 func TestDelete_WaitsForTheHighWatermarkOfANewLeader(t *testing.T) {
 	for _, visibility := range []string{"30", "120"} { // only the second lease is saved
 		runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
