@@ -40,7 +40,7 @@ jobs:
     timeout-minutes: 180
     env:
       PART: ${{ matrix.part }}
-      SOAK: 1h
+      SOAK: 2h
     steps:
       - uses: actions/checkout@v6
         with:

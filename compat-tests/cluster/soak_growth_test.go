@@ -24,6 +24,8 @@ const (
 	settled = 2*mixedRetention + time.Minute
 	// copiesSettled is the same for the backup's copies of compacted topics, which stay for 15 minutes.
 	copiesSettled = 15*time.Minute + settled
+	// memorySettled is the same for the console's history, which covers an hour.
+	memorySettled = time.Hour + settled
 	// minSamples is the fewest that have a meaningful median in each third.
 	minSamples = 15
 
@@ -157,7 +159,7 @@ func (g *gauges) sampleProcess(node int) {
 	for line := range strings.Lines(string(body)) {
 		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if value, err := strconv.ParseFloat(text, 64); err == nil && metricSlack[name] > 0 {
-			g.add(fmt.Sprintf("node %d: %s", node+1, name), value, metricSlack[name])
+			g.addMetric(node, name, value)
 			found++
 		}
 		if strings.Contains(name, "topic=") || strings.Contains(name, "group=") || strings.Contains(name, "mirror=") {
@@ -168,6 +170,16 @@ func (g *gauges) sampleProcess(node int) {
 		g.t.Fatalf("node %d lacks one of the metrics %v", node+1, slices.Sorted(maps.Keys(metricSlack)))
 	}
 	g.add(fmt.Sprintf("node %d: metrics of topics, groups and mirrors", node+1), float64(labelled), 100)
+}
+
+// addMetric allows memory twice its slack until the console's history is full, and then judges it anew.
+func (g *gauges) addMetric(node int, name string, value float64) {
+	slack := metricSlack[name]
+	if strings.HasSuffix(name, "_bytes") && time.Since(g.began) < memorySettled {
+		name += " in the first hour"
+		slack *= 2
+	}
+	g.add(fmt.Sprintf("node %d: %s", node+1, name), value, slack)
 }
 
 // byteSlack has the topics whose size is judged alone, so that the larger ones do not hide them.
