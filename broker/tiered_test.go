@@ -274,6 +274,8 @@ func TestTiered_RetentionAndDeletion(t *testing.T) {
 	})
 }
 
+// The sleeps are in virtual time. They span the 30 s between trims, and the two minutes for which the
+// catalog keeps the records of the last deleted segment.
 func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 	inTierLab(t, 3, onDisk(t), "", func(l *tierLab) {
 		const list = "__remote_log_metadata"
@@ -297,7 +299,7 @@ func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 			l.Fatalf("a minute after the deletion, %d records list %d of %d segments", n, kept, uploaded)
 		}
 		time.Sleep(2 * time.Minute)
-		l.want("the records from the first kept segment on", records(), fmt.Sprint(2*uploaded))
+		l.want("the records after the first trim", records(), fmt.Sprint(2*uploaded))
 
 		for node := range int32(3) {
 			l.Must(errors.Join(l.Controls.StopNode(l.ctx, node+1), l.Controls.StartNode(l.ctx, node+1)))

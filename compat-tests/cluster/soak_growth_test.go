@@ -172,7 +172,7 @@ func (g *gauges) sampleProcess(node int) {
 	g.add(fmt.Sprintf("node %d: metrics of topics, groups and mirrors", node+1), float64(labelled), 100)
 }
 
-// addMetric allows memory twice its slack until the console's history is full, and then judges it anew.
+// addMetric puts memory samples from before memorySettled in a separate series, with twice the slack.
 func (g *gauges) addMetric(node int, name string, value float64) {
 	slack := metricSlack[name]
 	if strings.HasSuffix(name, "_bytes") && time.Since(g.began) < memorySettled {

@@ -61,6 +61,7 @@ func runBacklog(ctx context.Context, args []string) error {
 	}()
 	var read int64
 	began := time.Now()
+	// pace limits the consumer to -read-rate.
 	pace := func(size int64) {
 		if *readRate > 0 {
 			due := float64(read+size) / 1e6 / *readRate
