@@ -254,6 +254,7 @@ func (m *mixed) finish() {
 	m.awaitWorkloads()
 	m.stopLoops()
 	m.loops.Wait()
+	m.auditChurn()
 	for len(m.workloads) > 0 {
 		m.auditNewest()
 	}

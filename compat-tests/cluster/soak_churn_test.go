@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,28 @@ func (m *mixed) startChurn(mirrorSource string) {
 	m.repeat("short-lived subjects", 5*time.Second, m.churnSubject)
 	m.repeat("short-lived mirrors", 20*time.Second, func(round int) error { return m.churnMirror(mirrorSource, round) })
 	m.repeat("rounds of abandoned connections", 3*time.Second, m.churnConnections)
+}
+
+// churned matches the topics that the rounds create, including those of SQS queues.
+var churned = regexp.MustCompile(`(churn|tiered|lopsided|queue|migrated)-\d+$`)
+
+// auditChurn runs once every round has ended. A topic that is left means that a node has confirmed
+// a deletion, or denied that the topic exists, without deleting it.
+func (m *mixed) auditChurn() {
+	err := m.persist(func(ctx context.Context) error {
+		topics, err := kadm.NewClient(m.admin).ListTopicsWithInternal(ctx)
+		if err != nil {
+			return err
+		}
+		left := slices.DeleteFunc(topics.Names(), func(name string) bool { return !churned.MatchString(name) })
+		if len(left) > 0 {
+			return fmt.Errorf("they are %v", left)
+		}
+		return nil
+	})
+	if err != nil {
+		m.t.Errorf("deleted topics are left: %v", err)
+	}
 }
 
 // churnGroup reads a new topic with each type of group in turn. Every second group that can expire
