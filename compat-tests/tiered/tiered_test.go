@@ -65,13 +65,18 @@ func startSluice(t testing.TB, url string, settings ...string) *session {
 	return connect(t, sluicetest.Start(t, args...))
 }
 
-// startKafka starts Kafka with LocalTieredStorage, the plugin of its own tests.
-func startKafka(t testing.TB) *session {
+// kafkaPlugin returns the settings that give Kafka LocalTieredStorage, the plugin of its own tests.
+func kafkaPlugin(t testing.TB) []string {
 	_, jars, _ := strings.Cut(sluicetest.InstallJava(t, "java/pom.xml", "out/java"), ":")
-	return connect(t, sluicetest.StartKafka(t, "../reference/kafka", append(slices.Clone(prompt),
-		"remote.log.storage.system.enable=true", "remote.log.metadata.manager.listener.name=PLAINTEXT", "rsm.config.dir="+t.TempDir(),
+	return []string{
+		"remote.log.storage.system.enable=true", "remote.log.metadata.manager.listener.name=PLAINTEXT", "rsm.config.dir=" + t.TempDir(),
 		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
-		"remote.log.storage.manager.class.path="+jars)...))
+		"remote.log.storage.manager.class.path=" + jars,
+	}
+}
+
+func startKafka(t testing.TB) *session {
+	return connect(t, sluicetest.StartKafka(t, "../reference/kafka", slices.Concat(prompt, kafkaPlugin(t))...))
 }
 
 func must(t testing.TB, err error) {

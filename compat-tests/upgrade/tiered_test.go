@@ -67,6 +67,49 @@ func tiered(c *cluster) func() {
 	}
 }
 
+// The releases never trim __remote_log_metadata, but must read it after a roll-back.
+func TestReleaseReadsATrimmedList(t *testing.T) {
+	t.Parallel()
+	for _, r := range slices.DeleteFunc(releases(t), release.lacksServices) {
+		t.Run(r.revision, func(t *testing.T) {
+			nodes := oneNode(t, current(t))
+			nodes.Launch()
+			nodes.WaitReady()
+			c := connect(t, nodes)
+			c.writeTiered()
+			c.trimList()
+			c.offload("trimmed")
+
+			nodes.Nodes[0].Binary = r.binary
+			nodes.Nodes[0].Restart()
+			c.wantCommitted(tieredTopic, "trimmed=1")
+			c.offload("returned")
+			c.wantCommitted(tieredTopic, "trimmed=1 returned=1")
+
+			nodes.upgrade(t, syscall.SIGTERM)
+			c.wantCommitted(tieredTopic, "trimmed=1 returned=1")
+		})
+	}
+}
+
+// trimList deletes all records of the tiered topic, and waits until the list has dropped its first segments.
+func (c *cluster) trimList() {
+	const list = "__remote_log_metadata"
+	ends, err := c.admin.ListEndOffsets(c.t.Context(), tieredTopic)
+	c.must(errors.Join(err, ends.Error()))
+	deleted, err := c.admin.DeleteRecords(c.t.Context(), ends.Offsets())
+	c.must(errors.Join(err, deleted.Error()))
+	c.eventually(func(ctx context.Context) error {
+		starts, err := c.admin.ListStartOffsets(ctx, list)
+		for _, start := range starts[list] {
+			if start.Offset > 0 {
+				return nil
+			}
+		}
+		return errors.Join(errors.New("no partition of the list is trimmed"), err)
+	})
+}
+
 // The steps are those of docs/operate/restore.md.
 func TestReleaseBucketsRestore(t *testing.T) {
 	t.Parallel()
