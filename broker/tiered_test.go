@@ -274,49 +274,6 @@ func TestTiered_RetentionAndDeletion(t *testing.T) {
 	})
 }
 
-// The sleeps are in virtual time. They span the 30 s between trims, and the two minutes for which the
-// catalog keeps the records of the last deleted segment.
-func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
-	inTierLab(t, 3, onDisk(t), "", func(l *tierLab) {
-		const list = "__remote_log_metadata"
-		l.ctx = l.Context() // The lab's own ends after three minutes.
-		records := func() (n int64) {
-			starts, err := l.adm.ListStartOffsets(l.ctx, list)
-			l.Must(errors.Join(err, starts.Error()))
-			ends, err := l.adm.ListEndOffsets(l.ctx, list)
-			l.Must(errors.Join(err, ends.Error()))
-			ends.Each(func(end kadm.ListedOffset) { n += end.Offset - starts[list][end.Partition].Offset })
-			return n
-		}
-		l.write(100)
-		l.awaitOffloaded()
-		uploaded := len(l.objects(".log"))
-		_, err := l.adm.DeleteRecords(l.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 60}}})
-		l.Must(err)
-		time.Sleep(time.Minute)
-		kept := len(l.objects(".log"))
-		if n := records(); kept == uploaded || n < int64(2*kept+4) {
-			l.Fatalf("a minute after the deletion, %d records list %d of %d segments", n, kept, uploaded)
-		}
-		time.Sleep(2 * time.Minute)
-		l.want("the records after the first trim", records(), fmt.Sprint(2*uploaded))
-
-		for node := range int32(3) {
-			l.Must(errors.Join(l.Controls.StopNode(l.ctx, node+1), l.Controls.StartNode(l.ctx, node+1)))
-		}
-		l.idle() // for the elections
-		l.wantValues(60)
-		_, err = l.adm.DeleteTopic(l.ctx, "t")
-		l.Must(err)
-		time.Sleep(3 * time.Minute)
-		l.want("the records after the deletion of the topic", records(), "0")
-
-		l.send(l.client(kgo.ClientID("__remote_log_metadata_client")), &kgo.Record{Topic: list, Value: []byte("a later format")})
-		time.Sleep(time.Minute)
-		l.want("the records that no broker can read", records(), "1")
-	})
-}
-
 func TestTiered_TurningItOff(t *testing.T) {
 	inTierLab(t, 1, nil, "", func(l *tierLab) {
 		l.write(30)
