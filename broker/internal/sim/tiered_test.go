@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	remote "sluice/broker/internal/service/tier/reader"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/layout"
+	"sluice/internal/bucket/objstore"
 	"sluice/internal/bucket/term"
 	"sluice/internal/clock"
 	"sluice/replication/metadata"
@@ -303,7 +305,9 @@ func (w *world) leaked() string {
 		}
 	}
 	for o := range w.bucket.List(context.Background(), "") {
-		if !want[o.Key] && !strings.HasPrefix(o.Key, term.Prefix) {
+		if strings.Contains(o.Key, "/starts/") { // The backup prunes these, and no node runs it here.
+			w.checkStartMark(o.Key)
+		} else if !want[o.Key] && !strings.HasPrefix(o.Key, term.Prefix) {
 			return o.Key + " belongs to no segment"
 		}
 		delete(want, o.Key)
@@ -313,6 +317,17 @@ func (w *world) leaked() string {
 		return fmt.Sprintf("%d objects of finished copies are missing", len(want))
 	}
 	return ""
+}
+
+// checkStartMark fails if a mark would excuse the loss of a record that no client has deleted.
+func (w *world) checkStartMark(key string) {
+	var partition int
+	var start int64
+	content, readErr := objstore.ReadAll(context.Background(), w.bucket, key, 32)
+	_, parseErr := fmt.Sscan(path.Base(key)+" "+string(content), &partition, &start)
+	if readErr == nil && (parseErr != nil || start > w.deletedTo[partition]) {
+		w.fail(ruleRetained, "%s holds %q, and clients have deleted the records before %v", key, content, w.deletedTo)
+	}
 }
 
 // In this seed a replica loses its first segment while an empty one, which it had replaced, awaits its removal.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker"
 	"sluice/broker/memnet"
@@ -40,6 +41,83 @@ func TestPurgedRecords_AreNotReportedAsRestored(t *testing.T) {
 		w.settle()
 		report, _ = w.ask(w.Context(), "admin", request, "")
 		w.Equal(fmt.Sprint(report.Failures, w.committed("t", 0)), "[] [0=a 1=b 2=c]")
+	})
+}
+
+// The newest state is from before each deletion, and lists the segments that it has removed.
+func TestDeletionSinceTheState_IsNoDamage(t *testing.T) {
+	purge := func(before int64) func(*restoreWorld) {
+		return func(w *restoreWorld) {
+			w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: before}}}))
+		}
+	}
+	for name, test := range map[string]struct {
+		remove func(*restoreWorld)
+		want   string // after a restore and a write
+	}{
+		"a purge of some records": {purge(2), "[2=c 3=d]"},
+		"a purge of all records":  {purge(3), "[3=d]"},
+		"a new retention":         {func(w *restoreWorld) { w.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "1000") }, "[3=d]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, 1, func(s *site) {
+				w := s.startWithSlowStates()
+				test.remove(w)
+				w.sleep(30 * time.Second)
+				report := w.command(backup.Request{Verify: true})
+				w.Equal(report.Damage, "[]")
+				w.Contains(report.Losses, "were deleted after the state")
+				w.halt()
+
+				w = s.start(successorOf(oldID))
+				w.restore()
+				w.produce("t", 0, "d")
+				w.Equal(w.committed("t", 0), test.want)
+			})
+		})
+	}
+}
+
+// startWithSlowStates returns a cluster that has just stored a state in which topic t has three segments.
+func (s *site) startWithSlowStates() *restoreWorld {
+	w := s.start(machine{id: oldID, settings: map[string]string{
+		"log.retention.ms": "-1", "sluice.tiered.state.interval.ms": "300000", "sluice.tiered.delete.grace.ms": "600000",
+	}})
+	w.apply("topics: [{name: t, configs: {" + offloading + "}}]")
+	for _, value := range []string{"a", "b", "c"} {
+		w.fill("t", value)
+	}
+	for states := len(w.objects("sluice-state/*/*.state.*")); len(w.objects("sluice-state/*/*.state.*")) == states; {
+		w.sleep(time.Second)
+	}
+	return w
+}
+
+func TestDeletionSinceTheState_HidesNoLoss(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.startWithSlowStates()
+		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}}))
+		w.sleep(30 * time.Second)
+		w.remove("t-*/0/*0001-*")
+		w.Equal(w.command(backup.Request{Verify: true}).Damage, "[t-0: offsets 1 to 1 have no segment, although the topic keeps its records for ever]")
+		w.remove("t-*/0/*0002-*")
+		w.Equal(w.command(backup.Request{Verify: true}).Damage, "[t-0: offsets 1 to 2 had been uploaded, and have no segment]")
+	})
+}
+
+func TestDeletionSinceTheState_OfADeletedTopic(t *testing.T) {
+	atSite(t, 1, func(s *site) {
+		w := s.startWithSlowStates()
+		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 2}}}))
+		w.sleep(30 * time.Second)
+		w.deleteTopic("t")
+		w.sleep(6 * time.Minute)
+		w.restore("t")
+		w.Equal(w.committed("t", 0), "[2=c]")
+
+		w.deleteTopic("t")
+		w.sleep(22 * time.Minute) // a state, the grace period, and another state
+		w.Equal(w.objects("sluice-state/*/starts/*/*"), "[]")
 	})
 }
 

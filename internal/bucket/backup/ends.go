@@ -48,6 +48,7 @@ func (s *Survey) findHeads(ctx context.Context, store objstore.Store, segments m
 	}
 	for _, t := range s.Topics {
 		t.addEmptyHeads()
+		s.addEmptiedHeads(t)
 	}
 	s.reportReusedOffsets()
 	s.reportMissingEnds()
@@ -97,7 +98,24 @@ func (s *Survey) reportMissingEnds() {
 func (t *Recoverable) addEmptyHeads() {
 	for index, start := range t.StartOffsets {
 		if h := t.Heads[index]; index >= 0 && index < t.Partitions && (h == nil || h.EndOffset <= start) {
-			t.Heads[index] = &Head{Topic: t, Index: index, Head: partlog.Head{StartOffset: start, EndOffset: start}, OldestMs: math.MaxInt64}
+			t.Heads[index] = t.emptyHead(index, start)
 		}
 	}
+}
+
+// addEmptiedHeads does the same for a partition whose last segments were deleted after the state.
+func (s *Survey) addEmptiedHeads(t *Recoverable) {
+	for _, index := range slices.Sorted(maps.Keys(t.deletedBefore)) {
+		recorded, start := t.StartOffsets[index], t.deletedBefore[index]
+		if h := t.Heads[index]; index < 0 || index >= t.Partitions || start <= recorded || h != nil && len(h.Segments) > 0 {
+			continue
+		}
+		t.Heads[index] = t.emptyHead(index, start)
+		t.Heads[index].lose(deletedSince, recorded, start-1)
+		s.addLosses(t.Heads[index])
+	}
+}
+
+func (t *Recoverable) emptyHead(index int32, start int64) *Head {
+	return &Head{Topic: t, Index: index, Head: partlog.Head{StartOffset: start, EndOffset: start}, OldestMs: math.MaxInt64}
 }

@@ -19,6 +19,8 @@ import (
 // firstPrivateProducerID is above every ID that a cluster allocates. Some tools make up such IDs.
 const firstPrivateProducerID = 1 << 60
 
+const deletedSince = "offsets %d to %d were deleted after the state"
+
 // Head is the log of one partition, as far as the store has it.
 type Head struct {
 	Topic *Recoverable
@@ -125,11 +127,15 @@ func (h *Head) measure(last *catalog.Segment) error {
 	return nil
 }
 
-// reportMissingStart compares the log's start with those that the state and the last upload have recorded.
-// A deletion after both leaves the same gap as a loss, so it counts as damage only in a topic that deletes
-// nothing by itself.
+// reportMissingStart compares the log's start with those that the state, the last upload and the start mark
+// have recorded. Earlier releases and lifecycle rules delete without a mark, so the rest of the gap counts as
+// damage only in a topic that deletes nothing by itself.
 func (h *Head) reportMissingStart() {
 	recorded := max(h.Topic.StartOffsets[h.Index], h.Epochs[0].StartOffset)
+	if deleted := min(h.Topic.deletedBefore[h.Index], h.StartOffset); deleted > recorded {
+		h.lose(deletedSince, recorded, deleted-1)
+		recorded = deleted
+	}
 	switch {
 	case h.StartOffset <= recorded:
 	case h.Topic.expires():

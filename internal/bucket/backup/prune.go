@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,14 @@ import (
 	"sluice/protocol/uuid"
 )
 
-// Prune deletes a generation's old states, and the schemas that only those need. It keeps the newest Kept,
-// those from which the deleted topics can be restored, and the last one before each fork.
-func Prune(ctx context.Context, store objstore.Store, generation uuid.UUID, deleted []Deletion) error {
+// Prune deletes the objects that a generation no longer needs, given the state that it has just stored.
+func Prune(ctx context.Context, store objstore.Store, generation uuid.UUID, newest *State) error {
+	return cmp.Or(pruneStates(ctx, store, generation, newest.Deleted), pruneStarts(ctx, store, generation, newest))
+}
+
+// pruneStates deletes old states, and the schemas that only those need. It keeps the newest Kept, those from
+// which the deleted topics can be restored, and the last one before each fork.
+func pruneStates(ctx context.Context, store objstore.Store, generation uuid.UUID, deleted []Deletion) error {
 	states, err := list(ctx, store, prefixOf(generation), stateSuffix)
 	if err != nil || len(states) <= Kept {
 		return err

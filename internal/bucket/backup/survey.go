@@ -60,6 +60,9 @@ type Recoverable struct {
 	Heads map[int32]*Head
 
 	defaults map[string]string // as in State
+	// deletedBefore has each partition's start mark. It explains missing records, and never hides any that the
+	// store has, because another history may have written it.
+	deletedBefore map[int32]int64
 }
 
 // config returns the value that the topic had, or "" if that is unknown.
@@ -112,6 +115,9 @@ func Take(ctx context.Context, store objstore.Store, own uuid.UUID, selection Se
 	}
 	if s.Source == nil && len(s.Topics) == 0 {
 		return nil, fmt.Errorf("%s has %w", store.URL(""), ErrEmpty)
+	}
+	if err := s.readStarts(ctx, store); err != nil {
+		return nil, err
 	}
 	if err := s.findHeads(ctx, store, segments); err != nil {
 		return nil, err

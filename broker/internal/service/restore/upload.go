@@ -178,7 +178,7 @@ func (s *Service) upload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(backup.Prune(ctx, store, own, state.Deleted), behind)
+	return cmp.Or(backup.Prune(ctx, store, own, &state), behind)
 }
 
 // addSchemas names the schemas of the previous state if they are current and still in the store, and

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"sluice/internal/bucket/backup"
 	"sluice/internal/bucket/catalog"
 	"sluice/internal/bucket/layout"
 	"sluice/protocol/logrecord"
@@ -54,7 +55,7 @@ func (s *Service) purge(p *tracked) (progress bool) {
 // deleteObsolete deletes in this order:
 //
 //  1. Note that the partition has been deleted, which starts its grace period, or that it is back.
-//  2. Checkpoint the log start offset, so that a restart does not look for the deleted records.
+//  2. Record the log start offset, so that neither a restart nor a restore looks for the deleted records.
 //  3. Mark the segments as being deleted, and read back which of them are: an upload may have finished.
 //  4. Delete the objects.
 //  5. Mark the segments as deleted. After a failure before that, a later task repeats step 4.
@@ -69,6 +70,7 @@ func (s *Service) deleteObsolete(p *tracked) (progress bool, err error) {
 	obsolete := v.obsolete()
 	if len(obsolete) > 0 {
 		s.o.Replicas.SaveLogStartOffsets()
+		s.markStart(p.key, v.LogStartOffset)
 		if err := s.mark(s.ctx, obsolete[:min(len(obsolete), maxPurged)], catalog.Deleting); err != nil {
 			return false, err
 		}
@@ -87,6 +89,17 @@ func (s *Service) deleteObsolete(p *tracked) (progress bool, err error) {
 	}
 	s.counts.deletions.Add(int64(len(erased)))
 	return len(obsolete)+len(erased) > 0, errors.Join(err, s.mark(s.ctx, erased, catalog.Deleted))
+}
+
+// markStart ignores a failure, because a full store must be able to delete. Without the mark, a survey
+// reports damage until the next state is stored.
+func (s *Service) markStart(k catalog.Key, offset int64) {
+	if offset == 0 { // also for a partition that no longer exists
+		return
+	}
+	ctx, cancel := s.withTimeout(s.ctx)
+	defer cancel()
+	_ = backup.MarkStart(ctx, s.o.Store, Generation(s.o.Image()), k, offset)
 }
 
 // mark moves segments of one partition to a state.
