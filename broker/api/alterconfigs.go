@@ -142,6 +142,12 @@ func (h *Handlers) checkBrokerConfigs(c *Context, r *alteredResource, incrementa
 	if denied := r.authorizeMirrors(c); denied != nil {
 		return denied
 	}
+	// The controller checks this too, unless it is the earlier release, which would upload the login to the bucket.
+	if slices.ContainsFunc(r.edits, func(e configEdit) bool { return mirror.SourcePart.Is(e.name) && e.value != nil }) {
+		if rejected := h.Controller.Image().CheckMirrorSupport(); rejected != nil {
+			return rejected
+		}
+	}
 	perBroker := r.Name != ""
 	if perBroker {
 		id, err := strconv.ParseInt(r.Name, 10, 32)

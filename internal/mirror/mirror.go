@@ -46,6 +46,9 @@ func Keys(mirror string) []string {
 // IsKey reports whether a cluster config belongs to a mirror.
 func IsKey(key string) bool { return strings.HasPrefix(key, keyPrefix) }
 
+// Is reports whether a cluster config is that part of any mirror.
+func (p Part) Is(key string) bool { return IsKey(key) && strings.HasSuffix(key, "."+string(p)) }
+
 // Goal is what the operator wants a mirror to do.
 type Goal string
 

@@ -145,14 +145,10 @@ func (m *Machine) checkEdit(r ConfigResource, e configEdit) *Error {
 }
 
 func (m *Machine) checkOwnTopicConfigs(r ConfigResource, configs map[string]string) error {
-	allBrokersSeal := true
-	for b := range valuesOf(&m.next.brokers) {
-		_, seals := b.Features[owntopic.SealFeature]
-		allBrokersSeal = allBrokersSeal && seals
-	}
+	_, anyEarlier := m.next.BrokerWithout(owntopic.SealFeature)
 	_, exists := m.next.topics.get(r.Name)
 	before := m.next.configsOf(r)
-	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, allBrokersSeal), owntopic.CheckConfigs(r.Name, before, configs))
+	return cmp.Or(owntopic.CheckSealChange(r.Name, before, configs, exists, !anyEarlier), owntopic.CheckConfigs(r.Name, before, configs))
 }
 
 func (m *Machine) validateConfigs(r ConfigResource, configs map[string]string) *Error {

@@ -92,6 +92,16 @@ func (i *Image) Controller(id BrokerID) (*Controller, bool) { return i.controlle
 // Brokers yields all registered brokers by id, ascending.
 func (i *Image) Brokers() iter.Seq[*Broker] { return valuesOf(&i.brokers) }
 
+// BrokerWithout returns the first registered broker that does not support a feature.
+func (s *state) BrokerWithout(feature string) (id BrokerID, found bool) {
+	for b := range valuesOf(&s.brokers) {
+		if _, supports := b.Features[feature]; !supports {
+			return b.ID, true
+		}
+	}
+	return NoBroker, false
+}
+
 // ActiveBrokers returns the brokers that are neither fenced nor in a controlled shutdown, by ID.
 func (i *Image) ActiveBrokers() (ids []BrokerID) {
 	for b := range i.Brokers() {

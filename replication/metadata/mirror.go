@@ -107,14 +107,13 @@ func (m *Machine) checkNewMark(mark mirror.Mark) *Error {
 	if !m.goalOf(mark.Mirror).Contacts() {
 		return reject(kerr.InvalidUpdateVersion, "Mirror %s is not running.", mark.Mirror)
 	}
-	return m.checkMirrorFeature()
+	return m.next.CheckMirrorSupport()
 }
 
-func (m *Machine) checkMirrorFeature() *Error {
-	for b := range valuesOf(&m.next.brokers) {
-		if _, serves := b.Features[mirror.Feature]; !serves {
-			return reject(kerr.PolicyViolation, "Broker %d does not support mirrors: upgrade or unregister it.", b.ID)
-		}
+// CheckMirrorSupport refuses while a registered broker does not support mirrors.
+func (s *state) CheckMirrorSupport() *Error {
+	if id, found := s.BrokerWithout(mirror.Feature); found {
+		return reject(kerr.PolicyViolation, "Broker %d does not support mirrors: upgrade or unregister it.", id)
 	}
 	return nil
 }
@@ -144,7 +143,7 @@ func (m *Machine) checkMirrorEdits(r ConfigResource, edits []configEdit, before,
 		}
 	}
 	if len(mirror.Names(after)) > len(mirror.Names(before)) {
-		if rejected := m.checkMirrorFeature(); rejected != nil {
+		if rejected := m.next.CheckMirrorSupport(); rejected != nil {
 			return rejected
 		}
 	}

@@ -184,6 +184,17 @@ func TestServiceState_IsNotSealedBesideAnEarlierBroker(t *testing.T) {
 	})
 }
 
+func TestMoveTask_NamesAnEarlierBroker(t *testing.T) {
+	runSQS(t, 2, func(w *brokertest.Cluster, c sqsClient) {
+		c.fillDeadLetterQueue(1)
+		active := w.ActiveController()
+		w.Must(apitest.Register(w.Dial(active.ControllerAddress()), active.ClusterID(), 3))
+		w.Pass(time.Second)
+		c.refused("AWS.SimpleQueueService.UnsupportedOperation", "StartMessageMoveTask", "", slowMove)
+		w.Contains(c.try("StartMessageMoveTask", "", slowMove).Message, "broker 3 runs an earlier release")
+	})
+}
+
 func TestMoveTask_IsReportedWhileItCannotStoreItsProgress(t *testing.T) {
 	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
 		c.fillDeadLetterQueue(20)

@@ -154,6 +154,10 @@ func (p Partition) Prepare(ctx context.Context) error {
 	if p.ID() != uuid.Zero {
 		return nil
 	}
+	// The controller refuses too, but that of an earlier release blames an unknown config.
+	if id, found := p.Image().BrokerWithout(owntopic.SealFeature); found && owntopic.Find(p.Topic).Sealed {
+		return kafkaerr.New(kerr.UnsupportedVersion, fmt.Sprintf("broker %d runs an earlier release: upgrade or unregister it", id))
+	}
 	if err := p.Creator.Ensure(ctx, p.Topic); err != nil {
 		return fmt.Errorf("creating it with offsets.topic.replication.factor replicas: %w", err)
 	}

@@ -54,24 +54,47 @@ type Mirror struct {
 // List returns the cluster's mirrors, sorted by name. It needs DESCRIBE_CONFIGS on the cluster. A broker that
 // does not respond leaves its partitions without a report.
 func List(ctx context.Context, cl *kgo.Client) ([]Mirror, error) {
+	answers, err := askAll(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	var reports []mirror.Report
+	var failures []error
+	for _, a := range answers {
+		reports = append(reports, a.reports...)
+		failures = append(failures, a.err)
+	}
+	if !slices.Contains(failures, nil) {
+		return nil, cmp.Or(cmp.Or(failures...), ErrUnsupported)
+	}
+	return Merge(reports), nil
+}
+
+// answer is the result of Ask.
+type answer struct {
+	broker  int32
+	reports []mirror.Report
+	err     error
+}
+
+// askAll asks the live brokers, all at once.
+func askAll(ctx context.Context, cl *kgo.Client) ([]answer, error) {
 	described, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, cl)
 	if err != nil {
 		return nil, client.Failed("list the brokers", err, "")
 	}
-	reports, failures := make([][]mirror.Report, len(described.Brokers)), make([]error, len(described.Brokers))
+	answers := make([]answer, len(described.Brokers))
 	var asking sync.WaitGroup
 	for i, b := range described.Brokers {
 		asking.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 			defer cancel()
-			reports[i], failures[i] = Ask(ctx, cl, b.NodeID)
+			reports, err := Ask(ctx, cl, b.NodeID)
+			answers[i] = answer{b.NodeID, reports, err}
 		})
 	}
 	asking.Wait()
-	if !slices.Contains(failures, nil) {
-		return nil, cmp.Or(cmp.Or(failures...), ErrUnsupported)
-	}
-	return Merge(slices.Concat(reports...)), nil
+	return answers, nil
 }
 
 // Ask returns the reports of one broker.

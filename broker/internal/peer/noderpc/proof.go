@@ -47,10 +47,6 @@ func (r *Request) Admitted(image *metadata.Image) bool {
 // proof. Until it is upgraded or unregistered, CLUSTER_ACTION alone admits a call, as it does on such
 // a release.
 func HasEarlierBroker(image *metadata.Image) bool {
-	for b := range image.Brokers() {
-		if _, proves := b.Features[ProofFeature]; !proves {
-			return true
-		}
-	}
-	return false
+	_, found := image.BrokerWithout(ProofFeature)
+	return found
 }

@@ -14,6 +14,7 @@ import (
 
 	"sluice/broker/internal/backend"
 	"sluice/broker/internal/peer/noderpc"
+	"sluice/internal/kafkaerr"
 	"sluice/internal/mirror"
 	"sluice/protocol/record"
 	"sluice/protocol/uuid"
@@ -134,6 +135,9 @@ func send(ctx context.Context, to noderpc.Sender, c call) error {
 		return err
 	}
 	_, err = to.Call(ctx, noderpc.Mirror, payload)
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		return kafkaerr.New(kerr.UnsupportedVersion, "a controller or broker runs an earlier release, so finish the upgrade")
+	}
 	return err
 }
 
