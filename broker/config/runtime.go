@@ -13,6 +13,8 @@ import (
 const (
 	// InstanceIDKey identifies one run of one node. Cluster ids cannot: containers share a default.
 	InstanceIDKey = "sluice.instance.id"
+	// VersionKey is the version of the broker's program.
+	VersionKey = "sluice.version"
 	// AdminAddressKey is the HOST:PORT of the admin port, or empty if it is off.
 	AdminAddressKey = "sluice.admin.address"
 	// TieredLagBytesKey is the size of the closed segments that this broker has yet to upload.
@@ -50,6 +52,7 @@ const AdminLookupClientID = "sluice-admin-lookup"
 type Runtime struct {
 	MemoryBytes   int64 // available to this node; 0 if unknown
 	InstanceID    string
+	Version       string
 	AdminAddress  func() string
 	Tiered        func() TieredFacts
 	BalanceStatus func() string
@@ -130,8 +133,10 @@ func (r Runtime) describe(wanted Wanted) []Entry {
 	if r.Mirrors != nil && slices.Contains(wanted, mirror.ReportKey) {
 		describeMirrors(r.Mirrors(), add)
 	}
-	if r.InstanceID != "" && slices.Contains(wanted, InstanceIDKey) {
-		add(InstanceIDKey, r.InstanceID)
+	for _, fact := range [][2]string{{InstanceIDKey, r.InstanceID}, {VersionKey, r.Version}} {
+		if fact[1] != "" && slices.Contains(wanted, fact[0]) {
+			add(fact[0], fact[1])
+		}
 	}
 	if r.Tiered == nil || !slices.ContainsFunc(wanted, func(key string) bool { return strings.HasPrefix(key, "sluice.tiered.") }) {
 		return entries

@@ -25,6 +25,7 @@ func checks() []check {
 	return []check{
 		{run: checkNodes},
 		{run: checkControllers},
+		{configs: []string{instanceID, version}, run: checkReleases},
 		{configs: []string{tieredFenced, tieredUnconfirmed}, run: checkWriter},
 		{configs: []string{tieredLost}, run: checkObjects},
 		{configs: []string{tieredError}, run: checkStore},

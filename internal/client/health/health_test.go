@@ -34,6 +34,9 @@ func TestCheck(t *testing.T) {
 		"[service-failing]": {HasController: true, Brokers: []Broker{{Configs: map[string]string{
 			services: `[{"name":"queue-sweep","failingMs":60000},{"name":"quota-hosts","failingMs":1},{"name":"backup","failingMs":60000}]`,
 		}}}},
+		"[mixed-releases]": {HasController: true, Brokers: []Broker{
+			{Configs: map[string]string{instanceID: "a", version: "v2"}}, {Configs: map[string]string{instanceID: "b"}}, {},
+		}},
 		"[disk-full directory-offline]": {HasController: true, Brokers: []Broker{{Directories: disks}}},
 	} {
 		var codes []string
