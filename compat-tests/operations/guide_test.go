@@ -69,7 +69,8 @@ func (g *guide) run(name string, machines ...*machine) (output string) {
 	for _, m := range machines {
 		g.t.Logf("%s node %d: %s", time.Now().Format(time.TimeOnly), m.id, name)
 		var pending string
-		for line := range strings.Lines(g.blocks[name]) {
+		// The lines of a chain become commands of their own, and the first that fails ends the test.
+		for line := range strings.Lines(strings.ReplaceAll(g.blocks[name], " &&\n", "\n")) {
 			if args, ok := strings.CutPrefix(line, "systemctl "); ok {
 				m.shell(pending)
 				m.systemctl(args)
