@@ -32,8 +32,8 @@ func (l *tierLab) deleteBefore(offset int64) {
 	l.Must(errors.Join(err, deleted.Error()))
 }
 
-// The sleeps are in virtual time. They span the 30 s between trims, and the two minutes for which the
-// catalog keeps the records of the last deleted segment.
+// The waits span the 30 s between trims, and the two minutes for which the catalog keeps the records
+// of the last deleted segment.
 func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 	inTierLab(t, 3, onDisk(t), "", func(l *tierLab) {
 		l.ctx = l.Context() // The lab's own ends after three minutes.
@@ -41,12 +41,12 @@ func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 		l.awaitOffloaded()
 		uploaded := len(l.objects(".log"))
 		l.deleteBefore(60)
-		time.Sleep(time.Minute)
+		l.Pass(time.Minute)
 		kept := len(l.objects(".log"))
 		if n := l.listed(); kept == uploaded || n < int64(2*kept+4) {
 			l.Fatalf("a minute after the deletion, %d records list %d of %d segments", n, kept, uploaded)
 		}
-		time.Sleep(2 * time.Minute)
+		l.Pass(2 * time.Minute)
 		l.want("the records after the first trim", l.listed(), fmt.Sprint(2*uploaded))
 
 		for node := range int32(3) {
@@ -56,11 +56,11 @@ func TestTiered_TheListOfSegmentsIsTrimmed(t *testing.T) {
 		l.wantValues(60)
 		_, err := l.adm.DeleteTopic(l.ctx, "t")
 		l.Must(err)
-		time.Sleep(3 * time.Minute)
+		l.Pass(3 * time.Minute)
 		l.want("the records after the deletion of the topic", l.listed(), "0")
 
 		l.send(l.client(kgo.ClientID("__remote_log_metadata_client")), &kgo.Record{Topic: segmentList, Value: []byte("a later format")})
-		time.Sleep(time.Minute)
+		l.Pass(time.Minute)
 		l.want("the records that no broker can read", l.listed(), "1")
 	})
 }
@@ -73,7 +73,7 @@ func TestTiered_ASnapshotOfATrimmedList(t *testing.T) {
 		l.awaitOffloaded()
 		uploaded := len(l.objects(".log"))
 		l.deleteBefore(60)
-		time.Sleep(3 * time.Minute)
+		l.Pass(3 * time.Minute)
 		l.want("the records after the first trim", l.listed(), fmt.Sprint(2*uploaded))
 		_, err := l.Controls.SaveSnapshot(l.ctx, "trimmed")
 		l.Must(err)
@@ -81,7 +81,7 @@ func TestTiered_ASnapshotOfATrimmedList(t *testing.T) {
 		l.write(30)
 		l.awaitOffloaded()
 		l.deleteBefore(130)
-		time.Sleep(3 * time.Minute)
+		l.Pass(3 * time.Minute)
 		l.Must(l.Controls.RestoreSnapshot(l.ctx, "trimmed"))
 		l.written = 100
 		l.cl = l.client()
@@ -90,7 +90,7 @@ func TestTiered_ASnapshotOfATrimmedList(t *testing.T) {
 
 		l.Must(l.Controls.DeleteSnapshot(l.ctx, "trimmed"))
 		l.deleteBefore(100)
-		time.Sleep(3 * time.Minute)
+		l.Pass(3 * time.Minute)
 		l.want("the records and objects at the end", []int{int(l.listed()), len(l.objects(""))}, "[0 0]")
 	})
 }
@@ -103,7 +103,7 @@ func TestTiered_TrimmingOnAFullDisk(t *testing.T) {
 		l.awaitOffloaded()
 		uploaded := len(l.objects(".log"))
 		l.deleteBefore(60)
-		time.Sleep(time.Minute)
+		l.Pass(time.Minute)
 		before := l.listed()
 
 		_, err := l.adm.CreateTopic(l.ctx, 1, 1, nil, "filler")
@@ -117,7 +117,7 @@ func TestTiered_TrimmingOnAFullDisk(t *testing.T) {
 		if !errors.Is(err, kerr.KafkaStorageError) || l.listed() != before || before == int64(2*uploaded) {
 			l.Fatalf("the disk must fill before the trim: %d records, %v", l.listed(), err)
 		}
-		time.Sleep(2 * time.Minute)
+		l.Pass(2 * time.Minute)
 		l.want("the records after the trim", l.listed(), fmt.Sprint(2*uploaded))
 		l.Must(errors.Join(l.Controls.StopNode(l.ctx, 1), l.Controls.StartNode(l.ctx, 1)))
 		l.wantValues(60)
