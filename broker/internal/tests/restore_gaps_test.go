@@ -46,17 +46,12 @@ func TestPurgedRecords_AreNotReportedAsRestored(t *testing.T) {
 
 // The newest state is from before each deletion, and lists the segments that it has removed.
 func TestDeletionSinceTheState_IsNoDamage(t *testing.T) {
-	purge := func(before int64) func(*restoreWorld) {
-		return func(w *restoreWorld) {
-			w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: before}}}))
-		}
-	}
 	for name, test := range map[string]struct {
 		remove func(*restoreWorld)
 		want   string // after a restore and a write
 	}{
-		"a purge of some records": {purge(2), "[2=c 3=d]"},
-		"a purge of all records":  {purge(3), "[3=d]"},
+		"a purge of some records": {func(w *restoreWorld) { w.purgeBefore(2) }, "[2=c 3=d]"},
+		"a purge of all records":  {func(w *restoreWorld) { w.purgeBefore(3) }, "[3=d]"},
 		"a new retention":         {func(w *restoreWorld) { w.Set(kmsg.ConfigResourceTypeTopic, "t", "retention.ms", "1000") }, "[3=d]"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,6 +73,11 @@ func TestDeletionSinceTheState_IsNoDamage(t *testing.T) {
 	}
 }
 
+func (w *restoreWorld) purgeBefore(offset int64) {
+	w.Helper()
+	w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: offset}}}))
+}
+
 // startWithSlowStates returns a cluster that has just stored a state in which topic t has three segments.
 func (s *site) startWithSlowStates() *restoreWorld {
 	w := s.start(machine{id: oldID, settings: map[string]string{
@@ -96,7 +96,7 @@ func (s *site) startWithSlowStates() *restoreWorld {
 func TestDeletionSinceTheState_HidesNoLoss(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.startWithSlowStates()
-		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}}))
+		w.purgeBefore(1)
 		w.sleep(30 * time.Second)
 		w.remove("t-*/0/*0001-*")
 		w.Equal(w.command(backup.Request{Verify: true}).Damage, "[t-0: offsets 1 to 1 have no segment, although the topic keeps its records for ever]")
@@ -108,7 +108,7 @@ func TestDeletionSinceTheState_HidesNoLoss(t *testing.T) {
 func TestDeletionSinceTheState_OfADeletedTopic(t *testing.T) {
 	atSite(t, 1, func(s *site) {
 		w := s.startWithSlowStates()
-		w.Must(w.Admin.DeleteRecords(w.Context(), kadm.Offsets{"t": {0: {Topic: "t", At: 2}}}))
+		w.purgeBefore(2)
 		w.sleep(30 * time.Second)
 		w.deleteTopic("t")
 		w.sleep(6 * time.Minute)

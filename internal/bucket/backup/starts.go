@@ -50,7 +50,8 @@ func listStarts(ctx context.Context, store objstore.Store, generation uuid.UUID)
 // readStarts sets deletedBefore of the tiered topics. It must follow the listing of the segments, so that it
 // finds the mark of each deletion that the listing has seen. A damaged mark excuses nothing.
 func (s *Survey) readStarts(ctx context.Context, store objstore.Store) error {
-	if s.Source == nil || s.Selection.State != "" { // whoever names a state asks for the records of that time
+	// A restore with --state needs all records of that state, so a later deletion counts as a loss there.
+	if s.Source == nil || s.Selection.State != "" {
 		return nil
 	}
 	marks, err := listStarts(ctx, store, s.Source.Generation)
