@@ -12,6 +12,7 @@ import (
 
 	"sluice/broker/internal/console/scan"
 	kafkaclient "sluice/internal/client"
+	"sluice/internal/client/offsets"
 	"sluice/internal/retry"
 )
 
@@ -39,8 +40,8 @@ func (c *call) fetcher(t kmsg.MetadataResponseTopic, visible visibility) scan.Fe
 	return func(ctx context.Context, r scan.Range) ([]*kgo.Record, int64, error) {
 		records, next, err := fetch(ctx, r)
 		if errors.Is(err, kerr.OffsetOutOfRange) { // retention overtook the scan
-			starts, err := c.listOffsets(t, []int32{r.Partition}, earliestOffset, false)
-			return nil, max(r.Start, starts[r.Partition]), err
+			kept, err := c.resolve(offsets.Span{From: offsets.Beginning}, t, []int32{r.Partition})
+			return nil, max(r.Start, kept[r.Partition].Start), err
 		}
 		return records, next, err
 	}

@@ -1,22 +1,19 @@
 package console
 
 import (
-	"cmp"
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/internal/console/scan"
+	"sluice/internal/client/offsets"
 	"sluice/internal/client/pipeline"
-)
-
-// The special timestamps of ListOffsets.
-const (
-	latestOffset   = -1
-	earliestOffset = -2
 )
 
 // ranges returns the offsets that a query covers now. keys are the forms of the one that it looks for.
@@ -38,81 +35,60 @@ func (c *call) ranges(q recordQuery, t kmsg.MetadataResponseTopic, keys [][]byte
 			partitions = append(partitions, p.Partition)
 		}
 	}
-	from := int64(earliestOffset)
-	if q.From == "time" {
-		from = q.At
+	span := offsets.Span{From: offsets.Beginning, To: offsets.End, View: offsets.Uncommitted}
+	switch q.From {
+	case "time":
+		span.From = offsets.AtTime(q.At)
+	case "offset":
+		span.From = offsets.AtOffset(q.At)
 	}
-	starts, err := c.listOffsets(t, partitions, from, false)
-	if err != nil {
-		return nil, err
+	if q.Committed {
+		span.View = offsets.Committed
 	}
-	ends, err := c.listOffsets(t, partitions, latestOffset, q.Committed)
+	found, err := c.resolve(span, t, partitions)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range partitions {
-		start := starts[p]
-		switch {
-		case start < 0: // no record is as late as the time
-			start = ends[p]
-		case q.From == "offset":
-			start = max(start, q.At)
-		}
-		ranges = append(ranges, scan.Range{Partition: p, Start: min(start, ends[p]), End: ends[p]})
+		ranges = append(ranges, scan.Range{Partition: p, Start: found[p].Start, End: found[p].End})
 	}
 	return ranges, nil
 }
 
-// listOffsets asks only the leaders of the partitions, so that no other broker can delay it.
-func (c *call) listOffsets(t kmsg.MetadataResponseTopic, partitions []int32, timestamp int64, committed bool) (map[int32]int64, error) {
-	byLeader := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
-	for _, p := range partitions {
-		wanted := kmsg.NewListOffsetsRequestTopicPartition()
-		wanted.Partition = p
-		wanted.Timestamp = timestamp
-		byLeader[t.Partitions[p].Leader] = append(byLeader[t.Partitions[p].Leader], wanted)
+func (c *call) resolve(span offsets.Span, t kmsg.MetadataResponseTopic, partitions []int32) (map[int32]offsets.Range, error) {
+	found, err := span.ResolveNow(c, topicLeaders{c.client, t}, *t.Topic, partitions)
+	if err != nil {
+		return nil, fmt.Errorf("a partition is unavailable: %w", err)
 	}
-	var (
-		mu       sync.Mutex // guards listed and failures
-		listed   = map[int32]int64{}
-		failures = map[int32]error{} // by partition
-		requests sync.WaitGroup
-	)
-	for leader, wanted := range byLeader {
-		requests.Go(func() {
-			results, err := c.listOffsetsOn(leader, kmsg.ListOffsetsRequestTopic{Topic: *t.Topic, Partitions: wanted}, committed)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, p := range wanted {
-				failures[p.Partition] = cmp.Or(err, error(kerr.UnknownServerError)) // unless the response has it
-			}
-			for _, p := range results {
-				listed[p.Partition] = p.Offset
-				failures[p.Partition] = kerr.ErrorForCode(p.ErrorCode)
-			}
-		})
-	}
-	requests.Wait()
-	for _, p := range partitions {
-		if failures[p] != nil {
-			return nil, fmt.Errorf("partition %d is unavailable: %w", p, failures[p])
-		}
-	}
-	return listed, nil
+	return found, nil
 }
 
-func (c *call) listOffsetsOn(leader int32, topic kmsg.ListOffsetsRequestTopic, committed bool) ([]kmsg.ListOffsetsResponseTopicPartition, error) {
-	if leader < 0 {
-		return nil, kerr.LeaderNotAvailable
+// topicLeaders sends ListOffsets only to the leaders that the metadata names. The client would first
+// ask any broker for them, and so a broker that hangs would delay the page of every topic.
+type topicLeaders struct {
+	client *kgo.Client
+	topic  kmsg.MetadataResponseTopic
+}
+
+func (l topicLeaders) RequestSharded(ctx context.Context, r kmsg.Request) []kgo.ResponseShard {
+	whole := r.(*kmsg.ListOffsetsRequest)
+	byLeader := map[int32][]kmsg.ListOffsetsRequestTopicPartition{}
+	for _, p := range whole.Topics[0].Partitions {
+		leader := l.topic.Partitions[p.Partition].Leader
+		byLeader[leader] = append(byLeader[leader], p)
 	}
-	request := kmsg.NewPtrListOffsetsRequest()
-	request.Topics = []kmsg.ListOffsetsRequestTopic{topic}
-	if committed {
-		request.IsolationLevel = 1
+	shards := make([]kgo.ResponseShard, len(byLeader))
+	var requests sync.WaitGroup
+	for i, leader := range slices.Sorted(maps.Keys(byLeader)) {
+		part := *whole
+		part.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: *l.topic.Topic, Partitions: byLeader[leader]}}
+		shards[i].Req = &part
+		if leader < 0 {
+			shards[i].Err = kerr.LeaderNotAvailable
+			continue
+		}
+		requests.Go(func() { shards[i].Resp, shards[i].Err = l.client.Broker(int(leader)).Request(ctx, &part) })
 	}
-	response, err := request.RequestWith(c, c.client.Broker(int(leader)))
-	if err != nil || len(response.Topics) != 1 {
-		return nil, err
-	}
-	return response.Topics[0].Partitions, nil
+	requests.Wait()
+	return shards
 }

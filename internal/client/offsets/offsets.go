@@ -49,6 +49,11 @@ type Topic struct {
 // Selection names partitions by topic. An empty list selects the whole topic.
 type Selection map[string][]int32
 
+// A Sender divides a ListOffsets request among the partitions' leaders, as *kgo.Client does.
+type Sender interface {
+	RequestSharded(context.Context, kmsg.Request) []kgo.ResponseShard
+}
+
 // Read returns what can be found out now about each of the topics, without waiting for elections.
 func Read(ctx context.Context, cl *kgo.Client, names []string) map[string]Topic {
 	topics := map[string]Topic{}
@@ -95,7 +100,7 @@ func layoutsOf(ctx context.Context, cl *kgo.Client, names []string) (map[string]
 
 // logsOf returns an entry for each listed partition. It reads the starts first, so that Start does
 // not exceed End while retention deletes records.
-func logsOf(ctx context.Context, cl *kgo.Client, wanted Selection, isolation Isolation) map[string]map[int32]Log {
+func logsOf(ctx context.Context, cl Sender, wanted Selection, isolation Isolation) map[string]map[int32]Log {
 	starts := lookUp(ctx, cl, wanted, earliestTimestamp, HighWatermark)
 	ends := lookUp(ctx, cl, wanted, latestTimestamp, isolation)
 	logs := map[string]map[int32]Log{}
@@ -123,7 +128,7 @@ var errOmitted = errors.New("the ListOffsets response omits the partition")
 
 // lookUp sends ListOffsets to the leaders, and returns an entry for each listed partition. A failed
 // leader affects only its own partitions.
-func lookUp(ctx context.Context, cl *kgo.Client, wanted Selection, timestamp int64, isolation Isolation) map[place]found {
+func lookUp(ctx context.Context, cl Sender, wanted Selection, timestamp int64, isolation Isolation) map[place]found {
 	if len(wanted) == 0 {
 		return nil
 	}

@@ -2,6 +2,7 @@ package offsets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,22 +77,39 @@ func (p Position) After(other Position) bool {
 // Resolve returns the position's offset in each partition of ranges, clamped to the range. It fails
 // with a *BeyondError for a typed offset that is probably a time. It counts only committed records.
 func (p Position) Resolve(ctx context.Context, cl *kgo.Client, ranges Ranges) (map[string]map[int32]int64, error) {
-	return p.resolve(ctx, cl, ranges, Decided)
+	p, err := p.counted(ctx, cl, ranges, Decided)
+	if err != nil {
+		return nil, err
+	}
+	return p.locate(ctx, cl, ranges)
 }
 
-func (p Position) resolve(ctx context.Context, cl *kgo.Client, ranges Ranges, view View) (_ map[string]map[int32]int64, err error) {
+// counted turns a position that counts records into the offsets of those records.
+func (p Position) counted(ctx context.Context, cl *kgo.Client, ranges Ranges, view View) (Position, error) {
+	if p.kind != beforeEnd {
+		return p, nil
+	}
+	starts, err := startsOfLast(ctx, cl, ranges, p.n, view)
+	each := map[string]map[int32]int64{}
+	for at, start := range starts {
+		if each[at.topic] == nil {
+			each[at.topic] = map[int32]int64{}
+		}
+		each[at.topic][at.partition] = start.offset
+	}
+	return AtEach(each), err
+}
+
+var errNotCounted = errors.New("a position that counts records needs a client that reads them")
+
+// locate resolves a position for which no record must be read.
+func (p Position) locate(ctx context.Context, cl Sender, ranges Ranges) (map[string]map[int32]int64, error) {
 	if p.doubtful {
 		if err := p.Within(ranges); err != nil {
 			return nil, err
 		}
 	}
-	var byTime, byCount map[place]found
-	if p.kind == beforeEnd {
-		byCount, err = startsOfLast(ctx, cl, ranges, p.n, view)
-		if err != nil {
-			return nil, err
-		}
-	}
+	var byTime map[place]found
 	if p.kind == atTime {
 		wanted := Selection{}
 		for topic, partitions := range ranges {
@@ -113,7 +131,7 @@ func (p Position) resolve(ctx context.Context, cl *kgo.Client, ranges Ranges, vi
 			case atEach:
 				at = (*p.each)[topic][partition]
 			case beforeEnd:
-				at = byCount[place{topic, partition}].offset
+				return nil, errNotCounted
 			case atTime:
 				first := byTime[place{topic, partition}]
 				if first.err != nil {

@@ -78,6 +78,11 @@ func trySelect(ctx context.Context, cl *kgo.Client, selection Selection, isolati
 	if err != nil {
 		return nil, err
 	}
+	return rangesOf(ctx, cl, wanted, isolation)
+}
+
+// rangesOf returns the range of every listed partition, or the first failure.
+func rangesOf(ctx context.Context, cl Sender, wanted Selection, isolation Isolation) (Ranges, error) {
 	logs := logsOf(ctx, cl, wanted, isolation)
 	ranges := Ranges{}
 	for _, topic := range slices.Sorted(maps.Keys(logs)) {

@@ -18,6 +18,13 @@ const (
 	Uncommitted
 )
 
+func (v View) isolation() Isolation {
+	if v == Committed {
+		return LastStableOffset
+	}
+	return HighWatermark
+}
+
 // Span is the part of each partition from one position up to another.
 type Span struct {
 	From, To Position
@@ -27,19 +34,39 @@ type Span struct {
 // Resolve returns the span's offsets in the selected partitions. A range is empty where To is not after
 // From.
 func (s Span) Resolve(ctx context.Context, cl *kgo.Client, selection Selection) (Ranges, error) {
-	isolation := HighWatermark
-	if s.View == Committed {
-		isolation = LastStableOffset
-	}
-	ranges, err := Select(ctx, cl, selection, isolation)
+	ranges, err := Select(ctx, cl, selection, s.View.isolation())
 	if err != nil {
 		return nil, err
 	}
-	starts, err := s.From.resolve(ctx, cl, ranges, s.View)
+	s.From, err = s.From.counted(ctx, cl, ranges, s.View)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := s.To.resolve(ctx, cl, ranges, s.View)
+	s.To, err = s.To.counted(ctx, cl, ranges, s.View)
+	if err != nil {
+		return nil, err
+	}
+	return s.narrow(ctx, cl, ranges)
+}
+
+// ResolveNow is Resolve for a caller that knows the partitions and their leaders. It waits for no
+// election, and takes no position that counts records.
+func (s Span) ResolveNow(ctx context.Context, leaders Sender, topic string, partitions []int32) (map[int32]Range, error) {
+	ranges, err := rangesOf(ctx, leaders, Selection{topic: partitions}, s.View.isolation())
+	if err != nil {
+		return nil, err
+	}
+	ranges, err = s.narrow(ctx, leaders, ranges)
+	return ranges[topic], err
+}
+
+// narrow cuts the ranges of whole partitions down to the span.
+func (s Span) narrow(ctx context.Context, cl Sender, ranges Ranges) (Ranges, error) {
+	starts, err := s.From.locate(ctx, cl, ranges)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := s.To.locate(ctx, cl, ranges)
 	if err != nil {
 		return nil, err
 	}
