@@ -1,10 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"sluice/internal/memory"
 	"sluice/internal/mirror"
 )
 
@@ -66,7 +68,10 @@ const AdminLookupClientID = "sluice-admin-lookup"
 
 // Runtime is what a node knows about itself beyond its settings.
 type Runtime struct {
-	MemoryBytes   int64 // available to this node; 0 if unknown
+	MemoryBytes int64 // available to this node; 0 if unknown
+	// SoftMemoryBytes is MemoryBytes or, if that is lower, this node's part of GOMEMLIMIT; 0 if unknown.
+	SoftMemoryBytes int64
+
 	InstanceID    string
 	Version       string
 	AdminAddress  func() string
@@ -106,41 +111,46 @@ func (b *Broker) WithRuntime(r Runtime) *Broker {
 	return &next
 }
 
-const (
-	defaultRequestBudget = 512 << 20 // the server's limit if queued.max.request.bytes is not positive
-	assumedMemory        = 4 << 30   // where the available memory is unknown
-	minMemory            = 64 << 20  // below this the derived limits would not fit a default-sized batch
-)
+// MemoryBytes returns the memory that the node divides into shares, or 0 if it is unknown.
+func (b *Broker) MemoryBytes() int64 {
+	return cmp.Or(b.layers.runtime.SoftMemoryBytes, b.layers.runtime.MemoryBytes)
+}
+
+// IsSet reports whether the operator has set a config, statically or dynamically.
+func (b *Broker) IsSet(key string) bool {
+	_, set := b.layers.set[key]
+	return set
+}
+
+// defaultRequestBudget is the server's limit if queued.max.request.bytes is not positive.
+const defaultRequestBudget = 512 << 20
 
 // fitMemory lowers the defaults that the available memory could not hold. It never changes a value
-// that the operator has set. docs/reference/limits.md lists the shares.
+// that the operator has set.
 func (b *Broker) fitMemory() {
-	memory := b.layers.runtime.MemoryBytes
-	if memory <= 0 {
-		memory = assumedMemory
+	// These two limits refuse records, so the soft limit of GOMEMLIMIT does not lower them.
+	quarter := memory.Assume(b.layers.runtime.MemoryBytes) / 4
+	if !b.IsSet("sluice.ephemeral.max.bytes") {
+		b.EphemeralMaxBytes = quarter
 	}
-	memory = max(memory, minMemory)
-	unset := func(key string) bool {
-		_, set := b.layers.set[key]
-		return !set
+	if !b.IsSet("socket.request.max.bytes") {
+		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), quarter))
 	}
-	if unset("sluice.ephemeral.max.bytes") {
-		b.EphemeralMaxBytes = memory / 4
+	if share := memory.Requests.Of(b.MemoryBytes()); b.QueuedMaxRequestBytes <= 0 && share < defaultRequestBudget {
+		b.QueuedMaxRequestBytes = share
 	}
-	if b.QueuedMaxRequestBytes <= 0 && memory/8 < defaultRequestBudget {
-		b.QueuedMaxRequestBytes = memory / 8
+	remote := *b.remote // an earlier snapshot shares it
+	remote.CacheBytes = b.shareUnlessSet(memory.TieredCache, "sluice.tiered.cache.bytes")
+	b.remote = &remote
+	b.LogCleanerDedupeBufferSize = b.shareUnlessSet(memory.Cleaner, "log.cleaner.dedupe.buffer.size")
+}
+
+// shareUnlessSet returns the size of a share in bytes, or the value of the config that overrides it.
+func (b *Broker) shareUnlessSet(share memory.Share, key string) int64 {
+	if b.IsSet(key) {
+		return b.values.int64(key)
 	}
-	if unset("socket.request.max.bytes") {
-		b.SocketRequestMaxBytes = int(min(int64(b.SocketRequestMaxBytes), memory/4))
-	}
-	if unset("sluice.tiered.cache.bytes") {
-		remote := *b.remote // an earlier snapshot shares it
-		remote.CacheBytes = min(remote.CacheBytes, memory/8)
-		b.remote = &remote
-	}
-	if unset("log.cleaner.dedupe.buffer.size") {
-		b.LogCleanerDedupeBufferSize = min(b.LogCleanerDedupeBufferSize, memory/8)
-	}
+	return share.Of(b.MemoryBytes())
 }
 
 func (r Runtime) describe(wanted Wanted) []Entry {

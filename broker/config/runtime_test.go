@@ -13,7 +13,7 @@ func TestWithRuntime_FitsDefaultsToMemory(t *testing.T) {
 		settings map[string]string
 		want     [4]int64
 	}{
-		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 64 * mib, 32 * mib}},
+		"256 MiB":  {256 * mib, nil, [4]int64{64 * mib, 32 * mib, 64 * mib, 8 * mib}},
 		"16 GiB":   {16384 * mib, nil, [4]int64{4096 * mib, -1, 100 * mib, 128 * mib}},
 		"unknown":  {0, nil, [4]int64{1024 * mib, -1, 100 * mib, 128 * mib}},
 		"explicit": {256 * mib, explicit, [4]int64{200 * mib, 200 * mib, 100 * mib, 128 * mib}},

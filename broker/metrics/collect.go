@@ -128,6 +128,7 @@ func (b *Broker) collect(emit page) {
 	})
 	b.collectRequests(emit)
 	b.collectQuotas(emit)
+	b.collectMemory(emit)
 	b.collectHTTP(emit)
 	if state := b.state.Load(); state != nil {
 		state.collect(emit)

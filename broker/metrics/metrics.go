@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/memory"
 )
 
 // Broker holds the metrics of one broker. A nil *Broker records nothing.
@@ -22,6 +23,7 @@ type Broker struct {
 	other     api // keys beyond those known
 	state     atomic.Pointer[State]
 	quotas    atomic.Pointer[iter.Seq[Quota]]
+	memory    atomic.Pointer[memory.Accountant]
 	version   string
 }
 

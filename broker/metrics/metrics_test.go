@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"sluice/broker/server"
+	"sluice/internal/memory"
 	"sluice/internal/queue/queuewire"
 )
 
@@ -45,6 +46,7 @@ func populated() *Broker {
 	b.Errored(int16(kmsg.Fetch), 3, 1)
 	b.Errored(int16(kmsg.Fetch), -1, 1)
 	b.Errored(int16(kmsg.Fetch), 30000, 1)
+	b.SetMemory(memory.NewAccountant(0))
 	b.SetQuotas(func(yield func(Quota) bool) { yield(Quota{Key: "producer_byte_rate", User: "alice", Limit: 1}) })
 	b.SetState(State{
 		Findings: func() *Findings {

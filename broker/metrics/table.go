@@ -109,6 +109,9 @@ const (
 	damagedOffsets
 	scrubComparisons
 	divergedPartitions
+	memoryUsed
+	memoryLimit
+	memoryWaiting
 	serviceFailing
 	findings
 	findingsEvaluated
@@ -328,6 +331,12 @@ var table = [rowCount]Row{
 		"Comparisons of a compacted log with another replica that were completed.", ""},
 	divergedPartitions: {"sluice_diverged_partitions", Gauge, "partitions", nil,
 		"Compacted partitions whose replica on this broker has other contents than the replica that it was compared with.", ""},
+	memoryUsed: {"sluice_memory_used_bytes", Gauge, "bytes", []string{"share"},
+		"Memory that is reserved in one share of the node's memory.", ""},
+	memoryLimit: {"sluice_memory_limit_bytes", Gauge, "bytes", []string{"share"},
+		"Size of that share.", ""},
+	memoryWaiting: {"sluice_memory_waiting", Gauge, "reservations", []string{"share"},
+		"Reservations that wait for room in that share.", ""},
 	serviceFailing: {"sluice_service_failing_seconds", Gauge, "seconds", []string{"service"},
 		"Time for which a background service has been failing; 0 while it works. A node lists only the services that it runs.", ""},
 	findings: {"sluice_findings", Gauge, "findings", []string{"code", "level"},

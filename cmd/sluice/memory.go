@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/cmd/sluice/internal/cli/exit"
+	"sluice/internal/memory"
 )
 
 // tuning is how serve adjusts the Go runtime. docs/reference/limits.md describes each part.
@@ -19,10 +20,6 @@ type tuning struct {
 	idleGC      bool
 	memoryLimit int64 // 0 leaves the runtime's limit alone
 }
-
-// memoryLimitPercent of a cgroup's limit go to the Go runtime. The cgroup is also charged for the
-// program's text, socket buffers and dirty pages.
-const memoryLimitPercent = 80
 
 // chooseTuning reads the off switches. A user who sets GOGC or GOMEMLIMIT controls the collector.
 func chooseTuning(getenv func(string) string, cgroupLimit int64) (tuning, error) {
@@ -43,7 +40,7 @@ func chooseTuning(getenv func(string) string, cgroupLimit int64) (tuning, error)
 		t.idleGC = false
 	}
 	if getenv("GOMEMLIMIT") == "" {
-		t.memoryLimit = cgroupLimit / 100 * memoryLimitPercent
+		t.memoryLimit = memory.RuntimePart(cgroupLimit)
 	}
 	if t.memoryLimit > 0 && t.memoryLimit < 8*ballastBytes {
 		t.ballast = false // it counts against the limit

@@ -1,4 +1,12 @@
-// Package memory reports how much memory the process may use. The limits are read once.
+// Package memory finds how much memory a node may use, divides it into shares, and accounts for the use
+// of each.
+//
+// Invariants: shares.go is the only list of shares, and they leave a quarter of the memory to the state
+// of the cluster and the runtime. A Pool grants no reservation beyond its limit, except a single one to
+// an otherwise empty pool.
+//
+// Concurrency: everything is safe for concurrent use. To rule out deadlocks, a goroutine never waits for
+// a pool in which it holds memory, and waits for pools only in the order of the table.
 package memory
 
 import (
@@ -16,12 +24,19 @@ var CgroupLimit = sync.OnceValue(func() int64 { return read(memlimit.FromCgroup)
 // Available returns the smaller of the cgroup limit and the physical memory, or 0 if both are unknown.
 var Available = sync.OnceValue(func() int64 { return lowest(CgroupLimit(), read(memlimit.FromSystem)) })
 
+// RuntimePart returns the part of a cgroup's limit that the Go runtime may use. The cgroup is also
+// charged for the program's text, socket buffers and dirty pages.
+func RuntimePart(cgroupLimit int64) int64 { return cgroupLimit / 100 * 80 }
+
 // Limit is Available, or the Go runtime's limit (GOMEMLIMIT) if that is lower.
-func Limit() int64 {
-	if set := debug.SetMemoryLimit(-1); set != math.MaxInt64 {
-		return lowest(Available(), set)
+func Limit() int64 { return limitOf(Available(), CgroupLimit(), debug.SetMemoryLimit(-1)) }
+
+func limitOf(available, cgroup, runtime int64) int64 {
+	// A runtime limit that the program derived from the cgroup's is not a second, lower limit.
+	if runtime == math.MaxInt64 || runtime == RuntimePart(cgroup) {
+		return available
 	}
-	return Available()
+	return lowest(available, runtime)
 }
 
 func read(provider memlimit.Provider) int64 {

@@ -65,8 +65,10 @@ type startAttempt struct {
 func newSlot(h *Host, spec Spec) *Slot {
 	s := &Slot{host: h, instanceID: rand.Text(), chosenPorts: map[string][]string{}}
 	spec.AdminAddress = s.AdminAddress
+	nodes := int64(max(1, spec.ClusterSize))
 	spec.Static = spec.Static.WithRuntime(config.Runtime{
-		MemoryBytes: memory.Available() / int64(max(1, spec.ClusterSize)), InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
+		MemoryBytes: memory.Available() / nodes, SoftMemoryBytes: memory.Limit() / nodes,
+		InstanceID: s.instanceID, AdminAddress: s.AdminAddress,
 		Tiered: ofNode(s, (*node.Node).TieredFacts), BalanceStatus: ofNode(s, (*node.Node).BalanceStatus),
 		QueueFailures: ofNode(s, (*node.Node).QueueFailures), Services: ofNode(s, (*node.Node).ServiceStatuses),
 		OversizeOperations: ofNode(s, (*node.Node).OversizeOperations),

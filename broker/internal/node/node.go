@@ -34,6 +34,7 @@ import (
 	"sluice/broker/metrics"
 	"sluice/internal/client/health"
 	"sluice/internal/clock"
+	"sluice/internal/memory"
 	"sluice/replication/controller"
 	"sluice/replication/metadata"
 	"sluice/replication/replica"
@@ -52,6 +53,7 @@ type Node struct {
 	sasl     *authn.Authenticator
 	quotas   *quota.Enforcer
 	clock    clock.Clock
+	memory   *memory.Accountant
 
 	authorizer *authz.Authorizer // nil without authorizer.class.name
 	audit      *audit.Log        // nil if disabled
@@ -98,6 +100,7 @@ type Node struct {
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
 	n := &Node{options: o, fs: o.FS, static: o.Static, log: o.Log, clock: clock.OrSystem(o.Clock)}
+	n.memory = memory.NewAccountant(n.static.MemoryBytes())
 	n.settings = liveconfig.New(n.static, o.Log)
 	n.services = service.New(service.Options{Self: n.nodeID(), CatchUp: n.catchUp, Clock: n.clock, Log: n.log})
 	n.warnAboutProfile()

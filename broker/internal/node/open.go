@@ -64,6 +64,7 @@ func (n *Node) open(ctx context.Context) error {
 	})
 	n.metrics = metrics.New(n.options.Version)
 	n.metrics.SetQuotas(n.quotas.Metrics)
+	n.metrics.SetMemory(n.memory)
 	if err := n.bind(); err != nil {
 		return err
 	}
