@@ -21,22 +21,41 @@ import (
 // ClickHouse gives up after a second.
 const patience = 500 * time.Millisecond
 
-// readImmutable returns the versions that find selects and the caller may read. What an ID stands for
-// never changes, so consumers keep working from the cached catalog while the log has no leader.
-func (c *call) readImmutable(find func(*catalog.Catalog) ([]*catalog.Version, error)) (*catalog.Catalog, []*catalog.Version, error) {
+// A finder selects the versions that have an ID or a GUID. Its result is final unless a later
+// registration could make it select another schema.
+type finder func(*catalog.Catalog) (versions []*catalog.Version, final bool, err error)
+
+// catalogFor returns the latest catalog, or the cached one if that can answer for it. What an ID stands
+// for in a context never changes, so consumers keep working while the log has no leader.
+func (c *call) catalogFor(find finder) (*catalog.Catalog, error) {
 	soon, cancel := context.WithTimeout(c.ctx, patience)
 	defer cancel()
-	state, err := c.Store.Latest(soon)
+	if latest, err := c.Store.Latest(soon); err == nil {
+		return latest, nil
+	}
+	cached, _ := c.Store.Cached()
+	if cached == nil {
+		return c.Store.Latest(c.ctx)
+	}
+	_, final, missing := find(cached)
+	if missing == nil && final {
+		return cached, nil
+	}
+	latest, err := c.Store.Latest(c.ctx)
+	// Without this, an outage would stop the consumers of a registry that has no use for contexts.
+	if err != nil && missing == nil && len(cached.Contexts()) == 1 {
+		return cached, nil
+	}
+	return latest, err
+}
+
+// readImmutable returns the versions that find selects and the caller may read.
+func (c *call) readImmutable(find finder) (*catalog.Catalog, []*catalog.Version, error) {
+	state, err := c.catalogFor(find)
 	if err != nil {
-		state, _ = c.Store.Cached()
+		return nil, nil, err
 	}
-	if err != nil && (state == nil || !finds(state, find)) {
-		state, err = c.Store.Latest(c.ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-	versions, err := find(state)
+	versions, _, err := find(state)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -49,11 +68,6 @@ func (c *call) readImmutable(find func(*catalog.Catalog) ([]*catalog.Version, er
 	return state, versions, nil
 }
 
-func finds(state *catalog.Catalog, find func(*catalog.Catalog) ([]*catalog.Version, error)) bool {
-	_, err := find(state)
-	return err == nil
-}
-
 func (c *call) hint() string { return catalog.Within(c.context, c.query.Get("subject")) }
 
 func (c *call) readID() (*catalog.Catalog, []*catalog.Version, error) {
@@ -61,11 +75,14 @@ func (c *call) readID() (*catalog.Catalog, []*catalog.Version, error) {
 	if err != nil {
 		return nil, nil, statusError(http.StatusNotFound)
 	}
-	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, error) {
+	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, bool, error) {
+		hint := state.Dealias(c.hint())
+		find := state.ByIDAnywhere
 		if c.confined || strings.HasPrefix(c.query.Get("subject"), ":.") {
-			return state.ByID(int32(id), state.Dealias(c.hint()))
+			find = state.ByID
 		}
-		return state.ByIDAnywhere(int32(id), state.Dealias(c.hint()))
+		versions, err := find(int32(id), hint)
+		return versions, state.FixesContext(int32(id), hint), err
 	})
 }
 
@@ -74,7 +91,10 @@ func (c *call) readGUID() (*catalog.Catalog, []*catalog.Version, error) {
 	if err != nil {
 		return nil, nil, catalog.Errorf(catalog.SchemaNotFound, "Schema %s not found", c.path["guid"])
 	}
-	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, error) { return state.ByGUID(guid) })
+	return c.readImmutable(func(state *catalog.Catalog) ([]*catalog.Version, bool, error) {
+		versions, err := state.ByGUID(guid)
+		return versions, true, err
+	})
 }
 
 // describeOne describes a schema by one of its versions: a live one of the hinted subject if possible.

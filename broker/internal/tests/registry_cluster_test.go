@@ -69,10 +69,46 @@ func TestCluster_ReadsByIDOutliveTheLeader(t *testing.T) {
 		w.expect("GET /subjects", "", `200 ["a"]`)
 		w.Must(w.Controls.IsolateNode(w.Context(), survivor))
 		w.expect("GET /schemas/ids/1", "", "200")
+		w.expect("GET /schemas/ids/1?subject=other", "", "200")
 		w.expect("GET /schemas/ids/2", "", `500 {"error_code":50001,`)
 		w.expect("POST /subjects/b/versions", avroRecord("B"), `500 {"error_code":50001,`)
 		w.Must(w.Controls.HealNode(w.Context(), survivor))
 		w.expect("POST /subjects/b/versions", avroRecord("B"), `200 {"id":2,`)
+	})
+}
+
+// A broker that has missed a registration must not answer with the schema that has the ID in another context.
+func TestCluster_AnOldCatalogDoesNotChooseTheContext(t *testing.T) {
+	runRegistry(t, 3, broker.Config{}, func(w *registryWorld) {
+		w.expect("POST /subjects/users/versions", avroRecord("User"), `200 {"id":1,`)
+		w.expect("POST /subjects/:.prod:carts/versions", avroRecord("Cart"), `200 {"id":1,`)
+		w.expect("POST /subjects/:.prod:orders/versions", avroRecord("Order"), `200 {"id":2,`)
+		leader := w.schemasPartition().Leader
+		behind := leader%3 + 1
+		atLeader, atBehind := w.urls[leader-1:leader], w.urls[behind-1:behind]
+		w.urls = atBehind
+		w.expect("GET /subjects", "", "orders")
+		w.Must(w.Controls.IsolateNode(w.Context(), behind))
+		w.pass(time.Minute)
+		w.urls = atLeader
+		w.expect("POST /subjects/:.test:pay/versions", avroRecord("Payment"), `200 {"id":1,`)
+		w.expect("POST /subjects/orders/versions", avroRecord("Other"), `200 {"id":2,`)
+
+		w.urls = atBehind
+		const unavailable = `500 {"error_code":50001,`
+		for path, want := range map[string]string{
+			"/schemas/ids/1":                    "User",
+			"/schemas/ids/1?subject=users":      "User",
+			"/schemas/ids/1?subject=:.prod:pay": "Cart",
+			"/contexts/.prod/schemas/ids/2":     "Order",
+			"/schemas/ids/1?subject=pay":        unavailable,
+			"/schemas/ids/2":                    unavailable,
+			"/schemas/ids/2?subject=orders":     unavailable,
+		} {
+			w.expect("GET "+path, "", want)
+		}
+		w.Must(w.Controls.HealNode(w.Context(), behind))
+		w.expect("GET /schemas/ids/1?subject=pay", "", "Payment")
 	})
 }
 

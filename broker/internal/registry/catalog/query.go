@@ -139,6 +139,18 @@ func (c *Catalog) ByIDAnywhere(id int32, hint string) ([]*Version, error) {
 	return c.ByID(id, Qualify(holders[0], ""))
 }
 
+// FixesContext reports whether ByID and ByIDAnywhere take an ID from the same context after any further
+// registration. If not, an outdated catalog could return the schema of the wrong context.
+func (c *Catalog) FixesContext(id int32, hint string) bool {
+	switch context, name := SplitSubject(hint); {
+	case context != DefaultContext:
+		return true
+	case name == "":
+		return c.AnyIn(DefaultContext, id) != nil
+	}
+	return c.Holding(hint, id) != nil
+}
+
 // agree reports whether an ID is the same schema in contexts that all have it. If not, the schema of one
 // could decode another's records without an error.
 func (c *Catalog) agree(contexts []string, id int32) bool {
