@@ -57,6 +57,9 @@ func (l *Leader) Settle(ctx context.Context, call *jobcall.Call) ([]jobcall.Outc
 	if err != nil || len(outcomes) < len(call.Changes) {
 		return nil, cmp.Or[error](err, kerr.CoordinatorLoadInProgress)
 	}
+	if slices.ContainsFunc(call.Changes, func(c jobcall.Change) bool { return c.Undo }) {
+		p.wake() // no save follows, which would tell the waiting receives
+	}
 	return outcomes, awaitSaved(ctx, saved)
 }
 
@@ -118,6 +121,10 @@ func (p *sharePartition) changeLocked(c jobcall.Change, standing delivery.Standi
 	case c.Finish:
 		p.queue.Finish(claimOf(c.Lease))
 		l.acknowledged[delivery.Accept].Add(1)
+	case c.Undo:
+		// A lease that has ended needs nothing, and a release would end the lease of the next holder.
+		grant := delivery.Grant{Range: delivery.Range{First: c.Offset, Last: c.Offset}, Deliveries: c.Deliveries}
+		p.queue.Revoke(l.Clock.NowMs(), holderName(c.Holder), []delivery.Grant{grant}, false)
 	case holder != "" && !strings.HasPrefix(holder, leasePrefix):
 		return jobcall.Lost
 	case c.LeaseMs > jobcall.MaxLeaseMs-max(0, l.Clock.NowMs()-c.ReceivedMs)/1000*1000: // callers count whole seconds

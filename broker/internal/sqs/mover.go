@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -25,6 +26,9 @@ const (
 // deletes it, so a failure or a second mover can duplicate a message but not lose one.
 type mover struct {
 	*call
+	// turn ends when another broker takes over. The call outlasts it, so that the mover finishes its
+	// batch: a dropped receive would hide messages for moveLease, and a dropped delete would repeat them.
+	turn   context.Context
 	source *queue
 	task   moveTask // as last read
 	// unreported counts the moved messages that task.Moved lacks. A report adds them, because the mover
@@ -34,7 +38,7 @@ type mover struct {
 
 // run returns when the task has ended, or this broker's turn. Its errors are those of the stored state.
 func (m *mover) run() error {
-	for m.stopping.Err() == nil {
+	for m.turn.Err() == nil {
 		if active, err := m.checkIn(); err != nil || !active {
 			return err
 		}
@@ -42,7 +46,7 @@ func (m *mover) run() error {
 			return m.report(cancelled, "")
 		}
 		switch more, err := m.moveSome(); {
-		case m.stopping.Err() != nil: // that may be the cause of err
+		case m.turn.Err() != nil: // that may be the cause of err
 		case err != nil:
 			return m.report(failed, fmt.Sprintf("%.300s", sqswire.ErrorFrom(err).Error()))
 		case !more:
@@ -132,15 +136,16 @@ func (m *mover) awaitLeased(received time.Duration) (more bool, err error) {
 
 // pause returns at an Elapsed, or at the end of the turn.
 func (m *mover) pause(until time.Duration) {
-	_ = clock.Sleep(m.stopping, m.Clock, until-m.Clock.Elapsed())
+	_ = clock.Sleep(m.turn, m.Clock, until-m.Clock.Elapsed())
 }
 
 // move sends messages one by one, since each may have another destination, and deletes those that it
-// has sent. After a failure it makes the others visible again.
+// has sent. After a failure it makes the others visible again. Their delivery does not count, or the
+// source's own delivery limit would take them out of it.
 func (m *mover) move(deliveries []delivery) (err error) {
 	var sent, unsent []settlement
 	for i := range deliveries {
-		s := settlement{ReceiptHandle: deliveries[i].handle.Encode(m.source.name), VisibilityTimeout: new(int64)}
+		s := settlement{ReceiptHandle: deliveries[i].handle.Encode(m.source.name), VisibilityTimeout: new(int64), undo: true}
 		if err == nil {
 			err = m.forward(&deliveries[i])
 		}

@@ -53,7 +53,7 @@ func (m *Movers) Step(ctx context.Context) (service.Due, error) {
 	if err != nil {
 		return service.Due{}, err // the frame's pause precedes the next attempt at those tasks
 	}
-	s := &Server{Options: m.options, stopping: ctx} // without an endpoint
+	s := m.server(ctx)
 	all, err := s.moves().All(ctx)
 	maps.DeleteFunc(all, func(name string, stored *queueMoves) bool {
 		return s.lookUp(name).storedTasks(stored) != nil && (!stored.active() || running[stored.Tasks[0].ID])
@@ -69,12 +69,17 @@ func (m *Movers) Step(ctx context.Context) (service.Due, error) {
 		case source.storedTasks(stored) == nil:
 			err = errors.Join(err, s.dropMoves(ctx, name, stored.Queue))
 		case stored.active() && !running[stored.Tasks[0].ID]:
-			if failed := m.start(s, source, stored); failed != nil {
+			if failed := m.start(ctx, source, stored); failed != nil {
 				return service.Due{}, failed
 			}
 		}
 	}
 	return service.After(lookInterval).OrOn(m.changed), err
+}
+
+// server returns a Server without an endpoint, whose retries end with ctx.
+func (m *Movers) server(ctx context.Context) *Server {
+	return &Server{Options: m.options, stopping: ctx}
 }
 
 // End waits for the movers of a turn that has ended.
@@ -92,11 +97,11 @@ func (m *Movers) takeResults() (running map[string]bool, err error) {
 }
 
 // start makes the first check-in itself, so that the service goes on failing while the state takes no report.
-func (m *Movers) start(s *Server, source *queue, stored *queueMoves) error {
+func (m *Movers) start(turn context.Context, source *queue, stored *queueMoves) error {
 	user, task := localclient.User(stored.User), stored.Tasks[0]
 	actor := audit.Actor{Principal: acl.UserNamed(user.Name), Host: user.Addr, Listener: portName, Request: "move task " + task.ID}
-	ctx, cancel := outlast(s.stopping, handOverTimeout)
-	one := &mover{call: &call{Server: s, ctx: ctx, user: user, actor: actor}, source: source, task: task}
+	ctx, cancel := outlast(turn, handOverTimeout)
+	one := &mover{call: &call{Server: m.server(ctx), ctx: ctx, user: user, actor: actor}, turn: turn, source: source, task: task}
 	if _, err := one.checkIn(); err != nil {
 		cancel()
 		return err

@@ -13,6 +13,7 @@ import (
 type settlement struct {
 	ReceiptHandle     string
 	VisibilityTimeout *int64
+	undo              bool // as in jobcall.Change; only a mover sets it
 }
 
 type settleInput struct {
@@ -121,7 +122,7 @@ func (c *call) parseSettlement(q *queue, s settlement, finish bool) (h sqswire.R
 		return h, change, sqswire.Missing("VisibilityTimeout")
 	}
 	seconds, err := bounded("VisibilityTimeout", s.VisibilityTimeout, 0, 0, attribute.MaxVisibility)
-	return h, jobcall.Change{Lease: h.Lease, LeaseMs: seconds * 1000}, err
+	return h, jobcall.Change{Lease: h.Lease, LeaseMs: seconds * 1000, Undo: s.undo}, err
 }
 
 func (s settlement) errorOf(outcome jobcall.Outcome, finish bool) error {

@@ -122,6 +122,70 @@ func TestMoveTask_WaitsForTheMessagesOfItsPredecessor(t *testing.T) {
 	})
 }
 
+// The source has a redrive policy of its own, so a counted delivery would send its messages on.
+func TestMoveTask_ThatFailsLeavesItsMessagesAsTheyWere(t *testing.T) {
+	for _, suffix := range []string{"", ".fifo"} {
+		runSQS(t, 1, func(w *brokertest.Cluster, c sqsClient) {
+			last, dead := "last"+suffix, "dead"+suffix
+			c.createChain(last, dead, "q"+suffix)
+			c.sendToGroups(dead, 3, 1)
+			for range 2 { // they are not dead letters, so they have no source to return to
+				c.do("StartMessageMoveTask", "", object{"SourceArn": arn(dead)})
+				w.Pass(5 * time.Second)
+				c.Equal(c.lastTask(dead)+", "+c.counts(dead)+", "+c.counts(last), "FAILED 0 of 3, 3 0 0, 0 0 0")
+			}
+			var got []string
+			for _, m := range c.do("ReceiveMessage", dead, object{"MaxNumberOfMessages": 10, "AttributeNames": []string{"All"}}).Messages {
+				got = append(got, m.Body+":"+m.Attributes["ApproximateReceiveCount"])
+			}
+			c.Equal(got, "[0:1 1:1 2:1]")
+		})
+	}
+}
+
+// createChain creates queues, each with the previous one as its dead-letter queue after one delivery.
+func (c sqsClient) createChain(names ...string) {
+	for i, name := range names {
+		var attributes []string
+		if strings.HasSuffix(name, ".fifo") {
+			attributes = []string{"FifoQueue", "true", "ContentBasedDeduplication", "true"}
+		}
+		if i > 0 {
+			attributes = append(attributes, "RedrivePolicy", redriveTo(names[i-1], 1))
+		}
+		c.create(name, attributes...)
+	}
+}
+
+func (c sqsClient) sendToGroups(queue string, messages, groups int) {
+	for i := range messages {
+		c.do("SendMessage", queue, object{"MessageBody": strconv.Itoa(i), "MessageGroupId": strconv.Itoa(i % groups)})
+	}
+}
+
+// A mover that drops a receive at the end of its turn leaves the batch hidden from its successor for a minute.
+func TestMoveTask_IsHandedOverWithoutAHiddenBatch(t *testing.T) {
+	runSQS(t, 3, func(w *brokertest.Cluster, c sqsClient) {
+		const messages = 60
+		c.createChain("dead.fifo", "q.fifo")
+		c.sendToGroups("dead.fifo", messages, 1)
+		// One message at a time, so that the mover spends much of its time in receives.
+		c.do("StartMessageMoveTask", "", object{"SourceArn": arn("dead.fifo"), "DestinationArn": arn("q.fifo"), "MaxNumberOfMessagesPerSecond": 1})
+		for node := range int32(3) {
+			w.Must(w.Controls.SlowFollower(w.Context(), node+1, 200*time.Millisecond))
+		}
+		for range 12 {
+			w.Pass(1130 * time.Millisecond)
+			w.Must(w.Controls.MoveLeader(w.Context(), owntopic.ServiceState, 0, stateLeader(w)%3+1))
+		}
+		for node := range int32(3) {
+			w.Must(w.Controls.HealNode(w.Context(), node+1))
+		}
+		w.Pass((messages + 5) * time.Second)
+		c.Equal(fmt.Sprint(c.counts("dead.fifo"), ", ", c.counts("q.fifo")), fmt.Sprintf("0 0 0, %d 0 0", messages))
+	})
+}
+
 func TestMoveTask_HasOnlyItsStartersRights(t *testing.T) {
 	for revoked, filter := range map[string]*kadm.ACLBuilder{
 		"WRITE permission on topic q":            kadm.NewACLs().Topics("q").Operations(kadm.OpWrite),
