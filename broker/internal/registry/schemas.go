@@ -80,6 +80,8 @@ func (c *call) readID() (*catalog.Catalog, []*catalog.Version, error) {
 		find := state.ByIDAnywhere
 		if c.confined || strings.HasPrefix(c.query.Get("subject"), ":.") {
 			find = state.ByID
+			// With its subject, a hint in the default context would also search the others.
+			hint = catalog.Qualify(catalog.ContextOf(hint), "")
 		}
 		versions, err := find(int32(id), hint)
 		return versions, state.FixesContext(int32(id), hint), err

@@ -77,7 +77,10 @@ func TestReadByID_FindsTheOnlySchemaWithThatID(t *testing.T) {
 		w.expect("POST /subjects/:.a:pay/versions", proposal("", `"long"`), "200")
 		w.expect("GET /schemas/ids/1/schema", "", `200 "int"`)
 		w.expect("GET /schemas/ids/1/schema?subject=other", "", `200 "int"`)
-		for _, named := range []string{"/contexts/./schemas/ids/1", "/schemas/ids/1?subject=:.:", "/schemas/ids/1?subject=:.b:"} {
+		for _, named := range []string{
+			"/contexts/./schemas/ids/1", "/schemas/ids/1?subject=:.:", "/schemas/ids/1?subject=:.b:",
+			"/contexts/./schemas/ids/1?subject=pay", "/schemas/ids/1?subject=:.:pay",
+		} {
 			w.expect("GET "+named, "", "40403")
 		}
 		w.expect("POST /subjects/:.b:user/versions", proposal("", `"string"`), "200")

@@ -97,13 +97,14 @@ func TestCluster_AnOldCatalogDoesNotChooseTheContext(t *testing.T) {
 		w.urls = atBehind
 		const unavailable = `500 {"error_code":50001,`
 		for path, want := range map[string]string{
-			"/schemas/ids/1":                    "User",
-			"/schemas/ids/1?subject=users":      "User",
-			"/schemas/ids/1?subject=:.prod:pay": "Cart",
-			"/contexts/.prod/schemas/ids/2":     "Order",
-			"/schemas/ids/1?subject=pay":        unavailable,
-			"/schemas/ids/2":                    unavailable,
-			"/schemas/ids/2?subject=orders":     unavailable,
+			"/schemas/ids/1":                        "User",
+			"/schemas/ids/1?subject=users":          "User",
+			"/schemas/ids/1?subject=:.prod:pay":     "Cart",
+			"/contexts/./schemas/ids/1?subject=pay": "User",
+			"/contexts/.prod/schemas/ids/2":         "Order",
+			"/schemas/ids/1?subject=pay":            unavailable,
+			"/schemas/ids/2":                        unavailable,
+			"/schemas/ids/2?subject=orders":         unavailable,
 		} {
 			w.expect("GET "+path, "", want)
 		}
